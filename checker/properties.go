@@ -1,98 +1,43 @@
 package checker
 
-import (
-	"slices"
-
-	"ticketing/checker/audit"
-	"ticketing/checker/blackbox"
-)
-
-// Property is something that holds in every world unless there is a bug.
-type Property audit.Property
-
-// The properties that this package judges itself.
-const (
-	Specification = "specification"
-	NoRest        = "no-rest"
-	LostSlot      = "lost-slot"
-	Panic         = "panic"
-	Endless       = "endless" // is found by package sweep, because that needs a clock
-	Misuse        = "misuse"
-	Clone         = "clone-differs"
-	Interface     = "interface"
-	Redaction     = "redaction"
-	Codec         = "codec"
-)
-
-// FullClient is the scenario whose worlds run the whole client, with its goroutines: package sim/fullclient. Scenarios
-// does not list it.
-const FullClient = "full-client"
-
-// The properties that only worlds of FullClient can violate.
-const (
-	ClientCrash     = "client-crash"
-	ClientHang      = "client-hang"
-	ClientRest      = "client-rest"
-	ClientDriver    = "client-driver"
-	ClientReports   = "client-reports"
-	ClientRedaction = "client-redaction"
-)
-
-var own = []Property{
-	{Specification, "In every step the client does what the specification does.", nil,
-		"The client does not follow the protocol."},
-	{NoRest, "After the faults stop, a world comes to rest.", []string{"deadline", "shut-down"},
-		"The system does not come to rest after the faults have stopped."},
-	{LostSlot, "Each slot of the client's tables is used or free.", []string{"own-capacity"},
-		"The client has lost memory in its tables."},
-	{Panic, "The client does not panic.", nil,
-		"The client crashed."},
-	{Endless, "Each step of the client ends.", nil,
-		"The client hangs."},
-	{Misuse, "The client asks only for what its driver can do (package demux).",
-		[]string{"generations", "order", "torn-stream"},
-		"The client asked for something impossible."},
-	{Interface, "The client has the bounds, defaults, names and counts that package demux documents.",
-		[]string{"owners"}, "The client does not keep to its documentation."},
-	{Redaction, "No text of the client has its credential or a frame.", []string{"redact"},
-		"The client shows a secret."},
-	{Codec, "The client reads and writes frames as the protocol says.", []string{"fatal"},
-		"The client reads or writes a frame wrongly."},
-	{Clone, "Copies are encoded as their originals, and other states in another way, as a complete search needs.", nil,
-		"The simulator copied a world wrongly."},
-	{ClientCrash, "No goroutine of the client panics.", nil,
-		"The client crashed."},
-	{ClientHang, "Every call of the client ends in time.", []string{"deadline"},
-		"A call of the client did not end in time."},
-	{ClientRest, "After Close, no goroutine, connection or timer of the client is left.", []string{"shut-down"},
-		"The client left something running after it was closed."},
-	{ClientDriver, "The client gives its core every event once, in order and in time, and does what the core asks for.",
-		[]string{"sent-per-frame", "generations"},
-		"The client and its core misunderstood each other."},
-	{ClientReports, "Callers get what the core has decided and the service has committed.", []string{"match"},
-		"The client reported something that did not happen."},
-	{ClientRedaction, "No log and no error has the credential.", []string{"redact"},
-		"The client showed its credential."},
+// Property is something that holds unless there is a bug. Those of this package are what makes a history legal.
+type Property struct {
+	ID        string
+	Statement string   // one sentence
+	Rules     []string // of the protocol, that a violation may have broken
+	Title     string   // what went wrong if it is violated, for somebody who does not know the protocol
 }
 
-// Properties are all that is judged: the specification first, then what really happened, then the history.
-func Properties() []Property {
-	all := slices.Clone(own)
-	for _, p := range audit.Properties() {
-		all = append(all, Property(p))
-	}
-	for _, p := range blackbox.Properties {
-		all = append(all, Property(p))
-	}
-	return all
-}
+const (
+	TokenUnique          = "token-unique"
+	TokenOrder           = "token-order"
+	Overlap              = "overlap"
+	DoubleRelease        = "double-release"
+	StaleRelease         = "stale-release"
+	NotFoundWhileHeld    = "not-found-while-held"
+	NotFoundThenReleased = "not-found-then-released"
+	NotHolder            = "not-holder"
+)
 
-// FindProperty returns the property with this ID.
-func FindProperty(id string) (Property, bool) {
-	all := Properties()
-	i := slices.IndexFunc(all, func(p Property) bool { return p.ID == id })
-	if i < 0 {
-		return Property{}, false
-	}
-	return all[i], true
+// Properties are all that a history is judged by.
+var Properties = []Property{
+	{TokenUnique, "No token is granted twice, on one key or on two.", []string{"a-token", "match", "wrong-key"},
+		"Two grants had the same token."},
+	{TokenOrder, "A grant that returned before another was called has the lower token.", []string{"a-token", "match"},
+		"A later grant had a smaller token."},
+	{Overlap, "A lock is granted only after the grant before has ended.", []string{"a-lease", "held-grant", "match"},
+		"Two callers held the same lock at the same time."},
+	{DoubleRelease, "At most one release of a token is answered Released.", []string{"one-release", "match"},
+		"One grant was released twice."},
+	{StaleRelease, "After a later grant of its key returned, no release of a token is answered Released.",
+		[]string{"release-again", "match"},
+		"A release worked although the lock had already passed to another caller."},
+	{NotFoundWhileHeld, "No release is answered NotFound while its token must still hold the lock.",
+		[]string{"held-grant", "resent-n", "match"},
+		"The client reported a lock as gone while its caller still had it."},
+	{NotFoundThenReleased, "After one release of a token was answered NotFound, none is answered Released.",
+		[]string{"a-final", "match"},
+		"A lock that was gone was released."},
+	{NotHolder, "Only the holder of a lock can release it or renew its lease.", nil,
+		"Somebody without the lock could release it or renew its lease."},
 }

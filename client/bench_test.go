@@ -22,7 +22,7 @@ import (
 // pair acquires a key and releases it, for a caller.
 type pair func(caller int) error
 
-func clientPair(tb testing.TB, s *clienttest.Service) pair {
+func clientPair(tb testing.TB, s *clienttest.Server) pair {
 	o := s.ClientOptions()
 	o.Dial = nil // without the network for faults
 	c := start(tb, o)
@@ -43,7 +43,7 @@ type simple struct {
 	owner   uint64
 }
 
-func simplePair(tb testing.TB, s *clienttest.Service) pair {
+func simplePair(tb testing.TB, s *clienttest.Server) pair {
 	conn, err := net.Dial("tcp", s.Addrs[0])
 	require.NoError(tb, err)
 	tb.Cleanup(func() { conn.Close() })
@@ -104,7 +104,7 @@ func (c *simple) read() {
 func BenchmarkPairs(b *testing.B) {
 	for _, c := range []struct {
 		name string
-		new  func(testing.TB, *clienttest.Service) pair
+		new  func(testing.TB, *clienttest.Server) pair
 	}{{"client", clientPair}, {"simple", simplePair}} {
 		for _, callers := range []int{1, 64} {
 			b.Run(fmt.Sprintf("%s/callers=%d", c.name, callers), func(b *testing.B) {

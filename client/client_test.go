@@ -31,7 +31,7 @@ func start(t testing.TB, o client.Options) *client.Client {
 
 // inBubble runs a test with a service and a client of it, on a clock of its own. The test fails if a goroutine is left.
 func inBubble(t *testing.T, change func(o *client.Options),
-	test func(t *testing.T, s *clienttest.Service, c *client.Client)) {
+	test func(t *testing.T, s *clienttest.Server, c *client.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(clienttest.Options{Nodes: 3})
@@ -60,7 +60,7 @@ func release(t testing.TB, g *client.Grant, want client.Ending) {
 }
 
 func TestAcquireAndRelease(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		require.Equal(t, "key", g.Key())
 		require.Equal(t, time.Minute, g.Lease())
@@ -79,7 +79,7 @@ func TestAcquireAndRelease(t *testing.T) {
 }
 
 func TestManyCallersExcludeEachOther(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		inside := make([]int, 4)
 		var callers sync.WaitGroup
 		for i := range 32 {
@@ -103,7 +103,7 @@ func TestManyCallersExcludeEachOther(t *testing.T) {
 }
 
 func TestContext(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		done, cancel := context.WithCancelCause(context.Background())
 		cause := errors.New("cause")
@@ -147,7 +147,7 @@ func (c lateCancel) Done() <-chan struct{} {
 }
 
 func TestAnswerWinsOverADoneContext(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		for range 30 {
 			ctx, cancel := context.WithCancel(context.Background())
 			g, ok, err := c.Acquire(lateCancel{ctx, cancel}, "key", minute)
@@ -223,7 +223,7 @@ func TestIdentity(t *testing.T) {
 }
 
 func TestCloseEndsAllRequests(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		var callers sync.WaitGroup
 		for range 10 {
@@ -247,7 +247,7 @@ func TestCloseEndsAllRequests(t *testing.T) {
 }
 
 func TestFindsTheLeader(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		for i := range 7 {
 			s.SetLeader(i * 2 % 3)
 			began := time.Now()
@@ -264,7 +264,7 @@ func TestFindsTheLeader(t *testing.T) {
 }
 
 func TestDo(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		do := func(fn func() error) (client.Ending, error) {
 			return c.Do(context.Background(), "key", minute, func(context.Context, *client.Grant) error { return fn() })
 		}
@@ -300,7 +300,7 @@ func TestTwoReleasesShareTheirAnswer(t *testing.T) {
 	slow := func(o *client.Options) {
 		clienttest.Hooks{Pause: func() { time.Sleep(time.Millisecond) }}.Set(o)
 	}
-	inBubble(t, slow, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, slow, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		for later := range time.Duration(20) {
 			g := acquire(t, c, "key")
 			var both sync.WaitGroup
@@ -317,7 +317,7 @@ func TestTwoReleasesShareTheirAnswer(t *testing.T) {
 
 // Many holders that release at once are all served (rule own-capacity).
 func TestAllHoldersRelease(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		grants := make([]*client.Grant, 3000)
 		for i := range grants {
 			grants[i] = acquire(t, c, strconv.Itoa(i))
@@ -343,7 +343,7 @@ func TestTrace(t *testing.T) {
 			}
 		}
 	}
-	inBubble(t, traced, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, traced, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		held := acquire(t, c, "held")
 		ctx := context.WithValue(context.Background(), &log, true)
 		c.Do(ctx, "held", within(0), nil)
@@ -360,7 +360,7 @@ func TestTrace(t *testing.T) {
 
 // No verb of package fmt shows the credential, in no value that a caller can have.
 func TestNothingPrintsTheCredential(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		o := s.ClientOptions()
 		g := acquire(t, c, "key")
 		for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%X", "%d", "%t", "%c"} {

@@ -101,7 +101,7 @@ func TestThroughFaults(t *testing.T) {
 				o.Grace, o.WriteStall = 100*time.Millisecond, 300*time.Millisecond
 				clienttest.Hooks{Step: seen.step}.Set(o)
 			}
-			inBubble(t, recorded, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+			inBubble(t, recorded, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				s.Network.SetFaults(faults)
 				callers(t, c, s)
 				s.Network.SetFaults(clienttest.Faults{})
@@ -122,7 +122,7 @@ func TestThroughFaults(t *testing.T) {
 func nothing(context.Context, *client.Grant) error { return nil }
 
 // callers acquire and release for some seconds, and the leader changes.
-func callers(t *testing.T, c *client.Client, s *clienttest.Service) {
+func callers(t *testing.T, c *client.Client, s *clienttest.Server) {
 	end := time.Now().Add(3 * time.Second)
 	o := client.AcquireOptions{Wait: 200 * time.Millisecond, Lease: 100 * time.Millisecond}
 	var running sync.WaitGroup

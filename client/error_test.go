@@ -136,7 +136,7 @@ func TestLateRefusal(t *testing.T) {
 
 // held is a client whose lock "ledger" is held.
 type held struct {
-	service *clienttest.Service
+	service *clienttest.Server
 	client  *client.Client
 	grant   *client.Grant
 }
@@ -256,7 +256,7 @@ func TestFailures(t *testing.T) {
 				o.Addrs = o.Addrs[:1]
 			}
 		}
-		inBubble(t, change, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+		inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			err := k.cause(&held{s, c, acquire(t, c, "ledger")})
 			require.EqualError(t, err, k.text)
 			for _, target := range all {

@@ -15,7 +15,7 @@ import (
 )
 
 func TestRetry(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.SetFull(true)
 		tries := func() uint64 { return c.Stats().Busy }
 		_, ok, err := client.Retry{Tries: 3}.Acquire(context.Background(), c, "key", minute)
@@ -49,7 +49,7 @@ func TestRetry(t *testing.T) {
 
 func TestRetryWhenTheClientIsFull(t *testing.T) {
 	one := func(o *client.Options) { o.MaxAcquires = 1 }
-	inBubble(t, one, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, one, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		acquire(t, c, "key")
 		var waiting sync.WaitGroup
 		waiting.Go(func() {
@@ -69,7 +69,7 @@ func TestRetryWhenTheClientIsFull(t *testing.T) {
 
 // The pauses are 20ms, 40ms and so on to a second, each up to a half shorter or longer.
 func TestPausesOfRetry(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.SetFull(true)
 		for tries, mean := range map[int]time.Duration{2: 20 * time.Millisecond, 0: 4260 * time.Millisecond} {
 			const times = 400

@@ -25,7 +25,7 @@ func leader(o *client.Options) { o.Addrs = o.Addrs[:1] }
 // acquire again, nor say that it was not sent (rule write-doubt).
 func TestWrongByteCounts(t *testing.T) {
 	for _, reported := range []int{-1, 0, 1, 30, 1 << 20} {
-		inBubble(t, leader, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+		inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			s.Network.HoldReplies(true)
 			time.AfterFunc(time.Second, func() { s.Network.HoldReplies(false) })
 			s.Network.FailWrite(1<<20, reported)
@@ -60,7 +60,7 @@ func TestImpossibleByteCounts(t *testing.T) {
 				return wrongWriter{conn, w.n, w.err}, err
 			}
 		}
-		inBubble(t, wrong, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+		inBubble(t, wrong, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			s.Network.HoldReplies(true)
 			err := try(c, time.Minute)
 			require.EqualError(t, err, indeterminate+"the connection to node-0:1 failed: short write", "%d bytes", w.n)
@@ -100,7 +100,7 @@ func TestKernelStreams(t *testing.T) {
 
 // Answers that wait to be read when a write fails still count (rule drain).
 func TestAnswersBeforeAFailedWrite(t *testing.T) {
-	inBubble(t, leader, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "first"), client.Released)
 		s.Network.HoldReplies(true)
 		var callers sync.WaitGroup
@@ -128,7 +128,7 @@ func TestAnswersBeforeAFailedWrite(t *testing.T) {
 
 // A client works over a transport that has no deadlines. Its own timers end what takes too long.
 func TestNoDeadlines(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.Network.SetFaults(clienttest.Faults{NoDeadlines: true})
 		release(t, acquire(t, c, "key"), client.Released)
 		require.EqualValues(t, 1, c.Stats().Dials)
@@ -164,9 +164,9 @@ func TestKeyUpdates(t *testing.T) {
 
 // Close of a connection takes three seconds, and no caller waits for it.
 func TestSlowClose(t *testing.T) {
-	for name, end := range map[string]func(t *testing.T, s *clienttest.Service, c *client.Client){
-		"by the network": func(_ *testing.T, s *clienttest.Service, _ *client.Client) { s.Network.Reset() },
-		"by a cancel": func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	for name, end := range map[string]func(t *testing.T, s *clienttest.Server, c *client.Client){
+		"by the network": func(_ *testing.T, s *clienttest.Server, _ *client.Client) { s.Network.Reset() },
+		"by a cancel": func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(time.Millisecond, cancel)
 			_, _, err := c.Acquire(ctx, "held", minute)
@@ -174,7 +174,7 @@ func TestSlowClose(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, leader, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+			inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				s.Network.SetFaults(clienttest.Faults{CloseDelay: 3 * time.Second})
 				acquire(t, c, "held")
 				for range 20 {
@@ -191,7 +191,7 @@ func TestSlowClose(t *testing.T) {
 
 // A transport that ignores Close ties up neither callers nor, beyond a bound, connections.
 func TestCloseThatEndsNothing(t *testing.T) {
-	inBubble(t, leader, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.Network.SetFaults(clienttest.Faults{CloseDelay: time.Hour})
 		for range 200 {
 			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)

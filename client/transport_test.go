@@ -34,7 +34,7 @@ func TestFailedWrites(t *testing.T) {
 	hello := len(wire.AppendHello(nil, "credential"))
 	for accepted, sent := range map[int]bool{0: false, hello - 1: false, hello: false, hello + 1: true} {
 		one := func(o *client.Options) { o.Addrs = o.Addrs[:1] } // the leader
-		inBubble(t, one, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+		inBubble(t, one, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			s.Network.FailWrite(accepted, accepted)
 			_, ok, err := c.Acquire(context.Background(), "key", minute)
 			require.Equal(t, sent, errors.Is(err, client.ErrIndeterminate), "%d bytes: %v", accepted, err)
@@ -45,7 +45,7 @@ func TestFailedWrites(t *testing.T) {
 }
 
 func TestMissingReplies(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		s.Network.HoldReplies(true)
 		// A context that ends during a release ends the waiting, and neither the release nor the connection.
@@ -88,7 +88,7 @@ func TestFailedDials(t *testing.T) {
 				o.DialTimeout, o.TLS = time.Second, config
 				o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx) }
 			}
-			inBubble(t, failing, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+			inBubble(t, failing, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 				_, _, err := c.Acquire(context.Background(), "key", within(5*time.Second))
 				require.ErrorIs(t, err, client.ErrNotSent)
 				require.True(t, strings.HasSuffix(err.Error(), says), err)
@@ -115,7 +115,7 @@ func TestLateDial(t *testing.T) {
 			return near, nil
 		}
 	}
-	inBubble(t, late, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, late, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
 		defer cancel()
 		_, _, err := c.Acquire(ctx, "key", minute)
@@ -141,7 +141,7 @@ func TestLossOfAnIdleConnection(t *testing.T) {
 			return dial(ctx, addr)
 		}
 	}
-	inBubble(t, change, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "ledger"), client.Released)
 		silent = true
 		s.Network.Reset()
@@ -176,7 +176,7 @@ func TestErrorsOfSlowWrites(t *testing.T) {
 		}
 	}
 	for _, closed := range []bool{false, true} {
-		inBubble(t, change, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+		inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			acquire(t, c, "held")
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
@@ -197,7 +197,7 @@ func TestErrorsOfSlowWrites(t *testing.T) {
 	}
 
 	// A cancel waits for the answer of the write.
-	inBubble(t, change, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		acquire(t, c, "ledger")
 		slow.Store(true)
 		ctx, cancel := context.WithCancel(context.Background())
@@ -213,7 +213,7 @@ func TestEndBeforeAWrite(t *testing.T) {
 		leader(o)
 		clienttest.Hooks{Pause: func() { time.Sleep(time.Millisecond) }}.Set(o)
 	}
-	inBubble(t, change, func(t *testing.T, s *clienttest.Service, c *client.Client) {
+	inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		for after := time.Duration(0); after < 2*time.Millisecond; after += 100 * time.Microsecond {
 			release(t, acquire(t, c, "key"), client.Released)
 			time.AfterFunc(after, s.Network.Reset)
@@ -235,7 +235,7 @@ func TestSingleBytes(t *testing.T) {
 			return oneByte{conn}, err
 		}
 	}
-	inBubble(t, change, func(t *testing.T, _ *clienttest.Service, c *client.Client) {
+	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "key"), client.Released)
 		require.EqualValues(t, 1, c.Stats().Dials)
 	})

@@ -1,6 +1,6 @@
 // Package model is the vocabulary of a history, its two file formats, and the sequential specification of a lock.
 //
-// It knows no client, no simulator and no judge. Package checker/blackbox judges histories.
+// It knows no client, no simulator and no judge. Package checker judges histories.
 //
 // # What to record
 //

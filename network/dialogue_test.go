@@ -279,12 +279,12 @@ func TestCloseReset(t *testing.T) {
 
 func TestPartition(t *testing.T) {
 	d := newDialogue(t, Options{}, script{})
-	d.n.Block(&d.q, 0, 1, true)
+	d.n.Partition(&d.q, 0, 1, true)
 	d.dial()
 	d.want("silence")
-	d.n.Block(&d.q, 0, 1, false)
+	d.n.Partition(&d.q, 0, 1, false)
 	d.want("acceptor: accepted", "dialer: opened")
-	d.n.Block(&d.q, 1, 0, true) // the other way only
+	d.n.Partition(&d.q, 1, 0, true) // the other way only
 	d.write(Dialer, "ask")
 	d.want("dialer: wrote 3", "acceptor: received ask")
 	d.write(Acceptor, "reply")

@@ -81,7 +81,7 @@ func (n *Net) fault(src choice.Source, f Fault, ways int) int {
 	if odds == 0 || ways < 1 {
 		return 0
 	}
-	way := src.Choose(choice.Label{Stream: choice.Network, Name: countNames[f], Odds: odds}, ways+1)
+	way := src.Choose(choice.Label{Stream: choice.Network, Name: countNames[f], Probability: odds}, ways+1)
 	if way == 0 {
 		return 0
 	}

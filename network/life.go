@@ -150,8 +150,8 @@ func (n *Net) lost(c Conn, s Side, size int) {
 	}
 }
 
-// OnWay is how many bytes of s can still arrive, with those that its write holds.
-func (n *Net) OnWay(c Conn, s Side) int {
+// InFlight is how many bytes of s can still arrive, with those that its write holds.
+func (n *Net) InFlight(c Conn, s Side) int {
 	k := &n.conns[c]
 	if s == Acceptor {
 		return k.pipe[s].size()

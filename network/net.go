@@ -60,9 +60,9 @@ func (n *Net) SetListening(h Host, up bool) {
 	}
 }
 
-// Block holds back everything from one host to another, or lets it go on. Nothing is lost by it.
-func (n *Net) Block(q *clock.Queue, from, to Host, on bool) {
-	if n.Blocks(from, to) == on {
+// Partition holds back everything from one host to another, or lets it go on. Nothing is lost by it.
+func (n *Net) Partition(q *clock.Queue, from, to Host, on bool) {
+	if n.Partitioned(from, to) == on {
 		return
 	}
 	n.blocked[from] ^= 1 << to
@@ -76,8 +76,8 @@ func (n *Net) Block(q *clock.Queue, from, to Host, on bool) {
 	}
 }
 
-// Blocks reports whether everything from one host to another is held back.
-func (n *Net) Blocks(from, to Host) bool { return n.blocked[from]>>to&1 != 0 }
+// Partitioned reports whether everything from one host to another is held back.
+func (n *Net) Partitioned(from, to Host) bool { return n.blocked[from]>>to&1 != 0 }
 
 // healedBuffer is the least buffer of a healed network.
 const healedBuffer = 1 << 16
@@ -185,7 +185,7 @@ func (n *Net) armBytes(q *clock.Queue, c Conn, s Side) {
 // armCrossing arms what crosses the network from s, unless a partition blocks it.
 func (n *Net) armCrossing(q *clock.Queue, c Conn, s Side, slot int, at window) {
 	k := &n.conns[c]
-	if n.Blocks(k.host[s], k.host[s.other()]) {
+	if n.Partitioned(k.host[s], k.host[s.other()]) {
 		n.counts[CountBlocked]++
 		q.Clear(n.slot(c, slot))
 		return

@@ -53,7 +53,7 @@ func (o Options) withDefaults() Options {
 	if o.Hosts > MaxHosts || o.Conns > MaxConns || max(o.Buffer, o.Chunks, o.Cuts) > maxSize ||
 		min(o.Hosts, o.Conns, o.Buffer, o.Chunks, o.Cuts+1) < 1 || slices.Min(times) < 0 ||
 		slices.Max(times) > maxTime || o.DelayMax < o.DelayMin || o.StallMax < o.StallMin ||
-		slices.Max(o.Faults[:]) > choice.OddsOne {
+		slices.Max(o.Faults[:]) > choice.ProbOne {
 		panic(fmt.Sprintf("network: options out of bounds: %+v", o))
 	}
 	return o

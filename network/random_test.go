@@ -16,7 +16,7 @@ func TestContract(t *testing.T) {
 	for seed := range uint64(150) {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
-		o.Faults = allFaults([]uint16{0, choice.OddsOne / 64, choice.OddsOne / 16, choice.OddsOne / 4}[seed/4%4])
+		o.Faults = allFaults([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
 		o.Faults[FaultCrashLoss] *= 4 // few crashes meet bytes on their way
 		r := newRig(t, o, seed)
 		for range 400 {
@@ -61,7 +61,7 @@ func (r *rig) drain() {
 func TestHealedIsCalm(t *testing.T) {
 	for seed := range uint64(300) {
 		o := smallOptions
-		o.Faults = allFaults(choice.OddsOne / 16)
+		o.Faults = allFaults(choice.ProbOne / 16)
 		r := newRig(t, o, seed)
 		for range 300 {
 			r.step(false)
@@ -90,7 +90,7 @@ func TestHealedIsCalm(t *testing.T) {
 func TestCloneRunsAlike(t *testing.T) {
 	for seed := range uint64(200) {
 		o := smallOptions
-		o.Faults = allFaults(choice.OddsOne / 16)
+		o.Faults = allFaults(choice.ProbOne / 16)
 		r, twin := newRig(t, o, seed), newRig(t, Options{Hosts: 1, Conns: 9}, 0)
 		for range 200 {
 			r.step(false)
@@ -115,7 +115,7 @@ func TestCloneRunsAlike(t *testing.T) {
 func TestEqualStatesBehaveAlike(t *testing.T) {
 	o := Options{Hosts: 2, Conns: 2, Buffer: 4, Chunks: 2, DelayMax: 2, WroteMax: 1, StallMin: 3, StallMax: 4,
 		KeepAlive: 5}
-	o.Faults = allFaults(choice.OddsOne / 8)
+	o.Faults = allFaults(choice.ProbOne / 8)
 	future := map[string]string{}
 	met := 0
 	branch := newRig(t, o, 0)
@@ -165,7 +165,7 @@ func TestEncodingIsSharp(t *testing.T) {
 		"failed":    func(r *rig) { r.n.conns[0].write.failed = true },
 		"host":      func(r *rig) { r.n.conns[0].host[Acceptor] = 2 },
 		"listening": func(r *rig) { r.n.SetListening(2, false) },
-		"partition": func(r *rig) { r.n.Block(&r.q, 2, 0, true) },
+		"partition": func(r *rig) { r.n.Partition(&r.q, 2, 0, true) },
 		"healed":    func(r *rig) { r.n.healed = true },
 		"end":       func(r *rig) { r.n.conns[0].pipe[Dialer].ended = true },
 	} {
@@ -187,7 +187,7 @@ func TestNothingIsAllocated(t *testing.T) {
 
 func benchRig(t testing.TB) *rig {
 	o := Options{Hosts: 4, Conns: 12}
-	o.Faults = allFaults(choice.OddsOne / 256)
+	o.Faults = allFaults(choice.ProbOne / 256)
 	o.Faults[FaultBlackHole], o.Faults[FaultDialHole], o.Faults[FaultZeroWindow] = 0, 0, 0
 	r := newRig(t, o, 1)
 	r.data = make([]byte, 60)

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/clock"
 )
 
-var labelOp = choice.Label{Stream: choice.Callers, Name: "test.op"}
+var labelOp = choice.Label{Stream: choice.Workload, Name: "test.op"}
 
 // rig drives a Net at random, and holds it to its contract. What it does next depends on the Net and the source
 // alone, so that two rigs whose Nets behave alike do the same.
@@ -88,7 +88,7 @@ func (r *rig) step(calm bool) {
 	case op == 32 && !calm:
 		r.n.Cut(&r.q, &r.src, c)
 	case op == 33 && !calm:
-		r.n.Block(&r.q, h, g, r.pick(3) == 0)
+		r.n.Partition(&r.q, h, g, r.pick(3) == 0)
 	case op == 34:
 		r.n.SetListening(h, r.pick(8) > 0)
 	}

@@ -3,199 +3,78 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
+	"strings"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
-	"ticketing/network"
-	"ticketing/sim/choice"
+	"ticketing/model/trace"
 	"ticketing/sim/clock"
-	"ticketing/sim/event"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/reference"
 )
 
-// NewCore makes the client core that a world runs.
-type NewCore func(demux.Options) (demux.Core, error)
-
-// World is one simulated service with its clients, network and callers: plain data and pure steps.
-//
-//  1. Make one with New, once; it is reused.
-//  2. Reset it to the parameters that a scenario drew.
-//  3. Step it until it reports false.
-//  4. Read Failure, History and Hash.
-//
-// A world is cloned by CopyFrom and identified by AppendState. History, hash, counters and trace are no part of the
-// state: a clone starts without them.
-type World struct {
-	env       env
-	net       network.Net
-	servers   servers
-	clients   clients
-	callers   callers
-	nemesis   nemesis
-	byzantine byzantine
+// NewCluster makes a world whose clients run the cores that newCore makes, each in step with the specification. Its
+// Failure is the first difference between them, or the first contradiction that an audit found.
+func NewCluster(newCore cluster.NewCore) *cluster.Cluster {
+	s := &specification{}
+	s.world = cluster.New(func(o demux.Options) (demux.Core, error) {
+		core, err := newCore(o)
+		if err != nil {
+			return nil, err
+		}
+		specified, err := reference.New(o)
+		if err != nil {
+			return nil, err
+		}
+		return reference.NewLockstep(core, specified), nil
+	}, append([]invariant.Monitor{s}, invariant.All()...)...)
+	return s.world
 }
 
-// New makes a world that runs the cores that newCore makes, watched by audits.
-func New(newCore NewCore, audits ...Audit) *World {
-	w := &World{}
-	e := &w.env
-	w.servers = servers{env: e, net: &w.net, byzantine: &w.byzantine, clients: &w.clients, paused: &w.nemesis.pause}
-	w.servers.service.Driver = &w.servers
-	w.clients = clients{env: e, newCore: newCore, net: &w.net, sessions: &w.servers.service, callers: &w.callers}
-	w.callers = callers{env: e, clients: &w.clients}
-	w.byzantine = byzantine{env: e, servers: &w.servers, clients: &w.clients}
-	w.nemesis = nemesis{env: e, net: &w.net, servers: &w.servers, clients: &w.clients, callers: &w.callers,
-		byzantine: &w.byzantine, pause: pause{env: e, net: &w.net, servers: &w.servers}}
-	e.log.audits = audits
-	e.log.subscribe()
-	return w
-}
+// specification reports the first step in which a client of its world did not do what the specification does. The pairs
+// of cores compare; it has no state of its own.
+type specification struct{ world *cluster.Cluster }
 
-// Reset makes the world new: p is what it is made of, and src answers its questions. It panics on parameters out of
-// bounds, and with Misuse if a core refuses its options.
-func (w *World) Reset(p *Params, src choice.Source) {
-	p.check()
-	e := &w.env
-	e.p, e.src, e.healed = *p, src, false
-	for e.leaseUnit = 16; int(e.leaseUnit) < p.Callers; {
-		e.leaseUnit *= 2
-	}
-	e.useNames(cmp.Or(p.Names, ShortNames))
-	e.p.Net.Hosts = p.Nodes + p.Clients
-	e.slot.layout(p)
-	w.net.Reset(e.p.Net, e.slot[networkSlot])
-	e.queue.Reset(e.slot[networkSlot]+w.net.Slots(), p.Instants)
-	e.log.reset(&e.p) // a core can fail from here on
-	w.nemesis.reset()
-	w.byzantine.left = p.Service.Byzantine.Budget
-	w.servers.reset()
-	w.clients.reset()
-	w.callers.reset()
-	w.servers.becomeLeader(int16(e.choose(choice.Service, "service.elect", p.Nodes)))
-	w.nemesis.armNext()
-	if p.HealAt > 0 {
-		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
-	}
-	w.callers.start()
-}
-
-func (p *Params) check() {
-	ok := p.Nodes >= 1 && p.Nodes <= MaxNodes && p.Clients >= 1 && p.Clients <= MaxClients &&
-		p.Callers >= 1 && p.Callers <= MaxCallers && len(p.Keys) >= 1 && len(p.Keys) <= MaxKeys &&
-		p.Ops >= 0 && p.Ops <= 1000
-	if !ok {
-		panic(fmt.Sprintf("sim: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",
-			p.Nodes, p.Clients, p.Callers, len(p.Keys), p.Ops))
-	}
-}
-
-// Step takes what is due next. It reports false when nothing can happen any more.
-func (w *World) Step() bool {
-	e := &w.env
-	id, ok := e.queue.Take(e.src)
-	if !ok {
-		e.begin(event.WorldEnded)
-		e.emit()
-		return false
-	}
-	e.log.step++
-	if w.nemesis.pause.postpone(id) {
-		return true
-	}
-	switch kind, i := e.slot.kindOf(id); kind {
-	case networkSlot:
-		w.deliver(w.net.Take(&e.queue, e.src, id))
-	case clientTimer:
-		w.clients.tick(i)
-	case refusedDial:
-		w.clients.ended(i, w.clients.all[i].refused)
-	case callerTurn:
-		w.callers.act(i/e.p.Callers, i%e.p.Callers)
-	case nodeWork:
-		w.servers.work(int16(i))
-	case serviceTimer:
-		w.servers.expire()
-	case election:
-		w.servers.elect()
-	case nemesisTurn:
-		w.nemesis.act()
-	case nodeRestart:
-		w.nemesis.restartNode()
-	case endOfPause:
-		w.nemesis.pause.end()
-	case endOfFaults:
-		w.nemesis.heal()
-	}
-	w.clients.emitFaults()
-	return true
-}
-
-// deliver passes what the network did to the side that it concerns.
-func (w *World) deliver(e *network.Event) {
-	switch {
-	case e.Kind == network.EventNone:
-	case e.Side == network.Acceptor:
-		w.servers.handle(e)
-	default:
-		w.clients.handle(int(w.clients.dialers[e.Conn].client), e)
-	}
-}
-
-// Listen adds a listener after the others, from the next Reset on.
-func (w *World) Listen(l Listener) {
-	w.env.log.listeners = append(w.env.log.listeners, l)
-	w.env.log.subscribe()
-}
-
-// SetTrace makes every event go to trace as it happens, after audits and listeners; nil ends that.
-func (w *World) SetTrace(trace func(*event.Event)) {
-	w.env.log.trace = trace
-	w.env.log.subscribe()
-}
-
-// SetSource makes src answer from here on.
-func (w *World) SetSource(src choice.Source) { w.env.src = src }
-
-func (w *World) Now() clock.Time { return w.env.queue.Now() }
-
-// Steps is how many steps were taken since Reset.
-func (w *World) Steps() int64 { return w.env.log.step }
-
-// Hash is the hash of all events since Reset: equal for equal runs, on every platform.
-func (w *World) Hash() uint64 { return w.env.log.hash }
-
-// Net is the network, for its counts.
-func (w *World) Net() *network.Net { return &w.net }
-
-// Meetings are the counts of the meetings.
-func (w *World) Meetings() *Meetings { return &w.clients.meetings }
-
-func (w *World) Core(c int) demux.Core { return w.clients.all[c].core }
-
-func (w *World) Params() *Params { return &w.env.p }
-
-// Failure is the first contradiction that an audit found, or nil.
-func (w *World) Failure() *Failure {
-	for _, a := range w.env.log.audits {
-		if f := a.Failure(); f != nil {
-			return f
+func (s *specification) Failure() *trace.Failure {
+	for i := range s.world.Params().Clients {
+		if d := s.world.Core(i).(*reference.Lockstep).Divergence(); d != nil {
+			return &trace.Failure{Property: Divergence, At: s.world.Now(), Step: s.world.Steps(), Evidence: s.facts(i, d),
+				Rule: d.Rule.ID, Client: i}
 		}
 	}
 	return nil
 }
 
-// PendingWork says what a world still does that should be quiescent.
-func (w *World) PendingWork() []string {
-	p := &w.env.p
-	lines := []string{fmt.Sprintf("the faults ended at %s s, and at %s s there is still work", event.Seconds(p.HealAt),
-		event.Seconds(w.Now()))}
-	for i := range w.clients.all {
-		c, open := &w.clients.all[i], 0
-		for k := range p.Callers {
-			open += bits.OnesCount8(w.callers.of(i, k).open)
+// facts are the rule that client i does not follow, what it was given, what it did, and what the protocol asks for.
+func (s *specification) facts(i int, d *reference.Divergence) []string {
+	words := func(effects []demux.Effect, wait demux.Time) string {
+		var all []string
+		for k := range effects {
+			all = append(all, s.world.EffectText(i, &effects[k]))
 		}
-		if open > 0 || c.closing && !c.closed {
-			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v", i, open, c.closed))
+		if len(d.Extra)+len(d.Missing) == 0 {
+			all = append(all, s.world.WaitText(i, wait))
 		}
+		return cmp.Or(strings.Join(all, "; "), "nothing more")
 	}
-	return lines
+	asked := words(d.Missing, d.WaitMax)
+	switch {
+	case len(d.Extra)+len(d.Missing) == 0:
+		e := s.world.Core(i).(*reference.Lockstep).WaitsFor(d.WaitMax)
+		asked += ", because " + s.world.EntryText(i, &e)
+	case len(d.Extra) > 0 && d.WaitMax > 0:
+		asked = fmt.Sprintf("this dial %s later", trace.Span(clock.Time(d.WaitMax-d.Now)))
+	}
+	facts := []string{"rule " + d.Rule.ID + ": " + d.Rule.Text, "when " + s.world.InputText(i, &d.Input)}
+	if d.State != nil {
+		return append(facts, s.world.ApartText(i, d.State))
+	}
+	return append(facts, "the client did: "+words(d.Extra, d.Wait), "the protocol asks for: "+asked)
 }
+
+// Wants implements cluster.Listener: it observes nothing.
+func (s *specification) Wants(trace.Kind) bool                       { return false }
+func (s *specification) Reset(invariant.Config)                      {}
+func (s *specification) Observe(*trace.Event)                        {}
+func (s *specification) CopyFrom(invariant.Monitor)                  {}
+func (s *specification) AppendState(_ clock.Time, dst []byte) []byte { return dst }

@@ -58,9 +58,6 @@ func lint(root string) ([]string, error) {
 		return nil, err
 	}
 	r := &report{root: root}
-	if err := checkSizes(r); err != nil {
-		return nil, err
-	}
 	mode := packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedSyntax | packages.NeedTypes |
 		packages.NeedTypesInfo
 	all, err := packages.Load(&packages.Config{Dir: root, Mode: mode}, "./...")

@@ -26,7 +26,7 @@ type line struct {
 	in *bufio.Reader
 }
 
-func dial(t *testing.T, s *clienttest.Service, node int) *line {
+func dial(t *testing.T, s *clienttest.Server, node int) *line {
 	conn, err := s.Network.Dial(context.Background(), s.Addrs[node])
 	require.NoError(t, err)
 	l := &line{t, conn, bufio.NewReader(conn)}
@@ -55,7 +55,7 @@ func (l *line) isClosed() {
 }
 
 // inBubble runs a test with a service, on a clock of its own. It fails if a goroutine is left.
-func inBubble(t *testing.T, o clienttest.Options, test func(t *testing.T, s *clienttest.Service)) {
+func inBubble(t *testing.T, o clienttest.Options, test func(t *testing.T, s *clienttest.Server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(o)
@@ -65,7 +65,7 @@ func inBubble(t *testing.T, o clienttest.Options, test func(t *testing.T, s *cli
 }
 
 func TestLeasesAndWaitsEndInTime(t *testing.T) {
-	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l, began := dial(t, s, 0), time.Now()
 		l.send("A k o1 0 50", "A k o2 20 100", "A k o3 5000 10", "A k o4 5000 1000", "A j o5 0 99999999")
 		l.receive("A k o1 1 50", "A j o5 2 60000")
@@ -85,7 +85,7 @@ func TestLeasesAndWaitsEndInTime(t *testing.T) {
 }
 
 func TestLeaders(t *testing.T) {
-	inBubble(t, clienttest.Options{Nodes: 2}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{Nodes: 2}, func(t *testing.T, s *clienttest.Server) {
 		first, second := dial(t, s, 0), dial(t, s, 1)
 		first.send("A k o1 0 1000", "A k o2 5000 1000")
 		first.receive("A k o1 1 1000")
@@ -106,7 +106,7 @@ func TestLeaders(t *testing.T) {
 }
 
 func TestFull(t *testing.T) {
-	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		s.SetFull(true)
 		l.send("A k o1 0 1000")
@@ -121,7 +121,7 @@ func TestFull(t *testing.T) {
 func TestSilentClients(t *testing.T) {
 	refused := map[string]int{}
 	o := clienttest.Options{Refused: func(_ net.Addr, why string) { refused[why]++ }}
-	inBubble(t, o, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, o, func(t *testing.T, s *clienttest.Server) {
 		connect := func() net.Conn {
 			conn, err := s.Network.Dial(context.Background(), s.Addrs[0])
 			require.NoError(t, err)
@@ -152,13 +152,13 @@ func TestSilentClients(t *testing.T) {
 
 func TestViolations(t *testing.T) {
 	double := clienttest.Options{Violation: clienttest.DoubleGrant, ViolationEvery: 3}
-	inBubble(t, double, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, double, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		l.send("A k o1 0 5000", "A j o2 0 5000", "A k o3 0 5000", "A k o4 0 5000")
 		l.receive("A k o1 1 5000", "A j o2 2 5000", "A k o3 3 5000", "T k o4")
 	})
 	early := clienttest.Options{Violation: clienttest.EarlyExpiry, ViolationEvery: 2}
-	inBubble(t, early, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, early, func(t *testing.T, s *clienttest.Server) {
 		l, began := dial(t, s, 0), time.Now()
 		l.send("A k o1 0 1000", "A k o2 5000 1000", "A k o3 5000 1000")
 		l.receive("A k o1 1 1000", "A k o2 2 1000", "A k o3 3 1000")
@@ -168,7 +168,7 @@ func TestViolations(t *testing.T) {
 
 // A service that is asked for ever new keys and owners keeps none of them.
 func TestNamesAreUsedAgain(t *testing.T) {
-	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		for i := range 100 {
 			l.send(fmt.Sprintf("A held-%d o 0 60000", i))
@@ -187,7 +187,7 @@ func TestNamesAreUsedAgain(t *testing.T) {
 }
 
 func TestChosenFaults(t *testing.T) {
-	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		s.Network.HoldReplies(true)
 		l.send("A k o1 0 1000")
@@ -259,7 +259,7 @@ func TestRandomFaults(t *testing.T) {
 }
 
 func TestSlowTransport(t *testing.T) {
-	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Service) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		require.NoError(t, l.SetReadDeadline(time.Now().Add(time.Second)))
 		_, err := l.Read(make([]byte, 1))

@@ -24,7 +24,7 @@ const (
 	helloMax   = 10 * time.Second // from the connect to the credential, with the handshake of TLS
 )
 
-func (s *Service) accept(node int16, l net.Listener) {
+func (s *Server) accept(node int16, l net.Listener) {
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -39,7 +39,7 @@ func (s *Service) accept(node int16, l net.Listener) {
 }
 
 // open starts a session at a free place.
-func (s *Service) open(node int16, conn net.Conn) {
+func (s *Server) open(node int16, conn net.Conn) {
 	s.lock()
 	defer s.unlock()
 	for i := range s.conns {
@@ -65,14 +65,14 @@ func (s *Service) open(node int16, conn net.Conn) {
 }
 
 // refused reports a client that is sent away. The mutex is locked.
-func (s *Service) refused(conn net.Conn, why string) {
+func (s *Server) refused(conn net.Conn, why string) {
 	if s.o.Refused != nil {
 		s.o.Refused(conn.RemoteAddr(), why)
 	}
 }
 
 // read executes what arrives.
-func (s *Service) read(c *nodeConn, place int32) {
+func (s *Server) read(c *nodeConn, place int32) {
 	buf := make([]byte, 8<<10)
 	for ended := false; !ended; {
 		n, err := c.net.Read(buf)
@@ -89,7 +89,7 @@ func (s *Service) read(c *nodeConn, place int32) {
 }
 
 // write writes replies until the session has ended, or the client takes none. Then the place is free.
-func (s *Service) write(c *nodeConn, place int32) {
+func (s *Server) write(c *nodeConn, place int32) {
 	var out []byte
 	var err error
 	for last := false; !last && err == nil; {

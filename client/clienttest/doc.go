@@ -5,7 +5,7 @@
 //	defer service.Close()
 //	c, err := client.New(service.ClientOptions())
 //
-// The service runs the nodes of package sim/service, as simulated worlds do, and keeps all state in memory. Its
+// The service runs the nodes of package sim/server, as simulated worlds do, and keeps all state in memory. Its
 // connections are pipes in memory, or TCP on loopback. With pipes a test can run in a bubble of testing/synctest: then
 // it does not depend on how busy the machine is.
 //

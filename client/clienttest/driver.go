@@ -5,35 +5,35 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/sim/clock"
-	"ticketing/sim/service"
+	"ticketing/sim/server"
 )
 
 // driver is the Service as the Driver of its nodes. Its methods run while the mutex is locked.
-type driver Service
+type driver Server
 
-func (d *driver) Resolve(_ int32, r *wire.Request) (key int32, owner service.Owner) {
+func (d *driver) Resolve(_ int32, r *wire.Request) (key int32, owner server.Owner) {
 	if r.Op == wire.OpAcquire {
 		d.names.owner = append(d.names.owner[:0], r.Owner...)
 		d.names.owners++
 	}
 	d.names.key = d.names.number(r.Key, d.state.Locks)
-	return d.names.key, service.Owner{N: d.names.owners}
+	return d.names.key, server.Owner{N: d.names.owners}
 }
 
 func (d *driver) AppendKey(dst []byte, key int32) []byte { return append(dst, d.names.keys[key]...) }
 
-func (d *driver) AppendOwner(dst []byte, o service.Owner) []byte {
+func (d *driver) AppendOwner(dst []byte, o server.Owner) []byte {
 	if name, ok := d.names.queued[o.N]; ok {
 		return append(dst, name...)
 	}
 	return append(dst, d.names.owner...)
 }
 
-func (d *driver) Decide(what service.Decision) bool {
+func (d *driver) Decide(what server.Decision) bool {
 	switch what {
-	case service.AnswerBusy:
+	case server.AnswerBusy:
 		return d.full || d.names.key >= locksMax
-	case service.GrantHeldLock:
+	case server.GrantHeldLock:
 		return d.violates(DoubleGrant, d.state.Token+1)
 	}
 	return false
@@ -52,7 +52,7 @@ func (d *driver) violates(v Violation, token uint64) bool {
 	return d.o.Violation == v && token%d.o.ViolationEvery == 0
 }
 
-func (d *driver) Observe(e *service.Event) {
+func (d *driver) Observe(e *server.Event) {
 	if d.o.Observe != nil {
 		key := ""
 		if int(e.Key) < len(d.names.keys) {
@@ -61,29 +61,29 @@ func (d *driver) Observe(e *service.Event) {
 		d.o.Observe(e, key, string(d.AppendOwner(nil, e.Owner)))
 	}
 	switch e.Kind {
-	case service.EventProposed:
+	case server.EventProposed:
 		d.state.CommitNext(d.now, e.Node)
-	case service.EventQueued:
+	case server.EventQueued:
 		d.names.queued[e.Owner.N] = string(d.names.owner)
-	case service.EventGranted:
+	case server.EventGranted:
 		d.status.Granted++
 		delete(d.names.queued, e.Owner.N)
-	case service.EventDenied:
+	case server.EventDenied:
 		d.status.Denied++
 		delete(d.names.queued, e.Owner.N)
-	case service.EventDropped, service.EventLost:
+	case server.EventDropped, server.EventLost:
 		delete(d.names.queued, e.Owner.N)
-	case service.EventFreed:
+	case server.EventFreed:
 		if e.Released {
 			d.status.Released++
 		}
-	case service.EventNotFound:
+	case server.EventNotFound:
 		d.status.NotFound++
-	case service.EventHello:
+	case server.EventHello:
 		d.conns[e.Conn].hello.Stop()
-	case service.EventRefused:
-		(*Service)(d).refused(d.conns[e.Conn].net, "a wrong credential")
-	case service.EventClosed:
+	case server.EventRefused:
+		(*Server)(d).refused(d.conns[e.Conn].net, "a wrong credential")
+	case server.EventClosed:
 		d.conns[e.Conn].hello.Stop()
 		d.conns[e.Conn].ended = true
 		d.conns[e.Conn].changed.Signal()
@@ -116,11 +116,11 @@ type names struct {
 }
 
 // number returns the number of a key: its own, or that of a lock which is free.
-func (n *names) number(key []byte, locks []service.Lock) int32 {
+func (n *names) number(key []byte, locks []server.Lock) int32 {
 	if i, ok := n.numbers[string(key)]; ok {
 		return i
 	}
-	i := slices.IndexFunc(locks, func(l service.Lock) bool { return !l.Held && l.Queued == 0 })
+	i := slices.IndexFunc(locks, func(l server.Lock) bool { return !l.Held && l.Queued == 0 })
 	if i < 0 {
 		i = len(locks)
 	}

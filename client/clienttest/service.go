@@ -10,7 +10,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/wire"
 	"ticketing/sim/clock"
-	"ticketing/sim/service"
+	"ticketing/sim/server"
 )
 
 // Options describes a Service. The zero Options describe a service of one node, in memory.
@@ -31,7 +31,7 @@ type Options struct {
 
 	// Observe, if set, is called with each event of the nodes, and with the names of its key and owner. It must return
 	// at once, must not call the service, and must not keep the event.
-	Observe func(e *service.Event, key, owner string)
+	Observe func(e *server.Event, key, owner string)
 
 	// Violation is a promise that the service breaks at each token that ViolationEvery divides; default 20.
 	Violation      Violation
@@ -52,8 +52,8 @@ const (
 	queueMax = 1 << 16 // queued acquires; another one is Busy
 )
 
-// Service is a running service. It is safe for concurrent use.
-type Service struct {
+// Server is a running service. It is safe for concurrent use.
+type Server struct {
 	Addrs   []string // the nodes, as clients know them
 	Network *Network // through which ClientOptions connects clients
 
@@ -64,7 +64,7 @@ type Service struct {
 	running   sync.WaitGroup
 
 	mu     sync.Mutex
-	state  service.Service
+	state  server.Server
 	now    clock.Time          // since began, when the mutex was locked
 	armed  clock.Time          // not after the first lease or wait ends
 	conns  [connsMax]*nodeConn // by their places among the sessions
@@ -86,10 +86,10 @@ type Status struct {
 
 // New starts a service whose node 0 leads. Like httptest.NewServer it panics if it cannot listen. It panics on wrong
 // options, too.
-func New(o Options) *Service {
+func New(o Options) *Server {
 	o.Credential, o.LeaseMax = cmp.Or(o.Credential, "credential"), cmp.Or(o.LeaseMax, time.Minute)
 	o.Nodes, o.ViolationEvery = cmp.Or(o.Nodes, 1), cmp.Or(o.ViolationEvery, 20)
-	s := &Service{o: o, began: time.Now(), armed: clock.Never}
+	s := &Server{o: o, began: time.Now(), armed: clock.Never}
 	s.names.numbers, s.names.queued = map[string]int32{}, map[uint64]string{}
 	s.listen()
 	err, lease := wire.CheckCredential(o.Credential), o.LeaseMax/time.Millisecond
@@ -98,7 +98,7 @@ func New(o Options) *Service {
 			len(s.listeners), len(s.Addrs), o.LeaseMax, err))
 	}
 	s.state.Driver = (*driver)(s)
-	s.state.Reset(&service.Options{Addrs: s.Addrs, Credential: o.Credential, Conns: connsMax, ProposalsMax: 1,
+	s.state.Reset(&server.Options{Addrs: s.Addrs, Credential: o.Credential, Conns: connsMax, ProposalsMax: 1,
 		QueueMax: queueMax, WaitersMax: queueMax, LeaseCap: uint32(lease),
 		QueueDies: true, QueueLost: true, LeaseRestarts: true})
 	s.timer = time.AfterFunc(time.Hour, func() {
@@ -114,7 +114,7 @@ func New(o Options) *Service {
 }
 
 // listen makes the network, and the listeners and addresses that are not given.
-func (s *Service) listen() {
+func (s *Server) listen() {
 	s.Network, s.listeners, s.Addrs = NewNetwork(nil), s.o.Listeners, s.o.Addrs
 	if s.o.TCP || s.listeners != nil {
 		s.Network = NewNetwork(DialTCP)
@@ -137,13 +137,13 @@ func (s *Service) listen() {
 
 // ClientOptions returns what client.New needs to connect to the service. Its Grace is long, so that a busy machine
 // makes no request Indeterminate.
-func (s *Service) ClientOptions() client.Options {
+func (s *Server) ClientOptions() client.Options {
 	return client.Options{Addrs: s.Addrs, Credential: s.o.Credential, Dial: s.Network.Dial, Grace: 10 * time.Second}
 }
 
 // SetLeader makes a node the leader, or none with -1. The old leader sends its clients away. All leases start again
 // in full, and queued acquires are lost. It panics if there is no such node.
-func (s *Service) SetLeader(node int) {
+func (s *Server) SetLeader(node int) {
 	s.lock()
 	defer s.unlock()
 	old, leader := s.state.Leader, int16(node)
@@ -164,13 +164,13 @@ func (s *Service) SetLeader(node int) {
 }
 
 // SetFull makes the service answer Busy to every acquire, or ends that.
-func (s *Service) SetFull(full bool) {
+func (s *Server) SetFull(full bool) {
 	s.lock()
 	defer s.unlock()
 	s.full = full
 }
 
-func (s *Service) Status() Status {
+func (s *Server) Status() Status {
 	s.lock()
 	defer s.unlock()
 	n := s.status
@@ -184,7 +184,7 @@ func (s *Service) Status() Status {
 }
 
 // lock locks the mutex, and ends the leases and waits that are over.
-func (s *Service) lock() {
+func (s *Server) lock() {
 	s.mu.Lock()
 	s.now = clock.Time(time.Since(s.began))
 	for s.now >= s.armed && s.state.Leader >= 0 && s.state.Expired(s.now) > 0 {
@@ -193,7 +193,7 @@ func (s *Service) lock() {
 }
 
 // unlock sets the timer and unlocks the mutex. A timer that fires for a lease that was released meanwhile does no harm.
-func (s *Service) unlock() {
+func (s *Server) unlock() {
 	if at := s.state.Deadline(); at < s.armed && !s.closed {
 		s.armed = at
 		s.timer.Reset(time.Duration(at - s.now))
@@ -202,7 +202,7 @@ func (s *Service) unlock() {
 }
 
 // Close ends the service, and returns when no connection and no goroutine of it is left.
-func (s *Service) Close() {
+func (s *Server) Close() {
 	s.mu.Lock()
 	s.closed = true
 	s.timer.Stop()

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/sim/spec"
+	"ticketing/sim/simtest"
 )
 
 // failing panics where a test would fail.
@@ -16,7 +16,7 @@ type failing struct{}
 func (failing) Errorf(string, ...any) {}
 func (failing) FailNow()              { panic("the story fails") }
 
-func specification(o demux.Options) (demux.Core, error) { return spec.New(o) }
+func specification(o demux.Options) (demux.Core, error) { return simtest.NewReference(o) }
 
 func TestMistakesInStoriesFail(t *testing.T) {
 	at := func(instant, input string) *datadriven.TestData {

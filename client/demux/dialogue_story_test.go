@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/sim/spec"
+	"ticketing/sim/simtest"
 )
 
 // story is a dialogue that is being run: a text file of inputs and of the effects that they cause. People read it as
@@ -42,7 +42,7 @@ import (
 type story struct {
 	t      require.TestingT
 	new    func(demux.Options) (demux.Core, error)
-	pair   *spec.Pair
+	pair   *simtest.Lockstep
 	addrs  []string
 	now    demux.Time
 	writes map[demux.Generation][]byte // the last write of each connection
@@ -98,15 +98,15 @@ func (s *story) begin(a *arguments) {
 	o := a.options()
 	client, err := s.new(o)
 	require.NoError(s.t, err, a.line)
-	specification, err := spec.New(o)
+	specification, err := simtest.NewReference(o)
 	require.NoError(s.t, err, a.line)
-	s.pair, s.addrs = spec.NewPair(client, specification), o.Addrs
+	s.pair, s.addrs = simtest.NewLockstep(client, specification), o.Addrs
 }
 
 // feed takes a step and prints its effects.
 func (s *story) feed(in *demux.Input) {
 	effects := slices.Clone(s.pair.Step(s.now, in))
-	if d := s.pair.Difference(); d != nil {
+	if d := s.pair.Divergence(); d != nil {
 		require.Fail(s.t, "the client does not follow the specification", d.String())
 	}
 	slices.SortStableFunc(effects, func(a, b demux.Effect) int {
@@ -125,7 +125,7 @@ func (s *story) feed(in *demux.Input) {
 		if e.Kind == demux.EffectWrite {
 			s.writes[e.Gen] = slices.Clone(e.Data)
 		}
-		s.print(shorten(spec.FormatEffect(e, s.addrs)))
+		s.print(shorten(simtest.FormatEffect(e, s.addrs)))
 	}
 }
 

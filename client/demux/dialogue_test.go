@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/sim/spec"
+	"ticketing/model/rule"
 )
 
 const dialogues = "testdata/dialogues"
@@ -24,7 +24,7 @@ func TestDialogues(t *testing.T) {
 
 // Each rule has a dialogue of its name.
 func TestRulesHaveDialogues(t *testing.T) {
-	for _, r := range spec.Rules {
+	for _, r := range rule.All {
 		require.FileExists(t, filepath.Join(dialogues, r.ID))
 	}
 }

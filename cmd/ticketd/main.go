@@ -106,7 +106,7 @@ func (p printer) print(format string, args ...any) {
 	}
 }
 
-func serveCommands(service *clienttest.Service, stdin io.Reader, out printer) {
+func serveCommands(service *clienttest.Server, stdin io.Reader, out printer) {
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	for {
 		line, more, err := in.ReadLine()
@@ -187,7 +187,7 @@ func (c *cli) listen() ([]net.Listener, error) {
 	return listeners, nil
 }
 
-func execute(service *clienttest.Service, line string) string {
+func execute(service *clienttest.Server, line string) string {
 	words := strings.Fields(line)
 	switch {
 	case line == "status":

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker/blackbox"
+	"ticketing/checker"
 	"ticketing/model"
-	"ticketing/seeds"
-	"ticketing/seeds/sweep"
+	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
 )
 
 type checkCmd struct {
@@ -26,7 +26,7 @@ type checkCmd struct {
 }
 
 func (c *checkCmd) Run(t *tool) error {
-	judge := blackbox.NewJudge()
+	judge := checker.New()
 	if judge.Budget = c.Budget; c.Budget < 1 {
 		return fmt.Errorf("--budget: %d is below 1", c.Budget)
 	}
@@ -35,7 +35,7 @@ func (c *checkCmd) Run(t *tool) error {
 	}
 	var all error
 	for i, name := range c.Files {
-		var v blackbox.Result
+		var v checker.Result
 		var err error
 		judged, p := make(chan struct{}), t.begin(work{unit: "bytes"})
 		go func() {
@@ -51,7 +51,7 @@ func (c *checkCmd) Run(t *tool) error {
 			return errors.Join(all,
 				fmt.Errorf("%w: %d of %d files were not judged", context.Cause(t.ctx), left, len(c.Files)))
 		}
-		if c.JSON || v.Verdict != blackbox.Invalid {
+		if c.JSON || v.Verdict != checker.Invalid {
 			c.print(t, name, &v)
 		}
 		all = errors.Join(all, exitOfVerdict(name, &v), err)
@@ -60,7 +60,7 @@ func (c *checkCmd) Run(t *tool) error {
 }
 
 // judgeFile reads and judges one history. The error is about the page.
-func (c *checkCmd) judgeFile(judge *blackbox.Judge, name string, in io.Reader, p *progress) (blackbox.Result, error) {
+func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, p *progress) (checker.Result, error) {
 	if name != "-" {
 		f, err := os.Open(name)
 		if path := (*fs.PathError)(nil); errors.As(err, &path) {
@@ -78,18 +78,18 @@ func (c *checkCmd) judgeFile(judge *blackbox.Judge, name string, in io.Reader, p
 		return invalid(err), nil
 	}
 	v := judgeHistory(judge, h)
-	if c.HTML == "" || v.Verdict == blackbox.Invalid {
+	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	err = seeds.RenderFile(c.HTML, func(w io.Writer) error { return judge.Draw(w, h) })
-	if errors.Is(err, blackbox.ErrNothing) {
+	err = replay.RenderFile(c.HTML, func(w io.Writer) error { return judge.Visualize(w, h) })
+	if errors.Is(err, checker.ErrNothing) {
 		err = exitWith(statusUndecided, "--html: %v", err)
 	}
 	return v, err
 }
 
-func invalid(err error) blackbox.Result {
-	return blackbox.Result{Verdict: blackbox.Invalid, Facts: []string{strings.TrimPrefix(err.Error(), "model: ")}}
+func invalid(err error) checker.Result {
+	return checker.Result{Verdict: checker.Invalid, Evidence: []string{strings.TrimPrefix(err.Error(), "model: ")}}
 }
 
 // readHistory reads a history. Verdicts quote its lines if it comes from a file.
@@ -109,10 +109,10 @@ func readHistory(read func(io.Reader) (*model.History, error), in io.Reader, p *
 }
 
 // judgeHistory judges a history. One in which nothing can be contradicted is inconclusive.
-func judgeHistory(judge *blackbox.Judge, h *model.History) blackbox.Result {
+func judgeHistory(judge *checker.Checker, h *model.History) checker.Result {
 	v := judge.Check(h)
-	if v.Verdict == blackbox.Pass && v.Grants == 0 {
-		v.Verdict, v.Facts = blackbox.Inconclusive, []string{fmt.Sprintf("nothing could be judged: there is no grant, "+
+	if v.Verdict == checker.Pass && v.Grants == 0 {
+		v.Verdict, v.Evidence = checker.Unknown, []string{fmt.Sprintf("nothing could be judged: there is no grant, "+
 			"all are tainted, or clocks with a drift of %d ppm and an uncertainty of %d ns explain whatever happens",
 			h.Header.DriftPPM, h.Header.UncertaintyNanos)}
 	}
@@ -120,26 +120,26 @@ func judgeHistory(judge *blackbox.Judge, h *model.History) blackbox.Result {
 }
 
 // exitOfVerdict returns the error with which a command ends after a verdict.
-func exitOfVerdict(name string, v *blackbox.Result) error {
+func exitOfVerdict(name string, v *checker.Result) error {
 	switch {
-	case v.Verdict == blackbox.Violation:
+	case v.Verdict == checker.Violation:
 		return exitWith(statusViolation, "%s: %s is violated", name, v.Property)
-	case v.Verdict == blackbox.Disagreement:
+	case v.Verdict == checker.InternalError:
 		return exitWith(statusTool, "%s: the judges disagree", name)
-	case v.Verdict == blackbox.Inconclusive:
-		return exitWith(statusUndecided, "%s: %s", name, v.Facts[0])
-	case v.Verdict == blackbox.Invalid:
-		return exitWith(statusUsage, "%s: %s", name, v.Facts[0])
+	case v.Verdict == checker.Unknown:
+		return exitWith(statusUndecided, "%s: %s", name, v.Evidence[0])
+	case v.Verdict == checker.Invalid:
+		return exitWith(statusUsage, "%s: %s", name, v.Evidence[0])
 	}
 	return nil
 }
 
 // print writes a verdict at once: the next file may take long. tool.run reports a write error.
-func (c *checkCmd) print(t *tool, name string, v *blackbox.Result) {
+func (c *checkCmd) print(t *tool, name string, v *checker.Result) {
 	if c.JSON {
 		t.encode(struct {
 			File string `json:"file"`
-			*blackbox.Result
+			*checker.Result
 		}{name, v})
 	} else {
 		var format []string
@@ -152,7 +152,7 @@ func (c *checkCmd) print(t *tool, name string, v *blackbox.Result) {
 }
 
 // printVerdict prints the verdict on a file, or on a live run that has none.
-func printVerdict(w io.Writer, name string, v *blackbox.Result, format ...string) {
+func printVerdict(w io.Writer, name string, v *checker.Result, format ...string) {
 	fmt.Fprintf(w, "%s: %v; %d operations, %d grants\n", cmp.Or(name, "live"), v.Verdict, v.Ops, v.Grants)
 	for _, f := range v.Violations {
 		where, count := "key "+f.Key, "once, at"
@@ -163,12 +163,12 @@ func printVerdict(w io.Writer, name string, v *blackbox.Result, format ...string
 			count = fmt.Sprintf("%d times, first at", f.Count)
 		}
 		fmt.Fprintf(w, "  %s on %s %s %v\n", f.Property, where, count, time.Duration(f.At))
-		printFacts(w, f.Facts)
+		printFacts(w, f.Evidence)
 	}
-	if v.Verdict != blackbox.Violation {
-		printFacts(w, v.Facts)
+	if v.Verdict != checker.Violation {
+		printFacts(w, v.Evidence)
 	}
-	if v.Verdict != blackbox.Pass && name != "" {
+	if v.Verdict != checker.Pass && name != "" {
 		fmt.Fprintf(w, "%s\n", sweep.Command(append([]string{"check", name}, format...)...))
 	}
 }

@@ -9,15 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker"
-	"ticketing/checker/audit"
-	"ticketing/seeds"
-	"ticketing/seeds/story"
-	"ticketing/seeds/sweep"
+	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/explore"
-	"ticketing/sim/scenario"
+	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 type exploreCmd struct {
@@ -43,11 +41,11 @@ func (c *exploreCmd) Run(t *tool) error {
 }
 
 // scopes are those to explore, or what is wrong with the flags.
-func (c *exploreCmd) scopes() ([]*scenario.Scenario, error) {
-	var all []*scenario.Scenario
+func (c *exploreCmd) scopes() ([]*explore.Scope, error) {
+	var all []*explore.Scope
 	var names []string
-	for i := range scenario.Scopes {
-		s := &scenario.Scopes[i]
+	for i := range explore.Scopes {
+		s := &explore.Scopes[i]
 		names = append(names, s.Name)
 		if c.Scope == "" || c.Scope == s.Name {
 			all = append(all, s)
@@ -63,7 +61,7 @@ func (c *exploreCmd) scopes() ([]*scenario.Scenario, error) {
 	case c.Record != "" && c.Scope == "":
 		return nil, errors.New("--record: needs --scope")
 	case c.Record != "":
-		if err := seeds.CheckNew(c.Record); err != nil {
+		if err := replay.CheckNew(c.Record); err != nil {
 			return nil, fmt.Errorf("--record: %w", err)
 		}
 	}
@@ -81,13 +79,13 @@ type exploration struct {
 }
 
 // explore visits one scope and prints the result.
-func (c *exploreCmd) explore(t *tool, s *scenario.Scenario) error {
+func (c *exploreCmd) explore(t *tool, s *explore.Scope) error {
 	p, begin := s.Draw(&choice.Replay{}), time.Now()
 	shown := t.begin(work{unit: "states of " + s.Name})
-	newWorld := func() *sim.World { return checker.NewWorld(t.newCore) }
+	newWorld := func() *sim.Cluster { return sim.NewCluster(t.newCore) }
 	x := exploration{Scope: s.Name, Report: explore.Run(newWorld, &p, explore.Options{
 		StatesMax: c.MaxStates, DepthMax: c.MaxDepth,
-		Panicked: checker.PanicOf,
+		Panicked: sim.PanicOf,
 		Stop: func(states int) bool {
 			shown.update(uint64(states), 0, "") // how many there are is not known
 			return t.ctx.Err() != nil
@@ -114,30 +112,30 @@ func (c *exploreCmd) explore(t *tool, s *scenario.Scenario) error {
 // violation runs the path to a violation as an ordinary world, which must fail in the same way, and records it.
 func (c *exploreCmd) violation(t *tool, x *exploration) error {
 	v := x.Violation
-	found := &seeds.Case{
-		Scenario: x.Scope, Verdict: checker.Violation, Property: v.Property, Step: v.Step, Picks: v.Picks,
+	found := &replay.File{
+		Scenario: x.Scope, Verdict: sim.Violation, Property: v.Property, Step: v.Step, Draws: v.Draws,
 	}
-	if strings.HasPrefix(v.Property, audit.AssumptionPrefix) {
-		found.Verdict = checker.Assumption
+	if strings.HasPrefix(v.Property, invariant.AssumptionPrefix) {
+		found.Verdict = sim.Assumption
 	}
 	failed := verdictError(found.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, found.Verdict, v.Property))
-	if v.Property == explore.Round {
+	if v.Property == explore.Livelock {
 		return failed // such a path has no end: it is no run
 	}
 	session := sweep.NewSession(t.newRunner)
-	_, res, diverged := found.Replay(session, checker.Config{StepsMax: v.Step + 1})
+	_, res, diverged := found.Replay(session, sim.Config{StepsMax: v.Step + 1})
 	if diverged != nil || !found.Expects(res) {
 		return exitWith(statusTool, "%s: the search found a violation of %s, but its path ends with %v %s",
 			x.Scope, v.Property, res.Verdict, res.Property)
 	}
-	x.Story = story.Of(session, found).Text() + sweep.Contradiction(&res)
-	x.Command = sweep.Command("explore", "--scope", x.Scope, "--record", x.Scope+".case")
+	x.Story = timeline.Of(session, found).Text() + sweep.Contradiction(&res)
+	x.Command = sweep.Command("explore", "--scope", x.Scope, "--record", x.Scope+".replay")
 	if c.Record == "" {
 		return failed
 	}
-	found.Build, found.Prose = checker.Fingerprint(), x.Story
+	found.Build, found.Comment = sim.Fingerprint(), x.Story
 	x.Command = sweep.Command("run", c.Record)
-	return errors.Join(failed, seeds.WriteFile(c.Record, found.Text()))
+	return errors.Join(failed, replay.WriteFile(c.Record, found.Text()))
 }
 
 func (x *exploration) reason() string {

@@ -3,10 +3,10 @@ package main
 import (
 	"fmt"
 
-	"ticketing/checker"
-	"ticketing/seeds"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
 	"ticketing/sim/fullclient"
+	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
 )
 
 // loadFullClient compiles the whole client, for worlds that run it.
@@ -14,15 +14,15 @@ func (t *tool) loadFullClient() error {
 	p := t.begin(work{unit: "compiling the client: the first time takes half a minute"})
 	defer p.end()
 	if _, err := fullclient.Load(); err != nil {
-		return fmt.Errorf("--scenario %s: %w", checker.FullClient, err)
+		return fmt.Errorf("--scenario %s: %w", sim.FullClient, err)
 	}
 	return nil
 }
 
 // runFullClient runs a seed or a case of the whole client.
-func (c *runCmd) runFullClient(t *tool, seed uint64, old *seeds.Case) error {
+func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 	if (*c != runCmd{World: c.World, Scenario: c.Scenario, Trace: c.Trace, JSON: c.JSON, Record: c.Record}) {
-		return fmt.Errorf("%s: only --trace, --json and --record go with it", checker.FullClient)
+		return fmt.Errorf("%s: only --trace, --json and --record go with it", sim.FullClient)
 	}
 	if err := t.loadFullClient(); err != nil {
 		return err
@@ -32,21 +32,21 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *seeds.Case) error {
 	}
 	res, report := fullclient.NewRunner().Run(seed)
 	if c.Record != "" {
-		recorded := seeds.Case{Scenario: res.Scenario, Seed: seed, Build: fullclient.Build(), Verdict: res.Verdict,
-			Property: res.Property, Fact: res.Fact(), Step: res.Step, Prose: sweep.Contradiction(&res)}
-		if err := seeds.ReplaceFile(c.Record, recorded.Text()); err != nil {
+		recorded := replay.File{Scenario: res.Scenario, Seed: seed, Build: fullclient.Build(), Verdict: res.Verdict,
+			Property: res.Property, Symptom: res.Symptom(), Step: res.Step, Comment: sweep.Contradiction(&res)}
+		if err := replay.ReplaceFile(c.Record, recorded.Text()); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
 	if c.JSON {
 		t.encode(&res)
 	} else {
-		if c.Trace || res.Verdict != checker.Pass {
+		if c.Trace || res.Verdict != sim.Pass {
 			fullclient.WriteStory(t.out, report, c.Trace)
 		}
 		fmt.Fprintf(t.out, "%v: %d steps, %d operations, hash %v\n", res.Verdict, res.Steps, res.Ops, res.Hash)
 	}
-	if res.Verdict != checker.Pass {
+	if res.Verdict != sim.Pass {
 		return exitWith(statusViolation, "%s", sweep.Contradiction(&res))
 	}
 	return nil

@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker/blackbox"
+	"ticketing/checker"
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/model"
-	"ticketing/seeds"
+	"ticketing/sim/replay"
 )
 
 // liveCmd makes callers use a running service, and judges the history that they saw.
@@ -105,7 +105,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	}
 	o.Credential = os.Getenv("TICKETSIM_CREDENTIAL")
 	if c.CredentialFile != "" {
-		text, err := seeds.ReadFile(c.CredentialFile, fileMax)
+		text, err := replay.ReadFile(c.CredentialFile, fileMax)
 		if err != nil {
 			return o, fmt.Errorf("--credential-file: %w", err)
 		}
@@ -119,7 +119,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		o.TLS = &tls.Config{}
 	}
 	if c.CA != "" {
-		text, err := seeds.ReadFile(c.CA, fileMax)
+		text, err := replay.ReadFile(c.CA, fileMax)
 		if err != nil {
 			return o, fmt.Errorf("--ca: %w", err)
 		}
@@ -139,10 +139,10 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 
 func (c *liveCmd) judge(t *tool, h *model.History, r *liveRun) error {
 	p := t.begin(work{unit: "judging the history"})
-	v := judgeHistory(blackbox.NewJudge(), h)
+	v := judgeHistory(checker.New(), h)
 	p.end()
-	if v.Verdict == blackbox.Invalid {
-		return exitWith(statusTool, "live: the recorded history is wrong: %s", v.Facts[0])
+	if v.Verdict == checker.Invalid {
+		return exitWith(statusTool, "live: the recorded history is wrong: %s", v.Evidence[0])
 	}
 	outcomes := map[string]int{}
 	for i := range h.Ops {
@@ -151,7 +151,7 @@ func (c *liveCmd) judge(t *tool, h *model.History, r *liveRun) error {
 	if c.JSON {
 		t.encode(struct {
 			File string `json:"file"`
-			*blackbox.Result
+			*checker.Result
 			Outcomes map[string]int `json:"outcomes"`
 		}{c.Out, &v, outcomes})
 	} else {

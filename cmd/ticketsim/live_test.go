@@ -22,7 +22,7 @@ import (
 )
 
 // runLive runs callers against a service. It returns the status and what was printed.
-func runLive(service *clienttest.Service, args ...string) (status, string) {
+func runLive(service *clienttest.Server, args ...string) (status, string) {
 	var output bytes.Buffer
 	args = append([]string{"live", "--addr", strings.Join(service.Addrs, ","), "--for", "10m", "--ops", "200"}, args...)
 	s := testTool(&output, &output).run(args)
@@ -39,7 +39,7 @@ func TestLive(t *testing.T) {
 	defer early.Close()
 	file := filepath.Join(t.TempDir(), "history")
 	for _, c := range []struct {
-		service *clienttest.Service
+		service *clienttest.Server
 		args    string
 		status  status
 		says    string

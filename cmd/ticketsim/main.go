@@ -25,7 +25,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/sim"
 )
@@ -60,7 +59,7 @@ type tool struct {
 
 	// 0 except in tests: seeds of a chunk, and what tells a program with a client that is wrong from one that is right.
 	chunkSeeds uint64
-	program    checker.Hash
+	program    sim.Hash
 }
 
 func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
@@ -75,7 +74,7 @@ func newTool(newCore sim.NewCore) *tool {
 
 func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func (t *tool) newRunner() *checker.Runner { return checker.NewRunnerOf(t.newCore) }
+func (t *tool) newRunner() *sim.Runner { return sim.NewRunnerOf(t.newCore) }
 
 // run runs a command line. The reason for a status other than 0 is the last line on stderr.
 func (t *tool) run(args []string) status {

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/seeds/mutants"
+	"ticketing/cmd/internal/mutants"
 )
 
 type mutantsCmd struct {
@@ -38,7 +38,7 @@ func (c *mutantsCmd) Run(t *tool) error {
 	var s mutantsSummary
 	p := t.begin(work{unit: "bugs"})
 	p.update(0, 1, "building")
-	o := mutants.Options{Dir: c.Dir, Only: c.Only, Generic: c.Generic, Ranges: c.Ranges, Worlds: c.Worlds, Jobs: c.Jobs}
+	o := mutants.Options{Dir: c.Dir, Only: c.Only, Generic: c.Generic, Ranges: c.Ranges, Seeds: c.Worlds, Jobs: c.Jobs}
 	err := mutants.Run(t.ctx, o, func(r mutants.Result, total int) {
 		s.add(r)
 		p.update(uint64(len(s.bugs)), uint64(total), fmt.Sprintf("%d survived", s.survived))
@@ -71,7 +71,7 @@ func (s *mutantsSummary) add(r mutants.Result) {
 	switch {
 	case r.Err != nil:
 		s.failed++
-	case !r.Noticed:
+	case !r.Killed:
 		s.survived++
 	}
 }
@@ -95,7 +95,7 @@ func (s *mutantsSummary) print(w io.Writer, all bool) {
 	fmt.Fprintf(w, "%d bugs: %d noticed, %d survived, %d could not be tried\n",
 		len(s.bugs), len(s.bugs)-s.survived-s.failed, s.survived, s.failed)
 	slices.SortStableFunc(s.bugs, func(a, b mutants.Result) int {
-		return cmp.Or(-cmp.Compare(hardness(&a), hardness(&b)), -cmp.Compare(a.Worlds, b.Worlds))
+		return cmp.Or(-cmp.Compare(hardness(&a), hardness(&b)), -cmp.Compare(a.Seeds, b.Seeds))
 	})
 	fmt.Fprintf(w, "%7s %6s %7s %6s  %s\n", "worlds", "cpu s", "worst", "cpu s", "bug and what noticed it")
 	for i, r := range s.bugs {
@@ -107,7 +107,7 @@ func (s *mutantsSummary) print(w io.Writer, all bool) {
 		switch {
 		case r.Err != nil:
 			by = "ERROR: " + r.Err.Error()
-		case !r.Noticed:
+		case !r.Killed:
 			by = "SURVIVED, although it breaks " + cmp.Or(r.Rule, "the client")
 		case r.Scenario != "":
 			by += fmt.Sprintf(", %s seed %d", r.Scenario, r.Seed)
@@ -115,7 +115,7 @@ func (s *mutantsSummary) print(w io.Writer, all bool) {
 				by += fmt.Sprintf(", NAMES %s instead of %s", r.Names, r.Rule)
 			}
 		}
-		fmt.Fprintf(w, "%7d %6.2f %7d %6.2f  %s: %s\n", r.Worlds, r.CPU.Seconds(), r.Worst.Worlds,
+		fmt.Fprintf(w, "%7d %6.2f %7d %6.2f  %s: %s\n", r.Seeds, r.CPU.Seconds(), r.Worst.Seeds,
 			r.Worst.CPU.Seconds(), r.Name, by)
 	}
 }
@@ -124,7 +124,7 @@ func hardness(r *mutants.Result) int {
 	switch {
 	case r.Err != nil:
 		return 2
-	case !r.Noticed:
+	case !r.Killed:
 		return 1
 	}
 	return 0

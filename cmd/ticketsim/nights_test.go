@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/seeds/sweep"
+	"ticketing/sim/sweep"
 )
 
 // smallChunks is the environment variable that makes ticketbad sweep in chunks of so many seeds.
@@ -30,8 +30,8 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total, texts []string
 	files := []string{filepath.Join(dirs[0], "summary.md")}
 	for i := range total.Findings {
 		f := &total.Findings[i]
-		files = append(files, f.Case)
-		f.Case = filepath.Base(f.Case)
+		files = append(files, f.ReplayFile)
+		f.ReplayFile = filepath.Base(f.ReplayFile)
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)

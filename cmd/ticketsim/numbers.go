@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/seeds/sweep"
+	"ticketing/sim/sweep"
 )
 
 // numbers lets kong read each number as sweep.ParseNumber does.

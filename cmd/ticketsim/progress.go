@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/seeds/sweep"
+	"ticketing/sim/sweep"
 )
 
 // When a progress is shown. On a terminal it changes all the time; elsewhere there are few lines, the longer it takes

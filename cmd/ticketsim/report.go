@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ticketing/seeds"
-	"ticketing/seeds/page"
-	"ticketing/seeds/sweep"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
 )
 
 // reportCmd adds up the results of sweeps. If a directory has results of several builds, those of the last one count.
@@ -30,7 +30,7 @@ var reportFiles = []struct {
 	{"summary.md", (*sweep.Report).WriteSummary},
 	{"junit.xml", (*sweep.Report).WriteJUnit},
 	{"findings.json", (*sweep.Report).WriteJSON},
-	{"report.html", page.WriteNight},
+	{"report.html", report.WriteNight},
 }
 
 func (c *reportCmd) Run(t *tool) error {
@@ -64,7 +64,7 @@ func (c *reportCmd) Run(t *tool) error {
 	if c.Counters && !c.JSON {
 		for _, total := range r.Totals {
 			fmt.Fprintf(t.out, "\n%s:\n", total.Scenario)
-			printCounters(t.out, total.Counters)
+			printCounters(t.out, total.Probes)
 		}
 	}
 	return errors.Join(err, c.write(t, r))
@@ -111,7 +111,7 @@ func (c *reportCmd) write(t *tool, r *sweep.Report) error {
 	}
 	for _, file := range reportFiles {
 		render := func(w io.Writer) error { return file.write(r, w) }
-		if err := seeds.RenderFile(filepath.Join(dir, file.name), render); err != nil {
+		if err := replay.RenderFile(filepath.Join(dir, file.name), render); err != nil {
 			return fmt.Errorf("the report cannot be written: %w. Choose a directory with --out", err)
 		}
 	}

@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"os"
 
-	"ticketing/checker"
-	"ticketing/seeds"
-	"ticketing/seeds/story"
-	"ticketing/seeds/sweep"
 	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 type runCmd struct {
@@ -24,8 +23,7 @@ type runCmd struct {
 	Record   string `placeholder:"FILE" help:"Write the run, shrunk or not, as a new case."`
 	Bisect   bool   `help:"End as git bisect run wants it: 0 the case passes, 1 it still fails, 125 it does not apply."`
 	HTML     string `name:"html" placeholder:"FILE" help:"Write a page that explains the run, in pictures."`
-	JSON     bool   `name:"json" help:"Print the run as JSON lines (go doc ./seeds/story), or an object for each case."`
-	Perfetto string `placeholder:"FILE" help:"Write the run for the viewer ui.perfetto.dev."`
+	JSON     bool   `name:"json" help:"Print the run as JSON lines (go doc ./sim/report/timeline), or an object for each case."`
 }
 
 func (c *runCmd) Run(t *tool) error {
@@ -45,13 +43,13 @@ func (c *runCmd) Run(t *tool) error {
 
 func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
-		if err := seeds.CheckNew(c.Record); err != nil {
+		if err := replay.CheckNew(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
-	if seed, err := sweep.ParseNumber(c.World); err == nil && c.Scenario == checker.FullClient {
+	if seed, err := sweep.ParseNumber(c.World); err == nil && c.Scenario == sim.FullClient {
 		return c.runFullClient(t, seed, nil)
-	} else if old, err := seeds.Load(c.World); err == nil && old.Scenario == checker.FullClient {
+	} else if old, err := replay.Load(c.World); err == nil && old.Scenario == sim.FullClient {
 		return c.runFullClient(t, old.Seed, old)
 	}
 	s := sweep.NewSession(t.newRunner)
@@ -77,12 +75,12 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	c.replay(s, world, r)
 	err = stateError(&r.Replayed)
 	switch {
-	case c.Why && r.Result.Property == checker.Endless:
+	case c.Why && r.Result.Property == sim.Hang:
 		err = errors.Join(err, errors.New("--why: the step that does not end is the cause"))
 	case c.Why && r.State.Fails():
 		p := t.begin(work{unit: "worlds that begin alike", atMost: true})
 		s.Progress = p.track
-		r.story.Odds = s.FindCause(t.ctx, r.Case)
+		r.story.Estimates = s.FindCause(t.ctx, r.Replayed.File)
 		p.end()
 	case c.Why:
 		err = errors.Join(err, errors.New("--why: the run does not fail"))
@@ -94,11 +92,6 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
 		err = errors.Join(err, r.record(s, c.Record))
 	}
-	if c.Perfetto != "" {
-		if failed := seeds.RenderFile(c.Perfetto, r.story.WritePerfetto); failed != nil {
-			err = errors.Join(err, fmt.Errorf("--perfetto: %w", failed))
-		}
-	}
 	if c.JSON {
 		return errors.Join(err, r.write(t.out))
 	}
@@ -107,7 +100,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 }
 
 // load returns the case of a file, or makes one of a seed.
-func (c *runCmd) load(s *sweep.Session, r *runReport) (*seeds.Case, error) {
+func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
 	seed, notSeed := sweep.ParseNumber(c.World)
 	if notSeed == nil && c.Bisect {
 		return nil, errors.New("--bisect: a seed means another world in another build. Record a case")
@@ -117,11 +110,11 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*seeds.Case, error) {
 			return nil, errors.New("--scenario: a case has its own")
 		}
 		r.File, r.Command = c.World, sweep.Command("run", c.World)
-		if seeds.IsLine(c.World) {
+		if replay.IsLine(c.World) {
 			r.File = "the case"
-			return seeds.ParseLine(c.World)
+			return replay.ParseLine(c.World)
 		}
-		world, err := seeds.Load(c.World)
+		world, err := replay.Load(c.World)
 		if err != nil {
 			err = fmt.Errorf("%s is no seed (a number below 2^64) and no case: %w", c.World, err)
 		}
@@ -131,11 +124,11 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*seeds.Case, error) {
 	if err != nil {
 		return nil, err
 	}
-	world, res, err := seeds.Record(s, seed, checker.Config{Scenario: scenario})
+	world, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
 	if err != nil {
 		return nil, err
 	}
-	if again := s.Repeat(res); again.Property != res.Property {
+	if again := s.CheckDeterminism(res); again.Property != res.Property {
 		return nil, exitWith(statusTool, "%s", sweep.Contradiction(&again))
 	}
 	r.Command = sweep.SeedCommand(&res)
@@ -143,23 +136,23 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*seeds.Case, error) {
 }
 
 // replay runs the world as the flags say.
-func (c *runCmd) replay(s *sweep.Session, world *seeds.Case, r *runReport) {
+func (c *runCmd) replay(s *sweep.Session, world *replay.File, r *runReport) {
 	var dump bytes.Buffer
-	var config checker.Config
+	var config sim.Config
 	if c.At != nil {
-		config.Step = func(w *sim.World) {
+		config.Step = func(w *sim.Cluster) {
 			if w.Steps() == *c.At {
 				w.Dump(&dump)
 			}
 		}
 	}
-	recorder := story.NewRecorder()
+	recorder := timeline.NewRecorder()
 	r.Replayed = s.Replay(world, recorder.Config(config))
-	r.story, r.dump = recorder.Story(&r.Result), dump.String()
+	r.story, r.dump = recorder.Timeline(&r.Result), dump.String()
 	switch {
 	case c.Trace:
-		r.shown = r.story.Select(func(*story.Event) bool { return true })
+		r.shown = r.story.Select(func(*timeline.Event) bool { return true })
 	case r.State.Fails() && !c.Why:
-		r.shown = r.story.Select(func(e *story.Event) bool { return e.Led })
+		r.shown = r.story.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
 }

@@ -7,19 +7,19 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"ticketing/checker"
-	"ticketing/seeds"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
 )
 
 // notRead is the state of a file that is no case.
-const notRead sweep.CaseState = "not read"
+const notRead sweep.ReplayState = "not read"
 
 // runDirectory runs every case in a directory and below it, and prints what became of it.
 func (c *runCmd) runDirectory(t *tool) error {
 	var files []string
 	err := filepath.WalkDir(c.World, func(file string, _ fs.DirEntry, err error) error {
-		if filepath.Ext(file) == ".case" {
+		if filepath.Ext(file) == ".replay" {
 			files = append(files, file)
 		}
 		return err
@@ -28,11 +28,11 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	if len(files) == 0 {
-		return exitWith(statusUndecided, "%s has no files *.case", c.World)
+		return exitWith(statusUndecided, "%s has no files *.replay", c.World)
 	}
 	s := sweep.NewSession(t.newRunner)
 	var failed error
-	states := map[sweep.CaseState]int{}
+	states := map[sweep.ReplayState]int{}
 	p := t.begin(work{unit: "cases"})
 	defer p.end()
 	for i, file := range files {
@@ -41,9 +41,9 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
 		r := runReport{File: file, Command: sweep.Command("run", file), Replayed: sweep.Replayed{State: notRead}}
-		world, err := seeds.Load(file)
+		world, err := replay.Load(file)
 		if err == nil {
-			r.Replayed = s.Replay(world, checker.Config{})
+			r.Replayed = s.Replay(world, sim.Config{})
 			err = stateError(&r.Replayed)
 		} else {
 			r.Why = err.Error()

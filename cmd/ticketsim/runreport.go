@@ -7,24 +7,24 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker"
-	"ticketing/seeds"
-	"ticketing/seeds/story"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 // runReport is the result of a run command, as text or as JSON.
 type runReport struct {
 	File string `json:"file,omitempty"` // of the case
 	sweep.Replayed
-	Build   checker.Hash `json:"build,omitempty"`
-	Command string       `json:"command"` // repeats the run
+	Build   sim.Hash `json:"build,omitempty"`
+	Command string   `json:"command"` // repeats the run
 
-	story     *story.Story
-	shown     []*story.Event // lines of the trace
-	dump      string         // of --at
-	shrunk    int64          // steps of the run before it was shrunk; 0: it was not
-	notShrunk string         // why there may be a shorter run
+	story     *timeline.Timeline
+	shown     []*timeline.Event // lines of the trace
+	dump      string            // of --at
+	shrunk    int64             // steps of the run before it was shrunk; 0: it was not
+	notShrunk string            // why there may be a shorter run
 }
 
 // stateError is the error that the state of a case asks for: nil if it passes.
@@ -49,7 +49,7 @@ func bisectError(r *runReport, err error) error {
 	return exitWith(statusSkip, "%s", reason)
 }
 
-func (r *runReport) shrink(ctx context.Context, s *sweep.Session, world *seeds.Case) (*seeds.Case, error) {
+func (r *runReport) shrink(ctx context.Context, s *sweep.Session, world *replay.File) (*replay.File, error) {
 	short, minimal, err := s.Shrink(ctx, world)
 	if err != nil {
 		return nil, err
@@ -63,11 +63,11 @@ func (r *runReport) shrink(ctx context.Context, s *sweep.Session, world *seeds.C
 }
 
 func (r *runReport) record(s *sweep.Session, file string) error {
-	r.Case.Build = r.Build
-	if r.Case.Prose == "" {
-		r.Case.Prose = r.story.Text() + sweep.Contradiction(&r.Result)
+	r.Replayed.File.Build = r.Build
+	if r.Replayed.File.Comment == "" {
+		r.Replayed.File.Comment = r.story.Text() + sweep.Contradiction(&r.Result)
 	}
-	if err := seeds.WriteFile(file, r.Case.Text()); err != nil {
+	if err := replay.WriteFile(file, r.Replayed.File.Text()); err != nil {
 		return fmt.Errorf("--record: %w", err)
 	}
 	r.Command = sweep.Command("run", file)
@@ -105,7 +105,7 @@ func (r *runReport) verdict() string {
 	return fmt.Sprintf("%s: %s (%s)", r.File, r.State, r.Why)
 }
 
-func printEvents(w io.Writer, events []*story.Event) {
+func printEvents(w io.Writer, events []*timeline.Event) {
 	for _, e := range events {
 		fmt.Fprintln(w, e.Line())
 	}
@@ -122,18 +122,18 @@ func (r *runReport) write(w io.Writer) error {
 }
 
 func (r *runReport) printCause(w io.Writer) {
-	odds := r.story.Odds
+	odds := r.story.Estimates
 	if len(odds) == 0 {
 		return
 	}
-	cause := slices.IndexFunc(odds, func(o story.Odds) bool { return o.Turn })
+	cause := slices.IndexFunc(odds, func(o timeline.Estimate) bool { return o.Turn })
 	if cause < 0 {
 		fmt.Fprintln(w, "no step stands out as the cause")
 		return
 	}
 	after, before := odds[cause], odds[cause-1]
 	fmt.Fprintf(w, "the cause is step %d: of %d worlds that go on at random after it, %d fail alike; before it, %d\n",
-		after.Step, after.Worlds, after.Failures, before.Failures)
-	printEvents(w, r.story.Select(func(e *story.Event) bool { return e.N > 0 && e.Step == after.Step }))
+		after.Step, after.Runs, after.Failures, before.Failures)
+	printEvents(w, r.story.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step == after.Step }))
 	fmt.Fprintf(w, "%s --at %d\n", r.Command, after.Step)
 }

@@ -14,7 +14,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
-	"ticketing/seeds/sweep"
+	"ticketing/sim/sweep"
 )
 
 // TestMain lets scripts run the tool as a process: ticketsim, ticketbad, which tests a client that is wrong, and

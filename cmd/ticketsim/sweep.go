@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 type sweepCmd struct {
@@ -43,7 +43,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		return fmt.Errorf("--max-findings: %d is not a number above 0", c.MaxFindings)
 	}
 	c.Jobs = cmp.Or(c.Jobs, runtime.GOMAXPROCS(0))
-	if scenario == checker.FullClient {
+	if scenario == sim.FullClient {
 		if err := t.loadFullClient(); err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	r.print(t.out)
 	sweep.WriteFindings(t.out, r.found)
 	if c.Counters {
-		printCounters(t.out, r.Counters)
+		printCounters(t.out, r.Probes)
 	}
 	return err
 }
@@ -151,7 +151,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 	switch {
 	case errors.Is(err, sweep.ErrFindingsMax):
 		early, err = exitWith(statusUndecided, "--max-findings %d ended the sweep early", c.MaxFindings), nil
-	case errors.Is(err, sweep.ErrEndless):
+	case errors.Is(err, sweep.ErrHang):
 		early, err = exitWith(statusUndecided, "%v", err), nil
 	}
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
@@ -161,7 +161,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 		r.Chunk = &store.Total(&plan).Chunk
 		if err == nil {
 			p := t.begin(work{unit: fmt.Sprintf("shrinking %d findings", len(r.Findings))})
-			err = store.AddCases(ctx, r.Findings, c.Jobs)
+			err = store.AddReplayFiles(ctx, r.Findings, c.Jobs)
 			p.end()
 		}
 		fixed := func(f sweep.Finding) bool { return !f.State.Fails() }
@@ -175,15 +175,15 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 
 // findScenario returns a scenario by its name. The default has the name "".
 func findScenario(name string) (string, error) {
-	all := checker.Scenarios()
+	all := sim.Scenarios()
 	switch {
 	case name == "":
 		return all[0], nil
-	case name == checker.FullClient:
+	case name == sim.FullClient:
 		return name, nil
 	case !slices.Contains(all, name):
 		return "", fmt.Errorf("--scenario: unknown scenario %q, not %s, and not one of %s", name,
-			checker.FullClient, strings.Join(all, ", "))
+			sim.FullClient, strings.Join(all, ", "))
 	}
 	return name, nil
 }

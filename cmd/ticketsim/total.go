@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/checker"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 type sweepReport struct {
@@ -22,11 +22,11 @@ type sweepReport struct {
 }
 
 // verdictVerbs say what worlds with a verdict do, in the singular and the plural.
-var verdictVerbs = map[checker.Verdict][2]string{
-	checker.Violation:    {"violates a property", "violate a property"},
-	checker.Assumption:   {"violates an assumption", "violate an assumption"},
-	checker.Inconclusive: {"is inconclusive", "are inconclusive"},
-	checker.Disagreement: {"shows a fault of the tool", "show a fault of the tool"},
+var verdictVerbs = map[sim.Verdict][2]string{
+	sim.Violation:     {"violates a property", "violate a property"},
+	sim.Assumption:    {"violates an assumption", "violate an assumption"},
+	sim.Unknown:       {"is inconclusive", "are inconclusive"},
+	sim.InternalError: {"shows a fault of the tool", "show a fault of the tool"},
 }
 
 func worlds(n uint64, verbs [2]string) string {
@@ -55,22 +55,22 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 // checkCases returns an error for each finding that fails by its case, and not by a world that ran.
 func checkCases(found, ran []sweep.Finding) (err error) {
 	for _, f := range found {
-		same := func(o sweep.Finding) bool { return o.Kind == f.Kind }
+		same := func(o sweep.Finding) bool { return o.Signature == f.Signature }
 		if f.State.Fails() && !slices.ContainsFunc(ran, same) {
-			err = errors.Join(err, verdictError(f.Example.Verdict, f.Case+" still fails"))
+			err = errors.Join(err, verdictError(f.Example.Verdict, f.ReplayFile+" still fails"))
 		}
 	}
 	return err
 }
 
 // verdictError is the error that a verdict asks for: nil for one that passes.
-func verdictError(v checker.Verdict, reason string) error {
+func verdictError(v sim.Verdict, reason string) error {
 	switch v {
-	case checker.Pass:
+	case sim.Pass:
 		return nil
-	case checker.Violation:
+	case sim.Violation:
 		return exitWith(statusViolation, "%s", reason)
-	case checker.Disagreement:
+	case sim.InternalError:
 		return exitWith(statusTool, "%s", reason)
 	}
 	return exitWith(statusUndecided, "%s", reason)

@@ -6,14 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker"
-	"ticketing/seeds/sweep"
+	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 func TestStatusOfASweep(t *testing.T) {
 	interrupted, cancel := context.WithCancelCause(context.Background())
 	cancel(exitWith(statusInterrupt, "interrupted"))
-	type verdicts = map[checker.Verdict]uint64
+	type verdicts = map[sim.Verdict]uint64
 	type counters = map[string]uint64
 	for _, c := range []struct {
 		ctx    context.Context
@@ -21,21 +21,21 @@ func TestStatusOfASweep(t *testing.T) {
 		want   status
 		reason string
 	}{
-		{t.Context(), sweep.Sum{Seeds: 2, Verdicts: verdicts{checker.Pass: 2}}, statusPassed, ""},
+		{t.Context(), sweep.Sum{Seeds: 2, Verdicts: verdicts{sim.Pass: 2}}, statusPassed, ""},
 		{t.Context(), sweep.Sum{}, statusUndecided, "nothing ran"},
 		{interrupted, sweep.Sum{}, statusInterrupt, "interrupted; nothing ran"},
-		{interrupted, sweep.Sum{Seeds: 3, Verdicts: verdicts{checker.Violation: 1, checker.Inconclusive: 2}},
+		{interrupted, sweep.Sum{Seeds: 3, Verdicts: verdicts{sim.Violation: 1, sim.Unknown: 2}},
 			statusViolation,
 			"1 world violates a property; interrupted; 2 worlds are inconclusive"},
-		{t.Context(), sweep.Sum{Seeds: 1, Verdicts: verdicts{checker.Disagreement: 1}},
+		{t.Context(), sweep.Sum{Seeds: 1, Verdicts: verdicts{sim.InternalError: 1}},
 			statusTool, "1 world shows a fault of the tool"},
-		{t.Context(), sweep.Sum{Seeds: 10_000, Counters: counters{"match/acquire": 0, "match/release": 1}},
+		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: counters{"match/acquire": 0, "match/release": 1}},
 			statusTool, "match/acquire never happened in 10,000 worlds of mix"},
-		{t.Context(), sweep.Sum{Seeds: 10_000, Counters: counters{"match/acquire": 0},
-			Verdicts: verdicts{checker.Violation: 1}}, statusViolation, "1 world violates a property"},
-		{t.Context(), sweep.Sum{Seeds: 9_999, Counters: counters{"match/acquire": 0}}, statusPassed, ""},
+		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: counters{"match/acquire": 0},
+			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 world violates a property"},
+		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: counters{"match/acquire": 0}}, statusPassed, ""},
 	} {
-		r := sweepReport{Chunk: &sweep.Chunk{Scenario: checker.Mix, Sum: c.sum}}
+		r := sweepReport{Chunk: &sweep.Chunk{Scenario: sim.Mix, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/checker"
+	"ticketing/sim"
 )
 
 // versionFlag prints the version instead of running a command.
@@ -20,7 +20,7 @@ func (versionFlag) BeforeReset(k *kong.Kong) error {
 		version = build.Main.Version // it names the commit, if the go command knows that
 	}
 	fmt.Fprintf(k.Stdout, "ticketsim %s, build %v, %s %s/%s\n",
-		version, checker.Fingerprint(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		version, sim.Fingerprint(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	k.Exit(0)
 	return nil
 }

@@ -8,7 +8,7 @@ type Branch struct {
 }
 
 // Reset starts the answers of picks, which it does not copy, and then of a seed.
-func (b *Branch) Reset(picks []Pick, seed uint64) {
+func (b *Branch) Reset(picks []Draw, seed uint64) {
 	b.known.Reset(picks)
 	b.rest.Reset(seed)
 }

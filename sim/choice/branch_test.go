@@ -9,7 +9,7 @@ import (
 )
 
 func TestBranchIsKnownAndThenRandom(t *testing.T) {
-	picks := []choice.Pick{{"scenario.sea", 4, 3}, {"post.route", 3, 2}, {"post.loss", 2, 1}}
+	picks := []choice.Draw{{"scenario.sea", 4, 3}, {"post.route", 3, 2}, {"post.loss", 2, 1}}
 	sea := choice.Label{Stream: choice.Scenario, Name: "scenario.sea"}
 	fog := choice.Label{Stream: choice.Scenario, Name: "scenario.fog"}
 	run := func(seed uint64) (rest []int) {

@@ -13,8 +13,8 @@ const (
 	Scenario Stream = iota // what the world is made of, before it starts
 	Schedule               // which slot of the queue is taken next, and when
 	Network                // delays, splits, short writes, resets
-	Service                // leader changes, commits, crashes
-	Callers                // what callers call, how long they hold, when they cancel
+	Server                 // leader changes, commits, crashes
+	Workload               // what callers call, how long they hold, when they cancel
 	Clocks                 // rates and jumps of the clocks of processes
 	NumStreams
 )
@@ -23,13 +23,13 @@ const (
 type Label struct {
 	Stream Stream
 	Name   string // "net.split": part of the world, dot, question; unique in the program
-	// Odds is how often a random source answers other than 0, out of OddsOne. The other answers share them evenly.
+	// Probability is how often a random source answers other than 0, out of OddsOne. The other answers share them evenly.
 	// Zero: all answers are equally likely. Sources that visit every answer ignore it.
-	Odds uint16
+	Probability uint16
 }
 
-// OddsOne is the Odds of certainty.
-const OddsOne = 1 << 15
+// ProbOne is the Odds of certainty.
+const ProbOne = 1 << 15
 
 // Source answers questions.
 //

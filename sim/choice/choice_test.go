@@ -12,7 +12,7 @@ import (
 // A world asks. Each question has a label, which says what it is about and how often a random source is to
 // disturb, and a number of answers. 0 is always the calm one.
 var (
-	labelLoss  = choice.Label{Stream: choice.Network, Name: "post.loss", Odds: choice.OddsOne / 4}
+	labelLoss  = choice.Label{Stream: choice.Network, Name: "post.loss", Probability: choice.ProbOne / 4}
 	labelRoute = choice.Label{Stream: choice.Network, Name: "post.route"}
 )
 
@@ -37,14 +37,14 @@ func TestTutorial(t *testing.T) {
 	// A recorder keeps the answers of a run.
 	var odometer choice.Odometer
 	var recorder choice.Recorder
-	var story []choice.Pick
+	var story []choice.Draw
 	var all []string
 	// The odometer visits every run there is.
 	for odometer.Next() {
 		recorder.Reset(&odometer)
 		all = append(all, post(&recorder))
 		if all[len(all)-1] == "lost" {
-			story = slices.Clone(recorder.Picks)
+			story = slices.Clone(recorder.Draws)
 		}
 	}
 	require.Equal(t, []string{"road", "rail", "sea", "lost"}, all)
@@ -72,7 +72,7 @@ func TestOneAnswerIsNoChoice(t *testing.T) {
 	before := seeded
 	recorder := choice.Recorder{Source: &seeded}
 	require.Zero(t, recorder.Choose(labelRoute, 1))
-	require.Empty(t, recorder.Picks)
+	require.Empty(t, recorder.Draws)
 	require.Equal(t, before, seeded)
 
 	var replay choice.Replay

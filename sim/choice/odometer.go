@@ -15,7 +15,7 @@ const MaxDepth = 1 << 16
 // It begins with all answers 0 and counts up the last question first. The code may ask anything, as long as
 // the same answers lead to the same next question. Odds are ignored.
 type Odometer struct {
-	picks   []Pick
+	picks   []Draw
 	next    int
 	started bool
 }
@@ -29,8 +29,8 @@ func (o *Odometer) Next() bool {
 	o.picks = o.picks[:o.next]
 	o.next = 0
 	for i := len(o.picks) - 1; i >= 0; i-- {
-		if o.picks[i].Answer+1 < o.picks[i].N {
-			o.picks[i].Answer++
+		if o.picks[i].Value+1 < o.picks[i].N {
+			o.picks[i].Value++
 			o.picks = o.picks[:i+1]
 			return true
 		}
@@ -41,8 +41,8 @@ func (o *Odometer) Next() bool {
 
 func (o *Odometer) Reset() { *o = Odometer{picks: o.picks[:0]} }
 
-// Picks are the answers of this run so far. They are valid until Next.
-func (o *Odometer) Picks() []Pick { return o.picks[:o.next] }
+// Draws are the answers of this run so far. They are valid until Next.
+func (o *Odometer) Draws() []Draw { return o.picks[:o.next] }
 
 // Choose implements Source. It panics if the code asks something else than it did after the same answers.
 func (o *Odometer) Choose(label Label, n int) int {
@@ -54,7 +54,7 @@ func (o *Odometer) Choose(label Label, n int) int {
 		if o.next == MaxDepth {
 			panic("choice: a run asks more than MaxDepth questions")
 		}
-		o.picks = append(o.picks, Pick{label.Name, n, 0})
+		o.picks = append(o.picks, Draw{label.Name, n, 0})
 	}
 	p := o.picks[o.next]
 	if p.Name != label.Name || p.N != n {
@@ -62,5 +62,5 @@ func (o *Odometer) Choose(label Label, n int) int {
 			o.next, p.Name, p.N, label.Name, n))
 	}
 	o.next++
-	return p.Answer
+	return p.Value
 }

@@ -6,28 +6,28 @@ import (
 	"strings"
 )
 
-// Pick is one question and its answer.
-type Pick struct {
-	Name   string // of the label
-	N      int    // how many answers there were, 2 or more
-	Answer int    // 0..N-1
+// Draw is one question and its answer.
+type Draw struct {
+	Name  string // of the label
+	N     int    // how many answers there were, 2 or more
+	Value int    // 0..N-1
 }
 
-func (p Pick) String() string { return fmt.Sprintf("%s %d/%d", p.Name, p.Answer, p.N) }
+func (p Draw) String() string { return fmt.Sprintf("%s %d/%d", p.Name, p.Value, p.N) }
 
 // Recorder asks another source and keeps the picks.
 type Recorder struct {
 	Source Source
-	Picks  []Pick
+	Draws  []Draw
 }
 
 // Reset starts a record of the answers of source. It reuses the memory of the last.
-func (r *Recorder) Reset(source Source) { r.Source, r.Picks = source, r.Picks[:0] }
+func (r *Recorder) Reset(source Source) { r.Source, r.Draws = source, r.Draws[:0] }
 
 func (r *Recorder) Choose(label Label, n int) int {
 	answer := r.Source.Choose(label, n)
 	if n > 1 {
-		r.Picks = append(r.Picks, Pick{label.Name, n, answer})
+		r.Draws = append(r.Draws, Draw{label.Name, n, answer})
 	}
 	return answer
 }
@@ -40,7 +40,7 @@ func (r *Recorder) Choose(label Label, n int) int {
 // the record does not have gets 0, the calmest answer, and is no difference. So a record stays useful when worlds ask
 // more.
 type Replay struct {
-	picks    []Pick
+	picks    []Draw
 	head     int // the picks of the scenario come first
 	asked    int // of these, the ones that are not 0 and were asked for
 	next     int
@@ -51,8 +51,8 @@ type Replay struct {
 // ScenarioPrefix is the start of the names of the labels of the stream Scenario, and of no others.
 const ScenarioPrefix = "scenario."
 
-// ScenarioPicks is how many picks of a record are the scenario's. They come first.
-func ScenarioPicks(picks []Pick) int {
+// ScenarioDraws is how many picks of a record are the scenario's. They come first.
+func ScenarioDraws(picks []Draw) int {
 	for i, p := range picks {
 		if !strings.HasPrefix(p.Name, ScenarioPrefix) {
 			return i
@@ -66,8 +66,8 @@ func ScenarioPicks(picks []Pick) int {
 const near = 24
 
 // Reset starts a replay of picks, which it does not copy.
-func (r *Replay) Reset(picks []Pick) {
-	r.picks, r.head, r.asked, r.diverged = picks, ScenarioPicks(picks), 0, nil
+func (r *Replay) Reset(picks []Draw) {
+	r.picks, r.head, r.asked, r.diverged = picks, ScenarioDraws(picks), 0, nil
 	r.next = r.head
 }
 
@@ -79,22 +79,22 @@ func (r *Replay) Choose(label Label, n int) int {
 	if label.Stream == Scenario {
 		return r.scenario(label, n)
 	}
-	var p Pick
+	var p Draw
 	if r.next < len(r.picks) {
 		p = r.picks[r.next]
 	}
 	if p.N == n && p.Name == label.Name {
 		r.next++
-		return p.Answer
+		return p.Value
 	}
-	if r.diverged == nil && !slices.ContainsFunc(r.picks, func(p Pick) bool { return p.Name == label.Name }) {
+	if r.diverged == nil && !slices.ContainsFunc(r.picks, func(p Draw) bool { return p.Name == label.Name }) {
 		return 0
 	}
 	r.diverge(r.next, p, label, n)
 	for i, p := range r.picks[r.next:min(len(r.picks), r.next+near)] {
 		if p.Name == label.Name {
 			r.next += i + 1
-			return min(p.Answer, n-1)
+			return min(p.Value, n-1)
 		}
 	}
 	return 0
@@ -109,17 +109,17 @@ func (r *Replay) scenario(label Label, n int) int {
 		if p.N != n {
 			r.diverge(i, p, label, n)
 		}
-		if p.Answer != 0 {
+		if p.Value != 0 {
 			r.asked++
 		}
-		return min(p.Answer, n-1)
+		return min(p.Value, n-1)
 	}
 	return 0
 }
 
-func (r *Replay) diverge(index int, want Pick, label Label, n int) {
+func (r *Replay) diverge(index int, want Draw, label Label, n int) {
 	if r.diverged == nil {
-		r.first = Divergence{Index: index, Want: want, Got: Pick{label.Name, n, 0}}
+		r.first = Divergence{Index: index, Want: want, Got: Draw{label.Name, n, 0}}
 		r.diverged = &r.first
 	}
 }
@@ -132,7 +132,7 @@ func (r *Replay) Divergence() *Divergence { return r.diverged }
 func (r *Replay) Left() int {
 	left := len(r.picks) - r.next - r.asked
 	for _, p := range r.picks[:r.head] {
-		if p.Answer != 0 {
+		if p.Value != 0 {
 			left++
 		}
 	}
@@ -142,8 +142,8 @@ func (r *Replay) Left() int {
 // Divergence says where a run stopped asking what was recorded. It is an error.
 type Divergence struct {
 	Index int  // of the pick, from 0
-	Want  Pick // what was recorded; N is 0 if the record had ended
-	Got   Pick // what was asked; Answer means nothing
+	Want  Draw // what was recorded; N is 0 if the record had ended
+	Got   Draw // what was asked; Answer means nothing
 }
 
 func (d *Divergence) Error() string {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReplaySaysWhereItDiverged(t *testing.T) {
-	picks := []choice.Pick{{"post.route", 3, 2}, {"post.loss", 2, 1}}
+	picks := []choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}}
 	for _, c := range []struct {
 		name string
 		ask  func(r *choice.Replay)
@@ -40,7 +40,7 @@ func TestReplaySaysWhereItDiverged(t *testing.T) {
 // A question that the record does not know changes nothing.
 func TestReplayOfAWorldThatAsksMore(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Pick{{"post.route", 3, 2}})
+	r.Reset([]choice.Draw{{"post.route", 3, 2}})
 	require.Zero(t, r.Choose(labelLoss, 2))
 	require.Equal(t, 2, r.Choose(labelRoute, 3))
 	require.Zero(t, r.Choose(labelLoss, 2))
@@ -50,7 +50,7 @@ func TestReplayOfAWorldThatAsksMore(t *testing.T) {
 
 func TestReplayCountsWhatIsLeft(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Pick{{"post.route", 3, 2}, {"post.loss", 2, 1}})
+	r.Reset([]choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}})
 	r.Choose(labelRoute, 3)
 	require.Equal(t, 1, r.Left())
 }
@@ -59,7 +59,7 @@ func TestReplayAnswersTheScenarioByName(t *testing.T) {
 	ask := func(r *choice.Replay, name string, n int) int {
 		return r.Choose(choice.Label{Stream: choice.Scenario, Name: name}, n)
 	}
-	picks := []choice.Pick{{"scenario.sea", 4, 3}, {"scenario.wind", 2, 1}, {"post.route", 3, 2}}
+	picks := []choice.Draw{{"scenario.sea", 4, 3}, {"scenario.wind", 2, 1}, {"post.route", 3, 2}}
 	var r choice.Replay
 	r.Reset(picks)
 	require.Equal(t, 1, ask(&r, "scenario.wind", 2))
@@ -81,7 +81,7 @@ func TestReplayAnswersTheScenarioByName(t *testing.T) {
 // TestReplayFollows: after the first divergence a record is followed by the names of its questions.
 func TestReplayFollows(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Pick{{"post.route", 3, 2}, {"post.loss", 2, 1}, {"post.route", 3, 1}, {"post.route", 9, 8}})
+	r.Reset([]choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}, {"post.route", 3, 1}, {"post.route", 9, 8}})
 	require.Equal(t, 1, r.Choose(labelLoss, 2), "the route is skipped, for the run does not ask for it")
 	require.Zero(t, r.Choose(labelLoss, 2), "a question that is new is calm, and skips nothing")
 	require.Equal(t, 1, r.Choose(labelRoute, 3))
@@ -90,11 +90,11 @@ func TestReplayFollows(t *testing.T) {
 	require.EqualError(t, r.Divergence(),
 		"choice: pick 0: the run asks post.loss of 2, and the record has post.route of 3")
 
-	far := make([]choice.Pick, 30)
+	far := make([]choice.Draw, 30)
 	for i := range far {
-		far[i] = choice.Pick{"post.loss", 2, 1}
+		far[i] = choice.Draw{"post.loss", 2, 1}
 	}
-	r.Reset(append(far, choice.Pick{"post.route", 3, 2}))
+	r.Reset(append(far, choice.Draw{"post.route", 3, 2}))
 	require.Nil(t, r.Divergence())
 	require.Zero(t, r.Choose(labelRoute, 3), "what is far away belongs to something else")
 	require.Equal(t, 1, r.Choose(labelLoss, 2))
@@ -110,7 +110,7 @@ func TestOdometerVisitsAll(t *testing.T) {
 			if a == 0 {
 				o.Choose(labelRoute, 3)
 			}
-			got = append(got, string(choice.AppendText(nil, o.Picks())))
+			got = append(got, string(choice.AppendText(nil, o.Draws())))
 		}
 	}
 	require.Equal(t, []string{
@@ -146,17 +146,17 @@ func TestTextRoundTrip(t *testing.T) {
 			r.Choose(choice.Label{Name: strings.Repeat("n", 64)}, 999_999_999)
 		}
 	}
-	text := choice.AppendText(nil, r.Picks)
+	text := choice.AppendText(nil, r.Draws)
 	picks, err := choice.ParseText(text)
 	require.NoError(t, err)
-	require.Equal(t, r.Picks, picks)
+	require.Equal(t, r.Draws, picks)
 }
 
 func TestTextSkipsComments(t *testing.T) {
 	picks, err := choice.ParseText([]byte("# the letter is lost\n\npost.route 2/3\npost.loss 1/2 x3"))
 	require.NoError(t, err)
-	loss := choice.Pick{Name: "post.loss", N: 2, Answer: 1}
-	require.Equal(t, []choice.Pick{{"post.route", 3, 2}, loss, loss, loss}, picks)
+	loss := choice.Draw{Name: "post.loss", N: 2, Value: 1}
+	require.Equal(t, []choice.Draw{{"post.route", 3, 2}, loss, loss, loss}, picks)
 	require.Equal(t, "post.route 2/3\npost.loss 1/2 x3\n", string(choice.AppendText(nil, picks)))
 }
 

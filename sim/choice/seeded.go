@@ -21,14 +21,14 @@ func (s *Seeded) Choose(label Label, n int) int {
 		return 0
 	}
 	r := s.streams[label.Stream].Uint64()
-	if label.Odds == 0 {
+	if label.Probability == 0 {
 		hi, _ := bits.Mul64(r, uint64(n))
 		return int(hi)
 	}
-	if r&(OddsOne-1) >= uint64(label.Odds) {
+	if r&(ProbOne-1) >= uint64(label.Probability) {
 		return 0
 	}
 	// The low bits decided the odds. The high ones are independent of them.
-	hi, _ := bits.Mul64(r&^(OddsOne-1), uint64(n-1))
+	hi, _ := bits.Mul64(r&^(ProbOne-1), uint64(n-1))
 	return 1 + int(hi)
 }

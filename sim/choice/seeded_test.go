@@ -13,7 +13,7 @@ func TestStreamsAreIndependent(t *testing.T) {
 	quiet.Reset(3)
 	busy.Reset(3)
 	for range 100 {
-		busy.Choose(choice.Label{Stream: choice.Service}, 1000)
+		busy.Choose(choice.Label{Stream: choice.Server}, 1000)
 		label := choice.Label{Stream: choice.Network}
 		require.Equal(t, quiet.Choose(label, 1000), busy.Choose(label, 1000))
 	}
@@ -38,23 +38,23 @@ func TestSeededHonoursOdds(t *testing.T) {
 		zero int // expected, of draws
 	}{
 		{0, draws / n},
-		{1, draws - draws/choice.OddsOne},
-		{choice.OddsOne / 4, draws * 3 / 4},
-		{choice.OddsOne - 1, draws / choice.OddsOne},
-		{choice.OddsOne, 0},
+		{1, draws - draws/choice.ProbOne},
+		{choice.ProbOne / 4, draws * 3 / 4},
+		{choice.ProbOne - 1, draws / choice.ProbOne},
+		{choice.ProbOne, 0},
 		{1<<16 - 1, 0},
 	} {
 		var s choice.Seeded
 		s.Reset(11)
 		var count [n]int
 		for range draws {
-			count[s.Choose(choice.Label{Odds: c.odds}, n)]++
+			count[s.Choose(choice.Label{Probability: c.odds}, n)]++
 		}
 		require.InDelta(t, c.zero, count[0], draws/100)
 		for _, others := range count[1:] {
 			require.InDelta(t, (draws-c.zero)/(n-1), others, draws/100)
 		}
-		if c.odds >= choice.OddsOne {
+		if c.odds >= choice.ProbOne {
 			require.Zero(t, count[0])
 		}
 	}
@@ -64,10 +64,10 @@ func TestSeededReachesBothEnds(t *testing.T) {
 	var s choice.Seeded
 	s.Reset(1)
 	for _, n := range []int{2, 3, 255, 256, 257} {
-		for _, odds := range []uint16{0, choice.OddsOne / 2} {
+		for _, odds := range []uint16{0, choice.ProbOne / 2} {
 			seen := map[int]bool{}
 			for range 20_000 {
-				seen[s.Choose(choice.Label{Odds: odds}, n)] = true
+				seen[s.Choose(choice.Label{Probability: odds}, n)] = true
 			}
 			require.Len(t, seen, n)
 			require.True(t, seen[0] && seen[n-1])
@@ -82,7 +82,7 @@ func TestSeedsStayTheSame(t *testing.T) {
 	var got []int
 	for stream := range choice.NumStreams {
 		got = append(got, s.Choose(choice.Label{Stream: stream}, 1000),
-			s.Choose(choice.Label{Stream: stream, Odds: 20_000}, 1000))
+			s.Choose(choice.Label{Stream: stream, Probability: 20_000}, 1000))
 	}
 	require.Equal(t, []int{101, 0, 896, 499, 660, 0, 869, 853, 389, 388, 978, 774}, got)
 }
@@ -90,7 +90,7 @@ func TestSeedsStayTheSame(t *testing.T) {
 func TestSourcesDoNotAllocate(t *testing.T) {
 	var s choice.Seeded
 	s.Reset(1)
-	r := choice.Recorder{Source: &s, Picks: make([]choice.Pick, 0, 5000)}
+	r := choice.Recorder{Source: &s, Draws: make([]choice.Draw, 0, 5000)}
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		r.Choose(labelRoute, 3)
 		r.Choose(labelLoss, 3)

@@ -15,13 +15,13 @@ const MaxPicks = 1 << 20
 //
 //	net.split 3/8
 //	clock.next 0/2 x14
-func AppendText(dst []byte, picks []Pick) []byte {
+func AppendText(dst []byte, picks []Draw) []byte {
 	for i := 0; i < len(picks); {
 		p, run := picks[i], 1
 		for i+run < len(picks) && picks[i+run] == p {
 			run++
 		}
-		dst = fmt.Appendf(dst, "%s %d/%d", p.Name, p.Answer, p.N)
+		dst = fmt.Appendf(dst, "%s %d/%d", p.Name, p.Value, p.N)
 		if run > 1 {
 			dst = fmt.Appendf(dst, " x%d", run)
 		}
@@ -32,10 +32,10 @@ func AppendText(dst []byte, picks []Pick) []byte {
 }
 
 // ParseText reads the text of AppendText. It skips empty lines and lines that begin with '#'. An error names the line.
-func ParseText(text []byte) ([]Pick, error) {
+func ParseText(text []byte) ([]Draw, error) {
 	// A line has a name, an answer, the number of answers, and how often it is repeated.
 	pickLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
-	var picks []Pick
+	var picks []Draw
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -57,7 +57,7 @@ func ParseText(text []byte) ([]Pick, error) {
 			return nil, fmt.Errorf("choice: line %d: answer %d of %d, or too many picks", number, answer, n)
 		}
 		for range run {
-			picks = append(picks, Pick{m[1], n, answer})
+			picks = append(picks, Draw{m[1], n, answer})
 		}
 	}
 	return picks, nil

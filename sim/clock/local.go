@@ -51,9 +51,9 @@ func (l *Local) Local(world Time) Time {
 	return l.base + passed/million*rate + passed%million*rate/million
 }
 
-// World is the earliest instant of the world at which the clock shows local or later, if it does not jump before:
+// Global is the earliest instant of the world at which the clock shows local or later, if it does not jump before:
 // the inverse of Local. For what it has shown already that is its last jump. For what lies beyond MaxLocal it is Never.
-func (l *Local) World(local Time) Time {
+func (l *Local) Global(local Time) Time {
 	if local <= l.base {
 		return l.origin
 	}

@@ -14,7 +14,7 @@ const day = 24 * 3600 * clock.Second
 func TestLocalShowsWorldTime(t *testing.T) {
 	var l clock.Local
 	require.Equal(t, 5*clock.Second, l.Local(5*clock.Second))
-	require.Equal(t, 5*clock.Second, l.World(5*clock.Second))
+	require.Equal(t, 5*clock.Second, l.Global(5*clock.Second))
 }
 
 func TestLocalDrifts(t *testing.T) {
@@ -40,7 +40,7 @@ func TestWorldIsTheExactInverse(t *testing.T) {
 		if local > clock.MaxLocal/2 {
 			continue
 		}
-		world := l.World(local)
+		world := l.Global(local)
 		require.GreaterOrEqual(t, l.Local(world), local)
 		require.Less(t, l.Local(world-1), local)
 	}
@@ -50,16 +50,16 @@ func TestWorldOfThePastIsTheLastJump(t *testing.T) {
 	l := clock.NewLocal(0, 0)
 	l.Jump(10, -4)
 	require.Equal(t, clock.Time(6), l.Local(10))
-	require.Equal(t, clock.Time(10), l.World(6))
-	require.Equal(t, clock.Time(10), l.World(-100))
-	require.Equal(t, clock.Time(11), l.World(7))
+	require.Equal(t, clock.Time(10), l.Global(6))
+	require.Equal(t, clock.Time(10), l.Global(-100))
+	require.Equal(t, clock.Time(11), l.Global(7))
 }
 
 func TestWorldOfNeverIsNever(t *testing.T) {
 	l := clock.NewLocal(day, -clock.MaxPPM)
-	require.Equal(t, clock.Never, l.World(clock.Never))
-	require.Equal(t, clock.Never, l.World(clock.MaxLocal+1))
-	require.Less(t, l.World(clock.MaxLocal), clock.Never)
+	require.Equal(t, clock.Never, l.Global(clock.Never))
+	require.Equal(t, clock.Never, l.Global(clock.MaxLocal+1))
+	require.Less(t, l.Global(clock.MaxLocal), clock.Never)
 }
 
 func TestLocalPanicsOutOfBounds(t *testing.T) {

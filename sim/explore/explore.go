@@ -3,12 +3,14 @@ package explore
 import (
 	"cmp"
 
-	"ticketing/sim"
+	"ticketing/model/trace"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 )
 
-// Round is the property that a path violates when it returns to one of its own states.
-const Round = "round"
+// Livelock is the property that a path violates when it returns to one of its own states.
+const Livelock = "round"
 
 // MaxDepth bounds the steps of a path: the search keeps a world for each.
 const MaxDepth = 1 << 14
@@ -20,7 +22,7 @@ type Options struct {
 	Stop       func(states int) bool // is called now and then with the states so far; true ends the search
 	NoSymmetry bool                  // visit symmetric states too
 	// Panicked returns the failure that a panic during a step means, or nil. Without a failure the panic goes on.
-	Panicked func(what any) *sim.Failure
+	Panicked func(what any) *trace.Failure
 }
 
 // Limit is what ended a search early.
@@ -47,14 +49,14 @@ type Report struct {
 
 // Violation is a failure and a path to it, whose last step is Failure.Step.
 type Violation struct {
-	sim.Failure
-	Picks    []choice.Pick `json:"-"`        // the answers that lead to it, from World.Reset on
+	trace.Failure
+	Draws    []choice.Draw `json:"-"`        // the answers that lead to it, from World.Reset on
 	Shortest bool          `json:"shortest"` // no path to a violation has fewer steps
 }
 
 // Run visits every state of the world that p describes, until a violation or a limit. newWorld makes a world with the
 // cores and the audits to be checked.
-func Run(newWorld func() *sim.World, p *sim.Params, o Options) Report {
+func Run(newWorld func() *cluster.Cluster, p *cluster.Params, o Options) Report {
 	o.StatesMax, o.DepthMax = cmp.Or(o.StatesMax, 1<<27), min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
 	s := &search{newWorld: newWorld, params: p, o: o, depthMax: o.DepthMax, stepsMax: 1<<64 - 1}
 	s.run()
@@ -83,3 +85,9 @@ func (s *search) shorten(v *Violation) {
 	}
 	v.Shortest = true
 }
+
+// Scope is a configuration that can be searched exhaustively.
+type Scope = scenario.Scenario
+
+// Scopes lists all scopes.
+var Scopes = scenario.Scopes

@@ -5,23 +5,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker"
-	"ticketing/checker/audit"
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/explore"
-	"ticketing/sim/scenario"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 )
 
 func ships(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func worlds() *sim.World { return checker.NewWorld(ships) }
+func worlds() *cluster.Cluster { return sim.NewCluster(ships) }
 
 var busyForTimedOut = demuxtest.New(demuxtest.BusyForTimedOut)
 
-func scope(t *testing.T, name string) *sim.Params {
+func scope(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
 	p := s.Draw(&choice.Replay{})
@@ -29,10 +30,10 @@ func scope(t *testing.T, name string) *sim.Params {
 }
 
 // small is a scope with fewer calls and faults, for searches of less than a second.
-func small(t *testing.T, name string) *sim.Params {
+func small(t *testing.T, name string) *cluster.Params {
 	p := scope(t, name)
-	p.Caller.CancelOdds = 0
-	p.Service.Byzantine.Budget = min(p.Service.Byzantine.Budget, 1)
+	p.Workload.CancelProb = 0
+	p.Server.Byzantine.Budget = min(p.Server.Byzantine.Budget, 1)
 	p.Nemesis.Budget = min(p.Nemesis.Budget, 1)
 	switch name {
 	case "one-connection":
@@ -51,14 +52,14 @@ func TestPlantedBugIsFound(t *testing.T) {
 	for i := range scenario.Scopes {
 		name := scenario.Scopes[i].Name
 		t.Run(name, func(t *testing.T) {
-			newWorld := func() *sim.World { return checker.NewWorld(busyForTimedOut) }
+			newWorld := func() *cluster.Cluster { return sim.NewCluster(busyForTimedOut) }
 			r := explore.Run(newWorld, scope(t, name), explore.Options{StatesMax: 10_000})
 			require.NotNil(t, r.Violation)
-			require.Equal(t, checker.Specification, r.Violation.Property)
+			require.Equal(t, sim.Divergence, r.Violation.Property)
 
 			var picks choice.Replay
-			picks.Reset(r.Violation.Picks)
-			res, err := checker.NewRunnerOf(busyForTimedOut).Run(0, checker.Config{Scenario: name, Source: &picks})
+			picks.Reset(r.Violation.Draws)
+			res, err := sim.NewRunnerOf(busyForTimedOut).Run(0, sim.Config{Scenario: name, Source: &picks})
 			require.NoError(t, err)
 			require.Nil(t, picks.Divergence())
 			require.Zero(t, picks.Left())
@@ -80,8 +81,8 @@ func TestSymmetryLeavesNothingOut(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			search := func(o explore.Options) (explore.Report, map[string]bool) {
 				all := map[string]bool{}
-				r := explore.Run(func() *sim.World {
-					return sim.New(ships, append(audit.All(), &outcomes{all: all})...)
+				r := explore.Run(func() *cluster.Cluster {
+					return cluster.New(ships, append(invariant.All(), &outcomes{all: all})...)
 				}, small(t, name), o)
 				require.Nil(t, r.Violation)
 				require.Equal(t, explore.LimitNone, r.Limit)
@@ -102,7 +103,7 @@ func TestSpecificationAddsNoStates(t *testing.T) {
 	for i := range scenario.Scopes {
 		name := scenario.Scopes[i].Name
 		beside := explore.Run(worlds, small(t, name), explore.Options{})
-		client := func() *sim.World { return sim.New(ships, audit.All()...) }
+		client := func() *cluster.Cluster { return cluster.New(ships, invariant.All()...) }
 		alone := explore.Run(client, small(t, name), explore.Options{})
 		require.Equal(t, alone.States, beside.States, name)
 	}
@@ -115,8 +116,8 @@ func TestSearchMissesNoState(t *testing.T) {
 	got := explore.Run(worlds, p, explore.Options{NoSymmetry: true})
 
 	seen := map[string]bool{}
-	var queue []*sim.World
-	meet := func(w *sim.World) {
+	var queue []*cluster.Cluster
+	meet := func(w *cluster.Cluster) {
 		key := string(w.AppendState(nil))
 		if !seen[key] {
 			seen[key] = true
@@ -150,13 +151,15 @@ func TestSearchMissesNoState(t *testing.T) {
 
 func TestPanicIsAViolation(t *testing.T) {
 	panics := func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("planted") }
-	newWorld := func() *sim.World { return checker.NewWorld(demuxtest.New(panics)) }
-	known := func(what any) *sim.Failure { return &sim.Failure{Property: "panic", Facts: []string{what.(string)}} }
+	newWorld := func() *cluster.Cluster { return sim.NewCluster(demuxtest.New(panics)) }
+	known := func(what any) *trace.Failure {
+		return &trace.Failure{Property: "panic", Evidence: []string{what.(string)}}
+	}
 	r := explore.Run(newWorld, small(t, "replies"), explore.Options{Panicked: known})
 	require.NotNil(t, r.Violation)
-	require.Equal(t, []string{"planted"}, r.Violation.Facts)
+	require.Equal(t, []string{"planted"}, r.Violation.Evidence)
 	require.True(t, r.Violation.Shortest)
-	unknown := func(any) *sim.Failure { return nil }
+	unknown := func(any) *trace.Failure { return nil }
 	require.PanicsWithValue(t, "planted", func() {
 		explore.Run(newWorld, small(t, "replies"), explore.Options{Panicked: unknown})
 	})
@@ -170,14 +173,14 @@ func (r restless) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(restless).Core
 
 func TestCycleIsAViolation(t *testing.T) {
 	for _, name := range []string{"replies", "leader-change"} {
-		r := explore.Run(func() *sim.World {
-			return sim.New(func(o demux.Options) (demux.Core, error) {
+		r := explore.Run(func() *cluster.Cluster {
+			return cluster.New(func(o demux.Options) (demux.Core, error) {
 				core, err := demux.New(o)
 				return restless{core}, err
 			})
 		}, small(t, name), explore.Options{})
 		require.NotNil(t, r.Violation, name)
-		require.Equal(t, explore.Round, r.Violation.Property)
+		require.Equal(t, explore.Livelock, r.Violation.Property)
 		require.True(t, r.Violation.Shortest)
 	}
 }

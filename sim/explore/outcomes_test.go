@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
-	"ticketing/sim"
+	"ticketing/model/trace"
 	"ticketing/sim/clock"
-	"ticketing/sim/event"
 )
 
 // outcomes is an audit that collects the outcomes that the callers of a world can get together. It sorts the callers,
@@ -18,27 +18,27 @@ type outcomes struct {
 	got     []string        // by caller
 }
 
-func (o *outcomes) Reset(p *sim.Params) {
+func (o *outcomes) Reset(p invariant.Config) {
 	o.callers, o.got = p.Callers, make([]string, p.Clients*p.Callers)
 }
 
-func (o *outcomes) Observe(e *event.Event) {
+func (o *outcomes) Observe(e *trace.Event) {
 	switch {
-	case e.Kind == event.OutcomeReached && e.Outcome != demux.Closed:
-		caller, _ := event.CallerOf(e.Op)
+	case e.Kind == trace.OutcomeReached && e.Outcome != demux.Closed:
+		caller, _ := trace.CallerOf(e.Op)
 		o.got[int(e.Client)*o.callers+caller] += e.Outcome.String() + " " + e.Cause.String() + ", "
-	case e.Kind == event.WorldEnded:
+	case e.Kind == trace.RunEnded:
 		o.all[strings.Join(slices.Sorted(slices.Values(o.got)), "; ")] = true
 	}
 }
 
-func (o *outcomes) Wants(k event.Kind) bool {
-	return k == event.OutcomeReached || k == event.WorldEnded
+func (o *outcomes) Wants(k trace.Kind) bool {
+	return k == trace.OutcomeReached || k == trace.RunEnded
 }
 
-func (o *outcomes) Failure() *sim.Failure { return nil }
+func (o *outcomes) Failure() *trace.Failure { return nil }
 
-func (o *outcomes) CopyFrom(src sim.Audit) {
+func (o *outcomes) CopyFrom(src invariant.Monitor) {
 	from := src.(*outcomes)
 	o.callers, o.got = from.callers, append(o.got[:0], from.got...)
 }

@@ -1,14 +1,15 @@
 package explore
 
 import (
-	"ticketing/sim"
+	"ticketing/model/trace"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
 )
 
 // search visits states depth first.
 type search struct {
-	newWorld func() *sim.World
-	params   *sim.Params
+	newWorld func() *cluster.Cluster
+	params   *cluster.Params
 	o        Options
 	depthMax int    // steps of a path
 	stepsMax uint64 // steps in all
@@ -23,7 +24,7 @@ type search struct {
 }
 
 type node struct {
-	world   *sim.World
+	world   *cluster.Cluster
 	choices choice.Odometer // of the next step
 	key     uint64
 }
@@ -104,7 +105,7 @@ func (s *search) advance() {
 }
 
 // arrive handles the state to which a step leads. If it is new, it becomes the last one of the path.
-func (s *search) arrive(w *sim.World) {
+func (s *search) arrive(w *cluster.Cluster) {
 	depth := s.depth + 1
 	if !s.o.NoSymmetry && w.OutOfOrder() {
 		s.report.Symmetric++
@@ -116,7 +117,7 @@ func (s *search) arrive(w *sim.World) {
 	case known:
 		return
 	case onPath:
-		s.violated(sim.Failure{Property: Round, At: w.Now(), Facts: []string{"the path returns to this state"}}, depth)
+		s.violated(trace.Failure{Property: Livelock, At: w.Now(), Evidence: []string{"the path returns to this state"}}, depth)
 		return
 	}
 	s.report.Depth = max(s.report.Depth, depth)
@@ -130,12 +131,12 @@ func (s *search) arrive(w *sim.World) {
 }
 
 // violated notes a failure in the last of so many steps.
-func (s *search) violated(f sim.Failure, steps int) {
+func (s *search) violated(f trace.Failure, steps int) {
 	f.Step = int64(steps)
 	v := &Violation{Failure: f}
-	v.Picks = append(v.Picks, s.first.Picks()...)
+	v.Draws = append(v.Draws, s.first.Draws()...)
 	for i := range steps {
-		v.Picks = append(v.Picks, s.path[i].choices.Picks()...)
+		v.Draws = append(v.Draws, s.path[i].choices.Draws()...)
 	}
 	s.report.Violation = v
 	s.report.Depth = max(s.report.Depth, steps)

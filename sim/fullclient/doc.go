@@ -2,7 +2,7 @@
 // worlds run only its core.
 //
 // A world (package world) has several clients with callers that cancel, use deadlines, retry, release twice and close
-// at any moment; the nodes of sim/service, whose leaders change; and a network that fails as real ones do. It runs in
+// at any moment; the nodes of sim/server, whose leaders change; and a network that fails as real ones do. It runs in
 // two ways:
 //
 //   - As a guest of package sim/wasm, where a seed determines every step. That is what the tool does:

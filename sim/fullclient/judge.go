@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"ticketing/checker"
-	"ticketing/checker/blackbox"
 	"ticketing/client/demux"
 	"ticketing/model"
+	"ticketing/sim"
 	"ticketing/sim/clock"
 	"ticketing/sim/fullclient/world"
-	"ticketing/sim/spec"
+	"ticketing/sim/internal/reference"
 )
 
 // violation is a property that is violated, when that showed, and why.
@@ -26,8 +26,8 @@ func violated(property string, at model.Stamp, format string, args ...any) *viol
 	return &violation{property: property, at: at.At, facts: strings.Split(fmt.Sprintf(format, args...), "\n")}
 }
 
-func judge(r *world.Report) checker.Result {
-	res := checker.Result{Verdict: checker.Pass, Ops: int64(len(r.History.Ops))}
+func judge(r *world.Report) sim.Result {
+	res := sim.Result{Verdict: sim.Pass, Ops: int64(len(r.History.Ops))}
 	v, sent := judgeWorld(r), map[string]bool{}
 	for i := range r.Clients {
 		res.Steps += int64(len(r.Clients[i].Steps))
@@ -38,11 +38,11 @@ func judge(r *world.Report) checker.Result {
 	if v == nil {
 		v = judgeCommits(r, sent)
 	}
-	if h := blackbox.NewJudge().CheckFast(&r.History); v == nil && h.Verdict != blackbox.Pass {
-		v = &violation{property: h.Property, at: h.At, facts: h.Facts}
+	if h := checker.New().CheckFast(&r.History); v == nil && h.Verdict != checker.Pass {
+		v = &violation{property: h.Property, at: h.At, facts: h.Evidence}
 	}
 	if v != nil {
-		res.Verdict, res.Property, res.Facts = checker.Violation, v.property, v.facts
+		res.Verdict, res.Property, res.Evidence = sim.Violation, v.property, v.facts
 		res.At, res.Step = clock.Time(v.at), int64(v.step)
 	}
 	return res
@@ -61,7 +61,7 @@ func judgeWorld(r *world.Report) *violation {
 // replayed is a client whose core takes its steps again, in step with the specification.
 type replayed struct {
 	*world.Client
-	core     *spec.Pair
+	core     *reference.Lockstep
 	sent     map[string]bool // owners of acquires that may have left, by the inputs of the core
 	conns    map[demux.Generation]*conn
 	acquires map[demux.OpID]bool
@@ -85,11 +85,11 @@ func replay(r *world.Report, i int, sent map[string]bool) *violation {
 	if err != nil {
 		panic(err)
 	}
-	specified, err := spec.New(c.Core)
+	specified, err := reference.New(c.Core)
 	if err != nil {
 		panic(err)
 	}
-	c.core = spec.NewPair(core, specified)
+	c.core = reference.NewLockstep(core, specified)
 	for k := range c.Steps {
 		if v := c.step(&c.Steps[k]); v != nil {
 			v.step = k + 1
@@ -102,12 +102,12 @@ func replay(r *world.Report, i int, sent map[string]bool) *violation {
 	}
 	for gen, conn := range c.conns {
 		if !conn.closed {
-			return violated(checker.ClientDriver, end, "connection %d of client %d never ended for its core", gen, i)
+			return violated(sim.ClientDriver, end, "connection %d of client %d never ended for its core", gen, i)
 		}
 	}
 	for _, write := range c.Writes {
 		if !c.written[write] {
-			return violated(checker.ClientDriver, end, "client %d wrote something that its core did not ask for", i)
+			return violated(sim.ClientDriver, end, "client %d wrote something that its core did not ask for", i)
 		}
 	}
 	return c.judgeReported(&r.History, i, end)
@@ -115,10 +115,10 @@ func replay(r *world.Report, i int, sent map[string]bool) *violation {
 
 func (c *replayed) step(s *world.Step) *violation {
 	if due := c.core.Deadline(); s.Now > due {
-		return violated(checker.ClientDriver, s.At, "the deadline was at %d ns, the next step at %d ns", due, s.Now)
+		return violated(sim.ClientDriver, s.At, "the deadline was at %d ns, the next step at %d ns", due, s.Now)
 	}
 	if why := c.input(&s.Input); why != "" {
-		return violated(checker.ClientDriver, s.At, "%s: %s", spec.FormatInput(&s.Input), why)
+		return violated(sim.ClientDriver, s.At, "%s: %s", reference.FormatInput(&s.Input), why)
 	}
 	for _, e := range c.core.Step(s.Now, &s.Input) {
 		switch e.Kind {
@@ -136,8 +136,8 @@ func (c *replayed) step(s *world.Step) *violation {
 			}
 		}
 	}
-	if d := c.core.Difference(); d != nil {
-		return violated(checker.Specification, s.At, "%v", d)
+	if d := c.core.Divergence(); d != nil {
+		return violated(sim.Divergence, s.At, "%v", d)
 	}
 	return nil
 }
@@ -192,13 +192,13 @@ func (c *replayed) judgeReported(h *model.History, i int, end model.Stamp) *viol
 			continue
 		}
 		if lease, ok := c.grants[op.Token]; op.Outcome == model.Granted && (!ok || lease != op.Lease) {
-			return violated(checker.ClientReports, op.Return, "the core has no such grant\n%s", h.Describe(k))
+			return violated(sim.ClientReports, op.Return, "the core has no such grant\n%s", h.Describe(k))
 		}
 		c.outcomes[op.Outcome.String()]--
 	}
 	for _, outcome := range []string{"granted", "timed-out", "indeterminate"} {
 		if n := c.outcomes[outcome]; n != 0 {
-			return violated(checker.ClientReports, end, "%d more acquires of client %d are %s than callers know",
+			return violated(sim.ClientReports, end, "%d more acquires of client %d are %s than callers know",
 				n, i, outcome)
 		}
 	}
@@ -217,7 +217,7 @@ func judgeCommits(r *world.Report, sent map[string]bool) *violation {
 		case c.Released:
 			released[grant{c.Key, c.Token}] = true
 		case !sent[c.Owner]:
-			return violated(checker.ClientDriver, c.At, "acquire %s was granted, but not sent, or sent twice", c.Owner)
+			return violated(sim.ClientDriver, c.At, "acquire %s was granted, but not sent, or sent twice", c.Owner)
 		default:
 			sent[c.Owner] = false
 			granted[grant{c.Key, c.Token}] = c.Lease
@@ -227,10 +227,10 @@ func judgeCommits(r *world.Report, sent map[string]bool) *violation {
 		op := &r.History.Ops[i]
 		g := grant{r.History.Keys[op.Key], op.Token}
 		if lease, ok := granted[g]; op.Outcome == model.Granted && (!ok || lease != op.Lease) {
-			return violated(checker.ClientReports, op.Return, "the service has no grant\n%s", r.History.Describe(i))
+			return violated(sim.ClientReports, op.Return, "the service has no grant\n%s", r.History.Describe(i))
 		}
 		if op.Outcome == model.Released && !released[g] {
-			return violated(checker.ClientReports, op.Return, "the service released nothing\n%s", r.History.Describe(i))
+			return violated(sim.ClientReports, op.Return, "the service released nothing\n%s", r.History.Describe(i))
 		}
 	}
 	return nil

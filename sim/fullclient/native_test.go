@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker"
+	"ticketing/sim"
 	"ticketing/sim/fullclient/world"
 )
 
@@ -28,8 +28,8 @@ func TestWorlds(t *testing.T) {
 		synctest.Test(t, func(*testing.T) { r = world.Run(seed, false) })
 		hang.Stop()
 		res := judge(world.Decode(r.Encode()))
-		require.Equal(t, checker.Pass, res.Verdict, "seed %d violates %s at %v:\n%s", seed, res.Property,
-			time.Duration(res.At), strings.Join(res.Facts, "\n"))
+		require.Equal(t, sim.Pass, res.Verdict, "seed %d violates %s at %v:\n%s", seed, res.Property,
+			time.Duration(res.At), strings.Join(res.Evidence, "\n"))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"ticketing/checker"
+	"ticketing/sim"
 	"ticketing/sim/fullclient/world"
 	"ticketing/sim/wasm"
 )
@@ -50,12 +50,12 @@ func load() (*wasm.Program, error) {
 }
 
 // Build identifies the compiled client. A seed means something for this one only.
-func Build() checker.Hash {
+func Build() sim.Hash {
 	p, err := Load()
 	if err != nil {
 		return 0
 	}
-	return checker.Hash(p.Hash)
+	return sim.Hash(p.Hash)
 }
 
 // Runner runs one world after another. It is not safe for concurrent use.
@@ -70,25 +70,25 @@ func NewRunner() *Runner {
 	return &Runner{p.NewMachine()}
 }
 
-func (r *Runner) Run(seed uint64) (checker.Result, *world.Report) {
+func (r *Runner) Run(seed uint64) (sim.Result, *world.Report) {
 	run := r.machine.Run(seed)
-	var res checker.Result
+	var res sim.Result
 	report := &world.Report{}
 	switch {
 	case errors.Is(run.Err, wasm.ErrHang):
-		res = failed(checker.ClientHang, "the world does not end")
+		res = failed(sim.ClientHang, "the world does not end")
 	case run.Err != nil:
-		res = failed(checker.ClientCrash, crashFacts(run.Err.Error())...)
+		res = failed(sim.ClientCrash, crashFacts(run.Err.Error())...)
 	default:
 		report = world.Decode(run.Output)
-		if res = judge(report); res.Verdict == checker.Pass && run.Timers > 1 { // the guest sleeps once
-			res = failed(checker.ClientRest, "a timer is left after Close")
+		if res = judge(report); res.Verdict == sim.Pass && run.Timers > 1 { // the guest sleeps once
+			res = failed(sim.ClientRest, "a timer is left after Close")
 		}
 	}
-	res.Seed, res.Scenario, res.Hash = seed, checker.FullClient, checker.Hash(world.Hash(run.Output))
+	res.Seed, res.Scenario, res.Hash = seed, sim.FullClient, sim.Hash(world.Hash(run.Output))
 	return res, report
 }
 
-func failed(property string, facts ...string) checker.Result {
-	return checker.Result{Verdict: checker.Violation, Property: property, Facts: facts}
+func failed(property string, facts ...string) sim.Result {
+	return sim.Result{Verdict: sim.Violation, Property: property, Evidence: facts}
 }

@@ -11,7 +11,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model"
 	"ticketing/sim/fullclient/world"
-	"ticketing/sim/spec"
+	"ticketing/sim/internal/reference"
 )
 
 type line struct {
@@ -55,9 +55,9 @@ func stepLines(i int, c *world.Client) (all []line) {
 	}
 	for k := range c.Steps {
 		s := &c.Steps[k]
-		text := fmt.Sprintf("client %d: %s", i, spec.FormatInput(&s.Input))
+		text := fmt.Sprintf("client %d: %s", i, reference.FormatInput(&s.Input))
 		for _, e := range core.Step(s.Now, &s.Input) {
-			text += "\n    " + spec.FormatEffect(e, c.Core.Addrs)
+			text += "\n    " + reference.FormatEffect(e, c.Core.Addrs)
 		}
 		all = append(all, line{s.At, text})
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/blackbox"
+	"ticketing/checker"
 	"ticketing/model"
 )
 
@@ -43,11 +43,11 @@ func TestServices(t *testing.T) {
 	for _, c := range []struct {
 		service, server, faults string
 		length                  time.Duration
-		verdict                 blackbox.Verdict
+		verdict                 checker.Verdict
 	}{
-		{"redis", "redis-server", "none", 2 * time.Second, blackbox.Pass},
-		{"etcd", "etcd", "network", 6 * time.Second, blackbox.Pass}, // it takes some seconds to start
-		{"everybody", "sleep", "none", time.Second, blackbox.Violation},
+		{"redis", "redis-server", "none", 2 * time.Second, checker.Pass},
+		{"etcd", "etcd", "network", 6 * time.Second, checker.Pass}, // it takes some seconds to start
+		{"everybody", "sleep", "none", time.Second, checker.Violation},
 	} {
 		t.Run(c.service, func(t *testing.T) {
 			t.Parallel()
@@ -59,7 +59,7 @@ func TestServices(t *testing.T) {
 			defer history.Close()
 			h, err := model.Read(history)
 			require.NoError(t, err)
-			v := blackbox.NewJudge().Check(h)
+			v := checker.NewJudge().Check(h)
 			require.Equal(t, c.verdict, v.Verdict, v.Facts)
 			require.NotZero(t, v.Ops)
 		})

@@ -19,7 +19,7 @@ import (
 	"ticketing/client/clienttest"
 	"ticketing/client/demux"
 	"ticketing/model"
-	"ticketing/sim/service"
+	"ticketing/sim/server"
 )
 
 const credential = "a-secret-of-the-clients"
@@ -31,7 +31,7 @@ type world struct {
 	stamps  atomic.Int64
 	end     time.Duration // no caller begins anything later
 	network *clienttest.Network
-	service *clienttest.Service
+	service *clienttest.Server
 	secure  bool
 	slow    time.Duration // that a dial, a read, a write or a close takes longer, at most
 
@@ -174,14 +174,14 @@ func (w *world) checkRest(clients []*member) {
 }
 
 // observe notes what the service commits.
-func (w *world) observe(e *service.Event, key, owner string) {
+func (w *world) observe(e *server.Event, key, owner string) {
 	switch {
-	case e.Kind == service.EventGranted || e.Kind == service.EventFreed && e.Released:
+	case e.Kind == server.EventGranted || e.Kind == server.EventFreed && e.Released:
 		c := Commit{At: w.stamp(), Key: key, Owner: owner, Token: e.Token, Lease: e.Lease, Released: e.Released}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.report.Commits = append(w.report.Commits, c)
-	case e.Kind == service.EventMalformed:
+	case e.Kind == server.EventMalformed:
 		w.problem("client-driver", "a node got %.100q", e.Data)
 	}
 }

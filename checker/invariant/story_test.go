@@ -1,0 +1,153 @@
+package invariant
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/clock"
+)
+
+// The tests tell the audits stories: events, separated by commas. An event is one of these phrases, followed by fields
+// that differ from those given here: "read A owner=2 at=5ms". A name in brackets stands for a part of a story.
+var phrases = map[string]trace.Event{
+	"acquire": {Kind: trace.AcquireCalled, Op: 1, Wait: 1008, Lease: 1008},
+	"release": {Kind: trace.ReleaseCalled, Op: 2, Token: 7},
+	"close":   {Kind: trace.CloseCalled, Op: trace.CloseOp},
+	"crash":   {Kind: trace.ClientCrashed},
+
+	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Granted, Token: 7, Lease: 1008},
+	"timed-out":     {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.TimedOut},
+	"busy":          {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Busy},
+	"not-sent":      {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.NotSent},
+	"indeterminate": {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Indeterminate},
+	"released":      {Kind: trace.OutcomeReached, Op: 2, Outcome: demux.Released},
+	"not-found":     {Kind: trace.OutcomeReached, Op: 2, Outcome: demux.NotFound},
+	"closed":        {Kind: trace.OutcomeReached, Op: trace.CloseOp, Outcome: demux.Closed},
+
+	"dial":    {Kind: trace.DialStarted, Conn: 1},
+	"open":    {Kind: trace.ConnOpened, Conn: 1},
+	"hang up": {Kind: trace.ConnClosed, Conn: 1, Reason: demux.ReasonCancel},
+	"lose":    {Kind: trace.ConnEnded, Conn: 1},
+	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: 'A', Op: 1, Owner: trace.Owner{N: 1}},
+	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: 'R', Token: 7},
+	"sent A":  {Kind: trace.FrameSent, Conn: 1, Frame: 'A', Op: 1, Owner: trace.Owner{N: 1}},
+	"sent R":  {Kind: trace.FrameSent, Conn: 1, Frame: 'R', Token: 7},
+	"read A":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'A', Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
+	"read T":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'T', Owner: trace.Owner{N: 1}},
+	"read B":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'B', Owner: trace.Owner{N: 1}},
+	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'R', Token: 7},
+	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'N', Token: 7},
+	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'L'},
+	"step":    {Kind: trace.StepEnded, Timer: clock.Never},
+	"timer":   {Kind: trace.StepEnded, Timer: 5},
+
+	"leader": {Kind: trace.LeaderChanged},
+	"asks A": {Kind: trace.RequestRead, Frame: 'A', Owner: trace.Owner{N: 1}, Lease: 1008},
+	"asks R": {Kind: trace.RequestRead, Frame: 'R', Token: 7},
+	"cut R":  {Kind: trace.RequestRead, Frame: 'R', Token: 7, Unfinished: true},
+	"grant":  {Kind: trace.LockGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
+	"T":      {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'T'},
+	"B":      {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'B'},
+	"N":      {Kind: trace.GrantNotFound, Token: 7},
+	"free":   {Kind: trace.LockFreed, Token: 7, Released: true},
+	"expire": {Kind: trace.LockFreed, Token: 7},
+	"forge":  {Kind: trace.ReplyForged, Owner: trace.Owner{N: 1}},
+	"pause":  {Kind: trace.ProcessPaused, Client: trace.None},
+	"resume": {Kind: trace.ProcessResumed, Client: trace.None},
+	"jump":   {Kind: trace.ClockJumped, Client: trace.None, Jump: 2 * clock.Second},
+
+	"calm": {Kind: trace.FaultsEnded},
+	"end":  {Kind: trace.RunEnded},
+}
+
+var parts = map[string]string{
+	"[sent]":      "acquire, dial, open, write A, sent A, step",
+	"[held]":      "[sent], grant, read A, granted, step",
+	"[releasing]": "[held], release, write R, step, sent R, step",
+	"[fails]":     "dial, open, lose", // a connection without a reply
+	"[granted]":   "leader, asks A, grant",
+}
+
+func events(t *testing.T, story string) (all []trace.Event) {
+	for text := range strings.SplitSeq(story, ", ") {
+		if part, ok := parts[text]; ok {
+			all = append(all, events(t, part)...)
+			continue
+		}
+		phrase, fields := text, ""
+		if i := strings.Index(text, "="); i >= 0 {
+			i = strings.LastIndex(text[:i], " ")
+			phrase, fields = text[:i], text[i+1:]
+		}
+		e, ok := phrases[phrase]
+		require.True(t, ok, "%q in %q", phrase, story)
+		for _, field := range strings.Fields(fields) {
+			set(t, &e, field)
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+func set(t *testing.T, e *trace.Event, field string) {
+	name, value, _ := strings.Cut(field, "=")
+	if name == "at" {
+		at, err := time.ParseDuration(value)
+		require.NoError(t, err)
+		e.At = clock.Time(at)
+		return
+	}
+	n, err := strconv.Atoi(value)
+	require.NoError(t, err)
+	switch name {
+	case "op":
+		e.Op = demux.OpID(n)
+	case "conn":
+		e.Conn = demux.Generation(n)
+	case "node":
+		e.Node = int16(n)
+	case "key":
+		e.Key = int16(n)
+	case "client":
+		e.Owner.Client = int16(n)
+	case "owner":
+		e.Owner.N = uint64(n)
+	case "token":
+		e.Token = uint64(n)
+	case "wait":
+		e.Wait = uint32(n)
+	default:
+		require.Fail(t, field)
+	}
+}
+
+// judge returns the first failure of an audit.
+func judge(t *testing.T, story string, audits ...Monitor) *trace.Failure {
+	p := Config{Clients: 2, Nodes: 2, Keys: 2, DriftPPM: 1000}
+	p.QueueMax = 4
+	for _, a := range audits {
+		a.Reset(p)
+	}
+	step := int64(1)
+	for _, e := range events(t, story) {
+		e.Step = step
+		if e.Kind == trace.StepEnded {
+			step++
+		}
+		for _, a := range audits {
+			if a.Wants(e.Kind) {
+				a.Observe(&e)
+			}
+			if f := a.Failure(); f != nil {
+				return f
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,242 @@
+package checker
+
+import (
+	"cmp"
+	"slices"
+
+	"ticketing/model"
+)
+
+// oracle judges a small history by playing the service in every possible way, nanosecond by nanosecond. At each instant
+// any open operation may take effect, any lease that is over may end, or nothing happens. The oracle shares nothing
+// with the judges: it leaves out nothing, joins nothing and knows no earliest instants. All must happen within a
+// hundred nanoseconds.
+type oracle struct {
+	byName bool // whether processes hold locks, and not tokens
+	tokens string
+	ops    []oracleOp
+	events []oracleEvent // in the order of time
+	tried  map[oracleState]bool
+}
+
+type oracleOp struct {
+	effect oracleEffect
+	key    int
+	token  uint64
+	lease  int64 // nanoseconds
+}
+
+type oracleEffect uint8
+
+const (
+	takes        oracleEffect = iota // takes a free lock, with a token above the last one
+	takesUnseen                      // takes a free lock, with a token that no caller sees
+	frees                            // frees the lock of its token
+	finds                            // finds that its token holds the lock no more
+	freesOrFinds                     // finds the same, and may have freed the lock before
+	extends                          // lets the lease of its token end later
+)
+
+// oracleEvent is the call or the return of an operation. From its call on an operation may take effect; by its return
+// it must have.
+type oracleEvent struct {
+	at, order int64
+	op        int
+	returns   bool
+}
+
+type oracleState struct {
+	event  int8    // the next one
+	now    int8    // nanoseconds
+	done   uint16  // a bit for each operation that took effect
+	last   [3]int8 // the operation that took a lock last, plus one; by key, if tokens grow by key
+	holder [3]int8 // by key, the operation that took the lock, plus one
+	until  [3]int8 // by key, when its lease can end
+}
+
+// judge also says whether a violation shows only when the keys are looked at together.
+func (o *oracle) judge(h *model.History) (v Verdict, acrossKeys bool) {
+	for key := range h.Keys {
+		if !o.legal(h, func(op *model.Op) bool { return int(op.Key) == key }) {
+			return Violation, false
+		}
+	}
+	legal := o.legal(h, func(*model.Op) bool { return true })
+	return verdict(legal), !legal
+}
+
+// legal judges some operations of h.
+func (o *oracle) legal(h *model.History, include func(*model.Op) bool) bool {
+	o.tokens, o.ops, o.events = h.Header.Tokens, o.ops[:0], o.events[:0]
+	for i := range h.Ops {
+		op := &h.Ops[i]
+		if include(op) && !slices.Contains(h.Taints, model.Taint{Token: op.Token, Key: op.Key}) {
+			o.add(h, op)
+		}
+	}
+	slices.SortFunc(o.events, func(a, b oracleEvent) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
+	})
+	if o.tried == nil {
+		o.tried = map[oracleState]bool{}
+	}
+	clear(o.tried)
+	return o.play(oracleState{})
+}
+
+func (o *oracle) add(h *model.History, op *model.Op) {
+	p := oracleOp{key: int(op.Key), token: op.Token, lease: h.Header.LeaseFloor(op.Lease)}
+	returns := true
+	switch {
+	case op.Kind == model.Acquire && op.Token != 0:
+		p.effect = takes
+	case op.Kind == model.Acquire && op.Outcome == model.Indeterminate:
+		p.effect, returns = takesUnseen, false
+	case op.Kind == model.Release && op.Outcome == model.Indeterminate:
+		p.effect, returns = frees, false
+	case op.Outcome == model.Released:
+		p.effect, returns = frees, !(o.byName && inDoubt(h, op))
+	case op.Outcome == model.Renewed || op.Kind == model.Renew && op.Outcome == model.Indeterminate:
+		p.effect, returns = extends, op.Outcome == model.Renewed && !(o.byName && inDoubt(h, op))
+	case op.Outcome == model.NotFound && op.Tries <= 1:
+		p.effect = finds
+	case op.Outcome == model.NotFound:
+		p.effect = freesOrFinds
+	default:
+		return // without effect
+	}
+	o.addEvent(h, op.Call, false)
+	if returns {
+		o.addEvent(h, op.Return, true)
+	}
+	o.ops = append(o.ops, p)
+	if p.effect == takes && op.Outcome == model.Indeterminate && !h.Header.LaneRecorded {
+		o.addEvent(h, op.Return, false)
+		o.ops = append(o.ops, oracleOp{effect: frees, key: p.key, token: p.token})
+	}
+}
+
+// inDoubt says whether a release or renewal may be about a grant that its process does not know of.
+func inDoubt(h *model.History, op *model.Op) bool {
+	return slices.ContainsFunc(h.Ops, func(a model.Op) bool {
+		return a.Client == op.Client && a.Key == op.Key && a.Call.Seq < op.Call.Seq &&
+			a.Kind == model.Acquire && a.Outcome == model.Indeterminate && a.Token == 0
+	})
+}
+
+// addEvent adds an event of the next operation. If clocks may be wrong, a call may be earlier and a return later, and
+// positions order nothing.
+func (o *oracle) addEvent(h *model.History, s model.Stamp, returns bool) {
+	e := oracleEvent{at: s.At, order: s.Seq, op: len(o.ops), returns: returns}
+	if u := h.Header.UncertaintyNanos; u > 0 && returns {
+		e.at, e.order = s.At+u, 1
+	} else if u > 0 {
+		e.at, e.order = s.At-u, 0
+	}
+	e.at += h.Header.UncertaintyNanos // so that it is not negative
+	o.events = append(o.events, e)
+}
+
+// play says whether the rest of the history is possible after s.
+func (o *oracle) play(s oracleState) bool {
+	if int(s.event) == len(o.events) {
+		return true
+	}
+	if o.tried[s] {
+		return false
+	}
+	o.tried[s] = true
+	return o.pass(s) || o.takeEffect(s) || o.endLease(s)
+}
+
+// pass lets a nanosecond pass, or one event.
+func (o *oracle) pass(s oracleState) bool {
+	e := o.events[s.event]
+	switch {
+	case int64(s.now) < e.at:
+		s.now++
+	case e.returns && s.done&(1<<e.op) == 0:
+		return false
+	default:
+		s.event++
+	}
+	return o.play(s)
+}
+
+// takeEffect lets any one open operation take effect.
+func (o *oracle) takeEffect(s oracleState) bool {
+	for _, e := range o.events[:s.event] {
+		if !e.returns && s.done&(1<<e.op) == 0 {
+			if next, ok := o.effect(s, e.op); ok && o.play(next) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
+	op := &o.ops[i]
+	holder := s.holder[op.key]
+	holds := holder != 0 && o.ops[holder-1].token == op.token
+	free := s
+	free.holder[op.key], free.until[op.key] = 0, 0
+	order := 0
+	if o.tokens == model.TokensByKey {
+		order = op.key
+	}
+	next := s
+	next.done |= 1 << i
+	switch op.effect {
+	case takes, takesUnseen:
+		last := s.last[order]
+		if holder != 0 || op.effect == takes && last != 0 && o.ops[last-1].token >= op.token {
+			return s, false
+		}
+		next.holder[op.key], next.until[op.key] = int8(i+1), leaseEnd(s.now, op.lease)
+		if op.effect == takes && o.tokens != model.TokensUnordered {
+			next.last[order] = int8(i + 1)
+		}
+		return next, true
+	case extends:
+		next.until[op.key] = max(s.until[op.key], leaseEnd(s.now, op.lease))
+		return next, holds
+	case frees:
+		free.done = next.done
+		return free, holds
+	case freesOrFinds:
+		if holds {
+			return free, true // by an earlier try; the answer is still to come
+		}
+	}
+	return next, !holds && o.granted(s, op)
+}
+
+// leaseEnd returns the first nanosecond at which a lease can end, or 127.
+func leaseEnd(now int8, lease int64) int8 { return int8(min(127, uint64(now)+uint64(lease))) }
+
+// granted says whether the token of a release was granted.
+func (o *oracle) granted(s oracleState, release *oracleOp) bool {
+	for i := range o.ops {
+		g := &o.ops[i]
+		if g.effect == takes && g.key == release.key && g.token == release.token && s.done&(1<<i) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// endLease lets any one lease end that is over.
+func (o *oracle) endLease(s oracleState) bool {
+	for key, holder := range s.holder {
+		if holder == 0 || s.until[key] == 127 || s.now < s.until[key] {
+			continue
+		}
+		next := s
+		next.holder[key], next.until[key] = 0, 0
+		if o.play(next) {
+			return true
+		}
+	}
+	return false
+}

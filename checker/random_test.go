@@ -1,0 +1,295 @@
+package checker
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model"
+)
+
+var (
+	histories    = flag.Int("histories", 60_000, "how many random histories are judged")
+	historiesFor = flag.Uint64("histories-seed", 0, "which ones")
+)
+
+// TestRandomHistories compares both judges with the oracle on small random histories.
+func TestRandomHistories(t *testing.T) {
+	for part := range uint64(4) {
+		t.Run(fmt.Sprint("part ", part), func(t *testing.T) {
+			t.Parallel()
+			r := randomHistory{rng: rand.New(rand.NewPCG(*historiesFor, part))}
+			// Short segments try the cuts, which small histories have none of otherwise.
+			judges := []*Checker{New(), shortSegments(1), shortSegments(2)}
+			var oracle oracle
+			seen := map[any]int{}
+			for range *histories / 4 {
+				r.draw()
+				oracle.byName = r.byName
+				want, acrossKeys := oracle.judge(&r.h)
+				scaled := r.scale(t)
+				for _, j := range judges {
+					got := j.Check(scaled)
+					if got.Verdict != want {
+						require.Failf(t, "", "want %v, got %v\n%s%s", want, got, text(&r.h), text(scaled))
+					}
+					if acrossKeys {
+						require.Contains(t, []string{TokenOrder, TokenUnique}, got.Property, text(&r.h))
+					}
+					seen[got.Property]++
+				}
+				require.Equal(t, want, judges[0].CheckFast(scaled).Verdict, text(&r.h))
+				seen[acrossKeys]++
+				seen[r.h.Header]++
+				for _, op := range r.h.Ops {
+					kind := model.Op{Kind: op.Kind, Outcome: op.Outcome, Tries: op.Tries, Lane: op.Lane}
+					kind.Token = min(op.Token, 1)
+					seen[kind]++
+				}
+			}
+			// Every property or none; across keys or not; 24 headers; 24 kinds of operations.
+			require.Equal(t, len(Properties)+1+2+24+24, len(seen))
+			for what, n := range seen {
+				require.Greater(t, n, 3, what)
+			}
+		})
+	}
+}
+
+func shortSegments(n int) *Checker {
+	j := New()
+	j.search.segmentGrants = n
+	return j
+}
+
+// verdict is Pass or Violation.
+func verdict(legal bool) Verdict {
+	if legal {
+		return Pass
+	}
+	return Violation
+}
+
+// randomHistory draws histories of up to seven operations on up to three keys, with every outcome.
+type randomHistory struct {
+	rng     *rand.Rand
+	h       model.History
+	byName  bool // whether processes hold locks, and not tokens
+	last    model.Stamp
+	open    []int // operations that have not returned
+	granted []int // acquires that returned with a token, in the order of their returns
+}
+
+func (r *randomHistory) oneIn(n int) bool { return r.rng.IntN(n) == 0 }
+
+func text(h *model.History) string {
+	var b strings.Builder
+	_ = h.WriteText(&b) // a Builder does not fail
+	return b.String()
+}
+
+// scale returns the same history with other units and counts, often at their limits, and as a file has it. The verdict
+// must be the same.
+func (r *randomHistory) scale(t *testing.T) *model.History {
+	h := r.h
+	h.Ops, h.Taints = slices.Clone(h.Ops), slices.Clone(h.Taints)
+	leases, unit := []uint32{1, 1 + r.rng.Uint32N(1e6), model.MillisMax / 4}[r.rng.IntN(3)], int64(1<<57)
+	if h.Header.DriftPPM < model.DriftPPMMax {
+		h.Header.DriftPPM = []uint32{0, 200, r.rng.Uint32N(1e6), 999_999}[r.rng.IntN(4)]
+		unit = h.Header.LeaseFloor(leases)
+	}
+	h.Header.UncertaintyNanos *= unit
+	first := []int64{0, -model.AtMax, model.AtMax - r.last.At*unit}[r.rng.IntN(3)]
+	positions := []int64{-1, model.SeqMax - r.last.Seq}[r.rng.IntN(2)]
+	tokens := []uint64{0, math.MaxUint64 - uint64(len(r.granted))}[r.rng.IntN(2)]
+	for i := range h.Ops {
+		op := &h.Ops[i]
+		for _, s := range []*model.Stamp{&op.Call, &op.Return} {
+			if *s != model.Never {
+				s.Seq, s.At = s.Seq+positions, s.At*unit+first
+			}
+		}
+		if op.Lease < model.LeaseUnknown {
+			op.Lease *= leases
+		}
+		switch {
+		case r.byName:
+			op.Token = 0
+		case op.Token > 0 && h.Header.Tokens != model.TokensUnordered:
+			op.Token += tokens
+		}
+	}
+	for i := range h.Taints {
+		h.Taints[i].Token += tokens
+	}
+	var file bytes.Buffer
+	switch r.rng.IntN(4) {
+	case 0:
+		require.NoError(t, h.WriteText(&file))
+	case 1:
+		require.NoError(t, h.WriteJSON(&file))
+	default:
+		return &h
+	}
+	read, err := model.Read(&file)
+	require.NoError(t, err)
+	return read
+}
+
+// draw makes the next history. It skips those that no recorder can write.
+func (r *randomHistory) draw() {
+	for ok := false; !ok; ok = new(grants).load(&r.h) == nil {
+		r.open, r.granted, r.last = r.open[:0], r.granted[:0], model.Stamp{}
+		r.h = model.History{Keys: []string{"a", "b", "c"}[:1+max(0, r.rng.IntN(5)-2)], Ops: r.h.Ops[:0]}
+		r.h.Header = model.Header{LaneRecorded: !r.oneIn(3), DriftPPM: 999_999} // a lease of 1 ms lasts 1 ns
+		r.h.Header.Tokens = []string{model.TokensGlobal, model.TokensByKey, model.TokensUnordered}[r.rng.IntN(3)]
+		if r.h.Header.Tokens == model.TokensUnordered {
+			r.h.Words = strings.Split("eghbcfda", "")
+		}
+		r.byName = r.h.Header.Tokens == model.TokensUnordered && r.oneIn(2)
+		if r.oneIn(6) {
+			r.h.Header.DriftPPM = model.DriftPPMMax
+		}
+		if r.oneIn(6) {
+			r.h.Header.UncertaintyNanos = 1
+		}
+		for most := 2 + r.rng.IntN(6); len(r.h.Ops) < most; {
+			switch {
+			case len(r.open) > 0 && r.rng.IntN(5) < 2:
+				r.returnOne()
+			case len(r.granted) > 0 && r.rng.IntN(5) < 3:
+				r.callRelease()
+			default:
+				r.callAcquire()
+			}
+		}
+		for len(r.open) > 0 {
+			r.returnOne()
+		}
+		r.numberTokens()
+	}
+}
+
+func (r *randomHistory) stamp() model.Stamp {
+	r.last.Seq++
+	r.last.At += int64(max(0, r.rng.IntN(4)-1))
+	return r.last
+}
+
+func (r *randomHistory) call(op model.Op) {
+	op.Call = r.stamp()
+	r.open = append(r.open, len(r.h.Ops))
+	r.h.Ops = append(r.h.Ops, op)
+}
+
+func (r *randomHistory) callAcquire() {
+	op := model.Op{Kind: model.Acquire, Outcome: model.Granted, Key: int32(r.rng.IntN(len(r.h.Keys)))}
+	if r.oneIn(3) {
+		op.Outcome = []model.Outcome{model.TimedOut, model.Busy, model.NotSent, model.Indeterminate}[r.rng.IntN(4)]
+	}
+	if op.Outcome == model.Granted || op.Outcome == model.Indeterminate && r.oneIn(2) && !r.byName {
+		op.Token, op.Lease = 1, r.lease()
+	}
+	if op.Client = int32(-1 - r.rng.IntN(3)); r.byName && r.isCalling(op.Client) {
+		op.Client = int32(-9 - len(r.h.Ops))
+	}
+	r.call(op)
+}
+
+// isCalling says whether a process waits for an answer.
+func (r *randomHistory) isCalling(process int32) bool {
+	return slices.ContainsFunc(r.open, func(i int) bool { return r.h.Ops[i].Client == process })
+}
+
+func (r *randomHistory) lease() uint32 {
+	if r.oneIn(6) {
+		return []uint32{model.LeaseNone, model.LeaseUnknown}[r.rng.IntN(2)]
+	}
+	return uint32(1 + r.rng.IntN(4))
+}
+
+// callRelease releases or renews a grant, which it names by its index until tokens are known.
+func (r *randomHistory) callRelease() {
+	grant := r.granted[r.rng.IntN(len(r.granted))]
+	op := model.Op{Kind: model.Release, Outcome: model.Released, Key: r.h.Ops[grant].Key, Token: uint64(grant)}
+	if op.Client = r.h.Ops[grant].Client; r.byName {
+		for _, g := range r.granted { // only the last one of the process can be meant
+			if r.h.Ops[g].Client == op.Client && r.h.Ops[g].Key == op.Key {
+				op.Token = uint64(g)
+			}
+		}
+		if r.isCalling(op.Client) {
+			return
+		}
+	}
+	if r.oneIn(4) {
+		op.Kind, op.Lease = model.Renew, r.lease()
+		outcomes := []model.Outcome{model.Renewed, model.Renewed, model.NotFound, model.Indeterminate, model.NotSent}
+		op.Outcome = outcomes[r.rng.IntN(5)]
+		r.call(op)
+		return
+	}
+	op.Tries = 1
+	op.Lane = r.h.Ops[grant].Outcome == model.Indeterminate && r.h.Header.LaneRecorded
+	if r.oneIn(2) {
+		op.Outcome = []model.Outcome{model.NotFound, model.NotFound, model.Indeterminate, model.NotSent}[r.rng.IntN(4)]
+	}
+	if r.oneIn(4) {
+		op.Tries = 2
+	}
+	if op.Outcome == model.NotSent {
+		op.Tries = 0
+	}
+	r.call(op)
+}
+
+func (r *randomHistory) returnOne() {
+	at := r.rng.IntN(len(r.open))
+	i := r.open[at]
+	r.open = slices.Delete(r.open, at, at+1)
+	op := &r.h.Ops[i]
+	op.Return = r.stamp()
+	if op.Kind == model.Acquire && op.Token != 0 {
+		r.granted = append(r.granted, i)
+	} else if op.Outcome == model.Indeterminate && r.oneIn(3) {
+		op.Return = model.Never
+	}
+}
+
+// numberTokens gives grants their tokens: in the order of their returns or of their calls, sometimes with a mistake.
+func (r *randomHistory) numberTokens() {
+	order := r.granted
+	if r.oneIn(4) {
+		slices.Sort(order)
+	}
+	unordered := r.h.Header.Tokens == model.TokensUnordered
+	if unordered {
+		r.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	}
+	if len(order) > 1 && r.oneIn(4) {
+		i := r.rng.IntN(len(order) - 1)
+		order[i], order[i+1] = order[i+1], order[i]
+	}
+	for i, grant := range order {
+		r.h.Ops[grant].Token = uint64(i + 1)
+	}
+	if len(order) > 1 && r.oneIn(12) && !unordered {
+		r.h.Ops[order[1]].Token = r.h.Ops[order[0]].Token
+	}
+	for i := range r.h.Ops {
+		if op := &r.h.Ops[i]; op.Kind != model.Acquire {
+			op.Token = r.h.Ops[op.Token].Token
+		}
+	}
+	if len(order) > 0 && r.oneIn(12) && !unordered {
+		forged := r.h.Ops[order[r.rng.IntN(len(order))]]
+		r.h.Taints = []model.Taint{{Token: forged.Token, Key: forged.Key}}
+	}
+}

@@ -1,0 +1,128 @@
+package mutants
+
+import (
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ticketing/model/rule"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Every patch applies to the sources and compiles, and every rule of the protocol is broken by one.
+func TestPatches(t *testing.T) {
+	m, err := openModule(t.Context())
+	require.NoError(t, err)
+	all, err := loadPatches(m, filepath.Join(m.root, Dir, "patches"), "*")
+	require.NoError(t, err)
+	p, err := m.build(t.Context(), t.TempDir(), all)
+	require.NoError(t, err)
+	for number, why := range p.invalid {
+		t.Errorf("%s does not compile: %s", all[number-1].Name, why)
+	}
+
+	broken := map[string]bool{}
+	for _, m := range all {
+		require.Nil(t, m.files, "%s changes more than bodies of functions", m.Name)
+		for _, rule := range strings.Split(m.Rule, ", ") {
+			broken[rule] = true
+		}
+	}
+	for _, rule := range rule.All {
+		require.True(t, broken[rule.ID], "no patch breaks rule %s", rule.ID)
+	}
+}
+
+const sample = `package p
+
+const most = 3
+
+func (m *M) less(a, b int, more ...string) bool {
+	m.count(1)
+	if a < b {
+		m.n = a
+	}
+	return true
+}
+
+func unnamed(int) {}
+`
+
+func parseSample(t *testing.T) *source {
+	s, err := parse("p/p.go", sample)
+	require.NoError(t, err)
+	return s
+}
+
+func TestGeneric(t *testing.T) {
+	s := parseSample(t)
+	var names []string
+	for _, m := range s.mutate(s.funcs[0]) {
+		names = append(names, m.Name)
+	}
+	require.Equal(t, []string{
+		"M.less: a < b -> !(a < b)",
+		"M.less: a < b -> a <= b",
+		"M.less: m.n = a -> nothing",
+		"M.less: true -> (true) + 1", // does not compile
+		"M.less: true -> false",
+	}, names)
+}
+
+// A star stands for functions of the core alone: worlds must notice their mutants, and tests those of the others.
+func TestGenericPattern(t *testing.T) {
+	m, err := openModule(t.Context())
+	require.NoError(t, err)
+	for _, pattern := range []string{"*", "client/*"} {
+		all, err := generic(m, pattern)
+		require.NoError(t, err)
+		require.Greater(t, len(all), 400)
+		for _, mutant := range all {
+			require.Equal(t, pattern != "*", mutant.tests != nil, mutant.Name)
+		}
+	}
+}
+
+func TestCompare(t *testing.T) {
+	changed := func(old, text string) ([]change, bool) {
+		require.Contains(t, sample, old)
+		return parseSample(t).compare(strings.Replace(sample, old, text, 1))
+	}
+	all, ok := changed("a < b", "a > b")
+	require.True(t, ok)
+	require.Len(t, all, 1)
+	require.Contains(t, all[0].body, "if a > b {")
+	for old, text := range map[string]string{
+		"most = 3":     "most = 4",
+		"(int) {}":     "(int) { panic(1) }",
+		"func unnamed": "func other() {}\nfunc unnamed",
+	} {
+		_, ok = changed(old, text)
+		require.False(t, ok, text)
+	}
+}
+
+// A function calls its copy with the selected bug.
+func TestRender(t *testing.T) {
+	s := parseSample(t)
+	s.funcs[0].copies = []copied{{7, "\n\treturn false\n}"}}
+	text := s.render()
+	_, err := parser.ParseFile(token.NewFileSet(), "p.go", text, 0)
+	require.NoError(t, err)
+	require.Contains(t, text, "case 7: return m.less_bug7(a, b, more...)\n")
+	require.Contains(t, text, "//line bug7:1\nfunc (m *M) less_bug7(a, b int, more ...string) bool {\n\treturn false\n")
+}
+
+func TestHeader(t *testing.T) {
+	m, err := parseHeader("a", "# One: a sentence.\n# rule: match, busy\n# scenario: calm\n# tests: ./a ./b\n--- a/f\n")
+	require.NoError(t, err)
+	require.Equal(t, &Mutant{Name: "a", Rule: "match, busy", scenario: "calm", tests: []string{"./a", "./b"}}, m)
+	m, err = parseHeader("a", "diff --git a/f b/f\n--- a/f\n")
+	require.NoError(t, err)
+	require.Equal(t, &Mutant{Name: "a"}, m)
+	_, err = parseHeader("a", "# One.\n# rule: a\n# other: b\n--- a/f\n")
+	require.Error(t, err)
+}

@@ -1,0 +1,145 @@
+package sim_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/sim"
+)
+
+// seedsOf is how many seeds of each scenario a test runs: few by default, as many as SEEDS says where it is set.
+func seedsOf(t *testing.T, few uint64) uint64 {
+	if s := os.Getenv("SEEDS"); s != "" {
+		n, err := strconv.ParseUint(s, 10, 64)
+		require.NoError(t, err)
+		return n
+	}
+	return few
+}
+
+// The client that ships passes everywhere, and a clone that takes the place of a world changes nothing.
+func TestScenariosPass(t *testing.T) {
+	for _, name := range sim.Scenarios() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, other := sim.NewRunner(), sim.NewRunner()
+			for seed := range seedsOf(t, 200) {
+				res, err := r.Run(seed, sim.Config{Scenario: name})
+				require.NoError(t, err)
+				if res.Verdict != sim.Assumption || !sim.Declares(res.Scenario, res.Property) {
+					require.Equal(t, sim.Pass, res.Verdict, "seed %d: %s %q", seed, res.Property, res.Evidence)
+				}
+				if seed%8 == 0 {
+					every := res.Steps*int64(1+seed%7)/8 + 1
+					got, err := other.Run(seed, sim.Config{Scenario: name, CloneEvery: every})
+					require.NoError(t, err)
+					require.Equal(t, res, got, "seed %d", seed)
+				}
+			}
+		})
+	}
+}
+
+// wrong is the client that ships, with a bug that violates a property.
+type wrong struct {
+	demux.Core
+	property string
+	inWorld  bool
+	copied   bool
+}
+
+func (w *wrong) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	if w.property == sim.Panic {
+		in = &demux.Input{} // which no driver may feed
+	}
+	effects := w.Core.Step(now, in)
+	for i := range effects {
+		if w.property == sim.ContractViolation && effects[i].Kind == demux.EffectWrite {
+			effects[i].Gen++
+		}
+	}
+	return effects
+}
+
+func (w *wrong) Leaks() int {
+	if w.property == sim.SlotLeak {
+		return 1
+	}
+	return 0
+}
+
+// Format shows the credential.
+func (w *wrong) Format(to fmt.State, _ rune) {
+	if w.property == sim.Redaction {
+		io.WriteString(to, "H 1 `^~`^~")
+	}
+}
+
+func (w *wrong) CopyFrom(from demux.Core) {
+	w.Core.CopyFrom(from.(*wrong).Core)
+	w.copied = w.inWorld
+}
+
+func (w *wrong) AppendState(now demux.Time, dst []byte) []byte {
+	if w.property == sim.Clone && w.copied {
+		dst = append(dst, 1)
+	}
+	return w.Core.AppendState(now, dst)
+}
+
+func TestWrongClientsAreFound(t *testing.T) {
+	for property, verdict := range map[string]sim.Verdict{
+		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
+		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError, sim.Redaction: sim.Violation,
+		sim.Interface: sim.Violation,
+	} {
+		r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+			core, err := demux.New(o)
+			if property == sim.Interface {
+				err = nil // it takes all options
+			}
+			return &wrong{Core: core, property: property, inWorld: o.MaxHeld != 4096}, err
+		})
+		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})
+		require.NoError(t, err)
+		require.Equal(t, property, res.Property, "%q", res.Evidence)
+		require.Equal(t, verdict, res.Verdict)
+	}
+}
+
+// A client that refuses valid options is at fault, and not this project.
+func TestRefusedOptions(t *testing.T) {
+	r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+		if o.MaxClosing > 0 {
+			return nil, errors.New("too many")
+		}
+		return demux.New(o)
+	})
+	for range 2 {
+		res, err := r.Run(1, sim.Config{})
+		require.NoError(t, err)
+		require.Equal(t, sim.ContractViolation, res.Property, "%q", res.Evidence)
+	}
+}
+
+// Whatever a judge can find is explained.
+func TestProperties(t *testing.T) {
+	ids := map[string]bool{}
+	for _, p := range sim.Properties() {
+		require.False(t, ids[p.ID], p.ID)
+		ids[p.ID] = true
+		require.NotEmpty(t, p.Statement, p.ID)
+		found, ok := sim.FindProperty(p.ID)
+		require.True(t, ok)
+		require.Equal(t, p, found)
+	}
+	_, ok := sim.FindProperty("nonsense")
+	require.False(t, ok)
+}

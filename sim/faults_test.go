@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// TestFaultsAreCounted: every fault that happens is known by its name.
+func TestFaultsAreCounted(t *testing.T) {
+	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	var counts faultCounts
+	w.Listen(&counts)
+	names := counts.take()
+	happened := map[string]uint64{}
+	w.SetTrace(func(e *trace.Event) {
+		if e.Fault != "" {
+			happened[e.Fault]++
+		}
+	})
+	for i := range scenario.All {
+		for seed := range uint64(200) {
+			var src choice.Seeded
+			src.Reset(seed)
+			p := scenario.All[i].Draw(&src)
+			w.Reset(&p, &src)
+			for w.Step() {
+			}
+		}
+	}
+	got := counts.take()
+	for name, n := range happened {
+		if _, staged := names["stage/"+name+"/sent"]; !staged && !strings.HasPrefix(name, "net.") {
+			require.Equal(t, n, got[name], name)
+		}
+	}
+	require.Positive(t, got["stage/net.reset/queued"])
+	require.Positive(t, got["stage/node-crash/sent"])
+	require.Equal(t, names, counts.take())
+}

@@ -1,0 +1,58 @@
+package cluster_test
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// TestWarmWorldAllocatesNothing runs the same seeds a second time through one world: its tables, its cores, its audits
+// and its recorder have the room that these runs need, so that no event allocates. Only an orphan does: its key.
+func TestWarmWorldAllocatesNothing(t *testing.T) {
+	w := cluster.New(cores["machine"], invariant.All()...)
+	var rec cluster.Recorder
+	w.Listen(&rec)
+	for i := range scenario.All {
+		s := &scenario.All[i]
+		t.Run(s.Name, func(t *testing.T) {
+			const seeds = 20
+			run := func(seed uint64) (mallocs uint64) {
+				var src choice.Seeded
+				src.Reset(seed)
+				p := s.Draw(&src)
+				p.Nemesis.RestartClientProb = 0 // a restart resets the counts of a client
+				w.Reset(&p, &src)
+				var before, after runtime.MemStats
+				runtime.ReadMemStats(&before)
+				for w.Failure() == nil && w.Step() && w.Steps() < p.StepsMax {
+				}
+				runtime.ReadMemStats(&after)
+				if w.Failure() != nil {
+					return 0 // other tests report it
+				}
+				mallocs = after.Mallocs - before.Mallocs
+				for c := range p.Clients {
+					mallocs -= min(mallocs, w.Core(c).(*demux.Machine).Counts()[demux.CountOrphanLaned])
+				}
+				return mallocs
+			}
+			for seed := range uint64(seeds) {
+				run(seed)
+			}
+			for seed := range uint64(seeds) {
+				n := run(seed)
+				for again := 0; n > 0 && again < 3; again++ {
+					n = run(seed) // the runtime allocates too, but not at the same places
+				}
+				require.Zero(t, n, "seed %d, %d events", seed, w.Steps())
+			}
+		})
+	}
+}

@@ -1,0 +1,91 @@
+package cluster_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+	"ticketing/client/demux"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// BenchmarkWorlds runs the same worlds in two ways: in the simulator, and as goroutines on the clock of
+// testing/synctest. Each iteration runs one world in each way. The metric "times" says how many times as fast the
+// simulator is.
+func BenchmarkWorlds(b *testing.B) {
+	scenario, _ := scenario.Find("calm") // without faults
+	world := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	var src choice.Seeded
+	var simulated, goroutines time.Duration
+	seed := uint64(0)
+	for b.Loop() {
+		src.Reset(seed % 100)
+		p := scenario.Draw(&src)
+		began := time.Now()
+		for world.Reset(&p, &src); world.Steps() < p.StepsMax && world.Step(); {
+		}
+		simulated += time.Since(began)
+		began = time.Now()
+		inTest(b, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { runWorld(t, &p, seed) }) })
+		goroutines += time.Since(began)
+		seed++
+	}
+	b.ReportMetric(float64(seed)/simulated.Seconds(), "simulated/s")
+	b.ReportMetric(float64(seed)/goroutines.Seconds(), "synctest/s")
+	b.ReportMetric(goroutines.Seconds()/simulated.Seconds(), "times")
+}
+
+// inTest calls f with a test, which synctest needs.
+func inTest(b *testing.B, f func(t *testing.T)) {
+	all := func(_, _ string) (bool, error) { return true, nil }
+	if !testing.RunTests(all, []testing.InternalTest{{Name: "world", F: f}}) {
+		b.Fatal("the world failed")
+	}
+}
+
+// runWorld is a world of goroutines: as many nodes, clients and callers as in the simulated one, that do as much.
+func runWorld(t *testing.T, p *cluster.Params, seed uint64) {
+	s := clienttest.New(clienttest.Options{Nodes: p.Nodes})
+	defer s.Close()
+	s.Network.SetFaults(clienttest.Faults{Seed: seed, DelayMax: 5 * time.Millisecond})
+	var running sync.WaitGroup
+	for range p.Clients {
+		c, err := client.New(s.ClientOptions())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close(context.Background())
+		for range p.Callers {
+			random := rand.New(rand.NewPCG(seed, rand.Uint64()))
+			running.Go(func() { call(t, c, p, random) })
+		}
+	}
+	running.Wait()
+}
+
+// call is one caller.
+func call(t *testing.T, c *client.Client, p *cluster.Params, random *rand.Rand) {
+	within := func(w cluster.Window) time.Duration {
+		return time.Duration(w.Min) + time.Duration(random.Int64N(int64(w.Max-w.Min)+1))
+	}
+	o := client.AcquireOptions{Lease: time.Duration(p.Workload.LeaseMax) * time.Millisecond}
+	for range p.Ops {
+		time.Sleep(within(p.Workload.Think))
+		o.Wait = time.Duration(random.Uint32N(p.Workload.WaitsMax+1)) * time.Millisecond
+		g, ok, err := c.Acquire(context.Background(), p.Keys[random.IntN(len(p.Keys))], o)
+		if ok {
+			time.Sleep(within(p.Workload.Hold))
+			_, err = g.Release(context.Background())
+		}
+		if err != nil {
+			t.Log(err)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/clock"
+	"ticketing/sim/internal/reference"
+)
+
+// Dump writes the state of every part for a person. It shows none of the bytes that were sent, and so no credential. It
+// changes nothing. An error of out is not reported.
+func (w *Cluster) Dump(out io.Writer) {
+	print := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
+	e, n, s, now := &w.env, &w.nemesis, &w.servers.service, w.Now()
+	print("world after step %d at %s: scenario %s, healed=%v", e.log.step, trace.Seconds(now), e.p.Scenario, e.healed)
+	for id := range e.queue.Len() {
+		if e.queue.Armed(id) {
+			earliest, latest := e.queue.Window(id)
+			kind, i := e.slot.kindOf(id)
+			print("  due at %s..%s: %s %d", trace.Seconds(earliest), trace.Seconds(latest), slotNames[kind], i)
+		}
+	}
+	print("nemesis left=%d down=%d blocked=%v paused=%d", n.left, n.down, n.blocked, n.pause.host)
+	print("service leader=%d last token=%d", s.Leader, s.Token)
+	for i := range s.Locks {
+		print("  lock %s %+v", trace.KeyText(int16(i)), s.Locks[i])
+	}
+	for i := range s.Waiters {
+		print("  queued %+v", s.Waiters[i])
+	}
+	for i := range s.Nodes {
+		print("  node %d %+v", i, s.Nodes[i])
+	}
+	for i := range s.Sessions {
+		if v := &s.Sessions[i]; v.Open {
+			print("  session %d of client %d with node %d hello=%v", i, w.clients.dialers[i].client, v.Node, v.Hello)
+		}
+	}
+	w.net.Dump(out)
+	for i := range w.clients.all {
+		w.dumpClient(out, i)
+	}
+}
+
+func (w *Cluster) dumpClient(out io.Writer, i int) {
+	c := &w.clients.all[i]
+	now := trace.Seconds(clock.Time(w.clients.local(i)))
+	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, c.closing, c.closed)
+	if pair, ok := c.core.(*reference.Lockstep); ok {
+		fmt.Fprintf(out, "  the tables of the specification: %s\n", pair.Tables())
+	}
+	if core, ok := c.core.(interface{ Entries(func(demux.Entry)) }); ok {
+		core.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", w.EntryText(i, &e)) })
+	}
+	for k := range c.conns {
+		if v := &c.conns[k]; v.gen != 0 {
+			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.gen, v.closed, v.writing)
+		}
+	}
+	for k := range w.env.p.Callers {
+		v := w.callers.of(i, k)
+		fmt.Fprintf(out, "  caller %d %v %+v\n", k, v.state, *v)
+	}
+}
+
+func (s callerState) String() string {
+	return [...]string{"thinking", "acquiring", "holding", "releasing", "closing", "closing again", "finished"}[s]
+}
+
+var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client", "turn of caller", "work of node",
+	"service timer", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}

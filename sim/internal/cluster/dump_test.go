@@ -1,0 +1,53 @@
+package cluster_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// TestDump walks worlds of each scenario, each with a core of either kind: whatever their state, a dump shows every
+// part, changes nothing, and keeps the credential to itself.
+func TestDump(t *testing.T) {
+	for name, newCore := range cores {
+		t.Run(name, func(t *testing.T) {
+			w := cluster.New(newCore, invariant.All()...)
+			var seen bytes.Buffer
+			for i := range scenario.All {
+				s := &scenario.All[i]
+				for seed := range uint64(10) {
+					var src choice.Seeded
+					src.Reset(seed)
+					p := s.Draw(&src)
+					w.Reset(&p, &src)
+					for w.Step() {
+						if w.Steps()%7 != 0 {
+							continue
+						}
+						before := w.AppendState(nil)
+						w.Dump(&seen)
+						require.Equal(t, before, w.AppendState(nil))
+					}
+				}
+			}
+			text := seen.String()
+			for _, part := range []string{"world after step 7 at ", "scenario calm", "timer of client 0",
+				"\nservice leader=", "\n  lock a {Held:true", "\n  queued {Key:", "\n  node 0 {Up:true", "\n  session ",
+				"\nnetwork ", "\n  connection ", " bytes on the way", "\nclient 0 clock=", "\n  connection 1 is open\n",
+				"\n  the acquire of caller 0 ", "\n  the held grant of lock a with token ",
+				"\n  driver conn ", "\n  caller 0 holding"} {
+				require.True(t, strings.Contains(text, part), "no %q", part)
+			}
+			require.False(t, strings.Contains(text, trace.Credential))
+			require.False(t, strings.Contains(text, "%!"))
+		})
+	}
+}

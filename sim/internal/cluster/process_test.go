@@ -1,0 +1,98 @@
+package cluster_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+	"ticketing/sim/clock"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// play runs one world of a scenario to its end and shows each event.
+func play(w *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
+	var src choice.Seeded
+	src.Reset(seed)
+	p := s.Draw(&src)
+	w.SetTrace(watch)
+	w.Reset(&p, &src)
+	for w.Step() {
+	}
+}
+
+// TestPausedProcessDoesNothing: a process that is paused does nothing before the end of the pause, and goes on then.
+func TestPausedProcessDoesNothing(t *testing.T) {
+	w := cluster.New(cores["machine"])
+	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
+		s, _ := scenario.Find(name)
+		pauses := 0
+		for seed := range uint64(400) {
+			client, node, until := int16(trace.None), int16(trace.None), clock.Time(0)
+			play(w, s, seed, func(e *trace.Event) {
+				switch {
+				case e.Kind == trace.ProcessPaused:
+					client, node, until = e.Client, e.Node, e.At+e.Pause
+					pauses++
+				case e.Kind == trace.ProcessResumed:
+					require.Equal(t, client, e.Client)
+					require.Equal(t, node, e.Node)
+					client, node = trace.None, trace.None
+				case e.At >= until:
+				case client != trace.None && e.Kind <= trace.StepEnded:
+					require.NotEqual(t, client, e.Client, "seed %d: %v", seed, e)
+				case node != trace.None && e.Kind > trace.StepEnded && e.Kind < trace.LeaderChanged:
+					require.NotEqual(t, node, e.Node, "seed %d: %v", seed, e)
+				}
+			})
+			require.Equal(t, int16(trace.None), node)
+			require.Equal(t, int16(trace.None), client)
+		}
+		require.Greater(t, pauses, 20, name)
+	}
+}
+
+// TestCrashedClientStartsAnew: after a crash the owners of a client have another prefix, and its connections are
+// numbered from the first number on.
+func TestCrashedClientStartsAnew(t *testing.T) {
+	w := cluster.New(cores["machine"])
+	s, _ := scenario.Find("swarm")
+	crashes := 0
+	for seed := range uint64(2000) {
+		var lives [cluster.MaxClients]uint8
+		var fresh [cluster.MaxClients]bool
+		play(w, s, seed, func(e *trace.Event) {
+			switch {
+			case e.Kind == trace.ClientCrashed:
+				crashes++
+				lives[e.Client]++
+				fresh[e.Client] = true
+			case e.Kind == trace.DialStarted && fresh[e.Client]:
+				require.EqualValues(t, w.Params().Core.First+1, e.Conn)
+				fresh[e.Client] = false
+			case e.Kind == trace.FrameWritten && e.Frame == 'A':
+				require.Equal(t, lives[e.Client], e.Owner.Incarnation(), "seed %d", seed)
+			}
+		})
+	}
+	require.Greater(t, crashes, 20)
+}
+
+// TestOnlySomeScenariosViolate: a service violates its assumption in the scenarios that say so, and in no other.
+func TestOnlySomeScenariosViolate(t *testing.T) {
+	w := cluster.New(cores["machine"])
+	for i := range scenario.All {
+		s := &scenario.All[i]
+		violated := 0
+		for seed := range uint64(100) {
+			play(w, s, seed, func(e *trace.Event) {
+				if e.Fault == "assumption.violate" {
+					violated++
+				}
+			})
+		}
+		require.Equal(t, s.Breaks != "", violated > 0, s.Name)
+	}
+}

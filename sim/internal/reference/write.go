@@ -1,0 +1,186 @@
+package reference
+
+import "ticketing/client/demux"
+
+// stage says how far the frame of a request got (sent-per-frame).
+type stage uint8
+
+const (
+	unsent  stage = iota // not handed to a transport, or no byte of it was accepted
+	writing              // handed over; the write is not answered yet
+	sent                 // its first byte was accepted, and its connection is open
+	settled              // the request leaves its table at the end of the step
+)
+
+// progress is the stage of a request, and what belongs to it.
+type progress struct {
+	stage      stage
+	gen        demux.Generation // the connection that it was handed to
+	start      int              // where its frame begins in the write
+	limit      demux.Time       // when it is given up (deadline, lane-end)
+	remembered demux.Cause      // the cancel, deadline or Close that came while it was being written
+}
+
+// on reports whether a reply on n can match the request: it is being written, or was sent there (register-first).
+func (p *progress) on(n *conn) bool { return (p.stage == writing || p.stage == sent) && p.gen == n.gen }
+
+// matched is the rule by which a reply belongs to the request.
+func (p *progress) matched() string {
+	switch {
+	case p.remembered != demux.CauseNone:
+		return "sent-per-frame"
+	case p.stage == writing:
+		return "register-first"
+	}
+	return "match"
+}
+
+func (p *progress) backToQueue() { p.stage, p.gen, p.start = unsent, 0, 0 }
+
+func (p *progress) settle() { p.stage, p.limit = settled, demux.Never }
+
+// remember keeps why a request is given up until its write is answered or its reply comes. The first cause counts.
+func (c *Core) remember(p *progress, cause demux.Cause) {
+	if p.remembered == demux.CauseNone {
+		p.remembered, p.limit = cause, demux.Never
+	}
+	c.ruling = "sent-per-frame"
+}
+
+// ruleOf is the rule by which a request is given up.
+func ruleOf(cause demux.Cause) string {
+	switch cause {
+	case demux.CauseCancelled:
+		return "cancel"
+	case demux.CauseDeadline:
+		return "deadline"
+	}
+	return "shut-down"
+}
+
+// write hands one write to the open connection: what fits, in the order that rule order demands.
+func (c *Core) write() {
+	n := c.current()
+	if n == nil || n.state != open || n.writing {
+		return
+	}
+	w := write{conn: n, max: c.o.MaxWrite, rule: "order"}
+	n.data = n.data[:0]
+	if !n.greeted {
+		w.add(new(progress), "H", "1", c.o.Credential)
+	}
+	for i := range c.orphans {
+		if l := &c.orphans[i]; l.stage == unsent && w.add(&l.progress, "R", l.key, l.token) {
+			n.orphans = true
+		}
+	}
+	for i := range c.releases {
+		if r := &c.releases[i]; r.stage == unsent {
+			w.add(&r.progress, "R", r.key, r.token)
+		}
+	}
+	for i := range c.acquires {
+		a := &c.acquires[i]
+		if a.stage != unsent {
+			continue
+		}
+		if c.onProbation(n) {
+			w.rule = "probation"
+			break
+		}
+		left := max(0, a.waitEnd-c.now) / milliseconds(1)
+		if w.add(&a.progress, "A", a.key, c.ownerOf(a), uint64(left), uint64(a.lease)) {
+			a.limit = after(c.now, left*milliseconds(1)+a.grace)
+			if n.probe == 0 {
+				n.probe = after(c.now, demux.Time(c.o.Probe))
+			}
+		}
+	}
+	if len(n.data) == 0 {
+		return
+	}
+	n.greeted, n.writing, n.until = true, true, after(c.now, demux.Time(c.o.WriteStall))
+	c.emit(w.rule, demux.Effect{Kind: demux.EffectWrite, Gen: n.gen, Data: n.data})
+}
+
+type write struct {
+	conn *conn
+	max  int
+	full bool // a frame did not fit: none that comes after it may pass it
+	rule string
+}
+
+// add appends the frame of a request if it fits, and reports whether it did.
+func (w *write) add(p *progress, words ...any) bool {
+	start := len(w.conn.data)
+	data := appendFrame(w.conn.data, words...)
+	w.full = w.full || len(data) > w.max
+	if w.full {
+		return false
+	}
+	w.conn.data = data
+	p.stage, p.gen, p.start = writing, w.conn.gen, start
+	return true
+}
+
+// onProbation reports whether n must not carry another acquire yet (probation).
+func (c *Core) onProbation(n *conn) bool { return !n.proven && n.probe != 0 && n.probe > c.now }
+
+// wrote takes the answer to a write: how many of its bytes were accepted at most (write-doubt). It comes after the
+// replies that had arrived before (drain).
+func (c *Core) wrote(n *conn, accepted int, failed bool) {
+	if !n.writing {
+		return
+	}
+	n.writing, n.orphans = false, false
+	for i := range c.releases {
+		switch r := &c.releases[i]; {
+		case r.stage != writing || r.gen != n.gen:
+		case accepted > r.start:
+			r.stage = sent
+			r.tries++
+		default:
+			r.backToQueue()
+		}
+	}
+	for i := range c.acquires {
+		switch a := &c.acquires[i]; {
+		case a.stage != writing || a.gen != n.gen:
+		case accepted > a.start:
+			a.stage = sent
+		default:
+			a.backToQueue()
+			a.limit = after(a.waitEnd, a.grace)
+		}
+	}
+	switch {
+	case n.state == closing:
+		c.endSent(n)
+	case failed || accepted < len(n.data):
+		c.closeConn("torn-stream", n, demux.ReasonTorn)
+	}
+	c.giveUpRemembered()
+}
+
+// giveUpRemembered gives up the requests for which that had to wait until now (sent-per-frame).
+func (c *Core) giveUpRemembered() {
+	for i := range c.releases {
+		r := &c.releases[i]
+		if r.stage == writing {
+			continue
+		}
+		for k := range c.calls {
+			if k := &c.calls[k]; k.cancelled && k.waitsFor(r) {
+				c.cancelCall(k, r)
+			}
+		}
+		if r.remembered != demux.CauseNone && r.stage != settled {
+			c.giveUpRelease(r, r.remembered)
+		}
+	}
+	for i := range c.acquires {
+		if a := &c.acquires[i]; a.remembered != demux.CauseNone && a.stage != writing && a.stage != settled {
+			c.giveUpAcquire(a, a.remembered)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package browser
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+func TestNight(t *testing.T) {
+	var b bytes.Buffer
+	require.NoError(t, report.WriteNight(night(t), &b))
+	for _, scheme := range []string{"light", "dark"} {
+		for _, width := range []int64{1440, 390} {
+			name := fmt.Sprintf("night-%s-%d", scheme, width)
+			t.Run(name, func(t *testing.T) {
+				p := open(t, b.Bytes(), width, 900, scheme)
+				p.shoot(name)
+				p.requireReadable()
+				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
+				require.Equal(t, 3, eval[int](p, `document.querySelectorAll('#nights tbody tr').length`))
+			})
+		}
+	}
+}
+
+// night is the report of a sweep that fails, and of two nights before it.
+func night(t *testing.T) *sweep.Report {
+	chunk, err := sweep.Run(context.Background(), sweep.Options{Scenario: sim.Mix, Seeds: sweep.Range{To: 1000},
+		Workers: 1, NewRunner: newRunner})
+	require.NoError(t, err)
+	s := sweep.NewSession(newRunner)
+	for i := range chunk.Findings {
+		f := &chunk.Findings[i]
+		c, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
+		require.NoError(t, err)
+		f.Case, f.State = filepath.Join(t.TempDir(), "a.replay"), sweep.New
+		require.NoError(t, replay.WriteFile(f.Case, c.Text()))
+	}
+	return &sweep.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.SortFindings(chunk.Findings),
+		Session: s, Nights: []sweep.Night{{Began: 1e9, Worlds: 500},
+			{Began: 1e9 + 1e5, Worlds: 900, Failed: 3, Findings: 1},
+			{Began: 1e9 + 2e5, Worlds: chunk.Seeds, Failed: 200, Findings: 2}}}
+}

@@ -1,0 +1,84 @@
+package report_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/base64"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+// silent is a client that forgets to close connections.
+type silent struct{ demux.Core }
+
+func (s *silent) Step(now demux.Time, in *demux.Input) (left []demux.Effect) {
+	for _, e := range s.Core.Step(now, in) {
+		if e.Kind != demux.EffectClose {
+			left = append(left, e)
+		}
+	}
+	return left
+}
+
+func (s *silent) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*silent).Core) }
+
+func newSilent() *sim.Runner {
+	return sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+		core, err := demux.New(o)
+		return &silent{core}, err
+	})
+}
+
+// TestRun writes the page of a failing run. Package browser opens such pages.
+func TestRun(t *testing.T) {
+	s := sweep.NewSession(newSilent)
+	var whole *replay.File
+	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
+		var err error
+		whole, _, err = replay.Record(s, seed, sim.Config{})
+		require.NoError(t, err)
+	}
+	short, _, err := s.Shrink(context.Background(), whole)
+	require.NoError(t, err)
+	var text bytes.Buffer
+	require.NoError(t, report.Explain(s, short, whole).Write(&text))
+	require.Less(t, text.Len(), 300_000)
+	for _, address := range []string{"http://", "https://", "src="} {
+		require.NotContains(t, strings.ReplaceAll(text.String(), "http://www.w3.org/2000/svg", ""), address)
+	}
+	data := unpack(t, text.String())
+	require.Len(t, data, 4)
+	require.Contains(t, data["short"], `"verdict":"violation"`)
+	require.Contains(t, data["states"], "world after step 1 at ")
+	for _, block := range data {
+		require.NotContains(t, block, trace.Credential)
+	}
+}
+
+// block is a block of data in a page.
+var block = regexp.MustCompile(`<script type="text/plain" id="([a-z]+)">([^<]*)</script>`)
+
+// unpack returns the data of a page, by ID.
+func unpack(t *testing.T, text string) map[string]string {
+	data := map[string]string{}
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
+		z, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(m[2])))
+		require.NoError(t, err)
+		content, err := io.ReadAll(z)
+		require.NoError(t, err)
+		data[m[1]] = string(content)
+	}
+	return data
+}

@@ -1,0 +1,67 @@
+package timeline
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/internal/scenario"
+)
+
+func record(t *testing.T, run *sim.Runner, scenario string, seed uint64) *Timeline {
+	t.Helper()
+	r := NewRecorder()
+	res, err := run.Run(seed, r.Config(sim.Config{Scenario: scenario}))
+	require.NoError(t, err)
+	s := r.Timeline(&res)
+	var text bytes.Buffer
+	require.NoError(t, s.WriteJSON(&text))
+	// In some worlds the credential is the name of a lock, too.
+	if credential := r.params.Core.Credential; !slices.Contains(r.params.Keys, credential) {
+		require.NotContains(t, text.String(), credential[:min(len(credential), 8)])
+	}
+	return s
+}
+
+// TestStories reads the stories of worlds of all scenarios: numbers lead to what they name, causes come first, and
+// every message has a fate. Once a world has come to rest, nothing is under way.
+func TestStories(t *testing.T) {
+	run := sim.NewRunner()
+	fates, origins := map[Fate]int{}, map[string]int{}
+	for i := range scenario.All {
+		for seed := range uint64(20) {
+			s := record(t, run, scenario.All[i].Name, seed)
+			var events []*Event
+			for k := range s.Events {
+				if e := &s.Events[k]; e.N > 0 {
+					events = append(events, e)
+					require.Equal(t, len(events), e.N)
+					require.True(t, slices.IsSorted(e.Causes), "%+v", e)
+					require.Less(t, slices.Max(append(e.Causes, 0)), e.N, "%+v", e)
+				}
+			}
+			for k, m := range s.Messages {
+				fates[m.Fate]++
+				origins[m.Origin]++
+				require.Equal(t, k+1, m.ID)
+				require.Equal(t, m.ID, events[m.Sent-1].Message)
+				require.Equal(t, m.Fate == Read, m.Read > 0)
+				if s.Run.Verdict == "pass" {
+					require.NotEqual(t, UnderWay, m.Fate, "%s %d: %+v", scenario.All[i].Name, seed, m)
+				}
+				if m.Read > 0 {
+					require.Equal(t, m.ID, events[m.Read-1].Message)
+				}
+			}
+		}
+	}
+	for _, f := range []Fate{Read, Ignored, Late, Lost, Cut, Unsent} {
+		require.Positive(t, fates[f], "%v", fates)
+	}
+	require.Positive(t, origins["forged"])
+	require.Positive(t, origins["sent twice"])
+	require.Greater(t, origins[""], 9*(origins["forged"]+origins["sent twice"]), "most replies are true")
+}

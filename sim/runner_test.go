@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/internal/cluster"
+)
+
+// deaf is a client that drops every tenth input from the network.
+type deaf struct {
+	demux.Core
+	read int
+}
+
+func (d *deaf) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	if in.Kind == demux.InputReceived {
+		if d.read++; d.read%10 == 0 {
+			cut := *in
+			cut.Data = nil
+			return d.Core.Step(now, &cut)
+		}
+	}
+	return d.Core.Step(now, in)
+}
+
+func (d *deaf) Reset(o demux.Options) {
+	d.read = 0
+	d.Core.Reset(o)
+}
+
+func newDeaf(o demux.Options) (demux.Core, error) {
+	m, err := demux.New(o)
+	return &deaf{Core: m}, err
+}
+
+func TestFingerprint(t *testing.T) {
+	require.Equal(t, Fingerprint(), fingerprint(NewRunner()))
+	require.NotEqual(t, Fingerprint(), fingerprint(NewRunnerOf(newDeaf)))
+}
+
+func TestHooksChangeNothing(t *testing.T) {
+	r := NewRunner()
+	want, err := r.Run(1, Config{})
+	require.NoError(t, err)
+	var dump bytes.Buffer
+	steps, events := int64(0), 0
+	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }, Step: func(w *cluster.Cluster) {
+		if steps++; steps == 5 {
+			w.Dump(&dump)
+		}
+	}})
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	require.Equal(t, want.Steps+1, steps, "the last call is for the end")
+	require.Greater(t, events, int(steps))
+	require.True(t, strings.HasPrefix(dump.String(), "world after step 5 at "))
+}
+
+func TestCounters(t *testing.T) {
+	r := NewRunner()
+	none := r.TakeProbes()
+	for name := range rare {
+		require.Contains(t, none, name)
+	}
+	_, err := r.Run(1, Config{Scenario: "calm"})
+	require.NoError(t, err)
+	require.Positive(t, r.TakeProbes()["pacing/waits"])
+	require.Equal(t, none, r.TakeProbes())
+	require.EqualValues(t, commonSeeds, Covered(Mix, "service.drop-reply"))
+	require.Zero(t, Covered("calm", "service.drop-reply"))
+	require.Zero(t, Covered(Mix, "lane/full"))
+	require.EqualValues(t, 10_000, Covered("byzantine", "lane/full"))
+}
+
+func TestText(t *testing.T) {
+	for v := Pass; v <= InternalError; v++ {
+		text, err := v.MarshalText()
+		require.NoError(t, err)
+		var again Verdict
+		require.NoError(t, again.UnmarshalText(text))
+		require.Equal(t, v, again)
+	}
+	require.Error(t, new(Verdict).UnmarshalText([]byte("none")))
+	var h Hash
+	require.NoError(t, h.UnmarshalText([]byte("00000000000000ff")))
+	require.Equal(t, Hash(255), h)
+	require.Error(t, h.UnmarshalText([]byte("ff")))
+}
+
+// restless is a client that does nothing, and always asks for a timer.
+type restless struct{ now demux.Time }
+
+func (r *restless) Step(now demux.Time, _ *demux.Input) []demux.Effect {
+	r.now = now
+	return nil
+}
+func (r *restless) Deadline() demux.Time                  { return r.now + 1e9 }
+func (r *restless) CopyFrom(src demux.Core)               { *r = *src.(*restless) }
+func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
+func (r *restless) Reset(demux.Options)                   { r.now = 0 }
+
+func TestAWorldMustComeToRest(t *testing.T) {
+	r := newRunner(func() *cluster.Cluster {
+		return cluster.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil })
+	})
+	res, err := r.Run(1, Config{Scenario: "calm"})
+	require.NoError(t, err)
+	require.Equal(t, Violation, res.Verdict)
+	require.Equal(t, Quiescence, res.Property)
+	require.NotEmpty(t, res.Evidence)
+	require.GreaterOrEqual(t, res.At, r.world.Params().QuiescentBy)
+}

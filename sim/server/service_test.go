@@ -1,0 +1,208 @@
+package server_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
+	"ticketing/sim/clock"
+	"ticketing/sim/server"
+)
+
+// start resets d to a service of two nodes, whose habits depend on seed.
+func start(d *driver, seed uint64) *driver {
+	d.reset(server.Options{Addrs: []string{"n0:1", "n1:1"}, Conns: 6, ProposalsMax: 4, QueueMax: 6, WaitersMax: 14,
+		LeaseCap: 25, WaitRestart: 20, DriftPPM: 100,
+		QueueDies: seed%2 == 0, QueueLost: seed%3 == 0, LeaseRestarts: seed%5 == 0})
+	return d
+}
+
+// randomStep draws a step that can be applied to several drivers.
+func randomStep(r *rand.Rand, i int) func(d *driver) {
+	pause, c, key := clock.Time(r.IntN(3_000_000)), int32(r.IntN(6)), keys[r.IntN(len(keys))]
+	after := func(act func(d *driver)) func(d *driver) {
+		return func(d *driver) { d.advance(d.now + pause); act(d) }
+	}
+	switch k := r.IntN(100); {
+	case k < 40:
+		line := fmt.Appendf(nil, "A %s o%d %d %d\n", key, i, r.IntN(3)*r.IntN(60), 1+r.IntN(30))
+		return after(func(d *driver) { d.Receive(c, line); d.commit() })
+	case k < 80:
+		back := uint64(r.IntN(3))
+		return after(func(d *driver) {
+			d.Receive(c, fmt.Appendf(nil, "R %s %d\n", key, max(1, d.Token-min(d.Token, back))))
+			d.commit()
+		})
+	case k < 90:
+		return after(func(d *driver) { d.Closed(c); d.open(c, int16(c)%2, true) })
+	case k < 95:
+		what := server.Decision(r.IntN(int(server.GrantHeldLock) + 1))
+		return after(func(d *driver) { d.decisions[what] = !d.decisions[what] })
+	}
+	leader := int16(r.IntN(3) - 1)
+	return after(func(d *driver) { d.setLeader(leader, false) })
+}
+
+// A clone, and a service that was used before and reset, behave like a new one.
+func TestCloneAndResetRunAlike(t *testing.T) {
+	used, clone, written := &driver{}, &driver{}, 0
+	for seed := range uint64(30) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		d := start(&driver{}, seed)
+		start(used, seed)
+		start(clone, seed+1)
+		for i := range 300 {
+			if i == 100 {
+				clone.CopyFrom(&d.Server)
+				clone.now, clone.owners = d.now, append([]string{}, d.owners...)
+				clone.queued = append([]uint64{}, d.queued...)
+				for what, yes := range d.decisions {
+					clone.decisions[what] = yes
+				}
+			}
+			step := randomStep(r, i)
+			step(d)
+			step(used)
+			want := d.output()
+			require.Equal(t, want, used.output(), "seed %d, step %d", seed, i)
+			if i >= 100 {
+				step(clone)
+				require.Equal(t, want, clone.output(), "seed %d, step %d", seed, i)
+			}
+			written += len(want)
+		}
+		require.Equal(t, d.AppendState(d.now, nil), used.AppendState(used.now, nil))
+		require.Equal(t, d.AppendState(d.now, nil), clone.AppendState(clone.now, nil))
+	}
+	require.Greater(t, written, 50_000)
+}
+
+// Services that will behave alike have equal states, and each difference that matters shows.
+func TestState(t *testing.T) {
+	state := func(began clock.Time, change func(d *driver)) string {
+		d := start(&driver{}, 1) // leases go on under a new leader, so that their beginning matters
+		d.advance(began)
+		d.open(0, 0, true)
+		d.open(1, 0, true)
+		d.Receive(0, []byte("A a o1 0 20\nA a o2 10 20\n"))
+		d.commit()
+		d.Receive(1, []byte("A b o3 5 20\nA"))
+		change(d)
+		return string(d.AppendState(d.now, nil))
+	}
+	same := state(0, func(*driver) {})
+	require.Equal(t, same, state(clock.Second, func(*driver) {}), "time itself does not matter")
+	require.Equal(t, same, state(0, func(d *driver) { d.Sessions[2].Incarnation++ }))
+	seen := map[string]int{same: -1}
+	for i, change := range []func(d *driver){
+		func(d *driver) { d.now++ },
+		func(d *driver) { d.Token++ },
+		func(d *driver) { d.Leader = 1 },
+		func(d *driver) { d.Leader = -1 },
+		func(d *driver) { d.Locks[0] = server.Lock{} },
+		func(d *driver) { d.Locks[0].Owner.N = 7 },
+		func(d *driver) { d.Locks[0].Owner.Client = 7 },
+		func(d *driver) { d.Locks[0].Token = 7 },
+		func(d *driver) { d.Locks[0].Lease = 7 },
+		func(d *driver) { d.Locks[0].Began-- },
+		func(d *driver) { d.Locks[0].Ends++ },
+		func(d *driver) { d.Locks[0].Ends = clock.Never },
+		func(d *driver) { d.Waiters = nil },
+		func(d *driver) { d.Waiters[0].Key = 1 },
+		func(d *driver) { d.Waiters[0].Lease = 7 },
+		func(d *driver) { d.Waiters[0].Owner.N = 7 },
+		func(d *driver) { d.Waiters[0].Reply.Conn = 1 },
+		func(d *driver) { d.Waiters[0].Reply.Incarnation++ },
+		func(d *driver) { d.Waiters[0].Ends++ },
+		func(d *driver) { d.Nodes[1].Up = false },
+		func(d *driver) { d.Nodes[1].Leads = true },
+		func(d *driver) { d.Nodes[1].KnownLeader = 1 },
+		func(d *driver) { d.Nodes[1].Clock = clock.NewLocal(0, 50) },
+		func(d *driver) { d.Nodes[0].Proposals = nil },
+		func(d *driver) { d.Nodes[0].Proposals[0].Op = wire.OpRelease },
+		func(d *driver) { d.Nodes[0].Proposals[0].Refuse = true },
+		func(d *driver) { d.Nodes[0].Proposals[0].Key = 2 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Owner.N = 7 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Token = 7 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Wait = 7 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Lease = 7 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Reply.Conn = 0 },
+		func(d *driver) { d.Sessions[1].Open = false },
+		func(d *driver) { d.Sessions[1].Hello = false },
+		func(d *driver) { d.Sessions[1].Node = 1 },
+		func(d *driver) { d.Sessions[1].Partial = nil },
+		func(d *driver) { d.Sessions[1].Partial[0] = 'R' },
+	} {
+		s := state(0, change)
+		require.NotContains(t, seen, s, "change %d", i)
+		seen[s] = i
+	}
+}
+
+// quiet is a driver that keeps only the last frame.
+type quiet struct {
+	server.Server
+	now  clock.Time
+	last []byte
+}
+
+func (q *quiet) Resolve(_ int32, r *wire.Request) (int32, server.Owner) {
+	return int32(len(r.Key) - 1), server.Owner{}
+}
+func (q *quiet) AppendKey(dst []byte, key int32) []byte          { return append(dst, "kkk"[:key+1]...) }
+func (q *quiet) AppendOwner(dst []byte, _ server.Owner) []byte   { return append(dst, 'o') }
+func (q *quiet) Decide(server.Decision) bool                     { return false }
+func (q *quiet) TokenGap() uint64                                { return 0 }
+func (q *quiet) LeaseTime(_ uint64, lease clock.Time) clock.Time { return lease }
+func (q *quiet) Reply(_ int32, frame []byte)                     { q.last = append(q.last[:0], frame...) }
+func (q *quiet) Write(_ int32, frame []byte)                     { q.last = append(q.last[:0], frame...) }
+func (q *quiet) Close(int32)                                     {}
+func (q *quiet) Observe(e *server.Event) {
+	if e.Kind == server.EventProposed {
+		q.CommitNext(q.now, e.Node)
+	}
+}
+
+func TestNothingIsAllocated(t *testing.T) {
+	var q, clone quiet
+	q.Driver = &q
+	q.Reset(&server.Options{Addrs: []string{"n0:1"}, Credential: "secret", Conns: 2, Keys: 1,
+		ProposalsMax: 4, QueueMax: 64, WaitersMax: 64, LeaseCap: 1 << 30, QueueDies: true})
+	q.BecomeLeader(0, 0)
+	open := func(c int32) { q.Begin(c, 0); q.Open(c); q.Receive(c, []byte("H 1 secret\n")) }
+	open(0)
+	var state, release []byte
+	round := func() {
+		q.now += clock.Second
+		open(1)
+		q.Receive(0, []byte("A k o 0 10\nA k o 100 5\nA kk o 0 10\n"))
+		q.Receive(1, []byte("A k o 100 5\nA k o 100"))
+		q.now += 10 * clock.Millisecond
+		for q.Expired(q.now) > 0 {
+			q.Expire(q.now, 0)
+		}
+		q.Closed(1)
+		release = append(strconv.AppendUint(append(release[:0], "R k "...), q.Token, 10), '\n')
+		q.Receive(0, release)
+		clone.CopyFrom(&q.Server)
+		state = clone.AppendState(q.now, state[:0])
+	}
+	round()
+	require.Zero(t, testing.AllocsPerRun(100, round))
+	require.Equal(t, string(release), string(q.last), "released")
+}
+
+func TestMisusePanics(t *testing.T) {
+	addrs := []string{"n0:1"}
+	for _, o := range []server.Options{{}, {Addrs: addrs, Conns: -1}, {Addrs: addrs, Keys: -1},
+		{Addrs: addrs, ProposalsMax: -1}, {Addrs: addrs, QueueMax: -1}, {Addrs: addrs, WaitersMax: -1}} {
+		require.Panics(t, func() { new(server.Server).Reset(&o) }, "%+v", o)
+	}
+	d := start(&driver{}, 0)
+	require.Equal(t, clock.Never, d.Deadline())
+	require.Panics(t, func() { d.Expire(d.now, 0) }, "none is over")
+}

@@ -1,0 +1,111 @@
+package server
+
+import (
+	"ticketing/sim/clock"
+	"ticketing/sim/state"
+)
+
+// CopyFrom makes s equal to src, but for its Driver. It reuses the memory of s.
+func (s *Server) CopyFrom(src *Server) {
+	s.Leader, s.Changes, s.Token = src.Leader, src.Changes, src.Token
+	s.o = src.o
+	s.Nodes = state.Resize(s.Nodes, len(src.Nodes))
+	for i := range s.Nodes {
+		reused := s.Nodes[i].Proposals[:0]
+		s.Nodes[i] = src.Nodes[i]
+		s.Nodes[i].Proposals = append(reused, src.Nodes[i].Proposals...)
+	}
+	s.Sessions = state.Resize(s.Sessions, len(src.Sessions))
+	for i := range s.Sessions {
+		reused := s.Sessions[i].Partial[:0]
+		s.Sessions[i] = src.Sessions[i]
+		s.Sessions[i].Partial = append(reused, src.Sessions[i].Partial...)
+	}
+	s.Locks = append(s.Locks[:0], src.Locks...)
+	s.Waiters = append(s.Waiters[:0], src.Waiters...)
+}
+
+// AppendState appends the canonical encoding at now. Services of equal options and equal encodings behave alike from
+// here on, given the same decisions.
+func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
+	e := encoder{state.Encoder{Dst: dst}, s, now}
+	e.Uint(uint64(s.Leader+1), s.Token)
+	for i := range s.Locks {
+		e.lock(&s.Locks[i])
+	}
+	e.Uint(uint64(len(s.Waiters)))
+	for i := range s.Waiters {
+		v := &s.Waiters[i]
+		e.Uint(uint64(v.Key), uint64(v.Lease))
+		e.owner(v.Owner)
+		e.replyTo(v.Reply)
+		e.end(v.Ends)
+	}
+	for i := range s.Nodes {
+		e.node(&s.Nodes[i])
+	}
+	for i := range s.Sessions {
+		v := &s.Sessions[i]
+		e.Bool(v.Open, v.Open && v.Hello)
+		if v.Open {
+			e.Uint(uint64(v.Node))
+			e.Bytes(v.Partial)
+		}
+	}
+	return e.Dst
+}
+
+// encoder appends values to a canonical encoding. Numbers that can be -1 are encoded plus 1.
+type encoder struct {
+	state.Encoder
+	s   *Server
+	now clock.Time
+}
+
+func (e *encoder) owner(o Owner) { e.Uint(uint64(o.Client+1), o.N) }
+
+func (e *encoder) lock(l *Lock) {
+	e.Bool(l.Held)
+	if !l.Held {
+		return
+	}
+	e.owner(l.Owner)
+	e.Uint(l.Token, uint64(l.Lease))
+	if !e.s.o.LeaseRestarts {
+		e.Uint(uint64(e.now - l.Began))
+	}
+	e.end(l.Ends)
+}
+
+func (e *encoder) node(n *Node) {
+	e.Bool(n.Up, n.Leads)
+	e.Dst = n.Clock.AppendState(e.now, e.Dst)
+	e.Uint(uint64(n.KnownLeader+1), uint64(len(n.Proposals)))
+	for i := range n.Proposals {
+		p := &n.Proposals[i]
+		e.Bool(p.Refuse)
+		e.Uint(uint64(p.Op), uint64(p.Key), p.Token, uint64(p.Wait), uint64(p.Lease))
+		e.owner(p.Owner)
+		e.replyTo(p.Reply)
+	}
+}
+
+// end encodes the end of a lease or wait, on the leader's clock. Without a leader it has no effect.
+func (e *encoder) end(t clock.Time) {
+	if e.s.Leader < 0 {
+		return
+	}
+	if t != clock.Never {
+		t = max(0, t-e.s.local(e.s.Leader, e.now))
+	}
+	e.Uint(uint64(t))
+}
+
+// replyTo encodes where a reply goes, if it can still arrive.
+func (e *encoder) replyTo(to ReplyTo) {
+	conn := uint64(0)
+	if e.s.reachable(to) {
+		conn = uint64(to.Conn + 1)
+	}
+	e.Uint(conn)
+}

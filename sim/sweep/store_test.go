@@ -1,0 +1,264 @@
+package sweep
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+)
+
+// testPlan asks for four chunks of ten seeds.
+var testPlan = Plan{Build: 7, Scenario: "swarm", Seeds: Range{0, 40}}
+
+// keepMissing does what a sweep of testPlan does: it keeps the chunks that the directory lacks, up to the first error.
+func keepMissing(s *Store) error {
+	skip, err := s.Begin(testPlan, false)
+	for first := uint64(0); first < 40 && err == nil; first += 10 {
+		if skip.Gap(Range{first, first + 10}) != (Range{first, first + 10}) {
+			continue
+		}
+		sum := Sum{Seeds: 10, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10}, Hash: sim.Hash(first * first)}
+		err = s.AddChunk(&Chunk{Build: 7, Scenario: "swarm", First: first, Sum: sum})
+	}
+	return err
+}
+
+func open(t *testing.T, dir string) *Store {
+	s, err := OpenStore(dir, sim.NewRunner)
+	require.NoError(t, err)
+	return s
+}
+
+// requireComplete goes on with a sweep. Then the directory has each chunk once.
+func requireComplete(t *testing.T, dir string) {
+	s := open(t, dir)
+	require.NoError(t, keepMissing(s))
+	require.NoError(t, s.Close())
+	results, err := ReadResults([]string{dir}, nil)
+	require.NoError(t, err)
+	totals := results.Totals()
+	require.Len(t, totals, 1)
+	require.Equal(t, Ranges{{0, 40}}, totals[0].done)
+	require.EqualValues(t, 40, totals[0].Seeds)
+	require.EqualValues(t, 100+400+900, totals[0].Hash)
+	require.Empty(t, totals[0].Missing)
+	require.Empty(t, totals[0].Repeated)
+}
+
+// failingFile fails at one of its calls and after it. A write that fails writes a part.
+type failingFile struct {
+	*os.File
+	calls int // that work
+}
+
+var errFull = errors.New("no space left")
+
+func (f *failingFile) fails() bool {
+	f.calls--
+	return f.calls < 0
+}
+
+func (f *failingFile) Write(b []byte) (int, error) {
+	if f.fails() {
+		n, _ := f.File.Write(b[:len(b)/2])
+		return n, errFull
+	}
+	return f.File.Write(b)
+}
+
+func (f *failingFile) Sync() error {
+	if f.fails() {
+		return errFull
+	}
+	return f.File.Sync()
+}
+
+func TestNothingCountsThatIsNotStored(t *testing.T) {
+	for calls := range 10 { // a write and a sync for the plan and each chunk
+		dir := t.TempDir()
+		s := open(t, dir)
+		s.chunks = &failingFile{s.chunks.(*os.File), calls}
+		require.ErrorIs(t, keepMissing(s), errFull)
+		require.ErrorIs(t, keepMissing(s), errFull, "nothing follows a torn line")
+		counted := s.Total(&testPlan).done
+		require.EqualValues(t, max(0, calls/2-1)*10, counted.Seeds())
+		require.NoError(t, s.Close())
+
+		s = open(t, dir)
+		for _, x := range counted {
+			require.Zero(t, Ranges{s.Total(&testPlan).done.Gap(x)}.Seeds())
+		}
+		require.NoError(t, s.Close())
+		requireComplete(t, dir)
+	}
+}
+
+func TestTornLastLineIsRepaired(t *testing.T) {
+	whole := t.TempDir()
+	requireComplete(t, whole)
+	text, err := os.ReadFile(filepath.Join(whole, ChunkFile))
+	require.NoError(t, err)
+	for size := 0; size < len(text); size += 7 {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), text[:size], 0o666))
+		requireComplete(t, dir)
+	}
+	for _, at := range []int{3, 30, 300} {
+		dir := t.TempDir()
+		damaged := append([]byte(nil), text...)
+		damaged[at] ^= 1
+		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), damaged, 0o666))
+		_, err := OpenStore(dir, sim.NewRunner)
+		require.ErrorContains(t, err, "is damaged")
+		_, err = ReadResults([]string{dir}, nil)
+		require.ErrorContains(t, err, "is damaged")
+	}
+}
+
+func TestCondensedResultsAreTheSame(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	for build := sim.Hash(1); build <= 3; build++ {
+		p := Plan{Build: build, Scenario: "swarm", Shard: Shard{1, 2}, Seeds: Range{0, 100}}
+		_, err := s.Begin(p, false)
+		require.NoError(t, err)
+		for first := uint64(0); first < 100; first += 20 {
+			sum := Sum{Seeds: 10, Hash: sim.Hash(first), Probes: map[string]uint64{"a": first}}
+			sum.addWorld(&sim.Result{Seed: first, Verdict: sim.Violation, Steps: int64(100 - first)})
+			if build == 2 && first == 40 {
+				s.written = condenseEvery // as in a long night
+			}
+			require.NoError(t, s.AddChunk(&Chunk{Build: build, Scenario: "swarm", First: first, Sum: sum}))
+		}
+	}
+	require.NoError(t, s.Close())
+	read := func() *Results {
+		r, err := ReadResults([]string{dir}, nil)
+		require.NoError(t, err)
+		r.bytes = 0
+		return r
+	}
+	whole := read()
+	sum := func(build sim.Hash) Sum { return whole.Total(&Plan{Build: build, Scenario: "swarm"}).Sum }
+	require.Equal(t, sum(1), sum(2))
+	for range 2 {
+		require.NoError(t, condense(dir))
+		require.Equal(t, whole, read())
+	}
+	text, err := os.ReadFile(filepath.Join(dir, ChunkFile))
+	require.NoError(t, err)
+	require.Equal(t, 3*2, bytes.Count(text, []byte("\n")))
+}
+
+func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
+	s := open(t, t.TempDir())
+	_, err := s.Begin(testPlan, true)
+	require.NoError(t, err)
+	sum := Sum{}
+	sum.addWorld(&sim.Result{Seed: 3, Scenario: "swarm", Verdict: sim.Violation})
+	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Scenario: testPlan.Scenario, First: 3, Sum: sum}))
+	require.Len(t, s.Tonight(testPlan), 1)
+	s.runs[0].began -= nightLength + 60
+	_, err = s.Begin(testPlan, true)
+	require.NoError(t, err)
+	require.Empty(t, s.Tonight(testPlan))
+	require.Len(t, s.Findings(), 1)
+	require.NoError(t, s.Close())
+}
+
+func TestOneProcessHasADirectory(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	_, err := OpenStore(dir, sim.NewRunner)
+	require.ErrorContains(t, err, "is in use by process ")
+	require.NoError(t, s.Close())
+	require.NoError(t, open(t, dir).Close())
+}
+
+func TestMerge(t *testing.T) {
+	// keep stores chunks of ten seeds.
+	keep := func(p Plan, firsts ...uint64) string {
+		dir := t.TempDir()
+		s := open(t, dir)
+		_, err := s.Begin(p, false)
+		require.NoError(t, err)
+		for _, first := range firsts {
+			c := Chunk{Build: p.Build, Scenario: p.Scenario, First: first, Sum: Sum{Seeds: 10}}
+			require.NoError(t, s.AddChunk(&c))
+		}
+		require.NoError(t, s.Close())
+		return dir
+	}
+	read := func(dirs ...string) *Total {
+		r, err := ReadResults(dirs, nil)
+		require.NoError(t, err)
+		require.Len(t, r.Totals(), 1)
+		return r.Totals()[0]
+	}
+	one, two := testPlan, testPlan
+	one.Shard, two.Shard = Shard{1, 2}, Shard{2, 2}
+	a, b := keep(one, 0, 20), keep(two, 10)
+	require.Equal(t, Ranges{{30, 40}}, read(a, b).Missing)
+	require.Empty(t, read(a, b).Absent)
+	require.Equal(t, []Shard{{2, 2}}, read(a).Absent)
+	twice := read(a, b, a)
+	require.Equal(t, Ranges{{0, 10}, {20, 30}}, twice.Repeated)
+	require.EqualValues(t, 30, twice.Seeds)
+
+	one.Timed, one.Seeds.To = true, 1<<63
+	timed := read(keep(one, 0))
+	require.Empty(t, timed.Missing)
+	require.Equal(t, []Shard{{2, 2}}, timed.Absent)
+
+	two.Build = 8
+	other := keep(two, 30)
+	_, err := ReadResults([]string{a, b, other}, nil)
+	const of = " of program 0000000000000000 in "
+	require.EqualError(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000008"+of+other)
+	two.Build, two.Program = 7, 1
+	_, err = ReadResults([]string{a, keep(two, 30)}, nil)
+	require.ErrorContains(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000007 of program ")
+	_, err = ReadResults([]string{a, t.TempDir()}, nil)
+	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestAnotherProgramRunsAllSeeds(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	require.NoError(t, keepMissing(s))
+	skip, err := s.Begin(testPlan, false)
+	require.NoError(t, err)
+	require.Equal(t, Ranges{{0, 40}}, skip)
+	next := testPlan
+	next.Program = 1
+	for _, next.Scenario = range []string{sim.Mix, testPlan.Scenario} {
+		skip, err = s.Begin(next, false)
+		require.NoError(t, err)
+		require.Empty(t, skip)
+	}
+	require.NoError(t, s.Close())
+	results, err := ReadResults([]string{dir}, nil)
+	require.NoError(t, err)
+	for _, total := range results.Totals() {
+		require.Zero(t, total.Seeds, "the results of the other program do not count")
+	}
+}
+
+func TestNewSeedsAreNewToEveryBuild(t *testing.T) {
+	s := open(t, t.TempDir())
+	require.NoError(t, keepMissing(s))
+	next := testPlan
+	next.Build = 8
+	skip, err := s.Begin(next, false)
+	require.NoError(t, err)
+	require.Empty(t, skip)
+	skip, err = s.Begin(next, true)
+	require.NoError(t, err)
+	require.Equal(t, Ranges{{0, 40}}, skip)
+	require.NoError(t, s.Close())
+}
