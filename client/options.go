@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -13,7 +14,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"ticketing/client/demux"
@@ -79,10 +79,11 @@ func (o *Options) coreOptions() (demux.Options, error) {
 		MaxAcquires: o.MaxAcquires, MaxReleases: o.MaxReleases, MaxHeld: o.MaxHeld,
 		Grace: o.Grace, DialTimeout: o.DialTimeout, WriteStall: o.WriteStall, CloseGrace: o.CloseGrace,
 	}.WithDefaults()
-	if err != nil {
-		return core, errors.New("client: Options." + strings.TrimPrefix(err.Error(), "demux: option "))
+	var invalid *demux.OptionError
+	if errors.As(err, &invalid) {
+		return core, fmt.Errorf("client: Options.%s %s", invalid.Field, invalid.Problem)
 	}
-	return core, o.checkAddrs()
+	return core, cmp.Or(err, o.checkAddrs())
 }
 
 // checkAddrs returns an error if the client cannot dial an address by itself.

@@ -2,7 +2,6 @@ package demux
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"time"
 
@@ -68,7 +67,20 @@ const (
 	MaxFirst  = 1<<64 - 1<<32
 )
 
-// WithDefaults returns o with every zero field filled in, or an error that names the field that is wrong.
+// An OptionError reports an invalid field of Options.
+type OptionError struct {
+	Field   string // path of the field, such as "Addrs[2]"
+	Problem string // what is wrong, worded to follow Field: "is -1, not in 1..64"
+}
+
+// Error names the field and its problem. It never contains the credential.
+func (e *OptionError) Error() string { return "demux: option " + e.Field + " " + e.Problem }
+
+func optionErrorf(field, format string, args ...any) error {
+	return &OptionError{Field: field, Problem: fmt.Sprintf(format, args...)}
+}
+
+// WithDefaults returns o with every zero field set to its default. If a field is invalid, it returns an *OptionError.
 func (o Options) WithDefaults() (Options, error) {
 	const ms, s = time.Millisecond, time.Second
 	err := cmp.Or(
@@ -93,7 +105,7 @@ func (o Options) WithDefaults() (Options, error) {
 		setBackoff("Lost", &o.Backoff.Lost, 50*ms, 5*s),
 		setBackoff("Own", &o.Backoff.Own, 10*ms, s))
 	if err == nil && o.First > MaxFirst {
-		err = fmt.Errorf("demux: option First is %d, more than %d", o.First, uint64(MaxFirst))
+		err = optionErrorf("First", "is %d, more than %d", o.First, uint64(MaxFirst))
 	}
 	return o, cmp.Or(err, o.checkNames())
 }
@@ -101,45 +113,45 @@ func (o Options) WithDefaults() (Options, error) {
 // setSize gives an option its default if it is zero, and checks its bounds. setSpan and setBackoff do the same.
 func setSize(name string, size *int, usual, least, most int) error {
 	if *size = cmp.Or(*size, usual); *size < least || *size > most {
-		return fmt.Errorf("demux: option %s is %d, not in %d..%d", name, *size, least, most)
+		return optionErrorf(name, "is %d, not in %d..%d", *size, least, most)
 	}
 	return nil
 }
 
 func setSpan(name string, span *time.Duration, usual time.Duration) error {
 	if *span = cmp.Or(*span, usual); *span < 0 || *span > time.Hour {
-		return fmt.Errorf("demux: option %s is %v, not in 1ns..1h", name, *span)
+		return optionErrorf(name, "is %v, not in 1ns..1h", *span)
 	}
 	return nil
 }
 
 func setBackoff(name string, b *Backoff, base, most time.Duration) error {
 	if *b = cmp.Or(*b, Backoff{base, most}); b.Base <= 0 || b.Cap < b.Base || b.Cap > time.Hour {
-		return fmt.Errorf("demux: option Backoff.%s is %v to %v, not in 1ns..1h and growing", name, b.Base, b.Cap)
+		return optionErrorf("Backoff."+name, "is %v to %v, not in 1ns..1h and growing", b.Base, b.Cap)
 	}
 	return nil
 }
 
 func (o Options) checkNames() error {
 	if len(o.Addrs) == 0 || len(o.Addrs) > MaxAddrs {
-		return fmt.Errorf("demux: option Addrs has %d addresses, not 1..%d", len(o.Addrs), MaxAddrs)
+		return optionErrorf("Addrs", "has %d addresses, not 1..%d", len(o.Addrs), MaxAddrs)
 	}
 	for i, a := range o.Addrs {
 		if wire.CheckAddr(a) != nil {
-			return fmt.Errorf("demux: option Addrs[%d] is %q, not 1 to 255 ASCII characters without spaces", i, a)
+			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "is %q, not 1 to 255 ASCII characters without spaces", a)
 		}
 		for _, b := range o.Addrs[:i] {
 			if a == b {
-				return fmt.Errorf("demux: option Addrs[%d] repeats %q", i, a)
+				return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "repeats %q", a)
 			}
 		}
 	}
 	if err := wire.CheckCredential(o.Credential); err != nil {
 		// The error must not quote it (rule redact).
-		return errors.New("demux: option Credential is not 1 to 800 ASCII characters without spaces")
+		return optionErrorf("Credential", "is not 1 to 800 ASCII characters without spaces")
 	}
 	if err := wire.CheckName(o.Prefix); err != nil || len(o.Prefix) > MaxPrefix {
-		return fmt.Errorf("demux: option Prefix is not 1..%d bytes of '!'..'~'", MaxPrefix)
+		return optionErrorf("Prefix", "is not 1..%d bytes of '!'..'~'", MaxPrefix)
 	}
 	return nil
 }
