@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -38,6 +39,7 @@ func newDialogue(t *testing.T, o Options, s script) *dialogue {
 	d := &dialogue{t: t, src: s}
 	o.Faults = allFaults(1)
 	d.n.Reset(o, 0)
+	d.n.SetProbes(new(probe.Counts))
 	d.q.Reset(d.n.Slots(), 0)
 	d.n.SetListening(1, true)
 	return d
@@ -119,9 +121,9 @@ func (d *dialogue) later(want string) {
 	require.Equal(d.t, want, d.next(clock.Never/2))
 }
 
-func (d *dialogue) counted(f Count, times int) {
+func (d *dialogue) counted(f probe.Probe, times int) {
 	d.t.Helper()
-	require.EqualValues(d.t, times, d.n.Counts()[f], f)
+	require.EqualValues(d.t, times, d.n.probes.Hits(f), f)
 }
 
 func TestCalm(t *testing.T) {
@@ -133,7 +135,9 @@ func TestCalm(t *testing.T) {
 	d.write(Dialer, "again")
 	d.close(Dialer)
 	d.want("dialer: wrote 5", "dialer: closed", "acceptor: received again", "acceptor: closed", "silence")
-	require.Equal(t, Counts{CountStale: 1}, *d.n.Counts())
+	var want probe.Counts
+	want.Hit(probeStale)
+	require.Equal(t, want, *d.n.probes)
 	require.True(t, d.n.conns[0].free())
 }
 
@@ -142,12 +146,12 @@ func TestDialEnds(t *testing.T) {
 		answers script
 		down    bool
 		want    []string
-		count   Count
+		count   probe.Probe
 	}{
-		"down": {down: true, want: []string{"dialer: closed failed", "silence"}, count: CountRefused},
+		"down": {down: true, want: []string{"dialer: closed failed", "silence"}, count: probeRefused},
 		"refused": {answers: script{"net.refuse": {1}}, want: []string{"dialer: closed failed", "silence"},
-			count: Count(FaultRefuse)},
-		"hole": {answers: script{"net.dial-hole": {1}}, want: []string{"silence"}, count: Count(FaultDialHole)},
+			count: faultProbes[FaultRefuse]},
+		"hole": {answers: script{"net.dial-hole": {1}}, want: []string{"silence"}, count: faultProbes[FaultDialHole]},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDialogue(t, Options{}, c.answers)
@@ -198,7 +202,7 @@ func TestReplyBeforeTheWriteEnds(t *testing.T) {
 	d.want("acceptor: received ask")
 	d.write(Acceptor, "reply")
 	d.want("dialer: received reply")
-	d.counted(CountEarlyReply, 1)
+	d.counted(probeEarlyReply, 1)
 	d.close(Dialer) // an end does not wait for the stall
 	d.want("dialer: wrote 3", "dialer: closed", "acceptor: closed", "silence")
 }
@@ -229,7 +233,7 @@ func TestWriteWaitsForRoom(t *testing.T) {
 	d := opened(t, Options{Buffer: 2}, script{"net.stall": {1}})
 	d.write(Dialer, "asked")
 	d.later("acceptor: received as")
-	d.counted(CountWait, 1)
+	d.counted(probeWait, 1)
 	d.want("acceptor: received ke", "dialer: wrote 5", "acceptor: received d", "silence")
 }
 
@@ -237,7 +241,7 @@ func TestOverflowOfAcceptorResets(t *testing.T) {
 	d := opened(t, Options{Buffer: 4}, script{})
 	d.write(Acceptor, "abcd")
 	d.write(Acceptor, "e")
-	d.counted(CountOverflow, 1)
+	d.counted(probeOverflow, 1)
 	d.want("acceptor: closed", "dialer: closed", "silence")
 }
 
@@ -267,7 +271,7 @@ func TestLeftOver(t *testing.T) {
 	d.want("acceptor: accepted", "dialer: opened")
 	d.later("acceptor: received ask")
 	d.want("acceptor: closed", "silence")
-	d.counted(CountStale, 1)
+	d.counted(probeStale, 1)
 }
 
 func TestCloseReset(t *testing.T) {
@@ -309,7 +313,7 @@ func TestCrash(t *testing.T) {
 			d.write(Acceptor, "reply")
 			d.n.Crash(&d.q, d.src, 1)
 			d.want(c.want...)
-			d.counted(CountCrash, 1)
+			d.counted(probeCrash, 1)
 			d.close(Dialer)
 			d.next(clock.Second)
 			d.n.Dial(&d.q, d.src, 0, 1)
@@ -334,7 +338,7 @@ func TestCut(t *testing.T) {
 		d.want("dialer: wrote 3")
 		d.write(Acceptor, "reply")
 		d.n.Cut(&d.q, d.src, 0)
-		d.counted(CountCut, 1)
+		d.counted(probeCut, 1)
 		var got []string
 		for e := d.next(clock.Second); e != "silence"; e = d.next(clock.Second) {
 			got = append(got, e)

@@ -1,6 +1,9 @@
 package network
 
-import "ticketing/sim/choice"
+import (
+	"ticketing/model/probe"
+	"ticketing/sim/choice"
+)
 
 // Fault is a way in which the network can fail.
 type Fault uint8
@@ -36,44 +39,45 @@ type Faults [NumFaults]uint16
 // Budgets bounds how often each fault can happen since Reset. Zero: no bound.
 type Budgets [NumFaults]uint8
 
-// Count numbers what a Net counts: the faults by their own numbers, then these.
-type Count int
-
-// The other counts.
-const (
-	CountCut          = Count(NumFaults + iota) // Cut was called on a live connection
-	CountOverflow                               // an acceptor wrote more than fits, and the connection was reset
-	CountWait                                   // a write had to wait for room
-	CountEarlyReply                             // the dialer received bytes before its EventWrote
-	CountStale                                  // the acceptor received bytes after the EventClosed of the dialer
-	CountLateReceived                           // a side received bytes after it had closed
-	CountRefused                                // a dial met a host that does not listen
-	CountBlocked                                // bytes, an end or a dial waited for the end of a partition
-	CountCrash                                  // a crash ended a side
-	NumCounts         = int(NumFaults) + int(iota)
+// The coverage probes of events other than faults.
+var (
+	probeCut          = probe.New("net.cut")           // Cut was called on a live connection
+	probeOverflow     = probe.New("net.overflow")      // an acceptor wrote more than fits, and the connection was reset
+	probeWait         = probe.New("net.wait")          // a write had to wait for room
+	probeEarlyReply   = probe.New("net.early-reply")   // the dialer received bytes before its EventWrote
+	probeStale        = probe.New("net.stale")         // the acceptor received bytes after the EventClosed of the dialer
+	probeLateReceived = probe.New("net.late-received") // a side received bytes after it had closed
+	probeRefused      = probe.New("net.refused")       // a dial met a host that does not listen
+	probeBlocked      = probe.New("net.blocked")       // bytes, an end or a dial waited for the end of a partition
+	probeCrash        = probe.New("net.crash")         // a crash ended a side
 )
 
-// Counts says how often each thing happened since Reset. It is no part of the state.
-type Counts [NumCounts]uint64
-
-var countNames = [NumCounts]string{
-	FaultRefuse: "net.refuse", FaultDialHole: "net.dial-hole", FaultStall: "net.stall",
-	FaultStallWrote: "net.stall-wrote", FaultShortWrite: "net.short-write", FaultWriteError: "net.write-error",
-	FaultZeroWindow: "net.zero-window", FaultSplit: "net.split", FaultJoin: "net.join", FaultTrickle: "net.trickle",
-	FaultReset: "net.reset", FaultBlackHole: "net.black-hole", FaultHalfOpen: "net.half-open",
-	FaultCloseReset: "net.close-reset", FaultLeftOver: "net.left-over", FaultCrashLoss: "net.crash-loss",
-	FaultCrashUnnoticed: "net.crash-hush", FaultLinger: "net.linger", FaultUnanswered: "net.unanswered",
-	FaultLateOpen: "net.late-open",
-
-	CountCut: "net.cut", CountOverflow: "net.overflow", CountWait: "net.wait", CountEarlyReply: "net.early-reply",
-	CountStale: "net.stale", CountLateReceived: "net.late-received", CountRefused: "net.refused",
-	CountBlocked: "net.blocked", CountCrash: "net.crash",
+// faultProbes has the coverage probe of each fault.
+var faultProbes = [NumFaults]probe.Probe{
+	FaultRefuse:         probe.New("net.refuse"),
+	FaultDialHole:       probe.New("net.dial-hole"),
+	FaultStall:          probe.New("net.stall"),
+	FaultStallWrote:     probe.New("net.stall-wrote"),
+	FaultShortWrite:     probe.New("net.short-write"),
+	FaultWriteError:     probe.New("net.write-error"),
+	FaultZeroWindow:     probe.New("net.zero-window"),
+	FaultSplit:          probe.New("net.split"),
+	FaultJoin:           probe.New("net.join"),
+	FaultTrickle:        probe.New("net.trickle"),
+	FaultReset:          probe.New("net.reset"),
+	FaultBlackHole:      probe.New("net.black-hole"),
+	FaultHalfOpen:       probe.New("net.half-open"),
+	FaultCloseReset:     probe.New("net.close-reset"),
+	FaultLeftOver:       probe.New("net.left-over"),
+	FaultCrashLoss:      probe.New("net.crash-loss"),
+	FaultCrashUnnoticed: probe.New("net.crash-hush"),
+	FaultLinger:         probe.New("net.linger"),
+	FaultUnanswered:     probe.New("net.unanswered"),
+	FaultLateOpen:       probe.New("net.late-open"),
 }
 
 // String is the name of the fault, of its choice, and of its count: "net.split".
-func (f Fault) String() string { return Count(f).String() }
-
-func (c Count) String() string { return countNames[c] }
+func (f Fault) String() string { return faultProbes[f].String() }
 
 // fault decides whether f happens now on connection n.at, and in which way: 0 is no, and 1 to ways are its ways.
 func (n *Net) fault(src choice.Source, f Fault, ways int) int {
@@ -81,11 +85,11 @@ func (n *Net) fault(src choice.Source, f Fault, ways int) int {
 	if odds == 0 || ways < 1 {
 		return 0
 	}
-	way := src.Choose(choice.Label{Stream: choice.Network, Name: countNames[f], Probability: odds}, ways+1)
+	way := src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: odds}, ways+1)
 	if way == 0 {
 		return 0
 	}
-	n.counts[f]++
+	n.probes.Hit(faultProbes[f])
 	if f != FaultSplit && f != FaultJoin { // these change no more than when bytes arrive
 		n.incidents = append(n.incidents, Incident{Conn: n.at, Fault: f})
 	}

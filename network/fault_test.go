@@ -24,10 +24,10 @@ func TestCutsSpread(t *testing.T) {
 	}
 }
 
-// A new fault or count needs a name in countNames.
-func TestEveryCountHasAName(t *testing.T) {
-	seen := map[string]Count{}
-	for c := range Count(NumCounts) {
+// A new fault needs an entry in faultProbes.
+func TestEveryFaultHasAName(t *testing.T) {
+	seen := map[string]Fault{}
+	for c := range Fault(NumFaults) {
 		require.NotEmpty(t, c.String(), "count %d", c)
 		require.NotContains(t, seen, c.String())
 		seen[c.String()] = c
@@ -71,7 +71,7 @@ func TestWriteFaults(t *testing.T) {
 			d := opened(t, Options{}, script{c.fault.String(): c.answers})
 			d.write(Dialer, "ask")
 			d.want(strings.Split(c.want+"; silence", "; ")...)
-			require.NotZero(t, d.n.Counts()[c.fault])
+			require.NotZero(t, d.n.probes.Hits(faultProbes[c.fault]))
 		})
 	}
 }

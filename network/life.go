@@ -31,7 +31,7 @@ func (n *Net) dialed(q *clock.Queue, src choice.Source, c Conn) *Event {
 	k := &n.conns[c]
 	refused := n.listening>>k.host[Acceptor]&1 == 0
 	if refused {
-		n.counts[CountRefused]++
+		n.probes.Hit(probeRefused)
 	} else {
 		refused = n.fault(src, FaultRefuse, 1) > 0
 	}
@@ -206,7 +206,7 @@ func (n *Net) remove(q *clock.Queue, c Conn, s Side) {
 // Cut resets the connection now. The bytes on their way are lost, or those of one direction survive.
 func (n *Net) Cut(q *clock.Queue, src choice.Source, c Conn) {
 	if !n.conns[c].free() {
-		n.counts[CountCut]++
+		n.probes.Hit(probeCut)
 		n.reset(q, c, 1+src.Choose(choice.Label{Stream: choice.Network, Name: "net.cut-loss"}, resetWays))
 	}
 }
@@ -257,7 +257,7 @@ func (n *Net) Crash(q *clock.Queue, src choice.Source, h Host) {
 func (n *Net) crash(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	k := &n.conns[c]
 	p := &k.pipe[s]
-	n.counts[CountCrash]++
+	n.probes.Hit(probeCrash)
 	n.at = c
 	n.cancelDial(q, c, s)
 	if k.phase[s.other()] != gone {

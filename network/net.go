@@ -1,6 +1,7 @@
 package network
 
 import (
+	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
@@ -29,7 +30,7 @@ type Net struct {
 	// What is no part of the state.
 	event     Event // of the last Take
 	out       []byte
-	counts    Counts
+	probes    *probe.Counts
 	incidents []Incident
 	at        Conn // the connection that is being handled
 }
@@ -38,7 +39,7 @@ type Net struct {
 // from base on, which are idle. It panics if an option is out of bounds.
 func (n *Net) Reset(o Options, base int) {
 	n.o, n.base, n.healed, n.listening = o.withDefaults(), base, false, 0
-	n.counts, n.left, n.incidents = Counts{}, o.Budgets, n.incidents[:0]
+	n.left, n.incidents = o.Budgets, n.incidents[:0]
 	n.blocked, n.conns = state.Resize(n.blocked, n.o.Hosts), state.Resize(n.conns, n.o.Conns)
 	clear(n.blocked)
 	for i := range n.conns {
@@ -49,8 +50,8 @@ func (n *Net) Reset(o Options, base int) {
 // Slots is how many queue slots n uses.
 func (n *Net) Slots() int { return n.o.Conns * slotsPerConn }
 
-// Counts are the counts since Reset. CopyFrom leaves them alone.
-func (n *Net) Counts() *Counts { return &n.counts }
+// SetProbes makes n count its coverage probes in c. Nil turns counting off. Reset and CopyFrom keep the setting.
+func (n *Net) SetProbes(c *probe.Counts) { n.probes = c }
 
 // SetListening says whether dials to h are accepted.
 func (n *Net) SetListening(h Host, up bool) {
@@ -112,7 +113,7 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n equal to src, except for its Counts. It reuses the memory of n.
+// CopyFrom makes n equal to src, except for its probes. It reuses the memory of n.
 func (n *Net) CopyFrom(src *Net) {
 	n.o, n.base, n.healed, n.listening, n.left = src.o, src.base, src.healed, src.listening, src.left
 	n.blocked, n.conns = append(n.blocked[:0], src.blocked...), state.Resize(n.conns, len(src.conns))
@@ -186,7 +187,7 @@ func (n *Net) armBytes(q *clock.Queue, c Conn, s Side) {
 func (n *Net) armCrossing(q *clock.Queue, c Conn, s Side, slot int, at window) {
 	k := &n.conns[c]
 	if n.Partitioned(k.host[s], k.host[s.other()]) {
-		n.counts[CountBlocked]++
+		n.probes.Hit(probeBlocked)
 		q.Clear(n.slot(c, slot))
 		return
 	}

@@ -6,29 +6,28 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
 
 // TestContract runs many worlds against the contract, and then heals and closes them: nothing is left.
 func TestContract(t *testing.T) {
-	var counts Counts
+	var counts probe.Counts
 	for seed := range uint64(150) {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
 		o.Faults = allFaults([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
 		o.Faults[FaultCrashLoss] *= 4 // few crashes meet bytes on their way
 		r := newRig(t, o, seed)
+		r.n.SetProbes(&counts)
 		for range 400 {
 			r.step(false)
 		}
 		r.drain()
-		for i, v := range r.n.Counts() {
-			counts[i] += v
-		}
 	}
-	for i, v := range counts {
-		require.NotZero(t, v, "%v never happened", Count(i))
+	for name, v := range counts.Take() {
+		require.NotZero(t, v, "%v never happened", name)
 	}
 }
 
@@ -68,14 +67,14 @@ func TestHealedIsCalm(t *testing.T) {
 		}
 		healed := r.q.Now()
 		r.n.Heal(&r.q)
-		counts := *r.n.Counts()
+		counts := *r.n.probes
 		for range 200 {
 			r.take()
 		}
 		last := r.q.Now()
 		require.LessOrEqual(t, last, healed+2*r.n.o.KeepAlive+100*r.n.o.DelayMax)
 		for f := range NumFaults {
-			require.Equal(t, counts[f], r.n.counts[f])
+			require.Equal(t, counts.Hits(faultProbes[f]), r.n.probes.Hits(faultProbes[f]))
 		}
 		for i := range r.n.conns {
 			k := &r.n.conns[i]

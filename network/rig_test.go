@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -44,6 +45,7 @@ func newRig(t testing.TB, o Options, seed uint64) *rig {
 func (r *rig) reset(o Options, seed uint64) {
 	r.src.Reset(seed)
 	r.n.Reset(o, 3)
+	r.n.SetProbes(new(probe.Counts))
 	r.q.Reset(3+r.n.Slots(), 0)
 	r.conn = make([]ledger, r.n.o.Conns)
 	for h := range r.n.o.Hosts {
@@ -161,9 +163,9 @@ func (r *rig) take() {
 	if !ok {
 		return
 	}
-	unanswered := r.n.counts[FaultUnanswered]
+	unanswered := r.n.probes.Hits(faultProbes[FaultUnanswered])
 	e := r.n.Take(&r.q, &r.src, slot)
-	if l := &r.conn[e.Conn]; r.n.counts[FaultUnanswered] > unanswered {
+	if l := &r.conn[e.Conn]; r.n.probes.Hits(faultProbes[FaultUnanswered]) > unanswered {
 		l.sent[Dialer] = append(l.sent[Dialer], l.pending...) // any part of it may have been accepted
 		l.writing, l.pending = false, nil
 	}

@@ -116,13 +116,13 @@ func (n *Net) piece(now clock.Time, src choice.Source, p *pipe) int {
 
 func (n *Net) countReceived(k *conn, s Side) {
 	if s == Dialer && k.write.pending {
-		n.counts[CountEarlyReply]++
+		n.probes.Hit(probeEarlyReply)
 	}
 	if s == Acceptor && k.phase[Dialer] == gone {
-		n.counts[CountStale]++
+		n.probes.Hit(probeStale)
 	}
 	if k.phase[s] == closing {
-		n.counts[CountLateReceived]++
+		n.probes.Hit(probeLateReceived)
 	}
 }
 

@@ -24,7 +24,7 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	case k.phase[s] == closing || len(data) == 0:
 		return
 	case k.pipe[s].size()+len(data) > n.o.Buffer && !k.losesAll(s):
-		n.counts[CountOverflow]++
+		n.probes.Hit(probeOverflow)
 		n.reset(q, c, 1)
 		return
 	default:
@@ -57,7 +57,7 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	w.held = append(w.held[:0], data[:size]...)
 	n.acceptHeld(q, src, c)
 	if len(w.held) > 0 {
-		n.counts[CountWait]++
+		n.probes.Hit(probeWait)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ticketing/client/demux"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/reference"
@@ -92,6 +93,8 @@ func converse(newCore cluster.NewCore) *trace.Failure {
 	if other.Addrs = []string{"x:1", "x:2"}; client.Deadline() != demux.Never {
 		return mistake(Interface, "a new client waits for something")
 	}
+	var probes probe.Counts
+	p.SetProbes(&probes)
 	for i := range conversation {
 		in := &conversation[i]
 		text.add(in.Input)
@@ -111,11 +114,9 @@ func converse(newCore cluster.NewCore) *trace.Failure {
 	if c, ok := client.(fmt.Formatter); ok {
 		text.add(c)
 	}
-	if c, ok := client.(interface{ Counts() *demux.Counts }); ok {
-		for i, name := range demux.CountNames {
-			if n := c.Counts()[i]; n > 0 {
-				counted += fmt.Sprintf("%s %d, ", name, n)
-			}
+	for p, n := probe.Probe(0), len(new(probe.Counts).Take()); int(p) < n; p++ {
+		if hits := probes.Hits(p); hits > 0 {
+			counted += fmt.Sprintf("%s %d, ", p, hits)
 		}
 	}
 	if text.tells() {

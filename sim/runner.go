@@ -10,10 +10,12 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/model"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/coverage"
 	"ticketing/sim/internal/reference"
 	"ticketing/sim/internal/scenario"
 )
@@ -32,12 +34,10 @@ type Runner struct {
 	clone    *cluster.Cluster // the next one; nil until a clone is asked for
 	state    [2][]byte        // of the world and its clone
 	record   cluster.Recorder
-	faults   faultCounts
-	extremes extremeCounts
 	judge    *checker.Checker
 	seeded   choice.Seeded
 	other    choice.Seeded // for the originals of clones
-	counts   counts
+	probes   probe.Counts
 }
 
 // NewRunner makes a Runner for the client that ships.
@@ -62,8 +62,7 @@ func NewRunnerAlone(newCore cluster.NewCore) *Runner {
 func newRunner(newWorld func() *cluster.Cluster) *Runner {
 	r := &Runner{newWorld: newWorld, world: newWorld(), judge: checker.New()}
 	r.world.Listen(&r.record)
-	r.world.Listen(&r.faults)
-	r.world.Listen(&r.extremes)
+	coverage.Attach(r.world, &r.probes)
 	return r
 }
 
@@ -91,7 +90,6 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	}
 	failure, ended := r.steps(seed, &p, &c)
 	w := r.world
-	r.counts.add(w)
 	h := r.record.History()
 	res := Result{Seed: seed, Scenario: s.Name, At: w.Now(), Step: w.Steps(), Hash: Hash(w.Hash()), Steps: w.Steps(),
 		Ops: int64(len(h.Ops))}
@@ -211,6 +209,8 @@ func (r *Runner) replace() *trace.Failure {
 	r.state[0], r.state[1] = r.world.AppendState(r.state[0][:0]), r.clone.AppendState(r.state[1][:0])
 	r.clone.TakeLog(r.world)
 	r.world, r.clone = r.clone, r.world
+	r.world.SetProbes(&r.probes)
+	r.clone.SetProbes(nil)
 	if !bytes.Equal(r.state[0], r.state[1]) {
 		return &trace.Failure{Property: Clone, Evidence: []string{"the encodings differ"}}
 	}

@@ -65,14 +65,11 @@ func TestHooksChangeNothing(t *testing.T) {
 func TestCounters(t *testing.T) {
 	r := NewRunner()
 	none := r.TakeProbes()
-	for name := range rare {
-		require.Contains(t, none, name)
-	}
 	_, err := r.Run(1, Config{Scenario: "calm"})
 	require.NoError(t, err)
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
 	require.Equal(t, none, r.TakeProbes())
-	require.EqualValues(t, commonSeeds, Covered(Mix, "service.drop-reply"))
+	require.EqualValues(t, 10_000, Covered(Mix, "service.drop-reply"))
 	require.Zero(t, Covered("calm", "service.drop-reply"))
 	require.Zero(t, Covered(Mix, "lane/full"))
 	require.EqualValues(t, 10_000, Covered("byzantine", "lane/full"))

@@ -6,11 +6,11 @@ func (m *Machine) acquire(in *Input) {
 	m.mustBeNew(in.Op)
 	switch {
 	case m.shut:
-		m.count(CountShutDownLateRequest)
+		m.count(probeShutDownLateRequest)
 		m.refuse(in.Op, CauseClosed)
 		return
 	case m.pending.all.len(acquires) >= m.o.MaxAcquires:
-		m.count(CountOwnCapacityAcquires)
+		m.count(probeOwnCapacityAcquires)
 		m.refuse(in.Op, CauseFull)
 		return
 	}
@@ -31,7 +31,7 @@ func (m *Machine) acquire(in *Input) {
 func (m *Machine) capWait(wait, grace, deadline Time) Time {
 	left := max(deadline, m.now) - m.now // without overflow if the deadline is long past
 	if limit := max(0, left-grace); limit < wait {
-		m.count(CountDeadlineCapped)
+		m.count(probeDeadlineCapped)
 		return limit
 	}
 	return wait

@@ -52,5 +52,5 @@ func TestNothingIsAllocatedByReconnecting(t *testing.T) {
 		cycle()
 	}
 	require.EqualValues(t, 1, testing.AllocsPerRun(100, cycle))
-	require.NotZero(t, b.m.Counts()[CountLaneSurvived])
+	require.NotZero(t, b.m.probes.Hits(probeLaneSurvived))
 }

@@ -15,7 +15,7 @@ var classes = [NumReasons]uint8{
 // pacing).
 func (m *Machine) account(c *conn, reason Reason) {
 	if c.hinted && !c.proven {
-		m.count(CountOneHintUnproven)
+		m.count(probeOneHintUnproven)
 		m.hint = 0
 	}
 	k := classes[reason]
@@ -23,7 +23,7 @@ func (m *Machine) account(c *conn, reason Reason) {
 	all := [numClasses]Backoff{b.Moved, b.NoLeader, b.NotActive, b.Auth, b.Broken, b.Lost, b.Own}
 	d, capped := all[k].delay(m.losses[k])
 	if capped {
-		m.count(CountPacingCapped)
+		m.count(probePacingCapped)
 	} else {
 		// A higher count would change nothing but the encoding of the state.
 		m.losses[k]++
@@ -58,17 +58,17 @@ func (m *Machine) jitter(d Time) Time {
 func (m *Machine) errorFrame(r *wire.Reply) {
 	switch string(r.Code) {
 	case wire.CodeNoLeader:
-		m.count(CountBackoffNoLeader)
+		m.count(probeBackoffNoLeader)
 		m.hint = 0
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:
-		m.count(CountBackoffNotActive)
+		m.count(probeBackoffNotActive)
 		m.closeCurrent(ReasonNotActive)
 	case wire.CodeAuthFailed:
-		m.count(CountBackoffAuthFailed)
+		m.count(probeBackoffAuthFailed)
 		m.closeCurrent(ReasonAuth)
 	default:
-		m.count(CountFatalError)
+		m.count(probeFatalError)
 		m.closeCurrent(ReasonFatal)
 	}
 }

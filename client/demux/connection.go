@@ -58,7 +58,7 @@ func (m *Machine) connection(gen Generation) *conn {
 			return c
 		}
 	}
-	m.count(CountGenerationsStale)
+	m.count(probeGenerationsStale)
 	return nil
 }
 
@@ -71,12 +71,12 @@ func (m *Machine) wantsDial() bool {
 func (m *Machine) dial() {
 	if !m.wantsDial() {
 		if m.cur == 0 && !m.shut && m.used == len(m.conns) {
-			m.count(CountGenerationsNoSlot)
+			m.count(probeGenerationsNoSlot)
 		}
 		return
 	}
 	if m.now < m.gate {
-		m.count(CountPacingWaits)
+		m.count(probePacingWaits)
 		return
 	}
 	i := 0
@@ -101,7 +101,7 @@ func (c *conn) reset() {
 
 func (m *Machine) opened(c *conn) {
 	if c.state != dialing {
-		m.count(CountGenerationsStale)
+		m.count(probeGenerationsStale)
 		return
 	}
 	c.state = open
@@ -119,7 +119,7 @@ func (m *Machine) closeCurrent(reason Reason) {
 func (m *Machine) closed(c *conn) {
 	if c == m.current() {
 		if len(c.carry) > 0 {
-			m.count(CountRestDroppedMidFrame)
+			m.count(probeRestDroppedMidFrame)
 		}
 		m.end(c, ReasonLost)
 	}
@@ -168,15 +168,15 @@ func (m *Machine) expireConnection(by Time) {
 	if c == nil {
 		return
 	}
-	first, why, counted := Never, ReasonNone, CountDeadlineDial
+	first, why, counted := Never, ReasonNone, probeDeadlineDial
 	switch {
 	case c.state == dialing:
 		first, why = c.until, ReasonDial
 	case c.writing:
-		first, why, counted = c.until, ReasonStall, CountDeadlineStall
+		first, why, counted = c.until, ReasonStall, probeDeadlineStall
 	}
 	if m.shut && m.closeAt < first {
-		first, why, counted = m.closeAt, ReasonShut, CountShutDownGrace
+		first, why, counted = m.closeAt, ReasonShut, probeShutDownGrace
 	}
 	if first <= by {
 		m.count(counted)

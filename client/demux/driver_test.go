@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
 
 // driver fulfils the duties of a driver with random inputs. Its peer may violate the protocol. The driver checks what
@@ -352,24 +353,22 @@ func oddOptions(seed uint64) Options {
 
 // The contract holds with random inputs, and they take every counted branch.
 func TestRandomDriver(t *testing.T) {
-	var total Counts
+	var total probe.Counts
 	for seed := range uint64(1500) {
 		d := newDriver(t, oddOptions(seed), splitmix(seed))
+		d.m.SetProbes(&total)
 		for i := 0; i < 400 && !d.ended; i++ {
 			d.step()
 		}
 		d.finish()
-		for i, n := range d.m.Counts() {
-			total[i] += n
-		}
 	}
 	// These are too rare. TestShutDownWritesLane and others take them.
-	for _, c := range []Count{CountShutDownLaneWrite, CountShutDownGrace, CountShutDownUnread} {
-		total[c]++
+	for _, c := range []probe.Probe{probeShutDownLaneWrite, probeShutDownGrace, probeShutDownUnread} {
+		total.Hit(c)
 	}
 	var missed []string
-	for i, name := range CountNames {
-		if total[i] == 0 {
+	for name, hits := range total.Take() {
+		if hits == 0 && strings.Contains(name, "/") {
 			missed = append(missed, name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
 
 // FuzzSteps runs the random driver with choices from the input: a byte for each choice.
@@ -72,6 +73,7 @@ type busy struct {
 
 func newBusy(n int) *busy {
 	m, err := New(Options{Addrs: []string{"n1:1"}, Credential: "c", Prefix: "0123456789abcdef", MaxAcquires: n + 8})
+	m.SetProbes(new(probe.Counts))
 	if err != nil {
 		panic(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/model/probe"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -24,6 +26,7 @@ func newHarness(t *testing.T, o Options) *harness {
 	o.Credential, o.Prefix = "c", "me"
 	m, err := New(o)
 	require.NoError(t, err)
+	m.SetProbes(new(probe.Counts))
 	return &harness{t: t, m: m, now: 1}
 }
 

@@ -65,9 +65,9 @@ func (m *Machine) hold(key string, token uint64, lease uint32) {
 		g := h.grants.at(oldest)
 		switch {
 		case g.until <= m.now:
-			m.count(CountHeldGrantLeaseOver)
+			m.count(probeHeldGrantLeaseOver)
 		case h.len()+m.pending.heldPlaces >= m.o.MaxHeld:
-			m.count(CountHeldGrantFull)
+			m.count(probeHeldGrantFull)
 		default:
 			oldest = 0
 		}
@@ -78,7 +78,7 @@ func (m *Machine) hold(key string, token uint64, lease uint32) {
 		h.drop(oldest)
 	}
 	if m.pending.heldPlaces >= m.o.MaxHeld {
-		m.count(CountHeldGrantNoPlace)
+		m.count(probeHeldGrantNoPlace)
 		h.mark = max(h.mark, token)
 		return
 	}
@@ -90,13 +90,13 @@ func (m *Machine) hold(key string, token uint64, lease uint32) {
 func (m *Machine) mayRelease(reply *wire.Reply) bool {
 	switch {
 	case !bytes.HasPrefix(reply.Owner, m.prefix()):
-		m.count(CountHeldGrantForeign)
+		m.count(probeHeldGrantForeign)
 	case reply.Token <= m.held.mark:
-		m.count(CountHeldGrantBelowMark)
+		m.count(probeHeldGrantBelowMark)
 	case find(&m.held, reply.Key, reply.Token) != 0:
-		m.count(CountHeldGrantHeld)
+		m.count(probeHeldGrantHeld)
 	case m.pending.releasing(reply.Token):
-		m.count(CountHeldGrantReleasing)
+		m.count(probeHeldGrantReleasing)
 	default:
 		return true
 	}

@@ -4,7 +4,7 @@ package demux
 // turn.
 func (m *Machine) nextAddr() (addr int32, hinted bool) {
 	if m.hint != 0 {
-		m.count(CountOneHintDialled)
+		m.count(probeOneHintDialled)
 		addr, m.hint = m.hint-1, 0
 		return addr, true
 	}
@@ -27,11 +27,11 @@ func (m *Machine) allowed(addr []byte) int32 {
 func (m *Machine) moved(c *conn, addr []byte) {
 	switch i := m.allowed(addr); i {
 	case -1:
-		m.count(CountMovedOffList)
+		m.count(probeMovedOffList)
 	case c.addr:
-		m.count(CountMovedSelf)
+		m.count(probeMovedSelf)
 	default:
-		m.count(CountMovedHint)
+		m.count(probeMovedHint)
 		m.hint = i + 1
 	}
 	at := len(m.effects)
@@ -45,13 +45,13 @@ func (m *Machine) moved(c *conn, addr []byte) {
 func (m *Machine) notice(c *conn, addr []byte) {
 	switch i := m.allowed(addr); i {
 	case -1:
-		m.count(CountNoticeOffList)
+		m.count(probeNoticeOffList)
 	case c.addr:
 		// This node is the leader, so an older hint is out of date.
-		m.count(CountNoticeSelf)
+		m.count(probeNoticeSelf)
 		m.hint = 0
 	default:
-		m.count(CountNoticeHint)
+		m.count(probeNoticeHint)
 		m.hint = i + 1
 	}
 }

@@ -21,12 +21,12 @@ type orphan struct {
 func (l *lane) add(m *Machine, reply *wire.Reply) {
 	for i := range l.entries {
 		if l.entries[i].token == reply.Token {
-			m.count(CountLaneTwice)
+			m.count(probeLaneTwice)
 			return
 		}
 	}
 	if len(l.entries) >= m.o.MaxLane {
-		m.count(CountLaneFull)
+		m.count(probeLaneFull)
 		return
 	}
 	span := Time(reply.Lease)*millisecond + Time(m.o.LaneSlack)
@@ -64,7 +64,7 @@ func (l *lane) expire(m *Machine) {
 	}
 	l.retain(func(o *orphan) bool {
 		if o.gen == 0 && o.until <= m.now {
-			m.count(CountLaneEndQueued)
+			m.count(probeLaneEndQueued)
 			return false
 		}
 		return true
@@ -79,15 +79,15 @@ func (l *lane) endConnection(m *Machine, gen Generation) {
 	l.retain(func(o *orphan) bool {
 		switch {
 		case m.shut:
-			m.count(CountShutDownLaneDropped)
+			m.count(probeShutDownLaneDropped)
 			return false
 		case o.gen != gen:
 			return true
 		case o.until <= m.now:
-			m.count(CountLaneEndCarried)
+			m.count(probeLaneEndCarried)
 			return false
 		}
-		m.count(CountLaneSurvived)
+		m.count(probeLaneSurvived)
 		o.gen = 0
 		return true
 	})
@@ -101,9 +101,9 @@ func (l *lane) answer(m *Machine, gen Generation, reply *wire.Reply) bool {
 			continue
 		}
 		if reply.Op == wire.OpReleased {
-			m.count(CountLaneReleased)
+			m.count(probeLaneReleased)
 		} else {
-			m.count(CountLaneNotFound)
+			m.count(probeLaneNotFound)
 		}
 		token := o.token
 		l.retain(func(o *orphan) bool { return o.token != token })

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
 
 // Machine is the Core that ships. Make one with New.
@@ -33,7 +34,7 @@ type Machine struct {
 
 	effects []Effect
 	scratch []byte
-	counts  Counts
+	probes  *probe.Counts
 }
 
 var _ Core = (*Machine)(nil)
@@ -49,7 +50,7 @@ func New(o Options) (*Machine, error) {
 	return m, nil
 }
 
-// Reset makes m equal to New(o), its counts included, and reuses its memory. It panics on options that New refuses.
+// Reset makes m equal to New(o) and reuses its memory. It panics on options that New refuses.
 func (m *Machine) Reset(o Options) {
 	o, err := o.WithDefaults()
 	if err != nil {
@@ -69,7 +70,6 @@ func (m *Machine) Reset(o Options) {
 	m.held.reset()
 	m.losses = [numClasses]uint8{}
 	m.shut, m.closeOp, m.closeAt = false, 0, 0
-	m.counts = Counts{}
 }
 
 // Step feeds one input and returns what to do. The slice is valid until the next Step. Step panics on the mistakes of
@@ -88,7 +88,7 @@ func (m *Machine) Step(now Time, in *Input) []Effect {
 
 func (m *Machine) advance(now Time) {
 	if now < m.now {
-		m.count(CountClockBackwards)
+		m.count(probeClockBackwards)
 		return
 	}
 	m.now = now

@@ -88,7 +88,6 @@ func TestResetIsNew(t *testing.T) {
 	require.NoError(t, err)
 	d.m.Reset(smallOptions())
 	require.Equal(t, fresh.AppendState(0, nil), d.m.AppendState(0, nil))
-	require.Equal(t, *fresh.Counts(), *d.m.Counts())
 }
 
 // Each of two hints is good for one dial, and a third node is found (rules one-hint, pacing).

@@ -5,19 +5,20 @@ import (
 	"errors"
 
 	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
 
 // received parses the bytes that arrived on a connection, frame by frame. It drops everything after a frame that
 // closes the connection (rule rest-dropped).
 func (m *Machine) received(c *conn, data []byte) {
 	if c.state == open && m.shut {
-		m.count(CountShutDownUnread)
+		m.count(probeShutDownUnread)
 		return
 	}
 	var reply wire.Reply
 	for len(data) > 0 {
 		if c.state != open {
-			m.count(CountRestDroppedAfterClose)
+			m.count(probeRestDroppedAfterClose)
 			return
 		}
 		head, used := c.gather(data)
@@ -64,7 +65,7 @@ func (c *conn) keep(data []byte) {
 // fatal closes the connection because of a malformed, oversized or unknown frame (rule fatal).
 func (m *Machine) fatal(err error) {
 	bad, _ := errors.AsType[*wire.Error](err) // errors.As would allocate
-	m.count(CountFatalMalformed + Count(bad.Kind-wire.KindMalformed))
+	m.count(probeFatalMalformed + probe.Probe(bad.Kind-wire.KindMalformed))
 	m.closeCurrent(ReasonFatal)
 }
 
@@ -90,21 +91,21 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Reply) int32 {
 		slot := m.pending.byID.at(i)
 		r := m.pending.reqs.at(slot)
 		if r.side != s {
-			m.count(CountMatchOtherSide)
+			m.count(probeMatchOtherSide)
 			continue
 		}
 		if r.gen != c.gen {
-			m.count(CountMatchOtherConnection)
+			m.count(probeMatchOtherConnection)
 			continue
 		}
 		if s == acquires && !bytes.Equal(reply.Owner, m.owner(r.id)) {
-			m.count(CountMatchOtherOwner)
+			m.count(probeMatchOtherOwner)
 			continue
 		}
 		if r.key != string(reply.Key) {
-			m.count(CountMatchOtherKey)
+			m.count(probeMatchOtherKey)
 			if reply.Op == wire.OpGranted {
-				m.count(CountWrongKeyGranted)
+				m.count(probeWrongKeyGranted)
 			}
 			continue
 		}
@@ -159,7 +160,7 @@ func (m *Machine) answerRelease(c *conn, reply *wire.Reply) {
 			m.prove(c)
 			return
 		}
-		m.count(CountUnmatchedRelease)
+		m.count(probeUnmatchedRelease)
 		m.closeCurrent(ReasonUnmatched)
 		return
 	}
@@ -175,7 +176,7 @@ func (m *Machine) answerRelease(c *conn, reply *wire.Reply) {
 		return
 	}
 	if r.tries > 1 {
-		m.count(CountResentNMarked)
+		m.count(probeResentNMarked)
 	}
 	m.settle(slot, ending{outcome: NotFound})
 }
@@ -184,13 +185,13 @@ func (m *Machine) answerRelease(c *conn, reply *wire.Reply) {
 // lane (rules unmatched, held-grant, wrong-key).
 func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
 	if reply.Op == wire.OpGranted {
-		m.count(CountUnmatchedGranted)
+		m.count(probeUnmatchedGranted)
 		if m.mayRelease(reply) {
-			m.count(CountOrphanLaned)
+			m.count(probeOrphanLaned)
 			m.lane.add(m, reply)
 		}
 	} else {
-		m.count(CountUnmatchedAcquire)
+		m.count(probeUnmatchedAcquire)
 	}
 	m.closeCurrent(ReasonUnmatched)
 }
@@ -198,12 +199,12 @@ func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
 func (m *Machine) countMatched(slot int32) {
 	r := m.pending.reqs.at(slot)
 	if older := m.pending.all.before(slot); older != 0 && m.pending.reqs.at(older).gen == r.gen {
-		m.count(CountNoFifoOvertook)
+		m.count(probeNoFifoOvertook)
 	}
 	if r.stage == writing {
-		m.count(CountRegisterFirstBeforeWrote)
+		m.count(probeRegisterFirstBeforeWrote)
 		if r.endCause != CauseNone {
-			m.count(CountGrantWinsOverRemembered)
+			m.count(probeGrantWinsOverRemembered)
 		}
 	}
 }

@@ -11,13 +11,13 @@ func (m *Machine) release(in *Input) {
 	held := m.held.remove(in.Key, in.Token)
 	switch {
 	case m.shut:
-		m.count(CountShutDownLateRequest)
+		m.count(probeShutDownLateRequest)
 		m.refuse(in.Op, CauseClosed)
 		return
 	case held:
-		m.count(CountOwnCapacityHeldPlace)
+		m.count(probeOwnCapacityHeldPlace)
 	case m.pending.calls.len()-m.pending.heldPlaces >= m.o.MaxReleases:
-		m.count(CountOwnCapacityReleases)
+		m.count(probeOwnCapacityReleases)
 		m.refuse(in.Op, CauseFull)
 		return
 	}
@@ -26,7 +26,7 @@ func (m *Machine) release(in *Input) {
 		slot = m.pending.add(releases, in.Key, in.Token)
 		m.pending.arm(slot, after(m.now, Time(m.o.Grace)))
 	} else {
-		m.count(CountOneReleaseJoined)
+		m.count(probeOneReleaseJoined)
 	}
 	m.pending.bindCall(slot, in.Op, held)
 }
@@ -34,11 +34,11 @@ func (m *Machine) release(in *Input) {
 // again queues a release whose connection ended, unless its tries are used up. It reports whether it queued it.
 func (m *Machine) again(slot int32) bool {
 	if m.pending.reqs.at(slot).tries >= maxTries {
-		m.count(CountReleaseAgainSpent)
+		m.count(probeReleaseAgainSpent)
 		m.settle(slot, ending{outcome: Indeterminate})
 		return false
 	}
-	m.count(CountReleaseAgainQueued)
+	m.count(probeReleaseAgainQueued)
 	m.pending.putBack(slot)
 	return true
 }
@@ -48,7 +48,7 @@ func (m *Machine) cancelJoined(at, slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	if r.stage == writing {
 		// When the write is answered, the callers that are left decide about the release.
-		m.count(CountCancelWriting)
+		m.count(probeCancelWriting)
 		// An earlier deadline or Close stands.
 		if r.endCause == CauseNone {
 			m.pending.calls.at(at).cancelled = true
@@ -57,11 +57,11 @@ func (m *Machine) cancelJoined(at, slot int32) bool {
 	}
 	if r.firstCall == r.lastCall {
 		if r.stage == queued && r.tries > 0 {
-			m.count(CountCancelBetweenTries)
+			m.count(probeCancelBetweenTries)
 		}
 		return false
 	}
-	m.count(CountOneReleaseCancelAlone)
+	m.count(probeOneReleaseCancelAlone)
 	m.settleCall(at, m.byBytes(slot, CauseCancelled))
 	return true
 }

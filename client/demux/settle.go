@@ -1,5 +1,7 @@
 package demux
 
+import "ticketing/model/probe"
+
 // ending is how a request ends, for all its callers.
 type ending struct {
 	outcome Outcome
@@ -103,14 +105,14 @@ func reasonOf(cause Cause) Reason {
 
 // overdue handles the deadline of a request (rule deadline).
 func (m *Machine) overdue(slot int32) {
-	m.count(CountDeadlineUnsent + Count(m.pending.reqs.at(slot).stage))
+	m.count(probeDeadlineUnsent + probe.Probe(m.pending.reqs.at(slot).stage))
 	m.abandon(slot, CauseDeadline)
 }
 
 func (m *Machine) cancel(op OpID) {
 	i := m.pending.byOp.first(uint64(op))
 	if i < 0 {
-		m.count(CountGrantWinsLateCancel)
+		m.count(probeGrantWinsLateCancel)
 		return
 	}
 	at := m.pending.byOp.at(i)
@@ -121,6 +123,6 @@ func (m *Machine) cancel(op OpID) {
 			return
 		}
 	}
-	m.count(CountCancelQueued + Count(m.pending.reqs.at(slot).stage))
+	m.count(probeCancelQueued + probe.Probe(m.pending.reqs.at(slot).stage))
 	m.abandon(slot, CauseCancelled)
 }

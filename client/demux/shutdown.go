@@ -25,7 +25,7 @@ func (m *Machine) shutDown(op OpID) {
 	case c == nil:
 		m.lane.endConnection(m, 0)
 	case c.state == open && m.lane.queued > 0:
-		m.count(CountShutDownLaneWrite)
+		m.count(probeShutDownLaneWrite)
 	}
 	m.part()
 }

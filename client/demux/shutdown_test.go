@@ -89,7 +89,7 @@ func TestShutDownWritesLane(t *testing.T) {
 	h.closed(gen)
 	h.wantComplete(9, "closed")
 	h.wantIdle()
-	require.NotZero(t, h.m.Counts()[CountShutDownUnread])
+	require.NotZero(t, h.m.probes.Hits(probeShutDownUnread))
 }
 
 // Close waits for an answer to the write for closeGrace at most.
@@ -101,6 +101,6 @@ func TestShutDownEndsWithinGrace(t *testing.T) {
 	h.want("close 12 shut-down")
 	h.wantIdle()
 	require.Equal(t, at+2*Time(time.Second), h.now)
-	require.NotZero(t, h.m.Counts()[CountShutDownGrace])
+	require.NotZero(t, h.m.probes.Hits(probeShutDownGrace))
 	require.Equal(t, Never, h.m.Deadline())
 }

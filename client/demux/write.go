@@ -23,7 +23,7 @@ func (m *Machine) flush() {
 	}
 	lane := m.lane.queued > 0
 	if whole := m.flushLane(c) && m.flushReleases(c) && m.flushAcquires(c); !whole {
-		m.count(CountOrderWriteFull)
+		m.count(probeOrderWriteFull)
 	}
 	if len(c.buf) == 0 {
 		return
@@ -82,10 +82,10 @@ func (m *Machine) carriesMore(c *conn) bool {
 	case c.proven || c.probe == 0:
 		return true
 	case c.probe <= m.now:
-		m.count(CountProbationSilence)
+		m.count(probeProbationSilence)
 		return true
 	}
-	m.count(CountProbationHeldBack)
+	m.count(probeProbationHeldBack)
 	return false
 }
 
@@ -100,7 +100,7 @@ func (m *Machine) owner(counter uint64) []byte {
 // (rule sent-per-frame). A failed or short write closes the connection (rule torn-stream).
 func (m *Machine) wrote(c *conn, n int, failed bool) {
 	if !c.writing {
-		m.count(CountGenerationsStale)
+		m.count(probeGenerationsStale)
 		return
 	}
 	c.writing = false
@@ -109,7 +109,7 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 	for _, f := range c.frames {
 		switch r := m.pending.reqs.at(f.slot); {
 		case r.seq != f.seq:
-			m.count(CountSentPerFrameAnsweredFirst)
+			m.count(probeSentPerFrameAnsweredFirst)
 		case n > int(r.start):
 			back, why := m.accepted(f.slot, c.state == open)
 			moved = moved || back
@@ -125,11 +125,11 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 		m.pending.requeue()
 	}
 	if c.state != open {
-		m.count(CountGenerationsLateWrote)
+		m.count(probeGenerationsLateWrote)
 		return
 	}
 	if failed || n < c.length {
-		m.count(CountTornStreamFailed)
+		m.count(probeTornStreamFailed)
 		reason = ReasonTorn
 	}
 	if reason != ReasonNone {
@@ -147,7 +147,7 @@ func (m *Machine) accepted(slot int32, alive bool) (moved bool, reason Reason) {
 	}
 	switch {
 	case r.endCause != CauseNone:
-		m.count(CountSentPerFrameRememberedSent)
+		m.count(probeSentPerFrameRememberedSent)
 		// After Close, the connection closes after the last write of the lane (rule shut-down).
 		if r.endCause != CauseClosed {
 			reason = reasonOf(r.endCause)
@@ -160,7 +160,7 @@ func (m *Machine) accepted(slot int32, alive bool) (moved bool, reason Reason) {
 	case r.side == releases:
 		return m.again(slot), ReasonNone
 	}
-	m.count(CountNoResendLateWrote)
+	m.count(probeNoResendLateWrote)
 	m.settle(slot, ending{outcome: Indeterminate})
 	return false, ReasonNone
 }
@@ -173,11 +173,11 @@ func (m *Machine) untouched(slot int32) bool {
 		return false
 	}
 	if r.endCause != CauseNone {
-		m.count(CountSentPerFrameRememberedUnsent)
+		m.count(probeSentPerFrameRememberedUnsent)
 		m.settle(slot, m.byBytes(slot, r.endCause))
 		return false
 	}
-	m.count(CountUnsentMovesReturned)
+	m.count(probeUnsentMovesReturned)
 	m.pending.putBack(slot)
 	if r.side == acquires {
 		m.pending.arm(slot, after(r.waitEnd, r.grace))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
 
 // partial is a connection with a release and two acquires in one write.
@@ -138,6 +139,7 @@ func TestFullTables(t *testing.T) {
 func TestLane(t *testing.T) {
 	m, err := New(Options{Addrs: []string{"a"}, Credential: "c", Prefix: "p", MaxLane: 3})
 	require.NoError(t, err)
+	m.SetProbes(new(probe.Counts))
 	for i, key := range []string{"one", "twotwo", "x", "four"} {
 		m.lane.add(m, &wire.Reply{Key: []byte(key), Token: uint64(i + 1), Lease: 1})
 	}
@@ -154,8 +156,8 @@ func TestLane(t *testing.T) {
 	require.False(t, m.lane.answer(m, 0, &wire.Reply{Key: []byte("one"), Token: 3}))
 	require.True(t, m.lane.answer(m, 0, &wire.Reply{Key: []byte("x"), Token: 3}))
 	require.Equal(t, []string{"one"}, keys())
-	require.Equal(t, uint64(1), m.counts[CountLaneFull])
-	require.Equal(t, uint64(1), m.counts[CountLaneTwice])
+	require.Equal(t, uint64(1), m.probes.Hits(probeLaneFull))
+	require.Equal(t, uint64(1), m.probes.Hits(probeLaneTwice))
 }
 
 // Only some unmatched grants are released (rule held-grant).

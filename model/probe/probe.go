@@ -44,6 +44,9 @@ func (c *Counts) Hit(p Probe) {
 	}
 }
 
+// Hits returns the number of hits of p.
+func (c *Counts) Hits(p Probe) uint64 { return c.hits[p] }
+
 // Take returns the hits of every registered probe by name, including those with none, and resets c.
 func (c *Counts) Take() map[string]uint64 {
 	hits := make(map[string]uint64, len(names))
@@ -52,4 +55,12 @@ func (c *Counts) Take() map[string]uint64 {
 	}
 	*c = Counts{}
 	return hits
+}
+
+// Attach calls v.SetProbes(c) if v has such a method. It serves owners of an interface value, such as a client core,
+// of which only some implementations have probes.
+func (c *Counts) Attach(v any) {
+	if p, ok := v.(interface{ SetProbes(*Counts) }); ok {
+		p.SetProbes(c)
+	}
 }

@@ -34,7 +34,7 @@ type layer struct {
 // of arguments, and the copies and encodings of states for a complete search.
 var layers = []layer{
 	{dir: "client/demux/", excluded: []string{
-		"core.go", "counts.go", "dump.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
+		"core.go", "probes.go", "dump.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},
 	{dir: "client/", prefix: "client/", tests: []string{"./sim/fullclient", "./client"}},

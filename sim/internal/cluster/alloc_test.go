@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
+	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -19,6 +19,8 @@ func TestWarmWorldAllocatesNothing(t *testing.T) {
 	w := cluster.New(cores["machine"], invariant.All()...)
 	var rec cluster.Recorder
 	w.Listen(&rec)
+	var probes probe.Counts
+	w.SetProbes(&probes)
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		t.Run(s.Name, func(t *testing.T) {
@@ -27,21 +29,19 @@ func TestWarmWorldAllocatesNothing(t *testing.T) {
 				var src choice.Seeded
 				src.Reset(seed)
 				p := s.Draw(&src)
-				p.Nemesis.RestartClientProb = 0 // a restart resets the counts of a client
+				p.Nemesis.RestartClientProb = 0
 				w.Reset(&p, &src)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
 				for w.Failure() == nil && w.Step() && w.Steps() < p.StepsMax {
 				}
 				runtime.ReadMemStats(&after)
+				orphans := probes.Take()["orphan/laned"]
 				if w.Failure() != nil {
 					return 0 // other tests report it
 				}
 				mallocs = after.Mallocs - before.Mallocs
-				for c := range p.Clients {
-					mallocs -= min(mallocs, w.Core(c).(*demux.Machine).Counts()[demux.CountOrphanLaned])
-				}
-				return mallocs
+				return mallocs - min(mallocs, orphans)
 			}
 			for seed := range uint64(seeds) {
 				run(seed)

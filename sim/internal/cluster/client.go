@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/demux"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -24,7 +25,7 @@ type clients struct {
 	input    demux.Input          // the next input of a core
 	orphans  [MaxClients][]uint64 // for the trace: tokens that each client releases by itself
 	frame    reference.Frame
-	meetings Meetings
+	probes   *probe.Counts
 }
 
 // dialer is the client's end of a connection. It stays known while the connection still moves bytes.
@@ -55,7 +56,6 @@ func (d *clients) reset() {
 	}
 	clear(d.lives[:])
 	clear(d.orphans[:])
-	d.meetings = Meetings{}
 	d.all = state.Resize(d.all, p.Clients)
 	for i := range d.all {
 		c := &d.all[i]
@@ -92,6 +92,7 @@ func (d *clients) makeCore(i int) demux.Core {
 	if err != nil {
 		panic(ContractViolation("a core refuses valid options: " + err.Error()))
 	}
+	d.probes.Attach(core)
 	return core
 }
 
@@ -148,7 +149,7 @@ func (d *clients) armTimer(c int) {
 
 func (d *clients) tick(c int) {
 	if d.local(c)-d.all[c].wake >= demux.Time(clock.Second) {
-		d.meetings[MeetingLateTimer]++
+		d.probes.Hit(probeLateTimer)
 	}
 	d.begin(trace.TimerFired, c)
 	d.emit()

@@ -63,7 +63,7 @@ func (d *clients) dial(c int, e *demux.Effect) {
 	node := int16(e.Addr % d.p.Nodes)
 	v.Conn, v.Node = e.Gen, node
 	d.emit()
-	d.meet(MeetingDial, c, 0, 2)
+	d.meet(probeDial, c, 0, 2)
 	if e.Addr < 0 || e.Addr >= len(d.p.Core.Addrs) {
 		panic(ContractViolation("a core dials an address that is not configured"))
 	}
@@ -111,7 +111,7 @@ func (d *clients) close(c int, e *demux.Effect) {
 	case k != nil && !k.closed:
 		node := network.Host(d.sessions.Sessions[k.conn].Node)
 		if e.Reason == demux.ReasonDeadline && d.net.Partitioned(node, d.clientHost(c)) {
-			d.meetings[MeetingCutOff]++
+			d.probes.Hit(probeCutOff)
 		}
 		k.closed = true
 		d.net.Close(&d.queue, d.src, k.conn, network.Dialer)

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -167,8 +168,16 @@ func (w *Cluster) Hash() uint64 { return w.env.log.hash }
 // Net is the network, for its counts.
 func (w *Cluster) Net() *network.Net { return &w.net }
 
-// Meetings are the counts of the meetings.
-func (w *Cluster) Meetings() *Meetings { return &w.clients.meetings }
+// SetProbes makes the cluster, its network and its client cores count their coverage probes in c. Nil turns counting
+// off. Reset and CopyFrom keep the setting.
+func (w *Cluster) SetProbes(c *probe.Counts) {
+	w.net.SetProbes(c)
+	w.clients.probes = c
+	all := w.clients.all[:cap(w.clients.all)] // Reset reuses the cores beyond the length
+	for i := range all {
+		c.Attach(all[i].core)
+	}
+}
 
 func (w *Cluster) Core(c int) demux.Core { return w.clients.all[c].core }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/client/demux"
+	"ticketing/model/probe"
 )
 
 // Lockstep runs a client in step with the specification and keeps the first difference. It is a core itself, and does what
@@ -146,3 +147,6 @@ func (p *Lockstep) Reset(o demux.Options) {
 	p.steps, p.diff, p.WrongState = 0, nil, false
 	p.Twin, p.left = nil, 0
 }
+
+// SetProbes passes c on to the client.
+func (p *Lockstep) SetProbes(c *probe.Counts) { c.Attach(p.client) }

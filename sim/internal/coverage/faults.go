@@ -1,17 +1,20 @@
-package sim
+package coverage
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 )
 
-// faultCounts is a cluster.Listener. It counts faults, and how far the requests of the client were then.
-type faultCounts struct {
-	counts  map[string][numStages]uint64 // by name and stage; stageNone stands for all
-	callers int                          // of each client
-	now     []stage                      // by caller: how far its request is
+// faultListener is a cluster.Listener. It counts faults, and how far the requests of the client were then.
+type faultListener struct {
+	counts  *probe.Counts
+	callers int     // of each client
+	now     []stage // by caller: how far its request is
 }
 
 type stage uint8
@@ -40,32 +43,33 @@ var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write"
 	"nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump", "byzantine-reply",
 	"cancel", "close"}
 
-// take returns the counts by name, and starts again with 0.
-func (c *faultCounts) take() map[string]uint64 {
-	all := map[string]uint64{}
-	//lint:sorted the result is a map, too
-	for name := range trace.FaultTexts {
-		all[name] = c.counts[name][stageNone]
-	}
-	for _, name := range stagedFaults {
-		for s, stage := range stageNames[1:] {
-			all["stage/"+name+"/"+stage] = c.counts[name][s+1]
+// The probes by name of the fault: of the fault itself, and of the fault at each stage from stageUnsent on.
+var faultProbes, stageProbes = registerFaults()
+
+func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
+	faults := map[string]probe.Probe{}
+	for _, name := range slices.Sorted(maps.Keys(trace.FaultTexts)) {
+		if !strings.HasPrefix(name, "net.") { // the network counts its own faults
+			faults[name] = probe.New(name)
 		}
 	}
-	clear(c.counts)
-	return all
+
+	stages := map[string][]probe.Probe{}
+	for _, name := range stagedFaults {
+		for _, stage := range stageNames[stageUnsent:] {
+			stages[name] = append(stages[name], probe.New("stage/"+name+"/"+stage))
+		}
+	}
+	return faults, stages
 }
 
-func (c *faultCounts) Reset(p *cluster.Params) {
-	if c.counts == nil {
-		c.counts = map[string][numStages]uint64{}
-	}
+func (c *faultListener) Reset(p *cluster.Params) {
 	n := p.Clients * p.Callers
 	c.callers, c.now = p.Callers, slices.Grow(c.now[:0], n)[:n]
 	clear(c.now)
 }
 
-func (c *faultCounts) Observe(e *trace.Event) {
+func (c *faultListener) Observe(e *trace.Event) {
 	if name := faultKinds[e.Kind]; name != "" {
 		c.fault(name, e.Client)
 	} else if e.Fault != "" {
@@ -94,22 +98,24 @@ func (c *faultCounts) Observe(e *trace.Event) {
 }
 
 // fault counts a fault that concerns a client, or all.
-func (c *faultCounts) fault(name string, client int16) {
-	counts, now := c.counts[name], c.now
+func (c *faultListener) fault(name string, client int16) {
+	if p, ok := faultProbes[name]; ok {
+		c.counts.Hit(p)
+	}
+
+	now := c.now
 	if client != trace.None {
 		now = now[int(client)*c.callers:][:c.callers]
 	}
-	counts[stageNone]++
-	for s := stageUnsent; int(s) < numStages; s++ {
-		if slices.Contains(now, s) {
-			counts[s]++
+	for i, p := range stageProbes[name] {
+		if slices.Contains(now, stageUnsent+stage(i)) {
+			c.counts.Hit(p)
 		}
 	}
-	c.counts[name] = counts
 }
 
 // move changes the stage of the operation that an event is about, if its stage is from least to most.
-func (c *faultCounts) move(e *trace.Event, least, most, to stage) {
+func (c *faultListener) move(e *trace.Event, least, most, to stage) {
 	client := e.Client
 	if client == trace.None {
 		client = e.Owner.Client

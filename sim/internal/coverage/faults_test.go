@@ -1,4 +1,4 @@
-package sim
+package coverage
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -16,9 +17,9 @@ import (
 // TestFaultsAreCounted: every fault that happens is known by its name.
 func TestFaultsAreCounted(t *testing.T) {
 	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
-	var counts faultCounts
-	w.Listen(&counts)
-	names := counts.take()
+	var counts probe.Counts
+	Attach(w, &counts)
+	names := counts.Take()
 	happened := map[string]uint64{}
 	w.SetTrace(func(e *trace.Event) {
 		if e.Fault != "" {
@@ -35,7 +36,7 @@ func TestFaultsAreCounted(t *testing.T) {
 			}
 		}
 	}
-	got := counts.take()
+	got := counts.Take()
 	for name, n := range happened {
 		if _, staged := names["stage/"+name+"/sent"]; !staged && !strings.HasPrefix(name, "net.") {
 			require.Equal(t, n, got[name], name)
@@ -43,5 +44,5 @@ func TestFaultsAreCounted(t *testing.T) {
 	}
 	require.Positive(t, got["stage/net.reset/queued"])
 	require.Positive(t, got["stage/node-crash/sent"])
-	require.Equal(t, names, counts.take())
+	require.Equal(t, names, counts.Take())
 }
