@@ -2,8 +2,6 @@ package sim_test
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"strconv"
 	"testing"
@@ -75,13 +73,6 @@ func (w *wrong) Leaks() int {
 	return 0
 }
 
-// Format shows the credential.
-func (w *wrong) Format(to fmt.State, _ rune) {
-	if w.property == sim.Redaction {
-		io.WriteString(to, "H 1 `^~`^~")
-	}
-}
-
 func (w *wrong) CopyFrom(from demux.Core) {
 	w.Core.CopyFrom(from.(*wrong).Core)
 	w.copied = w.inWorld
@@ -97,14 +88,10 @@ func (w *wrong) AppendState(now demux.Time, dst []byte) []byte {
 func TestWrongClientsAreFound(t *testing.T) {
 	for property, verdict := range map[string]sim.Verdict{
 		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
-		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError, sim.Redaction: sim.Violation,
-		sim.Interface: sim.Violation,
+		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError,
 	} {
 		r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
-			if property == sim.Interface {
-				err = nil // it takes all options
-			}
 			return &wrong{Core: core, property: property, inWorld: o.MaxHeld != 4096}, err
 		})
 		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})

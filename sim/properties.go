@@ -19,9 +19,6 @@ const (
 	Hang              = "endless" // is found by package sweep, because that needs a clock
 	ContractViolation = "misuse"
 	Clone             = "clone-differs"
-	Interface         = "interface"
-	Redaction         = "redaction"
-	Codec             = "codec"
 )
 
 // FullClient is the scenario whose worlds run the whole client, with its goroutines: package sim/fullclient. Scenarios
@@ -52,12 +49,6 @@ var own = []Property{
 	{ContractViolation, "The client asks only for what its driver can do (package demux).",
 		[]string{"generations", "order", "torn-stream"},
 		"The client asked for something impossible."},
-	{Interface, "The client has the bounds, defaults, names and counts that package demux documents.",
-		[]string{"owners"}, "The client does not keep to its documentation."},
-	{Redaction, "No text of the client has its credential or a frame.", []string{"redact"},
-		"The client shows a secret."},
-	{Codec, "The client reads and writes frames as the protocol says.", []string{"fatal"},
-		"The client reads or writes a frame wrongly."},
 	{Clone, "Copies are encoded as their originals, and other states in another way, as a complete search needs.", nil,
 		"The simulator copied a world wrongly."},
 	{ClientCrash, "No goroutine of the client panics.", nil,

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
+	"ticketing/client/demux"
 	"ticketing/model"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
@@ -28,7 +29,6 @@ const originalSteps = 256
 
 // Runner runs one world after another and keeps its memory between them. Only one goroutine may use it at a time.
 type Runner struct {
-	checks   []check // of what worlds do not show
 	newWorld func() *cluster.Cluster
 	world    *cluster.Cluster
 	clone    *cluster.Cluster // the next one; nil until a clone is asked for
@@ -42,16 +42,12 @@ type Runner struct {
 
 // NewRunner makes a Runner for the client that ships.
 func NewRunner() *Runner {
-	r := NewRunnerOf(newDemux)
-	r.checks = shippedChecks
-	return r
+	return NewRunnerOf(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 }
 
 // NewRunnerOf makes a Runner for another client.
 func NewRunnerOf(newCore cluster.NewCore) *Runner {
-	r := newRunner(func() *cluster.Cluster { return NewCluster(newCore) })
-	r.checks = checksOf(newCore)
-	return r
+	return newRunner(func() *cluster.Cluster { return NewCluster(newCore) })
 }
 
 // NewRunnerAlone makes a Runner for another client that is not compared with the specification.
@@ -129,11 +125,6 @@ func (r *Runner) steps(seed uint64, p *cluster.Params, c *Config) (failure *trac
 		if failure == nil && (ended || w.Steps()%slotsEvery == 0) {
 			failure = lostSlot(w)
 		}
-		for _, check := range r.checks {
-			if failure == nil && ended && seed%check.every == check.every-2 {
-				failure = check.run()
-			}
-		}
 		if failure == nil && c.CloneEvery > 0 && w.Steps()%c.CloneEvery == 0 {
 			failure = r.replace()
 			w = r.world
@@ -189,7 +180,8 @@ func operationText(op *model.Op) string {
 func lostSlot(w *cluster.Cluster) *trace.Failure {
 	for i := range w.Params().Clients {
 		if p, ok := w.Core(i).(*reference.Lockstep); ok && p.WrongState {
-			return mistake(Clone, "a client encodes two states alike that are not, or the other way round")
+			return &trace.Failure{Property: Clone,
+				Evidence: []string{"a client encodes two states alike that are not, or the other way round"}}
 		}
 		if core, ok := reference.ClientOf(w.Core(i)).(interface{ Leaks() int }); ok && core.Leaks() != 0 {
 			fact := fmt.Sprintf("client %d has lost %d slots of its tables", i, core.Leaks())

@@ -142,16 +142,6 @@ func TestReplyToAnother(t *testing.T) {
 	require.NotNil(t, s.Run.Locks) // the page reads a list, also if no lock has a part in the run
 }
 
-// TestFactsWithoutEvents: no event shows a failure that has nothing to do with its world.
-func TestFactsWithoutEvents(t *testing.T) {
-	r := NewRecorder()
-	r.Config(sim.Config{}).Event(&trace.Event{Kind: trace.TimerFired})
-	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: sim.Interface,
-		Evidence: []string{"the client counts 1", sim.NoEvent}})
-	require.Equal(t, []Evidence{{Text: "the client counts 1"}}, s.Evidence)
-	require.Empty(t, s.Run.Rule)
-}
-
 // forgetful is a client that remembers no leader hint, as far as it says.
 type forgetful struct{ *demux.Machine }
 

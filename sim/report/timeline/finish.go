@@ -64,9 +64,7 @@ func (r *Recorder) facts(res *sim.Result) (all []Evidence) {
 		for _, text := range res.Evidence {
 			all = append(all, Evidence{Text: text})
 		}
-		if last := len(all) - 1; last > 0 && all[last].Text == sim.NoEvent {
-			return all[:last]
-		} else if last >= 0 {
+		if len(all) > 0 {
 			all[0].Event = r.links.count
 		}
 		return all

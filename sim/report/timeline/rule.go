@@ -16,9 +16,6 @@ var fitting = []struct{ property, facts, rule string }{
 	{invariant.NeverSettled, "the Close", "shut-down"},
 	{invariant.ReplyIgnored, "was read: granted", "grant-wins"},
 	{sim.ContractViolation, "not configured", "one-hint"},
-	{sim.Codec, "for: an error that is wrong", "redact"},
-	{sim.Codec, "for: a valid .*\n.* for: a valid ", "match"},
-	{sim.Interface, "the client (calls|counts)", ""}, // no rule is about words and counters
 }
 
 // ruleOf is the rule that a client breaks which violates a property, or "". Assumptions are no rules of the client.

@@ -9,8 +9,9 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// TestClientRemembersWhatSpecificationDoes: a page shows where the two begin to differ, so they must not differ before.
-func TestClientRemembersWhatSpecificationDoes(t *testing.T) {
+// The run page shows the step at which the states of the client and the reference model begin to differ, so the
+// states of a correct client must never differ.
+func TestClientStateMatchesReferenceModel(t *testing.T) {
 	r := NewRunner()
 	for seed := range uint64(400) {
 		_, err := r.Run(seed, Config{Step: func(w *cluster.Cluster) {
