@@ -13,8 +13,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/model"
-	"ticketing/sim/replay"
-	"ticketing/sim/sweep"
+	"ticketing/sim/report"
 )
 
 type checkCmd struct {
@@ -81,7 +80,7 @@ func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, 
 	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	err = replay.RenderFile(c.HTML, func(w io.Writer) error { return judge.Visualize(w, h) })
+	err = report.WriteFile(c.HTML, func(w io.Writer) error { return judge.Visualize(w, h) })
 	if errors.Is(err, checker.ErrNothing) {
 		err = exitWith(statusUndecided, "--html: %v", err)
 	}
@@ -169,7 +168,7 @@ func printVerdict(w io.Writer, name string, v *checker.Result, format ...string)
 		printFacts(w, v.Evidence)
 	}
 	if v.Verdict != checker.Pass && name != "" {
-		fmt.Fprintf(w, "%s\n", sweep.Command(append([]string{"check", name}, format...)...))
+		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", name}, format...)...))
 	}
 }
 

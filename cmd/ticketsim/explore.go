@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/explore"
 	"ticketing/sim/replay"
+	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
@@ -61,7 +62,7 @@ func (c *exploreCmd) scopes() ([]*explore.Scope, error) {
 	case c.Record != "" && c.Scope == "":
 		return nil, errors.New("--record: needs --scope")
 	case c.Record != "":
-		if err := replay.CheckNew(c.Record); err != nil {
+		if err := checkNew(c.Record); err != nil {
 			return nil, fmt.Errorf("--record: %w", err)
 		}
 	}
@@ -128,14 +129,14 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 		return exitWith(statusTool, "%s: the search found a violation of %s, but its path ends with %v %s",
 			x.Scope, v.Property, res.Verdict, res.Property)
 	}
-	x.Story = timeline.Of(session, found).Text() + sweep.Contradiction(&res)
-	x.Command = sweep.Command("explore", "--scope", x.Scope, "--record", x.Scope+".replay")
+	x.Story = timeline.Of(session, found).Text() + report.Describe(&res)
+	x.Command = report.Command("explore", "--scope", x.Scope, "--record", x.Scope+".replay")
 	if c.Record == "" {
 		return failed
 	}
 	found.Build, found.Comment = sim.Fingerprint(), x.Story
-	x.Command = sweep.Command("run", c.Record)
-	return errors.Join(failed, replay.WriteFile(c.Record, found.Text()))
+	x.Command = report.Command("run", c.Record)
+	return errors.Join(failed, saveNew(c.Record, found))
 }
 
 func (x *exploration) reason() string {
@@ -153,7 +154,7 @@ func (x *exploration) print(w io.Writer, counters bool) {
 	case !x.Complete:
 		verdict = fmt.Sprintf("incomplete (%s)", x.reason())
 	}
-	number := sweep.FormatNumber
+	number := report.FormatNumber
 	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
 	if counters {
 		fmt.Fprintf(w, "    %s steps, longest path %d steps, %s states/s\n",

@@ -6,7 +6,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/fullclient"
 	"ticketing/sim/replay"
-	"ticketing/sim/sweep"
+	"ticketing/sim/report"
 )
 
 // loadFullClient compiles the whole client, for worlds that run it.
@@ -30,11 +30,11 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 	if old != nil && old.Build != fullclient.Build() {
 		return exitWith(statusUndecided, "another client recorded this case: its seed means another world now")
 	}
-	res, report := fullclient.NewRunner().Run(seed)
+	res, details := fullclient.NewRunner().Run(seed)
 	if c.Record != "" {
 		recorded := replay.File{Scenario: res.Scenario, Seed: seed, Build: fullclient.Build(), Verdict: res.Verdict,
-			Property: res.Property, Symptom: res.Symptom(), Step: res.Step, Comment: sweep.Contradiction(&res)}
-		if err := replay.ReplaceFile(c.Record, recorded.Text()); err != nil {
+			Property: res.Property, Symptom: res.Symptom(), Step: res.Step, Comment: report.Describe(&res)}
+		if err := recorded.Save(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
@@ -42,12 +42,12 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 		t.encode(&res)
 	} else {
 		if c.Trace || res.Verdict != sim.Pass {
-			fullclient.WriteStory(t.out, report, c.Trace)
+			fullclient.WriteStory(t.out, details, c.Trace)
 		}
 		fmt.Fprintf(t.out, "%v: %d steps, %d operations, hash %v\n", res.Verdict, res.Steps, res.Ops, res.Hash)
 	}
 	if res.Verdict != sim.Pass {
-		return exitWith(statusViolation, "%s", sweep.Contradiction(&res))
+		return exitWith(statusViolation, "%s", report.Describe(&res))
 	}
 	return nil
 }

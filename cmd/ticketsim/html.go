@@ -30,5 +30,5 @@ func (c *runCmd) writePage(t *tool, s *sweep.Session, whole *replay.File, comman
 		r.Timelines[len(r.Timelines)-1].Estimates = s.FindCause(t.ctx, whole)
 		p.end()
 	}
-	return replay.RenderFile(c.HTML, r.Write)
+	return report.WriteFile(c.HTML, r.Write)
 }

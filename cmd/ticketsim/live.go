@@ -19,7 +19,6 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/model"
-	"ticketing/sim/replay"
 )
 
 // liveCmd makes callers use a running service, and judges the history that they saw.
@@ -105,7 +104,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	}
 	o.Credential = os.Getenv("TICKETSIM_CREDENTIAL")
 	if c.CredentialFile != "" {
-		text, err := replay.ReadFile(c.CredentialFile, fileMax)
+		text, err := readFile(c.CredentialFile, fileMax)
 		if err != nil {
 			return o, fmt.Errorf("--credential-file: %w", err)
 		}
@@ -119,7 +118,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		o.TLS = &tls.Config{}
 	}
 	if c.CA != "" {
-		text, err := replay.ReadFile(c.CA, fileMax)
+		text, err := readFile(c.CA, fileMax)
 		if err != nil {
 			return o, fmt.Errorf("--ca: %w", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/sim/sweep"
+	"ticketing/sim/report"
 )
 
 // When a progress is shown. On a terminal it changes all the time; elsewhere there are few lines, the longer it takes
@@ -99,7 +99,7 @@ func (p *progress) text(took time.Duration) string {
 		return line + p.unit
 	}
 	line += fmt.Sprintf("%s %s, %s/s",
-		sweep.FormatNumber(p.done), p.unit, sweep.FormatNumber(rate(p.done, took)))
+		report.FormatNumber(p.done), p.unit, report.FormatNumber(rate(p.done, took)))
 	if p.note != "" {
 		line += ", " + p.note
 	}

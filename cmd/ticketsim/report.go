@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
@@ -25,12 +24,12 @@ type reportCmd struct {
 // reportFiles are the forms of the report that are written to files.
 var reportFiles = []struct {
 	name  string
-	write func(*sweep.Report, io.Writer) error
+	write func(*report.Report, io.Writer) error
 }{
-	{"summary.md", (*sweep.Report).WriteSummary},
-	{"junit.xml", (*sweep.Report).WriteJUnit},
-	{"findings.json", (*sweep.Report).WriteJSON},
-	{"report.html", report.WriteNight},
+	{"summary.md", (*report.Report).WriteSummary},
+	{"junit.xml", (*report.Report).WriteJUnit},
+	{"findings.json", (*report.Report).WriteJSON},
+	{"report.html", (*report.Report).WriteHTML},
 }
 
 func (c *reportCmd) Run(t *tool) error {
@@ -38,7 +37,7 @@ func (c *reportCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	r := sweep.NewReport(results, sweep.NewSession(t.newRunner))
+	r := report.New(results, sweep.NewSession(t.newRunner))
 	if len(r.Totals) == 0 {
 		return exitWith(statusUndecided, "nothing ran")
 	}
@@ -59,7 +58,7 @@ func (c *reportCmd) Run(t *tool) error {
 	err = errors.Join(err, checkCases(r.Findings, ran))
 	_, r.Failed = statusOf(err)
 	if !c.JSON {
-		sweep.WriteFindings(t.out, r.Findings)
+		report.WriteFindings(t.out, r.Findings)
 	}
 	if c.Counters && !c.JSON {
 		for _, total := range r.Totals {
@@ -100,7 +99,7 @@ func (c *reportCmd) read(t *tool) (*sweep.Results, error) {
 	return sweep.ReadResults(dirs, func(bytes uint64) { p.update(bytes, size, "") })
 }
 
-func (c *reportCmd) write(t *tool, r *sweep.Report) error {
+func (c *reportCmd) write(t *tool, r *report.Report) error {
 	p := t.begin(work{unit: "writing the report"})
 	defer p.end()
 	dir := c.Out
@@ -111,7 +110,7 @@ func (c *reportCmd) write(t *tool, r *sweep.Report) error {
 	}
 	for _, file := range reportFiles {
 		render := func(w io.Writer) error { return file.write(r, w) }
-		if err := replay.RenderFile(filepath.Join(dir, file.name), render); err != nil {
+		if err := report.WriteFile(filepath.Join(dir, file.name), render); err != nil {
 			return fmt.Errorf("the report cannot be written: %w. Choose a directory with --out", err)
 		}
 	}
@@ -128,7 +127,7 @@ func missingError(t *sweep.Total) (err error) {
 	}
 	if len(t.Missing) > 0 {
 		err = errors.Join(err, exitWith(statusUndecided, "%s: %s seeds are missing: %s",
-			t.Scenario, sweep.FormatNumber(t.Missing.Seeds()), listed(t.Missing)))
+			t.Scenario, report.FormatNumber(t.Missing.Seeds()), listed(t.Missing)))
 	}
 	return err
 }

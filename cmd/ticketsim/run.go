@@ -9,6 +9,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
@@ -43,7 +44,7 @@ func (c *runCmd) Run(t *tool) error {
 
 func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
-		if err := replay.CheckNew(c.Record); err != nil {
+		if err := checkNew(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
@@ -109,7 +110,7 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
 		if c.Scenario != "" {
 			return nil, errors.New("--scenario: a case has its own")
 		}
-		r.File, r.Command = c.World, sweep.Command("run", c.World)
+		r.File, r.Command = c.World, report.Command("run", c.World)
 		if replay.IsLine(c.World) {
 			r.File = "the case"
 			return replay.ParseLine(c.World)
@@ -129,9 +130,9 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
 		return nil, err
 	}
 	if again := s.CheckDeterminism(res); again.Property != res.Property {
-		return nil, exitWith(statusTool, "%s", sweep.Contradiction(&again))
+		return nil, exitWith(statusTool, "%s", report.Describe(&again))
 	}
-	r.Command = sweep.SeedCommand(&res)
+	r.Command = report.SeedCommand(&res)
 	return world, nil
 }
 

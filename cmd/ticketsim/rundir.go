@@ -9,6 +9,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
@@ -40,7 +41,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 			break
 		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
-		r := runReport{File: file, Command: sweep.Command("run", file), Replayed: sweep.Replayed{State: notRead}}
+		r := runReport{File: file, Command: report.Command("run", file), Replayed: sweep.Replayed{State: notRead}}
 		world, err := replay.Load(file)
 		if err == nil {
 			r.Replayed = s.Replay(world, sim.Config{})

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
@@ -65,12 +66,12 @@ func (r *runReport) shrink(ctx context.Context, s *sweep.Session, world *replay.
 func (r *runReport) record(s *sweep.Session, file string) error {
 	r.Replayed.File.Build = r.Build
 	if r.Replayed.File.Comment == "" {
-		r.Replayed.File.Comment = r.story.Text() + sweep.Contradiction(&r.Result)
+		r.Replayed.File.Comment = r.story.Text() + report.Describe(&r.Result)
 	}
-	if err := replay.WriteFile(file, r.Replayed.File.Text()); err != nil {
+	if err := saveNew(file, r.Replayed.File); err != nil {
 		return fmt.Errorf("--record: %w", err)
 	}
-	r.Command = sweep.Command("run", file)
+	r.Command = report.Command("run", file)
 	return nil
 }
 
@@ -80,7 +81,7 @@ func (r *runReport) print(w io.Writer) {
 		r.verdict(), r.Result.Steps, r.Result.Ops, r.Result.Hash, r.Build)
 	failed := r.State.Fails()
 	if failed {
-		fmt.Fprint(w, sweep.Contradiction(&r.Result))
+		fmt.Fprint(w, report.Describe(&r.Result))
 	}
 	if r.shrunk > 0 {
 		fmt.Fprintf(w, "shrunk from %d steps to %d%s:\n%s", r.shrunk, r.Result.Step, r.notShrunk, r.story.Text())

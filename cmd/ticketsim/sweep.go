@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
@@ -65,7 +66,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		return err
 	}
 	r.print(t.out)
-	sweep.WriteFindings(t.out, r.found)
+	report.WriteFindings(t.out, r.found)
 	if c.Counters {
 		printCounters(t.out, r.Probes)
 	}
@@ -113,7 +114,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 	if c.Out != "" {
 		p := t.begin(work{unit: "reading what earlier sweeps found, and running their cases"})
 		var err error
-		if store, err = sweep.OpenStore(c.Out, t.newRunner); err == nil {
+		if store, err = sweep.OpenStore(c.Out, t.newRunner, report.Comment); err == nil {
 			defer store.Close()
 			plan.Program, err = sweep.ProgramHash()
 			plan.Program += t.program
@@ -155,7 +156,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 		early, err = exitWith(statusUndecided, "%v", err), nil
 	}
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
-	r.found = sweep.SortFindings(total.Findings)
+	r.found = report.SortFindings(total.Findings)
 	if store != nil {
 		// What is reported is what the directory has.
 		r.Chunk = &store.Total(&plan).Chunk
@@ -165,7 +166,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 			p.end()
 		}
 		fixed := func(f sweep.Finding) bool { return !f.State.Fails() }
-		r.found = slices.DeleteFunc(sweep.SortFindings(store.Findings()), fixed)
+		r.found = slices.DeleteFunc(report.SortFindings(store.Findings()), fixed)
 		if err != nil {
 			err = fmt.Errorf("--out: %w", err)
 		}

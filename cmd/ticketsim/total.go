@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
@@ -33,7 +34,7 @@ func worlds(n uint64, verbs [2]string) string {
 	if n == 1 {
 		return "1 world " + verbs[0]
 	}
-	return sweep.FormatNumber(n) + " worlds " + verbs[1]
+	return report.FormatNumber(n) + " worlds " + verbs[1]
 }
 
 func (r *sweepReport) check(ctx context.Context) (err error) {
@@ -43,7 +44,7 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	if err == nil { // a failure matters more, and may be why something never happened
 		for _, name := range r.NotCovered() {
 			err = errors.Join(err, exitWith(statusTool, "%s never happened in %s worlds of %s",
-				name, sweep.FormatNumber(r.Seeds), r.Scenario))
+				name, report.FormatNumber(r.Seeds), r.Scenario))
 		}
 	}
 	if r.Seeds == 0 {
@@ -82,7 +83,7 @@ func (r *sweepReport) print(w io.Writer) {
 		verdict = "nothing ran"
 	}
 	if failed := r.Failed(); failed > 0 {
-		verdict = sweep.FormatNumber(failed) + " failed"
+		verdict = report.FormatNumber(failed) + " failed"
 	}
 	name := r.Scenario
 	if r.shard.Count > 0 {
@@ -90,16 +91,16 @@ func (r *sweepReport) print(w io.Writer) {
 	}
 	speed := ""
 	if r.took > 0 {
-		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), sweep.FormatNumber(rate(r.ran, r.took)))
+		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), report.FormatNumber(rate(r.ran, r.took)))
 	}
 	if r.took > 0 && r.ran < r.Seeds {
-		speed = sweep.FormatNumber(r.ran) + " of them now, " + speed
+		speed = report.FormatNumber(r.ran) + " of them now, " + speed
 	}
-	fmt.Fprintf(w, "%s worlds of %s: %s (%shash %v)\n", sweep.FormatNumber(r.Seeds), name, verdict, speed, r.Hash)
+	fmt.Fprintf(w, "%s worlds of %s: %s (%shash %v)\n", report.FormatNumber(r.Seeds), name, verdict, speed, r.Hash)
 }
 
 func printCounters(w io.Writer, counters map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(counters)) {
-		fmt.Fprintf(w, "%15s  %s\n", sweep.FormatNumber(counters[name]), name)
+		fmt.Fprintf(w, "%15s  %s\n", report.FormatNumber(counters[name]), name)
 	}
 }

@@ -45,7 +45,7 @@ type scenario struct {
 const pagesMax = 20
 
 // WriteNight writes the page of a report.
-func WriteNight(r *sweep.Report, w io.Writer) error {
+func (r *Report) WriteHTML(w io.Writer) error {
 	n := night{Nights: r.Nights, Findings: []finding{}}
 	c := content{Title: "ticketsim: a night"}
 	var sum sweep.Sum

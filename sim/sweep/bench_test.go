@@ -25,7 +25,7 @@ func BenchmarkSweep(b *testing.B) {
 		total, _ := sweep.Run(context.Background(), o)
 		steps += total.Steps
 	}
-	report(b, steps)
+	reportRates(b, steps)
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	b.ReportMetric(float64(memory.Sys-memory.HeapReleased)/1e6, "MB")
@@ -47,11 +47,11 @@ func BenchmarkUnjudged(b *testing.B) {
 			steps += w.Steps()
 		}
 	}
-	report(b, steps)
+	reportRates(b, steps)
 }
 
 // report reports the rates, and how many steps of a bare event loop take as long as one of these.
-func report(b *testing.B, steps int64) {
+func reportRates(b *testing.B, steps int64) {
 	perStep := b.Elapsed().Seconds() / float64(steps)
 	b.ReportMetric(1/perStep, "steps/s")
 	b.ReportMetric(float64(benchSeeds*b.N)/b.Elapsed().Seconds(), "worlds/s")

@@ -61,7 +61,7 @@ func (s *Session) restart(c *replay.File, step int64) timeline.Estimate {
 		if err == nil && c.Expects(res) {
 			o.Failures++
 		}
-		if endless(&res) {
+		if Hangs(&res) {
 			break // the next one may not end either
 		}
 	}

@@ -43,7 +43,7 @@ type Finding struct {
 	// Only Results.Findings sets these.
 	State    State     `json:"state,omitempty"`
 	Evidence *Evidence `json:"evidence,omitempty"` // of a failure that the last night does not show
-	earlier  bool      // the example is of an earlier build. In this one its seed may mean another world
+	Stale    bool      `json:"-"`                  // the example is of an earlier build. In this one its seed may mean another world
 
 	// Command repeats the failure wherever there is a clone of the repository. Only NewReport sets it.
 	Command string `json:"command,omitempty"`
@@ -106,7 +106,7 @@ func (s *Sum) addWorld(r *sim.Result) {
 }
 
 // Kinds is the number of kinds of failures. Worlds that are merely undecided are none.
-func (s *Sum) Kinds() int {
+func (s *Sum) Signatures() int {
 	n := 0
 	for i := range s.Findings {
 		if s.Findings[i].Example.Verdict != sim.Unknown {
@@ -137,3 +137,6 @@ func Fails(r *sim.Result) bool {
 func mix(seed uint64, hash sim.Hash) sim.Hash {
 	return sim.Hash(choice.Mix(choice.Mix(seed+0x9e3779b97f4a7c15) ^ uint64(hash)))
 }
+
+// Failed is the number of worlds that did not pass.
+func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }

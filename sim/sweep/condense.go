@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"ticketing/sim/replay"
+	"github.com/google/renameio/v2/maybe"
 )
 
 // When a ChunkFile is condensed, in bytes.
@@ -47,7 +47,7 @@ func condense(dir string) error {
 	if err = errors.Join(err, failed); err != nil {
 		return err
 	}
-	return replay.ReplaceFile(name, text)
+	return maybe.WriteFile(name, text, 0o666)
 }
 
 // addChunk adds the chunks of another line, if they are of the same sweep.

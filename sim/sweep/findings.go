@@ -112,7 +112,7 @@ func (r *Results) nights() []*night {
 type Night struct {
 	Build    sim.Hash `json:"build"`
 	Began    int64    `json:"began"` // Unix time
-	Worlds   uint64   `json:"worlds"`
+	Runs     uint64   `json:"worlds"`
 	Failed   uint64   `json:"failed"`   // worlds
 	Findings int      `json:"findings"` // kinds of failures
 }
@@ -122,7 +122,7 @@ func (r *Results) Nights() (all []Night) {
 	for _, n := range r.nights() {
 		night, kinds := Night{Build: n.build.fingerprint, Began: n.began}, map[string]bool{}
 		for _, c := range n.sweeps {
-			night.Worlds += c.ranges.Seeds()
+			night.Runs += c.ranges.Seeds()
 			for kind, worlds := range c.worlds {
 				night.Failed += worlds
 				kinds[kind] = true
@@ -241,7 +241,7 @@ func (r *Results) Findings() []Finding {
 	for _, kind := range slices.Sorted(maps.Keys(found)) {
 		f := found[kind].Findings[0]
 		f.State, f.Evidence = follow(kind, nights)
-		f.earlier = builds[kind] != r.build
+		f.Stale = builds[kind] != r.build
 		if _, err := os.Stat(f.ReplayFile); err != nil {
 			f.ReplayFile = ""
 		}

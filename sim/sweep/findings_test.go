@@ -83,7 +83,7 @@ func TestStatesOverNights(t *testing.T) {
 		require.Len(t, got, 1)
 		require.Equal(t, n.state, got[0].State, "hour %d", n.hour)
 		require.Equal(t, n.evidence, got[0].Evidence, "hour %d", n.hour)
-		require.Equal(t, failed != n.build, got[0].earlier, "hour %d", n.hour)
+		require.Equal(t, failed != n.build, got[0].Stale, "hour %d", n.hour)
 	}
 	f := one.Findings()[0]
 	require.Equal(t, map[string]uint64{"calm": 1}, f.Scenarios, "of the last build that shows it")

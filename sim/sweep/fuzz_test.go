@@ -6,6 +6,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/replay"
+	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
@@ -39,7 +40,7 @@ func FuzzWorld(f *testing.F) {
 		source := answers(data[:min(len(data), 1<<14)])
 		c, res, err := replay.Record(s, 0, sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000})
 		if err != nil || res.Verdict != sim.Pass && res.Verdict != sim.Unknown {
-			t.Fatalf("%v%s\n%s", err, sweep.Contradiction(&res), c.Text())
+			t.Fatalf("%v%s\n%s", err, report.Describe(&res), c.Text())
 		}
 	})
 }

@@ -13,9 +13,6 @@ func TestNumbers(t *testing.T) {
 		n, err := ParseNumber(text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, n)
-		n, err = ParseNumber(FormatNumber(want))
-		require.NoError(t, err)
-		require.Equal(t, want, n)
 	}
 	for _, bad := range []string{
 		"", "-1", "1,00", ",100", "1,0000", "1.5", "1e", "1.55e1", "1e20", "1e999999999", "0x10",

@@ -98,7 +98,7 @@ func RunsTwice(seed uint64) bool { return seed%repeatEvery == repeatEvery-1 }
 // CheckDeterminism runs a seed a second time and returns the first result if both are equal. Have the second run on a Session
 // of its own: then it also shows what one world leaves behind for the next.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
-	if endless(&first) {
+	if Hangs(&first) {
 		return first
 	}
 	c := sim.Config{Scenario: first.Scenario, CloneEvery: first.Steps/clonesPerRun + 1}

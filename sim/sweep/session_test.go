@@ -115,7 +115,7 @@ func TestFaultsOfTheTool(t *testing.T) {
 		require.NotEmpty(t, total.Findings, want)
 		require.Equal(t, want, total.Findings[0].Example.Property)
 		require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
-		require.Equal(t, 1, total.Kinds())
+		require.Equal(t, 1, total.Signatures())
 		require.Len(t, total.Findings[0].Example.Evidence, 2)
 	}
 }
@@ -165,7 +165,7 @@ func TestEndlessLoop(t *testing.T) {
 		}
 		total, err := sweep.Run(context.Background(), o)
 		require.ErrorIs(t, err, sweep.ErrHang)
-		require.Equal(t, 1, total.Kinds())
+		require.Equal(t, 1, total.Signatures())
 		f := total.Findings[0]
 		require.Equal(t, "violation endless: the step does not end", f.Signature, name)
 		require.Equal(t, "cancel-storm", f.Example.Scenario)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
@@ -54,19 +52,4 @@ func (s *Session) Shrink(ctx context.Context, c *replay.File) (short *replay.Fil
 		return c, false, errors.New("the failure depends on the worlds that ran before: it cannot be shrunk")
 	}
 	return short, small.Minimal, nil
-}
-
-// Contradiction names the property that a result violates, what it demands, the facts that contradict, and the moment.
-func Contradiction(r *sim.Result) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%v of %s", r.Verdict, r.Property)
-	if p, ok := sim.FindProperty(r.Property); ok {
-		b.WriteString(": " + p.Statement)
-	}
-	b.WriteByte('\n')
-	for _, f := range r.Evidence {
-		b.WriteString("    " + f + "\n")
-	}
-	fmt.Fprintf(&b, "    in step %d, at %v\n", r.Step, time.Duration(r.At))
-	return b.String()
 }

@@ -16,7 +16,6 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
-	"ticketing/sim/report/timeline"
 )
 
 // The files in the directory of a Store, beside the cases.
@@ -33,6 +32,7 @@ type Store struct {
 	Results
 	dir       string
 	newRunner func() *sim.Runner
+	comment   CommentFunc
 	lock      *flock.Flock
 	chunks    file
 	written   int   // bytes, since the file of chunks was condensed
@@ -46,11 +46,11 @@ type file interface {
 }
 
 // OpenStore opens the directory of a Store, or makes it. If another process has it, the error names that process.
-func OpenStore(dir string, newRunner func() *sim.Runner) (*Store, error) {
+func OpenStore(dir string, newRunner func() *sim.Runner, comment CommentFunc) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, newRunner: newRunner, lock: flock.New(filepath.Join(dir, lockFile))}
+	s := &Store{dir: dir, newRunner: newRunner, comment: comment, lock: flock.New(filepath.Join(dir, lockFile))}
 	holder := filepath.Join(dir, holderFile)
 	locked, err := s.lock.TryLock()
 	if err != nil {
@@ -222,12 +222,12 @@ func (s *Store) addCase(ctx context.Context, f *Finding) error {
 		return nil // what there is may be shorter
 	}
 	c.Build, c.Shrunk = Build(c.Scenario), ctx.Err() == nil
-	c.Comment = Contradiction(&res)
-	if !endless(&res) { // another run would not end, either
-		c.Comment = timeline.Of(session, c).Text() + c.Comment
-	}
-	return replay.ReplaceFile(f.ReplayFile, c.Text())
+	c.Comment = s.comment(session, c, &res)
+	return c.Save(f.ReplayFile)
 }
 
 // Close closes the files and lets other processes have the directory.
 func (s *Store) Close() error { return errors.Join(s.chunks.Close(), s.lock.Close()) }
+
+// A CommentFunc returns the comment for a replay file. report.Comment is one.
+type CommentFunc func(*Session, *replay.File, *sim.Result) string

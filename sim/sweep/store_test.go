@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/replay"
 )
 
 // testPlan asks for four chunks of ten seeds.
@@ -29,7 +30,7 @@ func keepMissing(s *Store) error {
 }
 
 func open(t *testing.T, dir string) *Store {
-	s, err := OpenStore(dir, sim.NewRunner)
+	s, err := OpenStore(dir, sim.NewRunner, noComment)
 	require.NoError(t, err)
 	return s
 }
@@ -113,7 +114,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 		damaged := append([]byte(nil), text...)
 		damaged[at] ^= 1
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), damaged, 0o666))
-		_, err := OpenStore(dir, sim.NewRunner)
+		_, err := OpenStore(dir, sim.NewRunner, noComment)
 		require.ErrorContains(t, err, "is damaged")
 		_, err = ReadResults([]string{dir}, nil)
 		require.ErrorContains(t, err, "is damaged")
@@ -174,7 +175,7 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 func TestOneProcessHasADirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	_, err := OpenStore(dir, sim.NewRunner)
+	_, err := OpenStore(dir, sim.NewRunner, noComment)
 	require.ErrorContains(t, err, "is in use by process ")
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir).Close())
@@ -262,3 +263,5 @@ func TestNewSeedsAreNewToEveryBuild(t *testing.T) {
 	require.Equal(t, Ranges{{0, 40}}, skip)
 	require.NoError(t, s.Close())
 }
+
+func noComment(*Session, *replay.File, *sim.Result) string { return "" }

@@ -176,7 +176,7 @@ func (s *sweep) foundEnough() error {
 	switch {
 	case s.endless:
 		return ErrHang
-	case s.FindingsMax > 0 && s.ran.Kinds() >= s.FindingsMax:
+	case s.FindingsMax > 0 && s.ran.Signatures() >= s.FindingsMax:
 		return ErrFindingsMax
 	}
 	return nil
@@ -223,7 +223,7 @@ func (s *sweep) add(p *part, batch Range, sum Sum) (complete bool) {
 		s.ran.addFinding(f)
 	}
 	if s.Progress != nil {
-		s.Progress(s.ran.Seeds, s.ran.Kinds())
+		s.Progress(s.ran.Seeds, s.ran.Signatures())
 	}
 	if p.done[0].Seeds < p.seeds.To-p.seeds.From {
 		return false

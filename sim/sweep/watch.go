@@ -129,7 +129,7 @@ func (o *observed) Choose(label choice.Label, n int) int {
 }
 
 // endless reports whether a world has a step that does not end.
-func endless(r *sim.Result) bool {
+func Hangs(r *sim.Result) bool {
 	return r.Property == sim.Hang || r.Property == ToolHang
 }
 

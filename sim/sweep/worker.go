@@ -60,7 +60,7 @@ func (w *worker) sum(batch Range, running *atomic.Uint64) (sum Sum) {
 // confirm runs a world that did not end once more, which tells the step.
 func (w *worker) confirm(seed uint64) *sim.Result {
 	res, _ := NewSession(w.NewRunner).Run(seed, w.config(seed))
-	if !endless(&res) {
+	if !Hangs(&res) {
 		res.Verdict, res.Property = sim.InternalError, Nondeterminism
 		res.Evidence = []string{"the first run has a step that does not end", "the second run ends"}
 	}

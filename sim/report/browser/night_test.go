@@ -17,7 +17,7 @@ import (
 
 func TestNight(t *testing.T) {
 	var b bytes.Buffer
-	require.NoError(t, report.WriteNight(night(t), &b))
+	require.NoError(t, night(t).WriteHTML(&b))
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{1440, 390} {
 			name := fmt.Sprintf("night-%s-%d", scheme, width)
@@ -33,7 +33,7 @@ func TestNight(t *testing.T) {
 }
 
 // night is the report of a sweep that fails, and of two nights before it.
-func night(t *testing.T) *sweep.Report {
+func night(t *testing.T) *report.Report {
 	chunk, err := sweep.Run(context.Background(), sweep.Options{Scenario: sim.Mix, Seeds: sweep.Range{To: 1000},
 		Workers: 1, NewRunner: newRunner})
 	require.NoError(t, err)
@@ -43,10 +43,10 @@ func night(t *testing.T) *sweep.Report {
 		c, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
 		require.NoError(t, err)
 		f.Case, f.State = filepath.Join(t.TempDir(), "a.replay"), sweep.New
-		require.NoError(t, replay.WriteFile(f.Case, c.Text()))
+		require.NoError(t, c.Save(f.Case))
 	}
-	return &sweep.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.SortFindings(chunk.Findings),
-		Session: s, Nights: []sweep.Night{{Began: 1e9, Worlds: 500},
-			{Began: 1e9 + 1e5, Worlds: 900, Failed: 3, Findings: 1},
-			{Began: 1e9 + 2e5, Worlds: chunk.Seeds, Failed: 200, Findings: 2}}}
+	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: report.SortFindings(chunk.Findings),
+		Session: s, Nights: []sweep.Night{{Began: 1e9, Runs: 500},
+			{Began: 1e9 + 1e5, Runs: 900, Failed: 3, Findings: 1},
+			{Began: 1e9 + 2e5, Runs: chunk.Seeds, Failed: 200, Findings: 2}}}
 }

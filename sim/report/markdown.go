@@ -1,4 +1,4 @@
-package sweep
+package report
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 // summaryMax is the size of summary.md. GitHub shows no larger summary than 1 MiB, and other steps may write some, too.
@@ -34,9 +35,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	for i := range r.Findings {
 		var section strings.Builder
 		f := &r.Findings[i]
-		fmt.Fprintf(&section, "\n<details><summary>%s: %s</summary>\n\n", f.headline(), escapeMarkdown(f.Signature))
-		fmt.Fprintf(&section, "Worlds by scenario: %s.\n\n", f.shares())
-		writeBlock(&section, Contradiction(&f.Example))
+		fmt.Fprintf(&section, "\n<details><summary>%s: %s</summary>\n\n", headline(f), escapeMarkdown(f.Signature))
+		fmt.Fprintf(&section, "Worlds by scenario: %s.\n\n", shares(f))
+		writeBlock(&section, Describe(&f.Example))
 		writeCommand(&section, f)
 		section.WriteString("\n</details>\n")
 		if b.Len()+section.Len() > summaryMax {
@@ -53,7 +54,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 }
 
 // shortest returns the failure with the shortest case.
-func (r *Report) shortest() (shortest *Finding, its *replay.File) {
+func (r *Report) shortest() (shortest *sweep.Finding, its *replay.File) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		c, err := replay.Load(f.ReplayFile)
@@ -65,7 +66,7 @@ func (r *Report) shortest() (shortest *Finding, its *replay.File) {
 }
 
 // writeShortest shows a case as a diagram. If it does not fail on this build as it did, its prose tells the story.
-func (r *Report) writeShortest(b *strings.Builder, f *Finding, c *replay.File) {
+func (r *Report) writeShortest(b *strings.Builder, f *sweep.Finding, c *replay.File) {
 	recorder := timeline.NewRecorder()
 	_, res, diverged := c.Replay(r.Session, recorder.Config(sim.Config{}))
 	if diverged != nil || !c.Expects(res) {
@@ -78,7 +79,7 @@ func (r *Report) writeShortest(b *strings.Builder, f *Finding, c *replay.File) {
 	if diagram := newDiagram(s); diagram != "" {
 		fmt.Fprintf(b, "```mermaid\n%s```\n\n", diagram)
 	}
-	writeBlock(b, Contradiction(&res))
+	writeBlock(b, Describe(&res))
 	writeCommand(b, f)
 }
 
@@ -88,7 +89,7 @@ func writeBlock(b *strings.Builder, text string) {
 	b.WriteString("    " + cut(strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    "), most) + "\n\n")
 }
 
-func writeCommand(b *strings.Builder, f *Finding) {
+func writeCommand(b *strings.Builder, f *sweep.Finding) {
 	fmt.Fprintf(b, "In a clone of the repository, this repeats it:\n\n```sh\n%s\n```\n", f.Command)
 }
 

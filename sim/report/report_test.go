@@ -1,4 +1,4 @@
-package sweep
+package report
 
 import (
 	"encoding/json"
@@ -12,16 +12,17 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31m'\"&;\u202e"
 
 // hostileReport has many findings whose facts look like markup and end every kind of block.
 func hostileReport(findings int) *Report {
-	r := &Report{Failed: hostile, Totals: []*Total{{Chunk: Chunk{Scenario: sim.Mix}}}}
+	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Scenario: sim.Mix}}}}
 	for i := range findings {
-		r.Findings = append(r.Findings, Finding{
-			Signature: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1}, State: New,
+		r.Findings = append(r.Findings, sweep.Finding{
+			Signature: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1}, State: sweep.New,
 			Example: sim.Result{Verdict: sim.Violation, Property: sim.Panic, Scenario: "calm",
 				Evidence: []string{strings.Repeat(hostile, 1000)}},
 			Command: "go run ./cmd/ticketsim run 7",
@@ -31,10 +32,10 @@ func hostileReport(findings int) *Report {
 }
 
 func TestCommandOfAnEarlierBuild(t *testing.T) {
-	f := Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Scenario: sim.Mixed(7)}}
-	require.Equal(t, "go run ./cmd/ticketsim run 7", f.command())
-	f.earlier = true
-	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", f.command())
+	f := &sweep.Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Scenario: sim.Mixed(7)}}
+	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
+	f.Stale = true
+	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
 }
 
 // GitHub shows no summary of more than a MiB, and nothing in a fact is markup.

@@ -1,4 +1,4 @@
-package sweep
+package report
 
 import (
 	"encoding/xml"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 // junitSuite is a scenario in a JUnit file, which CI services show.
@@ -31,11 +32,11 @@ type junitProblem struct {
 	Text    string `xml:",chardata"`
 }
 
-func (p *junitProblem) add(f *Finding) *junitProblem {
+func (p *junitProblem) add(f *sweep.Finding) *junitProblem {
 	if p == nil {
 		p = &junitProblem{Message: f.Command}
 	}
-	p.Text += f.headline() + ":\n" + Contradiction(&f.Example) + f.Command + "\n\n"
+	p.Text += headline(f) + ":\n" + Describe(&f.Example) + f.Command + "\n\n"
 	return p
 }
 
@@ -62,8 +63,8 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 func (r *Report) scenarios() []string {
 	return slices.DeleteFunc(append(sim.Scenarios(), sim.FullClient), func(name string) bool {
 		mixed := name != sim.FullClient
-		ran := func(t *Total) bool { return t.Scenario == name || t.Scenario == sim.Mix && mixed }
-		fails := func(f Finding) bool { return f.State.Fails() && f.Scenarios[name] > 0 }
+		ran := func(t *sweep.Total) bool { return t.Scenario == name || t.Scenario == sim.Mix && mixed }
+		fails := func(f sweep.Finding) bool { return f.State.Fails() && f.Scenarios[name] > 0 }
 		return name == sim.Mix || !slices.ContainsFunc(r.Totals, ran) && !slices.ContainsFunc(r.Findings, fails)
 	})
 }

@@ -1,7 +1,6 @@
 package replay_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -110,17 +109,4 @@ func FuzzParse(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, c, again)
 	})
-}
-
-func TestNoFileIsOverwritten(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "new")
-	require.NoError(t, replay.WriteFile(name, []byte("one")))
-	require.ErrorIs(t, replay.WriteFile(name, []byte("two")), os.ErrExist)
-	text, err := os.ReadFile(name)
-	require.NoError(t, err)
-	require.Equal(t, "one", string(text))
-	require.ErrorIs(t, replay.WriteFile(filepath.Join(name+"s", "x"), nil), os.ErrNotExist)
-	left, err := os.ReadDir(filepath.Dir(name))
-	require.NoError(t, err)
-	require.Len(t, left, 1)
 }

@@ -22,10 +22,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/google/renameio/v2/maybe"
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
@@ -104,7 +108,12 @@ func (c *File) Expects(res sim.Result) bool {
 
 // Load reads a case from a file.
 func Load(name string) (*File, error) {
-	text, err := ReadFile(name, MaxSize+1)
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
 	if err != nil {
 		return nil, err
 	}
@@ -244,3 +253,6 @@ func (c *File) Text() []byte {
 	b.WriteString("picks\n")
 	return choice.AppendText(b.Bytes(), c.Draws)
 }
+
+// Save replaces the named file, atomically except on Windows.
+func (c *File) Save(name string) error { return maybe.WriteFile(name, c.Text(), 0o666) }

@@ -1,6 +1,7 @@
-package sweep
+package report
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -8,31 +9,37 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
+
+	"github.com/google/renameio/v2/maybe"
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
 )
 
 // Report is the result of sweeps for people. All forms of it say the same: the text on a terminal, summary.md,
 // junit.xml, findings.json and report.html.
 type Report struct {
 	Failed   string // why the sweeps did not pass; empty: they did
-	Totals   []*Total
-	Findings []Finding // in the order of SortFindings
-	Session  *Session  // replays cases
-	Nights   []Night
+	Totals   []*sweep.Total
+	Findings []sweep.Finding // in the order of SortFindings
+	Session  *sweep.Session  // replays cases
+	Nights   []sweep.Night
 }
 
 // lineMax is the longest case that stands in a command line, in bytes.
 const lineMax = 2000
 
-func NewReport(r *Results, s *Session) *Report {
+func New(r *sweep.Results, s *sweep.Session) *Report {
 	report := &Report{Totals: r.Totals(), Findings: SortFindings(r.Findings()), Session: s, Nights: r.Nights()}
-	slices.SortStableFunc(report.Totals, func(a, b *Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
+	slices.SortStableFunc(report.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
 	for i := range report.Findings {
 		f := &report.Findings[i]
-		f.Command = f.command()
+		f.Command = findingCommand(f)
 		// A case in the command needs no file, and later builds understand it as well.
 		if c, err := replay.Load(f.ReplayFile); err == nil && len(c.Line()) <= lineMax {
 			f.Command = Command("run", c.Line())
@@ -41,16 +48,13 @@ func NewReport(r *Results, s *Session) *Report {
 	return report
 }
 
-// Failed is the number of worlds that did not pass.
-func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
-
 // verdicts are those of findings, the worst first.
 var verdicts = []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
 
 // SortFindings returns findings in the order in which people want to see them: what fails now, the worst first, and of
 // equal ones the most frequent.
-func SortFindings(all []Finding) []Finding {
-	return slices.SortedStableFunc(slices.Values(all), func(a, b Finding) int {
+func SortFindings(all []sweep.Finding) []sweep.Finding {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b sweep.Finding) int {
 		if a.State.Fails() != b.State.Fails() {
 			return map[bool]int{true: -1, false: 1}[a.State.Fails()]
 		}
@@ -60,15 +64,15 @@ func SortFindings(all []Finding) []Finding {
 }
 
 // command repeats a finding. Every machine has the seed, but may lack the file of the case.
-func (f *Finding) command() string {
-	if f.earlier && f.ReplayFile != "" {
+func findingCommand(f *sweep.Finding) string {
+	if f.Stale && f.ReplayFile != "" {
 		return Command("run", f.ReplayFile)
 	}
 	return SeedCommand(&f.Example)
 }
 
 // headline says what became of a finding, how many worlds fail, and like which.
-func (f *Finding) headline() string {
+func headline(f *sweep.Finding) string {
 	line := FormatNumber(f.Runs) + " worlds fail"
 	if f.Runs == 1 {
 		line = "1 world fails"
@@ -88,7 +92,7 @@ func (f *Finding) headline() string {
 }
 
 // shares says how often each scenario shows a finding, the first one most often.
-func (f *Finding) shares() string {
+func shares(f *sweep.Finding) string {
 	var shares []string
 	for _, s := range slices.SortedFunc(maps.Keys(f.Scenarios), func(a, b string) int {
 		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))
@@ -105,12 +109,13 @@ const (
 )
 
 // WriteFindings writes findings as text, the first one with all facts.
-func WriteFindings(w io.Writer, findings []Finding) {
-	for i, f := range findings {
+func WriteFindings(w io.Writer, findings []sweep.Finding) {
+	for i := range findings {
+		f := &findings[i]
 		if i == 0 || i == 1 && findings[0].State.Fails() { // the long text of the first one stands alone
 			fmt.Fprintln(w)
 		}
-		command := f.command()
+		command := findingCommand(f)
 		if filepath.IsLocal(f.ReplayFile) {
 			command = Command("run", f.ReplayFile)
 		}
@@ -120,9 +125,9 @@ func WriteFindings(w io.Writer, findings []Finding) {
 			return
 		case i == 0 && f.State.Fails():
 			fmt.Fprintf(w, "%s:\n%s    worlds by scenario: %s\n%s\n",
-				f.headline(), Contradiction(&f.Example), f.shares(), command)
+				headline(f), Describe(&f.Example), shares(f), command)
 		default:
-			fmt.Fprintf(w, "%s\n    %s\n", cut(f.headline()+": "+f.Signature, textColumns), command)
+			fmt.Fprintf(w, "%s\n    %s\n", cut(headline(f)+": "+f.Signature, textColumns), command)
 		}
 	}
 }
@@ -136,24 +141,65 @@ func cut(text string, most int) string {
 
 // WriteJSON writes findings.json.
 func (r *Report) WriteJSON(w io.Writer) error {
-	type sweep struct {
+	type total struct {
 		Scenario string                 `json:"scenario"`
 		Build    sim.Hash               `json:"build"`
 		Seeds    uint64                 `json:"seeds"`
 		Verdicts map[sim.Verdict]uint64 `json:"verdicts"`
 		Hash     sim.Hash               `json:"hash"`
-		Missing  Ranges                 `json:"missing,omitempty"`
-		Absent   []Shard                `json:"absent,omitempty"`
+		Missing  sweep.Ranges           `json:"missing,omitempty"`
+		Absent   []sweep.Shard          `json:"absent,omitempty"`
 	}
 	all := struct {
-		Failed   string    `json:"failed,omitempty"` // why the sweeps did not pass
-		Sweeps   []sweep   `json:"sweeps"`
-		Findings []Finding `json:"findings"`
+		Failed   string          `json:"failed,omitempty"` // why the sweeps did not pass
+		Sweeps   []total         `json:"sweeps"`
+		Findings []sweep.Finding `json:"findings"`
 	}{Failed: r.Failed, Findings: r.Findings}
 	for _, t := range r.Totals {
-		all.Sweeps = append(all.Sweeps, sweep{t.Scenario, t.Build, t.Seeds, t.Verdicts, t.Hash, t.Missing, t.Absent})
+		all.Sweeps = append(all.Sweeps, total{t.Scenario, t.Build, t.Seeds, t.Verdicts, t.Hash, t.Missing, t.Absent})
 	}
 	text := json.NewEncoder(w)
 	text.SetIndent("", "\t")
 	return text.Encode(all)
+}
+
+// Describe names the property that a result violates, what it demands, the facts that contradict, and the moment.
+func Describe(r *sim.Result) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%v of %s", r.Verdict, r.Property)
+	if p, ok := sim.FindProperty(r.Property); ok {
+		b.WriteString(": " + p.Statement)
+	}
+	b.WriteByte('\n')
+	for _, f := range r.Evidence {
+		b.WriteString("    " + f + "\n")
+	}
+	fmt.Fprintf(&b, "    in step %d, at %v\n", r.Step, time.Duration(r.At))
+	return b.String()
+}
+
+// FormatNumber writes a number with a comma between thousands.
+func FormatNumber(n uint64) string {
+	s := strconv.FormatUint(n, 10)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Comment returns the comment for a replay file whose run has the result res: its timeline, then its verdict.
+func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
+	if sweep.Hangs(res) { // Recording a timeline would hang again.
+		return Describe(res)
+	}
+	return timeline.Of(s, f).Text() + Describe(res)
+}
+
+// WriteFile replaces the named file with the output of render, atomically except on Windows.
+func WriteFile(name string, render func(io.Writer) error) error {
+	var b bytes.Buffer
+	if err := render(&b); err != nil {
+		return err
+	}
+	return maybe.WriteFile(name, b.Bytes(), 0o666)
 }

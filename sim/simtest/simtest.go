@@ -87,9 +87,9 @@ func explain(t *testing.T, s *sweep.Session, res sim.Result) {
 		run.Timelines[i].Run.Command = command
 	}
 	file := filepath.Join(t.ArtifactDir(), "run.html")
-	if err := replay.RenderFile(file, run.Write); err != nil {
+	if err := report.WriteFile(file, run.Write); err != nil {
 		t.Errorf("the page cannot be written: %v", err)
 	}
-	t.Errorf("%s\n%s%s\n%s\npage: %s", run.Timelines[0].Run.Title, sweep.Contradiction(&res), run.Timelines[0].Text(),
+	t.Errorf("%s\n%s%s\n%s\npage: %s", run.Timelines[0].Run.Title, report.Describe(&res), run.Timelines[0].Text(),
 		command, file)
 }
