@@ -11,10 +11,11 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
-// ErrNothing is the error of Draw if a history has no grant.
-var ErrNothing = errors.New("nothing to draw: the history has no grant")
+// ErrNoGrants is the error of Draw if a history has no grant.
+var ErrNoGrants = errors.New("nothing to draw: the history has no grant")
 
 // Visualize writes a page with Porcupine's picture of a history: of the key and the grants around the first violation, or of
 // the last ones if there is none. The page shows how far an order of the steps can be found.
@@ -26,11 +27,11 @@ func (j *Checker) Visualize(w io.Writer, h *model.History) error {
 	case r.Verdict == Invalid:
 		return errors.New(r.Evidence[0])
 	case len(gs.list) == 0:
-		return ErrNothing
+		return ErrNoGrants
 	}
 	last := int32(len(gs.list) - 1)
-	if len(r.Against) > 0 {
-		refuted := &h.Ops[r.Against[0]]
+	if len(r.Witness) > 0 {
+		refuted := &h.Ops[r.Witness[0]]
 		last = int32(slices.IndexFunc(gs.list, func(g grant) bool {
 			return g.token == refuted.Token && h.Ops[g.op].Key == refuted.Key
 		}))
@@ -65,7 +66,7 @@ func (j *Checker) Visualize(w io.Writer, h *model.History) error {
 		return "free"
 	}
 	_, info := porcupine.CheckOperationsVerbose(m, operations, 0)
-	if len(r.Against) > 0 {
+	if len(r.Witness) > 0 {
 		info.AddAnnotations(marks(h, &r))
 	}
 	return porcupine.Visualize(m, info, w)
@@ -112,14 +113,14 @@ func setRows(operations []porcupine.Operation) {
 
 // marks are notes on the operations that contradict each other.
 func marks(h *model.History, r *Result) (all []porcupine.Annotation) {
-	for i, op := range r.Against {
+	for i, op := range r.Witness {
 		o := &h.Ops[op]
 		start, end := o.Call.Seq, o.Return.Seq
 		if h.Header.UncertaintyNanos > 0 {
 			start, end = o.Call.At, o.Return.At
 		}
 		all = append(all, porcupine.Annotation{Tag: "contradiction", Start: start, End: end,
-			Description: fmt.Sprint("fact ", i+1), Details: h.Describe(op) + ": " + r.Evidence[len(r.Evidence)-1],
+			Description: fmt.Sprint("fact ", i+1), Details: history.Describe(h, op) + ": " + r.Evidence[len(r.Evidence)-1],
 			TextColor: "#ffffff", BackgroundColor: "#c02607"})
 	}
 	return all

@@ -25,9 +25,9 @@ func TestDraw(t *testing.T) {
 	for _, s := range stories { // with every kind of lease and token
 		if h := s.history(t); len(h.Ops) > 0 && s.text != "" {
 			if err := New().Visualize(&page, h); err != nil {
-				require.ErrorIs(t, err, ErrNothing, s.name)
+				require.ErrorIs(t, err, ErrNoGrants, s.name)
 			}
 		}
 	}
-	require.ErrorIs(t, New().Visualize(&page, &model.History{Keys: []string{"a"}}), ErrNothing)
+	require.ErrorIs(t, New().Visualize(&page, &model.History{Keys: []string{"a"}}), ErrNoGrants)
 }

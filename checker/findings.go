@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 const (
@@ -18,7 +19,7 @@ type Finding struct {
 	Count    int      `json:"count"`
 	At       int64    `json:"at_ns"`           // when the refuted operation returned, on the recorder's clock
 	Evidence []string `json:"facts,omitempty"` // one line each: the operations that contradict each other, and why
-	Against  []int    `json:"-"`               // these operations, as indices
+	Witness  []int    `json:"-"`               // these operations, as indices
 }
 
 // violation is two operations that cannot both be true, and the property that they violate.
@@ -66,14 +67,14 @@ func (gs *grants) report(v violation) {
 		f.index = map[findingOf]int{}
 	}
 	f.index[id] = len(f.list)
-	found := Finding{Property: v.property, Count: 1, At: op.Return.At, Against: []int{int(v.op)}}
+	found := Finding{Property: v.property, Count: 1, At: op.Return.At, Witness: []int{int(v.op)}}
 	if v.other >= 0 {
-		found.Against = append(found.Against, int(v.other))
+		found.Witness = append(found.Witness, int(v.other))
 	}
 	if id.key >= 0 {
 		found.Key = gs.h.Keys[id.key]
 	}
-	found.Evidence = gs.explain(v, found.Against)
+	found.Evidence = gs.explain(v, found.Witness)
 	if gs.noOrder != nil && gs.noOrder[op.Key] {
 		found.Evidence = append(found.Evidence, "so it is in the order of returns, and no other order is possible")
 	}
@@ -84,7 +85,7 @@ func (gs *grants) report(v violation) {
 // why this is impossible.
 func (gs *grants) explain(v violation, against []int) (facts []string) {
 	for _, i := range against {
-		facts = append(facts, gs.source.Describe(i))
+		facts = append(facts, history.Describe(gs.source, i))
 	}
 	if v.holder < 0 {
 		return append(facts, "its process had not got the lock")
@@ -111,12 +112,12 @@ func (gs *grants) explain(v violation, against []int) (facts []string) {
 		"released it before", g.end.At, g.start.At, gs.lease(g))
 	end := gs.endedBy(g)
 	if g.renewal >= 0 && gs.renewals[g.renewal].op != end {
-		facts = append(facts, gs.source.Describe(int(gs.renewals[g.renewal].op)))
+		facts = append(facts, history.Describe(gs.source, int(gs.renewals[g.renewal].op)))
 	}
 	if end != g.op {
 		why = fmt.Sprintf("until %d ns or later, because of its %v", g.end.At, gs.h.Ops[end].Kind)
 		if end != v.other {
-			facts = append(facts, gs.source.Describe(int(end)))
+			facts = append(facts, history.Describe(gs.source, int(end)))
 		}
 	} else if g.end == model.Never {
 		why = "without end: it has no lease, and nothing released it"
@@ -131,7 +132,7 @@ func (gs *grants) explain(v violation, against []int) (facts []string) {
 // name names the grant of an acquire. Tokens without an order are numbers here that no caller has seen.
 func (gs *grants) name(acquire int32) string {
 	if gs.source != gs.h {
-		return "the grant of " + gs.source.Place(int(acquire))
+		return "the grant of " + history.Location(gs.source, int(acquire))
 	}
 	return fmt.Sprintf("token %d", gs.h.Ops[acquire].Token)
 }
@@ -158,7 +159,7 @@ func (gs *grants) causes(i int32) (facts []string) {
 			why, op = "began", c.op // the lower token, on another key
 		}
 		facts = append(facts, fmt.Sprintf("%s began at %d ns or later, because %s %s only then: %s",
-			gs.name(g.op), g.start.At, gs.name(c.op), why, gs.source.Describe(int(op))))
+			gs.name(g.op), g.start.At, gs.name(c.op), why, history.Describe(gs.source, int(op))))
 	}
 	return facts
 }

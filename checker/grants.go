@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // grant is one grant, with what the releases of its token say. Fields that name an operation or a grant are
@@ -51,7 +52,7 @@ type grants struct {
 	order    []tokenOf
 	lastOf   []int32   // by key, the last grant so far; and by grant that is apart
 	taints   []tokenOf // sorted, because a map of a million is slow
-	check    model.Validator
+	check    history.Validator
 	found    findings
 
 	source  *model.History // as it was given; h has numbers for tokens
@@ -74,7 +75,7 @@ func compareTokens(a, b tokenOf) int {
 	return cmp.Compare(a.key, b.key)
 }
 
-// load takes h in. An error is a mistake of the recorder: see model.Validator. It allocates nothing once warm.
+// load takes h in. An error is a mistake of the recorder: see history.Validator. It allocates nothing once warm.
 func (gs *grants) load(h *model.History) error {
 	gs.h = h
 	if err := gs.check.Validate(h); err != nil {
@@ -93,7 +94,7 @@ func (gs *grants) load(h *model.History) error {
 			continue
 		}
 		if err := gs.addRelease(int32(i), op); err != nil {
-			return h.OpError(i, err)
+			return history.OpError(h, i, err)
 		}
 	}
 	return nil

@@ -3,9 +3,9 @@ package checker
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // Verdict is what the judges say of a history.
@@ -13,10 +13,10 @@ type Verdict string
 
 const (
 	Pass          Verdict = "pass"
-	Violation     Verdict = "violation"    // a property is violated
-	Unknown       Verdict = "inconclusive" // Porcupine ran out of steps, and the greedy judge found nothing
-	InternalError Verdict = "disagreement" // one judge finds a violation and the other does not: this package is wrong
-	Invalid       Verdict = "invalid"      // the recorder made a mistake, so nothing was judged
+	Violation     Verdict = "violation"      // a property is violated
+	Unknown       Verdict = "unknown"        // Porcupine ran out of steps, and the greedy judge found nothing
+	InternalError Verdict = "internal-error" // one judge finds a violation and the other does not: this package is wrong
+	Invalid       Verdict = "invalid"        // the recorder made a mistake, so nothing was judged
 )
 
 func (v Verdict) String() string { return string(v) }
@@ -28,7 +28,7 @@ type Result struct {
 	Key        string    `json:"key,omitempty"`
 	At         int64     `json:"at_ns"`
 	Evidence   []string  `json:"facts,omitempty"` // one line each; also if the history was not judged
-	Against    []int     `json:"-"`
+	Witness    []int     `json:"-"`
 	Ops        int       `json:"operations"`           // in the history
 	Grants     int       `json:"grants"`               // that can be contradicted, whatever the clocks did
 	Violations []Finding `json:"violations,omitempty"` // all, by property and key
@@ -42,8 +42,11 @@ type Checker struct {
 	search *search
 }
 
+// Check checks one history.
+func Check(h *model.History) Result { return New().Check(h) }
+
 func New() *Checker {
-	j := &Checker{Budget: Budget}
+	j := &Checker{Budget: DefaultBudget}
 	j.search = newSearch(&j.grants)
 	return j
 }
@@ -64,7 +67,7 @@ func (j *Checker) check(h *model.History, both bool) Result {
 		err = gs.load(h)
 	}
 	if err != nil {
-		r.Verdict, r.Evidence = Invalid, []string{strings.TrimPrefix(err.Error(), "model: ")}
+		r.Verdict, r.Evidence = Invalid, []string{err.Error()}
 		return r
 	}
 	gs.place()
@@ -84,7 +87,7 @@ func (j *Checker) check(h *model.History, both bool) Result {
 	}
 	if r.Violations = gs.found.list; len(r.Violations) > 0 {
 		first := &r.Violations[0]
-		r.Property, r.Key, r.At, r.Evidence, r.Against = first.Property, first.Key, first.At, first.Evidence, first.Against
+		r.Property, r.Key, r.At, r.Evidence, r.Witness = first.Property, first.Key, first.At, first.Evidence, first.Witness
 		if r.Verdict != InternalError {
 			r.Verdict = Violation
 		}
@@ -109,6 +112,6 @@ func (j *Checker) check(h *model.History, both bool) Result {
 
 // describeSegment names the grants that Porcupine judged together, from grant i on.
 func (j *Checker) describeSegment(i int32) string {
-	first := j.grants.source.Describe(int(j.grants.list[i].op))
+	first := history.Describe(j.grants.source, int(j.grants.list[i].op))
 	return fmt.Sprintf("about %d grants of the key, from %s", j.search.segmentGrants, first)
 }

@@ -17,7 +17,7 @@ const overlapText = `
 
 func TestFacts(t *testing.T) {
 	s := story{text: overlapText}
-	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Against: []int{1, 0}}
+	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
 	want.Evidence = []string{
 		"line 3: acquire c2 k 3@1000000 4@9000000 wait 0 granted 8 lease 10",
 		"line 2: acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10",
@@ -25,7 +25,7 @@ func TestFacts(t *testing.T) {
 			"for at least 10000000 ns, and nothing released it before",
 	}
 	want.Violations = []Finding{
-		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Against: want.Against}}
+		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness}}
 	require.Equal(t, want, New().Check(s.history(t)))
 }
 
@@ -46,7 +46,7 @@ func TestCounts(t *testing.T) {
 	var got []string
 	for _, f := range New().Check(s.history(t)).Violations {
 		got = append(got, fmt.Sprint(f.Property, f.Key, f.Count))
-		require.Len(t, f.Against, 2-min(1, strings.Count(f.Property, "not-found")), f)
+		require.Len(t, f.Witness, 2-min(1, strings.Count(f.Property, "not-found")), f)
 	}
 	want := []string{"overlapk2", "not-found-while-heldk1", "overlapl1", "token-uniqueo1", "token-orderm1"}
 	require.Equal(t, want, got)

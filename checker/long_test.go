@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // longHistory returns a legal history of so many grants: callers that queue for a few keys. A fifth of the acquires
@@ -117,7 +118,7 @@ func TestLongHistories(t *testing.T) {
 func BenchmarkCheck(b *testing.B) {
 	h := longHistory(550_000, 1)
 	var text bytes.Buffer
-	require.NoError(b, h.WriteText(&text))
+	require.NoError(b, history.WriteText(&text, h))
 	run := func(name string, check func() Result) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -127,7 +128,7 @@ func BenchmarkCheck(b *testing.B) {
 		})
 	}
 	run("text", func() Result {
-		h, err := model.Read(bytes.NewReader(text.Bytes()))
+		h, err := history.Read(bytes.NewReader(text.Bytes()))
 		require.NoError(b, err)
 		return New().Check(h)
 	})

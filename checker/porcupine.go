@@ -12,9 +12,9 @@ const (
 	// segmentGrants is how many grants Porcupine judges at once. Its memory grows with the square of that; fewer
 	// cost more to start than to search.
 	segmentGrants = 32
-	// Budget is how many steps Porcupine takes for a history unless a judge has another one. No legal history takes
+	// DefaultBudget is how many steps Porcupine takes for a history unless a judge has another one. No legal history takes
 	// more. Steps are counted because a time limit would not end twice in the same place.
-	Budget = 1_000_000_000
+	DefaultBudget = 1_000_000_000
 )
 
 // search is the second judge: Porcupine looks for an order of the begins and ends of a key's grants that model.Lock

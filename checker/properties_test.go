@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 const (
@@ -315,7 +316,7 @@ func (s *story) history(t *testing.T) *model.History {
 	for line := range strings.Lines(strings.TrimSpace(s.text)) {
 		text += strings.TrimSpace(line) + "\n"
 	}
-	h, err := model.Read(strings.NewReader(text))
+	h, err := history.Read(strings.NewReader(text))
 	require.NoError(t, err, s.name)
 	for i := range h.Ops {
 		h.Ops[i].Call.At *= 1e6

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 var (
@@ -91,7 +92,7 @@ func (r *randomHistory) oneIn(n int) bool { return r.rng.IntN(n) == 0 }
 
 func text(h *model.History) string {
 	var b strings.Builder
-	_ = h.WriteText(&b) // a Builder does not fail
+	_ = history.WriteText(&b, h) // a Builder does not fail
 	return b.String()
 }
 
@@ -100,14 +101,14 @@ func text(h *model.History) string {
 func (r *randomHistory) scale(t *testing.T) *model.History {
 	h := r.h
 	h.Ops, h.Taints = slices.Clone(h.Ops), slices.Clone(h.Taints)
-	leases, unit := []uint32{1, 1 + r.rng.Uint32N(1e6), model.MillisMax / 4}[r.rng.IntN(3)], int64(1<<57)
-	if h.Header.DriftPPM < model.DriftPPMMax {
+	leases, unit := []uint32{1, 1 + r.rng.Uint32N(1e6), history.MillisMax / 4}[r.rng.IntN(3)], int64(1<<57)
+	if h.Header.DriftPPM < history.DriftPPMMax {
 		h.Header.DriftPPM = []uint32{0, 200, r.rng.Uint32N(1e6), 999_999}[r.rng.IntN(4)]
 		unit = h.Header.LeaseFloor(leases)
 	}
 	h.Header.UncertaintyNanos *= unit
-	first := []int64{0, -model.AtMax, model.AtMax - r.last.At*unit}[r.rng.IntN(3)]
-	positions := []int64{-1, model.SeqMax - r.last.Seq}[r.rng.IntN(2)]
+	first := []int64{0, -history.AtMax, history.AtMax - r.last.At*unit}[r.rng.IntN(3)]
+	positions := []int64{-1, history.SeqMax - r.last.Seq}[r.rng.IntN(2)]
 	tokens := []uint64{0, math.MaxUint64 - uint64(len(r.granted))}[r.rng.IntN(2)]
 	for i := range h.Ops {
 		op := &h.Ops[i]
@@ -132,13 +133,13 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 	var file bytes.Buffer
 	switch r.rng.IntN(4) {
 	case 0:
-		require.NoError(t, h.WriteText(&file))
+		require.NoError(t, history.WriteText(&file, &h))
 	case 1:
-		require.NoError(t, h.WriteJSON(&file))
+		require.NoError(t, history.WriteJSON(&file, &h))
 	default:
 		return &h
 	}
-	read, err := model.Read(&file)
+	read, err := history.Read(&file)
 	require.NoError(t, err)
 	return read
 }
@@ -151,11 +152,11 @@ func (r *randomHistory) draw() {
 		r.h.Header = model.Header{LaneRecorded: !r.oneIn(3), DriftPPM: 999_999} // a lease of 1 ms lasts 1 ns
 		r.h.Header.Tokens = []string{model.TokensGlobal, model.TokensByKey, model.TokensUnordered}[r.rng.IntN(3)]
 		if r.h.Header.Tokens == model.TokensUnordered {
-			r.h.Words = strings.Split("eghbcfda", "")
+			r.h.OpaqueTokens = strings.Split("eghbcfda", "")
 		}
 		r.byName = r.h.Header.Tokens == model.TokensUnordered && r.oneIn(2)
 		if r.oneIn(6) {
-			r.h.Header.DriftPPM = model.DriftPPMMax
+			r.h.Header.DriftPPM = history.DriftPPMMax
 		}
 		if r.oneIn(6) {
 			r.h.Header.UncertaintyNanos = 1

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
+	"ticketing/model/history"
 
-	"ticketing/model"
+	"github.com/stretchr/testify/require"
 )
 
 // BenchmarkShapes reports how the CPU time to read and judge a text grows from a thousand to a million operations:
@@ -32,7 +32,7 @@ func BenchmarkShapes(b *testing.B) {
 
 func (s *shape) text(t testing.TB, n int) []byte {
 	var text bytes.Buffer
-	require.NoError(t, s.history(n).WriteText(&text))
+	require.NoError(t, history.WriteText(&text, s.history(n)))
 	return text.Bytes()
 }
 
@@ -40,7 +40,7 @@ func (s *shape) text(t testing.TB, n int) []byte {
 func cpuTime(times int, text []byte) time.Duration {
 	began := usedCPU()
 	for range times {
-		h, _ := model.Read(bytes.NewReader(text))
+		h, _ := history.Read(bytes.NewReader(text))
 		New().Check(h)
 	}
 	return (usedCPU() - began) / time.Duration(times)

@@ -2,19 +2,26 @@ package model_test
 
 import (
 	"fmt"
-	"strings"
 
 	"ticketing/model"
 )
 
-// A history of one lock in the text format. The same lines as JSON are in testdata.
-func ExampleRead() {
-	h, err := model.Read(strings.NewReader(`ticketing-history 1 drift 200 uncertainty 0 lane recorded
-# Client 3 gets token 7 and releases it. Client 4 waits in vain.
-acquire c3 printer 1@1000 2@2000 wait 100 granted 7 lease 3000
-acquire c4 printer 3@2500 4@3000 wait 0 timed-out
-release c3 printer 5@4000 6@5000 token 7 tries 1 released
-`))
-	fmt.Println(err, h.Keys, len(h.Ops), h.Ops[0].Outcome)
-	// Output: <nil> [printer] 3 granted
+// A lock can be granted again only after the previous grant has ended.
+func ExampleLock() {
+	var lock model.Lock
+	for _, step := range []model.Step{
+		{Effect: model.Grant, Token: 1, To: model.Never},
+		{Effect: model.Grant, Token: 2, Previous: 1, To: model.Never},
+		{Effect: model.End, Token: 1, To: model.Never},
+		{Effect: model.Grant, Token: 2, Previous: 1, To: model.Never},
+	} {
+		var ok bool
+		lock, ok = lock.Step(&step)
+		fmt.Printf("accepted=%v held=%v token=%d\n", ok, lock.Held, lock.Token)
+	}
+	// Output:
+	// accepted=true held=true token=1
+	// accepted=false held=true token=1
+	// accepted=true held=false token=1
+	// accepted=true held=true token=2
 }

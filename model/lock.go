@@ -2,45 +2,42 @@ package model
 
 import "math"
 
-// Lock is the sequential specification of one key: the state between two steps. The zero Lock was never granted.
+// Lock is the sequential model of one key. The zero Lock has never been granted.
 //
-// Each grant ends before the next one begins, and tokens grow. So a grant names the grant before it, and only one order
-// of all steps is possible: no search is needed. A lease has a least length and no greatest one, so a lock
-// whose lease is over may still be held.
+// Each grant ends before the next one begins, and fencing tokens increase. A lease has a minimum duration but no
+// maximum, so a lock may still be held after its lease has run out.
 type Lock struct {
-	Now   Stamp  // the instant of the last step; no later step comes before it
-	Until Stamp  // the earliest end of the lease; zero unless Held
-	Token uint64 // of the latest grant
+	Now   Stamp  // linearization point of the last step
+	Until Stamp  // earliest expiry of the lease; zero unless Held
+	Token uint64 // token of the latest grant
 	Held  bool
 }
 
-// Effect is what a step does to its lock.
+// Effect is what a step does to a lock.
 type Effect uint8
 
+// The effects. The comments refer to the fields of Step.
 const (
 	Grant  Effect = iota + 1 // gives the free lock to Token
-	End                      // frees the lock that Token holds: by a release from From on, or as its lease ends
-	Extend                   // lets the lease of Token, which holds the lock, end no earlier than Until
+	End                      // frees the lock that Token holds, by a release or by lease expiry
+	Extend                   // postpones the expiry of Token's lease to at least Until
 )
 
-// AnyToken is the Previous of a grant that may follow any other one.
+// AnyToken, as Step.Previous, lets a grant follow any other.
 const AnyToken = math.MaxUint64
 
-// Unending is the Lease of a grant that ends by a release and by nothing else.
-const Unending = math.MaxInt64
-
-// Step is the begin or the end of a grant.
+// A Step is a transition of a Lock.
 type Step struct {
-	From, To Stamp  // it takes effect between these, both included; but the end of a lease can come before From
-	Lease    int64  // of a Grant: how long the lease lasts at least, in nanoseconds; or Unending
-	Token    uint64 // the grant
-	Previous uint64 // of a Grant: the token granted before on this key; 0 for the first; or AnyToken
-	Until    Stamp  // of an Extend
+	From, To Stamp  // inclusive bounds of the linearization point; a lease may expire before From
+	Lease    int64  // Grant only: minimum duration of the lease in nanoseconds, or Unending
+	Token    uint64 // the grant that the step applies to
+	Previous uint64 // Grant only: the preceding token on this key, 0 if there is none, or AnyToken
+	Until    Stamp  // Extend only: the new earliest expiry
 	Effect   Effect
 }
 
-// Step returns the lock after s, and whether s is possible. The effect comes at the earliest instant that s
-// allows: what is possible after a later one is possible after it too.
+// Step returns the state after s, or l and false if the model rejects s. It picks the earliest possible linearization
+// point, which permits every continuation that a later one would. It panics on an unknown effect.
 func (l Lock) Step(s *Step) (Lock, bool) {
 	next := Lock{Token: s.Token}
 	switch s.Effect {
@@ -48,7 +45,8 @@ func (l Lock) Step(s *Step) (Lock, bool) {
 		if l.Held || s.Previous != AnyToken && (s.Previous != l.Token || s.Token <= l.Token) {
 			return l, false
 		}
-		next.Now, next.Held = l.Now.Later(s.From), true
+		next.Held = true
+		next.Now = l.Now.Later(s.From)
 		next.Until = next.Now.After(s.Lease)
 	case End:
 		if !l.Held || s.Token != l.Token {
@@ -66,6 +64,7 @@ func (l Lock) Step(s *Step) (Lock, bool) {
 	default:
 		panic("model: step with an unknown effect")
 	}
+
 	if s.To.Before(next.Now) {
 		return l, false
 	}

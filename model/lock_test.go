@@ -56,3 +56,10 @@ func TestLock(t *testing.T) {
 	require.Equal(t, model.Never, lock.Until)
 	require.Panics(t, func() { free.Step(&model.Step{To: model.Never}) })
 }
+
+func TestLeaseFloor(t *testing.T) {
+	h := model.Header{DriftPPM: 200}
+	require.EqualValues(t, 999_800_000, h.LeaseFloor(1000))
+	h.DriftPPM = 1_000_000
+	require.Zero(t, h.LeaseFloor(1<<31-1))
+}

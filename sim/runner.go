@@ -148,7 +148,7 @@ func (res *Result) fail(f *trace.Failure) {
 
 // judged takes the verdict on the history.
 func (res *Result) judged(history *model.History, h checker.Result) {
-	for i, op := range h.Against {
+	for i, op := range h.Witness {
 		h.Evidence[i] = operationText(&history.Ops[op])
 	}
 	switch h.Verdict {

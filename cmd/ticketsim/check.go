@@ -8,11 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"ticketing/checker"
 	"ticketing/model"
+	"ticketing/model/history"
+	"ticketing/model/jepsen"
 	"ticketing/sim/report"
 )
 
@@ -68,9 +69,9 @@ func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, 
 		defer f.Close()
 		in = f
 	}
-	read := model.Read
+	read := history.Read
 	if c.From == "jepsen" {
-		read = model.ReadJepsen
+		read = jepsen.Read
 	}
 	h, err := readHistory(read, in, p)
 	if err != nil {
@@ -81,14 +82,14 @@ func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, 
 		return v, nil
 	}
 	err = report.WriteFile(c.HTML, func(w io.Writer) error { return judge.Visualize(w, h) })
-	if errors.Is(err, checker.ErrNothing) {
+	if errors.Is(err, checker.ErrNoGrants) {
 		err = exitWith(statusUndecided, "--html: %v", err)
 	}
 	return v, err
 }
 
 func invalid(err error) checker.Result {
-	return checker.Result{Verdict: checker.Invalid, Evidence: []string{strings.TrimPrefix(err.Error(), "model: ")}}
+	return checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}
 }
 
 // readHistory reads a history. Verdicts quote its lines if it comes from a file.
@@ -102,7 +103,7 @@ func readHistory(read func(io.Reader) (*model.History, error), in io.Reader, p *
 	}
 	h, err := read(tracked)
 	if ok && err == nil {
-		h.File = f
+		h.Source = history.NewSource(f)
 	}
 	return h, err
 }

@@ -19,6 +19,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // liveCmd makes callers use a running service, and judges the history that they saw.
@@ -72,7 +73,7 @@ func (c *liveCmd) Run(t *tool) error {
 	}
 	h := &model.History{Header: model.Header{DriftPPM: c.DriftPPM}, Keys: r.keys, Ops: r.ops}
 	if out != nil {
-		err = errors.Join(h.WriteText(out), out.Close())
+		err = errors.Join(history.WriteText(out, h), out.Close())
 	}
 	return errors.Join(c.judge(t, h, r), err, context.Cause(t.ctx))
 }
@@ -87,7 +88,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		value, min, max int
 	}{
 		{"callers", c.Callers, 1, 1024}, {"keys", c.Keys, 1, 1024}, {"ops", c.Ops, 1, 10_000_000},
-		{"drift-ppm", int(c.DriftPPM), 0, model.DriftPPMMax},
+		{"drift-ppm", int(c.DriftPPM), 0, history.DriftPPMMax},
 	} {
 		if b.value < b.min || b.value > b.max {
 			return o, fmt.Errorf("--%s: %d is not in %d..%d", b.flag, b.value, b.min, b.max)

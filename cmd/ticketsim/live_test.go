@@ -19,6 +19,7 @@ import (
 
 	"ticketing/client/clienttest"
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // runLive runs callers against a service. It returns the status and what was printed.
@@ -67,7 +68,7 @@ func writeJepsen(t *testing.T, file string) {
 	text, err := os.Open(file)
 	require.NoError(t, err)
 	defer text.Close()
-	h, err := model.Read(text)
+	h, err := history.Read(text)
 	require.NoError(t, err)
 	events, processes, released := map[int64]string{}, map[uint64]int{}, map[uint64]bool{}
 	for _, op := range h.Ops {

@@ -8,6 +8,7 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/sim"
 	"ticketing/sim/clock"
 	"ticketing/sim/fullclient/world"
@@ -192,7 +193,7 @@ func (c *replayed) judgeReported(h *model.History, i int, end model.Stamp) *viol
 			continue
 		}
 		if lease, ok := c.grants[op.Token]; op.Outcome == model.Granted && (!ok || lease != op.Lease) {
-			return violated(sim.ClientReports, op.Return, "the core has no such grant\n%s", h.Describe(k))
+			return violated(sim.ClientReports, op.Return, "the core has no such grant\n%s", history.Describe(h, k))
 		}
 		c.outcomes[op.Outcome.String()]--
 	}
@@ -227,10 +228,10 @@ func judgeCommits(r *world.Report, sent map[string]bool) *violation {
 		op := &r.History.Ops[i]
 		g := grant{r.History.Keys[op.Key], op.Token}
 		if lease, ok := granted[g]; op.Outcome == model.Granted && (!ok || lease != op.Lease) {
-			return violated(sim.ClientReports, op.Return, "the service has no grant\n%s", r.History.Describe(i))
+			return violated(sim.ClientReports, op.Return, "the service has no grant\n%s", history.Describe(&r.History, i))
 		}
 		if op.Outcome == model.Released && !released[g] {
-			return violated(sim.ClientReports, op.Return, "the service released nothing\n%s", r.History.Describe(i))
+			return violated(sim.ClientReports, op.Return, "the service released nothing\n%s", history.Describe(&r.History, i))
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/sim/fullclient/world"
 	"ticketing/sim/internal/reference"
 )
@@ -34,7 +35,7 @@ func WriteStory(out io.Writer, r *world.Report, steps bool) {
 		all = append(all, line{c.At, fmt.Sprintf("the service %s %s, token %d", what, c.Key, c.Token)})
 	}
 	for i := range r.History.Ops {
-		all = append(all, line{r.History.Ops[i].Return, "caller: " + r.History.Describe(i)})
+		all = append(all, line{r.History.Ops[i].Return, "caller: " + history.Describe(&r.History, i)})
 	}
 	for i := range r.Clients {
 		if steps {

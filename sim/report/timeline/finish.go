@@ -172,7 +172,7 @@ func (r *Recorder) History() *model.History {
 // historyFacts judges the history again, and finds the events in which the operations ended that contradict each other.
 func (r *Recorder) historyFacts(res *sim.Result) (all []Evidence) {
 	h := r.History()
-	for _, i := range checker.New().CheckFast(h).Against {
+	for _, i := range checker.New().CheckFast(h).Witness {
 		if n := r.stamps[h.Ops[i].Return.Seq-1]; n > 0 {
 			all = append(all, Evidence{r.event(n).Text, n})
 		}

@@ -1,17 +1,18 @@
-package model_test
+package jepsen_test
 
 import (
 	"strings"
 	"testing"
 	"testing/iotest"
 
-	"github.com/stretchr/testify/require"
+	"ticketing/model/history"
+	"ticketing/model/jepsen"
 
-	"ticketing/model"
+	"github.com/stretchr/testify/require"
 )
 
-// jepsen has a nemesis, another kind of operation, a crashed process that goes on as process 5, and each kind of value.
-const jepsen = `; a comment, with "quotes
+// edn has a nemesis, another kind of operation, a crashed process that continues as process 5, and each kind of value.
+const edn = `; a comment, with "quotes
 [{:type :invoke, :f :acquire, :process 0, :time 10, :index 0, :value nil}
  {:type :info, :f :start, :process :nemesis, :value [:isolated {"n1" #{"n2" "n3"}}]}
  #jepsen.history.Op{:index 2, :time 20, :type :ok, :process 0, :f :acquire, :value {:fence 7, :type :odd}}
@@ -22,15 +23,16 @@ const jepsen = `; a comment, with "quotes
  {:process 5, :type :invoke, :f :release} {:process 5, :type :fail, :f :release, :error :not-held}
  {:process 0, :type :invoke, :f :acquire, :value [k nil]}]`
 
-func TestReadJepsen(t *testing.T) {
-	h, err := model.ReadJepsen(iotest.HalfReader(strings.NewReader(jepsen)))
+func TestRead(t *testing.T) {
+	h, err := jepsen.Read(iotest.HalfReader(strings.NewReader(edn)))
 	require.NoError(t, err)
-	require.NoError(t, new(model.Validator).Validate(h))
-	h.File = strings.NewReader(jepsen)
-	require.Contains(t, h.Describe(0), "line 4:  #jepsen.history.Op{:index 2")
+	require.NoError(t, new(history.Validator).Validate(h))
+	h.Source = history.NewSource(strings.NewReader(edn))
+	require.Contains(t, history.Describe(h, 0), "line 4:  #jepsen.history.Op{:index 2")
 	var text strings.Builder
-	require.NoError(t, h.WriteText(&text))
-	require.Equal(t, unordered+`key lock
+	require.NoError(t, history.WriteText(&text, h))
+	require.Equal(t, `ticketing-history 1 drift 0 uncertainty 0 lane recorded tokens unordered
+key lock
 key k
 acquire c0 lock 1@10 2@20 wait 0 granted - lease none
 acquire c1 lock 3@20 5@20 wait 0 indeterminate
@@ -39,12 +41,12 @@ release c5 lock 7@30 8@30 token - tries 1 indeterminate
 release c5 lock 9@30 10@30 token - tries 0 not-sent
 acquire c0 k 11@30 - wait 0 indeterminate
 `, text.String())
-	whole, err := model.ReadJepsen(strings.NewReader(""))
+	empty, err := jepsen.Read(strings.NewReader(""))
 	require.NoError(t, err)
-	require.Empty(t, whole.Ops)
+	require.Empty(t, empty.Ops)
 }
 
-func TestJepsenErrors(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	const call = "{:process 1, :type :invoke, :f :acquire}\n"
 	for in, want := range map[string]string{
 		call + "{:process 1":               `line 2: "", want the end of a value`,
@@ -57,7 +59,7 @@ func TestJepsenErrors(t *testing.T) {
 		`{:process 1, :type :invoke, :f :release, :value ["a b"]}`:    "line 1: a key with the byte 0x20",
 		strings.Repeat("[", 9) + "{:value" + strings.Repeat("[", 200): `line 1: "[", want the end of a value`,
 	} {
-		_, err := model.ReadJepsen(strings.NewReader(in))
-		require.ErrorContains(t, err, "model: "+want, in)
+		_, err := jepsen.Read(strings.NewReader(in))
+		require.ErrorContains(t, err, want, in)
 	}
 }

@@ -1,4 +1,4 @@
-package model_test
+package history_test
 
 import (
 	"testing"
@@ -6,16 +6,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
-// TestValidate makes one mistake at a time in a valid history.
+// TestValidate introduces one defect at a time in a valid history.
 func TestValidate(t *testing.T) {
-	var v model.Validator
+	var v history.Validator
 	require.NoError(t, v.Validate(example(t)))
 	require.NoError(t, v.Validate(&model.History{}))
 	for _, c := range []struct {
 		want    string
-		mistake func(h *model.History)
+		corrupt func(h *model.History)
 	}{
 		{"a drift of 1000001 ppm", func(h *model.History) { h.Header.DriftPPM = 1_000_001 }},
 		{"an uncertainty of -1 ns", func(h *model.History) { h.Header.UncertaintyNanos = -1 }},
@@ -23,7 +24,7 @@ func TestValidate(t *testing.T) {
 		{"a key with the byte 0x20", func(h *model.History) { h.Keys[1] = "a b" }},
 		{`key "a" is listed twice`, func(h *model.History) { h.Keys[0] = "a" }},
 		{"operation 0: key 3 of 3", func(h *model.History) { h.Ops[0].Key = 3 }},
-		{"operation 0: the kind unknown(9) cannot", func(h *model.History) { h.Ops[0].Kind = 9 }},
+		{"operation 0: the kind Kind(9) cannot", func(h *model.History) { h.Ops[0].Kind = 9 }},
 		{"operation 0: the kind acquire cannot end", func(h *model.History) { h.Ops[0].Outcome = model.Released }},
 		{"operation 1: the kind release cannot end as busy", func(h *model.History) { h.Ops[1].Outcome = model.Busy }},
 		{"operation 0: called at position 2 and returned at 2", func(h *model.History) { h.Ops[0].Call.Seq = 2 }},
@@ -41,7 +42,7 @@ func TestValidate(t *testing.T) {
 		{"operation 1: released after 0 tries", func(h *model.History) { h.Ops[1].Tries = 0 }},
 		{"operation 8: not-sent after 1 tries", func(h *model.History) { h.Ops[8].Tries = 1 }},
 		{"operation 2: position 3 is taken twice", func(h *model.History) { h.Ops[2].Call = h.Ops[1].Call }},
-		{"operation 2: the clock falls from -200 ns at position 3 to -201 ns at position 4",
+		{"operation 2: the clock goes back from -200 ns at position 3 to -201 ns at position 4",
 			func(h *model.History) { h.Ops[2].Call.At = -201 }},
 		{"operation 0: called at position 1 and returned at 9223372036854775807",
 			func(h *model.History) { h.Ops[0].Return = model.Never }},
@@ -54,18 +55,11 @@ func TestValidate(t *testing.T) {
 		{"taint of token 18446744073709551615 on key 3", func(h *model.History) { h.Taints[1].Key = 3 }},
 	} {
 		h := example(t)
-		c.mistake(h)
-		require.ErrorContains(t, v.Validate(h), "model: "+c.want)
+		c.corrupt(h)
+		require.ErrorContains(t, v.Validate(h), c.want)
 	}
 	h := example(t)
 	h.Ops[2].Line = 14
 	h.Ops[2].Call.At = -201
-	require.ErrorContains(t, v.Validate(h), "model: line 14: the clock falls")
-}
-
-func TestLeaseFloor(t *testing.T) {
-	h := model.Header{DriftPPM: 200}
-	require.EqualValues(t, 999_800_000, h.LeaseFloor(1000))
-	h.DriftPPM = model.DriftPPMMax
-	require.Zero(t, h.LeaseFloor(1<<31-1))
+	require.ErrorContains(t, v.Validate(h), "line 14: the clock goes back")
 }

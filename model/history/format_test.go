@@ -1,4 +1,4 @@
-package model_test
+package history_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 	jsonHeader = `{"ticketing-history":1,"drift_ppm":0,"uncertainty_nanos":0,"lane_recorded":true}` + "\n"
 )
 
-// example returns the history of testdata, which has something of everything, as it was before it was in a file.
+// example returns the history of testdata, which uses every feature, without line numbers.
 func example(t testing.TB) *model.History { return exampleOf(t, "history") }
 
 func exampleOf(t testing.TB, name string) *model.History {
@@ -32,13 +33,12 @@ func exampleOf(t testing.TB, name string) *model.History {
 }
 
 func read(t testing.TB, file []byte) *model.History {
-	h, err := model.Read(iotest.OneByteReader(bytes.NewReader(file)))
+	h, err := history.Read(iotest.OneByteReader(bytes.NewReader(file)))
 	require.NoError(t, err)
 	for i := range h.Ops {
 		require.Positive(t, h.Ops[i].Line)
 		h.Ops[i].Line = 0
 	}
-	h.Marks = nil
 	return h
 }
 
@@ -53,40 +53,40 @@ func TestFormats(t *testing.T) {
 	testFormats(t, "history", h)
 }
 
-// TestOtherServices reads and writes a history with words as tokens.
+// TestOtherServices reads and writes a history with opaque tokens.
 func TestOtherServices(t *testing.T) {
 	h := exampleOf(t, "unordered")
 	require.Equal(t, model.TokensUnordered, h.Header.Tokens)
-	require.Equal(t, []string{"kQ8x==", `"\"`}, h.Words)
-	require.NoError(t, new(model.Validator).Validate(h))
+	require.Equal(t, []string{"kQ8x==", `"\"`}, h.OpaqueTokens)
+	require.NoError(t, new(history.Validator).Validate(h))
 	testFormats(t, "unordered", h)
 	numbers := strings.Replace(jsonHeader, "}", `,"tokens":"unordered"}`, 1) +
 		`{"key":"k","op":"renew","outcome":"indeterminate","client":3,"call":[0,0],"token":12,"lease":"unknown"}` + "\n"
-	require.Equal(t, []string{"12"}, read(t, []byte(numbers)).Words)
+	require.Equal(t, []string{"12"}, read(t, []byte(numbers)).OpaqueTokens)
 }
 
 func testFormats(t *testing.T, example string, h *model.History) {
-	for name, write := range map[string]func(*model.History, io.Writer) error{
-		"text": (*model.History).WriteText, "json": (*model.History).WriteJSON,
+	for name, write := range map[string]func(io.Writer, *model.History) error{
+		"text": history.WriteText, "json": history.WriteJSON,
 	} {
 		file, err := os.ReadFile("testdata/" + example + "." + name)
 		require.NoError(t, err)
 		require.Equal(t, h, read(t, file))
 		var b bytes.Buffer
-		require.NoError(t, write(h, &b))
+		require.NoError(t, write(&b, h))
 		require.Equal(t, string(file), b.String())
 		for n := range file {
-			_, err := model.Read(bytes.NewReader(file[:n]))
+			_, err := history.Read(bytes.NewReader(file[:n]))
 			require.Equal(t, n > 0 && file[n-1] == '\n', err == nil, "cut after %d bytes", n)
 		}
 		failed := errors.New("disk full")
-		require.ErrorIs(t, write(h, failingWriter{failed}), failed)
-		_, err = model.Read(io.MultiReader(bytes.NewReader(file), iotest.ErrReader(failed)))
+		require.ErrorIs(t, write(failingWriter{failed}, h), failed)
+		_, err = history.Read(io.MultiReader(bytes.NewReader(file), iotest.ErrReader(failed)))
 		require.ErrorIs(t, err, failed)
 	}
 }
 
-// TestQuotes finds operations again in a file of many lines.
+// TestQuotes checks that Describe quotes the right line of a long file.
 func TestQuotes(t *testing.T) {
 	text, ops := textHeader, []string{}
 	for i := range 3000 {
@@ -94,15 +94,16 @@ func TestQuotes(t *testing.T) {
 		ops = append(ops, fmt.Sprintf("line %d: %s", 2*i+3, op))
 		text += "# comment\n" + op + "\n"
 	}
-	h, err := model.Read(strings.NewReader(text))
+	h, err := history.Read(strings.NewReader(text))
 	require.NoError(t, err)
-	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), h.Describe(7))
-	h.File = strings.NewReader(text)
+	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), history.Describe(h, 7))
+	h.Source = history.NewSource(strings.NewReader(text))
+	require.Equal(t, ops[2000], history.Describe(h, 2000), "beyond the indexed part")
 	for i, want := range ops {
-		require.Equal(t, want, h.Describe(i))
+		require.Equal(t, want, history.Describe(h, i))
 	}
-	h.File = strings.NewReader("")
-	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), h.Describe(7), "the file has changed")
+	h.Source = history.NewSource(strings.NewReader(""))
+	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), history.Describe(h, 7), "the file has changed")
 }
 
 type failingWriter struct{ err error }
@@ -115,7 +116,7 @@ func TestReadErrors(t *testing.T) {
 	for _, c := range []struct{ in, want string }{
 		{"", "line 1: an empty file"},
 		{"# only a comment\n", "line 1: an empty file"},
-		{"\x1f\x8b\x08\x00", "line 1: the file is packed by gzip"},
+		{"\x1f\x8b\x08\x00", "line 1: the file is compressed with gzip"},
 		{"\xff\xfet\x00i\x00", "line 1: the file is in UTF-16"},
 		{"\xef\xbb\xbf" + textHeader, "line 1: the file begins with a byte order mark (BOM)"},
 		{"ELF nonsense\n", `line 1: not the header of a ticketing history: "op" is "ELF", want acquire`},
@@ -126,14 +127,15 @@ func TestReadErrors(t *testing.T) {
 		{"ticketing-history 1 drift 1000001 uncertainty 0 lane recorded\n", "line 1: a drift of 1000001 ppm"},
 		{strings.Replace(textHeader, "recorded", "maybe", 1), `line 1: "lane_recorded" is "maybe"`},
 		{textHeader + "\n# comment\n" + textHeader, "line 4: a second header"},
-		{text + "busy" + strings.Repeat(" ", model.LineMax) + "\n", "line 2: longer than 4096 bytes"},
+		{text + "busy" + strings.Repeat(" ", history.LineMax) + "\n", "line 2: longer than 4096 bytes"},
 		{text + "bu", "line 2: the file ends within the line"},
 		{text + "gone\n", `line 2: "outcome" is "gone", want an outcome`},
 		{text + "busy\r\n", "line 2: ends with CRLF"},
 		{json + "}\r\n", "line 2: ends with CRLF"},
 		{text + "busy\x00\n", "line 2: byte 33 is NUL"},
 		{textHeader + "acquire c1 k 1@0\n", `line 2: the line ends before "return"`},
-		{textHeader + "taint k 0\n", "line 2: a taint of token 0"},
+		{textHeader + "taint k 0\n", `line 2: "taint" is "0", want a positive token`},
+		{textHeader + "acquire c1 k [ 2@0 wait 0 busy\n", `line 2: "call" is "["`},
 		{text + "granted 18446744073709551616 lease 3\n", `line 2: "token" is "18446744073709551616", want a number`},
 		{text + "granted 7 lease\n", `line 2: the line ends before "lease"`},
 		{text + "granted 7 lease 3 x\n", `line 2: "x", want the end of the line`},
@@ -161,14 +163,14 @@ func TestReadErrors(t *testing.T) {
 		{jsonHeader + `{"op":"steal"}` + "\n", `line 2: "op" is "steal"`},
 		{strings.Replace(textHeader, "\n", " tokens x\n", 1), `line 1: tokens are "x", want by-key or unordered`},
 		{textHeader + "acquire c1 k 1@0 2@0 wait 0 granted 7 lease ever\n", `line 2: "lease" is "ever"`},
-		{json + `,"token":"x"}` + "\n", `line 2: "token" is "x", want a number, because the header`},
+		{json + `,"token":"x"}` + "\n", `line 2: "token" is "x", want a number unless the header`},
 		{json + `,"lease":"ever"}` + "\n", `line 2: "lease" is "ever", want milliseconds, none or unknown`},
 		{json + `,"token":1.5}` + "\n", `line 2: "token" is "1.5"`},
 		{unordered + "acquire c1 k 1@0 2@0 wait 0 granted  lease 1\n", `line 2: the line ends before "token"`},
 		{unordered + "acquire c1 k 1@0 2@0 wait 0 granted a\xff lease 1\n", "line 2: a token with the byte 0xff"},
 	} {
-		h, err := model.Read(strings.NewReader(c.in))
-		require.ErrorContains(t, err, "model: "+c.want, "%.200q", c.in)
+		h, err := history.Read(strings.NewReader(c.in))
+		require.ErrorContains(t, err, c.want, "%.200q", c.in)
 		require.NotContains(t, err.Error(), "\n")
 		require.Nil(t, h)
 	}
@@ -182,17 +184,16 @@ func FuzzRead(f *testing.F) {
 		f.Add(file)
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
-		h, err := model.Read(bytes.NewReader(in))
-		if err != nil || new(model.Validator).Validate(h) != nil {
+		h, err := history.Read(bytes.NewReader(in))
+		if err != nil || new(history.Validator).Validate(h) != nil {
 			return
 		}
 		for i := range h.Ops {
 			h.Ops[i].Line = 0
 		}
-		h.Marks = nil
 		var text, json bytes.Buffer
-		require.NoError(t, h.WriteText(&text))
-		require.NoError(t, h.WriteJSON(&json))
+		require.NoError(t, history.WriteText(&text, h))
+		require.NoError(t, history.WriteJSON(&json, h))
 		require.Equal(t, h, read(t, text.Bytes()))
 		require.Equal(t, h, read(t, json.Bytes()))
 	})

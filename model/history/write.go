@@ -1,0 +1,144 @@
+package history
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"ticketing/model"
+)
+
+// WriteText writes h, which must be valid, in the text format. It returns the first error from w.
+func WriteText(w io.Writer, h *model.History) error {
+	out := bufio.NewWriter(w) // keeps the first error for Flush
+	lane := "unrecorded"
+	if h.Header.LaneRecorded {
+		lane = "recorded"
+	}
+	fmt.Fprintf(out, "ticketing-history %d drift %d uncertainty %d lane %s",
+		version, h.Header.DriftPPM, h.Header.UncertaintyNanos, lane)
+	if h.Header.Tokens != model.TokensGlobal {
+		fmt.Fprint(out, " tokens ", h.Header.Tokens)
+	}
+	fmt.Fprintln(out)
+
+	for _, key := range h.Keys {
+		fmt.Fprintln(out, "key", key)
+	}
+	for i := range h.Ops {
+		fmt.Fprintln(out, formatOp(h, &h.Ops[i]))
+	}
+	for _, t := range h.Taints {
+		fmt.Fprintln(out, "taint", h.Keys[t.Key], t.Token)
+	}
+	return out.Flush()
+}
+
+// formatOp returns op in the text format.
+func formatOp(h *model.History, op *model.Op) string {
+	start := fmt.Sprintf("%v c%d %s %v %v", op.Kind, op.Client, h.Keys[op.Key], op.Call, op.Return)
+	token := cmp.Or[any](tokenValue(h, op), absent)
+	switch {
+	case op.Kind == model.Renew:
+		return fmt.Sprintf("%s token %v lease %v %v", start, token, leaseValue(op), op.Outcome)
+	case op.Lane:
+		return fmt.Sprintf("%s token %v tries %d lane %v", start, token, op.Tries, op.Outcome)
+	case op.Kind == model.Release:
+		return fmt.Sprintf("%s token %v tries %d %v", start, token, op.Tries, op.Outcome)
+	case op.Lease != 0:
+		return fmt.Sprintf("%s wait %d %v %v lease %v", start, op.Wait, op.Outcome, token, leaseValue(op))
+	}
+	return fmt.Sprintf("%s wait %d %v", start, op.Wait, op.Outcome)
+}
+
+// jsonLine is any line of the JSON format. Fields of type any are written even if they hold a zero value.
+type jsonLine struct {
+	Version          int    `json:"ticketing-history,omitempty"`
+	DriftPPM         any    `json:"drift_ppm,omitempty"`
+	UncertaintyNanos any    `json:"uncertainty_nanos,omitempty"`
+	LaneRecorded     any    `json:"lane_recorded,omitempty"`
+	Tokens           string `json:"tokens,omitempty"`
+
+	Key     string `json:"key,omitempty"`
+	Op      string `json:"op,omitempty"`
+	Outcome string `json:"outcome,omitempty"`
+	Tries   uint8  `json:"tries,omitempty"`
+	Lane    bool   `json:"lane,omitempty"`
+	Client  any    `json:"client,omitempty"`
+	Call    any    `json:"call,omitempty"`
+	Return  any    `json:"return,omitempty"`
+	Wait    uint32 `json:"wait,omitempty"`
+	Token   any    `json:"token,omitempty"`
+	Lease   any    `json:"lease,omitempty"`
+	Taint   uint64 `json:"taint,omitempty"`
+}
+
+// WriteJSON writes h, which must be valid, as JSON lines. It returns the first error from w.
+func WriteJSON(w io.Writer, h *model.History) error {
+	out := bufio.NewWriter(w) // keeps the first error for Flush
+	encode := json.NewEncoder(out).Encode
+	encode(jsonLine{
+		Version:          version,
+		DriftPPM:         h.Header.DriftPPM,
+		UncertaintyNanos: h.Header.UncertaintyNanos,
+		LaneRecorded:     h.Header.LaneRecorded,
+		Tokens:           h.Header.Tokens,
+	})
+
+	for _, key := range h.Keys {
+		encode(jsonLine{Key: key})
+	}
+	for _, op := range h.Ops {
+		encode(jsonLine{
+			Key:     h.Keys[op.Key],
+			Op:      op.Kind.String(),
+			Outcome: op.Outcome.String(),
+			Tries:   op.Tries,
+			Lane:    op.Lane,
+			Client:  op.Client,
+			Call:    stampValue(op.Call),
+			Return:  stampValue(op.Return),
+			Wait:    op.Wait,
+			Token:   tokenValue(h, &op),
+			Lease:   leaseValue(&op),
+		})
+	}
+	for _, t := range h.Taints {
+		encode(jsonLine{Key: h.Keys[t.Key], Taint: t.Token})
+	}
+	return out.Flush()
+}
+
+// stampValue returns [position, nanoseconds], or nil for Never.
+func stampValue(s model.Stamp) []int64 {
+	if s == model.Never {
+		return nil
+	}
+	return []int64{s.Seq, s.At}
+}
+
+// tokenValue returns the token of op as a number or a string, or nil if it has none.
+func tokenValue(h *model.History, op *model.Op) any {
+	switch {
+	case op.Token == 0:
+		return nil
+	case h.Header.Tokens == model.TokensUnordered:
+		return h.OpaqueTokens[op.Token-1]
+	}
+	return op.Token
+}
+
+// leaseValue returns the lease of op as a number or a string, or nil if it has none.
+func leaseValue(op *model.Op) any {
+	switch op.Lease {
+	case 0:
+		return nil
+	case model.LeaseNone:
+		return "none"
+	case model.LeaseUnknown:
+		return "unknown"
+	}
+	return op.Lease
+}
