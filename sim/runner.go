@@ -176,13 +176,9 @@ func operationText(op *model.Op) string {
 }
 
 // lostSlot finds slots of a client's tables that are neither used nor free. Nothing else shows them until memory runs
-// out. It also reports a client that encodes its state wrongly.
+// out.
 func lostSlot(w *cluster.Cluster) *trace.Failure {
 	for i := range w.Params().Clients {
-		if p, ok := w.Core(i).(*reference.Lockstep); ok && p.WrongState {
-			return &trace.Failure{Property: Clone,
-				Evidence: []string{"a client encodes two states alike that are not, or the other way round"}}
-		}
 		if core, ok := reference.ClientOf(w.Core(i)).(interface{ Leaks() int }); ok && core.Leaks() != 0 {
 			fact := fmt.Sprintf("client %d has lost %d slots of its tables", i, core.Leaks())
 			return &trace.Failure{Property: SlotLeak, Evidence: []string{fact}}
@@ -191,8 +187,7 @@ func lostSlot(w *cluster.Cluster) *trace.Failure {
 	return nil
 }
 
-// replace puts a clone in the place of the world. Both must be encoded alike. From then on the clients of the original
-// are twins of those of the clone.
+// replace puts a clone in the place of the world. Both must be encoded alike.
 func (r *Runner) replace() *trace.Failure {
 	if r.clone == nil {
 		r.clone = r.newWorld()
@@ -210,11 +205,6 @@ func (r *Runner) replace() *trace.Failure {
 	// another way than the first one.
 	r.other.Reset(uint64(r.world.Steps()))
 	for r.clone.Reset(r.clone.Params(), &r.other); r.clone.Steps() < originalSteps && r.clone.Step(); {
-	}
-	for i := range r.world.Params().Clients {
-		if p, ok := r.world.Core(i).(*reference.Lockstep); ok {
-			p.Twin = r.clone.Core(i).(*reference.Lockstep)
-		}
 	}
 	return nil
 }

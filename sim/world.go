@@ -3,10 +3,12 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
@@ -39,7 +41,7 @@ func (s *specification) Failure() *trace.Failure {
 	for i := range s.world.Params().Clients {
 		if d := s.world.Core(i).(*reference.Lockstep).Divergence(); d != nil {
 			return &trace.Failure{Property: Divergence, At: s.world.Now(), Step: s.world.Steps(), Evidence: s.facts(i, d),
-				Rule: d.Rule.ID, Client: i}
+				Rule: d.Rule, Client: i}
 		}
 	}
 	return nil
@@ -57,19 +59,22 @@ func (s *specification) facts(i int, d *reference.Divergence) []string {
 		}
 		return cmp.Or(strings.Join(all, "; "), "nothing more")
 	}
-	asked := words(d.Missing, d.WaitMax)
+	asked := words(d.Missing, d.WantDeadline)
 	switch {
 	case len(d.Extra)+len(d.Missing) == 0:
-		e := s.world.Core(i).(*reference.Lockstep).WaitsFor(d.WaitMax)
+		e := s.world.Core(i).(*reference.Lockstep).WaitsFor(d.WantDeadline)
 		asked += ", because " + s.world.EntryText(i, &e)
-	case len(d.Extra) > 0 && d.WaitMax > 0:
-		asked = fmt.Sprintf("this dial %s later", trace.Span(clock.Time(d.WaitMax-d.Now)))
+	case len(d.Extra) > 0 && d.WantDeadline > 0:
+		asked = fmt.Sprintf("this dial %s later", trace.Span(clock.Time(d.WantDeadline-d.Now)))
 	}
-	facts := []string{"rule " + d.Rule.ID + ": " + d.Rule.Text, "when " + s.world.InputText(i, &d.Input)}
+	facts := []string{"when " + s.world.InputText(i, &d.Input)}
+	if d.Rule != "" {
+		facts = slices.Insert(facts, 0, "rule "+d.Rule+": "+rule.Find(d.Rule).Text)
+	}
 	if d.State != nil {
 		return append(facts, s.world.ApartText(i, d.State))
 	}
-	return append(facts, "the client did: "+words(d.Extra, d.Wait), "the protocol asks for: "+asked)
+	return append(facts, "the client did: "+words(d.Extra, d.GotDeadline), "the protocol asks for: "+asked)
 }
 
 // Wants implements cluster.Listener: it observes nothing.

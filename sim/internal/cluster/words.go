@@ -81,13 +81,13 @@ func (w *Cluster) ApartText(c int, a *reference.StateDiff) string {
 	does, asked := w.EntryText(c, cmp.Or(a.Got, a.Want)), w.EntryText(c, cmp.Or(a.Want, a.Got))
 	if cmp.Or(a.Got, a.Want).Kind == demux.EntryClock {
 		does, asked = "its clock goes back by "+trace.Span(clock.Time(a.Want.N-a.Got.N)), "its clock never goes back"
-	} else if a.Twice {
+	} else if a.Duplicate {
 		number := "the number of the client's own releases of token " + trace.NumberText(a.Got.Token)
 		does, asked = number+" is 2", number+" is 1"
 	} else if a.Got == nil {
-		does = w.entryText(c, a.Want, reference.Sentences[a.Want.Kind].Missing)
+		does = w.entryText(c, a.Want, sentences[a.Want.Kind].Missing)
 	} else if a.Want == nil {
-		asked = w.entryText(c, a.Got, reference.Sentences[a.Got.Kind].Missing)
+		asked = w.entryText(c, a.Got, sentences[a.Got.Kind].Missing)
 	}
 	brief, _, _ := strings.Cut(does, ", and")
 	if short, _, _ := strings.Cut(asked, ", and"); short != brief { // until when does not matter
@@ -101,7 +101,7 @@ func (w *Cluster) ApartText(c int, a *reference.StateDiff) string {
 
 // EntryText is the sentence for something that client c remembers.
 func (w *Cluster) EntryText(c int, e *demux.Entry) string {
-	return w.entryText(c, e, reference.Sentences[e.Kind].Is)
+	return w.entryText(c, e, sentences[e.Kind].Is)
 }
 
 func (w *Cluster) entryText(c int, e *demux.Entry, is string) string {
@@ -133,7 +133,7 @@ func (w *Cluster) entryText(c int, e *demux.Entry, is string) string {
 		"PROVEN", pick("not proven good", "proven good"), "TOKEN", "token "+trace.NumberText(e.Token),
 		"LOCK", "lock "+trace.KeyText(w.env.keyOf([]byte(e.Key))), "BYTES", trace.BytesText([]byte(e.Key)),
 		"SETTLED", map[bool]string{true: "has no further request", false: "is settled"}[e.Op == 0],
-		"N", strconv.Itoa(n)).Replace(reference.Sentences[e.Kind].Subject + " " + is)
+		"N", strconv.Itoa(n)).Replace(sentences[e.Kind].Subject + " " + is)
 }
 
 var inputKinds = [...]trace.Kind{
@@ -141,4 +141,25 @@ var inputKinds = [...]trace.Kind{
 	demux.InputCancel: trace.CancelCalled, demux.InputClose: trace.CloseCalled, demux.InputOpened: trace.ConnOpened,
 	demux.InputReceived: trace.BytesReceived, demux.InputWrote: trace.WriteEnded, demux.InputClosed: trace.ConnEnded,
 	demux.InputTick: trace.TimerFired,
+}
+
+// sentences say what each kind of entry means: a subject, and what it is. Words in capitals stand for what differs. An
+// entry that is missing has a sentence too.
+var sentences = [...]struct{ Subject, Is, Missing string }{
+	demux.EntryClock:        {"its clock", "shows N ns", ""},
+	demux.EntryHeld:         {"the held grant of LOCK with TOKEN", "ends AFTER", "is forgotten"},
+	demux.EntryHighWater:    {"the mark", "is TOKEN", ""},
+	demux.EntryOrphan:       {"the client's own release of TOKEN", "is WRITTEN, and ends AFTER", "is missing"},
+	demux.EntryJoined:       {"the REQUEST", "waits for the release of TOKEN of LOCK", "is settled"},
+	demux.EntryStage:        {"the REQUEST", "is STAGE", "SETTLED"},
+	demux.EntryQueueHead:    {"the next acquire to send", "is the REQUEST", "is missing"},
+	demux.EntryConnState:    {"CONN", "is STATE", "is over"},
+	demux.EntryProven:       {"CONN", "is PROVEN", "is over"},
+	demux.EntryPartialFrame: {"the beginning of the next line", "is BYTES", "is missing"},
+	demux.EntryHint:         {"the leader hint", "is NODE", ""},
+	demux.EntryNextAddr:     {"the node to dial without a hint", "is NODE", ""},
+	demux.EntryFailures:     {"the number of failed connections since the last good one", "is N", ""},
+	demux.EntryDialAfter:    {"the next dial", "is allowed AFTER", ""},
+	demux.EntryProbationEnd: {"the end of the probation of CONN", "is AFTER", "is missing"},
+	demux.EntryDeadline:     {"the deadline of the REQUEST", "is AFTER", "is missing"},
 }

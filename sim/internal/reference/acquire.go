@@ -72,18 +72,19 @@ func (c *Core) replyToAcquire(n *conn, f *Frame) bool {
 		if !a.on(n) || a.key != string(f.Key) || string(c.ownerOf(a)) != string(f.Owner) {
 			continue
 		}
-		c.found = a.matched()
 		switch f.Op {
 		case OpGranted: // even if a cancel is remembered (grant-wins); with the lease as it was named (lease-start)
-			rule := "match"
+			rule := a.matchRule()
 			if a.remembered != demux.CauseNone {
 				rule = "grant-wins"
 			}
 			c.endAcquire(rule, a, demux.Effect{Outcome: demux.Granted, Token: f.Token, Lease: f.Lease})
 			c.hold(a.key, f.Token, f.Lease)
 		case OpTimedOut:
+			c.inputRule = "values"
 			c.endAcquire("values", a, demux.Effect{Outcome: demux.TimedOut})
 		case OpBusy:
+			c.inputRule = "busy"
 			c.endAcquire("busy", a, demux.Effect{Outcome: demux.Busy})
 		}
 		return true

@@ -4,6 +4,7 @@ import "ticketing/client/demux"
 
 // close settles what can be settled, and remembers to settle what is being written (shut-down).
 func (c *Core) close(op demux.OpID) {
+	c.inputRule = "shut-down"
 	if c.closing {
 		return
 	}

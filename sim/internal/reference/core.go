@@ -46,14 +46,12 @@ type Core struct {
 	closeOp  demux.OpID // and is not settled
 	closeEnd demux.Time // when the last connection is closed in any case
 
-	settled bool // a request was settled in this step
-	effects []demux.Effect
-	rules   []string         // rules[i] demands effects[i]
-	ruling  string           // the rule by which the input has no other effects
-	about   demux.Generation // the connection of the input, or 0
-	reply   Op               // the last frame that was read in this step
-	found   string           // the rule by which a reply that was read belongs to its request
-	rest    []byte           // what was received in this step after the frame that closes the connection
+	// These describe the current step only.
+	settled    bool // a request was settled
+	effects    []demux.Effect
+	rules      []string // the rule of each effect
+	frameRules []string // the rule of each frame that was written
+	inputRule  string   // the rule under which the input was handled; may be empty
 
 	owner []byte // see ownerOf
 }
@@ -80,7 +78,7 @@ func (c *Core) Reset(o demux.Options) {
 		o: o, next: nextDial{hint: noHint}, owners: o.First, dials: demux.Generation(o.First),
 		acquires: c.acquires[:0], releases: c.releases[:0], calls: c.calls[:0],
 		orphans: c.orphans[:0], held: c.held[:0], conns: c.conns[:0],
-		effects: c.effects[:0], rules: c.rules[:0], owner: c.owner,
+		effects: c.effects[:0], rules: c.rules[:0], frameRules: c.frameRules[:0], owner: c.owner,
 	}
 }
 
@@ -94,7 +92,12 @@ func (c *Core) CopyFrom(src demux.Core) {
 	c.calls = append(old.calls[:0], s.calls...)
 	c.orphans = append(old.orphans[:0], s.orphans...)
 	c.held = append(old.held[:0], s.held...)
-	c.effects, c.rules, c.owner = old.effects[:0], old.rules[:0], old.owner
+
+	c.effects = old.effects[:0]
+	c.rules = old.rules[:0]
+	c.frameRules = old.frameRules[:0]
+	c.owner = old.owner
+
 	c.conns = old.conns[:0]
 	for i := range s.conns {
 		n := c.addConn()
@@ -108,8 +111,11 @@ func (c *Core) CopyFrom(src demux.Core) {
 // reply that has arrived counts even if its request is overdue (grant-wins).
 func (c *Core) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	c.now = max(c.now, now) // clock
-	c.effects, c.rules, c.ruling, c.reply = c.effects[:0], c.rules[:0], rulings[in.Kind], OpNone
-	c.about, c.rest = in.Gen, nil
+	c.effects = c.effects[:0]
+	c.rules = c.rules[:0]
+	c.frameRules = c.frameRules[:0]
+	c.inputRule = ""
+
 	c.handle(in)
 	c.fireTimers()
 	c.dial()
@@ -117,13 +123,6 @@ func (c *Core) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	c.forgetSettled()
 	c.settleClose()
 	return c.effects
-}
-
-// rulings are the rules that say what an input does, unless a more special one applies.
-var rulings = [...]string{
-	demux.InputAcquire: "own-capacity", demux.InputRelease: "one-release", demux.InputCancel: "cancel",
-	demux.InputClose: "shut-down", demux.InputOpened: "order", demux.InputReceived: "match",
-	demux.InputWrote: "sent-per-frame", demux.InputClosed: "ends-sent", demux.InputTick: "deadline",
 }
 
 func (c *Core) handle(in *demux.Input) {
@@ -145,7 +144,7 @@ func (c *Core) handle(in *demux.Input) {
 	}
 	n := c.conn(in.Gen)
 	if n == nil {
-		c.ruling = "generations"
+		c.inputRule = "generations"
 		return
 	}
 	switch in.Kind {
@@ -153,7 +152,7 @@ func (c *Core) handle(in *demux.Input) {
 		if n.state == dialling {
 			n.state = open
 		} else {
-			c.ruling = "generations"
+			c.inputRule = "generations"
 		}
 	case demux.InputReceived:
 		c.received(n, in.Data)
@@ -165,6 +164,7 @@ func (c *Core) handle(in *demux.Input) {
 }
 
 func (c *Core) cancel(op demux.OpID) {
+	c.inputRule = "cancel"
 	for i := range c.acquires {
 		if a := &c.acquires[i]; a.op == op {
 			c.giveUpAcquire(a, demux.CauseCancelled)
@@ -176,9 +176,6 @@ func (c *Core) cancel(op demux.OpID) {
 		}
 	}
 }
-
-// ignoring are the rules by which an input changes nothing.
-var ignoring = []string{"rest-dropped", "generations", "shut-down"}
 
 func (c *Core) emit(rule string, e demux.Effect) {
 	c.effects = append(c.effects, e)

@@ -1,9 +1,6 @@
 package reference
 
 import (
-	"bytes"
-	"cmp"
-	"fmt"
 	"slices"
 
 	"ticketing/client/demux"
@@ -76,130 +73,117 @@ func (n *conn) entries(ahead func(demux.Time) int64, put func(demux.EntryKind, d
 	}
 }
 
-// Entries yields what the client remembers, if it says so.
-func (p *Lockstep) Entries(yield func(demux.Entry)) {
-	if c, ok := p.client.(interface{ Entries(func(demux.Entry)) }); ok {
+// Entries yields the state entries of the client, or nothing if the client has no Entries method.
+func (l *Lockstep) Entries(yield func(demux.Entry)) {
+	if c, ok := l.client.(interface{ Entries(func(demux.Entry)) }); ok {
 		c.Entries(yield)
 	}
 }
 
-// StateDiff is something that the client remembers differently than the specification does. One of them can be nil.
-type StateDiff struct {
-	Got, Want   *demux.Entry
-	Rule        string     // that says what to remember
-	Twice       bool       // the client releases that token by itself, and remembers it once more
-	Wait, Grace demux.Time // the sum is the time until the specification gives up an acquire, if that is what differs
+// stateDiffers compares checksums of the entries, which is cheaper than StateDiff. If it reports true, StateDiff finds
+// a difference.
+func (l *Lockstep) stateDiffers() bool {
+	var got, want uint64
+	l.Entries(func(e demux.Entry) { got += hash(&e) })
+	if got == 0 {
+		return false // the client does not expose its state
+	}
+	l.model.Entries(func(e demux.Entry) { want += hash(&e) })
+	return got != want
 }
 
-// StateDiff returns what explains most of all that the client remembers differently after the last step. It returns nil if
-// they agree, and if the client is a core of another kind.
-func (p *Lockstep) StateDiff() *StateDiff {
-	var client, specified []demux.Entry
-	p.Entries(func(e demux.Entry) { client = append(client, e) })
-	if client == nil {
+func hash(e *demux.Entry) uint64 {
+	return splitMix64(uint64(e.Kind)+e.Token, uint64(e.N)) ^ splitMix64(uint64(e.Op)+uint64(len(e.Key)), uint64(e.Gen))
+}
+
+// A StateDiff is a state entry in which the client differs from the reference model.
+type StateDiff struct {
+	// Got is the client's entry and Want the reference model's. One is nil if only the other core has such an entry.
+	Got, Want *demux.Entry
+
+	// Rule is the ID of the rule that governs this kind of entry.
+	Rule string
+
+	// Duplicate reports that Got is a second lane entry for a token that the reference model has once.
+	Duplicate bool
+
+	// If Want is the deadline of an acquire, Wait and Grace are the two parts of the time that remains until then.
+	// Otherwise they are zero.
+	Wait, Grace demux.Time
+}
+
+// entryRules has the rule that governs each kind of entry.
+var entryRules = [...]string{
+	demux.EntryClock:        "clock",
+	demux.EntryHeld:         "held-grant",
+	demux.EntryHighWater:    "held-grant",
+	demux.EntryOrphan:       "lane",
+	demux.EntryJoined:       "one-release",
+	demux.EntryStage:        "sent-per-frame",
+	demux.EntryQueueHead:    "unsent-moves",
+	demux.EntryConnState:    "generations",
+	demux.EntryProven:       "proven",
+	demux.EntryPartialFrame: "rest-dropped",
+	demux.EntryHint:         "one-hint",
+	demux.EntryNextAddr:     "one-hint",
+	demux.EntryFailures:     "proven",
+	demux.EntryDialAfter:    "pacing",
+	demux.EntryProbationEnd: "probation",
+	demux.EntryDeadline:     "deadline",
+}
+
+// StateDiff compares the states after the last step. Of several differences it returns the one with the lowest
+// [demux.EntryKind], which tends to explain the others. It returns nil if the states agree, or if the client has no
+// Entries method.
+func (l *Lockstep) StateDiff() *StateDiff {
+	var extra, missing []demux.Entry
+	l.Entries(func(e demux.Entry) { extra = append(extra, e) })
+	if extra == nil {
 		return nil
 	}
-	p.spec.Entries(func(e demux.Entry) {
-		if i := slices.Index(client, e); i >= 0 {
-			client = slices.Delete(client, i, i+1)
+	l.model.Entries(func(e demux.Entry) {
+		if i := slices.Index(extra, e); i >= 0 {
+			extra = slices.Delete(extra, i, i+1)
 		} else {
-			specified = append(specified, e)
+			missing = append(missing, e)
 		}
 	})
-	for what := range demux.EntryKind(len(Sentences)) {
-		a := &StateDiff{Got: find(client, what), Want: find(specified, what)}
-		if a.Got != nil || a.Want != nil {
-			a.Rule = p.spec.ruleOf(a, cmp.Or(a.Got, a.Want))
-			a.Twice = what == demux.EntryOrphan && a.Want == nil &&
-				slices.ContainsFunc(p.spec.orphans, func(l orphan) bool { return l.token == a.Got.Token })
-			for _, q := range p.spec.acquires {
-				if what == demux.EntryDeadline && a.Want != nil && q.op == a.Want.Op {
-					a.Wait, a.Grace = q.limit-q.grace-p.spec.now, q.grace
+
+	for kind := range demux.EntryKind(len(entryRules)) {
+		d := &StateDiff{Got: firstOfKind(extra, kind), Want: firstOfKind(missing, kind), Rule: entryRules[kind]}
+		switch {
+		case d.Got == nil && d.Want == nil:
+			continue
+		case kind == demux.EntryOrphan && d.Want == nil:
+			d.Duplicate = l.model.inLane(d.Got.Token)
+		case kind == demux.EntryDeadline && d.Want != nil:
+			for _, a := range l.model.acquires {
+				if a.op == d.Want.Op {
+					d.Wait = a.limit - a.grace - l.model.now
+					d.Grace = a.grace
 				}
 			}
-			return a
 		}
+		return d
 	}
 	return nil
 }
 
-func find(entries []demux.Entry, what demux.EntryKind) *demux.Entry {
-	i := slices.IndexFunc(entries, func(e demux.Entry) bool { return e.Kind == what })
+func firstOfKind(entries []demux.Entry, kind demux.EntryKind) *demux.Entry {
+	i := slices.IndexFunc(entries, func(e demux.Entry) bool { return e.Kind == kind })
 	if i < 0 {
 		return nil
 	}
 	return &entries[i]
 }
 
-// ruleOf is the rule that says whether to remember e. It can depend on the reply that was read.
-func (c *Core) ruleOf(a *StateDiff, e *demux.Entry) string {
-	twice := func(l orphan) bool { return l.token == e.Token }
-	switch reply := c.reply; {
-	case slices.Contains(ignoring, c.ruling):
-		return c.ruling
-	case c.closing && a.Want == nil:
-		return "shut-down"
-	case a.Got == nil && e.Gen != 0 && c.about != 0 && c.about < e.Gen, e.Kind == demux.EntryPartialFrame && c.about == 0:
-		return "generations" // the input is about another connection
-	case e.Kind == demux.EntryHint && reply == OpMoved && a.Want.N == noHint:
-		return "one-hint"
-	case e.Kind == demux.EntryHint && reply == OpMoved:
-		return "moved"
-	case e.Kind == demux.EntryHint && reply == OpNotice:
-		return "notice"
-	case e.Kind == demux.EntryHint && reply == OpError:
-		return "backoff"
-	case e.Kind == demux.EntryStage && e.Token != 0 && a.Want == nil:
-		return "one-release"
-	case e.Kind == demux.EntryNextAddr && reply != OpNone:
-		return "proven"
-	case e.Kind == demux.EntryFailures && a.Got != nil && a.Want != nil && a.Got.N == a.Want.N-1:
-		return "pacing" // a failed connection does not count
-	case e.Kind == demux.EntryHeld && reply == OpNone && a.Got == nil:
-		return "close-proves-nothing"
-	case e.Kind == demux.EntryOrphan && a.Want == nil && bytes.Contains(c.rest, fmt.Append(nil, " ", e.Token, " ")):
-		return "rest-dropped"
-	case e.Kind == demux.EntryOrphan && a.Want == nil && reply == OpNone:
-		return "lane-end"
-	case e.Kind != demux.EntryOrphan || reply != OpGranted:
-	case a.Got == nil && c.orphans[len(c.orphans)-1].token != e.Token: // that is no new one
-	case a.Got == nil, a.Want != nil && a.Got.N == a.Want.N:
-		return "orphan"
-	case a.Want != nil:
-		return "lane-end"
-	case len(c.orphans) < c.o.MaxLane && !slices.ContainsFunc(c.orphans, twice):
-		return "held-grant"
-	}
-	return Sentences[e.Kind].Rule
-}
-
-// Sentences say what each kind of entry means: a subject, and what it is. Words in capitals stand for what differs. An
-// entry that is missing has a sentence too. The rule is the one that usually asks for it.
-var Sentences = [...]struct{ Rule, Subject, Is, Missing string }{
-	demux.EntryClock:        {"clock", "its clock", "shows N ns", ""},
-	demux.EntryHeld:         {"held-grant", "the held grant of LOCK with TOKEN", "ends AFTER", "is forgotten"},
-	demux.EntryHighWater:    {"held-grant", "the mark", "is TOKEN", ""},
-	demux.EntryOrphan:       {"lane", "the client's own release of TOKEN", "is WRITTEN, and ends AFTER", "is missing"},
-	demux.EntryJoined:       {"one-release", "the REQUEST", "waits for the release of TOKEN of LOCK", "is settled"},
-	demux.EntryStage:        {"sent-per-frame", "the REQUEST", "is STAGE", "SETTLED"},
-	demux.EntryQueueHead:    {"unsent-moves", "the next acquire to send", "is the REQUEST", "is missing"},
-	demux.EntryConnState:    {"generations", "CONN", "is STATE", "is over"},
-	demux.EntryProven:       {"proven", "CONN", "is PROVEN", "is over"},
-	demux.EntryPartialFrame: {"rest-dropped", "the beginning of the next line", "is BYTES", "is missing"},
-	demux.EntryHint:         {"one-hint", "the leader hint", "is NODE", ""},
-	demux.EntryNextAddr:     {"one-hint", "the node to dial without a hint", "is NODE", ""},
-	demux.EntryFailures:     {"proven", "the number of failed connections since the last good one", "is N", ""},
-	demux.EntryDialAfter:    {"pacing", "the next dial", "is allowed AFTER", ""},
-	demux.EntryProbationEnd: {"probation", "the end of the probation of CONN", "is AFTER", "is missing"},
-	demux.EntryDeadline:     {"deadline", "the deadline of the REQUEST", "is AFTER", "is missing"},
-}
-
-// WaitsFor is what the specification waits for until an instant.
-func (p *Lockstep) WaitsFor(at demux.Time) (what demux.Entry) {
-	p.spec.Entries(func(e demux.Entry) {
+// WaitsFor returns the entry of the reference model whose timer is due at the given time, or the zero Entry.
+func (l *Lockstep) WaitsFor(at demux.Time) demux.Entry {
+	var due demux.Entry
+	l.model.Entries(func(e demux.Entry) {
 		if e.N == int64(at) && (e.Kind == demux.EntryOrphan || e.Kind >= demux.EntryDialAfter) {
-			what = e
+			due = e
 		}
 	})
-	return what
+	return due
 }

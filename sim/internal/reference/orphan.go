@@ -53,16 +53,19 @@ func (c *Core) unhold(key string, token uint64) bool {
 func (c *Core) orphaned(f *Frame) {
 	held := func(g grant) bool { return g.token == f.Token && g.key == string(f.Key) }
 	releasing := func(r release) bool { return r.token == f.Token && r.stage != settled }
-	inLane := func(l orphan) bool { return l.token == f.Token }
 	switch {
 	case !bytes.HasPrefix(f.Owner, []byte(c.o.Prefix)): // held-grant
 	case slices.ContainsFunc(c.held, held), f.Token <= c.mark: // held-grant
 	case slices.ContainsFunc(c.releases, releasing): // one-release
-	case slices.ContainsFunc(c.orphans, inLane), len(c.orphans) == c.o.MaxLane: // lane-end
+	case c.inLane(f.Token), len(c.orphans) == c.o.MaxLane: // lane-end
 	default:
 		p := progress{limit: after(c.now, milliseconds(f.Lease)+demux.Time(c.o.LaneSlack))}
 		c.orphans = append(c.orphans, orphan{progress: p, key: string(f.Key), token: f.Token})
 	}
+}
+
+func (c *Core) inLane(token uint64) bool {
+	return slices.ContainsFunc(c.orphans, func(l orphan) bool { return l.token == token })
 }
 
 // replyToOrphan removes the orphan whose release an R or N answers. It reports whether there is one.

@@ -36,10 +36,12 @@ func (c *Core) release(in *demux.Input) {
 	}
 	k := call{op: in.Op, key: in.Key, token: in.Token, held: held}
 	c.calls = append(c.calls, k)
-	if c.releaseOf(&k) == nil {
-		p := progress{limit: after(c.now, demux.Time(c.o.Grace))}
-		c.releases = append(c.releases, release{progress: p, key: in.Key, token: in.Token})
+	if c.releaseOf(&k) != nil {
+		c.inputRule = "one-release"
+		return
 	}
+	p := progress{limit: after(c.now, demux.Time(c.o.Grace))}
+	c.releases = append(c.releases, release{progress: p, key: in.Key, token: in.Token})
 }
 
 // heldPlaces is how many calls have the place of a held grant.
@@ -98,7 +100,7 @@ func (c *Core) cancelCall(k *call, r *release) {
 	switch {
 	case r.stage == writing:
 		k.cancelled = k.cancelled || r.remembered == demux.CauseNone
-		c.ruling = "sent-per-frame"
+		c.inputRule = "sent-per-frame"
 	case c.callsOf(r) > 1:
 		c.endCall("one-release", k, r, r.unanswered(demux.CauseCancelled))
 	default:
@@ -135,16 +137,16 @@ func (c *Core) replyToRelease(n *conn, f *Frame) bool {
 		if !r.on(n) || r.key != string(f.Key) || r.token != f.Token {
 			continue
 		}
-		c.found = r.matched()
 		if r.stage == writing {
 			r.tries++ // the reply proves that it was sent (sent-per-frame)
 		}
 		switch {
 		case f.Op == OpReleased:
-			c.endRelease("match", r, demux.Effect{Outcome: demux.Released})
+			c.endRelease(r.matchRule(), r, demux.Effect{Outcome: demux.Released})
 		case r.tries > 1:
 			c.endRelease("resent-n", r, demux.Effect{Outcome: demux.NotFound, Resent: true})
 		default:
+			c.inputRule = "values"
 			c.endRelease("values", r, demux.Effect{Outcome: demux.NotFound})
 		}
 		return true

@@ -11,14 +11,13 @@ import (
 func (c *Core) received(n *conn, data []byte) {
 	switch {
 	case c.closing:
-		c.ruling = "shut-down"
+		c.inputRule = "shut-down"
 		return
 	case n.state != open:
-		c.ruling = "rest-dropped"
+		c.inputRule = "rest-dropped"
 		return
 	}
 	n.read = append(n.read, data...)
-	c.rest = n.read
 	var f Frame
 	for at := 0; n.state == open; at += f.Length {
 		if !f.ReadReply(n.read[at:]) {
@@ -26,10 +25,9 @@ func (c *Core) received(n *conn, data []byte) {
 			return
 		}
 		if f.Length == 0 {
-			n.read, c.rest = n.read[:copy(n.read, n.read[at:])], nil
+			n.read = slices.Delete(n.read, 0, at)
 			return
 		}
-		c.reply, c.rest = f.Op, c.rest[f.Length:]
 		c.take(n, &f)
 	}
 }
@@ -93,7 +91,7 @@ func (c *Core) notice(n *conn, addr []byte) {
 	default:
 		c.next.hint = i
 	}
-	c.ruling = "notice"
+	c.inputRule = "notice"
 }
 
 // configured is the index of an address that is configured, byte for byte, or noHint (one-hint).

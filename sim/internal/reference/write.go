@@ -24,12 +24,9 @@ type progress struct {
 // on reports whether a reply on n can match the request: it is being written, or was sent there (register-first).
 func (p *progress) on(n *conn) bool { return (p.stage == writing || p.stage == sent) && p.gen == n.gen }
 
-// matched is the rule by which a reply belongs to the request.
-func (p *progress) matched() string {
-	switch {
-	case p.remembered != demux.CauseNone:
-		return "sent-per-frame"
-	case p.stage == writing:
+// matchRule returns the rule under which a reply matches the request at its current stage.
+func (p *progress) matchRule() string {
+	if p.stage == writing {
 		return "register-first"
 	}
 	return "match"
@@ -44,7 +41,7 @@ func (c *Core) remember(p *progress, cause demux.Cause) {
 	if p.remembered == demux.CauseNone {
 		p.remembered, p.limit = cause, demux.Never
 	}
-	c.ruling = "sent-per-frame"
+	c.inputRule = "sent-per-frame"
 }
 
 // ruleOf is the rule by which a request is given up.
@@ -58,68 +55,94 @@ func ruleOf(cause demux.Cause) string {
 	return "shut-down"
 }
 
-// write hands one write to the open connection: what fits, in the order that rule order demands.
+// write starts a write on the open connection, with as many queued frames as fit (rule order).
 func (c *Core) write() {
 	n := c.current()
 	if n == nil || n.state != open || n.writing {
 		return
 	}
-	w := write{conn: n, max: c.o.MaxWrite, rule: "order"}
+
+	b := batch{core: c, conn: n}
 	n.data = n.data[:0]
 	if !n.greeted {
-		w.add(new(progress), "H", "1", c.o.Credential)
+		b.add("order", new(progress), "H", "1", c.o.Credential)
 	}
-	for i := range c.orphans {
-		if l := &c.orphans[i]; l.stage == unsent && w.add(&l.progress, "R", l.key, l.token) {
-			n.orphans = true
-		}
-	}
-	for i := range c.releases {
-		if r := &c.releases[i]; r.stage == unsent {
-			w.add(&r.progress, "R", r.key, r.token)
-		}
-	}
-	for i := range c.acquires {
-		a := &c.acquires[i]
-		if a.stage != unsent {
-			continue
-		}
-		if c.onProbation(n) {
-			w.rule = "probation"
-			break
-		}
-		left := max(0, a.waitEnd-c.now) / milliseconds(1)
-		if w.add(&a.progress, "A", a.key, c.ownerOf(a), uint64(left), uint64(a.lease)) {
-			a.limit = after(c.now, left*milliseconds(1)+a.grace)
-			if n.probe == 0 {
-				n.probe = after(c.now, demux.Time(c.o.Probe))
-			}
-		}
-	}
+	c.addReleases(&b)
+	c.addAcquires(&b)
 	if len(n.data) == 0 {
 		return
 	}
-	n.greeted, n.writing, n.until = true, true, after(c.now, demux.Time(c.o.WriteStall))
-	c.emit(w.rule, demux.Effect{Kind: demux.EffectWrite, Gen: n.gen, Data: n.data})
+
+	n.greeted = true
+	n.writing = true
+	n.until = after(c.now, demux.Time(c.o.WriteStall))
+	c.emit("order", demux.Effect{Kind: demux.EffectWrite, Gen: n.gen, Data: n.data})
 }
 
-type write struct {
+// addReleases adds the queued releases of the lane, and then those of callers.
+func (c *Core) addReleases(b *batch) {
+	for i := range c.orphans {
+		if l := &c.orphans[i]; l.stage == unsent && b.add("orphan", &l.progress, "R", l.key, l.token) {
+			b.conn.orphans = true
+		}
+	}
+
+	for i := range c.releases {
+		if r := &c.releases[i]; r.stage == unsent {
+			rule := "order"
+			if r.tries > 0 {
+				rule = "release-again"
+			}
+			b.add(rule, &r.progress, "R", r.key, r.token)
+		}
+	}
+}
+
+// addAcquires adds the queued acquires that probation allows. Each asks for the rest of its wait (rule deadline).
+func (c *Core) addAcquires(b *batch) {
+	n := b.conn
+	for i := range c.acquires {
+		a := &c.acquires[i]
+		if a.stage != unsent || c.onProbation(n) {
+			continue
+		}
+
+		rule := "order"
+		if !n.proven && n.probe != 0 {
+			rule = "probation" // it ran out without a reply
+		}
+		waitMillis := max(0, a.waitEnd-c.now) / milliseconds(1)
+		if !b.add(rule, &a.progress, "A", a.key, c.ownerOf(a), uint64(waitMillis), uint64(a.lease)) {
+			return
+		}
+
+		a.limit = after(c.now, waitMillis*milliseconds(1)+a.grace)
+		if n.probe == 0 {
+			n.probe = after(c.now, demux.Time(c.o.Probe))
+		}
+	}
+}
+
+// A batch collects the frames of one write.
+type batch struct {
+	core *Core
 	conn *conn
-	max  int
-	full bool // a frame did not fit: none that comes after it may pass it
-	rule string
+	full bool // a frame did not fit, and no later frame may overtake it
 }
 
 // add appends the frame of a request if it fits, and reports whether it did.
-func (w *write) add(p *progress, words ...any) bool {
-	start := len(w.conn.data)
-	data := appendFrame(w.conn.data, words...)
-	w.full = w.full || len(data) > w.max
-	if w.full {
+func (b *batch) add(rule string, p *progress, fields ...any) bool {
+	data := appendFrame(b.conn.data, fields...)
+	b.full = b.full || len(data) > b.core.o.MaxWrite
+	if b.full {
 		return false
 	}
-	w.conn.data = data
-	p.stage, p.gen, p.start = writing, w.conn.gen, start
+
+	p.stage = writing
+	p.gen = b.conn.gen
+	p.start = len(b.conn.data)
+	b.conn.data = data
+	b.core.frameRules = append(b.core.frameRules, rule)
 	return true
 }
 
@@ -132,7 +155,10 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 	if !n.writing {
 		return
 	}
-	n.writing, n.orphans = false, false
+	c.inputRule = "sent-per-frame"
+	n.writing = false
+	n.orphans = false
+
 	for i := range c.releases {
 		switch r := &c.releases[i]; {
 		case r.stage != writing || r.gen != n.gen:

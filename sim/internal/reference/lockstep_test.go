@@ -16,7 +16,14 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// faulty is a client that does what the protocol asks, but for one fault in the step number at.
+func newModel(t *testing.T, o demux.Options) *reference.Core {
+	t.Helper()
+	model, err := reference.New(o)
+	require.NoError(t, err)
+	return model
+}
+
+// faulty is a client that behaves as the reference model does, except in step number at.
 type faulty struct {
 	*reference.Core
 	step, at int
@@ -49,17 +56,17 @@ var inputs = []demux.Input{
 	{Kind: demux.InputClose, Op: 3},
 }
 
-func TestPairFindsDifference(t *testing.T) {
+func TestLockstepFindsDivergence(t *testing.T) {
 	nothing := func([]demux.Effect) []demux.Effect { return nil }
 	for name, c := range map[string]struct {
 		client faulty
-		rule   string // "": no difference
+		rule   string // empty if there is no divergence
 	}{
 		"none":           {faulty{}, ""},
 		"no dial":        {faulty{at: 1, effects: nothing}, "pacing"},
-		"no write":       {faulty{at: 3, effects: nothing}, "probation"},
+		"no write":       {faulty{at: 3, effects: nothing}, "order"},
 		"no close":       {faulty{at: 6, effects: nothing}, "shut-down"},
-		"notice closes":  {faulty{at: 5, effects: more(demux.Effect{Kind: demux.EffectClose, Gen: 1})}, "notice"},
+		"notice closes":  {faulty{at: 5, effects: withExtra(demux.Effect{Kind: demux.EffectClose, Gen: 1})}, "notice"},
 		"settled twice":  {faulty{at: 6, effects: repeatFirst}, "shut-down"},
 		"other order":    {faulty{at: 6, effects: reverse}, ""},
 		"wakes late":     {faulty{at: 4, deadline: func(at demux.Time) demux.Time { return at + 1 }}, "probation"},
@@ -69,31 +76,29 @@ func TestPairFindsDifference(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p"}
-			client, err := reference.New(o)
-			require.NoError(t, err)
-			specification, err := reference.New(o)
-			require.NoError(t, err)
+			client := newModel(t, o)
+			model := newModel(t, o)
 			c.client.Core = client
-			p := reference.NewLockstep(&c.client, specification)
+			l := reference.NewLockstep(&c.client, model)
 			for i := range inputs {
-				p.Step(0, &inputs[i])
+				l.Step(0, &inputs[i])
 			}
-			d := p.Divergence()
+			d := l.Divergence()
 			if c.rule == "" {
 				require.Nil(t, d, "%v", d)
 				return
 			}
 			require.NotNil(t, d)
 			require.Equal(t, c.client.at, d.Step)
-			require.Equal(t, c.rule, d.Rule.ID, d)
-			require.Contains(t, d.String(), "rule "+c.rule+": "+d.Rule.Text)
+			require.Equal(t, c.rule, d.Rule, d)
+			require.Contains(t, d.String(), "rule "+c.rule+": "+rule.Find(c.rule).Text)
 			require.NotContains(t, d.String(), "secret")
 		})
 	}
 }
 
-// TestPairNamesRuleOfInput has a client that does something else in the step after its first write.
-func TestPairNamesRuleOfInput(t *testing.T) {
+// A divergence cites the rule of the first missing effect, or else the rule that handled the input.
+func TestRuleOfEffect(t *testing.T) {
 	busy := demux.Effect{Kind: demux.EffectComplete, Op: 2, Outcome: demux.Busy}
 	granted := demux.Effect{Kind: demux.EffectComplete, Op: 1, Outcome: demux.Granted, Token: 7, Lease: 1000}
 	closed := demux.Effect{Kind: demux.EffectClose, Gen: 1, Reason: demux.ReasonFatal}
@@ -106,29 +111,27 @@ func TestPairNamesRuleOfInput(t *testing.T) {
 		"is busy, and not full": {demux.Input{Kind: demux.InputAcquire, Op: 2, Key: "k", Lease: 1},
 			[]demux.Effect{busy}, "own-capacity"},
 		"finds no request": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("T k p-1\n")}, nil,
-			"register-first"},
+			"values"},
 		"ignores an error": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("E odd\nA k p-1 7 1000\n")},
 			[]demux.Effect{granted}, "fatal"},
-		"reads on": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("E odd\nA k p-1 7 1000\n")},
-			[]demux.Effect{closed, granted}, "rest-dropped"},
+		"reads past an error": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("E odd\nA k p-1 7 1000\n")},
+			[]demux.Effect{closed, granted}, ""},
 	} {
 		o := demux.Options{Addrs: []string{"a:1"}, Credential: "secret", Prefix: "p", MaxAcquires: 1}
-		client, err := reference.New(o)
-		require.NoError(t, err)
-		specification, err := reference.New(o)
-		require.NoError(t, err)
+		client := newModel(t, o)
+		model := newModel(t, o)
 		does := func([]demux.Effect) []demux.Effect { return c.does }
-		p := reference.NewLockstep(&faulty{Core: client, at: 3, effects: does}, specification)
-		p.Step(0, &inputs[0])
-		p.Step(0, &inputs[2])
-		p.Step(0, &c.input)
-		require.NotNil(t, p.Divergence(), name)
-		require.Equal(t, c.rule, p.Divergence().Rule.ID, "%s: %v", name, p.Divergence())
+		l := reference.NewLockstep(&faulty{Core: client, at: 3, effects: does}, model)
+		l.Step(0, &inputs[0])
+		l.Step(0, &inputs[2])
+		l.Step(0, &c.input)
+		require.NotNil(t, l.Divergence(), name)
+		require.Equal(t, c.rule, l.Divergence().Rule, "%s: %v", name, l.Divergence())
 	}
 }
 
-// TestPairNamesRuleOfFrame has a client that writes other frames than the protocol asks for.
-func TestPairNamesRuleOfFrame(t *testing.T) {
+// A divergence in a write cites the rule of the first missing frame. An extra frame has no rule.
+func TestRuleOfFrame(t *testing.T) {
 	steps := []demux.Input{
 		{Kind: demux.InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1000},
 		{Kind: demux.InputOpened, Gen: 1},
@@ -154,30 +157,28 @@ func TestPairNamesRuleOfFrame(t *testing.T) {
 		old, new string
 		rule     string
 	}{
-		"wait":                  {5, " 1000 1000\n", " 1001 1000\n", "deadline"},
-		"lease":                 {5, " 1000 1000\n", " 1000 1001\n", "deadline"},
-		"owner of another":      {5, "p-2", "p-1", "owners"},
-		"sent acquire again":    {13, "A k p-3", "A k p-2 1000 1000\nA k p-3", "no-resend"},
-		"one acquire too many":  {13, "A k p-3", "A k p-4 1000 1000\nA k p-3", "probation"},
-		"no acquire":            {13, "A k p-3 0 1000\n", "", "probation"},
-		"release of held grant": {5, "A k", "R k 7\nA k", "held-grant"},
-		"release of no grant":   {5, "A k", "R k 8\nA k", "orphan"},
+		"wait":                  {5, " 1000 1000\n", " 1001 1000\n", "order"},
+		"lease":                 {5, " 1000 1000\n", " 1000 1001\n", "order"},
+		"owner of another":      {5, "p-2", "p-1", "order"},
+		"sent acquire again":    {13, "A k p-3", "A k p-2 1000 1000\nA k p-3", ""},
+		"one acquire too many":  {13, "A k p-3", "A k p-4 1000 1000\nA k p-3", ""},
+		"no acquire":            {13, "A k p-3 0 1000\n", "", "order"},
+		"release of held grant": {5, "A k", "R k 7\nA k", ""},
+		"release of no grant":   {5, "A k", "R k 8\nA k", ""},
 		"orphan left out":       {13, "R other 9\n", "", "orphan"},
-		"orphan of another key": {13, "R other 9\n", "R k 9\n", "lane"},
-		"release twice":         {13, "R k 7\n", "R k 7\nR k 7\n", "held-grant"},
-		"release for each call": {18, "R k 7\n", "R k 7\nR k 7\n", "one-release"},
-		"orphan twice":          {13, "R other 9\n", "R other 9\nR other 9\n", "lane"},
+		"orphan of another key": {13, "R other 9\n", "R k 9\n", "orphan"},
+		"release twice":         {13, "R k 7\n", "R k 7\nR k 7\n", ""},
+		"release for each call": {18, "R k 7\n", "R k 7\nR k 7\n", ""},
+		"orphan twice":          {13, "R other 9\n", "R other 9\nR other 9\n", ""},
 		"release left out":      {13, "R k 7\n", "", "order"},
 		"release not repeated":  {18, "R k 7\n", "", "release-again"},
 		"other order":           {13, "R other 9\nR k 7\n", "R k 7\nR other 9\n", "order"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p", Grace: 5 * time.Second}
-			client, err := reference.New(o)
-			require.NoError(t, err)
-			specification, err := reference.New(o)
-			require.NoError(t, err)
-			p := reference.NewLockstep(&faulty{Core: client, at: c.step, effects: func(effects []demux.Effect) []demux.Effect {
+			client := newModel(t, o)
+			model := newModel(t, o)
+			l := reference.NewLockstep(&faulty{Core: client, at: c.step, effects: func(effects []demux.Effect) []demux.Effect {
 				effects = slices.Clone(effects)
 				for i := range effects {
 					data := strings.Replace(string(effects[i].Data), c.old, c.new, 1)
@@ -185,40 +186,38 @@ func TestPairNamesRuleOfFrame(t *testing.T) {
 					effects[i].Data = []byte(data)
 				}
 				return effects
-			}}, specification)
+			}}, model)
 			now := demux.Time(0)
 			for i := range steps {
 				if steps[i].Kind == demux.InputTick {
 					now += demux.Time(time.Second)
 				}
-				p.Step(now, &steps[i])
+				l.Step(now, &steps[i])
 			}
-			require.NotNil(t, p.Divergence())
-			require.Equal(t, c.rule, p.Divergence().Rule.ID, p.Divergence())
+			require.NotNil(t, l.Divergence())
+			require.Equal(t, c.rule, l.Divergence().Rule, l.Divergence())
 		})
 	}
 }
 
-// TestEarlyDial: the difference says when the dial should have come.
+// If the client dials too early, the divergence says when the reference model dials.
 func TestEarlyDial(t *testing.T) {
 	o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p"}
-	client, err := reference.New(o)
-	require.NoError(t, err)
-	specification, err := reference.New(o)
-	require.NoError(t, err)
-	dial := more(demux.Effect{Kind: demux.EffectDial, Gen: 2, Addr: 1})
-	p := reference.NewLockstep(&faulty{Core: client, at: 2, effects: dial}, specification)
-	p.Step(0, &demux.Input{Kind: demux.InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1000})
-	p.Step(5, &demux.Input{Kind: demux.InputClosed, Gen: 1})
-	require.Equal(t, "pacing", p.Divergence().Rule.ID)
-	require.Greater(t, p.Divergence().WaitMax, demux.Time(5))
-	require.Equal(t, specification.Deadline(), p.Divergence().WaitMax)
+	client := newModel(t, o)
+	model := newModel(t, o)
+	dial := withExtra(demux.Effect{Kind: demux.EffectDial, Gen: 2, Addr: 1})
+	l := reference.NewLockstep(&faulty{Core: client, at: 2, effects: dial}, model)
+	l.Step(0, &demux.Input{Kind: demux.InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1000})
+	l.Step(5, &demux.Input{Kind: demux.InputClosed, Gen: 1})
+	require.Equal(t, "pacing", l.Divergence().Rule)
+	require.Greater(t, l.Divergence().WantDeadline, demux.Time(5))
+	require.Equal(t, model.Deadline(), l.Divergence().WantDeadline)
 }
 
-// forgetful remembers no grant up to token 7.
-type forgetful struct{ *demux.Machine }
+// wrongHighWater is a client whose high-water mark is always 7.
+type wrongHighWater struct{ *demux.Machine }
 
-func (f forgetful) Entries(yield func(demux.Entry)) {
+func (f wrongHighWater) Entries(yield func(demux.Entry)) {
 	f.Machine.Entries(func(e demux.Entry) {
 		if e.Kind == demux.EntryHighWater {
 			e.Token = 7
@@ -227,46 +226,41 @@ func (f forgetful) Entries(yield func(demux.Entry)) {
 	})
 }
 
-// TestApart: a client that remembers something else is noticed, although it did nothing wrong yet.
-func TestApart(t *testing.T) {
+// Wrong state is a divergence even before it has any effect.
+func TestStateDiff(t *testing.T) {
 	o := demux.Options{Addrs: []string{"a:1"}, Credential: "secret", Prefix: "p"}
 	client, err := demux.New(o)
 	require.NoError(t, err)
-	specification, err := reference.New(o)
-	require.NoError(t, err)
-	p := reference.NewLockstep(forgetful{client}, specification)
-	for p.Divergence() == nil {
-		p.Step(0, &demux.Input{Kind: demux.InputTick})
+	model := newModel(t, o)
+	l := reference.NewLockstep(wrongHighWater{client}, model)
+	for l.Divergence() == nil {
+		l.Step(0, &demux.Input{Kind: demux.InputTick})
 	}
-	require.Equal(t, "held-grant", p.Divergence().Rule.ID)
-	require.EqualValues(t, 7, p.Divergence().State.Got.Token)
-	require.Contains(t, p.Divergence().String(), "Token:7")
+	require.Equal(t, "held-grant", l.Divergence().Rule)
+	require.EqualValues(t, 7, l.Divergence().State.Got.Token)
+	require.Contains(t, l.Divergence().String(), "Token:7")
 }
 
-func more(e demux.Effect) func([]demux.Effect) []demux.Effect {
+func withExtra(e demux.Effect) func([]demux.Effect) []demux.Effect {
 	return func(effects []demux.Effect) []demux.Effect { return append(effects, e) }
 }
 
 func repeatFirst(effects []demux.Effect) []demux.Effect { return append(effects, effects[0]) }
 
-// reverse keeps the order of dials, writes and closes: there is one of them.
 func reverse(effects []demux.Effect) []demux.Effect {
-	var reversed []demux.Effect
-	for i := range effects {
-		reversed = append(reversed, effects[len(effects)-1-i])
-	}
-	return reversed
+	slices.Reverse(effects)
+	return effects
 }
 
-// The specification cites only rules that exist.
+// The reference model cites only rules that exist.
 func TestCitedRulesExist(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	cited := regexp.MustCompile(`(?m)(?:emit|complete|closeConn|endAcquire|endRelease|endCall)\("([a-z-]+)"` +
-		`|(?:ruling =|rule =|rule:|Input[A-Z][a-z]+:|return) "([a-z-]+)"`)
+	cited := regexp.MustCompile(`(?m)(?:emit|complete|closeConn|endAcquire|endRelease|endCall|add)\("([a-z-]+)"` +
+		`|(?:inputRule =|rule =|rule:|Entry[A-Za-z]+: *|return) "([a-z-]+)"`)
 	seen := map[string]bool{}
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || file == "difference.go" || file == "frames.go" {
+		if strings.HasSuffix(file, "_test.go") || file == "format.go" {
 			continue
 		}
 		text, err := os.ReadFile(file)

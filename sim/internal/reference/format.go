@@ -1,0 +1,93 @@
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"ticketing/client/demux"
+)
+
+func formatDeadline(t demux.Time) string {
+	if t == demux.Never {
+		return "an input arrives"
+	}
+	return time.Duration(t).String()
+}
+
+func formatEffects(effects []demux.Effect) string {
+	var texts []string
+	for _, e := range effects {
+		texts = append(texts, FormatEffect(e, nil))
+	}
+	return cmp.Or(strings.Join(texts, "; "), "nothing more")
+}
+
+// FormatEffect formats an effect as one line, without the credential (rule redact). A dial shows its address from
+// addrs, or the index of the address if addrs is nil.
+func FormatEffect(e demux.Effect, addrs []string) string {
+	switch e.Kind {
+	case demux.EffectDial:
+		if addrs != nil {
+			return fmt.Sprintf("dial %d %s", e.Gen, addrs[e.Addr])
+		}
+		return fmt.Sprintf("dial %d addr=%d", e.Gen, e.Addr)
+	case demux.EffectWrite:
+		return fmt.Sprintf("write %d: %s", e.Gen, formatFrames(e.Data))
+	case demux.EffectClose:
+		if e.Data != nil {
+			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)
+		}
+		return fmt.Sprintf("close %d %v", e.Gen, e.Reason)
+	case demux.EffectComplete:
+		return fmt.Sprintf("complete %d %v%s", e.Op, e.Outcome, formatDetails(e))
+	}
+	return fmt.Sprintf("effect %d", e.Kind)
+}
+
+func formatDetails(e demux.Effect) (s string) {
+	if e.Cause != demux.CauseNone {
+		s += " " + e.Cause.String()
+	}
+	if e.Token != 0 || e.Lease != 0 {
+		s += fmt.Sprintf(" token=%d lease=%d", e.Token, e.Lease)
+	}
+	if e.Tries != 0 {
+		s += fmt.Sprintf(" tries=%d", e.Tries)
+	}
+	if e.Resent {
+		s += " resent"
+	}
+	return s
+}
+
+func formatFrames(data []byte) string {
+	lines := strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
+	for i, line := range lines {
+		if strings.HasPrefix(line, "H ") {
+			lines[i] = "H 1 <redacted>"
+		}
+	}
+	return strings.Join(lines, " | ")
+}
+
+// FormatInput formats an input as one line.
+func FormatInput(in *demux.Input) string {
+	switch in.Kind {
+	case demux.InputAcquire:
+		return fmt.Sprintf("acquire %d key=%s wait=%d lease=%d deadline=%d",
+			in.Op, in.Key, in.Wait, in.Lease, in.Deadline)
+	case demux.InputRelease:
+		return fmt.Sprintf("release %d key=%s token=%d", in.Op, in.Key, in.Token)
+	case demux.InputReceived:
+		return fmt.Sprintf("received %d %q", in.Gen, in.Data)
+	case demux.InputWrote:
+		return fmt.Sprintf("wrote %d n=%d failed=%v", in.Gen, in.N, in.Failed)
+	case demux.InputTick:
+		return "tick"
+	}
+	names := [...]string{demux.InputCancel: "cancel", demux.InputClose: "close", demux.InputOpened: "opened",
+		demux.InputClosed: "closed"}
+	return fmt.Sprintf("%s %d", names[in.Kind], max(uint64(in.Op), uint64(in.Gen)))
+}
