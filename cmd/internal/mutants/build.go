@@ -16,109 +16,129 @@ import (
 	"time"
 )
 
-// variable is the environment variable with the number of the selected bug. Without it there is none.
-const variable = "TICKETING_BUG"
+// The environment variable selectorEnv holds the ID of the mutant to enable. IDs start at 1.
+const (
+	selectorEnv = "TICKETING_MUTANT"
+	noMutant    = 0
+)
 
-// program is the worker with all bugs that compile. A bug has its index as number, from 1.
+// A program is a build of the module with mutants compiled in: the worker and, on demand, test binaries.
 type program struct {
 	module
-	dir     string         // for the files of the build
-	invalid map[int]string // why a bug does not compile
-
-	building sync.Mutex // of tests
+	dir           string         // holds the overlay and the binaries
+	compileErrors map[int]string // compiler messages by mutant ID; those mutants are left out
+	calls         sync.Map       // see once
 }
 
+// build compiles the mutants into one worker in dir. A mutant's ID is its index in all, plus one.
 func (m module) build(ctx context.Context, dir string, all []*Mutant) (*program, error) {
 	for i, mutant := range all {
 		for _, c := range mutant.changes {
-			c.function.copies = append(c.function.copies, copied{i + 1, c.body})
+			c.function.variants = append(c.function.variants, variant{id: i + 1, body: c.body})
 		}
 	}
-	p := &program{module: m, dir: dir, invalid: map[int]string{}}
+
+	p := &program{module: m, dir: dir, compileErrors: map[int]string{}}
 	for {
-		out, err := p.compile(ctx, p.changedFiles())
-		if err == nil || !p.drop(out) {
+		err := p.compile(ctx, p.mutatedFiles())
+		if failure, ok := err.(buildError); !ok || !p.dropInvalid(failure.output) {
 			return p, err
 		}
 	}
 }
 
-// alone makes a program with one bug, which changes whole files.
-func (p *program) alone(ctx context.Context, m *Mutant) (*program, error) {
-	dir, err := os.MkdirTemp(p.dir, "alone")
+// buildSeparately builds a program for a single mutant that replaces whole files.
+func (p *program) buildSeparately(ctx context.Context, m *Mutant) (*program, error) {
+	dir, err := os.MkdirTemp(p.dir, "separate")
 	if err != nil {
 		return nil, err
 	}
-	own := &program{module: p.module, dir: dir}
-	_, err = own.compile(ctx, m.files)
-	return own, err
+	separate := &program{module: p.module, dir: dir}
+	return separate, separate.compile(ctx, m.files)
 }
 
-// compile builds the worker with other texts for some files. It returns the messages of the compiler.
-func (p *program) compile(ctx context.Context, files map[string]string) (messages string, err error) {
+// compile writes an overlay with the given file contents, keyed by path, and builds the worker.
+func (p *program) compile(ctx context.Context, files map[string]string) error {
 	replace := map[string]string{}
 	for name, text := range files {
-		to := filepath.Join(p.dir, strings.ReplaceAll(name, "/", "-"))
-		replace[filepath.Join(p.root, name)] = to
-		if err := os.WriteFile(to, []byte(text), 0o600); err != nil {
-			return "", err
+		replace[filepath.Join(p.root, name)] = p.path(name)
+		if err := os.WriteFile(p.path(name), []byte(text), 0o600); err != nil {
+			return err
 		}
 	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
+
+	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // strings always marshal
+	if err := os.WriteFile(p.overlay(), overlay, 0o600); err != nil {
+		return err
 	}
-	if err := os.WriteFile(p.overlay(), text, 0o600); err != nil {
-		return "", err
-	}
-	c := p.command(ctx, 0, "go", "build", "-buildvcs=false", "-gcflags=ticketing/...=-e",
-		"-overlay", p.overlay(), "-o", p.worker(), "./"+Dir+"/worker")
-	c.Env = append(c.Env, "CGO_ENABLED=0") // a program that is linked as a whole starts faster
-	out, err := c.CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("go build: %w: %s", err, out)
-	}
-	return string(out), err
+	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/worker")
 }
 
-func (p *program) overlay() string { return filepath.Join(p.dir, "overlay.json") }
-func (p *program) worker() string  { return filepath.Join(p.dir, "worker") }
+// A buildError is a failure of the go command.
+type buildError struct {
+	err    error
+	output string
+}
 
-// command is a command in the root of the module, with a bug selected.
-func (p *program) command(ctx context.Context, bug int, name string, args ...string) *exec.Cmd {
+// Error returns the exit status and the compiler's messages.
+func (e buildError) Error() string { return fmt.Sprintf("go: %v: %s", e.err, e.output) }
+
+// goBuild runs a go subcommand with the overlay. All builds use the same flags so that they share compiled packages.
+// The compiler flag -e reports all errors instead of the first ten.
+func (p *program) goBuild(ctx context.Context, subcommand string, args ...string) error {
+	c := p.command(ctx, noMutant, "go", subcommand, "-buildvcs=false", "-gcflags=ticketing/...=-e",
+		"-overlay", p.overlay())
+	c.Args = append(c.Args, args...)
+	if out, err := c.CombinedOutput(); err != nil {
+		return buildError{err: err, output: string(out)}
+	}
+	return nil
+}
+
+// path maps a slash-separated name to a file in the build directory.
+func (p *program) path(name string) string {
+	return filepath.Join(p.dir, strings.ReplaceAll(name, "/", "-"))
+}
+
+func (p *program) overlay() string { return p.path("overlay.json") }
+func (p *program) worker() string  { return p.path("worker") }
+
+// command returns a command that runs in the module root with the given mutant enabled.
+func (p *program) command(ctx context.Context, id int, name string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = p.root
-	c.WaitDelay = time.Second // for tests that go on after the go command was stopped
-	c.Env = append(os.Environ(), variable+"="+strconv.Itoa(bug))
+	c.WaitDelay = time.Second // children of a killed process may keep its output open
+	c.Env = append(os.Environ(), selectorEnv+"="+strconv.Itoa(id))
 	return c
 }
 
-// changedFiles are the files with bugs, and a switch for each of their packages.
-func (p *program) changedFiles() map[string]string {
+// mutatedFiles returns the files that contain mutants, and a selector file for each of their packages.
+func (p *program) mutatedFiles() map[string]string {
 	files := map[string]string{}
 	for name, s := range p.files {
-		if slices.ContainsFunc(s.funcs, func(f *function) bool { return len(f.copies) > 0 }) {
-			files[name] = s.render()
-			files[path.Dir(name)+"/planted_bug.go"] = fmt.Sprintf(switchFile, s.pkg)
+		if text := s.render(); text != s.text {
+			files[name] = text
+			files[path.Dir(name)+"/selected_mutant.go"] = fmt.Sprintf(selectorFile, s.pkg)
 		}
 	}
 	return files
 }
 
-// compileError is a message of the compiler about a copy of a function.
-var compileError = regexp.MustCompile(`(?m)\bbug(\d+):\d+: (.*)$`)
+// variantError matches a compiler message about a variant. See the line directives in source.render.
+var variantError = regexp.MustCompile(`(?m)\bmutant(\d+):\d+: (.*)$`)
 
-// drop removes the bugs that the compiler complains about. It reports whether there are any.
-func (p *program) drop(messages string) bool {
-	found := compileError.FindAllStringSubmatch(messages, -1)
-	for _, m := range found {
-		number, _ := strconv.Atoi(m[1])
-		p.invalid[number] = m[2]
+// dropInvalid removes the mutants that the compiler rejected, and reports whether there were any.
+func (p *program) dropInvalid(compilerOutput string) bool {
+	matches := variantError.FindAllStringSubmatch(compilerOutput, -1)
+	for _, match := range matches {
+		id, _ := strconv.Atoi(match[1])
+		p.compileErrors[id] = match[2]
 	}
+
 	for _, s := range p.files {
 		for _, f := range s.funcs {
-			f.copies = slices.DeleteFunc(f.copies, func(c copied) bool { return p.invalid[c.number] != "" })
+			f.variants = slices.DeleteFunc(f.variants, func(v variant) bool { return p.compileErrors[v.id] != "" })
 		}
 	}
-	return len(found) > 0
+	return len(matches) > 0
 }

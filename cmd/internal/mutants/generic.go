@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// operators are the operators that replace an operator.
+// operators maps each binary operator to its replacement.
 var operators = map[token.Token]string{
 	token.LSS: "<=", token.LEQ: "<", token.GTR: ">=", token.GEQ: ">", token.EQL: "!=", token.NEQ: "==",
 	token.ADD: "-", token.SUB: "+", token.MUL: "/", token.QUO: "*", token.REM: "/",
@@ -20,65 +20,77 @@ var operators = map[token.Token]string{
 	token.LAND: "||", token.LOR: "&&",
 }
 
+// opposites maps predeclared identifiers to their replacements.
 var opposites = map[string]string{"true": "false", "false": "true", "min": "max", "max": "min"}
 
-// layer is a package that has generic mutants.
-type layer struct {
-	dir      string
-	prefix   string   // of the names of its functions: * does not match a slash, so it finds only the core
-	excluded []string // files and functions
-	tests    []string // as in Mutant
+// A target is a package for which generic mutants are generated.
+type target struct {
+	dir       string
+	prefix    string   // prepended to function names; "*" matches no slash and therefore selects only the core
+	excluded  []string // names of files and functions that are not mutated
+	skipSweep bool     // the default sweep does not run this package
+	tests     []string // packages whose tests may kill the mutants
 }
 
-// What the excluded files and functions of the core do has no effect on the protocol: text for people, counters, checks
-// of arguments, and the copies and encodings of states for a complete search.
-var layers = []layer{
-	{dir: "client/demux/", excluded: []string{
+// The excluded parts of the core do not affect the protocol. They format text, count coverage probes, validate
+// arguments, or copy and encode states for model checking.
+var targets = []target{
+	{dir: "client/demux/", tests: []string{"./client/demux"}, excluded: []string{
 		"core.go", "probes.go", "dump.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},
-	{dir: "client/", prefix: "client/", tests: []string{"./sim/fullclient", "./client"}},
+	{dir: "client/", prefix: "client/", skipSweep: true, tests: []string{"./sim/fullclient", "./client"}},
 }
 
-// generic makes the generic mutants of the client, of functions whose names match a pattern of path.Match. Some mutants
-// do not compile.
-func generic(m module, pattern string) (all []*Mutant, err error) {
-	known, err := survivors(m)
+// generic returns the generic mutants of the functions whose names match pattern, except for known survivors. Some of
+// the mutants do not compile.
+func (m module) generic(pattern string) (all []*Mutant, err error) {
+	known, err := m.survivors()
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range layers {
-		files, err := filepath.Glob(filepath.Join(m.root, l.dir, "*.go"))
+
+	for _, t := range targets {
+		files, err := filepath.Glob(filepath.Join(m.root, t.dir, "*.go"))
 		if err != nil {
 			return nil, err
 		}
 		for _, file := range files {
 			name := filepath.Base(file)
-			if strings.HasSuffix(name, "_test.go") || slices.Contains(l.excluded, name) {
+			if strings.HasSuffix(name, "_test.go") || slices.Contains(t.excluded, name) {
 				continue
 			}
-			s, err := m.source(l.dir + name)
+			s, err := m.source(t.dir + name)
 			if err != nil {
 				return nil, err
 			}
-			for _, f := range s.funcs {
-				ok, _ := path.Match(pattern, l.prefix+f.name())
-				if ok && f.callable() && !slices.Contains(l.excluded, f.decl.Name.Name) {
-					for _, m := range s.mutate(f) {
-						m.Name, m.tests = l.prefix+m.Name, l.tests
-						all = append(all, m)
-					}
-				}
-			}
+			all = append(all, t.mutate(s, pattern)...)
 		}
 	}
 	return slices.DeleteFunc(all, func(m *Mutant) bool { return slices.Contains(known, m.Name) }), nil
 }
 
-// survivors reads the names of the mutants that no world notices, for good reasons. They are the indented lines of
-// survivors.txt; the line before them has the reason.
-func survivors(m module) (names []string, err error) {
-	text, err := os.ReadFile(filepath.Join(m.root, Dir, "survivors.txt"))
+// mutate returns the mutants of those functions in s whose names match pattern.
+func (t target) mutate(s *source, pattern string) (all []*Mutant) {
+	for _, f := range s.funcs {
+		ok, _ := path.Match(pattern, t.prefix+f.name())
+		if ok && f.callable() && !slices.Contains(t.excluded, f.decl.Name.Name) {
+			all = append(all, s.mutate(f)...)
+		}
+	}
+
+	for _, m := range all {
+		m.Name = t.prefix + m.Name
+		m.skipSweep = t.skipSweep
+		m.tests = t.tests
+	}
+	return all
+}
+
+// survivors returns the names of the generic mutants that are expected to survive. They are the indented lines of
+// survivors.txt, grouped by reason.
+func (m module) survivors() (names []string, err error) {
+	text, err := os.ReadFile(filepath.Join(m.root, packageDir, "survivors.txt"))
 	for line := range strings.Lines(string(text)) {
 		if name, ok := strings.CutPrefix(line, "\t"); ok {
 			names = append(names, strings.TrimSpace(name))
@@ -87,7 +99,7 @@ func survivors(m module) (names []string, err error) {
 	return names, err
 }
 
-// name is the name of the function with the type of its receiver, as in Machine.dial.
+// name returns the function's name, qualified by its receiver type, as in Machine.dial.
 func (f *function) name() string {
 	if f.decl.Recv == nil {
 		return f.decl.Name.Name
@@ -96,11 +108,12 @@ func (f *function) name() string {
 	return strings.TrimPrefix(t, "*") + "." + f.decl.Name.Name
 }
 
+// A mutator collects the generic mutants of one function.
 type mutator struct {
 	source   *source
 	function *function
 	all      []*Mutant
-	seen     map[string]int
+	seen     map[string]int // occurrences of each name, for numbering duplicates
 }
 
 func (s *source) mutate(f *function) []*Mutant {
@@ -111,18 +124,20 @@ func (s *source) mutate(f *function) []*Mutant {
 
 func (m *mutator) text(n ast.Node) string { return m.source.text[offset(n.Pos()):offset(n.End())] }
 
-// replace makes the mutant with another text in the place of a node.
+// replace adds a mutant that has text in place of n.
 func (m *mutator) replace(n ast.Node, text string) {
-	f, all := m.function, m.source.text
-	name := fmt.Sprintf("%s: %s -> %s", f.name(), short(m.text(n)), short(text))
-	if m.seen[name]++; m.seen[name] > 1 {
+	f := m.function
+	name := fmt.Sprintf("%s: %s -> %s", f.name(), abbreviate(m.text(n)), abbreviate(text))
+	m.seen[name]++
+	if m.seen[name] > 1 {
 		name += fmt.Sprintf(" (%d)", m.seen[name])
 	}
-	body := all[f.body:offset(n.Pos())] + text + all[offset(n.End()):f.end]
-	m.all = append(m.all, &Mutant{Name: name, changes: []change{{f, body}}})
+
+	body := m.source.text[f.body:offset(n.Pos())] + text + m.source.text[offset(n.End()):f.end]
+	m.all = append(m.all, &Mutant{Name: name, changes: []change{{function: f, body: body}}})
 }
 
-// negate makes the mutant with the opposite condition, if no other mutant does the same.
+// negate adds a mutant that negates e, unless visit already produces an equivalent one.
 func (m *mutator) negate(e ast.Expr) {
 	switch e := e.(type) {
 	case *ast.BinaryExpr:
@@ -139,24 +154,24 @@ func (m *mutator) negate(e ast.Expr) {
 	m.replace(e, "!("+m.text(e)+")")
 }
 
-// short is a text on one line, without its middle if it is long.
-func short(text string) string {
-	const most = 70
+// abbreviate puts text on one line and elides the middle if it is long.
+func abbreviate(text string) string {
+	const maxLen = 70
 	text = strings.Join(strings.Fields(text), " ")
 	if text == "" {
 		return "nothing"
 	}
-	if len(text) > most {
-		text = text[:most/2] + "..." + text[len(text)-most/2:]
+	if len(text) > maxLen {
+		text = text[:maxLen/2] + "..." + text[len(text)-maxLen/2:]
 	}
 	return text
 }
 
-// visit makes the mutants of one node, and reports whether its children have any.
+// visit adds the mutants of n and reports whether to descend into its children.
 func (m *mutator) visit(n ast.Node) bool {
 	switch n := n.(type) {
 	case ast.Stmt:
-		if counts(n) {
+		if isInstrumentation(n) {
 			return false
 		}
 		m.statement(n)
@@ -183,7 +198,7 @@ func (m *mutator) visit(n ast.Node) bool {
 	return true
 }
 
-// statement removes a statement, or negates its condition.
+// statement adds the mutants that delete s, negate its condition or change its results.
 func (m *mutator) statement(s ast.Stmt) {
 	switch s := s.(type) {
 	case *ast.ExprStmt, *ast.DeferStmt, *ast.BranchStmt, *ast.IncDecStmt:
@@ -211,8 +226,8 @@ func (m *mutator) statement(s ast.Stmt) {
 	}
 }
 
-// counts reports whether a statement does nothing but count, or panic.
-func counts(s ast.Stmt) bool {
+// isInstrumentation reports whether s only hits coverage probes, asserts or panics.
+func isInstrumentation(s ast.Stmt) bool {
 	switch s := s.(type) {
 	case *ast.ExprStmt:
 		call, ok := s.X.(*ast.CallExpr)
@@ -221,11 +236,12 @@ func counts(s ast.Stmt) bool {
 		}
 		name := types.ExprString(call.Fun)
 		name = name[strings.LastIndex(name, ".")+1:]
-		return strings.HasPrefix(name, "count") || strings.HasPrefix(name, "mustBe") || name == "panic"
+		return strings.EqualFold(name, "hit") || strings.HasPrefix(name, "count") ||
+			strings.HasPrefix(name, "mustBe") || name == "panic"
 	case *ast.BlockStmt:
-		return !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !counts(s) })
+		return !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !isInstrumentation(s) })
 	case *ast.IfStmt:
-		return counts(s.Body) && (s.Else == nil || counts(s.Else))
+		return isInstrumentation(s.Body) && (s.Else == nil || isInstrumentation(s.Else))
 	}
 	return false
 }

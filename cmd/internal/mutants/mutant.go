@@ -1,16 +1,17 @@
-// Package mutants plants bugs in this module, and searches for simulated worlds that notice them. It shows what a sweep
-// without findings is worth.
+// Package mutants does mutation testing of this module: it injects bugs, one at a time, and checks that a sweep or go
+// test fails. The result shows how much a clean sweep is worth.
 //
-// There are two kinds of bugs. A patch in this directory breaks one rule of the protocol, one assumption about the
-// service, or one check. A generic mutant is a small change of the client's syntax tree, for example another operator.
+// There are two kinds of mutants. A patch is written by hand and breaks one protocol rule, one assumption about the
+// server, or one checker. A generic mutant is a small generated change to the client's syntax tree, such as a different
+// operator.
 //
-// All bugs are built into one program, with go build -overlay; the sources stay as they are. Each changed function
-// begins with a switch to the copy that has the selected bug. A patch that changes more than bodies of functions gets a
-// program of its own, which takes some seconds.
+// All mutants are compiled into one binary with go build -overlay, so the source tree is never modified. Each mutated
+// function starts with a switch that calls the variant of the selected mutant (mutant schemata: Untch, Offutt and
+// Harrold, 1993). A patch that changes more than function bodies needs a build of its own, which takes a few seconds.
 //
 // # Patches
 //
-// A patch is the output of git diff, from the root of the module. Those of this directory have a header:
+// A patch is the output of git diff, run in the module root, with an optional header:
 //
 //	# A grant for one key completes an acquire of another key.
 //	# rule: match
@@ -18,12 +19,14 @@
 //	# scenario: byzantine
 //	--- a/client/demux/receive.go
 //
-// The first line says what the bug does. These fields can follow:
+// The first line describes the bug. These fields may follow:
 //
-//   - rule: the IDs of what the bug breaks
-//   - like: reports of such bugs in other projects
-//   - scenario: of the sweep that must notice the bug, if it is not the default one
-//   - tests: for a bug in a check, the packages whose tests must fail
+//   - rule: the IDs of the rules that the mutant breaks
+//   - like: reports of similar bugs in other projects
+//   - scenario: the scenario to sweep instead of the default one
+//   - tests: the packages whose tests must kill the mutant; no sweep is run
+//
+// A mutant without a tests field is swept first. If it survives, the tests of the packages that it changes are run.
 package mutants
 
 import (
@@ -35,28 +38,30 @@ import (
 	"strings"
 )
 
-// Dir is the directory of the patches, from the root of the module.
-const Dir = "cmd/internal/mutants"
+// packageDir is the directory of this package, relative to the module root.
+const packageDir = "cmd/internal/mutants"
 
-// Mutant is one planted bug.
+// A Mutant is one injected bug.
 type Mutant struct {
-	Name string
-	Rule string // the IDs of what it breaks; may be empty
+	Name string // patch file name without extension, or a description of a generic mutant's change
+	Rule string // comma-separated IDs of the rules that the mutant breaks; may be empty
 
-	scenario string   // of the sweep; empty: the default
-	tests    []string // packages whose tests must notice the bug. None: a world must
-	changes  []change
-	files    map[string]string // changed files by path, if the changes are more than bodies of functions
+	scenario  string            // scenario to sweep; empty selects the default
+	skipSweep bool              // only tests can kill the mutant
+	tests     []string          // packages to test unless a sweep kills the mutant
+	changes   []change          // mutated function bodies
+	files     map[string]string // mutated files by path; replaces changes if more than function bodies differ
 }
 
-// loadPatches reads the patches in a directory whose names match a pattern of path.Match, in the order of their names.
-func loadPatches(m module, dir, pattern string) ([]*Mutant, error) {
+// loadPatches reads the patches in dir whose names match pattern, sorted by name.
+func (m module) loadPatches(dir, pattern string) ([]*Mutant, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.patch"))
 	if err != nil {
 		return nil, err
 	}
+
 	var all []*Mutant
-	var failed []error
+	var errs []error
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".patch")
 		if ok, _ := path.Match(pattern, name); !ok {
@@ -66,19 +71,20 @@ func loadPatches(m module, dir, pattern string) ([]*Mutant, error) {
 		if err != nil {
 			return nil, err
 		}
-		p, err := parseHeader(name, string(text))
+
+		mutant, err := parseHeader(name, string(text))
 		if err == nil {
-			p.changes, p.files, err = m.patch(string(text))
+			err = m.applyPatch(mutant, string(text))
 		}
 		if err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", name, err))
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		}
-		all = append(all, p)
+		all = append(all, mutant)
 	}
-	return all, errors.Join(failed...)
+	return all, errors.Join(errs...)
 }
 
-// parseHeader reads the lines that begin with # before the diff: a sentence that says what breaks, and then fields.
+// parseHeader parses the comment lines that precede the diff.
 func parseHeader(name, text string) (*Mutant, error) {
 	m := &Mutant{Name: name}
 	for i, line := range strings.Split(text, "\n") {
@@ -87,14 +93,14 @@ func parseHeader(name, text string) (*Mutant, error) {
 		switch {
 		case !ok:
 			return m, nil
-		case i == 0: // the sentence
+		case i == 0, field == "like": // documentation only
 		case field == "rule":
 			m.Rule = value
 		case field == "scenario":
 			m.scenario = value
 		case field == "tests":
 			m.tests = strings.Fields(value)
-		case field == "like": // reports of such a bug in other clients
+			m.skipSweep = true
 		default:
 			return nil, fmt.Errorf("line %d: unknown field %q", i+1, field)
 		}

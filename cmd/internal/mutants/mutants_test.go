@@ -12,21 +12,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Every patch applies to the sources and compiles, and every rule of the protocol is broken by one.
+// Every patch applies and compiles, and every protocol rule has a patch that breaks it.
 func TestPatches(t *testing.T) {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
-	all, err := loadPatches(m, filepath.Join(m.root, Dir, "patches"), "*")
+	all, err := m.loadPatches(filepath.Join(m.root, packageDir, "patches"), "*")
 	require.NoError(t, err)
 	p, err := m.build(t.Context(), t.TempDir(), all)
 	require.NoError(t, err)
-	for number, why := range p.invalid {
-		t.Errorf("%s does not compile: %s", all[number-1].Name, why)
+	for id, message := range p.compileErrors {
+		t.Errorf("%s does not compile: %s", all[id-1].Name, message)
 	}
 
 	broken := map[string]bool{}
 	for _, m := range all {
-		require.Nil(t, m.files, "%s changes more than bodies of functions", m.Name)
+		require.Nil(t, m.files, "%s changes more than function bodies", m.Name)
 		for _, rule := range strings.Split(m.Rule, ", ") {
 			broken[rule] = true
 		}
@@ -38,10 +38,10 @@ func TestPatches(t *testing.T) {
 
 const sample = `package p
 
-const most = 3
+const limit = 3
 
 func (m *M) less(a, b int, more ...string) bool {
-	m.count(1)
+	m.probes.Hit(1)
 	if a < b {
 		m.n = a
 	}
@@ -72,16 +72,16 @@ func TestGeneric(t *testing.T) {
 	}, names)
 }
 
-// A star stands for functions of the core alone: worlds must notice their mutants, and tests those of the others.
+// The pattern "*" selects only the core, whose mutants are swept. Mutants of package client are left to tests.
 func TestGenericPattern(t *testing.T) {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
 	for _, pattern := range []string{"*", "client/*"} {
-		all, err := generic(m, pattern)
+		all, err := m.generic(pattern)
 		require.NoError(t, err)
 		require.Greater(t, len(all), 400)
 		for _, mutant := range all {
-			require.Equal(t, pattern != "*", mutant.tests != nil, mutant.Name)
+			require.Equal(t, pattern != "*", mutant.skipSweep, mutant.Name)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestCompare(t *testing.T) {
 	require.Len(t, all, 1)
 	require.Contains(t, all[0].body, "if a > b {")
 	for old, text := range map[string]string{
-		"most = 3":     "most = 4",
+		"limit = 3":    "limit = 4",
 		"(int) {}":     "(int) { panic(1) }",
 		"func unnamed": "func other() {}\nfunc unnamed",
 	} {
@@ -105,21 +105,24 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// A function calls its copy with the selected bug.
+// A mutated function forwards to the variant of the selected mutant.
 func TestRender(t *testing.T) {
 	s := parseSample(t)
-	s.funcs[0].copies = []copied{{7, "\n\treturn false\n}"}}
+	s.funcs[0].variants = []variant{{id: 7, body: "\n\treturn false\n}"}}
 	text := s.render()
 	_, err := parser.ParseFile(token.NewFileSet(), "p.go", text, 0)
 	require.NoError(t, err)
-	require.Contains(t, text, "case 7: return m.less_bug7(a, b, more...)\n")
-	require.Contains(t, text, "//line bug7:1\nfunc (m *M) less_bug7(a, b int, more ...string) bool {\n\treturn false\n")
+	require.Contains(t, text, "case 7: return m.less_mutant7(a, b, more...)\n")
+	require.Contains(t, text,
+		"//line mutant7:1\nfunc (m *M) less_mutant7(a, b int, more ...string) bool {\n\treturn false\n")
 }
 
 func TestHeader(t *testing.T) {
 	m, err := parseHeader("a", "# One: a sentence.\n# rule: match, busy\n# scenario: calm\n# tests: ./a ./b\n--- a/f\n")
 	require.NoError(t, err)
-	require.Equal(t, &Mutant{Name: "a", Rule: "match, busy", scenario: "calm", tests: []string{"./a", "./b"}}, m)
+	want := &Mutant{Name: "a", Rule: "match, busy", scenario: "calm", skipSweep: true, tests: []string{"./a", "./b"}}
+	require.Equal(t, want, m)
+
 	m, err = parseHeader("a", "diff --git a/f b/f\n--- a/f\n")
 	require.NoError(t, err)
 	require.Equal(t, &Mutant{Name: "a"}, m)

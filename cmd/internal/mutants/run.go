@@ -3,6 +3,7 @@ package mutants
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -10,45 +11,68 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"sync"
+
+	"golang.org/x/exp/stats"
 )
 
-// Options say which bugs are planted, and how long each is searched.
+// Options select the mutants and bound the effort spent on each. All numbers must be positive.
 type Options struct {
-	Dir     string // of the patches; empty: those of this package
-	Only    string // a valid pattern of path.Match for the names of patches; with Generic for those of functions
-	Generic bool   // generic mutants instead of patches
-	Ranges  int    // disjoint ranges of seeds in which each bug is searched
-	Seeds   int    // at most, in one range
-	Jobs    int    // bugs at a time
+	Dir     string // directory of patches; empty selects the built-in ones
+	Only    string // path.Match pattern for patch names or, with Generic, function names
+	Generic bool   // run generic mutants instead of patches
+	Ranges  int    // number of disjoint seed ranges to sweep for each mutant
+	Seeds   int    // maximum number of seeds per range
+	Jobs    int    // number of mutants to run in parallel
 }
 
-// Result is what became of one bug.
+// An Outcome says whether a mutant was killed, and by what.
+type Outcome int
+
+// The outcomes, ordered by how much attention they need.
+const (
+	NotRun        Outcome = iota // see Result.Err
+	Survived                     // neither a sweep nor a test failed
+	KilledBySweep                // a seed failed in every range
+	KilledByTest                 // go test failed
+)
+
+// A Result is the outcome of one mutant and the effort that it took.
 type Result struct {
 	*Mutant
-	Detection           // the median over the ranges, by the number of worlds
-	Worst     Detection // the range that took most worlds
-	Killed    bool      // in every range
-	Err       error     // the bug could not be tried
+	Outcome Outcome
+	Err     error // why the outcome is NotRun
+
+	Kill Kill   // with KilledBySweep, the failure in the first range
+	Test string // with KilledByTest, the package and, unless the test binary crashed, the test that failed
+
+	Seeds Cost // seeds swept per range
+	CPU   Cost // CPU seconds per range
 }
 
-// Detection is a world that notices a bug, or a search that ended without one.
-type Detection struct {
-	Seeds    int // that were run
-	CPU      time.Duration
-	Property string // that was violated, or the test that failed
-	Names    string // the rule that the page of this world names, or -
-	Scenario string
-	Seed     uint64
+// A Cost summarizes one measurement over the seed ranges. It is zero if no sweep was run.
+type Cost struct{ Median, Max float64 }
+
+func costOf(values []float64) Cost {
+	return Cost{Median: stats.Median(values), Max: slices.Max(values)}
 }
 
-// rangeStride is the distance between the first seeds of two ranges.
+// A Kill is the first failing simulation in a seed range. The worker prints it as JSON.
+type Kill struct {
+	Property string // ID of the violated property, or "crash" if the worker crashed
+	Scenario string // empty after a crash
+	Seed     uint64 // zero after a crash
+	Seeds    int    // number of seeds run, including the failing one; after a crash, the size of the range
+}
+
+// rangeStride is the distance between the first seeds of consecutive ranges.
 const rangeStride = 1 << 40
 
-// Run plants bugs, searches for each, and reports the results in the order of the bugs. total is the number of bugs;
-// generic mutants that do not compile are not reported.
+// Run tries to kill each selected mutant and passes its result to report, together with the total number of results to
+// expect. The calls to report are serialized, in no particular order. Generic mutants that do not compile are skipped.
+//
+// Run needs git, the go command, and a working directory inside this module. It returns an error if a patch does not
+// apply, the module does not build, or ctx ends. A surviving mutant is not an error.
 func Run(ctx context.Context, o Options, report func(r Result, total int)) error {
 	m, err := openModule(ctx)
 	if err != nil {
@@ -56,13 +80,14 @@ func Run(ctx context.Context, o Options, report func(r Result, total int)) error
 	}
 	var all []*Mutant
 	if o.Generic {
-		all, err = generic(m, o.Only)
+		all, err = m.generic(o.Only)
 	} else {
-		all, err = loadPatches(m, cmp.Or(o.Dir, filepath.Join(m.root, Dir, "patches")), o.Only)
+		all, err = m.loadPatches(cmp.Or(o.Dir, filepath.Join(m.root, packageDir, "patches")), o.Only)
 	}
 	if err != nil || len(all) == 0 {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
@@ -72,137 +97,168 @@ func Run(ctx context.Context, o Options, report func(r Result, total int)) error
 	if err != nil {
 		return err
 	}
-	results := make([]chan Result, len(all))
-	running := make(chan bool, o.Jobs)
-	for i := range all {
-		results[i] = make(chan Result, 1)
-	}
-	go func() {
-		for i, mutant := range all {
-			running <- true
-			go func() {
-				results[i] <- p.try(ctx, i+1, mutant, o)
-				<-running
-			}()
-		}
-	}()
-	for i := range all {
-		r := <-results[i]
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if !o.Generic || p.invalid[i+1] == "" {
-			report(r, len(all))
+
+	ids := make(chan int, len(all))
+	for id := 1; id <= len(all); id++ {
+		if !o.Generic || p.compileErrors[id] == "" {
+			ids <- id
 		}
 	}
+	close(ids)
+	total := len(ids)
+
+	var reporting sync.Mutex
+	var jobs sync.WaitGroup
+	for range min(o.Jobs, total) {
+		jobs.Go(func() {
+			for id := range ids {
+				r := Result{Mutant: all[id-1]}
+				r.Err = p.try(ctx, id, &r, o)
+				if ctx.Err() != nil {
+					return
+				}
+
+				reporting.Lock()
+				report(r, total)
+				reporting.Unlock()
+			}
+		})
+	}
+	jobs.Wait()
+	return ctx.Err()
+}
+
+// try fills in the result of one mutant. A failure counts as a kill only if it disappears without the mutant.
+func (p *program) try(ctx context.Context, id int, r *Result, o Options) (err error) {
+	if message := p.compileErrors[id]; message != "" {
+		return errors.New(message)
+	}
+	mutated := p
+	if r.files != nil {
+		if mutated, err = p.buildSeparately(ctx, r.Mutant); err != nil {
+			return err
+		}
+		defer os.RemoveAll(mutated.dir)
+	}
+
+	var seeds, cpu []float64
+	for i := 0; !r.skipSweep; i++ {
+		if i == o.Ranges {
+			r.Outcome = KilledBySweep
+			return nil
+		}
+		kill, seconds, err := mutated.sweep(ctx, id, uint64(i)*rangeStride, o.Seeds, r.scenario)
+		if err != nil {
+			return err
+		}
+
+		seeds = append(seeds, float64(kill.Seeds))
+		cpu = append(cpu, seconds)
+		r.Seeds = costOf(seeds)
+		r.CPU = costOf(cpu)
+		if kill.Property == "" {
+			break
+		}
+		if err := p.checkSeedPasses(ctx, kill); err != nil {
+			return err
+		}
+		r.Kill = cmp.Or(r.Kill, kill)
+	}
+
+	for _, pkg := range r.tests {
+		// A mutant may need a particular goroutine schedule, so the tests get several attempts.
+		test, failed, err := mutated.test(ctx, id, pkg, "-test.count=5")
+		if err != nil {
+			return err
+		}
+		if !failed {
+			continue
+		}
+		if err := p.checkTestPasses(ctx, pkg, test); err != nil {
+			return err
+		}
+		r.Outcome = KilledByTest
+		r.Test = pkg + " " + cmp.Or(test, "crashed")
+		return nil
+	}
+
+	r.Outcome = Survived
 	return nil
 }
 
-// try searches for one bug in all ranges.
-func (p *program) try(ctx context.Context, bug int, m *Mutant, o Options) Result {
-	r := Result{Mutant: m}
-	if why := p.invalid[bug]; why != "" {
-		r.Err = errors.New(why)
-		return r
+// checkSeedPasses returns an error if the simulation of k also fails without a mutant.
+func (p *program) checkSeedPasses(ctx context.Context, k Kill) error {
+	control, _, err := p.sweep(ctx, noMutant, k.Seed, 1, k.Scenario)
+	if control.Property != "" {
+		return fmt.Errorf("seed %d of %s violates %s without the mutant", k.Seed, k.Scenario, control.Property)
 	}
-	planted := p
-	if m.files != nil {
-		if planted, r.Err = p.alone(ctx, m); r.Err != nil {
-			return r
-		}
-		defer os.RemoveAll(planted.dir)
-	}
-	if m.tests != nil {
-		r.Detection, r.Killed, r.Err = planted.test(ctx, bug, m.tests)
-		return r
-	}
-	var all []Detection
-	for k := range o.Ranges {
-		d, found, err := planted.search(ctx, bug, uint64(k)*rangeStride, o.Seeds, m.scenario)
-		if err != nil || !found {
-			r.Detection, r.Err = d, err
-			return r
-		}
-		// The same world must pass without the bug.
-		other, found, err := p.search(ctx, 0, d.Seed, 1, d.Scenario)
-		if found {
-			err = fmt.Errorf("seed %d of %s violates %s without the bug", d.Seed, d.Scenario, other.Property)
-		}
-		if err != nil {
-			r.Err = err
-			return r
-		}
-		all = append(all, d)
-	}
-	slices.SortFunc(all, func(a, b Detection) int { return cmp.Compare(a.Seeds, b.Seeds) })
-	r.Detection, r.Worst, r.Killed = all[len(all)/2], all[len(all)-1], true
-	return r
+	return err
 }
 
-// search runs the worker with a bug. A worker that crashes notices the bug, too.
-func (p *program) search(ctx context.Context, bug int, seed uint64, worlds int, scenario string) (
-	d Detection, found bool, err error) {
-	c := p.command(ctx, bug, p.worker(), strconv.FormatUint(seed, 10), strconv.Itoa(worlds), scenario)
+// checkTestPasses returns an error if a test also fails without a mutant. An empty name stands for all tests of pkg.
+func (p *program) checkTestPasses(ctx context.Context, pkg, test string) error {
+	filter := "-test.run=^" + cmp.Or(test, ".*") + "$"
+	return p.once(pkg+filter, func() error {
+		_, failed, err := p.test(ctx, noMutant, pkg, filter)
+		if failed {
+			return fmt.Errorf("go test %s %s fails without the mutant", pkg, filter)
+		}
+		return err
+	})
+}
+
+// sweep runs the worker on count seeds, starting at first. If all of them pass, kill.Property is empty.
+func (p *program) sweep(ctx context.Context, id int, first uint64, count int, scenario string) (
+	kill Kill, cpuSeconds float64, err error) {
+	c := p.command(ctx, id, p.worker(), "-first", fmt.Sprint(first), "-count", fmt.Sprint(count), "-scenario", scenario)
 	c.Env = append(c.Env, "GOMAXPROCS=1")
 	out, err := c.Output()
-	if s := c.ProcessState; s != nil {
-		d.Seeds, d.CPU = worlds, s.UserTime()+s.SystemTime()
+	if c.ProcessState == nil {
+		return kill, 0, err
 	}
-	var exit *exec.ExitError
+
+	kill.Seeds = count
+	exit, failed := errors.AsType[*exec.ExitError](err)
 	switch {
-	case errors.As(err, &exit) && exit.ExitCode() != 1 && ctx.Err() == nil:
-		d.Property = "crash"
-	case exit != nil:
-		return d, false, fmt.Errorf("%w: %s", err, exit.Stderr)
-	case err != nil:
-		return d, false, err
-	case len(out) == 0:
-		return d, false, nil
-	default:
-		_, err = fmt.Sscan(string(out), &d.Seeds, &d.Seed, &d.Scenario, &d.Property, &d.Names)
+	case failed && exit.ExitCode() == 1:
+		err = fmt.Errorf("worker: %s", exit.Stderr)
+	case failed:
+		kill.Property = "crash"
+		err = nil
+	case len(out) > 0:
+		err = json.Unmarshal(out, &kill)
 	}
-	return d, true, err
+	return kill, (c.ProcessState.UserTime() + c.ProcessState.SystemTime()).Seconds(), err
 }
 
-// failedTest is a line of go test that names a test that failed, or says that the program crashed.
-var failedTest = regexp.MustCompile(`(?m)^(?:--- FAIL|panic|fatal error): (\S+)`)
+// testFailure matches the line with which a test binary reports a failed test or a crash.
+var testFailure = regexp.MustCompile(`(?m)^(?:--- FAIL: (\S+)|panic: |fatal error: )`)
 
-// test runs the tests of some packages with a bug, until one fails.
-func (p *program) test(ctx context.Context, bug int, packages []string) (d Detection, found bool, err error) {
-	for _, name := range packages {
-		file, err := p.buildTests(ctx, name)
-		if err != nil {
-			return d, false, err
-		}
-		// Goroutines run in another order each time, and a bug can need a certain one.
-		c := p.command(ctx, bug, file, "-test.timeout=5m", "-test.count=5", "-test.failfast")
-		c.Dir = filepath.Join(p.root, name)
-		out, err := c.CombinedOutput()
-		if s := c.ProcessState; s != nil {
-			d.CPU += s.UserTime() + s.SystemTime()
-		}
-		if test := failedTest.FindSubmatch(out); err != nil && test != nil {
-			d.Property = string(test[1])
-			return d, true, nil
-		} else if err != nil {
-			return d, false, fmt.Errorf("tests of %s: %w: %s", name, err, out)
-		}
-	}
-	return d, false, nil
-}
-
-// buildTests builds the tests of a package, once for all bugs.
-func (p *program) buildTests(ctx context.Context, name string) (file string, err error) {
-	p.building.Lock()
-	defer p.building.Unlock()
-	file = filepath.Join(p.dir, strings.ReplaceAll(name, "/", "-")+".test")
-	if _, err := os.Stat(file); err == nil {
-		return file, nil
-	}
-	args := []string{"test", "-c", "-vet=off", "-overlay", p.overlay(), "-o", file, name}
-	out, err := p.command(ctx, 0, "go", args...).CombinedOutput()
+// test runs the tests of pkg until one fails, and returns its name. The name is empty if the test binary crashed.
+func (p *program) test(ctx context.Context, id int, pkg, flag string) (name string, failed bool, err error) {
+	binary := p.path(pkg + ".test")
+	err = p.once(binary, func() error { return p.goBuild(ctx, "test", "-c", "-vet=off", "-o", binary, pkg) })
 	if err != nil {
-		err = fmt.Errorf("go test -c %s: %w: %s", name, err, out)
+		return "", false, err
 	}
-	return file, err
+	if _, err := os.Stat(binary); err != nil {
+		return "", false, nil // the package has no tests
+	}
+
+	c := p.command(ctx, id, binary, "-test.timeout=5m", "-test.failfast", flag)
+	c.Dir = filepath.Join(p.root, pkg)
+	out, err := c.CombinedOutput()
+	if err == nil {
+		return "", false, nil
+	}
+	if match := testFailure.FindSubmatch(out); match != nil {
+		return string(match[1]), true, nil
+	}
+	return "", false, fmt.Errorf("go test %s: %w: %s", pkg, err, out)
+}
+
+// once calls f the first time that it sees key, and returns the result of that call from then on.
+func (p *program) once(key string, f func() error) error {
+	call, _ := p.calls.LoadOrStore(key, sync.OnceValue(f))
+	return call.(func() error)()
 }

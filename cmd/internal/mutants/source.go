@@ -9,56 +9,58 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"testing/fstest"
 )
 
-// module is the sources of this module. Files are parsed once.
+// A module is the source tree of this module, with a cache of parsed files.
 type module struct {
 	root  string
-	files map[string]*source // by path from the root
+	files map[string]*source // keyed by source.path
 }
 
-// source is a file, and the bodies of its functions that mutants have instead.
+// A source is a parsed Go file.
 type source struct {
-	path  string // from the root of the module
+	path  string // slash-separated, relative to the module root
 	text  string
 	pkg   string
 	funcs []*function
 }
 
-// function is a function with a body. The fields are offsets in the text of the file.
+// A function is a function declaration with a body. Offsets count bytes in the file's text.
 type function struct {
-	decl    *ast.FuncDecl
-	start   int // of the keyword func
-	nameEnd int
-	body    int // after the opening brace
-	end     int // after the closing brace
-	copies  []copied
+	decl     *ast.FuncDecl
+	start    int // offset of the func keyword
+	nameEnd  int // offset just past the name
+	body     int // offset just past the opening brace
+	end      int // offset just past the closing brace
+	variants []variant
 }
 
-// change is another body of a function, without the opening brace.
+// A change replaces the body of a function. The new body omits the opening brace.
 type change struct {
 	function *function
 	body     string
 }
 
-// copied is a change that is built in, with the number that selects it.
-type copied struct {
-	number int
-	body   string
+// A variant is a mutated function body, with the ID of the mutant that enables it.
+type variant struct {
+	id   int
+	body string
 }
 
-// openModule finds the module from the working directory.
+// openModule finds the module that contains the working directory.
 func openModule(ctx context.Context) (module, error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	name, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	if err != nil || name != "ticketing" {
-		return module{}, errors.New("the working directory is not in the sources of module ticketing")
+		return module{}, errors.New("the working directory is not inside module ticketing")
 	}
-	return module{root, map[string]*source{}}, nil
+	return module{root: root, files: map[string]*source{}}, nil
 }
 
 func (m module) source(path string) (*source, error) {
@@ -78,21 +80,27 @@ func parse(path, text string) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &source{path: path, text: text, pkg: file.Name.Name}
 	for _, d := range file.Decls {
 		if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
-			s.funcs = append(s.funcs, &function{decl: d, start: offset(d.Type.Func), nameEnd: offset(d.Name.End()),
-				body: offset(d.Body.Lbrace) + 1, end: offset(d.End())})
+			s.funcs = append(s.funcs, &function{
+				decl:    d,
+				start:   offset(d.Type.Func),
+				nameEnd: offset(d.Name.End()),
+				body:    offset(d.Body.Lbrace) + 1,
+				end:     offset(d.End()),
+			})
 		}
 	}
 	return s, nil
 }
 
-// offset is the offset of a position in the text of its file. The file is the only one of its set, which begins at 1.
+// offset converts a position to a byte offset. Each file has its own FileSet, whose positions start at 1.
 func offset(p token.Pos) int { return int(p) - 1 }
 
-// outside is the text of the file without the bodies of its functions.
-func (s *source) outside() string {
+// skeleton returns the text of the file without function bodies.
+func (s *source) skeleton() string {
 	var b strings.Builder
 	last := 0
 	for _, f := range s.funcs {
@@ -102,61 +110,70 @@ func (s *source) outside() string {
 	return b.String() + s.text[last:]
 }
 
-var patched = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
+// patchedFile matches the line of a diff that names a changed file.
+var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 
-// patch returns the functions that a patch changes, or whole files if it changes more than bodies. git applies it to
-// copies of the files. Their lines may have moved since the patch was made, and lines near a change may differ.
-func (m module) patch(text string) (all []change, files map[string]string, err error) {
+// applyPatch applies a patch to temporary copies of the files that it names, and stores the result in mutant. The patch
+// still applies if lines have moved, or if all but the nearest line of context have changed.
+func (m module) applyPatch(mutant *Mutant, patch string) error {
+	originals := fstest.MapFS{}
+	for _, match := range patchedFile.FindAllStringSubmatch(patch, -1) {
+		s, err := m.source(match[1])
+		if err != nil {
+			return err
+		}
+		originals[s.path] = &fstest.MapFile{Data: []byte(s.text)}
+
+		if pkg := "./" + path.Dir(s.path); !mutant.skipSweep && !slices.Contains(mutant.tests, pkg) {
+			mutant.tests = append(mutant.tests, pkg)
+		}
+	}
+
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer os.RemoveAll(dir)
-	names := patched.FindAllStringSubmatch(text, -1)
-	for _, name := range names {
-		s, err := m.source(name[1])
-		if err != nil {
-			return nil, nil, err
-		}
-		to := filepath.Join(dir, s.path)
-		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
-			return nil, nil, err
-		}
-		if err := os.WriteFile(to, []byte(s.text), 0o600); err != nil {
-			return nil, nil, err
-		}
+	if err := os.CopyFS(dir, originals); err != nil {
+		return err
 	}
+
 	git := exec.Command("git", "apply", "-C1", "--ignore-whitespace", "-")
-	git.Stdin = strings.NewReader(text)
+	git.Stdin = strings.NewReader(patch)
 	git.Dir = dir
-	git.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // no repository, whatever is above
+	git.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // ignore any enclosing repository
 	if out, err := git.CombinedOutput(); err != nil {
-		return nil, nil, fmt.Errorf("git apply: %w: %s", err, out)
+		return fmt.Errorf("git apply: %w: %s", err, out)
 	}
-	files = map[string]string{}
-	bodies := true
-	for _, name := range names {
-		changed, err := os.ReadFile(filepath.Join(dir, name[1]))
+
+	files := map[string]string{}
+	onlyBodies := true
+	for name := range originals {
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		files[name[1]] = string(changed)
-		here, ok := m.files[name[1]].compare(string(changed))
-		all, bodies = append(all, here...), bodies && ok
+		files[name] = string(text)
+
+		changes, ok := m.files[name].compare(files[name])
+		mutant.changes = append(mutant.changes, changes...)
+		onlyBodies = onlyBodies && ok
 	}
-	if !bodies {
-		return nil, files, nil
+	if !onlyBodies {
+		mutant.changes = nil
+		mutant.files = files
 	}
-	return all, nil, nil
+	return nil
 }
 
-// compare returns the functions whose bodies differ in another version of the file. It reports false if there are other
-// differences, or if a function cannot be replaced.
+// compare returns the function bodies that differ in another version of the file. It reports false if anything else
+// differs, or if a changed function is not callable.
 func (s *source) compare(changed string) (all []change, ok bool) {
 	other, err := parse(s.path, changed)
-	if err != nil || s.outside() != other.outside() {
+	if err != nil || s.skeleton() != other.skeleton() {
 		return nil, false
 	}
+
 	for i, f := range s.funcs {
 		o := other.funcs[i]
 		body := changed[o.body:o.end]
@@ -166,43 +183,45 @@ func (s *source) compare(changed string) (all []change, ok bool) {
 		if !f.callable() {
 			return nil, false
 		}
-		all = append(all, change{f, body})
+		all = append(all, change{function: f, body: body})
 	}
 	return all, true
 }
 
-// switchFile declares the number of the selected bug, in each package that has bugs.
-const switchFile = `package %s
+// selectorFile is added to every mutated package. It reads the ID of the enabled mutant.
+const selectorFile = `package %s
 
 import (
 	"os"
 	"strconv"
 )
 
-var plantedBug, _ = strconv.Atoi(os.Getenv("` + variable + `"))
+var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selectorEnv + `"))
 `
 
-// render returns the file with a copy of its functions for each bug. In messages a copy is a file of its own, bugN.
+// render returns the text of the file with one extra function per variant, and the switches that call them. Line
+// directives make the compiler report errors in the variants of mutant N under the file name "mutantN".
 func (s *source) render() string {
-	var b, copies strings.Builder
+	var b, variants strings.Builder
 	last := 0
 	for _, f := range s.funcs {
-		if len(f.copies) == 0 {
+		if len(f.variants) == 0 {
 			continue
 		}
-		b.WriteString(s.text[last:f.body] + "\nswitch plantedBug {\n")
+
+		b.WriteString(s.text[last:f.body] + "\nswitch selectedMutant {\n")
 		last = f.body
-		for _, c := range f.copies {
-			fmt.Fprintf(&b, "case %d: %s\n", c.number, f.call(c.number))
-			fmt.Fprintf(&copies, "\n//line bug%d:1\n%s_bug%d%s%s\n",
-				c.number, s.text[f.start:f.nameEnd], c.number, s.text[f.nameEnd:f.body], c.body)
+		for _, v := range f.variants {
+			fmt.Fprintf(&b, "case %d: %s\n", v.id, f.call(v.id))
+			fmt.Fprintf(&variants, "\n//line mutant%d:1\n%s_mutant%d%s%s\n",
+				v.id, s.text[f.start:f.nameEnd], v.id, s.text[f.nameEnd:f.body], v.body)
 		}
 		b.WriteString("}\n")
 	}
-	return b.String() + s.text[last:] + copies.String()
+	return b.String() + s.text[last:] + variants.String()
 }
 
-// callable reports whether the receiver and all parameters have names, so that the function can call a copy.
+// callable reports whether f can forward a call to a variant, which requires a named receiver and named parameters.
 func (f *function) callable() bool {
 	for _, list := range []*ast.FieldList{f.decl.Recv, f.decl.Type.Params} {
 		if n := names(list); len(n) != list.NumFields() || slices.Contains(n, "_") {
@@ -212,12 +231,13 @@ func (f *function) callable() bool {
 	return true
 }
 
-// call is a statement that does what a copy of the function does.
-func (f *function) call(number int) string {
-	name := fmt.Sprintf("%s_bug%d", f.decl.Name.Name, number)
+// call returns a statement that forwards the current call to a variant.
+func (f *function) call(id int) string {
+	name := fmt.Sprintf("%s_mutant%d", f.decl.Name.Name, id)
 	if f.decl.Recv != nil {
 		name = names(f.decl.Recv)[0] + "." + name
 	}
+
 	call := name + "(" + strings.Join(names(f.decl.Type.Params), ", ") + ")"
 	if f.decl.Type.Results == nil {
 		return call + "; return"
@@ -225,11 +245,12 @@ func (f *function) call(number int) string {
 	return "return " + call
 }
 
-// names are the names in a list of parameters, as arguments of a call.
+// names returns the names in a parameter list, spelled as call arguments.
 func names(list *ast.FieldList) (all []string) {
 	if list == nil {
 		return nil
 	}
+
 	for _, field := range list.List {
 		dots := ""
 		if _, ok := field.Type.(*ast.Ellipsis); ok {

@@ -1,44 +1,45 @@
-// Command worker searches for a world that fails. Package mutants builds it with planted bugs and starts it.
+// Command worker sweeps a range of seeds until one fails. Package mutants compiles it with mutants and runs it.
 //
-//	worker SEED WORLDS [SCENARIO]
-//
-// It does what a sweep of the scenario does with the seeds from SEED on. Without SCENARIO, that is the default sweep.
-// It prints the number of worlds up to the first that fails, its seed, its scenario, the violated property, and the
-// rule that its page names, or -. If all worlds pass it prints nothing.
+// It prints the first failure as a JSON [mutants.Kill], or nothing if all seeds pass, and exits with status 0. Status 1
+// means that it could not run the sweep. Any other status is a crash.
 package main
 
 import (
-	"cmp"
-	"fmt"
+	"encoding/json"
+	"flag"
+	"log"
 	"os"
-	"strconv"
 	"time"
 
+	"ticketing/cmd/internal/mutants"
 	"ticketing/sim"
 	"ticketing/sim/sweep"
 )
 
 func main() {
-	args := append(os.Args[1:], "", "", "")
-	seed, err := strconv.ParseUint(args[0], 10, 64)
-	worlds, err2 := strconv.ParseUint(args[1], 10, 64)
-	if err != nil || err2 != nil {
-		fmt.Fprintf(os.Stderr, "worker: want SEED WORLDS [SCENARIO], not %q\n", os.Args[1:])
-		os.Exit(1) // a crash has another status
-	}
-	sweep.StepCPU = 3 * time.Second // a client that does not return costs no more
-	first, second := sweep.NewSession(sim.NewRunner), sweep.NewSession(sim.NewRunner)
-	for n := range worlds {
-		r, err := first.Run(seed+n, sim.Config{Scenario: args[2], FastHistory: true})
+	first := flag.Uint64("first", 0, "first seed")
+	count := flag.Int("count", 1, "number of seeds")
+	scenario := flag.String("scenario", "", "scenario to sweep (default mix)")
+	flag.Parse()
+
+	sweep.StepCPU = 3 * time.Second // bounds the cost of a mutant that hangs
+	session := sweep.NewSession(sim.NewRunner)
+	rerun := sweep.NewSession(sim.NewRunner)
+	for i := range *count {
+		seed := *first + uint64(i)
+		r, err := session.Run(seed, sim.Config{Scenario: *scenario, FastHistory: true})
 		if err != nil {
-			fmt.Fprintln(os.Stderr, "worker:", err)
-			os.Exit(1)
+			log.Fatal(err)
 		}
-		if sweep.RunsTwice(seed + n) {
-			r = second.CheckDeterminism(r)
+		if sweep.RunsTwice(seed) {
+			r = rerun.CheckDeterminism(r)
 		}
+
 		if sweep.Fails(&r) {
-			fmt.Println(n+1, r.Seed, cmp.Or(r.Scenario, sim.Mix), r.Property, cmp.Or(first.BrokenRule(&r), "-"))
+			kill := mutants.Kill{Property: r.Property, Scenario: r.Scenario, Seed: seed, Seeds: i + 1}
+			if err := json.NewEncoder(os.Stdout).Encode(kill); err != nil {
+				log.Fatal(err)
+			}
 			return
 		}
 	}

@@ -1,0 +1,40 @@
+package mutants
+
+import (
+	"os"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/stretchr/testify/require"
+)
+
+// TestOutcomes runs the patches of a miniature module, one for each way in which a mutant can end.
+func TestOutcomes(t *testing.T) {
+	archive, err := os.ReadFile("testdata/outcomes.txtar")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, txtar.Write(txtar.Parse(archive), dir))
+	t.Chdir(dir)
+
+	results := map[string]Result{}
+	outcomes := map[string]Outcome{}
+	o := Options{Dir: "patches", Only: "*", Ranges: 2, Seeds: 10, Jobs: 2}
+	require.NoError(t, Run(t.Context(), o, func(r Result, _ int) {
+		results[r.Name] = r
+		outcomes[r.Name] = r.Outcome
+	}))
+
+	require.Equal(t, map[string]Outcome{
+		"swept":       KilledBySweep,
+		"crash":       KilledBySweep,
+		"tested":      KilledByTest,
+		"whole-file":  KilledByTest,
+		"equivalent":  Survived,
+		"broken-test": NotRun,
+		"ill-typed":   NotRun,
+	}, outcomes)
+	require.Equal(t, Kill{Property: "two", Scenario: "calm", Seed: 3, Seeds: 4}, results["swept"].Kill)
+	require.Equal(t, Cost{Median: 4, Max: 4}, results["swept"].Seeds)
+	require.Equal(t, "./p TestOne", results["tested"].Test)
+	require.ErrorContains(t, results["broken-test"].Err, "fails without the mutant")
+}
