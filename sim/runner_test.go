@@ -98,6 +98,7 @@ func (r *restless) Step(now demux.Time, _ *demux.Input) []demux.Effect {
 	return nil
 }
 func (r *restless) Deadline() demux.Time                  { return r.now + 1e9 }
+func (r *restless) AcquireOf([]byte) demux.OpID           { return 0 }
 func (r *restless) CopyFrom(src demux.Core)               { *r = *src.(*restless) }
 func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
 func (r *restless) Reset(demux.Options)                   { r.now = 0 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 )
@@ -21,7 +20,7 @@ type Outcomes struct {
 
 // client is what is known of a client.
 type client struct {
-	conn      demux.Generation // whose replies count; 0: none
+	conn      trace.ConnID // whose replies count; 0: none
 	calls     []call
 	attempts  []attempt
 	orphans   []uint64 // tokens of grants that were read and that no caller got
@@ -30,12 +29,12 @@ type client struct {
 
 // call is an operation without an outcome.
 type call struct {
-	op    demux.OpID
+	op    trace.OpID
 	frame byte // of its request: 'A' or 'R'; 0: it is a Close
 	key   int16
-	id    uint64           // the number of the owner, once there is one; the token
-	conn  demux.Generation // on which the request was written last
-	sent  bool             // a byte of it was accepted
+	id    uint64       // the number of the owner, once there is one; the token
+	conn  trace.ConnID // on which the request was written last
+	sent  bool         // a byte of it was accepted
 
 	reply   byte // that was read: its letter, token and lease. 0: none
 	token   uint64
@@ -173,8 +172,8 @@ func (k *call) concerns(e *trace.Event) bool {
 }
 
 // outcomes are what the replies say, by their letters.
-var outcomes = [...]demux.Outcome{'A': demux.Granted, 'T': demux.TimedOut, 'B': demux.Busy, 'R': demux.Released,
-	'N': demux.NotFound}
+var outcomes = [...]trace.Outcome{'A': trace.Granted, 'T': trace.TimedOut, 'B': trace.Busy, 'R': trace.Released,
+	'N': trace.NotFound}
 
 // settles reports whether a reply with this letter settles a request.
 func settles(frame byte) bool { return int(frame) < len(outcomes) && outcomes[frame] != 0 }
@@ -198,7 +197,7 @@ func (o *Outcomes) settle(e *trace.Event, c *client) {
 		(outcomes[k.reply] != e.Outcome || k.reply == 'A' && (k.token != e.Token || k.lease != e.Lease)):
 		o.fail(e, ReplyIgnored, trace.ReplyRead, "its reply was read: %s, lease %d ms",
 			(&trace.Event{Kind: trace.ReplyRead, Frame: k.reply, Key: k.key, Token: k.token}).Label(), k.lease)
-	case k.sent && e.Outcome == demux.NotSent:
+	case k.sent && e.Outcome == trace.NotSent:
 		o.fail(e, NotSentAfterByte, trace.FrameSent, "a byte of it was accepted")
 	}
 	if k.frame != 'A' || !definite {
@@ -206,9 +205,9 @@ func (o *Outcomes) settle(e *trace.Event, c *client) {
 	}
 	switch a := c.attempt(k.id); {
 	case a.forged:
-	case e.Outcome == demux.Granted && a.token != e.Token:
+	case e.Outcome == trace.Granted && a.token != e.Token:
 		o.fail(e, NotCommitted, trace.LockGranted, "the service granted it token %s", trace.NumberText(a.token))
-	case e.Outcome != demux.Granted && a.token != 0:
+	case e.Outcome != trace.Granted && a.token != 0:
 		o.fail(e, DeniedAfterGrant, trace.LockGranted, "the service granted it token %s", trace.NumberText(a.token))
 	}
 }

@@ -1,7 +1,6 @@
 package invariant
 
 import (
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 )
@@ -20,7 +19,7 @@ type Reach struct {
 
 // search is how a client looks for the leader.
 type search struct {
-	conn   demux.Generation // if it was dialled after the faults stopped; 0: none
+	conn   trace.ConnID // if it was dialled after the faults stopped; 0: none
 	open   bool
 	failed uint8 // connections in a row without a reply
 }
@@ -63,7 +62,7 @@ func (r *Reach) Observe(e *trace.Event) {
 func (r *Reach) ended(e *trace.Event, c *search) {
 	c.conn = 0
 	switch e.Reason {
-	case demux.ReasonFatal, demux.ReasonCancel, demux.ReasonDeadline, demux.ReasonShut:
+	case trace.ReasonFatal, trace.ReasonCancel, trace.ReasonDeadline, trace.ReasonShut:
 		c.failed = 0
 		return
 	}
@@ -102,7 +101,7 @@ func (c *Closed) Wants(kind trace.Kind) bool {
 
 func (c *Closed) Observe(e *trace.Event) {
 	switch {
-	case e.Outcome == demux.Closed:
+	case e.Outcome == trace.Closed:
 		c.clients[e.Client] = true
 	case e.Kind == trace.StepEnded && c.clients[e.Client] && e.Timer != clock.Never:
 		c.fail(e, TimerAfterClose, trace.OutcomeReached, "it is closed")

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 )
@@ -21,18 +20,18 @@ var phrases = map[string]trace.Event{
 	"close":   {Kind: trace.CloseCalled, Op: trace.CloseOp},
 	"crash":   {Kind: trace.ClientCrashed},
 
-	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Granted, Token: 7, Lease: 1008},
-	"timed-out":     {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.TimedOut},
-	"busy":          {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Busy},
-	"not-sent":      {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.NotSent},
-	"indeterminate": {Kind: trace.OutcomeReached, Op: 1, Outcome: demux.Indeterminate},
-	"released":      {Kind: trace.OutcomeReached, Op: 2, Outcome: demux.Released},
-	"not-found":     {Kind: trace.OutcomeReached, Op: 2, Outcome: demux.NotFound},
-	"closed":        {Kind: trace.OutcomeReached, Op: trace.CloseOp, Outcome: demux.Closed},
+	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7, Lease: 1008},
+	"timed-out":     {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.TimedOut},
+	"busy":          {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Busy},
+	"not-sent":      {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent},
+	"indeterminate": {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Indeterminate},
+	"released":      {Kind: trace.OutcomeReached, Op: 2, Outcome: trace.Released},
+	"not-found":     {Kind: trace.OutcomeReached, Op: 2, Outcome: trace.NotFound},
+	"closed":        {Kind: trace.OutcomeReached, Op: trace.CloseOp, Outcome: trace.Closed},
 
 	"dial":    {Kind: trace.DialStarted, Conn: 1},
 	"open":    {Kind: trace.ConnOpened, Conn: 1},
-	"hang up": {Kind: trace.ConnClosed, Conn: 1, Reason: demux.ReasonCancel},
+	"hang up": {Kind: trace.ConnClosed, Conn: 1, Reason: trace.ReasonCancel},
 	"lose":    {Kind: trace.ConnEnded, Conn: 1},
 	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: 'A', Op: 1, Owner: trace.Owner{N: 1}},
 	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: 'R', Token: 7},
@@ -107,9 +106,9 @@ func set(t *testing.T, e *trace.Event, field string) {
 	require.NoError(t, err)
 	switch name {
 	case "op":
-		e.Op = demux.OpID(n)
+		e.Op = trace.OpID(n)
 	case "conn":
-		e.Conn = demux.Generation(n)
+		e.Conn = trace.ConnID(n)
 	case "node":
 		e.Node = int16(n)
 	case "key":

@@ -169,6 +169,9 @@ type Core interface {
 	Step(now Time, in *Input) []Effect
 	// Deadline is the earliest instant at which the core wants an InputTick, or Never.
 	Deadline() Time
+	// AcquireOf returns the pending acquire that owner identifies on the wire, or 0 if there is none. It lets a driver
+	// attribute the requests in a write to their callers without knowing how owners are formed.
+	AcquireOf(owner []byte) OpID
 	// CopyFrom makes this core equal to src, which has the same concrete type and options. It reuses the memory of the
 	// receiver.
 	CopyFrom(src Core)

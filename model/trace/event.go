@@ -4,13 +4,18 @@
 // have one type, whose fields mean the same for every kind. Beside each kind stand the fields that it sets.
 package trace
 
-import (
-	"ticketing/client/demux"
-	"ticketing/sim/clock"
-)
-
 // None stands for no client, no node, and a key that is none of the world's.
 const None = -1
+
+// Upper bounds on the size of a simulation.
+const (
+	MaxNodes        = 5
+	MaxClients      = 4
+	MaxIncarnations = 8 // per client
+)
+
+// A ConnID identifies a connection of one client incarnation. Zero means none.
+type ConnID uint64
 
 // Kind says what happened.
 type Kind uint8
@@ -138,30 +143,31 @@ func (k Kind) OfFrame() bool {
 // Event is one thing that happened. It is only valid during the call that passes it on.
 type Event struct {
 	Kind Kind
-	Step int64      // number of the step of the world, from 1
-	At   clock.Time // when
+	Step int64 // number of the step of the world, from 1
+	At   Time  // when
 
 	Client      int16
-	Incarnation uint8            // of Client: how many processes it had before
-	Conn        demux.Generation // the number that Client gave to the connection
+	Incarnation uint8  // of Client: how many processes it had before
+	Conn        ConnID // the number that Client gave to the connection
 	Node        int16
 
-	Op      demux.OpID // see CallerOf. 0 on a frame R: the client releases a grant that no caller has
-	Outcome demux.Outcome
-	Cause   demux.Cause
+	Op      OpID // see CallerOf. 0 on a frame R: the client releases a grant that no caller has
+	Outcome Outcome
+	Cause   Cause
 	Resent  bool  // more than one R was sent
 	Tries   uint8 // R frames of which a byte was accepted
 	// Deadline is how much time the caller has for an acquire beside its wait. 0: no limit.
-	Deadline clock.Time
+	Deadline Time
 
-	Frame  byte // the letter that the frame begins with. 0: it is malformed
-	Key    int16
-	Owner  Owner
-	Token  uint64
-	Wait   uint32 // milliseconds
-	Lease  uint32 // milliseconds
-	Word   []byte // the address of M and L, the code of E, a malformed line; else a name that the world has not
-	Offset uint64 // how many bytes its side had sent on the connection before
+	Frame     byte // the letter that the frame begins with. 0: it is malformed
+	Key       int16
+	Owner     Owner
+	OwnerName []byte // the bytes that Owner stands for
+	Token     uint64
+	Wait      uint32 // milliseconds
+	Lease     uint32 // milliseconds
+	Word      []byte // the address of M and L, the code of E, a malformed line; else a name that the world has not
+	Offset    uint64 // how many bytes its side had sent on the connection before
 	// Unfinished: the request was executed although its line had no end.
 	Unfinished bool
 	Released   bool // the lock was freed by a release, not by the end of its lease
@@ -170,9 +176,9 @@ type Event struct {
 	Size   int  // bytes; of a frame: its length
 	Failed bool // the write failed
 	ToNode bool // the bytes were on their way to the node
-	Reason demux.Reason
-	Timer  clock.Time // when the client wants to be woken, on its clock. clock.Never: not at all
-	Pause  clock.Time // how long
-	Jump   clock.Time // how far a clock is set ahead; back, if it is negative
-	Fault  string     // its name
+	Reason Reason
+	Timer  Time   // when the client wants to be woken, on its clock. Never: not at all
+	Pause  Time   // how long
+	Jump   Time   // how far a clock is set ahead; back, if it is negative
+	Fault  string // its name
 }

@@ -27,16 +27,20 @@ func (e *Event) Hash(before uint64) uint64 {
 	sum ^= fold(uint64(e.Wait)<<32^uint64(e.Lease)^0x8ebc6af09c88c6e3,
 		uint64(e.Op)^uint64(e.Conn)<<32^0x589965cc75374cc3)
 	sum ^= fold(e.Token^0x1d8e4e27c47d124f, owner^times^0xeb44accab455d165)
-	data := e.Data
+	return hashBytes(before^sum, e.Data)
+}
+
+// hashBytes mixes data into sum.
+func hashBytes(sum uint64, data []byte) uint64 {
+	last := uint64(len(data))
 	for len(data) >= 8 {
 		sum = fold(sum^binary.LittleEndian.Uint64(data), 0xd6e8feb86659fd93)
 		data = data[8:]
 	}
-	last := uint64(len(e.Data))
 	for _, b := range data {
 		last = last<<8 | uint64(b)
 	}
-	return fold(before^sum, 0x9e3779b97f4a7c15^last)
+	return fold(sum, 0x9e3779b97f4a7c15^last)
 }
 
 // fold is one round of a multiply-and-fold hash on 64-bit words: it keeps both halves of the product.

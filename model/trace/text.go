@@ -6,13 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"ticketing/client/demux"
-	"ticketing/sim/clock"
 )
-
-// Credential is what the clients of a world send in H. No text shows it (redact).
-const Credential = "sesame"
 
 // IsDetail reports whether the event says nothing new to a person who reads the others: timers, steps, whole writes and
 // reads, and H, which goes before the first request of every connection.
@@ -39,7 +33,7 @@ var words = map[string]func(*Event) string{
 	"NODE":      func(e *Event) string { return fmt.Sprintf("node %d", e.Node) },
 	"OPERATION": func(e *Event) string { return OperationText(e.Client, e.Op) },
 	"OUTCOME":   (*Event).outcomeText,
-	"OWNER":     func(e *Event) string { return e.Owner.String() },
+	"OWNER":     func(e *Event) string { return e.OwnerText() },
 	"PART":      func(e *Event) string { return PartText(e.Op) },
 	"REASON":    func(e *Event) string { return e.Reason.String() },
 	"SIZE":      func(e *Event) string { return fmt.Sprint(max(e.Size, len(e.Data))) },
@@ -61,7 +55,7 @@ func (e *Event) String() string {
 		text += e.forText()
 	case e.Kind == WriteEnded && e.Failed:
 		text = "the write of CLIENT on CONN fails after SIZE bytes"
-	case e.Kind == StepEnded && e.Timer == clock.Never:
+	case e.Kind == StepEnded && e.Timer == Never:
 		text = "CLIENT needs no timer"
 	case e.Unfinished:
 		text = "NODE executes FRAME on CONN of CLIENT, although the line has no end"
@@ -83,28 +77,14 @@ func (e *Event) String() string {
 
 func (e *Event) outcomeText() string {
 	switch {
-	case e.Outcome == demux.Granted:
+	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
-	case e.Outcome == demux.NotSent:
+	case e.Outcome == NotSent:
 		return fmt.Sprintf("not-sent (%v)", e.Cause)
 	case e.Resent:
 		return fmt.Sprintf("%v, marked as resent", e.Outcome)
 	}
 	return e.Outcome.String()
-}
-
-// Seconds is a time in seconds, to the microsecond. The digits are fixed, so that columns can be compared.
-func Seconds(t clock.Time) string {
-	return fmt.Sprintf("%d.%06d", t/clock.Second, t%clock.Second/clock.Microsecond)
-}
-
-// Span is a length of time, to the microsecond.
-func Span(t clock.Time) string {
-	if t < 0 {
-		return "-" + Span(-t)
-	}
-	text := fmt.Sprintf("%d.%03d", t/clock.Millisecond, t%clock.Millisecond/clock.Microsecond)
-	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".") + " ms"
 }
 
 // KeyText is the short name of a key. Keys of a world differ in their first letter.
@@ -183,11 +163,8 @@ func (e *Event) frameText() string {
 		return "a malformed line: " + BytesText(e.Word)
 	}
 	text := e.Label()
-	switch owned := e.Frame == 'A' || e.Frame == 'T' || e.Frame == 'B'; {
-	case owned && e.Owner.Client == None && e.Key != None && len(e.Word) > 0:
-		text += ", owner " + Shorten(string(e.Word))
-	case owned:
-		text += ", owner " + e.Owner.String()
+	if e.Frame == 'A' || e.Frame == 'T' || e.Frame == 'B' {
+		text += ", owner " + e.OwnerText()
 	}
 	if e.Frame == 'A' && e.Kind == FrameWritten {
 		text += fmt.Sprintf(", wait %d ms", e.Wait)
@@ -220,7 +197,6 @@ func BytesText(data []byte) string {
 		if bytes.HasPrefix(line, []byte("H ")) {
 			line = []byte("H 1 <redacted>\n")
 		}
-		line = bytes.ReplaceAll(line, []byte(Credential), []byte("<redacted>"))
 		for _, word := range bytes.SplitAfter(line, []byte(" ")) {
 			b = append(b, Shorten(string(word))...)
 		}
@@ -230,3 +206,6 @@ func BytesText(data []byte) string {
 	}
 	return fmt.Sprintf("%q… (%d bytes)", b[:most], len(data))
 }
+
+// OwnerText returns the owner as it appears on the wire, shortened if it is long.
+func (e *Event) OwnerText() string { return Shorten(string(e.OwnerName)) }

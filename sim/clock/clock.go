@@ -2,8 +2,10 @@
 // the clocks of single processes, which drift and jump.
 package clock
 
+import "time"
+
 // Time is an instant of world time, in nanoseconds since the world began.
-type Time int64
+type Time = time.Duration
 
 // Never is later than every instant at which anything happens.
 const Never Time = 1<<63 - 1

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 )
@@ -24,7 +23,7 @@ func (o *outcomes) Reset(p invariant.Config) {
 
 func (o *outcomes) Observe(e *trace.Event) {
 	switch {
-	case e.Kind == trace.OutcomeReached && e.Outcome != demux.Closed:
+	case e.Kind == trace.OutcomeReached && e.Outcome != trace.Closed:
 		caller, _ := trace.CallerOf(e.Op)
 		o.got[int(e.Client)*o.callers+caller] += e.Outcome.String() + " " + e.Cause.String() + ", "
 	case e.Kind == trace.RunEnded:

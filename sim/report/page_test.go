@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
@@ -63,7 +63,7 @@ func TestRun(t *testing.T) {
 	require.Contains(t, data["short"], `"verdict":"violation"`)
 	require.Contains(t, data["states"], "world after step 1 at ")
 	for _, block := range data {
-		require.NotContains(t, block, trace.Credential)
+		require.NotContains(t, block, cluster.Credential)
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied boo
 		s.Deny(n, wire.OpBusy, p.Key, p.Owner, p.Reply)
 		return true
 	default:
-		s.emit(Event{Kind: EventQueued, Node: n, Key: p.Key, Owner: p.Owner, Asked: p.Lease})
+		s.emit(Event{Kind: EventQueued, Node: n, Key: p.Key, Owner: p.Owner})
 		v.Ends = s.local(n, now) + clock.Time(p.Wait)*clock.Millisecond
 		s.Enqueue(&v)
 	}
@@ -61,7 +61,7 @@ func (s *Server) grant(now clock.Time, n int16, v *Waiter) {
 	l := &s.Locks[v.Key]
 	l.Held, l.Lease, l.Owner, l.Token, l.Began, l.Ends = true, lease, v.Owner, s.Token, now, ends
 	frame := s.GrantedFrame(v.Key, v.Owner, s.Token, lease)
-	s.emit(Event{Kind: EventGranted, Node: n, Key: v.Key, Owner: v.Owner, Asked: v.Lease, Lease: lease, Token: s.Token})
+	s.emit(Event{Kind: EventGranted, Node: n, Key: v.Key, Owner: v.Owner, Lease: lease, Token: s.Token})
 	s.Reply(n, v.Reply, frame)
 }
 

@@ -59,7 +59,6 @@ type Event struct {
 	Node     int16
 	Conn     int32
 	Key      int32
-	Asked    uint32 // the lease that the acquire asked for, in milliseconds
 	Lease    uint32 // the lease that was granted, in milliseconds
 	Owner    Owner
 	Token    uint64
@@ -75,8 +74,8 @@ const (
 	EventRefused                      // Conn, Node: its H was refused
 	EventMalformed                    // Conn, Node, Data: what arrived is no frame
 	EventProposed                     // Node: it holds one more proposal
-	EventQueued                       // Node, Key, Owner, Asked
-	EventGranted                      // Node, Key, Owner, Asked, Lease, Token
+	EventQueued                       // Node, Key, Owner
+	EventGranted                      // Node, Key, Owner, Lease, Token
 	EventDenied                       // Node, Key, Owner, Op: the acquire is never granted
 	EventFreed                        // Node, Key, Token, Released: the grant ended
 	EventNotFound                     // Node, Key, Token: a release found no such grant

@@ -81,10 +81,10 @@ func (d *driver) Observe(e *server.Event) {
 		d.printf("c%d: malformed", e.Conn)
 	case server.EventQueued:
 		d.queued = append(d.queued, e.Owner.N)
-		d.printf("%s is queued for %s, %dms", d.owners[e.Owner.N], keys[e.Key], e.Asked)
+		d.printf("%s is queued for %s", d.owners[e.Owner.N], keys[e.Key])
 	case server.EventGranted:
 		if slices.Contains(d.queued, e.Owner.N) {
-			d.printf("%s is next, %dms of %dms", d.owners[e.Owner.N], e.Lease, e.Asked)
+			d.printf("%s is next, %dms", d.owners[e.Owner.N], e.Lease)
 		}
 	case server.EventDenied:
 		d.printf("%s is denied %s", d.owners[e.Owner.N], keys[e.Key])

@@ -101,7 +101,7 @@ func (s *servers) grantAsOldLeader(n int16) bool {
 	s.service.TakeProposal(n)
 	s.service.Token++
 	lease := min(p.Lease, s.p.Server.LeaseCap)
-	s.committed(&server.Event{Kind: server.EventGranted, Node: n, Key: p.Key, Owner: p.Owner, Asked: p.Lease,
+	s.committed(&server.Event{Kind: server.EventGranted, Node: n, Key: p.Key, Owner: p.Owner,
 		Token: s.service.Token, Lease: lease})
 	s.service.Reply(n, p.Reply, s.service.GrantedFrame(p.Key, p.Owner, s.service.Token, lease))
 	return true

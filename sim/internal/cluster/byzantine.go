@@ -118,7 +118,8 @@ func (b *byzantine) taint(c int32, r *reference.Frame) {
 	e := b.servers.beginOn(trace.ReplyForged, c)
 	e.Key, e.Token = b.keyOf(r.Key), r.Token
 	if len(r.Owner) > 0 {
-		e.Owner = b.ownerOf(r.Owner)
+		e.Owner = b.owners.handle(e.Client, r.Owner)
+		e.OwnerName = r.Owner
 	}
 	b.emit()
 }
@@ -151,47 +152,55 @@ func (b *byzantine) repeat(c int32, frame []byte) {
 
 // otherOwner answers another acquire of the same client, or one that does not exist.
 func (b *byzantine) otherOwner(c int32, _ []byte) {
-	b.word = b.appendOther(b.word[:0], b.ownerOf(b.honest.Owner))
+	b.word = b.appendOtherOwner(b.word[:0], b.honest.Owner)
 	b.forged.Owner = b.word
 	b.writeFalse(c, nil)
 }
 
-// appendOther appends an owner that is not o: another number, another client, or o spelled in another way.
-func (b *byzantine) appendOther(dst []byte, o trace.Owner) []byte {
-	client := max(0, o.Client)
-	same, prefix, number := o, b.owners.Of(client, b.lives[client]), b.owners.First+o.Number()
+// appendOtherOwner appends a mutation of owner. Most mutations change its end, where consecutive identifiers tend to
+// differ, so the result is often the owner of another acquire.
+func (b *byzantine) appendOtherOwner(dst, owner []byte) []byte {
+	last := len(owner) - 1
+	splice := func(from, to int, with string) []byte {
+		return append(append(append(dst, owner[:from]...), with...), owner[to:]...)
+	}
+
 	switch b.choose(choice.Server, "byzantine.owner", 13) {
 	case 0:
-		o.N++
+		return appendWithByte(dst, owner, last, owner[last]+1)
 	case 1:
-		o.N = max(1, o.N-1)
+		return appendWithByte(dst, owner, last, owner[last]-1)
 	case 2:
-		o.N += 1000
+		return splice(last, last, "100")
 	case 3:
-		o = trace.Owner{Client: trace.None}
+		return append(dst, "absent"...)
 	case 4:
-		return strconv.AppendUint(append(append(dst, b.owners.Of((o.Client+1)%MaxClients, 0)...), '-'), number, 10)
+		return appendWithByte(dst, owner, last/2, owner[last/2]^1)
 	case 5:
-		return b.owners.Append(append(dst, 'x'), o)
+		return splice(0, 0, "x")
 	case 6:
-		return strconv.AppendUint(append(append(dst, prefix...), "-0"...), number, 10)
+		return splice(last, last, "0")
 	case 7:
-		return strconv.AppendUint(append(append(dst, prefix...), '.'), number, 10)
+		return splice(max(0, last-1), last, ".")
 	case 8:
-		return strconv.AppendUint(dst, number, 10)
+		return append(dst, owner[last])
 	case 9:
-		return append(dst, prefix...)
+		return append(dst, owner[:max(1, last-1)]...)
 	case 10:
-		return append(append(dst, prefix...), '-')
-	case 11: // the same number in 64 bits
-		return strconv.AppendUint(append(append(dst, prefix...), "-184467440737095"...), 51616+o.Number(), 10)
+		return append(dst, owner[:max(1, last)]...)
+	case 11:
+		return splice(last, last, "18446744073709551616") // 2^64, which a parser that overflows reads as 0
 	default:
-		return strconv.AppendUint(append(append(dst, prefix...), "-000000000000000000000000"...), number, 10)
+		return splice(last, last, "000000000000000000000000")
 	}
-	if o == same {
-		o.N += 2
+}
+
+// appendWithByte appends word with c in place of the byte at index i. If c is not allowed in a name, it uses '1'.
+func appendWithByte(dst, word []byte, i int, c byte) []byte {
+	if c <= ' ' || c > '~' {
+		c = '1'
 	}
-	return b.owners.Append(dst, o)
+	return append(append(append(dst, word[:i]...), c), word[i+1:]...)
 }
 
 func (b *byzantine) otherKey(c int32, _ []byte) {
@@ -252,7 +261,7 @@ func (b *byzantine) otherOp(c int32, _ []byte) {
 // sharedGrant gives a grant to another acquire on the same connection as well, with one token, even for another key.
 func (b *byzantine) sharedGrant(c int32, frame []byte) {
 	key, owner, _ := b.otherAcquire(c)
-	b.word = b.owners.Append(append(b.word[:0], key...), owner)
+	b.word = append(append(b.word[:0], key...), b.owners.name(owner.N)...)
 	b.forged.Key, b.forged.Owner = b.word[:len(key)], b.word[len(key):]
 	b.taint(c, &b.honest)
 	b.taint(c, &b.forged)
@@ -280,15 +289,20 @@ func (b *byzantine) otherAcquire(c int32) (key string, owner trace.Owner, ok boo
 // repeatedGrant sends the grant whose release is answered once more, for an owner that does not exist, and then the
 // reply.
 func (b *byzantine) repeatedGrant(c int32, frame []byte) {
-	b.word = b.owners.Append(b.word[:0], b.newOwner(c, 8000))
+	b.word = b.unusedOwner(c, 8000)
 	b.forged.Op, b.forged.Owner, b.forged.Lease = reference.OpGranted, b.word, b.p.Workload.LeaseMax
 	b.writeFalse(c, frame)
 }
 
-// newOwner is an owner with the prefix of the client of connection c and a number that it does not reach.
-func (b *byzantine) newOwner(c int32, n uint64) trace.Owner {
-	client := b.clients.dialers[c].client
-	return trace.OwnerOf(client, b.lives[client], n)
+// unusedOwner returns an owner that the client of connection c is likely to recognize as its own, but has not used: its
+// first owner followed by the digits of n. The result is stored in b.word.
+func (b *byzantine) unusedOwner(c int32, n uint64) []byte {
+	b.word = b.word[:0]
+	if first := b.clients.all[b.clients.dialers[c].client].firstOwner; first != 0 {
+		b.word = append(b.word, b.owners.name(first)...)
+	}
+	b.word = strconv.AppendUint(b.word, n, 10)
+	return b.word
 }
 
 func appendReply(dst []byte, r *reference.Frame) []byte {

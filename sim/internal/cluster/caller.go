@@ -50,14 +50,8 @@ type caller struct {
 	until    demux.Time // when its lease ends, on the client's clock; for Meetings
 }
 
-// acquireOp is the operation of an acquire that asked for a lease: the low bits of the lease are the number of the
-// caller.
-func (e *env) acquireOp(lease uint32) demux.OpID {
-	return trace.OpOf(int(lease&(e.leaseUnit-1)), trace.PartAcquire)
-}
-
 // releaseOp is a release of a token that client c has under way for a caller, or 0.
-func (a *workload) releaseOp(c int, key int16, token uint64) demux.OpID {
+func (a *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 	for k := range a.p.Callers {
 		if v := a.of(c, k); v.open>>trace.PartRelease != 0 && v.key == key && v.token == token {
 			return trace.OpOf(k, bits.TrailingZeros8(v.open&^1))
@@ -118,9 +112,9 @@ func (a *workload) acquire(c, k int, v *caller) {
 	v.state, v.open = acquiring, v.open|1<<trace.PartAcquire
 	v.key = int16(a.choose(choice.Workload, "caller.key", len(a.p.Keys)))
 	wait, lease := a.terms()
-	lease = lease&^(a.leaseUnit-1) | uint32(k) // identifies the caller wherever the request is seen
 	in := a.clients.newInput(demux.InputAcquire)
-	in.Op, in.Key, in.Wait, in.Lease = trace.OpOf(k, trace.PartAcquire), a.p.Keys[v.key], wait, lease
+	op := trace.OpOf(k, trace.PartAcquire)
+	in.Op, in.Key, in.Wait, in.Lease = a.coreOp(op), a.p.Keys[v.key], wait, lease
 	own := demux.Time(0)
 	if a.chance(choice.Workload, "caller.deadline", p.DeadlineProb) {
 		own = 1 + demux.Time(wait)*demux.Time(clock.Millisecond)/4*demux.Time(p.DeadlineQuarters)
@@ -130,7 +124,7 @@ func (a *workload) acquire(c, k int, v *caller) {
 		a.armCaller(c, k, p.CancelIn)
 	}
 	e := a.clients.begin(trace.AcquireCalled, c)
-	e.Op, e.Key, e.Wait, e.Lease, e.Deadline = in.Op, v.key, wait, lease, clock.Time(own)
+	e.Op, e.Key, e.Wait, e.Lease, e.Deadline = op, v.key, wait, lease, clock.Time(own)
 	a.emit()
 	a.clients.step(c)
 }
@@ -153,10 +147,10 @@ func (a *workload) terms() (wait, lease uint32) {
 	return wait, lease
 }
 
-func (a *workload) cancel(c int, op demux.OpID) {
+func (a *workload) cancel(c int, op trace.OpID) {
 	a.clients.begin(trace.CancelCalled, c).Op = op
 	a.emit()
-	a.clients.newInput(demux.InputCancel).Op = op
+	a.clients.newInput(demux.InputCancel).Op = a.coreOp(op)
 	a.clients.step(c)
 }
 
@@ -186,7 +180,7 @@ func (a *workload) release(c, k int, v *caller, part int) {
 	e.Op, e.Key, e.Token = op, v.key, v.token
 	a.emit()
 	in := a.clients.newInput(demux.InputRelease)
-	in.Op, in.Key, in.Token = op, a.p.Keys[v.key], v.token
+	in.Op, in.Key, in.Token = a.coreOp(op), a.p.Keys[v.key], v.token
 	a.clients.step(c)
 }
 
@@ -214,19 +208,22 @@ func (v *caller) isOpenRelease(part int) bool {
 }
 
 func setOutcome(o *trace.Event, e *demux.Effect) {
-	o.Op, o.Outcome, o.Cause, o.Token = e.Op, e.Outcome, e.Cause, e.Token
+	o.Outcome, o.Cause, o.Token = trace.Outcome(e.Outcome), trace.Cause(e.Cause), e.Token
 	o.Lease, o.Resent, o.Tries = e.Lease, e.Resent, e.Tries
 }
 
 // completed takes the outcome of an operation. An audit reports an outcome for which there is no operation.
 func (a *workload) completed(c int, e *demux.Effect) {
-	setOutcome(a.clients.begin(trace.OutcomeReached, c), e)
+	op := a.traceOp(e.Op)
+	event := a.clients.begin(trace.OutcomeReached, c)
+	event.Op = op
+	setOutcome(event, e)
 	a.emit()
-	if e.Op == trace.CloseOp {
+	if op == trace.CloseOp {
 		a.clients.all[c].closed = true
 		return
 	}
-	k, part := trace.CallerOf(e.Op)
+	k, part := trace.CallerOf(op)
 	if k >= a.p.Callers || a.of(c, k).open&(1<<part) == 0 {
 		return
 	}
@@ -296,7 +293,7 @@ func (a *workload) close(c int) {
 func (a *workload) callClose(c int, kind trace.Kind) {
 	a.clients.begin(kind, c).Op = trace.CloseOp
 	a.emit()
-	a.clients.newInput(demux.InputClose).Op = trace.CloseOp
+	a.clients.newInput(demux.InputClose).Op = a.coreOp(trace.CloseOp)
 	a.clients.step(c)
 }
 

@@ -32,20 +32,21 @@ type clients struct {
 type dialer struct {
 	client int16
 	life   uint8
-	gen    demux.Generation
+	gen    trace.ConnID
 }
 
 // client is one client process: the core, its clock, and its connections.
 type client struct {
-	core    demux.Core
-	clock   clock.Local
-	conns   []driverConn
-	seen    demux.Time       // the latest reading of the clock that the core got
-	wake    demux.Time       // the deadline of the core after its last step
-	refused demux.Generation // a dial for which the network had no connection left: it ends at once
-	closing bool             // Close was called
-	closed  bool             // Close has completed
-	done    int              // callers that have finished
+	core       demux.Core
+	clock      clock.Local
+	conns      []driverConn
+	seen       demux.Time       // the latest reading of the clock that the core got
+	wake       demux.Time       // the deadline of the core after its last step
+	refused    demux.Generation // a dial for which the network had no connection left: it ends at once
+	closing    bool             // Close was called
+	closed     bool             // Close has completed
+	firstOwner uint64           // hash of the first owner that this incarnation wrote, or 0
+	done       int              // callers that have finished
 }
 
 func (d *clients) reset() {
@@ -80,7 +81,7 @@ func (d *clients) reset() {
 // coreOptions are those of client i: the scenario's, with a prefix and a jitter of its own.
 func (d *clients) coreOptions(i int) demux.Options {
 	o := d.p.Core
-	o.Prefix = d.owners.Of(int16(i), d.lives[i])
+	o.Prefix = d.prefixes[i][d.lives[i]]
 	if o.Jitter != 0 {
 		o.Jitter += uint64(i)
 	}
@@ -108,7 +109,6 @@ func (d *clients) step(c int) {
 	cl := &d.all[c]
 	now := d.local(c)
 	cl.seen = max(cl.seen, now)
-	d.input.Op = d.p.OpForm.ToCore(d.input.Op)
 	effects := cl.core.Step(now, &d.input)
 	traced := d.log.trace == nil
 	for i := range effects {
@@ -166,7 +166,6 @@ func (d *clients) perform(c int, e *demux.Effect) {
 	case demux.EffectClose:
 		d.close(c, e)
 	case demux.EffectComplete:
-		e.Op = d.p.OpForm.ToCaller(e.Op)
 		d.callers.completed(c, e)
 	default:
 		panic(ContractViolation("a core asks for an effect that does not exist"))
@@ -185,6 +184,7 @@ func (d *clients) crash(c int) {
 	d.queue.Clear(d.slot[clientTimer] + c)
 	d.queue.Clear(d.slot[refusedDial] + c)
 	cl.refused, cl.seen, cl.wake = 0, 0, demux.Never
+	cl.firstOwner = 0
 	d.lives[c]++
 	cl.core.Reset(d.coreOptions(c))
 }
@@ -216,6 +216,9 @@ func (d *clients) append(e *encoder) {
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = c.core.AppendState(d.local(i), e.Dst)
 		e.Uint(uint64(max(0, c.seen-d.local(i))), uint64(d.lives[i]), uint64(c.refused), uint64(c.done))
+		if d.p.forgesOwners() {
+			e.Uint(c.firstOwner)
+		}
 		e.Bool(c.closing, c.closed)
 		for k := range c.conns {
 			c.conns[k].append(e)

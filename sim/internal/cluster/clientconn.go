@@ -61,7 +61,7 @@ func (d *clients) dial(c int, e *demux.Effect) {
 	d.emitFaults() // the connection may be one that ended in this step
 	v := d.begin(trace.DialStarted, c)
 	node := int16(e.Addr % d.p.Nodes)
-	v.Conn, v.Node = e.Gen, node
+	v.Conn, v.Node = trace.ConnID(e.Gen), node
 	d.emit()
 	d.meet(probeDial, c, 0, 2)
 	if e.Addr < 0 || e.Addr >= len(d.p.Core.Addrs) {
@@ -70,14 +70,14 @@ func (d *clients) dial(c int, e *demux.Effect) {
 	conn, ok := d.net.Dial(&d.queue, d.src, d.clientHost(c), network.Host(node))
 	if !ok {
 		v := d.begin(trace.FaultInjected, c)
-		v.Conn, v.Fault = e.Gen, "client.no-connection"
+		v.Conn, v.Fault = trace.ConnID(e.Gen), "client.no-connection"
 		d.emit()
 		d.all[c].refused = e.Gen
 		d.arm(d.slot[refusedDial]+c, Window{0, clock.Millisecond})
 		return
 	}
 	d.sessions.Begin(int32(conn), node)
-	d.dialers[conn] = dialer{int16(c), d.lives[c], e.Gen}
+	d.dialers[conn] = dialer{int16(c), d.lives[c], trace.ConnID(e.Gen)}
 	k := d.connOf(c, 0)
 	if k == nil {
 		panic(ContractViolation("a core has more connections than MaxClosing"))
@@ -92,19 +92,17 @@ func (d *clients) write(c int, e *demux.Effect) {
 		panic(ContractViolation("a core writes on a connection that is not open, or before its last write is answered"))
 	}
 	k.writing = true
-	if d.log.frames {
-		k.data, k.write = e.Data, append(k.write[:0], e.Data...)
-		d.emitFrames(c, k, -1)
-	}
+	k.data, k.write = e.Data, append(k.write[:0], e.Data...)
+	d.emitFrames(c, k, -1)
 	v := d.begin(trace.WriteStarted, c)
-	v.Conn, v.Data = e.Gen, e.Data
+	v.Conn, v.Data = trace.ConnID(e.Gen), d.redact(e.Data)
 	d.emit()
 	d.net.Write(&d.queue, d.src, k.conn, network.Dialer, e.Data)
 }
 
 func (d *clients) close(c int, e *demux.Effect) {
 	v := d.begin(trace.ConnClosed, c)
-	v.Conn, v.Reason = e.Gen, e.Reason
+	v.Conn, v.Reason = trace.ConnID(e.Gen), trace.Reason(e.Reason)
 	d.emit()
 	k := d.connOf(c, e.Gen)
 	switch {
@@ -123,7 +121,7 @@ func (d *clients) close(c int, e *demux.Effect) {
 }
 
 func (d *clients) handle(c int, e *network.Event) {
-	k := d.connOf(c, d.dialers[e.Conn].gen)
+	k := d.connOf(c, demux.Generation(d.dialers[e.Conn].gen))
 	if k.closed {
 		d.meet(oldEvents[e.Kind], c, k.gen, 1)
 	}
@@ -141,7 +139,7 @@ func (d *clients) handle(c int, e *network.Event) {
 
 func (d *clients) opened(c int, k *driverConn) {
 	k.opened = true
-	d.begin(trace.ConnOpened, c).Conn = k.gen
+	d.begin(trace.ConnOpened, c).Conn = trace.ConnID(k.gen)
 	d.emit()
 	d.newInput(demux.InputOpened).Gen = k.gen
 	d.step(c)
@@ -150,7 +148,7 @@ func (d *clients) opened(c int, k *driverConn) {
 func (d *clients) wrote(c int, k *driverConn, n int, failed bool) {
 	d.endWrite(c, k, n)
 	v := d.begin(trace.WriteEnded, c)
-	v.Conn, v.Size, v.Failed = k.gen, n, failed
+	v.Conn, v.Size, v.Failed = trace.ConnID(k.gen), n, failed
 	d.emit()
 	in := d.newInput(demux.InputWrote)
 	in.Gen, in.N, in.Failed = k.gen, n, failed
@@ -168,9 +166,9 @@ func (d *clients) endWrite(c int, k *driverConn, accepted int) {
 
 func (d *clients) received(c int, k *driverConn, data []byte) {
 	v := d.begin(trace.BytesReceived, c)
-	v.Conn, v.Data = k.gen, data
+	v.Conn, v.Data = trace.ConnID(k.gen), data
 	d.emit()
-	if d.log.frames && !k.closed {
+	if !k.closed {
 		d.readReplies(c, k, data)
 	}
 	in := d.newInput(demux.InputReceived)
@@ -188,7 +186,7 @@ func (d *clients) ended(c int, gen demux.Generation) {
 	} else {
 		d.all[c].refused = 0
 	}
-	d.begin(trace.ConnEnded, c).Conn = gen
+	d.begin(trace.ConnEnded, c).Conn = trace.ConnID(gen)
 	d.emit()
 	d.newInput(demux.InputClosed).Gen = gen
 	d.step(c)

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
-	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -46,7 +45,7 @@ func TestDump(t *testing.T) {
 				"\n  driver conn ", "\n  caller 0 holding"} {
 				require.True(t, strings.Contains(text, part), "no %q", part)
 			}
-			require.False(t, strings.Contains(text, trace.Credential))
+			require.False(t, strings.Contains(text, cluster.Credential))
 			require.False(t, strings.Contains(text, "%!"))
 		})
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -9,17 +10,17 @@ import (
 
 // env is what all parts of a world share: its parameters, its time, its choices and its log.
 type env struct {
-	p      Params
-	queue  clock.Queue
-	slot   slots
-	src    choice.Source
-	healed bool              // the faults have stopped
-	lives  [MaxClients]uint8 // how often each client process was restarted
-	owners trace.Owners
-	// leaseUnit is a power of two. The rest of a lease by it is the number of the caller.
-	leaseUnit uint32
-	log       log
-	event     trace.Event // the next one
+	p        Params
+	queue    clock.Queue
+	slot     slots
+	src      choice.Source
+	healed   bool              // the faults have stopped
+	lives    [MaxClients]uint8 // how often each client process was restarted
+	owners   ownerTable
+	prefixes *Prefixes
+	redacted []byte // buffer of redact
+	log      log
+	event    trace.Event // the next one
 }
 
 // slotKind says what a slot of the queue is for.
@@ -113,3 +114,9 @@ func (e *env) clockRate(bound int64) int64 {
 
 // clientHost is the network host of a client. Nodes are the hosts before.
 func (e *env) clientHost(client int) network.Host { return network.Host(e.p.Nodes + client) }
+
+// coreOp converts an operation ID of the trace to the ID that the core sees.
+func (e *env) coreOp(op trace.OpID) demux.OpID { return demux.OpID(op << e.p.OpShift) }
+
+// traceOp is the inverse of coreOp.
+func (e *env) traceOp(op demux.OpID) trace.OpID { return trace.OpID(op >> e.p.OpShift) }

@@ -14,7 +14,7 @@ import (
 // TestEveryKindHappens reads the text of all events of many worlds: every kind happens, has a name and a text, and none
 // shows the credential (redact). Every fault says what it does.
 func TestEveryKindHappens(t *testing.T) {
-	wrong := regexp.MustCompile(trace.Credential + `|invalid\(|none|(node|client|connection|caller) -|:  `)
+	wrong := regexp.MustCompile(cluster.Credential + `|invalid\(|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
 	w := cluster.New(cores["machine"])
 	for i := range scenario.All {

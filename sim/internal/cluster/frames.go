@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"ticketing/client/demux"
@@ -26,7 +27,7 @@ func (d *clients) emitFrames(c int, k *driverConn, accepted int) {
 		case accepted >= 0:
 			e.Kind = trace.FrameUnsent
 		}
-		e.Conn, e.Offset = k.gen, k.sent+uint64(at)
+		e.Conn, e.Offset = trace.ConnID(k.gen), k.sent+uint64(at)
 		e.Size = d.readRequest(e, k.write[at:])
 		at += e.Size
 		d.emit()
@@ -44,7 +45,13 @@ func (d *clients) readRequest(e *trace.Event, data []byte) int {
 	d.setFrame(e, r)
 	switch r.Op {
 	case reference.OpAcquire:
-		e.Op = d.acquireOp(r.Lease)
+		entry := d.owners.intern(e.Client, r.Owner)
+		if e.Kind == trace.FrameWritten {
+			cl := &d.all[e.Client]
+			cl.firstOwner = cmp.Or(cl.firstOwner, entry.handle.N)
+			entry.op = d.traceOp(cl.core.AcquireOf(r.Owner))
+		}
+		d.owners.describe(e, entry)
 	case reference.OpRelease:
 		e.Op = d.callers.releaseOp(int(e.Client), e.Key, r.Token)
 	}
@@ -57,10 +64,9 @@ func (e *env) setFrame(v *trace.Event, r *reference.Frame) {
 	if r.Op != reference.OpHello { // whose word is the credential
 		v.Word = r.Word
 	}
-	if len(r.Owner) > 0 {
-		if v.Owner = e.ownerOf(r.Owner); v.Owner.Client == trace.None {
-			v.Word = r.Owner
-		}
+	if len(r.Owner) > 0 && r.Op != reference.OpAcquire {
+		v.Owner = e.owners.handle(v.Client, r.Owner)
+		v.OwnerName = r.Owner
 	}
 	if len(r.Key) > 0 {
 		if v.Key = e.keyOf(r.Key); v.Key == trace.None {
@@ -80,7 +86,7 @@ func (d *clients) readReplies(c int, k *driverConn, data []byte) {
 			break
 		}
 		e := d.begin(trace.ReplyRead, c)
-		e.Conn, e.Offset = k.gen, k.read+uint64(at)
+		e.Conn, e.Offset = trace.ConnID(k.gen), k.read+uint64(at)
 		if ok {
 			d.setFrame(e, r)
 		} else {

@@ -24,7 +24,6 @@ type log struct {
 	listeners []Listener
 	trace     func(*trace.Event)
 	wanted    [trace.NumKinds][]invariant.Monitor // by kind
-	frames    bool                                // a listener needs frame events
 }
 
 func (l *log) reset(p *Params) {
@@ -39,13 +38,11 @@ func (l *log) reset(p *Params) {
 
 // subscribe lists the audits for each event kind. A trace gets all events, and listeners all but StepEnded.
 func (l *log) subscribe() {
-	l.frames = l.trace != nil || len(l.listeners) > 0
 	for k := range l.wanted {
 		l.wanted[k] = l.wanted[k][:0]
 		for _, a := range l.audits {
 			if a.Wants(trace.Kind(k)) {
 				l.wanted[k] = append(l.wanted[k], a)
-				l.frames = l.frames || trace.Kind(k).OfFrame()
 			}
 		}
 	}

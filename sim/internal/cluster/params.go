@@ -30,9 +30,9 @@ type Params struct {
 	Callers int // callers of each client
 	Ops     int // acquires of each caller
 	Keys    []string
-	Names   *Names       // nil: ShortNames
-	Aliases bool         // each node has as many addresses as there are names for
-	OpForm  trace.OpForm // of the numbers of operations
+	Names   *Names // nil: ShortNames
+	Aliases bool   // each node has as many addresses as there are names for
+	OpShift int    // cores see operation IDs shifted left by this many bits, 0 to 47
 
 	Net  network.Options
 	Core demux.Options // Addrs, Credential and Prefix are the world's to fill in
@@ -138,4 +138,9 @@ func (p *Params) invariantConfig() invariant.Config {
 		DriftPPM:   p.DriftPPM,
 		TimerLag:   p.Server.TimerLag,
 	}
+}
+
+// forgesOwners reports whether the server may still invent owners.
+func (p *Params) forgesOwners() bool {
+	return p.Server.Byzantine.Probability > 0 || p.Server.Byzantine.AfterHelloProb > 0 || p.Nemesis.UnsolicitedProb > 0
 }

@@ -73,7 +73,7 @@ func TestCrashedClientStartsAnew(t *testing.T) {
 				require.EqualValues(t, w.Params().Core.First+1, e.Conn)
 				fresh[e.Client] = false
 			case e.Kind == trace.FrameWritten && e.Frame == 'A':
-				require.Equal(t, lives[e.Client], e.Owner.Incarnation(), "seed %d", seed)
+				require.Equal(t, lives[e.Client], e.OwnerName[2]-'a', "seed %d", seed)
 			}
 		})
 	}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"slices"
 
-	"ticketing/client/demux"
 	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
@@ -27,18 +26,18 @@ type Recorder struct {
 // openOp is an operation that is not over.
 type openOp struct {
 	client  int16
-	index   int32            // of the operation in the history
-	calls   int32            // that wait for its outcome; 0 for a release that the client sends for no caller
-	writing demux.Generation // the connection on which its R is being written, or 0
-	conn    demux.Generation // the last connection on which its R was written
-	offset  uint64           // where, in what the client sent on it
+	index   int32        // of the operation in the history
+	calls   int32        // that wait for its outcome; 0 for a release that the client sends for no caller
+	writing trace.ConnID // the connection on which its R is being written, or 0
+	conn    trace.ConnID // the last connection on which its R was written
+	offset  uint64       // where, in what the client sent on it
 }
 
 // openCall is a call that has no outcome. Several can wait for one release.
 type openCall struct {
 	client int16
 	index  int32
-	op     demux.OpID
+	op     trace.OpID
 }
 
 type ownerOp struct {
@@ -130,9 +129,9 @@ func (r *Recorder) call(e *trace.Event, kind model.Kind) {
 }
 
 var outcomes = [...]model.Outcome{
-	demux.Granted: model.Granted, demux.TimedOut: model.TimedOut, demux.Busy: model.Busy, demux.NotSent: model.NotSent,
-	demux.Indeterminate: model.Indeterminate, demux.Released: model.Released, demux.NotFound: model.NotFound,
-	demux.Closed: 0,
+	trace.Granted: model.Granted, trace.TimedOut: model.TimedOut, trace.Busy: model.Busy, trace.NotSent: model.NotSent,
+	trace.Indeterminate: model.Indeterminate, trace.Released: model.Released, trace.NotFound: model.NotFound,
+	trace.Closed: 0,
 }
 
 func (r *Recorder) complete(e *trace.Event) {
@@ -149,7 +148,7 @@ func (r *Recorder) complete(e *trace.Event) {
 		op.Outcome = out
 	}
 	op.Return = r.stamp(e.At)
-	if e.Outcome == demux.Granted {
+	if e.Outcome == trace.Granted {
 		op.Token, op.Lease = e.Token, e.Lease
 	}
 	for i := range r.open {

@@ -151,7 +151,7 @@ func (s *servers) beginRequest(c int32, r *wire.Request) *trace.Event {
 		e.Key = s.keyOf(r.Key)
 	}
 	if r.Op == wire.OpAcquire {
-		e.Owner, e.Op = s.ownerOf(r.Owner), s.acquireOp(r.Lease)
+		s.owners.describe(e, s.owners.intern(e.Client, r.Owner))
 	}
 	return e
 }
@@ -159,7 +159,7 @@ func (s *servers) beginRequest(c int32, r *wire.Request) *trace.Event {
 func (s *servers) AppendKey(dst []byte, key int32) []byte { return append(dst, s.p.Keys[key]...) }
 
 func (s *servers) AppendOwner(dst []byte, o server.Owner) []byte {
-	return s.owners.Append(dst, trace.Owner(o))
+	return append(dst, s.owners.name(o.N)...)
 }
 
 func (s *servers) Decide(d server.Decision) bool {
@@ -209,7 +209,7 @@ func (s *servers) Observe(e *server.Event) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
 	case server.EventMalformed:
-		s.beginOn(trace.MalformedRead, e.Conn).Data = e.Data
+		s.beginOn(trace.MalformedRead, e.Conn).Data = s.redact(e.Data)
 		s.emit()
 	case server.EventProposed:
 		if len(s.service.Nodes[e.Node].Proposals) == 1 {
@@ -235,11 +235,14 @@ func (s *servers) committed(e *server.Event) {
 	v.Key, v.Token = int16(e.Key), e.Token
 	switch e.Kind {
 	case server.EventQueued:
-		v.Kind, v.Owner, v.Op = trace.AcquireQueued, trace.Owner(e.Owner), s.acquireOp(e.Asked)
+		v.Kind = trace.AcquireQueued
+		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventGranted:
-		v.Kind, v.Owner, v.Op, v.Lease = trace.LockGranted, trace.Owner(e.Owner), s.acquireOp(e.Asked), e.Lease
+		v.Kind, v.Lease = trace.LockGranted, e.Lease
+		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventDenied:
-		v.Kind, v.Owner, v.Frame = trace.AcquireDenied, trace.Owner(e.Owner), letters[e.Op]
+		v.Kind, v.Frame = trace.AcquireDenied, letters[e.Op]
+		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventFreed:
 		v.Kind, v.Released = trace.LockFreed, e.Released
 	case server.EventNotFound:

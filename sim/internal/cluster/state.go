@@ -11,7 +11,8 @@ import (
 func (w *Cluster) CopyFrom(src *Cluster) {
 	e, from := &w.env, &src.env
 	e.p, e.slot, e.src, e.healed = from.p, from.slot, from.src, from.healed
-	e.owners, e.leaseUnit, e.lives = from.owners, from.leaseUnit, from.lives
+	e.prefixes, e.lives = from.prefixes, from.lives
+	e.owners.copyFrom(&from.owners)
 	e.queue.CopyFrom(&from.queue)
 	w.net.CopyFrom(&src.net)
 	w.servers.service.CopyFrom(&src.servers.service)

@@ -37,7 +37,7 @@ func (b *byzantine) sendUnsolicited(c int32) {
 		b.forged.Token = s.Token
 		n += 6000
 	}
-	b.word = b.owners.Append(b.word[:0], b.newOwner(c, n))
+	b.word = b.unusedOwner(c, n)
 	b.forged.Owner = b.word
 	b.taint(c, &b.forged)
 	b.write(c, appendReply(b.out[:0], &b.forged))

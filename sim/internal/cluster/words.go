@@ -18,14 +18,14 @@ import (
 // EffectText says what an effect of client c does.
 func (w *Cluster) EffectText(c int, e *demux.Effect) string {
 	v := w.clients.begin(trace.ConnClosed, c)
-	v.Conn, v.Reason = e.Gen, e.Reason
+	v.Conn, v.Reason = trace.ConnID(e.Gen), trace.Reason(e.Reason)
 	switch e.Kind {
 	case demux.EffectDial:
 		v.Kind, v.Node = trace.DialStarted, int16(e.Addr)
 	case demux.EffectComplete:
 		v.Kind = trace.OutcomeReached
 		setOutcome(v, e)
-		v.Op = w.env.p.OpForm.ToCaller(e.Op)
+		v.Op = w.env.traceOp(e.Op)
 	case demux.EffectWrite:
 		return w.writeText(c, e)
 	}
@@ -39,7 +39,7 @@ func (w *Cluster) writeText(c int, e *demux.Effect) string {
 	var frames []string
 	for at := 0; at < len(e.Data); {
 		v := w.clients.begin(trace.FrameWritten, c)
-		v.Conn = e.Gen
+		v.Conn = trace.ConnID(e.Gen)
 		at += w.clients.readRequest(v, e.Data[at:])
 		if !v.IsDetail() || at == len(e.Data) {
 			frames = append(frames, v.String())
@@ -49,7 +49,7 @@ func (w *Cluster) writeText(c int, e *demux.Effect) string {
 }
 
 // InFlight calls yield with the connections that have bytes on their way to a node or to its client, and how many.
-func (w *Cluster) InFlight(yield func(client int16, life uint8, conn demux.Generation, toNode bool, bytes int)) {
+func (w *Cluster) InFlight(yield func(client int16, life uint8, conn trace.ConnID, toNode bool, bytes int)) {
 	for i, d := range w.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
 			if n := w.net.InFlight(network.Conn(i), side); n > 0 {
@@ -70,7 +70,7 @@ func (w *Cluster) WaitText(c int, until demux.Time) string {
 // InputText says what client c was given.
 func (w *Cluster) InputText(c int, in *demux.Input) string {
 	v := w.clients.begin(inputKinds[in.Kind], c)
-	v.Conn, v.Op, v.Token, v.Wait, v.Lease = in.Gen, w.env.p.OpForm.ToCaller(in.Op), in.Token, in.Wait, in.Lease
+	v.Conn, v.Op, v.Token, v.Wait, v.Lease = trace.ConnID(in.Gen), w.env.traceOp(in.Op), in.Token, in.Wait, in.Lease
 	v.Data, v.Size, v.Failed = in.Data, in.N, in.Failed
 	v.Key = w.env.keyOf([]byte(in.Key))
 	return v.String()
@@ -123,7 +123,7 @@ func (w *Cluster) entryText(c int, e *demux.Entry, is string) string {
 	request := "release of token " + trace.NumberText(e.Token)
 	switch {
 	case e.Op != 0:
-		request = trace.OperationText(int16(c), w.env.p.OpForm.ToCaller(e.Op))
+		request = trace.OperationText(int16(c), w.env.traceOp(e.Op))
 	case e.Token == 0 && e.Gen != 0:
 		request = "work of " + conn // a dial or a write
 	}

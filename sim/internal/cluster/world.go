@@ -58,10 +58,8 @@ func (w *Cluster) Reset(p *Params, src choice.Source) {
 	p.check()
 	e := &w.env
 	e.p, e.src, e.healed = *p, src, false
-	for e.leaseUnit = 16; int(e.leaseUnit) < p.Callers; {
-		e.leaseUnit *= 2
-	}
-	e.useNames(cmp.Or(p.Names, ShortNames))
+	e.owners.copyFrom(&ownerTable{})
+	e.useNames(cmp.Or(p.Names, shortNames))
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.slot.layout(p)
 	w.net.Reset(e.p.Net, e.slot[networkSlot])

@@ -3,7 +3,6 @@ package coverage
 import (
 	"time"
 
-	"ticketing/client/demux"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
@@ -25,7 +24,7 @@ var extremes = [numExtremes]struct {
 	{probe.New("large/back-off"), isSlow, trace.DialStarted, (*extremeListener).heldBack},
 	{probe.New("large/clock"), func(p *cluster.Params) bool { return p.Uptime > 0 }, trace.AcquireCalled, nil},
 	{probe.New("large/counters"), func(p *cluster.Params) bool { return p.Core.First > 0 }, trace.OutcomeReached, nil},
-	{probe.New("large/operations"), func(p *cluster.Params) bool { return p.OpForm != trace.OpsSmall }, trace.OutcomeReached, nil},
+	{probe.New("large/operations"), func(p *cluster.Params) bool { return p.OpShift > 0 }, trace.OutcomeReached, nil},
 	{probe.New("large/token-steps"), func(p *cluster.Params) bool { return p.Server.TokenStep > 0 }, trace.OutcomeReached, granted},
 	{probe.New("large/addresses"), func(p *cluster.Params) bool { return p.Aliases }, trace.DialStarted, nil},
 	{probe.New("large/full"), isCrowd, trace.OutcomeReached, refused},
@@ -45,8 +44,8 @@ func isAlike(p *cluster.Params) bool { return p.Names != nil && p.Names != clust
 
 func waitsLong(_ *extremeListener, e *trace.Event) bool { return e.Wait > 1<<30 }
 func holdsLong(_ *extremeListener, e *trace.Event) bool { return e.Lease > 1<<30 }
-func granted(_ *extremeListener, e *trace.Event) bool   { return e.Outcome == demux.Granted }
-func refused(_ *extremeListener, e *trace.Event) bool   { return e.Cause == demux.CauseFull }
+func granted(_ *extremeListener, e *trace.Event) bool   { return e.Outcome == trace.Granted }
+func refused(_ *extremeListener, e *trace.Event) bool   { return e.Cause == trace.CauseFull }
 
 // extremeListener counts them, in the order of extremes. It is a cluster.Listener.
 type extremeListener struct {

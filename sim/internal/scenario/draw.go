@@ -7,7 +7,6 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
-	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
@@ -89,13 +88,13 @@ func makeAlike() (all []names) {
 		same := strings.Repeat("~", pad)
 		long := strings.Repeat("-7", min(pad, demux.MaxPrefix-3)/2) // it looks like the end of an owner
 		all = append(all,
-			makeNames(func(i int) string { return string(rune('0'+i)) + same }, trace.NewPrefixes("", long)),
-			makeNames(func(i int) string { return same + string(rune('0'+i)) }, trace.NewPrefixes(long, "")))
+			makeNames(func(i int) string { return string(rune('0'+i)) + same }, cluster.NewPrefixes("", long)),
+			makeNames(func(i int) string { return same + string(rune('0'+i)) }, cluster.NewPrefixes(long, "")))
 	}
-	return append(all, makeNames(func(i int) string { return strings.Repeat("~", i+1) }, trace.NewPrefixes("~", "~")))
+	return append(all, makeNames(func(i int) string { return strings.Repeat("~", i+1) }, cluster.NewPrefixes("~", "~")))
 }
 
-func makeNames(name func(i int) string, prefixes *trace.Prefixes) names {
+func makeNames(name func(i int) string, prefixes *cluster.Prefixes) names {
 	n := names{Names: cluster.Names{Credential: name(0), Prefixes: prefixes}}
 	for i := range n.keys {
 		n.keys[i] = name(i)

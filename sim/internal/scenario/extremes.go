@@ -5,7 +5,6 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
-	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -101,7 +100,7 @@ func (d *drawer) old(p *cluster.Params) {
 	p.Uptime = pick(d, "scenario.uptime", 0, 1<<31*clock.Millisecond-2*clock.Second,
 		1<<32*clock.Millisecond-2*clock.Second, 1<<53-2*clock.Second, 2*365*24*3600*clock.Second)
 	p.Core.First = pick[uint64](d, "scenario.first-owner", 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4, demux.MaxFirst)
-	p.OpForm = pick(d, "scenario.operations", trace.OpsSmall, trace.OpsHigh, trace.OpsClash)
+	p.OpShift = pick(d, "scenario.operations", 0, 47, 32)
 	// Tokens that are equal in their low 32 bits, or for the hash of the client's tables.
 	p.Server.TokenStep = pick[uint64](d, "scenario.token-step", 0, 1<<32-1, 2971215073-1)
 	if p.Server.TokenStep > 0 {
@@ -123,7 +122,7 @@ func (d *drawer) crowd(p *cluster.Params) {
 	p.Clients, p.Nemesis.Budget = 1, min(p.Nemesis.Budget, 2)
 	p.Callers = pick(d, "scenario.crowd-size", 200, 200, 200, crowdMax)
 	p.Ops = pick(d, "scenario.crowd-ops", 1, 2)
-	p.OpForm = pick(d, "scenario.crowd-operations", trace.OpsSmall, trace.OpsClash)
+	p.OpShift = pick(d, "scenario.crowd-operations", 0, 47)
 	locks := pick(d, "scenario.crowd-locks", keysMax, p.Callers)
 	o := &p.Core
 	o.MaxAcquires, o.MaxReleases = pick(d, "scenario.crowd-acquires", 1024, 128), 1024

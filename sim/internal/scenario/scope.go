@@ -42,7 +42,7 @@ func bounded(p *cluster.Params, callers int) {
 	p.Nemesis.Every = window(0, 20*time.Millisecond)
 	p.Server.Election = window(0, 20*time.Millisecond)
 	p.Nemesis.Restart = window(0, 20*time.Millisecond)
-	// Callers differ by some milliseconds of lease: no order of their ends is to be lost by that.
+	// Leases and waits that end within this lag of each other end in every order.
 	p.Server.TimerLag = 16 * clock.Millisecond
 }
 

@@ -61,7 +61,7 @@ func (r *Recorder) causes(w *cluster.Cluster, i int16, a *reference.StateDiff) [
 				all = append(all, n)
 			}
 		}
-		op := uint64(w.Params().OpForm.ToCaller(e.Op))
+		op := uint64(trace.OpID(e.Op >> w.Params().OpShift))
 		call := l.of(theCall, i, op)
 		all = append(all, l.of(theGrant, i, e.Token), call, l.now(l.of(theFrame, i, op)))
 		switch e.Kind {

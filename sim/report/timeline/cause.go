@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 )
 
@@ -24,7 +23,7 @@ type links struct {
 // waiting is a call that has no outcome.
 type waiting struct {
 	client int16
-	op     demux.OpID
+	op     trace.OpID
 	event  int
 }
 
@@ -119,7 +118,7 @@ func (l *links) because(e *trace.Event, c *Connection, m *Message) []int {
 		if all = []int{l.of(theCall, e.Client, uint64(e.Op)), l.answer(e)}; all[1] == 0 {
 			all = append(all, l.trigger(), l.since(all[0], l.of(theFrame, e.Client, uint64(e.Op))))
 		}
-		if e.Outcome == demux.Indeterminate || e.Outcome == demux.NotSent {
+		if e.Outcome == trace.Indeterminate || e.Outcome == trace.NotSent {
 			all = append(all, l.since(all[0], l.of(theCancel, e.Client, uint64(e.Op))))
 		}
 	case trace.DialStarted:
@@ -189,7 +188,7 @@ func numbers(all []int) []int {
 // answer is the reply that an outcome comes from, or 0.
 func (l *links) answer(e *trace.Event) int {
 	id := uint64(l.of(theID, e.Client, uint64(e.Op)))
-	if n := l.now(l.of(theAnswer, e.Client, id)); n > 0 && e.Outcome == demux.Granted {
+	if n := l.now(l.of(theAnswer, e.Client, id)); n > 0 && e.Outcome == trace.Granted {
 		return n
 	}
 	if n := l.now(l.of(theReceipt, e.Client, cmp.Or(e.Token, id))); n > 0 {
@@ -228,7 +227,7 @@ func (l *links) remember(e *trace.Event, c *Connection, n int) {
 		l.waiting = append(l.waiting, waiting{e.Client, e.Op, n})
 	case trace.OutcomeReached:
 		l.waiting = slices.DeleteFunc(l.waiting, func(w waiting) bool { return w.client == e.Client && w.op == e.Op })
-		if e.Outcome == demux.Granted {
+		if e.Outcome == trace.Granted {
 			l.set(theGrant, e.Client, e.Token, n)
 		}
 	case trace.CancelCalled:

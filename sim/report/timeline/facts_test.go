@@ -88,7 +88,7 @@ func TestHistoryFacts(t *testing.T) {
 	for client, token := range []uint64{7, 8} {
 		e := trace.Event{Kind: trace.AcquireCalled, Client: int16(client), Op: 1, Node: trace.None}
 		emit(&e)
-		e.Kind, e.Outcome, e.Token, e.Lease = trace.OutcomeReached, demux.Granted, token, 1000
+		e.Kind, e.Outcome, e.Token, e.Lease = trace.OutcomeReached, trace.Granted, token, 1000
 		emit(&e)
 	}
 	r.params.Keys = []string{"a"}
@@ -109,7 +109,7 @@ func TestCauses(t *testing.T) {
 		{Kind: trace.FrameWritten, Frame: 'R', Conn: 1},
 		{Kind: trace.CancelCalled},
 		{Kind: trace.FrameWritten, Frame: 'R', Conn: 2},
-		{Kind: trace.OutcomeReached, Outcome: demux.Indeterminate},
+		{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate},
 	} {
 		e.Op, e.Token = 1, 7
 		emit(&e)
@@ -129,7 +129,7 @@ func TestReplyToAnother(t *testing.T) {
 		{Kind: trace.AcquireCalled},
 		{Kind: trace.FrameWritten, Frame: 'A', Conn: 1},
 		{Kind: trace.ReplyRead, Frame: 'A', Conn: 1, Key: 1, Token: 7},
-		{Kind: trace.OutcomeReached, Outcome: demux.Granted, Token: 7},
+		{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7},
 	} {
 		e.Op, e.Owner.N = 1, 1
 		emit(&e)

@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 )
@@ -106,7 +105,7 @@ func (r *Recorder) seeOnWay(w *cluster.Cluster) {
 		r.streams[i][fromClient].onWay, r.streams[i][fromNode].onWay = 0, 0
 	}
 	r.busy = r.busy[:0]
-	w.InFlight(func(client int16, life uint8, conn demux.Generation, toNode bool, bytes int) {
+	w.InFlight(func(client int16, life uint8, conn trace.ConnID, toNode bool, bytes int) {
 		from := fromNode
 		if toNode {
 			from = fromClient

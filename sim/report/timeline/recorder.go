@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
@@ -33,7 +32,7 @@ type Recorder struct {
 type connName struct {
 	client int16
 	life   uint8
-	gen    demux.Generation
+	gen    trace.ConnID
 }
 
 // NewRecorder returns a Recorder.
@@ -212,7 +211,7 @@ func (v *Event) describe(e *trace.Event) {
 		v.Lock = trace.KeyText(e.Key)
 	}
 	if e.Owner.Client != trace.None {
-		v.Owner = e.Owner.String()
+		v.Owner = e.OwnerText()
 	}
 	if e.Token != 0 {
 		v.Token = strconv.FormatUint(e.Token, 10)
@@ -221,7 +220,7 @@ func (v *Event) describe(e *trace.Event) {
 	switch {
 	case e.Kind == trace.OutcomeReached:
 		v.Outcome = e.Outcome.String()
-		if e.Cause != demux.CauseNone {
+		if e.Cause != trace.CauseNone {
 			v.Reason = e.Cause.String()
 		}
 	case e.Kind == trace.ConnClosed:

@@ -1,0 +1,67 @@
+package trace
+
+//go:generate go tool stringer -type=Outcome,Cause,Reason -linecomment -output=outcome_string.go
+
+// An Outcome is the result of an operation, as defined under "Outcomes" in client/PROTOCOL.md.
+type Outcome uint8
+
+// Granted, TimedOut, Busy, Released and NotFound correspond to the replies A, T, B, R and N. Without a reply the
+// outcome is NotSent if the transport accepted no byte of the request, and Indeterminate otherwise. Closed is the
+// outcome of Close.
+const (
+	OutcomeNone   Outcome = iota // none
+	Granted                      // granted
+	TimedOut                     // timed-out
+	Busy                         // busy
+	NotSent                      // not-sent
+	Indeterminate                // indeterminate
+	Released                     // released
+	NotFound                     // not-found
+	Closed                       // closed
+)
+
+// A Cause explains the outcome NotSent.
+type Cause uint8
+
+// A request is not sent if the client is at capacity, or if it is cancelled, its deadline passes or the client is
+// closed before the transport accepts its first byte.
+const (
+	CauseNone      Cause = iota // none
+	CauseFull                   // full
+	CauseCancelled              // cancelled
+	CauseDeadline               // deadline
+	CauseClosed                 // closed
+)
+
+// A Reason explains why a client closed a connection.
+type Reason uint8
+
+// The reasons for closing a connection.
+const (
+	ReasonNone Reason = iota // none
+
+	// The server sent M, or E with the code of the same name.
+	ReasonMoved     // moved
+	ReasonNoLeader  // no-leader
+	ReasonNotActive // not-active
+	ReasonAuth      // auth-failed
+
+	// The server sent any other E, or a malformed frame.
+	ReasonFatal // fatal
+	// A reply matched no request.
+	ReasonUnmatched // unmatched
+	// A request was cancelled after it was sent.
+	ReasonCancel // cancel
+	// A reply was overdue.
+	ReasonDeadline // deadline
+	// A write failed or was short.
+	ReasonTorn // torn
+	// A write timed out.
+	ReasonStall // stall
+	// The dial timed out.
+	ReasonDial // dial-timeout
+	// The client was closed.
+	ReasonShut // shut-down
+	// The peer or the network ended the connection.
+	ReasonLost // lost
+)
