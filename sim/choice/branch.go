@@ -1,21 +1,22 @@
 package choice
 
-// Branch answers from picks, and at random after the last one: a run that begins like a recorded one and goes on in
-// another way.
+// Branch is a [Source] that replays a recorded prefix and then draws at random. Draws of the [Scenario] stream are
+// never random: they are 0 if the prefix lacks them.
 type Branch struct {
-	known Replay
-	rest  Seeded
+	prefix Replay
+	rest   Seeded
 }
 
-// Reset starts the answers of picks, which it does not copy, and then of a seed.
-func (b *Branch) Reset(picks []Draw, seed uint64) {
-	b.known.Reset(picks)
+// Reset starts a run that replays draws and then continues from seed. It retains draws without copying them.
+func (b *Branch) Reset(draws []Draw, seed uint64) {
+	b.prefix.Reset(draws)
 	b.rest.Reset(seed)
 }
 
+// Choose implements [Source].
 func (b *Branch) Choose(label Label, n int) int {
-	if label.Stream != Scenario && b.known.next == len(b.known.picks) {
+	if label.Stream != Scenario && b.prefix.next == len(b.prefix.draws) {
 		return b.rest.Choose(label, n)
 	}
-	return b.known.Choose(label, n)
+	return b.prefix.Choose(label, n)
 }

@@ -8,17 +8,21 @@ import (
 	"ticketing/sim/choice"
 )
 
-func TestBranchIsKnownAndThenRandom(t *testing.T) {
-	picks := []choice.Draw{{"scenario.sea", 4, 3}, {"post.route", 3, 2}, {"post.loss", 2, 1}}
+func TestBranchReplaysPrefixThenDrawsAtRandom(t *testing.T) {
+	draws := []choice.Draw{
+		{Name: "scenario.sea", N: 4, Value: 3},
+		{Name: "post.route", N: 3, Value: 2},
+		{Name: "post.loss", N: 2, Value: 1},
+	}
 	sea := choice.Label{Stream: choice.Scenario, Name: "scenario.sea"}
 	fog := choice.Label{Stream: choice.Scenario, Name: "scenario.fog"}
 	run := func(seed uint64) (rest []int) {
 		var b choice.Branch
-		b.Reset(picks, seed)
+		b.Reset(draws, seed)
 		require.Equal(t, 3, b.Choose(sea, 4))
 		require.Equal(t, 2, b.Choose(labelRoute, 3))
 		require.Equal(t, 1, b.Choose(labelLoss, 2))
-		require.Zero(t, b.Choose(fog, 4), "the scenario is what it was")
+		require.Zero(t, b.Choose(fog, 4), "scenario draws are never random")
 		for range 20 {
 			rest = append(rest, b.Choose(labelRoute, 1000))
 		}

@@ -1,47 +1,48 @@
-// Package choice is the one source of every decision that a simulated world leaves open.
+// Package choice is the only source of nondeterminism in a simulation.
 //
-// A world calls Choose and does what the answer says. The Source decides what the run is: a seeded generator makes a
-// random test, a record makes a replay, a record that gets shorter makes a smaller example, and a counter over all
-// answers makes a proof.
+// Wherever a simulation has a decision to make, it draws an integer from a [Source]. The source determines the kind of
+// test: [Seeded] gives a reproducible random run, [Replay] repeats the draws that a [Recorder] saved, [Branch] varies a
+// recorded run, and [Odometer] enumerates every possible run.
+//
+// Sources are not safe for concurrent use.
 package choice
 
-// Stream separates the parts of a world that choose. If one of them asks more often, the others still get the same
-// answers from the same seed.
+// A Stream is an independent sequence of random numbers. Each component of a simulation has its own, so an extra draw
+// in one component does not change the values that the others get from the same seed.
 type Stream uint8
 
+// The streams.
 const (
-	Scenario Stream = iota // what the world is made of, before it starts
-	Schedule               // which slot of the queue is taken next, and when
-	Network                // delays, splits, short writes, resets
-	Server                 // leader changes, commits, crashes
-	Workload               // what callers call, how long they hold, when they cancel
-	Clocks                 // rates and jumps of the clocks of processes
-	NumStreams
+	Scenario   Stream = iota // parameters, drawn before the simulation starts
+	Schedule                 // which event happens next, and when
+	Network                  // delays, splits, short writes, resets
+	Server                   // leader changes, commits, crashes
+	Workload                 // calls, hold times, cancellations
+	Clocks                   // drift and jumps of process clocks
+	NumStreams               // the number of streams
 )
 
-// Label names a question.
+// A Label identifies the decision that a draw makes.
 type Label struct {
 	Stream Stream
-	Name   string // "net.split": part of the world, dot, question; unique in the program
-	// Probability is how often a random source answers other than 0, out of OddsOne. The other answers share them evenly.
-	// Zero: all answers are equally likely. Sources that visit every answer ignore it.
+	Name   string // "component.decision", such as "net.split"; unique in the program
+	// Probability is the chance, out of ProbOne, that a random source returns a nonzero value. All nonzero values are
+	// equally likely. If Probability is zero, the draw is uniform over all values. Other sources ignore it.
 	Probability uint16
 }
 
-// ProbOne is the Odds of certainty.
+// ProbOne represents a probability of 1. Probabilities are integers so that all platforms agree on them.
 const ProbOne = 1 << 15
 
-// Source answers questions.
-//
-// Choose returns a number in 0..n-1. 0 is the calmest answer: no fault, the shortest delay, the event that was due
-// first. If n is 1, there is no choice: the answer is 0, no record has it, and it does not change later answers. An n
-// below 1 panics.
+// A Source supplies the draws of a simulation.
 type Source interface {
+	// Choose returns a value in [0, n). It panics if n < 1. By convention 0 is the minimal value: no fault, the
+	// shortest delay, the earliest event. A call with n == 1 is not recorded and does not affect later draws.
 	Choose(label Label, n int) int
 }
 
 func checkCount(n int) {
 	if n < 1 {
-		panic("choice: a question without an answer")
+		panic("choice: Choose called with n < 1")
 	}
 }

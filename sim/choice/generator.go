@@ -2,11 +2,11 @@ package choice
 
 import "math/bits"
 
-// Generator draws 64-bit numbers by xoshiro256** 1.0 of Blackman and Vigna. It is a plain value: a copy
-// draws the same numbers. Its zero value draws only zeros; seed it by Reset.
+// Generator is Blackman and Vigna's xoshiro256** 1.0. A copy produces the same sequence as the original. It must be
+// seeded with Reset before use.
 type Generator struct{ s [4]uint64 }
 
-// Reset seeds g with four numbers of SplitMix64, as the authors of xoshiro256** advise.
+// Reset seeds g with four outputs of SplitMix64, as the authors of xoshiro256** recommend.
 func (g *Generator) Reset(seed uint64) {
 	mix := splitMix(seed)
 	for i := range g.s {
@@ -14,6 +14,7 @@ func (g *Generator) Reset(seed uint64) {
 	}
 }
 
+// Uint64 returns the next pseudo-random number.
 func (g *Generator) Uint64() uint64 {
 	r := bits.RotateLeft64(g.s[1]*5, 7) * 9
 	t := g.s[1] << 17
@@ -26,7 +27,7 @@ func (g *Generator) Uint64() uint64 {
 	return r
 }
 
-// splitMix is SplitMix64 of Steele, Lea and Flood.
+// splitMix is the SplitMix64 generator (Steele, Lea and Flood, 2014).
 type splitMix uint64
 
 func (m *splitMix) next() uint64 {
@@ -34,7 +35,7 @@ func (m *splitMix) next() uint64 {
 	return Mix(uint64(*m))
 }
 
-// Mix is the last step of SplitMix64. It turns numbers that are close into numbers that have nothing in common.
+// Mix is the SplitMix64 finalizer: a bijection that maps similar inputs to unrelated outputs.
 func Mix(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The numbers are those that the published reference code draws.
+// The vectors come from the published reference implementation.
 func TestGeneratorVectors(t *testing.T) {
 	g := Generator{s: [4]uint64{1, 2, 3, 4}}
 	for _, want := range []uint64{

@@ -2,65 +2,68 @@ package choice
 
 import "fmt"
 
-// MaxDepth bounds the questions of one run. A run that asks more probably does not end.
-const MaxDepth = 1 << 16
+// maxOdometerDraws bounds the draws of one run. A run that exceeds it probably does not terminate.
+const maxOdometerDraws = 1 << 16
 
-// Odometer visits every sequence of answers by running the same code again and again:
+// Odometer is a [Source] that enumerates every sequence of draws, one sequence per run:
 //
 //	var o Odometer
 //	for o.Next() {
 //		run(&o)
 //	}
 //
-// It begins with all answers 0 and counts up the last question first. The code may ask anything, as long as
-// the same answers lead to the same next question. Odds are ignored.
+// The order is lexicographic, starting with all zeros. The code must be deterministic: which draw it makes next may
+// depend only on the values drawn so far. Probabilities are ignored. The zero value is ready to use.
 type Odometer struct {
-	picks   []Draw
+	draws   []Draw
 	next    int
 	started bool
 }
 
-// Next begins the next run, and reports false when all were visited.
+// Next starts the next run. After the last run it resets o and returns false.
 func (o *Odometer) Next() bool {
 	if !o.started {
 		o.started = true
 		return true
 	}
-	o.picks = o.picks[:o.next]
+
+	o.draws = o.draws[:o.next]
 	o.next = 0
-	for i := len(o.picks) - 1; i >= 0; i-- {
-		if o.picks[i].Value+1 < o.picks[i].N {
-			o.picks[i].Value++
-			o.picks = o.picks[:i+1]
+	for i := len(o.draws) - 1; i >= 0; i-- {
+		if o.draws[i].Value+1 < o.draws[i].N {
+			o.draws[i].Value++
+			o.draws = o.draws[:i+1]
 			return true
 		}
 	}
-	o.picks, o.started = o.picks[:0], false
+	o.Reset()
 	return false
 }
 
-func (o *Odometer) Reset() { *o = Odometer{picks: o.picks[:0]} }
+// Reset restarts the enumeration.
+func (o *Odometer) Reset() { *o = Odometer{draws: o.draws[:0]} }
 
-// Draws are the answers of this run so far. They are valid until Next.
-func (o *Odometer) Draws() []Draw { return o.picks[:o.next] }
+// Draws returns the draws of the current run so far. The slice is valid until the next call to Next.
+func (o *Odometer) Draws() []Draw { return o.draws[:o.next] }
 
-// Choose implements Source. It panics if the code asks something else than it did after the same answers.
+// Choose implements [Source]. It panics if the caller is nondeterministic or makes more than 65,536 draws in a run.
 func (o *Odometer) Choose(label Label, n int) int {
 	if n <= 1 {
 		checkCount(n)
 		return 0
 	}
-	if o.next == len(o.picks) {
-		if o.next == MaxDepth {
-			panic("choice: a run asks more than MaxDepth questions")
+	if o.next == len(o.draws) {
+		if o.next == maxOdometerDraws {
+			panic("choice: too many draws in one run")
 		}
-		o.picks = append(o.picks, Draw{label.Name, n, 0})
+		o.draws = append(o.draws, Draw{Name: label.Name, N: n})
 	}
-	p := o.picks[o.next]
-	if p.Name != label.Name || p.N != n {
-		panic(fmt.Sprintf("choice: question %d was %s of %d, and is %s of %d after the same answers",
-			o.next, p.Name, p.N, label.Name, n))
+
+	d := o.draws[o.next]
+	if d.Name != label.Name || d.N != n {
+		panic(fmt.Sprintf("choice: nondeterministic run: draw %d was %s of %d and is now %s of %d",
+			o.next, d.Name, d.N, label.Name, n))
 	}
 	o.next++
-	return p.Value
+	return d.Value
 }

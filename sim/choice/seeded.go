@@ -2,11 +2,12 @@ package choice
 
 import "math/bits"
 
-// Seeded answers at random. It is a plain value: a copy gives the same answers. Its zero value always answers 0.
+// Seeded is a pseudo-random [Source]. Call Reset before use. A copy produces the same values as the original.
 //
-// Each stream has a generator of its own, so that its answers depend on the seed and on its own questions alone.
+// Each [Stream] has its own generator, so its values depend only on the seed and on earlier draws from that stream.
 type Seeded struct{ streams [NumStreams]Generator }
 
+// Reset seeds all streams. A seed produces the same values on every platform.
 func (s *Seeded) Reset(seed uint64) {
 	keys := splitMix(seed)
 	for i := range s.streams {
@@ -14,12 +15,13 @@ func (s *Seeded) Reset(seed uint64) {
 	}
 }
 
-// Choose implements Source. It follows the label's odds. Answers of equal odds differ by at most n parts in 2^49.
+// Choose implements [Source], honoring label.Probability. The bias is at most n parts in 2^49.
 func (s *Seeded) Choose(label Label, n int) int {
 	if n <= 1 {
 		checkCount(n)
 		return 0
 	}
+
 	r := s.streams[label.Stream].Uint64()
 	if label.Probability == 0 {
 		hi, _ := bits.Mul64(r, uint64(n))
@@ -28,7 +30,7 @@ func (s *Seeded) Choose(label Label, n int) int {
 	if r&(ProbOne-1) >= uint64(label.Probability) {
 		return 0
 	}
-	// The low bits decided the odds. The high ones are independent of them.
+	// The low bits decided that the value is nonzero. The independent high bits select it.
 	hi, _ := bits.Mul64(r&^(ProbOne-1), uint64(n-1))
 	return 1 + int(hi)
 }

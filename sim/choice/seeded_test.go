@@ -31,11 +31,11 @@ func TestSeedsAndStreamsDiffer(t *testing.T) {
 	require.Len(t, seen, 100*int(choice.NumStreams))
 }
 
-func TestSeededHonoursOdds(t *testing.T) {
+func TestSeededHonorsProbability(t *testing.T) {
 	const draws, n = 200_000, 5
 	for _, c := range []struct {
-		odds uint16
-		zero int // expected, of draws
+		prob uint16
+		zero int // expected number of zeros
 	}{
 		{0, draws / n},
 		{1, draws - draws/choice.ProbOne},
@@ -48,13 +48,13 @@ func TestSeededHonoursOdds(t *testing.T) {
 		s.Reset(11)
 		var count [n]int
 		for range draws {
-			count[s.Choose(choice.Label{Probability: c.odds}, n)]++
+			count[s.Choose(choice.Label{Probability: c.prob}, n)]++
 		}
 		require.InDelta(t, c.zero, count[0], draws/100)
 		for _, others := range count[1:] {
 			require.InDelta(t, (draws-c.zero)/(n-1), others, draws/100)
 		}
-		if c.odds >= choice.ProbOne {
+		if c.prob >= choice.ProbOne {
 			require.Zero(t, count[0])
 		}
 	}
@@ -64,10 +64,10 @@ func TestSeededReachesBothEnds(t *testing.T) {
 	var s choice.Seeded
 	s.Reset(1)
 	for _, n := range []int{2, 3, 255, 256, 257} {
-		for _, odds := range []uint16{0, choice.ProbOne / 2} {
+		for _, prob := range []uint16{0, choice.ProbOne / 2} {
 			seen := map[int]bool{}
 			for range 20_000 {
-				seen[s.Choose(choice.Label{Probability: odds}, n)] = true
+				seen[s.Choose(choice.Label{Probability: prob}, n)] = true
 			}
 			require.Len(t, seen, n)
 			require.True(t, seen[0] && seen[n-1])
@@ -75,7 +75,7 @@ func TestSeededReachesBothEnds(t *testing.T) {
 	}
 }
 
-// TestSeedsStayTheSame fails when an old seed means something new. Findings pin seeds, so that is never an accident.
+// Findings refer to seeds, so the values that a seed produces must not change by accident.
 func TestSeedsStayTheSame(t *testing.T) {
 	var s choice.Seeded
 	s.Reset(42)
@@ -103,7 +103,7 @@ func BenchmarkChoose(b *testing.B) {
 	for _, c := range []struct {
 		name  string
 		label choice.Label
-	}{{"even", labelRoute}, {"odds", labelLoss}} {
+	}{{"uniform", labelRoute}, {"prob", labelLoss}} {
 		b.Run(c.name, func(b *testing.B) {
 			var src choice.Source = &s
 			b.ReportAllocs()

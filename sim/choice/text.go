@@ -7,21 +7,22 @@ import (
 	"strings"
 )
 
-// MaxPicks bounds the picks that ParseText reads.
-const MaxPicks = 1 << 20
+// maxDraws bounds the memory that ParseText allocates for repeat counts.
+const maxDraws = 1 << 20
 
-// AppendText appends picks as text, one in each line: name, answer and number of answers. Equal picks in a row share a
-// line that ends with their number:
+// AppendText appends draws to dst, one "name value/n" per line. Consecutive equal draws share a line that ends with a
+// repeat count:
 //
 //	net.split 3/8
 //	clock.next 0/2 x14
-func AppendText(dst []byte, picks []Draw) []byte {
-	for i := 0; i < len(picks); {
-		p, run := picks[i], 1
-		for i+run < len(picks) && picks[i+run] == p {
+func AppendText(dst []byte, draws []Draw) []byte {
+	for i := 0; i < len(draws); {
+		d := draws[i]
+		run := 1
+		for i+run < len(draws) && draws[i+run] == d {
 			run++
 		}
-		dst = fmt.Appendf(dst, "%s %d/%d", p.Name, p.Value, p.N)
+		dst = append(dst, d.String()...)
 		if run > 1 {
 			dst = fmt.Appendf(dst, " x%d", run)
 		}
@@ -31,11 +32,13 @@ func AppendText(dst []byte, picks []Draw) []byte {
 	return dst
 }
 
-// ParseText reads the text of AppendText. It skips empty lines and lines that begin with '#'. An error names the line.
+// ParseText parses the format of [AppendText], skipping empty lines and lines that start with '#'. It accepts at most
+// 2^20 draws. Errors include the line number.
 func ParseText(text []byte) ([]Draw, error) {
-	// A line has a name, an answer, the number of answers, and how often it is repeated.
-	pickLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
-	var picks []Draw
+	// The groups are name, value, n and the optional repeat count.
+	drawLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
+
+	var draws []Draw
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -43,22 +46,24 @@ func ParseText(text []byte) ([]Draw, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		m := pickLine.FindStringSubmatch(line)
+
+		m := drawLine.FindStringSubmatch(line)
 		if m == nil {
-			return nil, fmt.Errorf(`choice: line %d: not "name answer/n" or "name answer/n xcount"`, number)
+			return nil, fmt.Errorf(`choice: line %d: not "name value/n" or "name value/n xcount"`, number)
 		}
-		answer, _ := strconv.Atoi(m[2]) // pickLine has checked the digits
+		value, _ := strconv.Atoi(m[2]) // drawLine has checked the digits
 		n, _ := strconv.Atoi(m[3])
 		run := 1
 		if m[4] != "" {
 			run, _ = strconv.Atoi(m[4])
 		}
-		if answer >= n || n < 2 || run > MaxPicks-len(picks) {
-			return nil, fmt.Errorf("choice: line %d: answer %d of %d, or too many picks", number, answer, n)
+		if value >= n || n < 2 || run > maxDraws-len(draws) {
+			return nil, fmt.Errorf("choice: line %d: invalid draw %d/%d, or too many draws", number, value, n)
 		}
+
 		for range run {
-			picks = append(picks, Draw{m[1], n, answer})
+			draws = append(draws, Draw{Name: m[1], N: n, Value: value})
 		}
 	}
-	return picks, nil
+	return draws, nil
 }

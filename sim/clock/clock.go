@@ -1,15 +1,16 @@
-// Package clock is the virtual time of a simulated world: instants, the queue of what can happen next, and
-// the clocks of single processes, which drift and jump.
+// Package clock provides virtual time for a simulation. A [Queue] schedules events and advances global time. A [Local]
+// is the clock of one process, which can drift and jump relative to global time.
 package clock
 
 import "time"
 
-// Time is an instant of world time, in nanoseconds since the world began.
+// Time is an instant of virtual time, in nanoseconds since the simulation started, or a duration in nanoseconds.
 type Time = time.Duration
 
-// Never is later than every instant at which anything happens.
+// Never is later than any event.
 const Never Time = 1<<63 - 1
 
+// Common durations.
 const (
 	Microsecond Time = 1000
 	Millisecond      = 1000 * Microsecond

@@ -5,54 +5,54 @@ import (
 	"fmt"
 )
 
+// Limits of a [Local] clock.
 const (
-	MaxPPM   = 500_000    // parts per million that it may run fast or slow
-	MaxLocal = Never >> 4 // about 18 years: neither a world nor a reading goes beyond it
-	million  = 1_000_000  // of parts
+	MaxPPM   = 500_000    // maximum drift in either direction, in parts per million
+	MaxLocal = Never >> 4 // maximum global time and clock reading: about 18 years
+	million  = 1_000_000
 )
 
-// Local is the clock of one process. It has an offset and a rate of its own. It is a plain value. Between jumps it
-// never goes back.
-//
-// The zero Local shows world time.
+// Local is the clock of one process, with its own offset and drift. It is monotonic between jumps and may be copied.
+// The zero value shows global time.
 type Local struct {
-	origin Time  // world time of the last jump
-	base   Time  // what it showed then
-	ppm    int64 // parts per million by which it is fast
+	origin Time  // global time of the last jump
+	base   Time  // the reading just after that jump
+	ppm    int64 // drift in parts per million; positive is fast
 }
 
-// NewLocal is a clock that shows offset when the world begins, and is fast by ppm parts per million (slow, if
-// negative). It panics if ppm is beyond MaxPPM or offset beyond MaxLocal, either way.
+// NewLocal returns a clock that reads offset at global time 0 and runs fast by ppm parts per million, or slow if ppm is
+// negative. It panics if |ppm| > MaxPPM or |offset| > MaxLocal.
 func NewLocal(offset Time, ppm int64) Local {
 	if ppm < -MaxPPM || ppm > MaxPPM {
-		panic(fmt.Sprintf("clock: the rate of a local clock is %d ppm", ppm))
+		panic(fmt.Sprintf("clock: drift of %d ppm is out of range", ppm))
 	}
-	check(offset)
+	checkReading(offset)
 	return Local{base: offset, ppm: ppm}
 }
 
-func check(t Time) {
+func checkReading(t Time) {
 	if t < -MaxLocal || t > MaxLocal {
-		panic(fmt.Sprintf("clock: a local clock shows %dns", t))
+		panic(fmt.Sprintf("clock: reading of %dns is out of range", t))
 	}
 }
 
-// Local is what the clock shows at an instant of the world, not before its last jump.
-func (l *Local) Local(world Time) Time {
-	passed := world - l.origin
-	if passed < 0 || world > MaxLocal {
-		panic(fmt.Sprintf("clock: a local clock is read at %dns", world))
+// Local returns the reading at the given global time. It panics if that is before the last jump or after MaxLocal.
+func (l *Local) Local(global Time) Time {
+	elapsed := global - l.origin
+	if elapsed < 0 || global > MaxLocal {
+		panic(fmt.Sprintf("clock: global time %dns is out of range", global))
 	}
 	if l.ppm == 0 {
-		return l.base + passed
+		return l.base + elapsed
 	}
-	// Split, for the product of both would overflow after hours.
+
+	// Scale quotient and remainder separately: elapsed*rate would overflow after a few hours.
 	rate := Time(million + l.ppm)
-	return l.base + passed/million*rate + passed%million*rate/million
+	return l.base + elapsed/million*rate + elapsed%million*rate/million
 }
 
-// Global is the earliest instant of the world at which the clock shows local or later, if it does not jump before:
-// the inverse of Local. For what it has shown already that is its last jump. For what lies beyond MaxLocal it is Never.
+// Global is the inverse of Local: it returns the earliest global time, not before the last jump, at which the clock
+// reads at least local. It assumes no further jumps, and returns Never if local > MaxLocal.
 func (l *Local) Global(local Time) Time {
 	if local <= l.base {
 		return l.origin
@@ -60,6 +60,7 @@ func (l *Local) Global(local Time) Time {
 	if local > MaxLocal {
 		return Never
 	}
+
 	ahead := local - l.base
 	if l.ppm == 0 {
 		return l.origin + ahead
@@ -68,17 +69,19 @@ func (l *Local) Global(local Time) Time {
 	return l.origin + ahead/rate*million + (ahead%rate*million+rate-1)/rate
 }
 
-// Jump sets the clock forward, or back if by is negative, at an instant of the world that is now.
+// Jump moves the clock forward at global time now, or backward if by is negative. It panics if the new reading is
+// outside ±MaxLocal.
 func (l *Local) Jump(now, by Time) {
 	base := l.Local(now) + by
-	check(base)
-	l.base, l.origin = base, now
+	checkReading(base)
+	l.base = base
+	l.origin = now
 }
 
-// AppendState appends the canonical encoding at now: clocks of equal encoding advance alike. What the clock shows is
-// no part of it, for a process only ever uses the difference of two readings; it encodes them itself.
+// AppendState appends the canonical encoding of l at global time now. Clocks with equal encodings advance identically.
+// The reading is omitted because processes use only differences between readings.
 func (l *Local) AppendState(now Time, dst []byte) []byte {
 	dst = binary.AppendVarint(dst, l.ppm)
-	phase := (now - l.origin) % million * (million + Time(l.ppm)) % million // of the nanosecond begun
+	phase := (now - l.origin) % million * (million + Time(l.ppm)) % million // elapsed fraction of the current nanosecond
 	return binary.AppendUvarint(dst, uint64(phase))
 }

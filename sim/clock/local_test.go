@@ -1,17 +1,17 @@
 package clock_test
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
 
 const day = 24 * 3600 * clock.Second
 
-func TestLocalShowsWorldTime(t *testing.T) {
+func TestZeroLocalShowsGlobalTime(t *testing.T) {
 	var l clock.Local
 	require.Equal(t, 5*clock.Second, l.Local(5*clock.Second))
 	require.Equal(t, 5*clock.Second, l.Global(5*clock.Second))
@@ -25,9 +25,8 @@ func TestLocalDrifts(t *testing.T) {
 	require.Equal(t, 500*day, slow.Local(1000*day))
 }
 
-func TestWorldIsTheExactInverse(t *testing.T) {
-	var g choice.Generator
-	g.Reset(1)
+func TestGlobalInvertsLocal(t *testing.T) {
+	g := rand.NewPCG(1, 1)
 	for range 100_000 {
 		ppm := int64(g.Uint64()%(2*clock.MaxPPM+1)) - clock.MaxPPM
 		l := clock.NewLocal(clock.Time(g.Uint64()%uint64(day))-day/2, ppm)
@@ -40,13 +39,13 @@ func TestWorldIsTheExactInverse(t *testing.T) {
 		if local > clock.MaxLocal/2 {
 			continue
 		}
-		world := l.Global(local)
-		require.GreaterOrEqual(t, l.Local(world), local)
-		require.Less(t, l.Local(world-1), local)
+		global := l.Global(local)
+		require.GreaterOrEqual(t, l.Local(global), local)
+		require.Less(t, l.Local(global-1), local)
 	}
 }
 
-func TestWorldOfThePastIsTheLastJump(t *testing.T) {
+func TestGlobalOfPastReadingIsLastJump(t *testing.T) {
 	l := clock.NewLocal(0, 0)
 	l.Jump(10, -4)
 	require.Equal(t, clock.Time(6), l.Local(10))
@@ -55,7 +54,7 @@ func TestWorldOfThePastIsTheLastJump(t *testing.T) {
 	require.Equal(t, clock.Time(11), l.Global(7))
 }
 
-func TestWorldOfNeverIsNever(t *testing.T) {
+func TestGlobalOfNeverIsNever(t *testing.T) {
 	l := clock.NewLocal(day, -clock.MaxPPM)
 	require.Equal(t, clock.Never, l.Global(clock.Never))
 	require.Equal(t, clock.Never, l.Global(clock.MaxLocal+1))
@@ -72,9 +71,9 @@ func TestLocalPanicsOutOfBounds(t *testing.T) {
 	require.Panics(t, func() { l.Local(clock.MaxLocal + 1) })
 }
 
-func TestLocalsOfEqualStateAdvanceAlike(t *testing.T) {
+func TestLocalEncodingDeterminesBehavior(t *testing.T) {
 	a, b := clock.NewLocal(7, 123), clock.NewLocal(-day, 123)
-	nowA, nowB := 3*clock.Second+17, clock.Time(17) // 3 s are whole millions, so the phase is equal
+	nowA, nowB := 3*clock.Second+17, clock.Time(17) // 3 s is a multiple of 10^6 ns, so the phases are equal
 	require.Equal(t, a.AppendState(nowA, nil), b.AppendState(nowB, nil))
 	require.NotEqual(t, a.AppendState(nowA, nil), b.AppendState(nowB+1, nil))
 	for d := clock.Time(0); d < 20_000; d += 7 {

@@ -8,10 +8,11 @@ import (
 	"ticketing/sim/state"
 )
 
+// MaxSlots is the maximum number of slots in a [Queue].
 const MaxSlots = 4096
 
-// DefaultSteps is how many instants of a window a Take offers: few enough to visit all of them, and enough to
-// interleave two windows that overlap.
+// DefaultSteps is the default number of instants in a window that [Queue.Take] chooses from: few enough to enumerate,
+// yet enough to interleave overlapping windows.
 const DefaultSteps = 8
 
 var (
@@ -19,168 +20,183 @@ var (
 	labelInstant = choice.Label{Stream: choice.Schedule, Name: "clock.instant"}
 )
 
-// Queue has a fixed number of slots. Each is idle, or armed with a window of time in which it must be taken. Its owner
-// knows what a slot is for.
+// Queue is the event queue of a simulation. It has a fixed number of slots, whose meaning is up to the caller. A slot
+// is either idle or armed with a time window within which it must be taken.
 //
-// Slots have no order before they are taken. Take chooses which of those that can be first is first, and at which
-// instant of its window. So every order of the steps of one instant is possible.
+// Unlike a priority queue, a Queue does not order events in advance. Take draws both the next slot and its instant, so
+// every order that the windows allow is reachable.
 //
-// The zero Queue has no slots; Reset gives it some.
+// The zero Queue has no slots; call Reset before use.
 type Queue struct {
-	now   Time
-	steps int
-	due   []due    // the armed slots, in an order that means nothing
-	place []uint16 // by slot: where it is in due, plus 1; 0: it is idle
+	now      Time
+	instants int      // number of instants per window that Take chooses from
+	armed    []entry  // the armed slots, in no particular order
+	position []uint16 // for each slot, 1 + its index in armed, or 0 if it is idle
 }
 
-type due struct {
+// entry is an armed slot and its window.
+type entry struct {
 	earliest, latest Time
 	id               int
 }
 
-// Reset makes q a queue of n idle slots, numbered from 0, at instant 0. A Take offers so many instants of a window,
-// evenly spread from the first to the last; 0: DefaultSteps. With 1, everything happens as early as possible. It panics
-// if n is not in 0..MaxSlots, or steps is below 0.
-func (q *Queue) Reset(n, steps int) {
-	if min(n, steps) < 0 || n > MaxSlots {
-		panic("clock: a queue of fewer than 0 or more than MaxSlots slots, or of fewer than 0 steps")
+// Reset gives q n idle slots, numbered from 0, and sets the time to 0. Take will choose among the given number of
+// evenly spaced instants per window: 0 means DefaultSteps, and 1 makes every event happen as early as possible. Reset
+// panics if an argument is negative or n > MaxSlots.
+func (q *Queue) Reset(n, instants int) {
+	if min(n, instants) < 0 || n > MaxSlots {
+		panic("clock: number of slots or instants is out of range")
 	}
-	q.now, q.steps = 0, cmp.Or(steps, DefaultSteps)
-	q.due = q.due[:0]
-	q.place = state.Resize(q.place, n)
-	clear(q.place)
+
+	q.now = 0
+	q.instants = cmp.Or(instants, DefaultSteps)
+	q.armed = q.armed[:0]
+	q.position = state.Resize(q.position, n)
+	clear(q.position)
 }
 
+// Now returns the current global time.
 func (q *Queue) Now() Time { return q.now }
 
-func (q *Queue) Len() int { return len(q.place) }
+// Len returns the number of slots, armed or idle.
+func (q *Queue) Len() int { return len(q.position) }
 
-// Set arms slot id, or arms it again: it must be taken between earliest and latest. Instants that have passed count as
-// now. It panics if latest is before earliest, or is Never.
+// Set arms slot id with the window [earliest, latest], replacing any previous window. Times in the past are treated as
+// now. It panics if latest is before earliest or is Never.
 func (q *Queue) Set(id int, earliest, latest Time) {
 	if latest < earliest || latest == Never {
-		panic("clock: a window that ends before it begins, or never")
+		panic("clock: window is empty or unbounded")
 	}
-	if q.place[id] == 0 {
-		q.due = append(q.due, due{id: id})
-		q.place[id] = uint16(len(q.due))
+	if q.position[id] == 0 {
+		q.armed = append(q.armed, entry{id: id})
+		q.position[id] = uint16(len(q.armed))
 	}
-	d := &q.due[q.place[id]-1]
-	d.earliest, d.latest = max(earliest, q.now), max(latest, q.now)
+	e := &q.armed[q.position[id]-1]
+	e.earliest, e.latest = max(earliest, q.now), max(latest, q.now)
 }
 
+// Clear makes slot id idle. It does nothing if the slot is already idle.
 func (q *Queue) Clear(id int) {
-	if q.place[id] != 0 {
+	if q.position[id] != 0 {
 		q.remove(id)
 	}
 }
 
-// remove makes the armed slot id idle, and returns when its window began. The last of the armed slots takes its place.
+// remove makes an armed slot idle and returns the start of its window. The last entry fills the gap.
 func (q *Queue) remove(id int) (earliest Time) {
-	at, last := q.place[id]-1, len(q.due)-1
-	earliest = q.due[at].earliest
-	q.place[q.due[last].id] = at + 1
-	q.due[at] = q.due[last]
-	q.due = q.due[:last]
-	q.place[id] = 0
+	at := q.position[id] - 1
+	last := len(q.armed) - 1
+	earliest = q.armed[at].earliest
+	q.position[q.armed[last].id] = at + 1
+	q.armed[at] = q.armed[last]
+	q.armed = q.armed[:last]
+	q.position[id] = 0
 	return earliest
 }
 
-func (q *Queue) Armed(id int) bool { return q.place[id] != 0 }
+// Armed reports whether slot id is armed.
+func (q *Queue) Armed(id int) bool { return q.position[id] != 0 }
 
-// Window returns the window of slot id, which is armed. It panics otherwise.
+// Window returns what remains of the window of slot id. It panics if the slot is idle.
 func (q *Queue) Window(id int) (earliest, latest Time) {
 	if !q.Armed(id) {
-		panic("clock: the window of an idle slot")
+		panic("clock: Window called on an idle slot")
 	}
-	d := &q.due[q.place[id]-1]
-	return max(d.earliest, q.now), max(d.latest, q.now)
+	e := &q.armed[q.position[id]-1]
+	return max(e.earliest, q.now), max(e.latest, q.now)
 }
 
-// Take chooses the next slot, moves the present to the instant at which it is taken, and makes it idle. If no slot is
-// armed, it reports false.
+// Take chooses the next slot, advances the time to an instant in its window, and makes the slot idle. It reports false
+// if no slot is armed.
 //
-// A slot cannot be taken after the end of another's window, so the slots whose windows begin by then are enabled. The
-// choice "clock.next" is which of them is taken: 0 is the one whose window begins first (of several the lowest number),
-// and the others follow by number. The choice "clock.instant" is when.
+// Time cannot pass the end of any window, so a slot is enabled only if its window opens by the earliest such end. The
+// draw "clock.next" selects an enabled slot: 0 is the one that opens first, with ties going to the lowest id, and the
+// others follow in order of id. The draw "clock.instant" selects the time.
 func (q *Queue) Take(src choice.Source) (id int, ok bool) {
-	bound, opens := q.bounds()
-	if bound == Never {
+	deadline, opens := q.bounds()
+	if deadline == Never {
 		return 0, false
 	}
-	id = q.pick(src, bound, opens)
-	q.now = q.instant(src, max(q.now, q.remove(id)), bound)
+	id = q.chooseSlot(src, deadline, opens)
+	q.now = q.chooseInstant(src, max(q.now, q.remove(id)), deadline)
 	return id, true
 }
 
-// bounds are the earliest end and the earliest beginning of an armed window, or Never.
-func (q *Queue) bounds() (bound, opens Time) {
-	bound, opens = Never, Never
-	for i := range q.due {
-		bound = min(bound, q.due[i].latest)
-		opens = min(opens, q.due[i].earliest)
+// bounds returns the earliest end and the earliest start of all windows. Both are Never if no slot is armed.
+func (q *Queue) bounds() (deadline, opens Time) {
+	deadline = Never
+	opens = Never
+	for i := range q.armed {
+		deadline = min(deadline, q.armed[i].latest)
+		opens = min(opens, q.armed[i].earliest)
 	}
-	return bound, opens
+	return deadline, opens
 }
 
-// pick chooses among the slots that begin by bound. The loop has no branch, because no processor could predict it.
-func (q *Queue) pick(src choice.Source, bound, opens Time) int {
-	opens = max(opens, q.now) // all slots that are due count alike
-	late, calm := 0, MaxSlots
-	for i := range q.due {
-		d := &q.due[i]
-		late += after(d.earliest, bound)
-		calm = min(calm, d.id+after(d.earliest, opens)*MaxSlots)
+// chooseSlot draws one of the slots that open by deadline. The first loop is branch-free because it is hot and its
+// comparisons are unpredictable.
+func (q *Queue) chooseSlot(src choice.Source, deadline, opens Time) int {
+	opens = max(opens, q.now) // all windows that are already open tie for first
+	late := 0
+	first := MaxSlots
+	for i := range q.armed {
+		e := &q.armed[i]
+		late += after(e.earliest, deadline)
+		first = min(first, e.id+after(e.earliest, opens)*MaxSlots)
 	}
-	if late == len(q.due)-1 {
-		return calm
+	if late == len(q.armed)-1 {
+		return first
 	}
-	nth := src.Choose(labelNext, len(q.due)-late)
+
+	nth := src.Choose(labelNext, len(q.armed)-late)
 	if nth == 0 {
-		return calm
+		return first
 	}
-	for id, place := range q.place {
-		if place == 0 || id == calm || q.due[place-1].earliest > bound {
+	for id, position := range q.position {
+		if position == 0 || id == first || q.armed[position-1].earliest > deadline {
 			continue
 		}
 		if nth--; nth == 0 {
 			return id
 		}
 	}
-	panic("clock: a source chose beyond what it was offered")
+	panic("clock: source returned a value out of range")
 }
 
-// after is 1 if a > b, and 0 otherwise. Both are 0 or more, so that the difference does not overflow.
+// after returns 1 if a > b and 0 otherwise. Both must be non-negative, so that the difference cannot overflow.
 func after(a, b Time) int { return int(uint64(b-a) >> 63) }
 
-func (q *Queue) instant(src choice.Source, lo, hi Time) Time {
-	if lo == hi || q.steps == 1 {
+// chooseInstant draws one of up to q.instants evenly spaced times in [lo, hi].
+func (q *Queue) chooseInstant(src choice.Source, lo, hi Time) Time {
+	if lo == hi || q.instants == 1 {
 		return lo
 	}
-	steps := Time(q.steps)
-	if span := hi - lo; span < steps {
+	instants := Time(q.instants)
+	if span := hi - lo; span < instants {
 		return lo + Time(src.Choose(labelInstant, int(span)+1))
 	}
-	step := Time(src.Choose(labelInstant, q.steps))
-	gap := (hi - lo) / (steps - 1)
-	if step == steps-1 {
+
+	i := Time(src.Choose(labelInstant, q.instants))
+	gap := (hi - lo) / (instants - 1)
+	if i == instants-1 {
 		return hi
 	}
-	return lo + step*gap
+	return lo + i*gap
 }
 
-// CopyFrom makes q equal to src, reusing the memory of q.
+// CopyFrom makes q a deep copy of src, reusing q's memory.
 func (q *Queue) CopyFrom(src *Queue) {
-	q.now, q.steps = src.now, src.steps
-	q.due = append(q.due[:0], src.due...)
-	q.place = append(q.place[:0], src.place...)
+	q.now = src.now
+	q.instants = src.instants
+	q.armed = append(q.armed[:0], src.armed...)
+	q.position = append(q.position[:0], src.position...)
 }
 
-// AppendState appends the canonical encoding of q: the armed slots and their windows relative to now. Queues with equal
-// encodings and equal lengths behave alike, even at different instants.
+// AppendState appends the canonical encoding of q: the armed slots and their windows relative to now. Queues that were
+// Reset with the same arguments and have equal encodings behave identically, even at different times.
 func (q *Queue) AppendState(dst []byte) []byte {
-	for id, place := range q.place {
-		if place == 0 {
+	for id, position := range q.position {
+		if position == 0 {
 			dst = append(dst, 0)
 			continue
 		}

@@ -11,12 +11,12 @@ import (
 	"ticketing/sim/clock"
 )
 
-// calm answers 0.
-type calm struct{}
+// minimal is a source that always returns 0.
+type minimal struct{}
 
-func (calm) Choose(choice.Label, int) int { return 0 }
+func (minimal) Choose(choice.Label, int) int { return 0 }
 
-func TestTakeIsCalmByDefault(t *testing.T) {
+func TestMinimalDrawsTakeEarliestSlot(t *testing.T) {
 	var q clock.Queue
 	q.Reset(70, 0)
 	q.Set(69, 30, 40)
@@ -26,13 +26,13 @@ func TestTakeIsCalmByDefault(t *testing.T) {
 		id int
 		at clock.Time
 	}{{2, 10}, {3, 10}, {69, 30}} {
-		id, ok := q.Take(calm{})
+		id, ok := q.Take(minimal{})
 		require.True(t, ok)
 		require.Equal(t, want.id, id)
 		require.Equal(t, want.at, q.Now())
 		require.False(t, q.Armed(id))
 	}
-	_, ok := q.Take(calm{})
+	_, ok := q.Take(minimal{})
 	require.False(t, ok)
 }
 
@@ -42,7 +42,7 @@ func TestClearedSlotIsNeverTaken(t *testing.T) {
 	q.Set(0, 1, 1)
 	q.Set(1, 2, 2)
 	q.Clear(0)
-	id, ok := q.Take(calm{})
+	id, ok := q.Take(minimal{})
 	require.True(t, ok)
 	require.Equal(t, 1, id)
 	require.Equal(t, clock.Time(2), q.Now())
@@ -52,7 +52,7 @@ func TestThePastCountsAsNow(t *testing.T) {
 	var q clock.Queue
 	q.Reset(3, 0)
 	q.Set(0, 100, 100)
-	q.Take(calm{})
+	q.Take(minimal{})
 	q.Set(2, 0, 5)
 	q.Set(1, 50, 200)
 	for _, id := range []int{1, 2} {
@@ -60,11 +60,11 @@ func TestThePastCountsAsNow(t *testing.T) {
 		require.Equal(t, clock.Time(100), lo)
 		require.GreaterOrEqual(t, hi, lo)
 	}
-	id, _ := q.Take(calm{})
-	require.Equal(t, 1, id, "both are due: the lower number is the calm one")
+	id, _ := q.Take(minimal{})
+	require.Equal(t, 1, id, "both are due: the lower id goes first")
 }
 
-// TestEveryOrderIsReachable visits all answers, and compares with all orders that the windows allow.
+// Enumerating all draws yields exactly the orders that the windows allow.
 func TestEveryOrderIsReachable(t *testing.T) {
 	windows := [][2]clock.Time{{0, 5}, {5, 9}, {3, 3}, {6, 8}, {0, 9}}
 	got := map[string]bool{}
@@ -134,7 +134,7 @@ func TestInstantsSpreadOverTheWindow(t *testing.T) {
 	}
 }
 
-func TestQueuePanicsOnMisuse(t *testing.T) {
+func TestQueuePanicsOnInvalidArguments(t *testing.T) {
 	var q clock.Queue
 	require.Panics(t, func() { q.Reset(-1, 0) })
 	require.Panics(t, func() { q.Reset(clock.MaxSlots+1, 0) })
@@ -146,52 +146,52 @@ func TestQueuePanicsOnMisuse(t *testing.T) {
 	require.Panics(t, func() { q.Reset(1, -1) })
 }
 
-// wander arms, clears and takes at random, and returns the answers that Take gave.
-func wander(q *clock.Queue, src *choice.Seeded, slots, steps int) (log []clock.Time) {
-	label := choice.Label{Stream: choice.Scenario, Name: "test.wander"}
-	pick := func(n int) clock.Time { return clock.Time(src.Choose(label, n)) }
+// randomWalk arms, clears and takes slots at random, and returns a sample of the slots taken and their delays.
+func randomWalk(q *clock.Queue, src *choice.Seeded, slots, steps int) (log []clock.Time) {
+	label := choice.Label{Stream: choice.Scenario, Name: "test.walk"}
+	draw := func(n int) clock.Time { return clock.Time(src.Choose(label, n)) }
 	for range steps {
-		id := int(pick(slots))
-		if pick(8) == 0 {
+		id := int(draw(slots))
+		if draw(8) == 0 {
 			q.Clear(id)
 		} else {
-			lo := q.Now() + pick(1000)
-			q.Set(id, lo, lo+pick(1000))
+			lo := q.Now() + draw(1000)
+			q.Set(id, lo, lo+draw(1000))
 		}
 		began := q.Now()
-		if taken, ok := q.Take(src); ok && pick(2) == 0 {
+		if taken, ok := q.Take(src); ok && draw(2) == 0 {
 			log = append(log, clock.Time(taken), q.Now()-began)
 		}
 	}
 	return log
 }
 
-func TestCloneRunsAlike(t *testing.T) {
+func TestCloneBehavesIdentically(t *testing.T) {
 	for seed := range uint64(50) {
-		var q, twin clock.Queue
+		var q, clone clock.Queue
 		var src choice.Seeded
 		src.Reset(seed)
 		q.Reset(100, 0)
-		wander(&q, &src, 100, 200)
-		twin.Reset(5, 0)
-		twin.CopyFrom(&q)
-		again := src
-		require.Equal(t, q.AppendState(nil), twin.AppendState(nil))
-		require.Equal(t, wander(&q, &src, 100, 200), wander(&twin, &again, 100, 200))
+		randomWalk(&q, &src, 100, 200)
+		clone.Reset(5, 0)
+		clone.CopyFrom(&q)
+		srcCopy := src
+		require.Equal(t, q.AppendState(nil), clone.AppendState(nil))
+		require.Equal(t, randomWalk(&q, &src, 100, 200), randomWalk(&clone, &srcCopy, 100, 200))
 	}
 }
 
-// TestEqualStatesBehaveAlike takes a queue to the same state at another instant and with another past.
-func TestEqualStatesBehaveAlike(t *testing.T) {
+// Two queues reach the same state at different times and by different paths.
+func TestQueueEncodingDeterminesBehavior(t *testing.T) {
 	for seed := range uint64(50) {
 		var q, other clock.Queue
 		var src, past choice.Seeded
 		src.Reset(seed)
 		past.Reset(seed + 1000)
 		q.Reset(100, 0)
-		wander(&q, &src, 100, 200)
+		randomWalk(&q, &src, 100, 200)
 		other.Reset(100, 0)
-		wander(&other, &past, 100, 100)
+		randomWalk(&other, &past, 100, 100)
 		for id := range 100 {
 			other.Clear(id)
 			if q.Armed(id) {
@@ -199,24 +199,24 @@ func TestEqualStatesBehaveAlike(t *testing.T) {
 				other.Set(id, lo-q.Now()+other.Now(), hi-q.Now()+other.Now())
 			}
 		}
-		again := src
+		srcCopy := src
 		require.Equal(t, q.AppendState(nil), other.AppendState(nil))
-		require.Equal(t, wander(&q, &src, 100, 200), wander(&other, &again, 100, 200))
+		require.Equal(t, randomWalk(&q, &src, 100, 200), randomWalk(&other, &srcCopy, 100, 200))
 	}
 }
 
 func TestQueueDoesNotAllocate(t *testing.T) {
-	var q, twin clock.Queue
+	var q, clone clock.Queue
 	var src choice.Seeded
 	src.Reset(1)
 	q.Reset(128, 0)
-	twin.Reset(128, 0)
+	clone.Reset(128, 0)
 	state := make([]byte, 0, 4096)
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		q.Set(int(q.Now()%128), q.Now(), q.Now()+1000)
 		q.Set(int(q.Now()%127), q.Now()+10, q.Now()+90)
 		q.Take(&src)
-		twin.CopyFrom(&q)
+		clone.CopyFrom(&q)
 		state = q.AppendState(state[:0])
 	}))
 }
@@ -247,10 +247,10 @@ func BenchmarkTakeSet(b *testing.B) {
 }
 
 func BenchmarkCopyFrom(b *testing.B) {
-	var q, twin clock.Queue
+	var q, clone clock.Queue
 	q.Reset(128, 0)
-	twin.Reset(128, 0)
+	clone.Reset(128, 0)
 	for b.Loop() {
-		twin.CopyFrom(&q)
+		clone.CopyFrom(&q)
 	}
 }

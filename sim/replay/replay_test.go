@@ -54,7 +54,7 @@ func TestReplayDiverges(t *testing.T) {
 	short, long := *c, *c
 	short.Draws = c.Draws[:len(c.Draws)-1]
 	_, _, diverged := short.Replay(r, sim.Config{})
-	require.ErrorContains(t, diverged, "the record ends")
+	require.ErrorContains(t, diverged, "the recording ends")
 	long.Draws = append(c.Draws[:len(c.Draws):len(c.Draws)], c.Draws[0])
 	_, _, diverged = long.Replay(r, sim.Config{})
 	require.ErrorContains(t, diverged, "1 of")

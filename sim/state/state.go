@@ -1,9 +1,13 @@
-// Package state helps the parts of a world to copy and to encode what they are.
+// Package state has helpers for copying and encoding the state of a simulation.
+//
+// The model checker treats two states as the same if their encodings are equal. An encoding must therefore be canonical
+// and include everything that can affect future behavior. Encodings are never decoded.
 package state
 
 import "encoding/binary"
 
-// Resize returns s with length n. It keeps the elements and their memory.
+// Resize returns s with length n. Elements within the old capacity keep their values, so that buffers they own can be
+// reused; any others are zero.
 func Resize[E any](s []E, n int) []E {
 	if n <= cap(s) {
 		return s[:n]
@@ -11,10 +15,10 @@ func Resize[E any](s []E, n int) []E {
 	return append(s[:cap(s)], make([]E, n-cap(s))...)
 }
 
-// Encoder appends values to the canonical encoding of a state.
+// An Encoder appends the canonical encoding of values to Dst. The zero value is ready to use.
 type Encoder struct{ Dst []byte }
 
-// Uint appends numbers that are not negative.
+// Uint appends each value as a varint.
 func (e *Encoder) Uint(values ...uint64) {
 	dst := e.Dst
 	for _, v := range values {
@@ -23,7 +27,7 @@ func (e *Encoder) Uint(values ...uint64) {
 	e.Dst = dst
 }
 
-// Bool appends conditions, up to eight.
+// Bool packs up to eight values into one byte and appends it.
 func (e *Encoder) Bool(values ...bool) {
 	bits := byte(0)
 	for i, v := range values {
@@ -34,6 +38,7 @@ func (e *Encoder) Bool(values ...bool) {
 	e.Dst = append(e.Dst, bits)
 }
 
+// Bytes appends b, prefixed with its length.
 func (e *Encoder) Bytes(b []byte) {
 	e.Uint(uint64(len(b)))
 	e.Dst = append(e.Dst, b...)

@@ -88,7 +88,7 @@ func TestStatesOfACase(t *testing.T) {
 	other.Draws = append(bad.Draws[:len(bad.Draws)/2:len(bad.Draws)/2], bad.Draws[len(bad.Draws)/2+1:]...)
 	ran := right.Replay(&other, sim.Config{})
 	require.Equal(t, sweep.Diverged, ran.State)
-	require.Contains(t, ran.Why, "the record has")
+	require.Contains(t, ran.Why, "the recording has")
 }
 
 func TestFaultsOfTheTool(t *testing.T) {

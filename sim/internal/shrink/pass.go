@@ -2,110 +2,113 @@ package shrink
 
 import "ticketing/sim/choice"
 
-// round tries every change once, those that save most first. Changes of several picks at once come last: they are
-// tried only where no single one helps.
+// round runs each pass once, the most productive first. The expensive random passes run only if the others made no
+// progress.
 func (s *search) round() {
 	before := s.best
 	s.restart(2000)
-	s.cutEnd()
+	s.truncate()
 	s.spans(remove)
-	s.spans(calm)
+	s.spans(zero)
 	if s.best == before {
-		s.shake()
+		s.mutate()
 	}
 	if s.best == before {
 		s.restart(1000 * min(s.best.steps, 64))
 	}
 }
 
-func (s *search) scenarioPicks() int { return choice.ScenarioDraws(s.picks) }
+func (s *search) scenarioLen() int { return choice.ScenarioDraws(s.draws) }
 
-// edit copies the best record, to be changed.
+// edit returns a scratch copy of the best recording.
 func (s *search) edit() []choice.Draw {
-	s.candidate = append(s.candidate[:0], s.picks...)
+	s.candidate = append(s.candidate[:0], s.draws...)
 	return s.candidate
 }
 
-// cutEnd drops the end of the record: half of it, a quarter, and so on. A replay answers 0 from there on.
-func (s *search) cutEnd() {
-	for size := len(s.picks) / 2; size > 0; size = min(size, len(s.picks)) {
-		if rest := len(s.picks) - size; rest < s.scenarioPicks() || !s.try(s.picks[:rest]) {
+// truncate tries to drop the last half of the recording, then the last quarter, and so on. A replay returns 0 for the
+// missing draws.
+func (s *search) truncate() {
+	for size := len(s.draws) / 2; size > 0; size = min(size, len(s.draws)) {
+		if rest := len(s.draws) - size; rest < s.scenarioLen() || !s.try(s.draws[:rest]) {
 			size /= 2
 		}
 	}
 }
 
-// spans changes spans of picks: half of all, a quarter, and so on down to single ones. It goes backwards, because
-// what comes late depends on what comes early.
-func (s *search) spans(change func(picks []choice.Draw, from, to int) []choice.Draw) {
-	for size := max(1, (len(s.picks)-s.scenarioPicks())/2); size > 0; size /= 2 {
-		for to := len(s.picks); to > s.scenarioPicks(); to = min(to-size, len(s.picks)) {
-			s.try(change(s.edit(), max(s.scenarioPicks(), to-size), to))
+// spans applies change to spans of draws, halving the span size down to a single draw. It works backwards because later
+// draws depend on earlier ones.
+func (s *search) spans(change func(draws []choice.Draw, from, to int) []choice.Draw) {
+	for size := max(1, (len(s.draws)-s.scenarioLen())/2); size > 0; size /= 2 {
+		for to := len(s.draws); to > s.scenarioLen(); to = min(to-size, len(s.draws)) {
+			s.try(change(s.edit(), max(s.scenarioLen(), to-size), to))
 		}
 	}
 }
 
-func remove(picks []choice.Draw, from, to int) []choice.Draw {
-	return append(picks[:from], picks[to:]...)
+func remove(draws []choice.Draw, from, to int) []choice.Draw {
+	return append(draws[:from], draws[to:]...)
 }
 
-func calm(picks []choice.Draw, from, to int) []choice.Draw {
+func zero(draws []choice.Draw, from, to int) []choice.Draw {
 	for i := from; i < to; i++ {
-		picks[i].Value = 0
+		draws[i].Value = 0
 	}
-	return picks
+	return draws
 }
 
 var labelShrink = choice.Label{Stream: choice.Schedule, Name: "shrink"}
 
-// draws returns random numbers below n, the same for the same seed.
-func draws(seed uint64) func(n int) int {
+// newRandom returns a deterministic generator of integers in [0, n).
+func newRandom(seed uint64) func(n int) int {
 	var random choice.Seeded
 	random.Reset(seed)
 	return func(n int) int { return random.Choose(labelShrink, n) }
 }
 
-// shake changes up to four picks anywhere at once, 4,000 times: it draws their answers anew or removes them.
-func (s *search) shake() {
-	draw := draws(uint64(len(s.picks)))
-	for tries := 0; tries < 4000 && !s.ended(); tries++ {
-		picks := s.edit()
-		for range 1 + draw(4) {
-			if len(picks) == 0 {
+// mutate redraws or removes up to four random draws at a time. It gives up after 4,000 consecutive attempts without
+// progress.
+func (s *search) mutate() {
+	random := newRandom(uint64(len(s.draws)))
+	for tries := 0; tries < 4000 && !s.stopped(); tries++ {
+		draws := s.edit()
+		for range 1 + random(4) {
+			if len(draws) == 0 {
 				break
 			}
-			i := draw(len(picks))
-			if draw(2) == 0 {
-				picks[i].Value = draw(picks[i].N)
+			i := random(len(draws))
+			if random(2) == 0 {
+				draws[i].Value = random(draws[i].N)
 			} else {
-				picks = remove(picks, i, i+1)
+				draws = remove(draws, i, i+1)
 			}
 		}
-		if s.try(picks) {
-			tries = -1 // everything may be smaller now
+		if s.try(draws) {
+			tries = -1 // progress renews the budget
 		}
 	}
 }
 
-// restart runs worlds that keep only the beginning of the record, or only its scenario made calmer, and answer at
-// random from there on. A run that went another way may fail sooner, and no few changes lead from one to the other.
+// restart keeps either a prefix of the recording or a reduced copy of its scenario draws, and continues at random. This
+// finds shorter failures that no small edit of the recording would reach.
 func (s *search) restart(times int64) {
-	draw := draws(s.branched)
-	for ; times > 0 && !s.ended(); times-- {
-		s.branched++
-		picks := s.edit()
-		known := picks[:s.scenarioPicks()]
-		if draw(4) == 0 {
-			known = picks[:len(known)+draw(len(picks)-len(known)+1)]
+	random := newRandom(s.branchSeed)
+	for ; times > 0 && !s.stopped(); times-- {
+		s.branchSeed++
+		draws := s.edit()
+		prefix := draws[:s.scenarioLen()]
+		if random(4) == 0 {
+			prefix = draws[:len(prefix)+random(len(draws)-len(prefix)+1)]
 		} else {
-			for range 1 + draw(3) {
-				if len(known) > 0 {
-					p := &known[draw(len(known))]
-					p.Value = draw(p.Value + 1)
+			for range 1 + random(3) {
+				if len(prefix) > 0 {
+					d := &prefix[random(len(prefix))]
+					d.Value = random(d.Value + 1)
 				}
 			}
 		}
-		s.branch.Reset(known, s.branched)
+
+		s.branch.Reset(prefix, s.branchSeed)
 		s.run(&s.branch)
 	}
 }

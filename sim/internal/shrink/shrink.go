@@ -1,120 +1,122 @@
-// Package shrink makes the record of a run shorter and calmer for as long as the run still fails.
+// Package shrink minimizes the recorded draws of a failing simulation.
 //
-// It knows picks and a function that runs a world, but no world and no property. The result is a local minimum: none
-// of the changes that it tries makes the run shorter.
-//
-// A changed record is replayed: where the world asks other questions than before, the replay follows the record as
-// far as it can (choice.Replay). What the world asked is recorded anew. The new record is the best if it is smaller:
-// fewer steps, then fewer answers other than 0, then smaller answers, then fewer picks. Every change makes it smaller,
-// so shrinking ends.
+// It edits the recording, replays it with [choice.Replay], and records the draws that the run actually made. It keeps
+// the new recording if the run still fails and is smaller. Runs are ordered by steps, then by the number of nonzero
+// draws, the sum of their values, and the number of draws. That order is well-founded, so shrinking terminates. The
+// result is a local minimum.
 package shrink
 
 import (
 	"cmp"
 	"errors"
+	"math"
 
 	"ticketing/sim/choice"
 )
 
-// Run runs the world whose questions answers answers. It reports whether the run fails, and after how many steps. A
-// run of more than stepsMax steps is of no use: Run may end it and report false. Equal answers must give equal
-// runs.
-type Run func(answers choice.Source, stepsMax int64) (fails bool, steps int64)
+// Run executes one simulation, drawing from src, and reports whether it failed and how many steps it took. It must be
+// deterministic. It may abandon a simulation that exceeds stepsMax steps and report false.
+type Run func(src choice.Source, stepsMax int64) (fails bool, steps int64)
 
+// Options limits the effort spent on shrinking.
 type Options struct {
-	Steps int64       // steps of all runs after which the search ends; 0: no bound
-	Stop  func() bool // end when it returns true; nil: never
+	Steps int64       // budget of steps over all runs; 0 means unlimited
+	Stop  func() bool // optional; polled between runs, and stops the search by returning true
 }
 
-// Result is the smallest record that was found.
+// Result is the smallest failing run found.
 type Result struct {
-	Draws   []choice.Draw // a replay of them does not diverge
+	Draws   []choice.Draw // a recording that replays without divergence
 	Steps   int64
-	Minimal bool // no change makes it smaller; false: a bound ended the search
+	Minimal bool // true at a local minimum, false if Options stopped the search early
 }
 
-// ErrPasses is returned for a record whose run does not fail.
+// ErrPasses reports that the run to be shrunk does not fail.
 var ErrPasses = errors.New("shrink: the recorded run does not fail")
 
-// Shrink reduces a record. It does not change picks.
-func Shrink(picks []choice.Draw, run Run, o Options) (Result, error) {
-	s := &search{tryRun: run, Options: o, best: size{steps: 1<<63 - 2}}
-	if !s.try(picks) {
+// Shrink minimizes a failing run. It does not modify draws. The only possible error is [ErrPasses].
+func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
+	s := &search{simulate: run, Options: o, best: size{steps: math.MaxInt64 - 1}}
+	if !s.try(draws) {
 		return Result{}, ErrPasses
 	}
-	for before := s.best; !s.ended(); before = s.best {
+
+	for before := s.best; !s.stopped(); before = s.best {
 		s.round()
 		if s.best == before {
 			break
 		}
 	}
-	return Result{Draws: s.picks, Steps: s.best.steps, Minimal: !s.ended()}, nil
+	return Result{Draws: s.draws, Steps: s.best.steps, Minimal: !s.stopped()}, nil
 }
 
 type search struct {
 	Options
-	tryRun Run
-	steps  int64 // of all runs
+	simulate Run
+	steps    int64 // total over all runs
 
-	picks     []choice.Draw // the best record
-	best      size          // of it
-	candidate []choice.Draw // for the next try
-	replay    choice.Replay
-	branch    choice.Branch
-	record    choice.Recorder
-	branched  uint64 // seed of the last branch
+	draws      []choice.Draw // the smallest failing recording so far
+	best       size          // the size of that recording
+	candidate  []choice.Draw // scratch space for edits
+	replay     choice.Replay
+	branch     choice.Branch
+	record     choice.Recorder
+	branchSeed uint64 // seed of the most recent restart
 }
 
-// size is what shrinking makes smaller, the first field first.
+// size is the measure that shrinking minimizes. Its fields are compared in order.
 type size struct {
 	steps   int64
-	nonzero int // answers other than 0
-	sum     int // of the answers
-	picks   int
+	nonzero int // number of nonzero draws
+	sum     int // sum of the drawn values
+	draws   int
 }
 
 func (a size) less(b size) bool {
 	return cmp.Or(cmp.Compare(a.steps, b.steps), cmp.Compare(a.nonzero, b.nonzero), cmp.Compare(a.sum, b.sum),
-		cmp.Compare(a.picks, b.picks)) < 0
+		cmp.Compare(a.draws, b.draws)) < 0
 }
 
-func sizeOf(steps int64, picks []choice.Draw) size {
-	s := size{steps: steps, picks: len(picks)}
-	for _, p := range picks {
-		s.sum += p.Value
-		if p.Value != 0 {
+func sizeOf(steps int64, draws []choice.Draw) size {
+	s := size{steps: steps, draws: len(draws)}
+	for _, d := range draws {
+		s.sum += d.Value
+		if d.Value != 0 {
 			s.nonzero++
 		}
 	}
 	return s
 }
 
-// ended reports whether a bound was reached.
-func (s *search) ended() bool {
+// stopped reports whether the budget is spent or the caller asked to stop.
+func (s *search) stopped() bool {
 	return s.Steps > 0 && s.steps >= s.Steps || s.Stop != nil && s.Stop()
 }
 
-// try replays a changed record and keeps what the world asked if that is smaller than the best.
-func (s *search) try(picks []choice.Draw) bool {
-	s.replay.Reset(picks)
+// try replays an edited recording and reports whether it became the new best.
+func (s *search) try(draws []choice.Draw) bool {
+	s.replay.Reset(draws)
 	return s.run(&s.replay)
 }
 
-func (s *search) run(answers choice.Source) bool {
-	if s.steps > 0 && s.ended() {
+// run executes one simulation and keeps its recording if it fails and is the smallest so far.
+func (s *search) run(src choice.Source) bool {
+	if s.steps > 0 && s.stopped() {
 		return false
 	}
-	s.record.Reset(answers)
-	fails, steps := s.tryRun(&s.record, s.best.steps)
+
+	s.record.Reset(src)
+	fails, steps := s.simulate(&s.record, s.best.steps)
 	s.steps += steps
 	if !fails {
 		return false
 	}
+
 	found := sizeOf(steps, s.record.Draws)
 	if !found.less(s.best) {
 		return false
 	}
 	s.best = found
-	s.picks = append(s.picks[:0], s.record.Draws...)
+	s.draws = append(s.draws[:0], s.record.Draws...)
 	return true
 }

@@ -10,25 +10,25 @@ import (
 )
 
 func TestReplaySaysWhereItDiverged(t *testing.T) {
-	picks := []choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}}
+	draws := []choice.Draw{{Name: "post.route", N: 3, Value: 2}, {Name: "post.loss", N: 2, Value: 1}}
 	for _, c := range []struct {
 		name string
-		ask  func(r *choice.Replay)
+		draw func(r *choice.Replay)
 		want string
 	}{
 		{"other name", func(r *choice.Replay) { r.Choose(labelRoute, 2) },
-			"choice: pick 1: the run asks post.route of 2, and the record has post.loss of 2"},
+			"choice: draw 1: the run draws post.route of 2, but the recording has post.loss of 2"},
 		{"other number", func(r *choice.Replay) { r.Choose(labelLoss, 3) },
-			"choice: pick 1: the run asks post.loss of 3, and the record has post.loss of 2"},
+			"choice: draw 1: the run draws post.loss of 3, but the recording has post.loss of 2"},
 		{"exhausted", func(r *choice.Replay) { r.Choose(labelLoss, 2); r.Choose(labelLoss, 2) },
-			"choice: pick 2: the run asks post.loss of 2, and the record ends"},
+			"choice: draw 2: the run draws post.loss of 2, but the recording ends"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var r choice.Replay
-			r.Reset(picks)
+			r.Reset(draws)
 			require.Equal(t, 2, r.Choose(labelRoute, 3))
 			require.Nil(t, r.Divergence())
-			c.ask(&r)
+			c.draw(&r)
 			require.EqualError(t, r.Divergence(), c.want)
 			first := *r.Divergence()
 			r.Choose(labelLoss, 2)
@@ -37,10 +37,10 @@ func TestReplaySaysWhereItDiverged(t *testing.T) {
 	}
 }
 
-// A question that the record does not know changes nothing.
-func TestReplayOfAWorldThatAsksMore(t *testing.T) {
+// A label that is absent from the recording gets 0 and is not a divergence.
+func TestReplayIgnoresNewLabels(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Draw{{"post.route", 3, 2}})
+	r.Reset([]choice.Draw{{Name: "post.route", N: 3, Value: 2}})
 	require.Zero(t, r.Choose(labelLoss, 2))
 	require.Equal(t, 2, r.Choose(labelRoute, 3))
 	require.Zero(t, r.Choose(labelLoss, 2))
@@ -48,62 +48,71 @@ func TestReplayOfAWorldThatAsksMore(t *testing.T) {
 	require.Zero(t, r.Left())
 }
 
-func TestReplayCountsWhatIsLeft(t *testing.T) {
+func TestReplayCountsUnusedDraws(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}})
+	r.Reset([]choice.Draw{{Name: "post.route", N: 3, Value: 2}, {Name: "post.loss", N: 2, Value: 1}})
 	r.Choose(labelRoute, 3)
 	require.Equal(t, 1, r.Left())
 }
 
-func TestReplayAnswersTheScenarioByName(t *testing.T) {
-	ask := func(r *choice.Replay, name string, n int) int {
+func TestReplayMatchesScenarioDrawsByName(t *testing.T) {
+	draw := func(r *choice.Replay, name string, n int) int {
 		return r.Choose(choice.Label{Stream: choice.Scenario, Name: name}, n)
 	}
-	picks := []choice.Draw{{"scenario.sea", 4, 3}, {"scenario.wind", 2, 1}, {"post.route", 3, 2}}
+	draws := []choice.Draw{
+		{Name: "scenario.sea", N: 4, Value: 3},
+		{Name: "scenario.wind", N: 2, Value: 1},
+		{Name: "post.route", N: 3, Value: 2},
+	}
 	var r choice.Replay
-	r.Reset(picks)
-	require.Equal(t, 1, ask(&r, "scenario.wind", 2))
-	require.Zero(t, ask(&r, "scenario.fog", 5), "a question that is new is calm")
-	require.Equal(t, 3, ask(&r, "scenario.sea", 4))
+	r.Reset(draws)
+	require.Equal(t, 1, draw(&r, "scenario.wind", 2))
+	require.Zero(t, draw(&r, "scenario.fog", 5), "a new label gets 0")
+	require.Equal(t, 3, draw(&r, "scenario.sea", 4))
 	require.Equal(t, 1, r.Left())
 	require.Equal(t, 2, r.Choose(labelRoute, 3))
 	require.Zero(t, r.Left())
 	require.Nil(t, r.Divergence())
 
-	r.Reset(picks)
-	ask(&r, "scenario.wind", 2)
+	r.Reset(draws)
+	draw(&r, "scenario.wind", 2)
 	r.Choose(labelRoute, 3)
-	require.Equal(t, 1, r.Left(), "the sea was rough, and the run did not ask")
-	require.Equal(t, 2, ask(&r, "scenario.sea", 3), "another number of answers is another question")
+	require.Equal(t, 1, r.Left(), "scenario.sea is nonzero and was not consumed")
+	require.Equal(t, 2, draw(&r, "scenario.sea", 3), "the value is clamped to the new range")
 	require.ErrorContains(t, r.Divergence(), "scenario.sea")
 }
 
-// TestReplayFollows: after the first divergence a record is followed by the names of its questions.
-func TestReplayFollows(t *testing.T) {
+// After the first divergence, draws are matched by name.
+func TestReplayResynchronizes(t *testing.T) {
 	var r choice.Replay
-	r.Reset([]choice.Draw{{"post.route", 3, 2}, {"post.loss", 2, 1}, {"post.route", 3, 1}, {"post.route", 9, 8}})
-	require.Equal(t, 1, r.Choose(labelLoss, 2), "the route is skipped, for the run does not ask for it")
-	require.Zero(t, r.Choose(labelLoss, 2), "a question that is new is calm, and skips nothing")
+	r.Reset([]choice.Draw{
+		{Name: "post.route", N: 3, Value: 2},
+		{Name: "post.loss", N: 2, Value: 1},
+		{Name: "post.route", N: 3, Value: 1},
+		{Name: "post.route", N: 9, Value: 8},
+	})
+	require.Equal(t, 1, r.Choose(labelLoss, 2), "the unused route draw is skipped")
+	require.Zero(t, r.Choose(labelLoss, 2), "an unmatched draw gets 0 and skips nothing")
 	require.Equal(t, 1, r.Choose(labelRoute, 3))
-	require.Equal(t, 4, r.Choose(labelRoute, 5), "the last answer in range")
+	require.Equal(t, 4, r.Choose(labelRoute, 5), "the value is clamped")
 	require.Zero(t, r.Choose(labelRoute, 3))
 	require.EqualError(t, r.Divergence(),
-		"choice: pick 0: the run asks post.loss of 2, and the record has post.route of 3")
+		"choice: draw 0: the run draws post.loss of 2, but the recording has post.route of 3")
 
 	far := make([]choice.Draw, 30)
 	for i := range far {
-		far[i] = choice.Draw{"post.loss", 2, 1}
+		far[i] = choice.Draw{Name: "post.loss", N: 2, Value: 1}
 	}
-	r.Reset(append(far, choice.Draw{"post.route", 3, 2}))
+	r.Reset(append(far, choice.Draw{Name: "post.route", N: 3, Value: 2}))
 	require.Nil(t, r.Divergence())
-	require.Zero(t, r.Choose(labelRoute, 3), "what is far away belongs to something else")
+	require.Zero(t, r.Choose(labelRoute, 3), "the match is beyond the lookahead")
 	require.Equal(t, 1, r.Choose(labelLoss, 2))
 }
 
 func TestOdometerVisitsAll(t *testing.T) {
 	var o choice.Odometer
 	var got []string
-	for range 2 { // it can be used again
+	for range 2 { // an exhausted Odometer starts over
 		got = nil
 		for o.Next() {
 			a := o.Choose(labelRoute, 2)
@@ -119,18 +128,18 @@ func TestOdometerVisitsAll(t *testing.T) {
 	}, got)
 }
 
-func TestOdometerRefusesFickleCode(t *testing.T) {
+func TestOdometerRejectsNondeterminism(t *testing.T) {
 	var o choice.Odometer
 	o.Next()
 	o.Choose(labelRoute, 2)
 	o.Next()
-	require.PanicsWithValue(t, "choice: question 0 was post.route of 2, and is post.loss of 2 after the same answers",
+	require.PanicsWithValue(t, "choice: nondeterministic run: draw 0 was post.route of 2 and is now post.loss of 2",
 		func() { o.Choose(labelLoss, 2) })
 	require.Panics(t, func() {
-		var endless choice.Odometer
-		endless.Next()
+		var unbounded choice.Odometer
+		unbounded.Next()
 		for {
-			endless.Choose(labelLoss, 2)
+			unbounded.Choose(labelLoss, 2)
 		}
 	})
 }
@@ -147,17 +156,17 @@ func TestTextRoundTrip(t *testing.T) {
 		}
 	}
 	text := choice.AppendText(nil, r.Draws)
-	picks, err := choice.ParseText(text)
+	draws, err := choice.ParseText(text)
 	require.NoError(t, err)
-	require.Equal(t, r.Draws, picks)
+	require.Equal(t, r.Draws, draws)
 }
 
 func TestTextSkipsComments(t *testing.T) {
-	picks, err := choice.ParseText([]byte("# the letter is lost\n\npost.route 2/3\npost.loss 1/2 x3"))
+	draws, err := choice.ParseText([]byte("# the letter is lost\n\npost.route 2/3\npost.loss 1/2 x3"))
 	require.NoError(t, err)
 	loss := choice.Draw{Name: "post.loss", N: 2, Value: 1}
-	require.Equal(t, []choice.Draw{{"post.route", 3, 2}, loss, loss, loss}, picks)
-	require.Equal(t, "post.route 2/3\npost.loss 1/2 x3\n", string(choice.AppendText(nil, picks)))
+	require.Equal(t, []choice.Draw{{Name: "post.route", N: 3, Value: 2}, loss, loss, loss}, draws)
+	require.Equal(t, "post.route 2/3\npost.loss 1/2 x3\n", string(choice.AppendText(nil, draws)))
 }
 
 func TestTextErrorsNameTheLine(t *testing.T) {
@@ -175,12 +184,12 @@ func FuzzText(f *testing.F) {
 		if len(text) > 1000 {
 			return
 		}
-		picks, err := choice.ParseText(text)
-		if err != nil || len(picks) > 10_000 {
+		draws, err := choice.ParseText(text)
+		if err != nil || len(draws) > 10_000 {
 			return
 		}
-		again, err := choice.ParseText(choice.AppendText(nil, picks))
+		again, err := choice.ParseText(choice.AppendText(nil, draws))
 		require.NoError(t, err)
-		require.Equal(t, picks, again)
+		require.Equal(t, draws, again)
 	})
 }

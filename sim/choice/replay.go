@@ -1,0 +1,166 @@
+package choice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Draw records one call to [Source.Choose].
+type Draw struct {
+	Name  string // the label's name
+	N     int    // number of possible values, at least 2
+	Value int    // the value drawn, in [0, N)
+}
+
+// String formats d as "name value/n".
+func (d Draw) String() string { return fmt.Sprintf("%s %d/%d", d.Name, d.Value, d.N) }
+
+// Recorder is a [Source] that forwards to another source and records the draws.
+type Recorder struct {
+	Source Source
+	Draws  []Draw
+}
+
+// Reset starts a new recording from source. It overwrites the memory of r.Draws.
+func (r *Recorder) Reset(source Source) { r.Source, r.Draws = source, r.Draws[:0] }
+
+// Choose implements [Source].
+func (r *Recorder) Choose(label Label, n int) int {
+	value := r.Source.Choose(label, n)
+	if n > 1 {
+		r.Draws = append(r.Draws, Draw{Name: label.Name, N: n, Value: value})
+	}
+	return value
+}
+
+// Replay is a [Source] that repeats recorded draws. The zero value always returns 0.
+//
+// Draws of the [Scenario] stream come first, occur at most once each, and are matched by name. All others are matched
+// in order. A label that appears nowhere in the recording gets 0 and is not a mismatch, so recordings stay valid when
+// the simulator gains new draws.
+//
+// The first mismatch is saved as a [Divergence]. Replay then resynchronizes as well as it can: each draw gets the value
+// of the next nearby recorded draw with the same name, clamped to its range, or 0 if there is none.
+type Replay struct {
+	draws        []Draw
+	scenarioLen  int // number of leading draws that belong to the Scenario stream
+	scenarioUsed int // nonzero scenario draws consumed so far
+	next         int // index of the next draw to match in order
+	diverged     *Divergence
+	first        Divergence // storage for *diverged, to avoid an allocation
+}
+
+// ScenarioPrefix starts the name of every label in the [Scenario] stream, and of no other label.
+const ScenarioPrefix = "scenario."
+
+// ScenarioDraws returns the number of leading draws that belong to the [Scenario] stream.
+func ScenarioDraws(draws []Draw) int {
+	for i, d := range draws {
+		if !strings.HasPrefix(d.Name, ScenarioPrefix) {
+			return i
+		}
+	}
+	return len(draws)
+}
+
+// lookahead is how many draws a diverged Replay searches for a matching name. It covers a few steps; a match further
+// ahead probably belongs to an unrelated event.
+const lookahead = 24
+
+// Reset starts a replay. It retains draws without copying them.
+func (r *Replay) Reset(draws []Draw) {
+	r.draws = draws
+	r.scenarioLen = ScenarioDraws(draws)
+	r.scenarioUsed = 0
+	r.diverged = nil
+	r.next = r.scenarioLen
+}
+
+// Choose implements [Source].
+func (r *Replay) Choose(label Label, n int) int {
+	if n <= 1 {
+		checkCount(n)
+		return 0
+	}
+	if label.Stream == Scenario {
+		return r.scenario(label, n)
+	}
+
+	var d Draw
+	if r.next < len(r.draws) {
+		d = r.draws[r.next]
+	}
+	if d.N == n && d.Name == label.Name {
+		r.next++
+		return d.Value
+	}
+	if r.diverged == nil && !slices.ContainsFunc(r.draws, func(d Draw) bool { return d.Name == label.Name }) {
+		return 0
+	}
+
+	r.diverge(r.next, d, label, n)
+	for i, d := range r.draws[r.next:min(len(r.draws), r.next+lookahead)] {
+		if d.Name == label.Name {
+			r.next += i + 1
+			return min(d.Value, n-1)
+		}
+	}
+	return 0
+}
+
+// scenario looks up a draw of the Scenario stream by name.
+func (r *Replay) scenario(label Label, n int) int {
+	for i, d := range r.draws[:r.scenarioLen] {
+		if d.Name != label.Name {
+			continue
+		}
+		if d.N != n {
+			r.diverge(i, d, label, n)
+		}
+		if d.Value != 0 {
+			r.scenarioUsed++
+		}
+		return min(d.Value, n-1)
+	}
+	return 0
+}
+
+func (r *Replay) diverge(index int, want Draw, label Label, n int) {
+	if r.diverged == nil {
+		r.first = Divergence{Index: index, Want: want, Got: Draw{Name: label.Name, N: n}}
+		r.diverged = &r.first
+	}
+}
+
+// Divergence returns the first mismatch between the run and the recording, or nil. It is valid until Reset.
+func (r *Replay) Divergence() *Divergence { return r.diverged }
+
+// Left returns the number of recorded draws not yet consumed, ignoring scenario draws of value 0. A run that ends with
+// draws left has also diverged.
+func (r *Replay) Left() int {
+	left := len(r.draws) - r.next - r.scenarioUsed
+	for _, d := range r.draws[:r.scenarioLen] {
+		if d.Value != 0 {
+			left++
+		}
+	}
+	return left
+}
+
+// A Divergence is an error that describes where a run first departed from its recording.
+type Divergence struct {
+	Index int  // zero-based position in the recording
+	Want  Draw // the recorded draw; N is 0 if the recording had ended
+	Got   Draw // the draw that the run requested; Value is unset
+}
+
+// Error describes the requested and the recorded draw.
+func (d *Divergence) Error() string {
+	record := "ends"
+	if d.Want.N > 0 {
+		record = fmt.Sprintf("has %s of %d", d.Want.Name, d.Want.N)
+	}
+	return fmt.Sprintf("choice: draw %d: the run draws %s of %d, but the recording %s",
+		d.Index, d.Got.Name, d.Got.N, record)
+}
