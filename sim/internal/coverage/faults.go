@@ -10,40 +10,47 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// faultListener is a cluster.Listener. It counts faults, and how far the requests of the client were then.
+// A faultListener is a [cluster.Listener] that counts faults, and the stages at which they hit requests.
 type faultListener struct {
 	counts  *probe.Counts
-	callers int     // of each client
-	now     []stage // by caller: how far its request is
+	callers int     // callers per client
+	stages  []stage // the stage of each caller's request
 }
 
+// A stage says how far a caller's request has progressed.
 type stage uint8
 
 const (
 	stageNone      stage = iota
-	stageUnsent          // in the client
+	stageUnsent          // queued in the client
 	stageWriting         // handed to the transport
-	stageSent            // accepted by it; not committed yet
+	stageSent            // accepted by the transport, but not yet committed
 	stageQueued          // committed, and waiting for the lock
-	stageGranted         // the reply is under way
-	stageReleasing       // a release is under way
+	stageGranted         // the grant is in flight
+	stageReleasing       // a release is in flight
 	numStages      = int(iota)
 )
 
 var stageNames = [numStages]string{"", "unsent", "writing", "sent", "queued", "granted", "releasing"}
 
-// faultKinds are the kinds of events that are faults themselves. All other faults are of the kind FaultInjected.
-var faultKinds = [trace.NumKinds]string{trace.NodeCrashed: "node-crash", trace.ClientCrashed: "client-crash",
-	trace.ProcessPaused: "pause", trace.ClockJumped: "clock-jump", trace.ReplyForged: "byzantine-reply",
-	trace.CancelCalled: "cancel", trace.CloseCalled: "close"}
+// faultKinds names the kinds of event that are faults in themselves. Other faults have their name in Event.Fault.
+var faultKinds = [trace.NumKinds]string{
+	trace.NodeCrashed:   "node-crash",
+	trace.ClientCrashed: "client-crash",
+	trace.ProcessPaused: "pause",
+	trace.ClockJumped:   "clock-jump",
+	trace.ReplyForged:   "byzantine-reply",
+	trace.CancelCalled:  "cancel",
+	trace.CloseCalled:   "close",
+}
 
-// stagedFaults can happen at every stage of a request. They are counted by stage.
+// stagedFaults lists the faults that can hit a request at any stage. Each has one probe for every stage.
 var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write", "net.write-error", "net.zero-window",
 	"net.trickle", "net.reset", "net.black-hole", "net.half-open", "net.close-reset", "net.left-over", "nemesis.block",
 	"nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump", "byzantine-reply",
 	"cancel", "close"}
 
-// The probes by name of the fault: of the fault itself, and of the fault at each stage from stageUnsent on.
+// Both maps are keyed by the name of a fault. The probes in stageProbes start with that of stageUnsent.
 var faultProbes, stageProbes = registerFaults()
 
 func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
@@ -63,59 +70,61 @@ func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
 	return faults, stages
 }
 
-func (c *faultListener) Reset(p *cluster.Params) {
+func (l *faultListener) Reset(p *cluster.Params) {
 	n := p.Clients * p.Callers
-	c.callers, c.now = p.Callers, slices.Grow(c.now[:0], n)[:n]
-	clear(c.now)
+	l.callers = p.Callers
+	l.stages = slices.Grow(l.stages[:0], n)[:n]
+	clear(l.stages)
 }
 
-func (c *faultListener) Observe(e *trace.Event) {
+func (l *faultListener) Observe(e *trace.Event) {
 	if name := faultKinds[e.Kind]; name != "" {
-		c.fault(name, e.Client)
+		l.fault(name, e.Client)
 	} else if e.Fault != "" {
-		c.fault(e.Fault, e.Client)
+		l.fault(e.Fault, e.Client)
 	}
+
 	switch e.Kind {
 	case trace.ClientCrashed:
-		clear(c.now[int(e.Client)*c.callers:][:c.callers])
+		clear(l.stages[int(e.Client)*l.callers:][:l.callers])
 	case trace.AcquireCalled:
-		c.move(e, stageNone, stageReleasing, stageUnsent)
+		l.move(e, stageNone, stageReleasing, stageUnsent)
 	case trace.ReleaseCalled:
-		c.move(e, stageNone, stageReleasing, stageReleasing)
+		l.move(e, stageNone, stageReleasing, stageReleasing)
 	case trace.OutcomeReached:
-		c.move(e, stageNone, stageReleasing, stageNone)
+		l.move(e, stageNone, stageReleasing, stageNone)
 	case trace.FrameWritten:
-		c.move(e, stageUnsent, stageQueued, stageWriting)
+		l.move(e, stageUnsent, stageQueued, stageWriting)
 	case trace.FrameSent:
-		c.move(e, stageWriting, stageWriting, stageSent)
+		l.move(e, stageWriting, stageWriting, stageSent)
 	case trace.FrameUnsent:
-		c.move(e, stageWriting, stageWriting, stageUnsent)
+		l.move(e, stageWriting, stageWriting, stageUnsent)
 	case trace.AcquireQueued:
-		c.move(e, stageUnsent, stageQueued, stageQueued)
+		l.move(e, stageUnsent, stageQueued, stageQueued)
 	case trace.LockGranted:
-		c.move(e, stageUnsent, stageQueued, stageGranted)
+		l.move(e, stageUnsent, stageQueued, stageGranted)
 	}
 }
 
-// fault counts a fault that concerns a client, or all.
-func (c *faultListener) fault(name string, client int16) {
+// fault counts a fault that affects one client, or all clients if client is trace.None.
+func (l *faultListener) fault(name string, client int16) {
 	if p, ok := faultProbes[name]; ok {
-		c.counts.Hit(p)
+		l.counts.Hit(p)
 	}
 
-	now := c.now
+	stages := l.stages
 	if client != trace.None {
-		now = now[int(client)*c.callers:][:c.callers]
+		stages = stages[int(client)*l.callers:][:l.callers]
 	}
 	for i, p := range stageProbes[name] {
-		if slices.Contains(now, stageUnsent+stage(i)) {
-			c.counts.Hit(p)
+		if slices.Contains(stages, stageUnsent+stage(i)) {
+			l.counts.Hit(p)
 		}
 	}
 }
 
-// move changes the stage of the operation that an event is about, if its stage is from least to most.
-func (c *faultListener) move(e *trace.Event, least, most, to stage) {
+// move sets the stage of the request that e refers to, if its current stage lies in [first, last].
+func (l *faultListener) move(e *trace.Event, first, last, to stage) {
 	client := e.Client
 	if client == trace.None {
 		client = e.Owner.Client
@@ -123,8 +132,9 @@ func (c *faultListener) move(e *trace.Event, least, most, to stage) {
 	if client == trace.None || e.Op == 0 || e.Op == trace.CloseOp {
 		return
 	}
+
 	k, _ := trace.CallerOf(e.Op)
-	if now := &c.now[int(client)*c.callers+min(k, c.callers-1)]; *now >= least && *now <= most {
-		*now = to
+	if s := &l.stages[int(client)*l.callers+min(k, l.callers-1)]; first <= *s && *s <= last {
+		*s = to
 	}
 }

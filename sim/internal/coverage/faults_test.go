@@ -14,14 +14,14 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// TestFaultsAreCounted: every fault that happens is known by its name.
+// Every fault that occurs hits the probe of the same name.
 func TestFaultsAreCounted(t *testing.T) {
-	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 	var counts probe.Counts
-	Attach(w, &counts)
+	Attach(c, &counts)
 	names := counts.Take()
 	happened := map[string]uint64{}
-	w.SetTrace(func(e *trace.Event) {
+	c.SetTrace(func(e *trace.Event) {
 		if e.Fault != "" {
 			happened[e.Fault]++
 		}
@@ -31,8 +31,8 @@ func TestFaultsAreCounted(t *testing.T) {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := scenario.All[i].Draw(&src)
-			w.Reset(&p, &src)
-			for w.Step() {
+			c.Reset(&p, &src)
+			for c.Step() {
 			}
 		}
 	}

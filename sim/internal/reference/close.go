@@ -2,13 +2,18 @@ package reference
 
 import "ticketing/client/demux"
 
-// close settles what can be settled, and remembers to settle what is being written (shut-down).
+// close starts the shutdown and gives up every request. Requests that are being written are settled when their write
+// completes (rule shut-down).
 func (c *Core) close(op demux.OpID) {
 	c.inputRule = "shut-down"
 	if c.closing {
 		return
 	}
-	c.closing, c.closeOp, c.closeEnd = true, op, after(c.now, demux.Time(c.o.CloseGrace))
+
+	c.closing = true
+	c.closeOp = op
+	c.closeEnd = after(c.now, demux.Time(c.opts.CloseGrace))
+
 	for i := range c.acquires {
 		c.giveUpAcquire(&c.acquires[i], demux.CauseClosed)
 	}
@@ -18,14 +23,14 @@ func (c *Core) close(op demux.OpID) {
 	c.closeLast()
 }
 
-// closeLast closes the last connection, unless releases of orphans can still be written on it or are being written.
+// closeLast closes the current connection, unless it still has releases of orphans to write.
 func (c *Core) closeLast() {
-	if n := c.current(); n != nil && !(n.state == open && (n.orphans || c.orphanQueued())) {
+	if n := c.current(); n != nil && !(n.state == open && (n.writingLane || c.orphanQueued())) {
 		c.closeConn("shut-down", n, demux.ReasonShut)
 	}
 }
 
-// settleClose completes the call of Close once nothing is left.
+// settleClose advances the shutdown, and completes the call of Close once no connection is left.
 func (c *Core) settleClose() {
 	if !c.closing {
 		return
@@ -34,6 +39,7 @@ func (c *Core) settleClose() {
 	if c.current() == nil {
 		c.orphans = c.orphans[:0]
 	}
+
 	if c.closeOp != 0 && len(c.conns) == 0 {
 		c.complete("shut-down", c.closeOp, demux.Effect{Outcome: demux.Closed})
 		c.closeOp = 0

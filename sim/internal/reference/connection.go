@@ -6,40 +6,36 @@ import (
 	"ticketing/client/demux"
 )
 
-// conn is a connection from its dial until its InputClosed.
+// A conn is a connection, from its dial until its InputClosed.
 type conn struct {
 	gen    demux.Generation
 	state  connState
 	addr   int
-	hinted bool // dialled by a hint
+	hinted bool // the address came from a leader hint
 	proven bool // a reply matched
 
-	greeted bool       // H was written
-	writing bool       // a write is not answered yet
-	orphans bool       // it holds releases of orphans
-	until   demux.Time // when the dial, or the write, has taken too long
-	probe   demux.Time // when the probation ends without a reply; 0: no acquire was written yet
+	greeted      bool       // the hello frame was written
+	writing      bool       // a write is in flight
+	writingLane  bool       // the write in flight has releases of orphans
+	deadline     demux.Time // when the dial or the write in flight times out
+	probationEnd demux.Time // when probation ends without a reply; 0 until the first acquire is written
 
-	data []byte // of the last write
-	read []byte // the head of a frame whose rest has not arrived
+	data []byte // the bytes of the last write
+	read []byte // the received part of an incomplete frame
 }
 
-// connState says how far a connection got.
+// A connState is a phase of a connection.
 type connState uint8
 
 const (
-	dialling connState = iota
+	dialing connState = iota
 	open
-	closing // it only answers its write and reports its end
+	closing // only InputWrote and InputClosed are still expected
 )
 
-// addConn adds a connection to the table. It takes over the buffers of one that is gone.
+// addConn adds a connection to the table, reusing the buffers of a removed one.
 func (c *Core) addConn() *conn {
-	if len(c.conns) == cap(c.conns) {
-		c.conns = append(c.conns, conn{})
-	} else {
-		c.conns = c.conns[:len(c.conns)+1]
-	}
+	c.conns = slices.Grow(c.conns, 1)[:len(c.conns)+1]
 	n := &c.conns[len(c.conns)-1]
 	*n = conn{data: n.data[:0], read: n.read[:0]}
 	return n
@@ -54,7 +50,7 @@ func (c *Core) conn(gen demux.Generation) *conn {
 	return nil
 }
 
-// current is the connection that is dialling or open, or nil. There is at most one (generations).
+// current returns the connection that is dialing or open, or nil. There is at most one (rule generations).
 func (c *Core) current() *conn {
 	for i := range c.conns {
 		if n := &c.conns[i]; n.state != closing {
@@ -64,7 +60,7 @@ func (c *Core) current() *conn {
 	return nil
 }
 
-// closeConn closes a connection. Only the first reason counts.
+// closeConn closes a connection, unless it is closing already.
 func (c *Core) closeConn(rule string, n *conn, reason demux.Reason) {
 	if n.state != closing {
 		c.emit(rule, demux.Effect{Kind: demux.EffectClose, Gen: n.gen, Reason: reason})
@@ -72,7 +68,8 @@ func (c *Core) closeConn(rule string, n *conn, reason demux.Reason) {
 	}
 }
 
-// giveUpConn closes the connection that carries a request which is given up. Close has a rule of its own (shut-down).
+// giveUpConn closes the current connection because a request that was sent on it is given up. During shutdown,
+// closeLast does that instead.
 func (c *Core) giveUpConn(cause demux.Cause) {
 	switch cause {
 	case demux.CauseCancelled:
@@ -82,22 +79,24 @@ func (c *Core) giveUpConn(cause demux.Cause) {
 	}
 }
 
-// ended handles the end of a connection by either side. Callers keep their grants (close-proves-nothing).
+// ended handles the end of a connection, whichever side caused it. Callers keep their grants (rule
+// close-proves-nothing).
 func (c *Core) ended(n *conn, reason demux.Reason) {
 	n.state = closing
-	n.read = n.read[:0] // rest-dropped
+	n.read = n.read[:0] // rule rest-dropped
 	c.delayDial(n, reason)
 	c.endSent(n)
+
 	for i := range c.orphans {
 		if l := &c.orphans[i]; l.on(n) {
-			l.backToQueue() // lane-end
+			l.backToQueue() // rule lane-end
 		}
 	}
 	c.expireOrphans()
 }
 
-// endSent ends what was sent on a connection that ended: only a release is sent again (no-resend). What is being
-// written waits for the answer to its write.
+// endSent handles the unanswered requests of a connection that has ended. Releases are retried, acquires never (rule
+// no-resend). Requests that are still being written wait for their write to complete.
 func (c *Core) endSent(n *conn) {
 	for i := range c.releases {
 		if r := &c.releases[i]; r.stage == sent && r.gen == n.gen {
@@ -111,13 +110,15 @@ func (c *Core) endSent(n *conn) {
 	}
 }
 
-// closed takes the last event of a connection. A write without an answer counts as accepted: nothing shows that it was
-// not.
+// closed handles the last event of a connection. A write that is still in flight counts as fully accepted, because
+// nothing proves otherwise.
 func (c *Core) closed(n *conn) {
 	if n.state != closing {
 		c.ended(n, demux.ReasonLost)
 	}
 	c.wrote(n, len(n.data), false)
+
+	// Move the connection just past the end of the table, where addConn finds its buffers.
 	gone := *n
 	rest := slices.DeleteFunc(c.conns, func(m conn) bool { return m.gen == gone.gen })
 	c.conns = append(rest, gone)[:len(rest)]

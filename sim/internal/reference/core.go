@@ -1,18 +1,19 @@
-// Package reference is the Ticketing protocol as a program: a client core that is written to be read.
+// Package reference is the reference model of the client: a second implementation of [demux.Core], written for clarity
+// and not for speed. It shares no logic with the production core. [Lockstep] runs both on the same inputs and reports
+// the first step in which they diverge.
 //
-// To look a rule up, search for its ID. Rules has a sentence for each. Each file has one concern:
+// The model implements the rules of the protocol (package rule). Where the protocol leaves a choice, it follows the
+// policy documented in package demux. To find the code for a rule, search for the rule's ID.
 //
-//   - acquire.go, release.go: the requests of callers, from the call to the outcome
-//   - orphan.go: grants that arrive for no caller, and grants that callers hold
-//   - connection.go, write.go, reply.go: a connection, what is written on it, and what is read
-//   - dial.go: when the client dials, and which address
-//   - timer.go, close.go: what happens when time is over, and at the end
-//   - frame.go: the frames, byte by byte
-//
-// The specification shares no code with the client that ships. Pair runs the two on the same inputs and reports the
-// first step in which the client does something else.
-//
-// Where the protocol leaves a choice, package demux says what every core does.
+//   - core.go: the state, and the phases of a step
+//   - acquire.go, release.go: callers' requests, from call to outcome
+//   - orphan.go: held grants, and grants that arrive for no caller
+//   - connection.go, write.go, reply.go: connections, and what is written to and read from them
+//   - dial.go: when to dial, and which address
+//   - timer.go, close.go: timeouts and shutdown
+//   - frame.go: the wire format
+//   - state.go, entry.go: the state, encoded for the model checker and listed for comparison
+//   - lockstep.go, divergence.go, format.go: the comparison with a client
 package reference
 
 import (
@@ -21,30 +22,30 @@ import (
 	"ticketing/client/demux"
 )
 
-// Core is the specification as a client core. Each effect carries the rule that demands it.
+// Core is the reference model. It implements [demux.Core], and attaches to each effect the rule that causes it.
 //
-// All tables are in order of arrival. A request keeps its place until it is settled: so rule unsent-moves needs no
+// All tables are in order of arrival. A request keeps its position until it is settled, so rule unsent-moves needs no
 // code.
 type Core struct {
-	o   demux.Options
-	now demux.Time
+	opts demux.Options
+	now  demux.Time
 
 	acquires []acquire
 	releases []release
-	calls    []call // of Release: several can share one release
-	owners   uint64 // acquires that got an owner so far
+	calls    []call // pending calls of Release; several can share one release
+	owners   uint64 // counter from which owners are made
 
-	orphans []orphan
-	held    []grant
-	mark    uint64 // see held-grant
+	orphans   []orphan
+	held      []grant
+	highWater uint64 // the lane releases no token up to this one (rule held-grant)
 
 	conns []conn // from dial to InputClosed, at most MaxClosing
 	dials demux.Generation
 	next  nextDial
 
 	closing  bool       // Close was called
-	closeOp  demux.OpID // and is not settled
-	closeEnd demux.Time // when the last connection is closed in any case
+	closeOp  demux.OpID // the pending call of Close, or 0
+	closeEnd demux.Time // end of the grace period of Close
 
 	// These describe the current step only.
 	settled    bool // a request was settled
@@ -53,10 +54,10 @@ type Core struct {
 	frameRules []string // the rule of each frame that was written
 	inputRule  string   // the rule under which the input was handled; may be empty
 
-	owner []byte // see ownerOf
+	owner []byte // buffer for ownerOf
 }
 
-// New returns a core. Its errors are those of demux.Options.WithDefaults.
+// New returns a reference model, or the error of [demux.Options.WithDefaults].
 func New(o demux.Options) (*Core, error) {
 	o, err := o.WithDefaults()
 	if err != nil {
@@ -67,26 +68,41 @@ func New(o demux.Options) (*Core, error) {
 	return c, nil
 }
 
-// Reset makes c the core that New(o) returns. It panics where New returns an error.
+// Reset makes c equal to New(o) and reuses its memory. It panics on options that New rejects.
 func (c *Core) Reset(o demux.Options) {
 	o, err := o.WithDefaults()
 	if err != nil {
 		panic(err)
 	}
-	o.Addrs = append(c.o.Addrs[:0], o.Addrs...)
+	o.Addrs = append(c.opts.Addrs[:0], o.Addrs...)
+
 	*c = Core{
-		o: o, next: nextDial{hint: noHint}, owners: o.First, dials: demux.Generation(o.First),
-		acquires: c.acquires[:0], releases: c.releases[:0], calls: c.calls[:0],
-		orphans: c.orphans[:0], held: c.held[:0], conns: c.conns[:0],
-		effects: c.effects[:0], rules: c.rules[:0], frameRules: c.frameRules[:0], owner: c.owner,
+		opts:   o,
+		next:   nextDial{hint: noHint},
+		owners: o.First,
+		dials:  demux.Generation(o.First),
+
+		// Keep the memory.
+		acquires:   c.acquires[:0],
+		releases:   c.releases[:0],
+		calls:      c.calls[:0],
+		orphans:    c.orphans[:0],
+		held:       c.held[:0],
+		conns:      c.conns[:0],
+		effects:    c.effects[:0],
+		rules:      c.rules[:0],
+		frameRules: c.frameRules[:0],
+		owner:      c.owner,
 	}
 }
 
 // CopyFrom makes c equal to src, which must be a *Core.
 func (c *Core) CopyFrom(src demux.Core) {
-	s, old := src.(*Core), *c
+	s := src.(*Core)
+	old := *c
 	*c = *s
-	c.o.Addrs = append(old.o.Addrs[:0], s.o.Addrs...)
+
+	c.opts.Addrs = append(old.opts.Addrs[:0], s.opts.Addrs...)
 	c.acquires = append(old.acquires[:0], s.acquires...)
 	c.releases = append(old.releases[:0], s.releases...)
 	c.calls = append(old.calls[:0], s.calls...)
@@ -103,14 +119,15 @@ func (c *Core) CopyFrom(src demux.Core) {
 		n := c.addConn()
 		read, data := n.read, n.data
 		*n = s.conns[i]
-		n.read, n.data = append(read, n.read...), append(data, n.data...)
+		n.read = append(read, n.read...)
+		n.data = append(data, n.data...)
 	}
 }
 
-// Step handles the input, then the timers that are due, then dials or writes. An input comes before the timers, so a
-// reply that has arrived counts even if its request is overdue (grant-wins).
+// Step handles the input, fires the timers that are due, and then dials or writes. Because the input comes first, a
+// reply counts even if its request is overdue (rule grant-wins). The effects are valid until the next Step.
 func (c *Core) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	c.now = max(c.now, now) // clock
+	c.now = max(c.now, now) // rule clock
 	c.effects = c.effects[:0]
 	c.rules = c.rules[:0]
 	c.frameRules = c.frameRules[:0]
@@ -129,27 +146,28 @@ func (c *Core) handle(in *demux.Input) {
 	switch in.Kind {
 	case demux.InputAcquire:
 		c.acquire(in)
-		return
 	case demux.InputRelease:
 		c.release(in)
-		return
 	case demux.InputCancel:
 		c.cancel(in.Op)
-		return
 	case demux.InputClose:
 		c.close(in.Op)
-		return
-	case demux.InputTick:
-		return
+	case demux.InputTick: // only the timers act
+	default:
+		c.handleConnEvent(in)
 	}
+}
+
+func (c *Core) handleConnEvent(in *demux.Input) {
 	n := c.conn(in.Gen)
 	if n == nil {
 		c.inputRule = "generations"
 		return
 	}
+
 	switch in.Kind {
 	case demux.InputOpened:
-		if n.state == dialling {
+		if n.state == dialing {
 			n.state = open
 		} else {
 			c.inputRule = "generations"
@@ -182,13 +200,15 @@ func (c *Core) emit(rule string, e demux.Effect) {
 	c.rules = append(c.rules, rule)
 }
 
-func (c *Core) complete(rule string, op demux.OpID, how demux.Effect) {
-	how.Kind, how.Op = demux.EffectComplete, op
-	c.emit(rule, how)
+func (c *Core) complete(rule string, op demux.OpID, outcome demux.Effect) {
+	outcome.Kind = demux.EffectComplete
+	outcome.Op = op
+	c.emit(rule, outcome)
 	c.settled = true
 }
 
-// forgetSettled removes what was settled in this step. Until then pointers into the tables stay valid.
+// forgetSettled removes the requests that were settled in this step. Removal is deferred so that pointers into the
+// tables stay valid during a step.
 func (c *Core) forgetSettled() {
 	if !c.settled {
 		return

@@ -7,21 +7,21 @@ import (
 )
 
 const (
-	noHint  = -1
-	classes = 7 // of reasons for which a connection ends, each with a delay of its own
+	noHint     = -1
+	numClasses = 7 // number of back-off classes
 )
 
-// nextDial says which address is dialled next, and when.
+// nextDial says which address is dialed next, and when.
 type nextDial struct {
-	hint int          // an index into Options.Addrs, or noHint
-	turn int          // the index that is dialled without a hint
-	gate demux.Time   // no dial before it
-	ends [classes]int // how often the delay of each class has doubled since the last proof
+	hint      int             // an index into Options.Addrs, or noHint
+	cursor    int             // round-robin index, used when there is no hint
+	notBefore demux.Time      // earliest time of the next dial
+	doublings [numClasses]int // doublings of each class's delay since a connection was last proven
 }
 
-// wantsDial reports whether a dial waits for nothing but its time (pacing, generations).
+// wantsDial reports whether the client will dial as soon as the back-off allows (rules pacing, generations).
 func (c *Core) wantsDial() bool {
-	return !c.closing && c.current() == nil && len(c.conns) < c.o.MaxClosing &&
+	return !c.closing && c.current() == nil && len(c.conns) < c.opts.MaxClosing &&
 		(c.releaseQueued() || c.acquireQueued() || c.orphanQueued())
 }
 
@@ -37,44 +37,54 @@ func (c *Core) orphanQueued() bool {
 	return slices.ContainsFunc(c.orphans, func(l orphan) bool { return l.stage == unsent })
 }
 
-// dial connects to the hinted address, or else to the one whose turn it is (one-hint).
+// dial connects to the leader hint if there is one, and otherwise to the next address in round-robin order (rule
+// one-hint).
 func (c *Core) dial() {
-	if !c.wantsDial() || c.next.gate > c.now {
+	if !c.wantsDial() || c.next.notBefore > c.now {
 		return
 	}
+
 	c.dials++
-	n, rule := c.addConn(), "one-hint"
-	n.gen, n.until = c.dials, after(c.now, demux.Time(c.o.DialTimeout))
-	n.addr, n.hinted = c.next.hint, true
-	if c.next.hint == noHint {
-		n.addr, n.hinted = c.next.turn, false
-		c.next.turn = (c.next.turn + 1) % len(c.o.Addrs)
+	n := c.addConn()
+	n.gen = c.dials
+	n.deadline = after(c.now, demux.Time(c.opts.DialTimeout))
+	n.addr = c.next.hint
+	n.hinted = c.next.hint != noHint
+
+	rule := "one-hint"
+	if !n.hinted {
+		n.addr = c.next.cursor
+		c.next.cursor = (c.next.cursor + 1) % len(c.opts.Addrs)
 		rule = "pacing"
 	}
+
 	c.next.hint = noHint
-	c.next.gate = after(c.now, demux.Time(c.o.DialSpacing))
+	c.next.notBefore = after(c.now, demux.Time(c.opts.DialSpacing))
 	c.emit(rule, demux.Effect{Kind: demux.EffectDial, Gen: n.gen, Addr: n.addr})
 }
 
-// delayDial makes the next dial wait for as long as the end of a connection asks (pacing). The delay doubles each time.
+// delayDial applies exponential back-off after a connection has ended (rule pacing).
 func (c *Core) delayDial(n *conn, reason demux.Reason) {
 	if n.hinted && !n.proven {
-		c.next.hint = noHint // also one that this connection gave
+		c.next.hint = noHint // do not follow a chain of hints (rule one-hint)
 	}
+
 	class, backoff := c.backoff(reason)
-	delay := demux.Time(backoff.Base) << c.next.ends[class]
+	delay := demux.Time(backoff.Base) << c.next.doublings[class]
 	if delay < demux.Time(backoff.Cap) {
-		c.next.ends[class]++
+		c.next.doublings[class]++
 	}
+
 	delay = min(delay, demux.Time(backoff.Cap))
-	if c.o.Jitter != 0 { // the upper half of the delay is random
-		delay = delay/2 + demux.Time(splitMix64(c.o.Jitter, uint64(c.dials)+1)%uint64(delay/2+1))
+	if c.opts.Jitter != 0 { // the upper half of the delay is random
+		delay = delay/2 + demux.Time(splitMix64(c.opts.Jitter, uint64(c.dials)+1)%uint64(delay/2+1))
 	}
-	c.next.gate = max(c.next.gate, after(c.now, delay))
+	c.next.notBefore = max(c.next.notBefore, after(c.now, delay))
 }
 
+// backoff returns the back-off class of a reason, and the settings of that class.
 func (c *Core) backoff(reason demux.Reason) (class int, b demux.Backoff) {
-	all := &c.o.Backoff
+	all := &c.opts.Backoff
 	switch reason {
 	case demux.ReasonMoved:
 		return 0, all.Moved
@@ -92,7 +102,7 @@ func (c *Core) backoff(reason demux.Reason) (class int, b demux.Backoff) {
 	return 6, all.Lost
 }
 
-// splitMix64 is number n of the sequence of a seed.
+// splitMix64 returns the nth output of the SplitMix64 generator for a seed.
 func splitMix64(seed, n uint64) uint64 {
 	x := seed + n*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -84,7 +84,7 @@ func (d *Divergence) setEffects(got []demux.Effect, model *Core) {
 			d.Rule = "order"
 		}
 	case d.Extra[0].Kind == demux.EffectDial && model.wantsDial(): // the reference model has a timer for this dial
-		d.WantDeadline = model.next.gate
+		d.WantDeadline = model.next.notBefore
 		d.Rule = "pacing"
 	}
 }

@@ -6,20 +6,22 @@ import (
 	"ticketing/client/demux"
 )
 
-// Entries yields what the specification remembers, as the client does.
+// Entries yields the state of the reference model in the form of [demux.Machine.Entries].
 func (c *Core) Entries(yield func(demux.Entry)) {
-	put := func(what demux.EntryKind, e demux.Entry, n int64) {
-		e.Kind, e.N = what, n
+	put := func(kind demux.EntryKind, e demux.Entry, n int64) {
+		e.Kind = kind
+		e.N = n
 		yield(e)
 	}
 	request := func(e demux.Entry, p *progress) {
-		if p.limit != demux.Never {
-			put(demux.EntryDeadline, e, int64(p.limit))
+		if p.deadline != demux.Never {
+			put(demux.EntryDeadline, e, int64(p.deadline))
 		}
 		e.Gen = p.gen
 		put(demux.EntryStage, e, int64(p.stage))
 	}
-	ahead := func(t demux.Time) int64 { return int64(max(t, c.now)) }
+	notPast := func(t demux.Time) int64 { return int64(max(t, c.now)) }
+
 	put(demux.EntryClock, demux.Entry{}, int64(c.now))
 	for i := range c.releases {
 		request(demux.Entry{Key: c.releases[i].key, Token: c.releases[i].token}, &c.releases[i].progress)
@@ -33,43 +35,49 @@ func (c *Core) Entries(yield func(demux.Entry)) {
 	if i := slices.IndexFunc(c.acquires, func(a acquire) bool { return a.stage == unsent }); i >= 0 {
 		put(demux.EntryQueueHead, demux.Entry{Op: c.acquires[i].op, Key: c.acquires[i].key}, 0)
 	}
+
 	for _, l := range c.orphans {
-		put(demux.EntryOrphan, demux.Entry{Key: l.key, Token: l.token, Gen: l.gen}, ahead(l.limit))
+		put(demux.EntryOrphan, demux.Entry{Key: l.key, Token: l.token, Gen: l.gen}, notPast(l.deadline))
 	}
 	for _, n := range c.conns {
-		n.entries(ahead, put)
+		n.entries(notPast, put)
 	}
 	if c.closing {
 		return
 	}
+
 	for _, g := range c.held {
-		put(demux.EntryHeld, demux.Entry{Key: g.key, Token: g.token}, int64(g.until))
+		put(demux.EntryHeld, demux.Entry{Key: g.key, Token: g.token}, int64(g.leaseEnd))
 	}
-	losses := 0
-	for _, n := range c.next.ends {
-		losses += n
+	failures := 0
+	for _, n := range c.next.doublings {
+		failures += n
 	}
-	put(demux.EntryHighWater, demux.Entry{Token: c.mark}, 0)
+	put(demux.EntryHighWater, demux.Entry{Token: c.highWater}, 0)
 	put(demux.EntryHint, demux.Entry{}, int64(c.next.hint))
-	put(demux.EntryNextAddr, demux.Entry{}, int64(c.next.turn))
-	put(demux.EntryFailures, demux.Entry{}, int64(losses))
-	put(demux.EntryDialAfter, demux.Entry{}, ahead(c.next.gate))
+	put(demux.EntryNextAddr, demux.Entry{}, int64(c.next.cursor))
+	put(demux.EntryFailures, demux.Entry{}, int64(failures))
+	put(demux.EntryDialAfter, demux.Entry{}, notPast(c.next.notBefore))
 }
 
-func (n *conn) entries(ahead func(demux.Time) int64, put func(demux.EntryKind, demux.Entry, int64)) {
+func (n *conn) entries(notPast func(demux.Time) int64, put func(demux.EntryKind, demux.Entry, int64)) {
 	e := demux.Entry{Gen: n.gen}
 	put(demux.EntryConnState, e, int64(n.state)+1)
 	if n.state == closing {
 		return
 	}
-	proven := map[bool]int64{true: 1}
-	put(demux.EntryProven, e, proven[n.proven])
-	put(demux.EntryPartialFrame, demux.Entry{Gen: n.gen, Key: string(n.read)}, 0)
-	if n.state == dialling || n.writing {
-		put(demux.EntryDeadline, e, int64(n.until))
+
+	var proven int64
+	if n.proven {
+		proven = 1
 	}
-	if !n.proven && n.probe != 0 {
-		put(demux.EntryProbationEnd, e, ahead(n.probe))
+	put(demux.EntryProven, e, proven)
+	put(demux.EntryPartialFrame, demux.Entry{Gen: n.gen, Key: string(n.read)}, 0)
+	if n.state == dialing || n.writing {
+		put(demux.EntryDeadline, e, int64(n.deadline))
+	}
+	if !n.proven && n.probationEnd != 0 {
+		put(demux.EntryProbationEnd, e, notPast(n.probationEnd))
 	}
 }
 
@@ -159,7 +167,7 @@ func (l *Lockstep) StateDiff() *StateDiff {
 		case kind == demux.EntryDeadline && d.Want != nil:
 			for _, a := range l.model.acquires {
 				if a.op == d.Want.Op {
-					d.Wait = a.limit - a.grace - l.model.now
+					d.Wait = a.deadline - a.grace - l.model.now
 					d.Grace = a.grace
 				}
 			}

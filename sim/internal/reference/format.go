@@ -87,6 +87,7 @@ func FormatInput(in *demux.Input) string {
 	case demux.InputTick:
 		return "tick"
 	}
+
 	names := [...]string{demux.InputCancel: "cancel", demux.InputClose: "close", demux.InputOpened: "opened",
 		demux.InputClosed: "closed"}
 	return fmt.Sprintf("%s %d", names[in.Kind], max(uint64(in.Op), uint64(in.Gen)))

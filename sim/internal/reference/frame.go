@@ -5,14 +5,14 @@ import (
 	"strconv"
 )
 
-// FrameMax is the length of the longest frame, in bytes with its newline. Frames are read and written here without
-// client/wire, so that a mistake there shows as a difference. Simulated worlds use this reader too.
+// FrameMax is the maximum length of a frame in bytes, including its newline.
 const FrameMax = 1024
 
-// Op says which frame a line is. Two frames that share a letter, one in each direction, are two Ops. The numbers are
-// those of wire.Op.
+// An Op is the type of a frame. A letter that is used in both directions has two Ops. The values equal those of
+// wire.Op.
 type Op uint8
 
+// The frame types. A client sends OpHello, OpAcquire and OpRelease, and a server sends those after them.
 const (
 	OpNone Op = iota
 	OpHello
@@ -28,7 +28,7 @@ const (
 	OpError
 )
 
-// shape is the op of a frame and its fields in order, a letter each:
+// A shape is the grammar of a frame: its Op, and one letter for each field in order.
 //
 //	k o  key, owner: at most 200 bytes
 //	a    address: at most 255 bytes
@@ -52,7 +52,8 @@ var (
 	}
 )
 
-// Frame is a frame that was read. Its slices are parts of the buffer. Fields that its Op lacks are zero.
+// A Frame is a parsed frame. Its slices alias the input, and fields that its Op lacks are zero. The parser is
+// independent of package wire, so that a bug in either shows as a divergence.
 type Frame struct {
 	Op     Op
 	Key    []byte
@@ -61,13 +62,15 @@ type Frame struct {
 	Token  uint64
 	Wait   uint32 // milliseconds
 	Lease  uint32 // milliseconds
-	Length int    // bytes of the line with its newline; 0: the line is not complete yet
+	Length int    // length of the line with its newline; 0 if the line is incomplete
 }
 
-// ReadRequest and ReadReply read the frame of a client or of a service at the head of buf. They report false if that is
-// no frame and cannot become one.
+// ReadRequest parses the client's frame at the start of buf. It reports false if the line is malformed or too long. If
+// the line is incomplete, it reports true and leaves f.Length zero.
 func (f *Frame) ReadRequest(buf []byte) bool { return f.read(buf, &requests) }
-func (f *Frame) ReadReply(buf []byte) bool   { return f.read(buf, &replies) }
+
+// ReadReply is like [Frame.ReadRequest] for a server's frame.
+func (f *Frame) ReadReply(buf []byte) bool { return f.read(buf, &replies) }
 
 func (f *Frame) read(buf []byte, shapes *['Z' + 1]shape) bool {
 	*f = Frame{}
@@ -80,6 +83,7 @@ func (f *Frame) read(buf []byte, shapes *['Z' + 1]shape) bool {
 	case end == 0 || buf[0] < 'A' || buf[0] > 'Z':
 		return false
 	}
+
 	f.Length = end + 1
 	s := &shapes[buf[0]]
 	f.Op = s.op
@@ -88,23 +92,26 @@ func (f *Frame) read(buf []byte, shapes *['Z' + 1]shape) bool {
 		if len(rest) == 0 || rest[0] != ' ' {
 			return false
 		}
+
 		size := 1
-		for size < len(rest) && rest[size]-'!' <= '~'-'!' { // from '!' to '~': a byte below wraps around
+		for size < len(rest) && rest[size]-'!' <= '~'-'!' { // '!' to '~'; lower bytes wrap around
 			size++
 		}
 		field := rest[1:size]
-		if rest = rest[size:]; len(field) == 0 || !f.take(s.fields[i], field) {
+		rest = rest[size:]
+		if len(field) == 0 || !f.setField(s.fields[i], field) {
 			return false
 		}
 	}
+
 	if f.Op == OpError && len(rest) > 0 {
-		return len(rest) > 1 && rest[0] == ' ' && printable(rest, ' ')
+		return len(rest) > 1 && rest[0] == ' ' && !bytes.ContainsFunc(rest, unprintable)
 	}
 	return f.Op != OpNone && len(rest) == 0
 }
 
-// take stores a field of the kind that the letter names, and reports whether it is a valid one.
-func (f *Frame) take(kind byte, field []byte) (ok bool) {
+// setField stores a field of the given kind (see shape), and reports whether it is valid.
+func (f *Frame) setField(kind byte, field []byte) (ok bool) {
 	switch kind {
 	case 'k':
 		f.Key, ok = field, len(field) <= 200
@@ -128,35 +135,28 @@ func (f *Frame) take(kind byte, field []byte) (ok bool) {
 	return ok
 }
 
+// decimal parses a number, and reports whether it lies in [low, high] and has no leading zero.
 func decimal[N uint32 | uint64](digits []byte, low, high N) (N, bool) {
 	v, err := strconv.ParseUint(string(digits), 10, 64)
 	inRange := err == nil && v >= uint64(low) && v <= uint64(high)
 	return N(v), inRange && (digits[0] != '0' || len(digits) == 1)
 }
 
-// printable reports whether b has bytes and all are from low to '~'.
-func printable(b []byte, low byte) bool {
-	for _, c := range b {
-		if c < low || c > '~' {
-			return false
-		}
-	}
-	return len(b) > 0
-}
+func unprintable(r rune) bool { return r < ' ' || r > '~' }
 
-// appendFrame appends a line of words: strings, bytes and numbers.
-func appendFrame(dst []byte, words ...any) []byte {
-	for i, word := range words {
+// appendFrame appends a frame. Each field is a string, a []byte or a uint64.
+func appendFrame(dst []byte, fields ...any) []byte {
+	for i, field := range fields {
 		if i > 0 {
 			dst = append(dst, ' ')
 		}
-		switch word := word.(type) {
+		switch field := field.(type) {
 		case string:
-			dst = append(dst, word...)
+			dst = append(dst, field...)
 		case []byte:
-			dst = append(dst, word...)
+			dst = append(dst, field...)
 		case uint64:
-			dst = strconv.AppendUint(dst, word, 10)
+			dst = strconv.AppendUint(dst, field, 10)
 		}
 	}
 	return append(dst, '\n')

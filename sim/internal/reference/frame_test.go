@@ -25,8 +25,8 @@ func TestReadRequest(t *testing.T) {
 	}
 }
 
-// A part of a line is no error, until it is too long to become a frame.
-func TestReadPartOfLine(t *testing.T) {
+// An incomplete line is not an error until it is too long to become a frame.
+func TestReadIncompleteLine(t *testing.T) {
 	var f Frame
 	line := []byte("A some-key some-owner 17 4000\n")
 	for i := range line {

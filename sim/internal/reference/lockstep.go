@@ -110,12 +110,12 @@ func equal(a, b *demux.Effect) bool {
 // Tables describes, for people, how full the tables of the reference model are.
 func (l *Lockstep) Tables() string {
 	c := l.model
-	releasing := c.heldPlaces()
+	releasing := c.heldSlots()
 	return fmt.Sprintf("acquires %d of %d, held grants %d of %d, other releases %d of %d, orphans %d of %d",
-		len(c.acquires), c.o.MaxAcquires,
-		len(c.held)+releasing, c.o.MaxHeld,
-		len(c.calls)-releasing, c.o.MaxReleases,
-		len(c.orphans), c.o.MaxLane)
+		len(c.acquires), c.opts.MaxAcquires,
+		len(c.held)+releasing, c.opts.MaxHeld,
+		len(c.calls)-releasing, c.opts.MaxReleases,
+		len(c.orphans), c.opts.MaxLane)
 }
 
 // Deadline returns the client's deadline.

@@ -178,7 +178,7 @@ func TestRuleOfFrame(t *testing.T) {
 			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p", Grace: 5 * time.Second}
 			client := newModel(t, o)
 			model := newModel(t, o)
-			l := reference.NewLockstep(&faulty{Core: client, at: c.step, effects: func(effects []demux.Effect) []demux.Effect {
+			rewrite := func(effects []demux.Effect) []demux.Effect {
 				effects = slices.Clone(effects)
 				for i := range effects {
 					data := strings.Replace(string(effects[i].Data), c.old, c.new, 1)
@@ -186,7 +186,8 @@ func TestRuleOfFrame(t *testing.T) {
 					effects[i].Data = []byte(data)
 				}
 				return effects
-			}}, model)
+			}
+			l := reference.NewLockstep(&faulty{Core: client, at: c.step, effects: rewrite}, model)
 			now := demux.Time(0)
 			for i := range steps {
 				if steps[i].Kind == demux.InputTick {

@@ -7,37 +7,41 @@ import (
 	"ticketing/client/demux"
 )
 
-// orphan is a grant that arrived for no caller, and has to be released (orphan). The table of them is the lane (lane).
+// An orphan is a grant that arrived for no caller, so the client must release it (rule orphan). The table of orphans is
+// called the lane (rule lane).
 type orphan struct {
-	progress // it is never sent: the lane does not wait for the answer to a write
+	progress // never reaches stage sent: the lane ignores the completion of writes
 	key      string
 	token    uint64
 }
 
-// grant is a grant that a caller has and did not release.
+// A grant is a lock that a caller holds and has not released.
 type grant struct {
-	key   string
-	token uint64
-	until demux.Time // its lease is over on the client's clock
+	key      string
+	token    uint64
+	leaseEnd demux.Time // end of the lease on the client's clock
 }
 
-// hold enters a grant into the table of held grants, in which releases may have places too (own-capacity). The oldest
-// grants make room, or else the new one does not enter. The mark covers those that are not in the table (held-grant).
+// hold records a grant in the table of held grants, whose capacity it shares with their pending releases (rule
+// own-capacity). If the table is full, the oldest grant is evicted; if releases fill it, the new grant is left out. The
+// high-water mark protects the grants that are not in the table (rule held-grant).
 func (c *Core) hold(key string, token uint64, lease uint32) {
 	c.unhold(key, token)
-	room := c.o.MaxHeld - c.heldPlaces()
-	for len(c.held) > 0 && (c.held[0].until <= c.now || len(c.held) == room) {
-		c.mark = max(c.mark, c.held[0].token)
+
+	room := c.opts.MaxHeld - c.heldSlots()
+	for len(c.held) > 0 && (c.held[0].leaseEnd <= c.now || len(c.held) == room) {
+		c.highWater = max(c.highWater, c.held[0].token)
 		c.held = slices.Delete(c.held, 0, 1)
 	}
+
 	if room == 0 {
-		c.mark = max(c.mark, token)
+		c.highWater = max(c.highWater, token)
 		return
 	}
-	c.held = append(c.held, grant{key, token, after(c.now, milliseconds(lease))})
+	c.held = append(c.held, grant{key: key, token: token, leaseEnd: after(c.now, milliseconds(lease))})
 }
 
-// unhold removes a grant that a caller gives back, and reports whether it was there. That does not raise the mark.
+// unhold removes a grant from the table without raising the high-water mark, and reports whether it was there.
 func (c *Core) unhold(key string, token uint64) bool {
 	for i, g := range c.held {
 		if g.token == token && g.key == key {
@@ -48,18 +52,19 @@ func (c *Core) unhold(key string, token uint64) bool {
 	return false
 }
 
-// orphaned takes an A that no acquire waits for. Its token enters the lane if that has room, unless the grant belongs
-// to another client or may be in use here.
+// orphaned handles a grant that no acquire waits for. The grant enters the lane if there is room, unless it belongs to
+// another client or a caller may be using it.
 func (c *Core) orphaned(f *Frame) {
 	held := func(g grant) bool { return g.token == f.Token && g.key == string(f.Key) }
 	releasing := func(r release) bool { return r.token == f.Token && r.stage != settled }
+
 	switch {
-	case !bytes.HasPrefix(f.Owner, []byte(c.o.Prefix)): // held-grant
-	case slices.ContainsFunc(c.held, held), f.Token <= c.mark: // held-grant
-	case slices.ContainsFunc(c.releases, releasing): // one-release
-	case c.inLane(f.Token), len(c.orphans) == c.o.MaxLane: // lane-end
+	case !bytes.HasPrefix(f.Owner, []byte(c.opts.Prefix)): // rule held-grant
+	case slices.ContainsFunc(c.held, held), f.Token <= c.highWater: // rule held-grant
+	case slices.ContainsFunc(c.releases, releasing): // rule one-release
+	case c.inLane(f.Token), len(c.orphans) == c.opts.MaxLane: // rule lane-end
 	default:
-		p := progress{limit: after(c.now, milliseconds(f.Lease)+demux.Time(c.o.LaneSlack))}
+		p := progress{deadline: after(c.now, milliseconds(f.Lease)+demux.Time(c.opts.LaneSlack))}
 		c.orphans = append(c.orphans, orphan{progress: p, key: string(f.Key), token: f.Token})
 	}
 }
@@ -68,7 +73,7 @@ func (c *Core) inLane(token uint64) bool {
 	return slices.ContainsFunc(c.orphans, func(l orphan) bool { return l.token == token })
 }
 
-// replyToOrphan removes the orphan whose release an R or N answers. It reports whether there is one.
+// replyToOrphan removes the orphan whose release an R or N frame answers, and reports whether there is one.
 func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
 	for i := range c.orphans {
 		if l := &c.orphans[i]; l.on(n) && l.token == f.Token && l.key == string(f.Key) {
@@ -79,7 +84,7 @@ func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
 	return false
 }
 
-// expireOrphans removes the orphans that are queued and whose time is over (lane-end).
+// expireOrphans removes the queued orphans whose lease has expired (rule lane-end).
 func (c *Core) expireOrphans() {
-	c.orphans = slices.DeleteFunc(c.orphans, func(l orphan) bool { return l.stage == unsent && l.limit <= c.now })
+	c.orphans = slices.DeleteFunc(c.orphans, func(l orphan) bool { return l.stage == unsent && l.deadline <= c.now })
 }

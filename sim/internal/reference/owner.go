@@ -17,9 +17,9 @@ func (c *Core) AcquireOf(owner []byte) demux.OpID {
 }
 
 // AcquireOf implements [demux.Core]. After a divergence it also resolves owners that only the reference model knows.
-func (p *Lockstep) AcquireOf(owner []byte) demux.OpID {
-	if op := p.client.AcquireOf(owner); op != 0 {
+func (l *Lockstep) AcquireOf(owner []byte) demux.OpID {
+	if op := l.client.AcquireOf(owner); op != 0 {
 		return op
 	}
-	return p.model.AcquireOf(owner)
+	return l.model.AcquireOf(owner)
 }

@@ -2,50 +2,52 @@ package reference
 
 import "ticketing/client/demux"
 
-// triesMax bounds the connections on which one R has a byte accepted (release-again).
-const triesMax = 3
+// maxTries is the maximum number of connections on which one release is sent (rule release-again).
+const maxTries = 3
 
-// release is an R for a grant that callers give back. There is one for each key and token (one-release).
+// A release is a pending R request. All calls for the same key and token share one (rule one-release).
 type release struct {
 	progress
 	key   string
 	token uint64
-	tries uint8 // connections on which a byte of it was accepted, or its reply was read
+	tries uint8 // number of connections on which it was sent
 }
 
-// call is a caller's call of Release. It waits for the release with its key and token.
+// A call is a pending call of Release. It waits for the release with its key and token.
 type call struct {
-	op        demux.OpID // 0: settled in this step
+	op        demux.OpID // 0 once the call is settled
 	key       string
 	token     uint64
-	held      bool // it keeps the place of its grant in the table of held grants (own-capacity)
-	cancelled bool // while the R was being written
+	held      bool // the call occupies its grant's slot in the table of held grants (rule own-capacity)
+	cancelled bool // the call was cancelled while the release was being written
 }
 
 func (k *call) waitsFor(r *release) bool { return k.op != 0 && k.token == r.token && k.key == r.key }
 
+// release queues a release, joins the call to a pending one, or refuses it at once.
 func (c *Core) release(in *demux.Input) {
-	held := c.unhold(in.Key, in.Token) // from here on the token is not in use, whatever becomes of it (one-release)
+	held := c.unhold(in.Key, in.Token) // the caller is done with the token, whatever the outcome (rule one-release)
 	switch {
 	case c.closing:
 		c.complete("shut-down", in.Op, demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseClosed})
 		return
-	case !held && len(c.calls)-c.heldPlaces() == c.o.MaxReleases:
+	case !held && len(c.calls)-c.heldSlots() == c.opts.MaxReleases:
 		c.complete("own-capacity", in.Op, demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseFull})
 		return
 	}
+
 	k := call{op: in.Op, key: in.Key, token: in.Token, held: held}
 	c.calls = append(c.calls, k)
 	if c.releaseOf(&k) != nil {
 		c.inputRule = "one-release"
 		return
 	}
-	p := progress{limit: after(c.now, demux.Time(c.o.Grace))}
+	p := progress{deadline: after(c.now, demux.Time(c.opts.Grace))}
 	c.releases = append(c.releases, release{progress: p, key: in.Key, token: in.Token})
 }
 
-// heldPlaces is how many calls have the place of a held grant.
-func (c *Core) heldPlaces() (n int) {
+// heldSlots returns the number of calls that occupy a slot in the table of held grants.
+func (c *Core) heldSlots() (n int) {
 	for i := range c.calls {
 		if k := &c.calls[i]; k.held && k.op != 0 {
 			n++
@@ -54,22 +56,23 @@ func (c *Core) heldPlaces() (n int) {
 	return n
 }
 
-func (c *Core) endCall(rule string, k *call, r *release, how demux.Effect) {
-	how.Tries = r.tries
-	c.complete(rule, k.op, how)
+func (c *Core) endCall(rule string, k *call, r *release, outcome demux.Effect) {
+	outcome.Tries = r.tries
+	c.complete(rule, k.op, outcome)
 	k.op = 0
 }
 
-func (c *Core) endRelease(rule string, r *release, how demux.Effect) {
+func (c *Core) endRelease(rule string, r *release, outcome demux.Effect) {
 	for i := range c.calls {
 		if k := &c.calls[i]; k.waitsFor(r) {
-			c.endCall(rule, k, r, how)
+			c.endCall(rule, k, r, outcome)
 		}
 	}
 	r.settle()
 }
 
-// unanswered is how a release ends without a reply: by whether a byte of it was accepted on any connection (not-sent).
+// unanswered returns the outcome of a release that ends without a reply. It is NotSent only if no connection accepted a
+// byte of it (rule not-sent).
 func (r *release) unanswered(cause demux.Cause) demux.Effect {
 	if r.tries > 0 {
 		return demux.Effect{Outcome: demux.Indeterminate}
@@ -86,6 +89,7 @@ func (c *Core) releaseOf(k *call) *release {
 	return nil
 }
 
+// callsOf returns the number of calls that wait for r.
 func (c *Core) callsOf(r *release) (n int) {
 	for i := range c.calls {
 		if c.calls[i].waitsFor(r) {
@@ -95,7 +99,7 @@ func (c *Core) callsOf(r *release) (n int) {
 	return n
 }
 
-// cancelCall ends one call alone; the cancel of the last one cancels the release (one-release).
+// cancelCall cancels one call. The release itself is cancelled only with its last call (rule one-release).
 func (c *Core) cancelCall(k *call, r *release) {
 	switch {
 	case r.stage == writing:
@@ -108,7 +112,7 @@ func (c *Core) cancelCall(k *call, r *release) {
 	}
 }
 
-// giveUpRelease ends a release that was cancelled, is overdue, or meets Close.
+// giveUpRelease abandons a release because of a cancel, its deadline, or Close.
 func (c *Core) giveUpRelease(r *release, cause demux.Cause) {
 	switch r.stage {
 	case unsent:
@@ -121,24 +125,25 @@ func (c *Core) giveUpRelease(r *release, cause demux.Cause) {
 	}
 }
 
-// sendAgain queues an R whose connection ended for the next one, until its tries are used up (release-again).
+// sendAgain requeues a release whose connection has ended, unless its tries are used up (rule release-again).
 func (c *Core) sendAgain(r *release) {
-	if r.tries == triesMax {
+	if r.tries == maxTries {
 		c.endRelease("release-again", r, demux.Effect{Outcome: demux.Indeterminate})
 		return
 	}
 	r.backToQueue()
 }
 
-// replyToRelease settles the release that an R or N answers. It reports whether there is one (match).
+// replyToRelease settles the release that an R or N frame answers, and reports whether there is one (rule match).
 func (c *Core) replyToRelease(n *conn, f *Frame) bool {
 	for i := range c.releases {
 		r := &c.releases[i]
 		if !r.on(n) || r.key != string(f.Key) || r.token != f.Token {
 			continue
 		}
+
 		if r.stage == writing {
-			r.tries++ // the reply proves that it was sent (sent-per-frame)
+			r.tries++ // the reply proves that it was sent (rule sent-per-frame)
 		}
 		switch {
 		case f.Op == OpReleased:

@@ -7,7 +7,8 @@ import (
 	"ticketing/client/demux"
 )
 
-// received reads frames until one closes the connection; the rest does not count (rest-dropped).
+// received handles the complete frames that have arrived. If one closes the connection, the bytes after it are dropped
+// (rule rest-dropped).
 func (c *Core) received(n *conn, data []byte) {
 	switch {
 	case c.closing:
@@ -17,6 +18,7 @@ func (c *Core) received(n *conn, data []byte) {
 		c.inputRule = "rest-dropped"
 		return
 	}
+
 	n.read = append(n.read, data...)
 	var f Frame
 	for at := 0; n.state == open; at += f.Length {
@@ -28,11 +30,11 @@ func (c *Core) received(n *conn, data []byte) {
 			n.read = slices.Delete(n.read, 0, at)
 			return
 		}
-		c.take(n, &f)
+		c.handleReply(n, &f)
 	}
 }
 
-func (c *Core) take(n *conn, f *Frame) {
+func (c *Core) handleReply(n *conn, f *Frame) {
 	switch f.Op {
 	case OpGranted, OpTimedOut, OpBusy:
 		switch {
@@ -42,8 +44,10 @@ func (c *Core) take(n *conn, f *Frame) {
 		case f.Op == OpGranted:
 			c.orphaned(f)
 		}
-		rule, named := "unmatched", func(a acquire) bool { return bytes.Equal(c.ownerOf(&a), f.Owner) }
-		if f.Op == OpGranted && slices.ContainsFunc(c.acquires, named) {
+
+		rule := "unmatched"
+		sameOwner := func(a acquire) bool { return bytes.Equal(c.ownerOf(&a), f.Owner) }
+		if f.Op == OpGranted && slices.ContainsFunc(c.acquires, sameOwner) {
 			rule = "wrong-key"
 		}
 		c.closeConn(rule, n, demux.ReasonUnmatched)
@@ -62,27 +66,29 @@ func (c *Core) take(n *conn, f *Frame) {
 	}
 }
 
-// prove notes that a reply matched: the node at the other end leads (proven).
+// prove records that a reply matched a request, which shows that the peer is the leader (rule proven).
 func (c *Core) prove(n *conn) {
 	n.proven = true
-	c.next.turn = n.addr
-	c.next.ends = [classes]int{}
+	c.next.cursor = n.addr
+	c.next.doublings = [numClasses]int{}
 }
 
-// moved takes M: the node does not lead, and may name the one that does. An address that is not configured goes to the
-// driver, for a person.
+// moved handles an M frame: the peer is not the leader, and names the node that is. An address that is not configured
+// is never dialed; it is passed to the driver for diagnostics.
 func (c *Core) moved(n *conn, addr []byte) {
-	i, at := c.configured(addr), len(c.effects)
+	i := c.configured(addr)
 	if i != noHint && i != n.addr {
 		c.next.hint = i
 	}
+
+	closeEffect := len(c.effects)
 	c.closeConn("moved", n, demux.ReasonMoved)
 	if i == noHint {
-		c.effects[at].Data = addr
+		c.effects[closeEffect].Data = addr
 	}
 }
 
-// notice takes L: another node leads now. If that is the one at the other end, there is nothing to hint at.
+// notice handles an L frame, which announces a new leader. If that is the peer itself, no hint is needed.
 func (c *Core) notice(n *conn, addr []byte) {
 	switch i := c.configured(addr); i {
 	case noHint:
@@ -94,16 +100,12 @@ func (c *Core) notice(n *conn, addr []byte) {
 	c.inputRule = "notice"
 }
 
-// configured is the index of an address that is configured, byte for byte, or noHint (one-hint).
+// configured returns the index of the configured address that equals addr exactly, or noHint (rule one-hint).
 func (c *Core) configured(addr []byte) int {
-	for i, a := range c.o.Addrs {
-		if a == string(addr) {
-			return i
-		}
-	}
-	return noHint
+	return slices.Index(c.opts.Addrs, string(addr))
 }
 
+// refused handles an E frame.
 func (c *Core) refused(n *conn, code string) {
 	switch code {
 	case "no_leader":

@@ -6,14 +6,14 @@ import (
 	"regexp"
 	"testing"
 
-	"ticketing/model/rule"
-
 	"github.com/stretchr/testify/require"
+
+	"ticketing/model/rule"
 )
 
-// TestWhereEachRuleIs: for each rule the last table of client/PROTOCOL.md names two files that cite it, and the rule
-// has a dialogue.
-func TestWhereEachRuleIs(t *testing.T) {
+// For each rule, the last table of client/PROTOCOL.md names two source files and a mutant that cite it. Each rule also
+// has a data-driven test.
+func TestRuleIndex(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	page, err := os.ReadFile(filepath.Join(root, "client", "PROTOCOL.md"))
 	require.NoError(t, err)
@@ -23,14 +23,14 @@ func TestWhereEachRuleIs(t *testing.T) {
 		rows[m[1]] = m[2:]
 	}
 	require.Len(t, rows, len(rule.All))
-	for _, rule := range rule.All {
-		require.Len(t, rows[rule.ID], 3, "%s has no row", rule.ID)
-		rows[rule.ID][2] = "cmd/internal/mutants/patches/" + rows[rule.ID][2] + ".patch"
-		for _, file := range rows[rule.ID] {
+	for _, r := range rule.All {
+		require.Len(t, rows[r.ID], 3, "%s has no row", r.ID)
+		rows[r.ID][2] = "cmd/internal/mutants/patches/" + rows[r.ID][2] + ".patch"
+		for _, file := range rows[r.ID] {
 			code, err := os.ReadFile(filepath.Join(root, file))
 			require.NoError(t, err)
-			require.Regexp(t, `\b`+rule.ID+`\b`, string(code), "%s does not cite %s", file, rule.ID)
+			require.Regexp(t, `\b`+r.ID+`\b`, string(code), "%s does not cite %s", file, r.ID)
 		}
-		require.FileExists(t, filepath.Join(root, "client", "demux", "testdata", "dialogues", rule.ID))
+		require.FileExists(t, filepath.Join(root, "client", "demux", "testdata", "dialogues", r.ID))
 	}
 }

@@ -7,14 +7,15 @@ import (
 	"ticketing/client/demux"
 )
 
-type state struct {
+// An encoder builds the canonical encoding of a Core.
+type encoder struct {
 	bytes []byte
 	now   demux.Time
 	dials demux.Generation
 }
 
-// put appends values. Instants are relative to now, connections to the last dial.
-func (s *state) put(values ...any) {
+// put appends values. Times are encoded relative to now, and generations relative to the last dial.
+func (s *encoder) put(values ...any) {
 	for _, value := range values {
 		var v uint64
 		switch value := value.(type) {
@@ -22,7 +23,8 @@ func (s *state) put(values ...any) {
 			s.bytes = append(binary.AppendUvarint(s.bytes, uint64(len(value))), value...)
 			continue
 		case demux.Time:
-			if v = math.MaxUint64; value != demux.Never {
+			v = math.MaxUint64
+			if value != demux.Never {
 				v = uint64(max(0, value-s.now))
 			}
 		case demux.Generation:
@@ -42,35 +44,38 @@ func (s *state) put(values ...any) {
 	}
 }
 
-// AppendState appends everything that can still matter.
+// AppendState appends a canonical encoding of all state that can affect future behavior.
 func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
-	s := state{dst, max(now, c.now), c.dials}
+	s := encoder{bytes: dst, now: max(now, c.now), dials: c.dials}
 	s.put(c.closing, len(c.acquires), len(c.releases), len(c.orphans), len(c.conns))
 	for i := range c.acquires {
 		a := &c.acquires[i]
-		s.put(uint64(a.op), a.key, a.number, a.limit)
+		s.put(uint64(a.op), a.key, a.number, a.deadline)
 		a.put(&s)
-		if a.stage != sent && a.remembered == demux.CauseNone { // it may be written for the first time
+		if a.stage != sent && a.remembered == demux.CauseNone { // the acquire may still have to be written
 			s.put(a.waitEnd, after(a.waitEnd, a.grace), uint64(a.grace), uint64(a.lease))
 		}
 	}
+
 	for i := range c.releases {
 		r := &c.releases[i]
-		s.put(r.key, r.token, r.limit, uint64(r.tries), c.callsOf(r))
+		s.put(r.key, r.token, r.deadline, uint64(r.tries), c.callsOf(r))
 		r.put(&s)
-		for k := range c.calls {
-			if k := &c.calls[k]; k.waitsFor(r) {
+		for j := range c.calls {
+			if k := &c.calls[j]; k.waitsFor(r) {
 				s.put(uint64(k.op), k.held, k.cancelled)
 			}
 		}
 	}
+
 	for i := range c.orphans {
 		l := &c.orphans[i]
-		s.put(l.key, l.token, l.limit, l.gen)
+		s.put(l.key, l.token, l.deadline, l.gen)
 	}
 	for i := range c.conns {
 		c.conns[i].put(&s)
 	}
+
 	if c.closing {
 		s.put(uint64(c.closeOp))
 		if c.current() != nil {
@@ -78,36 +83,38 @@ func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
 		}
 		return s.bytes
 	}
-	s.put(c.owners, c.next.hint+1, c.next.turn, c.next.gate, c.mark, len(c.held))
-	for _, n := range c.next.ends {
+
+	s.put(c.owners, c.next.hint+1, c.next.cursor, c.next.notBefore, c.highWater, len(c.held))
+	for _, n := range c.next.doublings {
 		s.put(n)
 	}
 	for i := range c.held {
-		s.put(c.held[i].key, c.held[i].token, c.held[i].until)
+		s.put(c.held[i].key, c.held[i].token, c.held[i].leaseEnd)
 	}
-	if c.o.Jitter != 0 { // the next delay follows from the number of the dial
+	if c.opts.Jitter != 0 { // the jitter depends on the number of dials
 		s.put(uint64(c.dials))
 	}
 	return s.bytes
 }
 
-func (p *progress) put(s *state) {
+func (p *progress) put(s *encoder) {
 	s.put(int(p.stage), int(p.remembered))
 	if p.stage == writing {
 		s.put(p.gen, p.start)
 	}
 }
 
-func (n *conn) put(s *state) {
+func (n *conn) put(s *encoder) {
 	s.put(n.gen, int(n.state), n.writing)
 	if n.state == closing {
 		return
 	}
+
 	s.put(n.addr, n.hinted, n.proven, string(n.read))
-	if n.state == dialling || n.writing {
-		s.put(n.until, len(n.data), n.orphans)
+	if n.state == dialing || n.writing {
+		s.put(n.deadline, len(n.data), n.writingLane)
 	}
 	if !n.proven {
-		s.put(n.probe != 0, n.probe)
+		s.put(n.probationEnd != 0, n.probationEnd)
 	}
 }

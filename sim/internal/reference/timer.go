@@ -4,7 +4,7 @@ import "ticketing/client/demux"
 
 func milliseconds(ms uint32) demux.Time { return demux.Time(ms) * 1_000_000 }
 
-// after adds a span to an instant, at most Never.
+// after returns t + span, saturating at Never.
 func after(t, span demux.Time) demux.Time {
 	if t > demux.Never-span {
 		return demux.Never
@@ -12,49 +12,53 @@ func after(t, span demux.Time) demux.Time {
 	return t + span
 }
 
-// timer is what happens at an instant if nothing happens before. One of its targets is set; none: the orphans.
+// A timer is a pending timeout. At most one of conn, acquire and release is set; a timer with none expires orphans.
 type timer struct {
 	at      demux.Time
 	rule    string
-	conn    *conn // is closed for the reason
+	conn    *conn // the connection to close
 	reason  demux.Reason
-	acquire *acquire // is given up
-	release *release // is given up
+	acquire *acquire // the request to give up
+	release *release // the request to give up
 }
 
-// nextTimer finds the earliest timer; of one instant, the connection's comes first.
+// nextTimer returns the earliest timer. On a tie, the timer of the connection comes first.
 func (c *Core) nextTimer() timer {
 	next := timer{at: demux.Never}
 	if n := c.current(); n != nil {
 		switch {
-		case n.state == dialling:
-			next = timer{at: n.until, rule: "deadline", conn: n, reason: demux.ReasonDial}
+		case n.state == dialing:
+			next = timer{at: n.deadline, rule: "deadline", conn: n, reason: demux.ReasonDial}
 		case n.writing:
-			next = timer{at: n.until, rule: "deadline", conn: n, reason: demux.ReasonStall}
+			next = timer{at: n.deadline, rule: "deadline", conn: n, reason: demux.ReasonStall}
 		}
 		if c.closing && c.closeEnd < next.at {
 			next = timer{at: c.closeEnd, rule: "shut-down", conn: n, reason: demux.ReasonShut}
 		}
 	}
+
 	for i := range c.releases {
-		if r := &c.releases[i]; r.limit < next.at {
-			next = timer{at: r.limit, rule: "deadline", release: r}
+		if r := &c.releases[i]; r.deadline < next.at {
+			next = timer{at: r.deadline, rule: "deadline", release: r}
 		}
 	}
+
 	for i := range c.acquires {
-		if a := &c.acquires[i]; a.limit < next.at {
-			next = timer{at: a.limit, rule: "deadline", acquire: a}
+		if a := &c.acquires[i]; a.deadline < next.at {
+			next = timer{at: a.deadline, rule: "deadline", acquire: a}
 		}
 	}
+
 	for i := range c.orphans {
-		if l := &c.orphans[i]; l.stage == unsent && l.limit < next.at {
-			next = timer{at: l.limit, rule: "lane-end"}
+		if l := &c.orphans[i]; l.stage == unsent && l.deadline < next.at {
+			next = timer{at: l.deadline, rule: "lane-end"}
 		}
 	}
 	return next
 }
 
-// fireTimers runs the timers that are due, the earliest first. Each can end what the next one was for.
+// fireTimers fires the timers that are due, earliest first. It searches again after each, because one timer can cancel
+// another.
 func (c *Core) fireTimers() {
 	for t := c.nextTimer(); t.at <= c.now; t = c.nextTimer() {
 		switch {
@@ -70,22 +74,23 @@ func (c *Core) fireTimers() {
 	}
 }
 
-// Deadline is the earliest instant at which time alone changes something.
+// Deadline returns the earliest time at which a tick changes anything, or [demux.Never].
 func (c *Core) Deadline() demux.Time {
 	at, _ := c.wake()
 	return at
 }
 
-// wake is Deadline with the rule that asks for it.
+// wake returns the deadline and the rule that sets it. The rule is empty if the deadline is Never.
 func (c *Core) wake() (at demux.Time, rule string) {
 	t := c.nextTimer()
 	at, rule = t.at, t.rule
-	if c.next.gate < at && c.wantsDial() {
-		at, rule = c.next.gate, "pacing"
+	if c.next.notBefore < at && c.wantsDial() {
+		at, rule = c.next.notBefore, "pacing"
 	}
+
 	n := c.current()
-	if n != nil && n.state == open && !n.writing && n.probe < at && c.onProbation(n) && c.acquireQueued() {
-		at, rule = n.probe, "probation"
+	if n != nil && n.state == open && !n.writing && n.probationEnd < at && c.onProbation(n) && c.acquireQueued() {
+		at, rule = n.probationEnd, "probation"
 	}
 	return at, rule
 }

@@ -2,26 +2,27 @@ package reference
 
 import "ticketing/client/demux"
 
-// stage says how far the frame of a request got (sent-per-frame).
+// A stage says how far the frame of a request has progressed (rule sent-per-frame).
 type stage uint8
 
 const (
 	unsent  stage = iota // not handed to a transport, or no byte of it was accepted
-	writing              // handed over; the write is not answered yet
+	writing              // part of a write in flight
 	sent                 // its first byte was accepted, and its connection is open
 	settled              // the request leaves its table at the end of the step
 )
 
-// progress is the stage of a request, and what belongs to it.
+// progress is the state that all kinds of request have in common.
 type progress struct {
 	stage      stage
 	gen        demux.Generation // the connection that it was handed to
 	start      int              // where its frame begins in the write
-	limit      demux.Time       // when it is given up (deadline, lane-end)
-	remembered demux.Cause      // the cancel, deadline or Close that came while it was being written
+	deadline   demux.Time       // when the request is given up (rules deadline, lane-end)
+	remembered demux.Cause      // why to give up the request once its write completes, or CauseNone
 }
 
-// on reports whether a reply on n can match the request: it is being written, or was sent there (register-first).
+// on reports whether the request is being written or was sent on n, so that a reply on n can match it (rule
+// register-first).
 func (p *progress) on(n *conn) bool { return (p.stage == writing || p.stage == sent) && p.gen == n.gen }
 
 // matchRule returns the rule under which a reply matches the request at its current stage.
@@ -32,19 +33,28 @@ func (p *progress) matchRule() string {
 	return "match"
 }
 
-func (p *progress) backToQueue() { p.stage, p.gen, p.start = unsent, 0, 0 }
+func (p *progress) backToQueue() {
+	p.stage = unsent
+	p.gen = 0
+	p.start = 0
+}
 
-func (p *progress) settle() { p.stage, p.limit = settled, demux.Never }
+func (p *progress) settle() {
+	p.stage = settled
+	p.deadline = demux.Never
+}
 
-// remember keeps why a request is given up until its write is answered or its reply comes. The first cause counts.
+// remember defers giving up a request until its write completes. A reply can still settle it before then. Only the
+// first cause is kept.
 func (c *Core) remember(p *progress, cause demux.Cause) {
 	if p.remembered == demux.CauseNone {
-		p.remembered, p.limit = cause, demux.Never
+		p.remembered = cause
+		p.deadline = demux.Never
 	}
 	c.inputRule = "sent-per-frame"
 }
 
-// ruleOf is the rule by which a request is given up.
+// ruleOf returns the rule under which a request is given up for a cause.
 func ruleOf(cause demux.Cause) string {
 	switch cause {
 	case demux.CauseCancelled:
@@ -65,7 +75,7 @@ func (c *Core) write() {
 	b := batch{core: c, conn: n}
 	n.data = n.data[:0]
 	if !n.greeted {
-		b.add("order", new(progress), "H", "1", c.o.Credential)
+		b.add("order", new(progress), "H", "1", c.opts.Credential)
 	}
 	c.addReleases(&b)
 	c.addAcquires(&b)
@@ -75,7 +85,7 @@ func (c *Core) write() {
 
 	n.greeted = true
 	n.writing = true
-	n.until = after(c.now, demux.Time(c.o.WriteStall))
+	n.deadline = after(c.now, demux.Time(c.opts.WriteStall))
 	c.emit("order", demux.Effect{Kind: demux.EffectWrite, Gen: n.gen, Data: n.data})
 }
 
@@ -83,7 +93,7 @@ func (c *Core) write() {
 func (c *Core) addReleases(b *batch) {
 	for i := range c.orphans {
 		if l := &c.orphans[i]; l.stage == unsent && b.add("orphan", &l.progress, "R", l.key, l.token) {
-			b.conn.orphans = true
+			b.conn.writingLane = true
 		}
 	}
 
@@ -101,6 +111,7 @@ func (c *Core) addReleases(b *batch) {
 // addAcquires adds the queued acquires that probation allows. Each asks for the rest of its wait (rule deadline).
 func (c *Core) addAcquires(b *batch) {
 	n := b.conn
+
 	for i := range c.acquires {
 		a := &c.acquires[i]
 		if a.stage != unsent || c.onProbation(n) {
@@ -108,17 +119,17 @@ func (c *Core) addAcquires(b *batch) {
 		}
 
 		rule := "order"
-		if !n.proven && n.probe != 0 {
-			rule = "probation" // it ran out without a reply
+		if !n.proven && n.probationEnd != 0 {
+			rule = "probation" // probation has ended without a reply
 		}
 		waitMillis := max(0, a.waitEnd-c.now) / milliseconds(1)
 		if !b.add(rule, &a.progress, "A", a.key, c.ownerOf(a), uint64(waitMillis), uint64(a.lease)) {
 			return
 		}
 
-		a.limit = after(c.now, waitMillis*milliseconds(1)+a.grace)
-		if n.probe == 0 {
-			n.probe = after(c.now, demux.Time(c.o.Probe))
+		a.deadline = after(c.now, waitMillis*milliseconds(1)+a.grace)
+		if n.probationEnd == 0 {
+			n.probationEnd = after(c.now, demux.Time(c.opts.Probe))
 		}
 	}
 }
@@ -133,7 +144,7 @@ type batch struct {
 // add appends the frame of a request if it fits, and reports whether it did.
 func (b *batch) add(rule string, p *progress, fields ...any) bool {
 	data := appendFrame(b.conn.data, fields...)
-	b.full = b.full || len(data) > b.core.o.MaxWrite
+	b.full = b.full || len(data) > b.core.opts.MaxWrite
 	if b.full {
 		return false
 	}
@@ -146,18 +157,20 @@ func (b *batch) add(rule string, p *progress, fields ...any) bool {
 	return true
 }
 
-// onProbation reports whether n must not carry another acquire yet (probation).
-func (c *Core) onProbation(n *conn) bool { return !n.proven && n.probe != 0 && n.probe > c.now }
+// onProbation reports whether n must not carry another acquire yet (rule probation).
+func (c *Core) onProbation(n *conn) bool {
+	return !n.proven && n.probationEnd != 0 && n.probationEnd > c.now
+}
 
-// wrote takes the answer to a write: how many of its bytes were accepted at most (write-doubt). It comes after the
-// replies that had arrived before (drain).
+// wrote handles the completion of a write. The number of accepted bytes is an upper bound (rule write-doubt). The
+// driver has already delivered the replies that arrived earlier (rule drain).
 func (c *Core) wrote(n *conn, accepted int, failed bool) {
 	if !n.writing {
 		return
 	}
 	c.inputRule = "sent-per-frame"
 	n.writing = false
-	n.orphans = false
+	n.writingLane = false
 
 	for i := range c.releases {
 		switch r := &c.releases[i]; {
@@ -169,6 +182,7 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 			r.backToQueue()
 		}
 	}
+
 	for i := range c.acquires {
 		switch a := &c.acquires[i]; {
 		case a.stage != writing || a.gen != n.gen:
@@ -176,9 +190,10 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 			a.stage = sent
 		default:
 			a.backToQueue()
-			a.limit = after(a.waitEnd, a.grace)
+			a.deadline = after(a.waitEnd, a.grace)
 		}
 	}
+
 	switch {
 	case n.state == closing:
 		c.endSent(n)
@@ -188,15 +203,16 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 	c.giveUpRemembered()
 }
 
-// giveUpRemembered gives up the requests for which that had to wait until now (sent-per-frame).
+// giveUpRemembered gives up the requests that were cancelled, timed out or closed while they were being written (rule
+// sent-per-frame).
 func (c *Core) giveUpRemembered() {
 	for i := range c.releases {
 		r := &c.releases[i]
 		if r.stage == writing {
 			continue
 		}
-		for k := range c.calls {
-			if k := &c.calls[k]; k.cancelled && k.waitsFor(r) {
+		for j := range c.calls {
+			if k := &c.calls[j]; k.cancelled && k.waitsFor(r) {
 				c.cancelCall(k, r)
 			}
 		}
@@ -204,6 +220,7 @@ func (c *Core) giveUpRemembered() {
 			c.giveUpRelease(r, r.remembered)
 		}
 	}
+
 	for i := range c.acquires {
 		if a := &c.acquires[i]; a.remembered != demux.CauseNone && a.stage != writing && a.stage != settled {
 			c.giveUpAcquire(a, a.remembered)
