@@ -19,12 +19,12 @@ import (
 	"ticketing/client/wire"
 )
 
-// pair acquires a key and releases it, for a caller.
+// A pair function acquires and releases the key of the given caller.
 type pair func(caller int) error
 
 func clientPair(tb testing.TB, s *clienttest.Server) pair {
 	o := s.ClientOptions()
-	o.Dial = nil // without the network for faults
+	o.Dial = nil // bypass the fault-injection layer
 	c := start(tb, o)
 	return func(caller int) error {
 		g, _, err := c.Acquire(context.Background(), strconv.Itoa(caller), minute)
@@ -35,7 +35,7 @@ func clientPair(tb testing.TB, s *clienttest.Server) pair {
 	}
 }
 
-// simple is the client that one writes first: a mutex, a map of waiters, a write for each request.
+// simple is a naive client that serves as a baseline: a mutex, a map of waiters, and one write per request.
 type simple struct {
 	mu      sync.Mutex
 	conn    net.Conn
@@ -57,16 +57,16 @@ func simplePair(tb testing.TB, s *clienttest.Server) pair {
 		owner := "o" + strconv.FormatUint(c.owner, 10)
 		c.mu.Unlock()
 		key := strconv.Itoa(caller)
-		r, err := c.ask(owner, wire.AppendAcquire(nil, key, owner, 0, 60_000))
+		r, err := c.roundTrip(owner, wire.AppendAcquire(nil, key, owner, 0, 60_000))
 		if err == nil {
-			_, err = c.ask(strconv.FormatUint(r.Token, 10), wire.AppendRelease(nil, key, r.Token))
+			_, err = c.roundTrip(strconv.FormatUint(r.Token, 10), wire.AppendRelease(nil, key, r.Token))
 		}
 		return err
 	}
 }
 
-// ask sends a request and waits for the reply with its identifier.
-func (c *simple) ask(id string, frame []byte) (wire.Reply, error) {
+// roundTrip sends a request and waits for the reply that carries id.
+func (c *simple) roundTrip(id string, frame []byte) (wire.Reply, error) {
 	waiter := make(chan wire.Reply, 1)
 	c.mu.Lock()
 	c.waiters[id] = waiter
@@ -99,8 +99,8 @@ func (c *simple) read() {
 	}
 }
 
-// BenchmarkPairs measures how many pairs of an acquire and its release a client does, for one caller and for many. Each
-// caller has a key of its own. The service and its allocations are included.
+// BenchmarkPairs measures uncontended acquire-release throughput, with one caller and with many. The figures include
+// the server's time and allocations.
 func BenchmarkPairs(b *testing.B) {
 	for _, c := range []struct {
 		name string
@@ -121,7 +121,7 @@ func BenchmarkPairs(b *testing.B) {
 	}
 }
 
-// run makes some callers do n pairs in all.
+// run executes n pairs, spread over the given number of concurrent callers.
 func run(tb testing.TB, pair pair, callers, n int) {
 	var next atomic.Int64
 	var running sync.WaitGroup
@@ -137,7 +137,7 @@ func run(tb testing.TB, pair pair, callers, n int) {
 	running.Wait()
 }
 
-// What a client has done leaves nothing in memory.
+// The heap does not grow with the number of completed requests.
 func TestMemoryIsFlat(t *testing.T) {
 	heap := func() int64 {
 		var m runtime.MemStats

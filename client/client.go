@@ -9,18 +9,18 @@ import (
 	"ticketing/client/demux"
 )
 
-// Client is a client of one Ticketing service. It is safe for concurrent use. Make one with New, for the life of the
-// process, and end it with Close.
+// A Client acquires and releases the locks of one Ticketing service. It is safe for concurrent use. Create one with
+// [New], share it across the process, and shut it down with [Client.Close].
 type Client struct {
-	shell  *shell
-	trace  Trace       // nil: none
+	loop   *loop
+	trace  Trace       // may be nil
 	closed atomic.Bool // Close was called
-	calls  sync.Pool   // of *call
+	calls  sync.Pool   // recycles *call values
 	lastOp atomic.Uint64
 }
 
-// New returns a Client, or an error that names the option that is wrong. The client connects when the first request
-// needs it. It owns a goroutine until it is closed, and two more for each connection.
+// New returns a Client, or an error that names the invalid option. The client connects lazily, on the first request. It
+// runs one goroutine until it is closed, and two more per connection.
 func New(o Options) (*Client, error) {
 	core, err := o.coreOptions()
 	if err != nil {
@@ -30,81 +30,89 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	core.Credential = "" // only the machine keeps it, so that nothing else can print it
-	c := &Client{shell: newShell(&o, core, machine), trace: o.Trace}
+
+	core.Credential = "" // only the machine keeps it, so nothing else can leak it
+	c := &Client{loop: newLoop(&o, core, machine), trace: o.Trace}
 	c.calls.New = func() any { return newCall() }
-	go c.shell.run()
+	go c.loop.run()
 	return c, nil
 }
 
-// String returns a name and no state: the state changes while it is printed.
+// String returns a constant. It keeps package fmt from reading the client's state, which would be a data race.
 func (c *Client) String() string { return "client.Client" }
 
-// Close ends the client. Requests that wait for an answer end at once, as ErrNotSent or ErrIndeterminate; later
-// requests end as ErrNotSent. All these errors are ErrClosed, too. Grants that are held are not released: release them
-// before, or their leases end them.
+// Close shuts the client down. Pending requests fail immediately with ErrNotSent or ErrIndeterminate, and later
+// requests with ErrNotSent. All of these errors also match ErrClosed. Close does not release grants: release them
+// first, or they remain held until their leases expire.
 //
-// It returns nil once no connection and no goroutine of the client is left. That takes Options.CloseGrace at most, if
-// Options.Dial keeps its promise. If ctx ends first, it returns an error that wraps that of ctx, and the client still
-// ends. Further calls wait for the same end.
+// Close returns nil once all connections and goroutines of the client are gone. That takes at most Options.CloseGrace,
+// provided that Options.Dial keeps its contract. If ctx is done first, Close returns an error that wraps ctx.Err(), and
+// the shutdown continues in the background. Further calls wait for the same shutdown.
 func (c *Client) Close(ctx context.Context) error {
 	if !c.closed.Swap(true) {
-		k := newCall()
-		k.in = demux.Input{Kind: demux.InputClose, Op: c.newOp()}
-		c.shell.post(event{kind: callMade, call: k})
+		pending := newCall()
+		pending.in = demux.Input{Kind: demux.InputClose, Op: c.newOp()}
+		c.loop.post(event{kind: callStarted, call: pending})
 	}
+
 	select {
-	case <-c.shell.ended:
+	case <-c.loop.done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("client: close: the wait for connections to end was cut short: %w", endOf(ctx))
+		return fmt.Errorf("client: close: the wait for connections to end was cut short: %w", contextError(ctx))
 	}
 }
 
-// call is one operation of a caller.
+// A call carries one operation from its caller to the I/O loop, and the result back.
 type call struct {
 	in     demux.Input
-	grant  *Grant        // of a release
-	done   chan struct{} // gets one value when result is set
+	grant  *Grant        // the grant being released; nil for other operations
+	done   chan struct{} // receives one value once result is set
 	result result
 }
 
-// result is how an operation ended.
+// A result is the core's completion of an operation, plus what the I/O loop knows about it.
 type result struct {
 	demux.Effect
-	failure *failure // if there is no answer: what is known of the connection, or nil
-	ending  Ending   // of the grant, if it is released
+	failure *failure // why no reply arrived, if known
+	ending  Ending   // set for a release that got a reply
 }
 
 func newCall() *call { return &call{done: make(chan struct{}, 1)} }
 
 func (c *Client) newOp() demux.OpID { return demux.OpID(c.lastOp.Add(1)) }
 
-// do makes an operation, with the grant if that is a release, and waits for its result. If ctx ends first, an acquire
-// is cancelled, and a release goes on by itself. A result that is there wins over a context that has ended.
+// do submits an operation and waits for its result. For a release, g is the grant; otherwise it is nil.
+//
+// If ctx is done first, an acquire is cancelled, whereas a release continues in the background. A result that is
+// already available takes precedence over a done context.
 func (c *Client) do(ctx context.Context, in demux.Input, g *Grant) result {
-	k := c.calls.Get().(*call)
+	pending := c.calls.Get().(*call)
 	in.Op = c.newOp()
-	k.in, k.grant = in, g
-	if !c.shell.post(event{kind: callMade, call: k}) {
+	pending.in = in
+	pending.grant = g
+
+	if !c.loop.post(event{kind: callStarted, call: pending}) {
 		return result{Effect: demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseClosed}}
 	}
+
 	select {
-	case <-k.done:
+	case <-pending.done:
 	case <-ctx.Done():
 		if in.Kind == demux.InputAcquire {
-			c.shell.post(event{kind: callCancelled, op: in.Op})
-			<-k.done
+			c.loop.post(event{kind: callCancelled, op: in.Op})
+			<-pending.done
 			break
 		}
 		select {
-		case <-k.done:
+		case <-pending.done:
 		default:
 			return result{Effect: demux.Effect{Outcome: demux.Indeterminate}}
 		}
 	}
-	c.shell.yield()
-	r := k.result
-	c.calls.Put(k)
+
+	c.loop.yield()
+	r := pending.result
+	c.calls.Put(pending)
 	return r
 }

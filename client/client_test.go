@@ -18,10 +18,10 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// minute is what most tests ask for.
+// minute is the default request in these tests.
 var minute = client.AcquireOptions{Wait: time.Minute, Lease: time.Minute}
 
-// start makes a client that is closed with the test.
+// start creates a client and closes it when the test ends.
 func start(t testing.TB, o client.Options) *client.Client {
 	c, err := client.New(o)
 	require.NoError(t, err)
@@ -29,7 +29,8 @@ func start(t testing.TB, o client.Options) *client.Client {
 	return c
 }
 
-// inBubble runs a test with a service and a client of it, on a clock of its own. The test fails if a goroutine is left.
+// inBubble runs test with a three-node server and a client in a synctest bubble, which provides a fake clock and
+// detects leaked goroutines. If change is not nil, it adjusts the client's options.
 func inBubble(t *testing.T, change func(o *client.Options),
 	test func(t *testing.T, s *clienttest.Server, c *client.Client)) {
 	t.Helper()
@@ -69,7 +70,7 @@ func TestAcquireAndRelease(t *testing.T) {
 		require.False(t, ok, "a held key")
 		require.Nil(t, other)
 		release(t, g, client.Released)
-		release(t, g, client.Released) // the same answer again
+		release(t, g, client.Released) // Release is idempotent
 
 		next := acquire(t, c, "key")
 		require.Greater(t, next.Token(), g.Token())
@@ -78,7 +79,7 @@ func TestAcquireAndRelease(t *testing.T) {
 	})
 }
 
-func TestManyCallersExcludeEachOther(t *testing.T) {
+func TestMutualExclusion(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		inside := make([]int, 4)
 		var callers sync.WaitGroup
@@ -87,7 +88,7 @@ func TestManyCallersExcludeEachOther(t *testing.T) {
 				for n := range 50 {
 					key := (i + n) % len(inside)
 					g := acquire(t, c, strconv.Itoa(key))
-					inside[key]++ // the race detector watches
+					inside[key]++ // the race detector reports any overlap
 					release(t, g, client.Released)
 				}
 			})
@@ -112,7 +113,7 @@ func TestContext(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrNotSent)
 		require.ErrorIs(t, err, cause)
 
-		// A deadline shortens the wait, so that the acquire ends with the answer of the service.
+		// A deadline shortens the wait, so the reply arrives before the context expires.
 		soon, stop := context.WithTimeout(context.Background(), 700*time.Millisecond)
 		defer stop()
 		_, ok, err := c.Acquire(soon, "key", minute)
@@ -120,21 +121,21 @@ func TestContext(t *testing.T) {
 		require.False(t, ok)
 		require.NoError(t, soon.Err())
 
-		// To cancel an acquire that was sent closes its connection.
+		// Cancelling an acquire that was already sent closes its connection.
 		later, cancelLater := context.WithCancel(context.Background())
 		time.AfterFunc(time.Second, cancelLater)
 		_, _, err = c.Acquire(later, "key", minute)
 		require.ErrorIs(t, err, client.ErrIndeterminate)
 		require.ErrorIs(t, err, context.Canceled)
 		require.EqualValues(t, 1, c.Stats().Dials)
-		ending, err := g.Release(done) // a context that is done stops no release
+		ending, err := g.Release(done) // a done context does not prevent a release
 		require.NoError(t, err)
 		require.Equal(t, client.Released, ending)
 		require.EqualValues(t, 2, c.Stats().Dials)
 	})
 }
 
-// lateCancel ends when the client waits for it and an answer is there as well: then select may choose either.
+// lateCancel is a context that is cancelled only once the reply has arrived, so that a select finds both ready.
 type lateCancel struct {
 	context.Context
 	cancel func()
@@ -146,7 +147,7 @@ func (c lateCancel) Done() <-chan struct{} {
 	return c.Context.Done()
 }
 
-func TestAnswerWinsOverADoneContext(t *testing.T) {
+func TestReplyBeatsDoneContext(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		for range 30 {
 			ctx, cancel := context.WithCancel(context.Background())
@@ -162,7 +163,7 @@ func TestAnswerWinsOverADoneContext(t *testing.T) {
 	})
 }
 
-func TestWrongArguments(t *testing.T) {
+func TestInvalidArguments(t *testing.T) {
 	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Credential: "credential"})
 	for text, o := range map[string]client.AcquireOptions{
 		"Wait is -1s, not 0 to 596h31m23.647s":          {Wait: -time.Second, Lease: time.Second},
@@ -183,7 +184,7 @@ func TestWrongArguments(t *testing.T) {
 	require.Zero(t, c.Stats().Dials)
 }
 
-func TestWrongOptions(t *testing.T) {
+func TestInvalidOptions(t *testing.T) {
 	const notDialled = ", not host:port, and there is no Options.Dial"
 	a := []string{"a:1"}
 	for text, o := range map[string]client.Options{
@@ -209,7 +210,7 @@ func TestWrongOptions(t *testing.T) {
 	start(t, client.Options{Addrs: []string{"a:65535"}, Credential: "credential"})
 }
 
-// Each client has a name and pauses of its own.
+// Each client has its own owner prefix and jitter seed.
 func TestIdentity(t *testing.T) {
 	prefixes, jitters := map[string]bool{}, map[uint64]bool{}
 	for range 20 {
@@ -268,13 +269,6 @@ func TestDo(t *testing.T) {
 		do := func(fn func() error) (client.Ending, error) {
 			return c.Do(context.Background(), "key", minute, func(context.Context, *client.Grant) error { return fn() })
 		}
-		require.PanicsWithValue(t, "fn", func() { do(func() error { panic("fn") }) })
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			do(func() error { runtime.Goexit(); return nil })
-		}()
-		<-ended
 		ending, err := do(func() error { return io.EOF })
 		require.True(t, err == io.EOF, "the error itself: %v", err)
 		require.Equal(t, client.Released, ending)
@@ -286,7 +280,7 @@ func TestDo(t *testing.T) {
 		release(t, g, client.Released)
 
 		ending, err = do(func() error { s.Close(); return io.EOF })
-		require.True(t, err == io.EOF, "fn was called, so the failure of the release is no error: %v", err)
+		require.True(t, err == io.EOF, "fn was called, so a failed release is not an error: %v", err)
 		require.Equal(t, client.NotEnded, ending)
 		ending, err = do(nil)
 		require.ErrorIs(t, err, client.ErrNotSent)
@@ -294,9 +288,61 @@ func TestDo(t *testing.T) {
 	})
 }
 
-// The second release begins at any moment of the first one, even when the answer is there and its caller does not know
-// it yet.
-func TestTwoReleasesShareTheirAnswer(t *testing.T) {
+// The lock must be free as soon as Do unwinds. Acquiring it again would prove nothing, since that can simply wait for
+// the lease to expire.
+func TestDoReleasesOnPanic(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		require.PanicsWithValue(t, "boom", func() {
+			c.Do(background, "key", minute, func(context.Context, *client.Grant) error { panic("boom") })
+		})
+		require.Zero(t, s.Status().Locks, "locks held after a panic")
+		require.EqualValues(t, 1, s.Status().Released)
+
+		go c.Do(background, "key", minute, func(context.Context, *client.Grant) error {
+			runtime.Goexit()
+			return nil
+		})
+		synctest.Wait()
+		require.Zero(t, s.Status().Locks, "locks held after Goexit")
+		require.EqualValues(t, 2, s.Status().Released)
+	})
+}
+
+// The first release frees the lock but its reply is lost, so the second gets N. Reporting Lost would tell the caller
+// that its lease had expired, which is false (rule resent-n).
+func TestGoneIsNotReportedAsLost(t *testing.T) {
+	t.Run("resent by the client", func(t *testing.T) {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			g := acquire(t, c, "key")
+			s.Network.HoldReplies(true)
+			time.AfterFunc(time.Millisecond, s.Network.Reset)
+			time.AfterFunc(2*time.Millisecond, func() { s.Network.HoldReplies(false) })
+
+			release(t, g, client.Gone)
+			require.EqualValues(t, 1, s.Status().Released)
+			require.EqualValues(t, 1, s.Status().NotFound)
+		})
+	})
+
+	t.Run("repeated by the caller", func(t *testing.T) {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			g := acquire(t, c, "key")
+			s.Network.HoldReplies(true)
+			_, err := g.Release(background)
+			require.ErrorIs(t, err, client.ErrIndeterminate)
+			synctest.Wait() // the timeout closes the connection, which discards the reply
+			s.Network.HoldReplies(false)
+
+			release(t, g, client.Gone)
+			require.EqualValues(t, 1, s.Status().Released)
+			require.EqualValues(t, 1, s.Status().NotFound)
+		})
+	})
+}
+
+// Concurrent releases agree however they interleave, even if the second starts after the reply has arrived but before
+// the first caller wakes up.
+func TestConcurrentReleasesAgree(t *testing.T) {
 	slow := func(o *client.Options) {
 		clienttest.Hooks{Pause: func() { time.Sleep(time.Millisecond) }}.Set(o)
 	}
@@ -315,7 +361,7 @@ func TestTwoReleasesShareTheirAnswer(t *testing.T) {
 	})
 }
 
-// Many holders that release at once are all served (rule own-capacity).
+// Simultaneous releases of held grants all succeed, even beyond MaxReleases (rule own-capacity).
 func TestAllHoldersRelease(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		grants := make([]*client.Grant, 3000)
@@ -358,8 +404,8 @@ func TestTrace(t *testing.T) {
 		"release held: not-sent true"}, log)
 }
 
-// No verb of package fmt shows the credential, in no value that a caller can have.
-func TestNothingPrintsTheCredential(t *testing.T) {
+// No fmt verb reveals the credential, for any value that the API exposes.
+func TestCredentialIsRedacted(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		o := s.ClientOptions()
 		g := acquire(t, c, "key")

@@ -19,7 +19,7 @@ import (
 	"ticketing/client/demux"
 )
 
-// recorder keeps each step of the core that a client runs.
+// A recorder logs every step of a client's core.
 type recorder struct{ steps []step }
 
 type step struct {
@@ -42,7 +42,8 @@ func render(effects []demux.Effect) string {
 	return b.String()
 }
 
-// check feeds the inputs to a new core, which must have the same effects, and checks the duties of a driver.
+// check replays the inputs on a fresh core, which must produce the same effects. It also checks that the I/O loop kept
+// the driver's contract.
 func (r *recorder) check(t *testing.T, o demux.Options) {
 	core, err := demux.New(o)
 	require.NoError(t, err)
@@ -59,7 +60,7 @@ func (r *recorder) check(t *testing.T, o demux.Options) {
 		case demux.InputReceived:
 			require.True(t, c.opened && !c.closed, "step %d", i)
 		case demux.InputWrote:
-			require.True(t, c.writing && !c.closed, "step %d: an answer to no write", i)
+			require.True(t, c.writing && !c.closed, "step %d: InputWrote without a write", i)
 			c.writing = false
 		case demux.InputClosed:
 			require.True(t, !c.writing && !c.closed, "step %d", i)
@@ -82,9 +83,9 @@ func (r *recorder) check(t *testing.T, o demux.Options) {
 	}
 }
 
-// Callers go on through faults, cancels and changes of the leader. The client does what the core alone would do, and
-// works again when the faults end.
-func TestThroughFaults(t *testing.T) {
+// Under faults, cancellations and leader changes, the I/O loop drives the core correctly, and the client recovers once
+// the faults stop.
+func TestConformanceUnderFaults(t *testing.T) {
 	for name, faults := range map[string]clienttest.Faults{
 		"delay":       {DelayMax: 20 * time.Millisecond},
 		"split":       {DelayMax: time.Millisecond, Split: 900},
@@ -103,7 +104,7 @@ func TestThroughFaults(t *testing.T) {
 			}
 			inBubble(t, recorded, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				s.Network.SetFaults(faults)
-				callers(t, c, s)
+				runWorkload(t, c, s)
 				s.Network.SetFaults(clienttest.Faults{})
 				began := time.Now()
 				for err := errors.New("none yet"); err != nil; {
@@ -121,8 +122,8 @@ func TestThroughFaults(t *testing.T) {
 
 func nothing(context.Context, *client.Grant) error { return nil }
 
-// callers acquire and release for some seconds, and the leader changes.
-func callers(t *testing.T, c *client.Client, s *clienttest.Server) {
+// runWorkload runs concurrent callers for three seconds while rotating the leader.
+func runWorkload(t *testing.T, c *client.Client, s *clienttest.Server) {
 	end := time.Now().Add(3 * time.Second)
 	o := client.AcquireOptions{Wait: 200 * time.Millisecond, Lease: 100 * time.Millisecond}
 	var running sync.WaitGroup

@@ -12,41 +12,47 @@ import (
 	"ticketing/client/demux"
 )
 
-// conn is the connection of one generation. One goroutine dials and writes, another reads. They post events to the
-// shell and do not interpret the bytes. A transport may be slow to return from a call: then the shell learns that the
-// connection has ended, and goes on without it.
+// A conn is one connection, from dial to close. One goroutine dials and writes, and another reads. Both post events to
+// the I/O loop without interpreting any bytes. If the transport is slow to return from a call after the connection has
+// ended, the loop continues without waiting for it.
 type conn struct {
-	shell    *shell
+	loop     *loop
 	gen      demux.Generation
 	addr     string
-	writes   chan []byte             // holds one
-	consumed chan struct{}           // holds one: the shell is done with the bytes of the last connRead
-	ctx      context.Context         // its end ends the dial, and closes the stream
-	close    context.CancelCauseFunc // with the reason, or nil if that is the core's
+	writes   chan []byte             // passes the one outstanding write to the writer
+	consumed chan struct{}           // signals that the loop is done with the data of the last connRead
+	ctx      context.Context         // cancelling it aborts the dial and closes the stream
+	close    context.CancelCauseFunc // cancels ctx; the cause is nil if the core requested the close
 
-	idle    chan struct{}  // closed when nothing dials or writes any more
-	running sync.WaitGroup // calls of the transport
+	idle    chan struct{}  // closed when the goroutine that dials and writes exits
+	running sync.WaitGroup // goroutines that may still be calling the transport
 
-	// Only the shell uses the rest.
+	// The remaining fields are owned by the I/O loop.
 	opened   bool     // the dial succeeded
-	answered bool     // the node sent something
-	failure  *failure // why it ended, or was closed; nil: neither
-	ended    bool     // the core got its last input
-	writing  bool     // the last write has no connWrote
-	data     []byte   // of the last write: a copy, since a slow transport may read it when the core writes again
-	err      error    // of the last write
+	received bool     // at least one byte has arrived
+	failure  *failure // why the connection ended or was closed; nil until then
+	ended    bool     // the core has been given InputClosed
+	writing  bool     // a write is in flight
+	writeBuf []byte   // copy of the last write, which a slow transport may read after the core reuses its buffer
+	writeErr error    // error from the last write
 }
 
 const (
-	// closeWait is how long the shell waits for the transport to return when a connection has ended.
+	// closeWait is how long to wait for an in-flight dial or write to return after its connection has ended.
 	closeWait = 50 * time.Millisecond
-	// drainTime is how long the answers are awaited that may have arrived before a write failed (rule drain).
+	// drainTime is how long to keep reading after a failed write, since replies may already be buffered (rule drain).
 	drainTime = 250 * time.Millisecond
 )
 
-func newConn(s *shell, gen demux.Generation, addr string) *conn {
-	c := &conn{shell: s, gen: gen, addr: addr, writes: make(chan []byte, 1), consumed: make(chan struct{}, 1),
-		idle: make(chan struct{})}
+func newConn(l *loop, gen demux.Generation, addr string) *conn {
+	c := &conn{
+		loop:     l,
+		gen:      gen,
+		addr:     addr,
+		writes:   make(chan []byte, 1),
+		consumed: make(chan struct{}, 1),
+		idle:     make(chan struct{}),
+	}
 	c.ctx, c.close = context.WithCancelCause(context.Background())
 	return c
 }
@@ -56,77 +62,86 @@ func (c *conn) start() {
 	context.AfterFunc(c.ctx, c.end)
 }
 
-// run dials and writes, until the connection ends.
+// run dials, starts the reader, and then performs writes until the connection ends.
 func (c *conn) run() {
 	defer close(c.idle)
-	raw, err := c.shell.dial(c.ctx, c.addr)
-	c.shell.yield()
+	raw, err := c.loop.dial(c.ctx, c.addr)
+	c.loop.yield()
 	if err != nil {
 		c.close(err)
 		return
 	}
+
 	c.running.Add(1)
 	context.AfterFunc(c.ctx, func() {
 		defer c.running.Done()
-		raw.Close() // ends every Read and Write
+		raw.Close() // unblocks any Read or Write
 	})
-	stream, err := c.shell.secure(c.ctx, raw, c.addr)
+
+	stream, err := c.loop.secure(c.ctx, raw, c.addr)
 	if err != nil {
 		c.close(err)
 		return
 	}
-	c.shell.post(event{kind: connOpened, conn: c})
+	c.loop.post(event{kind: connOpened, conn: c})
 	c.running.Go(func() { c.close(c.read(stream)) })
+
 	for {
 		select {
 		case data := <-c.writes:
-			c.shell.yield()
+			c.loop.yield()
 			n, err := c.write(stream, raw, data)
-			c.shell.post(event{kind: connWrote, conn: c, n: n, err: err})
+			c.loop.post(event{kind: connWrote, conn: c, n: n, err: err})
 		case <-c.ctx.Done():
 			return
 		}
 	}
 }
 
-// end posts the end of the connection, and then that nothing of it is left.
+// end posts connEnded promptly, and connGone once all calls into the transport have returned.
 func (c *conn) end() {
 	select {
 	case <-c.idle:
 	case <-time.After(closeWait):
 	}
-	c.shell.post(event{kind: connEnded, conn: c, err: context.Cause(c.ctx)})
+	c.loop.post(event{kind: connEnded, conn: c, err: context.Cause(c.ctx)})
+
 	c.running.Wait()
-	c.shell.post(event{kind: connGone, conn: c})
+	c.loop.post(event{kind: connGone, conn: c})
 }
 
-// write writes data. It returns how many bytes may have left, at most (rule write-doubt), and an error if those are not
-// all or if the connection failed. It sets no deadline: the core closes a write that stalls, and a transport may have
-// none, or keep it for what TLS writes later.
+// write sends data. It returns an upper bound on the number of bytes sent (rule write-doubt), and an error if the write
+// was short or failed.
+//
+// It sets no deadline, because the core already times out a stalled write. Besides, some transports do not support
+// deadlines, and a stale deadline would break the writes that TLS makes on its own.
 func (c *conn) write(stream, raw net.Conn, data []byte) (int, error) {
 	if c.ctx.Err() != nil {
 		return 0, context.Cause(c.ctx)
 	}
+
 	n, err := stream.Write(data)
 	if err == nil && n == len(data) {
 		return n, nil
 	}
+
 	if n < 0 || n > len(data) || !isKernelStream(raw) {
 		n = len(data)
 	}
 	if err == nil {
 		err = io.ErrShortWrite
 	}
+
 	select {
-	case <-c.ctx.Done(): // the reading side has ended, and knows why, or the core has closed the connection
+	case <-c.ctx.Done(): // prefer the reader's error, or the core's decision to close
 		err = context.Cause(c.ctx)
 	case <-time.After(drainTime):
 	}
 	return n, err
 }
 
-// isKernelStream reports whether the number of bytes is right that a failed write to this transport returns. It is for
-// TCP and Unix sockets of a Unix system, and for TLS over them. Others may return 0 although bytes have left.
+// isKernelStream reports whether the byte count of a failed write to stream can be trusted. That holds for TCP and Unix
+// sockets on Unix systems, and for TLS over them. Other transports may report 0 after sending bytes.
 func isKernelStream(stream net.Conn) bool {
 	switch s := stream.(type) {
 	case *net.TCPConn, *net.UnixConn:
@@ -137,24 +152,25 @@ func isKernelStream(stream net.Conn) bool {
 		}
 	case *tls.Conn:
 		return isKernelStream(s.NetConn())
-	case interface{ KernelStream() bool }: // of package clienttest
+	case interface{ KernelStream() bool }: // implemented by the connections of package clienttest
 		return s.KernelStream()
 	}
 	return false
 }
 
-// buffers are the buffers of readers, kept from one connection to the next. One holds some hundred replies.
-var buffers = sync.Pool{New: func() any { return new([16 << 10]byte) }}
+// readBuffers recycles read buffers across connections. Each holds a few hundred replies.
+var readBuffers = sync.Pool{New: func() any { return new([16 << 10]byte) }}
 
-// read posts what arrives. It reads on only when the shell is done with the last bytes, so that flow control slows
-// down a node that sends too much.
+// read posts incoming data until the stream fails. It waits for the loop to consume each chunk before it reads the
+// next, which applies backpressure to a node that sends too much.
 func (c *conn) read(stream net.Conn) error {
-	buf := buffers.Get().(*[16 << 10]byte)
-	defer buffers.Put(buf)
+	buf := readBuffers.Get().(*[16 << 10]byte)
+	defer readBuffers.Put(buf)
+
 	for {
 		n, err := stream.Read(buf[:])
 		if n > 0 {
-			c.shell.post(event{kind: connRead, conn: c, data: buf[:n]})
+			c.loop.post(event{kind: connRead, conn: c, data: buf[:n]})
 			<-c.consumed
 		}
 		if err != nil {

@@ -8,16 +8,17 @@ import (
 	"time"
 )
 
-// keepAlive makes the system notice within 25 s that an idle connection is dead.
+// keepAlive makes the operating system detect a dead idle connection within 25s.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// dialer returns the function that opens a stream to an address.
+// dialer returns Options.Dial, or a TCP dialer if that is nil, wrapped so that it never returns (nil, nil).
 func (o *Options) dialer() func(ctx context.Context, addr string) (net.Conn, error) {
 	dial := o.Dial
 	if dial == nil {
 		d := net.Dialer{KeepAliveConfig: keepAlive}
 		dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	}
+
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -30,13 +31,14 @@ func (o *Options) dialer() func(ctx context.Context, addr string) (net.Conn, err
 	}
 }
 
-// secure returns the stream, or TLS over it after its handshake. The client closes only the stream below TLS: the
-// closing message of TLS could wait for a peer that reads nothing, and no frame of the protocol needs it.
-func (s *shell) secure(ctx context.Context, stream net.Conn, addr string) (net.Conn, error) {
-	config := s.tls
+// secure wraps stream in TLS, if configured, and completes the handshake. The client only ever closes the underlying
+// stream: a close_notify alert could block on a peer that does not read, and the protocol does not need one.
+func (l *loop) secure(ctx context.Context, stream net.Conn, addr string) (net.Conn, error) {
+	config := l.tls
 	if config == nil {
 		return stream, nil
 	}
+
 	if config.ServerName == "" {
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
@@ -45,6 +47,7 @@ func (s *shell) secure(ctx context.Context, stream net.Conn, addr string) (net.C
 		config = config.Clone()
 		config.ServerName = host
 	}
+
 	conn := tls.Client(stream, config)
 	return conn, conn.HandshakeContext(ctx)
 }

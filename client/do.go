@@ -2,21 +2,23 @@ package client
 
 import "context"
 
-// Do calls fn while it holds the lock of key, and releases the lock when fn returns or panics.
+// Do acquires the lock named key, calls fn, and releases the lock when fn returns or panics.
 //
-// If fn was not called, Do returns an error: ErrHeld if another held the lock all the time, or that of Acquire. If fn
-// was called, Do returns the error of fn and no other: a failed release is no reason to call fn again. The Ending says
-// how the release went. After Lost or Gone, another may have held the lock while fn ran.
+// If the lock is not granted, Do does not call fn. It returns ErrHeld if the wait expired, and otherwise the error from
+// [Client.Acquire]. Once fn has been called, Do returns only fn's error, so that a failed release cannot trick the
+// caller into running fn again. The Ending reports the result of the release. After Lost or Gone, someone else may have
+// held the lock while fn ran.
 //
-// fn gets ctx. It does not end with the lease: the client cannot know when that is.
+// fn receives ctx unchanged. The context is not cancelled when the lease expires, because the client cannot know when
+// that happens.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,
 	fn func(ctx context.Context, g *Grant) error) (Ending, error) {
 	g, ok, err := c.Acquire(ctx, key, o)
-	return hold(ctx, key, g, ok, err, fn)
+	return runLocked(ctx, key, g, ok, err, fn)
 }
 
-// hold does the rest of Do after an acquire.
-func hold(ctx context.Context, key string, g *Grant, ok bool, err error,
+// runLocked implements Do, given the results g, ok and err of the acquire.
+func runLocked(ctx context.Context, key string, g *Grant, ok bool, err error,
 	fn func(ctx context.Context, g *Grant) error) (ending Ending, _ error) {
 	switch {
 	case err != nil:
@@ -24,6 +26,7 @@ func hold(ctx context.Context, key string, g *Grant, ok bool, err error,
 	case !ok:
 		return NotEnded, &Error{Op: "acquire", Key: key, Outcome: ErrHeld}
 	}
+
 	defer func() { ending, _ = g.Release(context.WithoutCancel(ctx)) }()
 	return NotEnded, fn(ctx, g)
 }

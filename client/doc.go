@@ -7,31 +7,38 @@
 //		return ledger.Write(ctx, g.Token(), change)
 //	})
 //
-// Do acquires the lock, calls the function and releases the lock. With Acquire and Grant.Release, callers do that
-// themselves. Requests end in one of these ways:
+// [Client.Do] acquires the lock, calls the function and releases the lock. [Client.Acquire] and [Grant.Release] are the
+// separate steps.
 //
-//	of       result            meaning                                  what to do
-//	Acquire  a Grant           the lock is yours                        release it, even if ctx has ended
-//	         no Grant, no err  another held the lock all the time       ask again later
-//	         ErrBusy           the service is full, nothing is granted  ask again later; see Retry
-//	both     ErrNotSent        nothing was sent, nothing has changed    it is safe to ask again; see Error.Reason
-//	         ErrIndeterminate  it was sent, and no answer came          see below; to release again is safe
-//	Release  Released          the lock is free                         nothing
-//	         Lost, Gone        the lease had ended, or may have         check what the token did not protect
+// # Outcomes
 //
-// Three habits keep you safe:
+//	call     result            meaning                               what to do
+//	Acquire  a Grant           the lock is yours                     release it, even if ctx is done
+//	         no Grant, no err  the lock was held for the whole wait  retry later
+//	         ErrBusy           the service is at capacity            retry later; see Retry
+//	both     ErrNotSent        nothing was sent, nothing changed     retrying is safe; see Error.Reason
+//	         ErrIndeterminate  possibly sent, but no reply arrived   see below; retrying a release is safe
+//	Release  Released          the lock is free                      nothing
+//	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //
-//   - Pass Grant.Token with every change, and let the resource refuse a token that is lower than one that it has seen.
-//     A process that was paused can believe that it holds a lock which another has by now. No clock helps, because the
-//     process may be paused after it looked. So the client does not say until when a lock is held.
-//   - After ErrIndeterminate, do not act as if the lock were yours, nor as if it were free. The client cannot ask what
-//     became of the request. You can acquire again, but may have to wait until a lease ends. So ask for short leases.
-//   - Bound the waiting with AcquireOptions.Wait or a deadline, and seldom cancel. To cancel an acquire that was sent
-//     closes the connection, and makes all other acquires on it ErrIndeterminate.
+// Every call returns in bounded time, whatever the service does: an acquire within its wait plus twice Options.Grace,
+// and a release within Options.Grace. A node that stops reading adds up to Options.WriteStall.
 //
-// Every call ends, whatever the service does: an acquire after its wait and twice Options.Grace, a release after
-// Options.Grace. If a node reads nothing, Options.WriteStall is added.
+// # Safety
 //
-// Package demux takes all decisions of the protocol, and does no I/O, so that the project's simulator can test it. This
-// package connects it to a clock, to connections and to callers.
+//   - Send the fencing token, [Grant.Token], with every write, and have the resource reject any token lower than the
+//     highest it has seen. A paused process can believe that it holds a lock which has since passed to someone else.
+//     Checking a clock does not help, because the pause can come right after the check. For that reason the client
+//     exposes no expiry time.
+//   - After ErrIndeterminate, assume neither that you hold the lock nor that it is free. The protocol has no way to
+//     query the fate of a request. You can acquire again, but may have to wait for a lease to expire, so prefer short
+//     leases.
+//   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. Cancelling an acquire that
+//     was already sent closes the connection, which fails every other acquire in flight with ErrIndeterminate.
+//
+// # Implementation
+//
+// Every protocol decision is made by the core, package demux: a pure state machine that is tested by deterministic
+// simulation. This package adds the I/O loop that connects the core to a clock, the network and callers. PROTOCOL.md
+// defines the rules that comments cite by ID.
 package client

@@ -12,87 +12,95 @@ import (
 	"ticketing/client/demux"
 )
 
-// The outcomes of a request that failed. An Error has one of them.
+// The outcomes of a failed request. Error.Outcome is one of these.
 var (
-	// ErrBusy: the service is full, or too many wait for the key. Nothing was granted. It never means that the lock is
-	// held.
-	ErrBusy = errors.New("busy: the service is full, or too many wait for the key; try again later")
-	// ErrNotSent: no byte of the request was sent. Nothing happened, and nothing will.
+	// ErrBusy means that the service, or the queue for the key, is at capacity. Nothing was granted. It says nothing
+	// about whether the lock is held.
+	ErrBusy = errors.New("busy: the service or the queue for the key is full; try again later")
+	// ErrNotSent means that no byte of the request was sent, so it can never take effect.
 	ErrNotSent = errors.New("not sent")
-	// ErrIndeterminate: the request may have reached the service, and no answer came. An acquire may have been granted,
-	// or may be granted later. A release may have freed the lock, or may free it later.
+	// ErrIndeterminate means that the request may have reached the service, but no reply arrived. It may have taken
+	// effect, may take effect later, or may never do so.
 	ErrIndeterminate = errors.New("indeterminate, the lock may be held until its lease ends")
-	// ErrHeld: another held the lock all the time. Only Do returns it: for Acquire that is a result, and no error.
-	ErrHeld = errors.New("another held the lock all the time")
+	// ErrHeld means that the lock was still held when the wait expired. Only Do returns it; Acquire reports the same
+	// outcome as ok == false with a nil error.
+	ErrHeld = errors.New("the lock was held for the whole wait")
 )
 
-// The reasons of ErrNotSent and ErrIndeterminate. Two more are context.Canceled and context.DeadlineExceeded, if
-// nothing else is known.
+// The reasons for ErrNotSent and ErrIndeterminate. Error.Reason is one of these or, if nothing more specific is known,
+// context.Canceled or context.DeadlineExceeded.
 var (
-	// ErrFull: as many requests as Options allow wait for an answer.
-	ErrFull = errors.New("too many requests wait for an answer")
-	// ErrClosed: Close was called.
+	// ErrFull means that the client has reached Options.MaxAcquires or Options.MaxReleases.
+	ErrFull = errors.New("too many pending requests")
+	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed: a node refused Options.Credential.
+	// ErrAuthFailed means that a node rejected Options.Credential.
 	ErrAuthFailed = errors.New("authentication failed")
-	// ErrNoLeader: the service has no leader, or has a new one.
+	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")
-	// ErrNotConfigured: the leader has an address that is not in Options.Addrs.
+	// ErrNotConfigured means that the leader's address is missing from Options.Addrs.
 	ErrNotConfigured = errors.New("address not configured")
-	// ErrConnection: no connection could be made, or the one that carried the request ended.
+	// ErrConnection means that the client could not connect, or lost the connection that carried the request.
 	ErrConnection = errors.New("connection failed")
 )
 
-// Error says how and why an acquire or a release failed. For errors.Is it is its Outcome and its Reason. If the context
-// of the caller has ended, it is the error and the cause of that context, too. If the time ran out in another way, it
-// is context.DeadlineExceeded.
+// An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
+// caller's context was done, it also matches that context's error and cause. If one of the client's own timeouts
+// expired, it matches context.DeadlineExceeded.
 type Error struct {
 	Op      string // "acquire" or "release"
-	Key     string
+	Key     string // the name of the lock
 	Outcome error  // ErrBusy, ErrNotSent, ErrIndeterminate or ErrHeld
-	Reason  error  // of ErrNotSent and ErrIndeterminate
-	Addr    string // the node that Reason is about, as in Options.Addrs; it may be empty
-	Network error  // what the network or Options.Dial said when the last dial or the connection failed; or nil
+	Reason  error  // the reason for ErrNotSent or ErrIndeterminate; nil for other outcomes
+	Addr    string // the entry of Options.Addrs that Reason concerns, if any
+	Network error  // the underlying error from the transport or Options.Dial, if any
 
-	details string // Reason in words
-	ended   error  // why the client waited no longer; nil: the connection ended first
+	details string // human-readable explanation of Reason
+	waitErr error  // why the client stopped waiting; nil if the request failed first
 }
 
-// newError makes the error of a request that got no answer, or the answer Busy.
+// newError builds the error for a request whose outcome is Busy, NotSent or Indeterminate.
 func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error {
 	if r.Outcome == demux.Busy {
 		return &Error{Op: op, Key: key, Outcome: ErrBusy}
 	}
-	e := &Error{Op: op, Key: key, Outcome: ErrNotSent, ended: endOf(ctx)}
+
+	e := &Error{Op: op, Key: key, Outcome: ErrNotSent, waitErr: contextError(ctx)}
 	if r.Outcome == demux.Indeterminate {
 		e.Outcome = ErrIndeterminate
 	}
+
 	switch f := r.failure; {
 	case r.Cause == demux.CauseFull:
 		e.Reason = ErrFull
-		e.details = "as many wait for an answer as Options.Max" + strings.ToUpper(op[:1]) + op[1:] + "s allows"
+		e.details = "too many pending requests: see Options.Max" + strings.ToUpper(op[:1]) + op[1:] + "s"
 	case c.closed.Load():
-		e.Reason, e.details = ErrClosed, ErrClosed.Error()
+		e.Reason = ErrClosed
+		e.details = ErrClosed.Error()
 	case f != nil:
-		e.Reason, e.Addr, e.Network, e.details = f.reason, f.addr, f.network, f.text
+		e.Reason = f.reason
+		e.Addr = f.addr
+		e.Network = f.network
+		e.details = f.text
 	}
-	if e.ended == nil && (e.Reason == nil || r.Cause == demux.CauseDeadline) {
-		e.ended = context.DeadlineExceeded
+
+	if e.waitErr == nil && (e.Reason == nil || r.Cause == demux.CauseDeadline) {
+		e.waitErr = context.DeadlineExceeded
 	}
 	e.Reason = cmp.Or(e.Reason, ctx.Err(), context.DeadlineExceeded)
 	return e
 }
 
-// Error returns a line for a person. Of what nodes sent it has only the address of a leader.
+// Error returns a one-line message. It includes nothing that a node sent, except for a leader's address.
 func (e *Error) Error() string {
 	s := "client: " + e.Op + " " + strconv.Quote(e.Key) + ": " + e.Outcome.Error()
 	if e.Op == "release" && e.Outcome == ErrNotSent {
 		s += ", the lock is held until its lease ends"
 	}
-	if e.ended == context.DeadlineExceeded {
+	if e.waitErr == context.DeadlineExceeded {
 		s += ": timed out"
-	} else if e.ended != nil {
-		s += ": " + shorten(e.ended.Error())
+	} else if e.waitErr != nil {
+		s += ": " + shorten(e.waitErr.Error())
 	}
 	if e.details != "" {
 		s += ": " + e.details
@@ -100,14 +108,15 @@ func (e *Error) Error() string {
 	return s
 }
 
-// Unwrap returns everything that the error is.
+// Unwrap returns the errors that e matches; see [Error]. Network is not among them.
 func (e *Error) Unwrap() []error {
-	return slices.DeleteFunc([]error{e.Outcome, e.Reason, e.ended}, func(err error) bool { return err == nil })
+	return slices.DeleteFunc([]error{e.Outcome, e.Reason, e.waitErr}, func(err error) bool { return err == nil })
 }
 
-// endOf returns the error of a context and its cause, or nil if it has not ended.
-func endOf(ctx context.Context) error {
-	err, cause := ctx.Err(), context.Cause(ctx)
+// contextError returns an error that wraps both the error and the cause of ctx, or nil if ctx is not done.
+func contextError(ctx context.Context) error {
+	err := ctx.Err()
+	cause := context.Cause(ctx)
 	if err == nil || errors.Is(cause, err) {
 		return cause
 	}

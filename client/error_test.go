@@ -21,15 +21,15 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// How the texts of errors begin.
+// Common prefixes of error messages.
 const (
 	notSent       = `client: acquire "ledger": not sent: `
 	indeterminate = `client: acquire "ledger": indeterminate, the lock may be held until its lease ends: `
 	notReleased   = `client: release "ledger": not sent, the lock is held until its lease ends: `
 )
 
-// answers is a node that answers with one line, and then stays silent.
-func answers(line string) func(net.Conn) {
+// replyWith returns a node that sends one line in reply and then stays silent.
+func replyWith(line string) func(net.Conn) {
 	return func(conn net.Conn) {
 		conn.Read(make([]byte, 4096))
 		io.WriteString(conn, line)
@@ -37,17 +37,17 @@ func answers(line string) func(net.Conn) {
 	}
 }
 
-// nodeFailures are what a node or its network can do wrong, and what the errors say then.
+// nodeFailures pairs each misbehaviour of a node with the error that the caller should get.
 var nodeFailures = []struct {
-	node   func(net.Conn) // nil: refuses connections
+	node   func(net.Conn) // if nil, connections are refused
 	tls    *tls.Config
 	text   string
 	reason error
 }{
 	{nil, nil, notSent + "timed out: cannot connect to n1:1: connection refused", client.ErrConnection},
-	{answers(""), &tls.Config{}, notSent + "timed out: n1:1 has not accepted the connection, or the TLS handshake",
+	{replyWith(""), &tls.Config{}, notSent + "timed out: n1:1 has not accepted the connection, or the TLS handshake",
 		context.DeadlineExceeded},
-	{answers("E no_leader\n"), &tls.Config{},
+	{replyWith("E no_leader\n"), &tls.Config{},
 		notSent + "timed out: cannot connect to n1:1: the node does not speak TLS",
 		client.ErrConnection},
 	{func(c net.Conn) { c.Read(make([]byte, 4096)) }, &tls.Config{},
@@ -58,50 +58,50 @@ var nodeFailures = []struct {
 	{func(c net.Conn) { c.Read(make([]byte, 4096)) }, nil,
 		indeterminate + "the connection to n1:1 failed: the node closed it without an answer; does it need TLS?",
 		client.ErrConnection},
-	{answers(""), nil, indeterminate + "timed out: n1:1 has not answered", context.DeadlineExceeded},
-	{answers("E auth_failed credential\n"), nil,
+	{replyWith(""), nil, indeterminate + "timed out: n1:1 has not answered", context.DeadlineExceeded},
+	{replyWith("E auth_failed credential\n"), nil,
 		indeterminate + "n1:1 says that authentication failed: see Options.Credential", client.ErrAuthFailed},
-	{answers("E no_leader\n"), nil, indeterminate + "n1:1 says that there is no leader", client.ErrNoLeader},
-	{answers("E not_active\n"), nil,
+	{replyWith("E no_leader\n"), nil, indeterminate + "n1:1 says that there is no leader", client.ErrNoLeader},
+	{replyWith("E not_active\n"), nil,
 		indeterminate + "n1:1 says that it is not active, as when it starts or stops", client.ErrNoLeader},
-	{answers("M n1:1\n"), nil, indeterminate + "n1:1 is not the leader; the next request goes to another node",
+	{replyWith("M n1:1\n"), nil, indeterminate + "n1:1 is not the leader; the next request goes to another node",
 		client.ErrNoLeader},
-	{answers("M N1:1\n"), nil,
+	{replyWith("M N1:1\n"), nil,
 		indeterminate + `n1:1 says that the leader is "N1:1", but the configured addresses are ["n1:1"]`,
 		client.ErrNotConfigured},
-	{answers("HTTP/1.1 400 Bad Request\r\n\r\n"), nil,
-		indeterminate + "n1:1 sent an answer that is not understood: is it a node of the service, and does it need " +
+	{replyWith("HTTP/1.1 400 Bad Request\r\n\r\n"), nil,
+		indeterminate + "n1:1 sent an invalid reply: is it a node of the service, and does it need " +
 			"TLS?",
 		client.ErrConnection},
-	{answers("R ledger 1\n"), nil,
-		indeterminate + "n1:1 sent an answer that fits no request; do the versions of client and service match?",
+	{replyWith("R ledger 1\n"), nil,
+		indeterminate + "n1:1 sent a reply that matches no request; are client and service compatible?",
 		client.ErrConnection},
 }
 
 func TestNodeFailures(t *testing.T) {
-	for _, k := range nodeFailures {
+	for _, tc := range nodeFailures {
 		synctest.Test(t, func(t *testing.T) {
 			network := clienttest.NewNetwork(nil)
-			if k.node != nil {
+			if tc.node != nil {
 				listener := network.Listen("n1:1")
 				defer listener.Close()
 				go func() {
 					for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-						go func() { defer conn.Close(); k.node(conn) }()
+						go func() { defer conn.Close(); tc.node(conn) }()
 					}
 				}()
 			}
 			var log bytes.Buffer
 			c := start(t, client.Options{Addrs: []string{"n1:1"}, Credential: "credential", Dial: network.Dial,
-				TLS: k.tls, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+				TLS: tc.tls, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			err := try(c, time.Second)
-			require.EqualError(t, err, k.text)
-			require.Equal(t, strings.Contains(k.text, "timed out"), errors.Is(err, context.DeadlineExceeded))
+			require.EqualError(t, err, tc.text)
+			require.Equal(t, strings.Contains(tc.text, "timed out"), errors.Is(err, context.DeadlineExceeded))
 			e, _ := errors.AsType[*client.Error](err)
-			require.Equal(t, k.reason, e.Reason)
+			require.Equal(t, tc.reason, e.Reason)
 			require.Equal(t, "n1:1", e.Addr)
-			require.NoError(t, c.Close(background)) // ends the log
-			if k.reason == client.ErrNotConfigured {
+			require.NoError(t, c.Close(background)) // nothing is logged after this
+			if tc.reason == client.ErrNotConfigured {
 				require.Contains(t, log.String(), "level=WARN")
 				require.Contains(t, log.String(), `the leader is \"N1:1\", but the configured addresses are [\"n1:1\"]`)
 			}
@@ -110,8 +110,8 @@ func TestNodeFailures(t *testing.T) {
 	}
 }
 
-// A node refuses the credential when no request waits. The next one that is not sent says so.
-func TestLateRefusal(t *testing.T) {
+// An authentication failure on an idle connection is reported to the next request that cannot be sent.
+func TestAuthFailureWhileIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := clienttest.NewNetwork(nil)
 		listener := network.Listen("n1:1")
@@ -134,11 +134,11 @@ func TestLateRefusal(t *testing.T) {
 	})
 }
 
-// held is a client whose lock "ledger" is held.
+// held is a fixture in which the client holds the lock "ledger".
 type held struct {
-	service *clienttest.Server
-	client  *client.Client
-	grant   *client.Grant
+	server *clienttest.Server
+	client *client.Client
+	grant  *client.Grant
 }
 
 var (
@@ -148,13 +148,13 @@ var (
 
 func init() { end(io.EOF) }
 
-// try acquires with a context that does not end.
+// try acquires "ledger" with a background context and returns the error.
 func try(c *client.Client, wait time.Duration) error {
 	_, _, err := c.Acquire(background, "ledger", within(wait))
 	return err
 }
 
-// interrupted acquires, and does something a second later.
+// interrupted starts an acquire and calls do one second into its wait.
 func (h *held) interrupted(do func()) error {
 	time.AfterFunc(time.Second, do)
 	return try(h.client, time.Minute)
@@ -170,7 +170,7 @@ func (h *held) release(ctx context.Context) error {
 	return err
 }
 
-// failures are what callers, the service and other requests can cause, and what the errors say and are then.
+// failures lists ways to make a request fail, each with the expected message and the errors that it must match.
 var failures = []struct {
 	text  string
 	is    []error
@@ -180,7 +180,7 @@ var failures = []struct {
 		func(h *held) error { return h.acquire(canceled) }},
 	{notSent + "the client is closed", []error{client.ErrNotSent, client.ErrClosed},
 		func(h *held) error { h.client.Close(background); return try(h.client, time.Minute) }},
-	{notSent + "as many wait for an answer as Options.MaxAcquires allows", []error{client.ErrNotSent, client.ErrFull},
+	{notSent + "too many pending requests: see Options.MaxAcquires", []error{client.ErrNotSent, client.ErrFull},
 		func(h *held) error {
 			for range 2 {
 				go try(h.client, time.Second)
@@ -204,35 +204,35 @@ var failures = []struct {
 	{indeterminate + "node-0:1 did not answer another request in time",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
 		func(h *held) error {
-			h.service.Network.HoldReplies(true)
+			h.server.Network.HoldReplies(true)
 			go try(h.client, time.Second)
 			return try(h.client, time.Minute)
 		}},
 	{indeterminate + "the connection to node-0:1 failed: the node closed it",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
-		func(h *held) error { return h.interrupted(h.service.Close) }},
+		func(h *held) error { return h.interrupted(h.server.Close) }},
 	{indeterminate + "node-0:1 is not the leader; the next request goes to another node",
 		[]error{client.ErrIndeterminate, client.ErrNoLeader},
-		func(h *held) error { return h.interrupted(func() { h.service.SetLeader(1) }) }},
+		func(h *held) error { return h.interrupted(func() { h.server.SetLeader(1) }) }},
 	{indeterminate + "the connection to node-0:1 failed: broken pipe",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
-		func(h *held) error { h.service.Network.FailWrite(5, 5); return try(h.client, time.Minute) }},
+		func(h *held) error { h.server.Network.FailWrite(5, 5); return try(h.client, time.Minute) }},
 	{indeterminate + "the client is closed", []error{client.ErrIndeterminate, client.ErrClosed},
 		func(h *held) error { return h.interrupted(func() { h.client.Close(background) }) }},
-	{`client: acquire "ledger": busy: the service is full, or too many wait for the key; try again later`,
+	{`client: acquire "ledger": busy: the service or the queue for the key is full; try again later`,
 		[]error{client.ErrBusy},
-		func(h *held) error { h.service.SetFull(true); return try(h.client, time.Minute) }},
-	{`client: acquire "ledger": another held the lock all the time`, []error{client.ErrHeld},
+		func(h *held) error { h.server.SetFull(true); return try(h.client, time.Minute) }},
+	{`client: acquire "ledger": the lock was held for the whole wait`, []error{client.ErrHeld},
 		func(h *held) error { _, err := h.client.Do(background, "ledger", within(time.Second), nil); return err }},
 	{notReleased + "the client is closed", []error{client.ErrNotSent, client.ErrClosed},
 		func(h *held) error { h.client.Close(background); return h.release(background) }},
 	{notReleased + "timed out: cannot connect to node-0:1: connection refused",
 		[]error{client.ErrNotSent, client.ErrConnection, context.DeadlineExceeded},
-		func(h *held) error { h.service.Close(); return h.release(background) }},
+		func(h *held) error { h.server.Close(); return h.release(background) }},
 	{`client: release "ledger": indeterminate, the lock may be held until its lease ends: timed out`,
 		[]error{client.ErrIndeterminate, context.DeadlineExceeded},
 		func(h *held) error {
-			h.service.Network.HoldReplies(true)
+			h.server.Network.HoldReplies(true)
 			ctx, cancel := context.WithTimeout(background, time.Millisecond)
 			defer cancel()
 			return h.release(ctx)
@@ -240,7 +240,7 @@ var failures = []struct {
 	{"client: close: the wait for connections to end was cut short: context canceled: EOF",
 		[]error{context.Canceled, io.EOF},
 		func(h *held) error {
-			h.service.Network.SetFaults(clienttest.Faults{CloseDelay: time.Second})
+			h.server.Network.SetFaults(clienttest.Faults{CloseDelay: time.Second})
 			return h.client.Close(canceled)
 		}},
 }
@@ -249,18 +249,18 @@ func TestFailures(t *testing.T) {
 	all := []error{client.ErrBusy, client.ErrNotSent, client.ErrIndeterminate, client.ErrHeld, client.ErrFull,
 		client.ErrClosed, client.ErrAuthFailed, client.ErrNoLeader, client.ErrNotConfigured, client.ErrConnection,
 		context.Canceled, context.DeadlineExceeded, io.EOF}
-	for _, k := range failures {
+	for _, tc := range failures {
 		change := func(o *client.Options) {
 			o.MaxAcquires = 2
-			if strings.Contains(k.text, "cannot connect") {
+			if strings.Contains(tc.text, "cannot connect") {
 				o.Addrs = o.Addrs[:1]
 			}
 		}
 		inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-			err := k.cause(&held{s, c, acquire(t, c, "ledger")})
-			require.EqualError(t, err, k.text)
+			err := tc.cause(&held{server: s, client: c, grant: acquire(t, c, "ledger")})
+			require.EqualError(t, err, tc.text)
 			for _, target := range all {
-				require.Equal(t, slices.Contains(k.is, target), errors.Is(err, target), "%s: %v", k.text, target)
+				require.Equal(t, slices.Contains(tc.is, target), errors.Is(err, target), "%s: %v", tc.text, target)
 			}
 		})
 	}

@@ -10,12 +10,12 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// ledger is a resource that a lock protects. It refuses a token that is older than the newest one that it has seen.
+// ledger is a resource protected by fencing: it rejects any token lower than the highest it has seen.
 type ledger struct{ newest uint64 }
 
 func (l *ledger) write(token uint64, line string) error {
 	if token < l.newest {
-		return errors.New("ledger: an old token")
+		return errors.New("ledger: stale token")
 	}
 	l.newest = token
 	fmt.Println(line)
@@ -23,10 +23,10 @@ func (l *ledger) write(token uint64, line string) error {
 }
 
 func Example() {
-	service := clienttest.New(clienttest.Options{}) // in place of a real one
-	defer service.Close()
+	srv := clienttest.New(clienttest.Options{}) // stands in for a real service
+	defer srv.Close()
 	ctx := context.Background()
-	c, err := client.New(service.ClientOptions()) // Addrs, Credential, ...
+	c, err := client.New(srv.ClientOptions()) // Addrs, Credential, ...
 	if err != nil {
 		panic(err)
 	}
@@ -39,7 +39,7 @@ func Example() {
 		fmt.Println(l.write(g.Token(), "written"))
 		fmt.Println(g.Release(ctx))
 	case err == nil:
-		fmt.Println("another held the lock all the time")
+		fmt.Println("the lock was held for the whole wait")
 	case errors.Is(err, client.ErrBusy):
 		fmt.Println("the service is full: try again later")
 	case errors.Is(err, client.ErrNotSent):
@@ -54,10 +54,10 @@ func Example() {
 }
 
 func ExampleClient_Do() {
-	service := clienttest.New(clienttest.Options{})
-	defer service.Close()
+	srv := clienttest.New(clienttest.Options{})
+	defer srv.Close()
 	ctx := context.Background()
-	c, err := client.New(service.ClientOptions())
+	c, err := client.New(srv.ClientOptions())
 	if err != nil {
 		panic(err)
 	}

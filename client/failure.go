@@ -14,18 +14,18 @@ import (
 	"ticketing/client/demux"
 )
 
-// failure says why a connection does not serve the requests that need it. They share it.
+// A failure explains why a connection is not serving requests. All affected requests share one value.
 type failure struct {
-	reason  error // a variable of this package; nil: the connection has not failed
+	reason  error // becomes Error.Reason; nil if the connection is merely slow
 	addr    string
-	network error // what the network or Options.Dial said, if anything
+	network error // becomes Error.Network
 	text    string
 	level   slog.Level
 }
 
-// failures are the ways in which a connection fails. The address takes the place of %.
+// failures has a template for each reason why a connection can end. In the text, % stands for the address.
 var failures = [demux.NumReasons]failure{
-	demux.ReasonNone:      {reason: ErrConnection, text: "cannot connect to %"}, // stands for a dial that failed
+	demux.ReasonNone:      {reason: ErrConnection, text: "cannot connect to %"}, // used for a failed dial
 	demux.ReasonDial:      {reason: ErrConnection, text: "cannot connect to %: it takes too long"},
 	demux.ReasonLost:      {reason: ErrConnection, text: "the connection to % failed"},
 	demux.ReasonTorn:      {reason: ErrConnection, text: "the connection to % failed"},
@@ -35,60 +35,78 @@ var failures = [demux.NumReasons]failure{
 	demux.ReasonNoLeader:  {reason: ErrNoLeader, text: "% says that there is no leader"},
 	demux.ReasonNotActive: {reason: ErrNoLeader, text: "% says that it is not active, as when it starts or stops"},
 	demux.ReasonShut:      {reason: ErrClosed, text: "the client is closed"},
-	demux.ReasonCancel: {reason: ErrConnection,
-		text: "another request was cancelled, which closed the connection to %"},
-	demux.ReasonAuth: {reason: ErrAuthFailed, level: slog.LevelWarn,
-		text: "% says that authentication failed: see Options.Credential"},
-	demux.ReasonUnmatched: {reason: ErrConnection, level: slog.LevelWarn,
-		text: "% sent an answer that fits no request; do the versions of client and service match?"},
-	demux.ReasonFatal: {reason: ErrConnection, level: slog.LevelWarn,
-		text: "% sent an answer that is not understood: is it a node of the service, and does it need TLS?"},
+	demux.ReasonCancel: {
+		reason: ErrConnection,
+		text:   "another request was cancelled, which closed the connection to %",
+	},
+	demux.ReasonAuth: {
+		reason: ErrAuthFailed,
+		level:  slog.LevelWarn,
+		text:   "% says that authentication failed: see Options.Credential",
+	},
+	demux.ReasonUnmatched: {
+		reason: ErrConnection,
+		level:  slog.LevelWarn,
+		text:   "% sent a reply that matches no request; are client and service compatible?",
+	},
+	demux.ReasonFatal: {
+		reason: ErrConnection,
+		level:  slog.LevelWarn,
+		text:   "% sent an invalid reply: is it a node of the service, and does it need TLS?",
+	},
 }
 
-// fail notes and logs why a connection failed. leader is the address in M, if that is not configured.
-func (s *shell) fail(c *conn, why demux.Reason, leader []byte, network error) {
+// fail records and logs why c failed. If the node redirected the client to an address that is not configured, leader is
+// that address.
+func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	f := failures[why]
-	f.addr, f.network = c.addr, network
+	f.addr = c.addr
+	f.network = network
 	f.text = strings.Replace(f.text, "%", c.addr, 1)
 	if leader != nil {
-		f.reason, f.level = ErrNotConfigured, slog.LevelWarn
+		f.reason = ErrNotConfigured
+		f.level = slog.LevelWarn
 		f.text = fmt.Sprintf("%s says that the leader is %q, but the configured addresses are %s", c.addr, leader,
-			shorten(fmt.Sprintf("%q", s.o.Addrs)))
+			shorten(fmt.Sprintf("%q", l.opts.Addrs)))
 	}
+
 	if op, ok := errors.AsType[*net.OpError](network); ok {
-		network = op.Err // without the addresses
+		network = op.Err // the text already names the address
 	}
 	_, notTLS := errors.AsType[tls.RecordHeaderError](network)
 	switch {
 	case network == nil:
 	case notTLS:
 		f.text += ": the node does not speak TLS"
-	case network == io.EOF && !c.answered && s.tls == nil:
+	case network == io.EOF && !c.received && l.tls == nil:
 		f.text += ": the node closed it without an answer; does it need TLS?"
 	case network == io.EOF:
 		f.text += ": the node closed it"
 	default:
 		f.text += ": " + shorten(network.Error())
 	}
-	c.failure, s.failure = &f, &f
-	if why == demux.ReasonLost && len(s.calls) == 0 {
-		s.failure = nil // it concerns no request
+
+	c.failure = &f
+	l.failure = &f
+	if why == demux.ReasonLost && len(l.calls) == 0 {
+		l.failure = nil // losing an idle connection does not explain a later error
 	}
-	s.log.Log(context.Background(), f.level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
+	l.log.Log(context.Background(), f.level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
 }
 
-// await notes what requests wait for while a connection has not failed.
-func (s *shell) await(c *conn, what string) {
+// noteWaiting records what the client is waiting for on c, to explain a timeout. It does nothing if c has failed.
+func (l *loop) noteWaiting(c *conn, what string) {
 	if c.failure == nil {
-		s.failure = &failure{addr: c.addr, text: c.addr + what}
+		l.failure = &failure{addr: c.addr, text: c.addr + what}
 	}
 }
 
-// shorten makes a text one short line. The error of a wrong certificate may list all names in it.
+// shorten truncates s and replaces unprintable characters, so that it fits on one line. A certificate error, for
+// example, can list every name in the certificate.
 func shorten(s string) string {
-	const most = 200
-	if len(s) > most {
-		s = s[:most] + "..."
+	const lengthMax = 200
+	if len(s) > lengthMax {
+		s = s[:lengthMax] + "..."
 	}
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

@@ -9,50 +9,52 @@ import (
 	"ticketing/client/demux"
 )
 
-// Grant is a lock that was granted. The client cannot know whether it is still held: see the package documentation on
-// the token. A Grant is safe for concurrent use.
+// A Grant represents an acquired lock. The client cannot know whether the lock is still held; see Safety in the package
+// documentation. A Grant is safe for concurrent use.
 type Grant struct {
 	client *Client
 	key    string
 	token  uint64
 	lease  time.Duration
 
-	mu     sync.Mutex
-	ending Ending
-	calls  int // of Release
+	mu       sync.Mutex
+	ending   Ending
+	releases int // number of calls to Release so far
 }
 
 // String returns the key and the token.
 func (g *Grant) String() string { return fmt.Sprintf("grant of %q, token %d", g.key, g.token) }
 
-// Key returns what was locked.
+// Key returns the name of the lock.
 func (g *Grant) Key() string { return g.key }
 
-// Token returns the fencing token. It grows with every grant of the whole service. Pass it to the resource that the
-// lock protects, which must refuse a token that is lower than one that it has seen.
+// Token returns the fencing token, which increases with every grant, across all keys. Pass it to the protected
+// resource, which must reject any token lower than the highest it has seen.
 func (g *Grant) Token() uint64 { return g.token }
 
-// Lease returns the lease that the service granted. It began at an unknown time between the call of Acquire and its
-// return.
+// Lease returns the duration that the service granted. The lease started at an unknown time during the call to Acquire.
 func (g *Grant) Lease() time.Duration { return g.lease }
 
-// Ending says how a grant ended.
+// An Ending describes how a grant ended.
 type Ending uint8
 
+// The results of a release.
 const (
-	// NotEnded: there was no grant, or its release got no definite answer.
+	// NotEnded means that there was no grant, or that its release got no reply.
 	NotEnded Ending = iota
-	// Released: this release freed the lock.
+	// Released means that the release freed the lock.
 	Released
-	// Lost: the lease had ended before the release. Another may have held the lock since then. Check whatever the token
-	// did not protect.
+	// Lost means that the lease expired before the release, so someone else may have held the lock since. Check any
+	// work that the fencing token did not protect.
 	Lost
-	// Gone: the lock was free, either by an earlier try of this release or as with Lost.
+	// Gone means that a repeated release found no such grant. Either an earlier attempt freed the lock, or the lease
+	// expired as with Lost.
 	Gone
 )
 
 var endingNames = [...]string{"not-ended", "released", "lost", "gone"}
 
+// String returns "not-ended", "released", "lost" or "gone", and "invalid" for any other value.
 func (e Ending) String() string {
 	if int(e) < len(endingNames) {
 		return endingNames[e]
@@ -60,27 +62,30 @@ func (e Ending) String() string {
 	return "invalid"
 }
 
-// Release frees the lock and waits for the answer. From the call on, the grant must not be used any more, whatever
-// Release returns. An error is an *Error: after ErrNotSent the lock is held as before, after ErrIndeterminate it may
-// be free. In both cases Release can be called again; otherwise the lease ends the grant. After a definite answer
-// Release returns the same answer, and two calls at a time share theirs.
+// Release frees the lock and waits for the reply. The caller must stop relying on the lock before the call, whatever
+// the result.
 //
-// Release takes Options.Grace at most, and Options.WriteStall if a node reads nothing. The end of ctx does not cancel
-// it, since that would leave the lock held and close a connection that others use. If ctx ends during the call,
-// Release returns ErrIndeterminate, and the release goes on by itself; another call gets its answer. If ctx has ended
-// before, as in many a deferred call, Release ignores it.
+// Any error is an [*Error]. After ErrNotSent nothing has changed; after ErrIndeterminate the lock may be free. In both
+// cases, either call Release again or let the lease expire. Once a reply has arrived, further calls return the same
+// Ending. Concurrent calls share one result.
+//
+// Release takes at most Options.Grace, plus Options.WriteStall if a node stops reading. ctx never cancels the request,
+// since that would leave the lock held and close the shared connection. If ctx becomes done during the call, Release
+// returns ErrIndeterminate and the request continues in the background; a later call returns its result. If ctx is
+// already done, as is common in deferred calls, Release ignores it.
 func (g *Grant) Release(ctx context.Context) (Ending, error) {
 	g.mu.Lock()
 	ending := g.ending
-	g.calls++
+	g.releases++
 	g.mu.Unlock()
 	if ending != NotEnded {
 		return ending, nil
 	}
+
 	if ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx)
 	}
-	done := g.client.begin(ctx, "release", g.key)
+	done := g.client.startTrace(ctx, "release", g.key)
 	r := g.client.do(ctx, demux.Input{Kind: demux.InputRelease, Key: g.key, Token: g.token}, g)
 	if r.ending == NotEnded {
 		err := g.client.newError(ctx, "release", g.key, &r)
@@ -91,18 +96,19 @@ func (g *Grant) Release(ctx context.Context) (Ending, error) {
 	return r.ending, nil
 }
 
-// settle keeps a definite answer, and returns it or that of another call which got its answer first. The shell calls
-// it, so that a call which begins later knows the answer even if no caller has got it yet.
+// settle records the reply to a release and returns the grant's ending, or NotEnded if there was no reply. It runs on
+// the I/O loop, so that a later Release sees the ending even if the first caller has not woken up yet.
 func (g *Grant) settle(r *result) Ending {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	switch {
 	case r.Outcome == demux.Released:
 		g.ending = Released
 	case r.Outcome != demux.NotFound:
 		return NotEnded
-	case g.ending != NotEnded: // another call got its answer first
-	case r.Resent || g.calls > 1:
+	case g.ending != NotEnded: // an earlier reply has settled the grant
+	case r.Resent || g.releases > 1:
 		g.ending = Gone
 	default:
 		g.ending = Lost

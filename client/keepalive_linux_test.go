@@ -11,7 +11,7 @@ import (
 	"ticketing/client"
 )
 
-// The system notices within 30 s that an idle connection of the default dialer is dead.
+// The default dialer's keep-alives detect a dead idle connection within 30s.
 func TestKeepAlive(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

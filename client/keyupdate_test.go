@@ -13,9 +13,8 @@ import (
 	"sync/atomic"
 )
 
-// updateKeys returns a listener whose connections speak TLS 1.3 with the keys of config, and ask the client for new
-// keys before each write. Package crypto/tls answers such a request, but sends none: so these connections encrypt what
-// crypto/tls wrote a second time.
+// updateKeys returns a TLS 1.3 listener whose connections request a key update before each write. Package crypto/tls
+// responds to such requests but cannot send them, so the connections decrypt and re-encrypt its records.
 func updateKeys(l net.Listener, config *tls.Config) net.Listener { return &keyUpdater{l, config} }
 
 type keyUpdater struct {
@@ -30,11 +29,14 @@ func (l *keyUpdater) Accept() (net.Conn, error) {
 	}
 	r := &rekeyed{Conn: raw}
 	config := l.config.Clone()
-	config.MinVersion, config.SessionTicketsDisabled, config.KeyLogWriter = tls.VersionTLS13, true, secretReader{r}
+	config.MinVersion = tls.VersionTLS13
+	config.SessionTicketsDisabled = true
+	config.KeyLogWriter = secretReader{r}
 	return &rekeyedTLS{tls.Server(r, config), r}, nil
 }
 
-// rekeyedTLS marks the end of the handshake: a node writes only after it has read.
+// rekeyedTLS detects the end of the handshake. A node reads before it writes, so the handshake is over by the first
+// Write.
 type rekeyedTLS struct {
 	*tls.Conn
 	stream *rekeyed
@@ -45,11 +47,11 @@ func (c *rekeyedTLS) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// rekeyed is the stream below a TLS connection of a node. Once ready, it gets one record in each write.
+// rekeyed is the stream beneath a node's TLS connection. Once it is ready, each Write is exactly one record.
 type rekeyed struct {
 	net.Conn
 	ready    atomic.Bool
-	from, to keys // in which crypto/tls encrypts, and in which the client decrypts
+	from, to keys // crypto/tls encrypts with from; the client decrypts with to
 }
 
 func (r *rekeyed) Write(record []byte) (int, error) {
@@ -69,7 +71,7 @@ func (r *rekeyed) Write(record []byte) (int, error) {
 	return len(record), nil
 }
 
-// secretReader gets the secrets of a connection, in the format of NSS key logs.
+// secretReader extracts the server's traffic secret from an NSS key log.
 type secretReader struct{ *rekeyed }
 
 func (r secretReader) Write(line []byte) (int, error) {
@@ -83,14 +85,14 @@ func (r secretReader) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-const headerSize = 5 // of a record
+const headerSize = 5 // bytes in a TLS record header
 
-// keys encrypt one direction of a connection by TLS_AES_128_GCM_SHA256 (RFC 8446, sections 5 and 7).
+// keys holds the TLS_AES_128_GCM_SHA256 state for one direction of a connection (RFC 8446, sections 5 and 7).
 type keys struct {
 	secret  []byte
 	aead    cipher.AEAD
 	iv      []byte
-	records uint64 // so far
+	records uint64 // sequence number of the next record
 }
 
 func newKeys(secret []byte) keys {
@@ -117,7 +119,7 @@ func (k *keys) expand(label string, size int) []byte {
 	return out
 }
 
-// nonce is that of the next record.
+// nonce returns the nonce for the next record.
 func (k *keys) nonce() []byte {
 	nonce := bytes.Clone(k.iv)
 	last := nonce[len(nonce)-8:]
@@ -126,7 +128,7 @@ func (k *keys) nonce() []byte {
 	return nonce
 }
 
-// seal makes a record of content, which ends with its type.
+// seal encrypts content, whose last byte is its content type, into a record.
 func (k *keys) seal(content []byte) []byte {
 	header := []byte{23, 3, 3, 0, 0}
 	binary.BigEndian.PutUint16(header[3:], uint16(len(content)+k.aead.Overhead()))

@@ -17,68 +17,79 @@ import (
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/client/internal/testhook"
 )
 
-// Options describes a Client. Addrs and Credential are needed. Every other field may be zero, which is its default.
+// Options configures a Client. Addrs and Credential are required. For every other field, zero selects the default.
+// Counts are limited to 2²⁰ and durations to one hour.
 type Options struct {
-	// Addrs are the nodes of the service as "host:port", 1 to 64, all different. The client connects to no other
-	// address, even if a node names one. Addresses are compared byte for byte: spell them as the nodes do.
+	// Addrs lists 1 to 64 distinct nodes as "host:port". It is also an allowlist: the client follows no redirect to any
+	// other address. Addresses are compared byte for byte, so spell them as the nodes do.
 	Addrs []string
-	// Credential is shown to each node that the client connects to: 1 to 800 bytes of '!'..'~'. No error, no log and
-	// no printed Options have it. But package fmt calls no method of an unexported field, so do not print a struct
-	// that has Options in one. Without TLS the credential crosses the network in the clear.
+	// Credential authenticates the client to each node: 1 to 800 bytes of '!'..'~'. Without TLS it crosses the network
+	// in the clear. It is redacted from errors, logs and printed Options. However, package fmt calls no methods on
+	// unexported fields, so do not print a struct that keeps Options in one.
 	Credential string
-	// TLS is how connections are secured; nil: they are not. An empty ServerName stands for the host of the address.
+	// TLS, if not nil, enables TLS. An empty ServerName defaults to the host being dialled.
 	TLS *tls.Config
-	// Dial opens a stream to one of Addrs, over which TLS is spoken if it is set; nil: TCP. It must return soon after
-	// ctx ends, and Close of the stream must end a Read or Write that waits. The stream needs no deadlines. Set its
-	// keep-alive, so that an idle connection that is dead is noticed: the default is
-	// net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}.
+	// Dial, if not nil, replaces the default TCP dialer. The client layers TLS on top, if configured. Dial must return
+	// promptly once ctx is done, and closing the connection must unblock Read and Write. Deadlines need not be
+	// supported. Enable keep-alives to detect dead idle connections; the default dialer uses net.KeepAliveConfig with
+	// Idle 10s, Interval 5s and Count 3.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Logger gets dials and the ends of connections; nil: none. It gets no request, and no byte that a node sent as
-	// part of the protocol. The client waits for its handler, which must not call the client.
+	// Logger, if not nil, receives a record when a connection opens or ends. Requests and raw frames are never logged.
+	// The handler runs synchronously on the I/O loop and must not call the client.
 	Logger *slog.Logger
-	// Trace gets the beginning and the end of every request, for traces and metrics; nil: nothing does.
+	// Trace, if not nil, is called at the start and end of every request.
 	Trace Trace
 
-	// MaxAcquires bounds the acquires that wait for an answer; default 1024. Another one is ErrFull.
+	// MaxAcquires limits the number of pending acquires; default 1024. Further acquires fail with ErrFull.
 	MaxAcquires int
-	// MaxReleases bounds the releases that wait for an answer; default 1024. Another one is ErrFull. The first release
-	// of a grant that is remembered does not count, and is never refused.
+	// MaxReleases limits the number of pending releases; default 1024. Further releases fail with ErrFull. The first
+	// release of a tracked grant (see MaxHeld) does not count and is never rejected.
 	MaxReleases int
-	// MaxHeld bounds the grants that are remembered until they are released; default 4096. More are granted, but then
-	// the client releases fewer of the grants that came too late for their callers, and leaves them to their leases.
+	// MaxHeld limits the number of unreleased grants that the client tracks; default 4096. Acquires still succeed
+	// beyond the limit, but some orphans (grants that arrive after their caller gave up) are then left to expire
+	// instead of being released.
 	MaxHeld int
-	// Grace is how much longer than its wait an answer may take: a round trip, and a commit of the service. Default
-	// 500ms. A thousandth of the wait is added.
+	// Grace is the time allowed for a reply on top of the request's wait; default 500ms. It should cover a round trip
+	// and a commit. The client adds 0.1% of the wait.
 	Grace time.Duration
-	// DialTimeout bounds a dial with its TLS handshake; default 5s.
+	// DialTimeout limits a dial, including the TLS handshake; default 5s.
 	DialTimeout time.Duration
-	// WriteStall bounds a write; default 5s.
+	// WriteStall limits a single write; default 5s.
 	WriteStall time.Duration
-	// CloseGrace bounds Close; default 1s.
+	// CloseGrace limits how long Close takes; default 1s.
 	CloseGrace time.Duration
 
-	// Package clienttest sets these in tests of the client itself. steps gets every step of the core, and pause is
-	// called where another goroutine may go first.
-	steps func(core *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect)
-	pause func()
+	hooks testhook.Hooks // set through clienttest.Hooks
 }
 
-// coreOptions returns the options of the core, with all defaults and an identity of its own.
+func init() {
+	testhook.Set = func(options any, h testhook.Hooks) { options.(*Options).hooks = h }
+}
+
+// coreOptions validates o and returns the core's options, with defaults applied and a fresh random identity.
 func (o *Options) coreOptions() (demux.Options, error) {
-	// All clients have prefixes of one length, so that none begins with another.
+	// All owner prefixes have the same length, so that none is a prefix of another.
 	const prefixBytes = 16
 	var random [prefixBytes + 8]byte
 	rand.Read(random[:]) // never fails
+
 	core, err := demux.Options{
 		Addrs:       slices.Clone(o.Addrs), // the caller may change its slice
 		Credential:  o.Credential,
 		Prefix:      hex.EncodeToString(random[:prefixBytes]),
-		Jitter:      binary.LittleEndian.Uint64(random[prefixBytes:]) | 1, // zero would be no jitter
-		MaxAcquires: o.MaxAcquires, MaxReleases: o.MaxReleases, MaxHeld: o.MaxHeld,
-		Grace: o.Grace, DialTimeout: o.DialTimeout, WriteStall: o.WriteStall, CloseGrace: o.CloseGrace,
+		Jitter:      binary.LittleEndian.Uint64(random[prefixBytes:]) | 1, // zero would disable jitter
+		MaxAcquires: o.MaxAcquires,
+		MaxReleases: o.MaxReleases,
+		MaxHeld:     o.MaxHeld,
+		Grace:       o.Grace,
+		DialTimeout: o.DialTimeout,
+		WriteStall:  o.WriteStall,
+		CloseGrace:  o.CloseGrace,
 	}.WithDefaults()
+
 	var invalid *demux.OptionError
 	if errors.As(err, &invalid) {
 		return core, fmt.Errorf("client: Options.%s %s", invalid.Field, invalid.Problem)
@@ -86,10 +97,10 @@ func (o *Options) coreOptions() (demux.Options, error) {
 	return core, cmp.Or(err, o.checkAddrs())
 }
 
-// checkAddrs returns an error if the client cannot dial an address by itself.
+// checkAddrs rejects addresses that the default dialer cannot use, unless Options.Dial replaces it.
 func (o *Options) checkAddrs() error {
 	for i, addr := range o.Addrs {
-		host, port, _ := net.SplitHostPort(addr) // no port after an error
+		host, port, _ := net.SplitHostPort(addr) // on error, port is empty and fails to parse
 		n, err := strconv.ParseUint(port, 10, 16)
 		if o.Dial == nil && (err != nil || host == "" || n == 0) {
 			return fmt.Errorf("client: Options.Addrs[%d] is %q, not host:port, and there is no Options.Dial", i, addr)
@@ -98,10 +109,11 @@ func (o *Options) checkAddrs() error {
 	return nil
 }
 
-// String returns the options without the credential.
+// String summarizes the options, with the credential redacted.
 func (o Options) String() string {
 	return fmt.Sprintf("client.Options{Addrs: %q, Credential: <redacted>, TLS: %t}", o.Addrs, o.TLS != nil)
 }
 
-// Format prints String with every verb. Otherwise some verbs would print the credential.
+// Format implements [fmt.Formatter]. It prints o.String() for every verb, since verbs such as %#v would otherwise leak
+// the credential.
 func (o Options) Format(f fmt.State, _ rune) { io.WriteString(f, o.String()) }

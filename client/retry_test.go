@@ -23,7 +23,7 @@ func TestRetry(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrBusy)
 		require.EqualValues(t, 3, tries())
 
-		// The wait and the context bound it, too.
+		// The wait and the context also limit the retries.
 		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 		defer cancel()
 		for _, wait := range []time.Duration{0, 10 * time.Millisecond, time.Hour} {
@@ -35,7 +35,7 @@ func TestRetry(t *testing.T) {
 			require.LessOrEqual(t, time.Since(began), min(wait, 50*time.Millisecond))
 		}
 
-		// Do tries again until fn was called, and never after that.
+		// Do retries the acquire, but never fn.
 		calls := 0
 		time.AfterFunc(time.Second, func() { s.SetFull(false) })
 		_, err = client.Retry{}.Do(context.Background(), c, "key", minute, func(context.Context, *client.Grant) error {
@@ -67,8 +67,8 @@ func TestRetryWhenTheClientIsFull(t *testing.T) {
 	})
 }
 
-// The pauses are 20ms, 40ms and so on to a second, each up to a half shorter or longer.
-func TestPausesOfRetry(t *testing.T) {
+// The backoff doubles from 20ms up to 1s, with ±50% jitter.
+func TestRetryBackoff(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.SetFull(true)
 		for tries, mean := range map[int]time.Duration{2: 20 * time.Millisecond, 0: 4260 * time.Millisecond} {
@@ -82,7 +82,9 @@ func TestPausesOfRetry(t *testing.T) {
 				if sum == 0 {
 					shortest = took
 				}
-				sum, shortest, longest = sum+took, min(shortest, took), max(longest, took)
+				sum = sum + took
+				shortest = min(shortest, took)
+				longest = max(longest, took)
 			}
 			require.InEpsilon(t, mean, sum/times, 0.1)
 			require.GreaterOrEqual(t, shortest, mean/2)

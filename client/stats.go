@@ -2,41 +2,51 @@ package client
 
 import "ticketing/client/demux"
 
-// Stats is what a client does now, and has done so far.
+// Stats is a snapshot of a client's gauges and counters.
 type Stats struct {
-	Acquires    int // that wait for an answer
-	Releases    int // that wait for an answer
-	Held        int // grants that are remembered until they are released
-	Orphans     int // grants that came for no caller and are being released; almost always 0
-	Connections int // those that are being opened or closed included
+	Acquires    int // pending acquires
+	Releases    int // pending releases
+	Held        int // unreleased grants that the client tracks; see Options.MaxHeld
+	Orphans     int // grants without a caller that the client is releasing; almost always 0
+	Connections int // connections that are dialling, open or closing
 
-	// So far.
-	Dials         uint64
-	Granted       uint64 // acquires
-	TimedOut      uint64 // acquires whose wait ran out while another held the lock
-	Busy          uint64 // acquires
+	// The remaining fields are totals since New.
+	Dials         uint64 // connection attempts
+	Granted       uint64 // acquires that were granted
+	TimedOut      uint64 // acquires whose wait expired while the lock was held
+	Busy          uint64 // acquires that the service rejected as busy
 	Released      uint64 // releases that freed a lock
-	NotFound      uint64 // releases of a lock that was free
-	NotSent       uint64 // acquires and releases
-	Indeterminate uint64 // acquires and releases
+	NotFound      uint64 // releases of a grant that had already ended
+	NotSent       uint64 // requests that failed before any byte was sent
+	Indeterminate uint64 // requests that may have been sent and got no reply
 }
 
-// Stats returns a snapshot. After Close it returns the last state.
+// Stats returns a consistent snapshot. After Close it returns the final values.
 func (c *Client) Stats() Stats {
 	snapshot := make(chan Stats, 1)
-	if c.shell.post(event{kind: statsWanted, stats: snapshot}) {
+	if c.loop.post(event{kind: statsRequested, stats: snapshot}) {
 		return <-snapshot
 	}
-	<-c.shell.ended
-	return c.shell.snapshot()
+	<-c.loop.done
+	return c.loop.snapshot()
 }
 
-func (s *shell) snapshot() Stats {
-	now, done := s.core.Sizes(), &s.outcomes
+func (l *loop) snapshot() Stats {
+	sizes := l.core.Sizes()
+	total := &l.outcomes
 	return Stats{
-		Acquires: now.Acquires, Releases: now.Releases, Held: now.Held, Orphans: now.Lane, Connections: len(s.conns),
-		Dials: s.dials, Granted: done[demux.Granted], TimedOut: done[demux.TimedOut], Busy: done[demux.Busy],
-		Released: done[demux.Released], NotFound: done[demux.NotFound],
-		NotSent: done[demux.NotSent], Indeterminate: done[demux.Indeterminate],
+		Acquires:      sizes.Acquires,
+		Releases:      sizes.Releases,
+		Held:          sizes.Held,
+		Orphans:       sizes.Lane,
+		Connections:   len(l.conns),
+		Dials:         l.dials,
+		Granted:       total[demux.Granted],
+		TimedOut:      total[demux.TimedOut],
+		Busy:          total[demux.Busy],
+		Released:      total[demux.Released],
+		NotFound:      total[demux.NotFound],
+		NotSent:       total[demux.NotSent],
+		Indeterminate: total[demux.Indeterminate],
 	}
 }

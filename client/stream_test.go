@@ -18,14 +18,14 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// leader is for tests in which the client must not ask another node first.
-func leader(o *client.Options) { o.Addrs = o.Addrs[:1] }
+// leaderOnly restricts the client to node 0, so that it is never redirected.
+func leaderOnly(o *client.Options) { o.Addrs = o.Addrs[:1] }
 
-// A write sends everything, and reports a failure after too few, too many or no bytes. The client must not send the
-// acquire again, nor say that it was not sent (rule write-doubt).
+// A write sends everything but fails with a wrong byte count. The client must neither resend the acquire nor report it
+// as not sent (rule write-doubt).
 func TestWrongByteCounts(t *testing.T) {
 	for _, reported := range []int{-1, 0, 1, 30, 1 << 20} {
-		inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			s.Network.HoldReplies(true)
 			time.AfterFunc(time.Second, func() { s.Network.HoldReplies(false) })
 			s.Network.FailWrite(1<<20, reported)
@@ -36,7 +36,7 @@ func TestWrongByteCounts(t *testing.T) {
 	}
 }
 
-// wrongWriter is a kernel stream whose writes return what no io.Writer may.
+// wrongWriter claims to be a kernel stream, but violates the contract of io.Writer.
 type wrongWriter struct {
 	net.Conn
 	n   int
@@ -50,7 +50,7 @@ func (w wrongWriter) Write(b []byte) (int, error) {
 	return w.n, w.err
 }
 
-// Not even the byte count of a kernel stream is trusted if it is impossible, or if an error is missing.
+// Even on a kernel stream, an out-of-range byte count or a short write without an error counts as a failed write.
 func TestImpossibleByteCounts(t *testing.T) {
 	for _, w := range []wrongWriter{{n: -1}, {n: -1, err: io.ErrShortWrite}, {n: 1 << 20}, {n: 30}} {
 		wrong := func(o *client.Options) {
@@ -68,10 +68,10 @@ func TestImpossibleByteCounts(t *testing.T) {
 	}
 }
 
-// plain hides what a connection is.
+// plain hides the concrete type of a connection.
 type plain struct{ net.Conn }
 
-// The byte counts of kernel streams are trusted, and those of no other transport.
+// Only the byte counts of kernel streams are trusted.
 func TestKernelStreams(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -98,22 +98,22 @@ func TestKernelStreams(t *testing.T) {
 	require.False(t, client.IsKernelStream(tested))
 }
 
-// Answers that wait to be read when a write fails still count (rule drain).
-func TestAnswersBeforeAFailedWrite(t *testing.T) {
-	inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+// Replies that are already buffered when a write fails are still delivered (rule drain).
+func TestDrainAfterFailedWrite(t *testing.T) {
+	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "first"), client.Released)
 		s.Network.HoldReplies(true)
 		var callers sync.WaitGroup
 		callers.Go(func() { release(t, acquire(t, c, "key"), client.Released) })
 		synctest.Wait()
 		s.Network.FailWrite(0, 0)
-		callers.Go(func() { release(t, acquire(t, c, "other"), client.Released) }) // of which no byte leaves
+		callers.Go(func() { release(t, acquire(t, c, "other"), client.Released) }) // its first write sends nothing
 		time.Sleep(200 * time.Millisecond)
 		s.Network.HoldReplies(false)
 		callers.Wait()
 		require.EqualValues(t, 2, c.Stats().Dials)
 
-		// The client does not wait for long.
+		// Draining is limited in time.
 		s.Network.HoldReplies(true)
 		s.Network.FailWrite(0, 0)
 		began := time.Now()
@@ -126,7 +126,7 @@ func TestAnswersBeforeAFailedWrite(t *testing.T) {
 	})
 }
 
-// A client works over a transport that has no deadlines. Its own timers end what takes too long.
+// The client needs no deadline support from its transport.
 func TestNoDeadlines(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.Network.SetFaults(clienttest.Faults{NoDeadlines: true})
@@ -135,7 +135,7 @@ func TestNoDeadlines(t *testing.T) {
 	})
 }
 
-// A node that asks for new keys makes the client write by itself, here a minute after its last request.
+// A TLS key update makes the client's TLS layer write long after the last request. No stale deadline may break that.
 func TestKeyUpdates(t *testing.T) {
 	web := httptest.NewTLSServer(nil) // for its certificate
 	web.Close()
@@ -149,7 +149,8 @@ func TestKeyUpdates(t *testing.T) {
 		})
 		defer s.Close()
 		o := s.ClientOptions()
-		o.Dial, o.TLS = network.Dial, &tls.Config{RootCAs: trusted}
+		o.Dial = network.Dial
+		o.TLS = &tls.Config{RootCAs: trusted}
 		c := start(t, o)
 		for range 3 {
 			g := acquire(t, c, "key")
@@ -162,7 +163,7 @@ func TestKeyUpdates(t *testing.T) {
 	})
 }
 
-// Close of a connection takes three seconds, and no caller waits for it.
+// Callers are not delayed by a transport that takes three seconds to close.
 func TestSlowClose(t *testing.T) {
 	for name, end := range map[string]func(t *testing.T, s *clienttest.Server, c *client.Client){
 		"by the network": func(_ *testing.T, s *clienttest.Server, _ *client.Client) { s.Network.Reset() },
@@ -174,7 +175,7 @@ func TestSlowClose(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				s.Network.SetFaults(clienttest.Faults{CloseDelay: 3 * time.Second})
 				acquire(t, c, "held")
 				for range 20 {
@@ -189,9 +190,9 @@ func TestSlowClose(t *testing.T) {
 	}
 }
 
-// A transport that ignores Close ties up neither callers nor, beyond a bound, connections.
-func TestCloseThatEndsNothing(t *testing.T) {
-	inBubble(t, leader, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+// A transport whose Close hangs blocks no caller and leaks only a bounded number of connections.
+func TestHangingClose(t *testing.T) {
+	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.Network.SetFaults(clienttest.Faults{CloseDelay: time.Hour})
 		for range 200 {
 			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
@@ -205,8 +206,8 @@ func TestCloseThatEndsNothing(t *testing.T) {
 	})
 }
 
-// A step of the wall clock changes no deadline, not even one without a monotonic reading (rule deadline). In a bubble
-// no time has such a reading, so this test runs outside.
+// A wall-clock jump does not move a deadline, even one without a monotonic reading (rule deadline). This test cannot
+// use synctest, whose times have no monotonic readings.
 func TestWallClockSteps(t *testing.T) {
 	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Credential: "credential"})
 	for _, by := range []time.Duration{0, 9 * time.Hour, -9 * time.Hour, -9 * time.Hour} {

@@ -2,10 +2,12 @@ package client
 
 import "context"
 
-// Trace is a hook for traces and metrics. The client calls it when an acquire or a release begins, with the context of
-// the caller, and calls what it returned when the request ends. op is "acquire" or "release". The outcome is one of few
-// words: granted, held, busy, not-sent or indeterminate; released, lost, gone, not-sent or indeterminate. err is what
-// the caller gets. With OpenTelemetry:
+// Trace is a hook for tracing and metrics. The client calls it with the caller's context when a request starts, and
+// calls the returned function, if not nil, when the request ends.
+//
+// op is "acquire" or "release". The outcome is "granted", "held" or "busy" for an acquire; "released", "lost" or "gone"
+// for a release; or "not-sent" or "indeterminate" for either. err is the error returned to the caller. For example,
+// with OpenTelemetry:
 //
 //	options.Trace = func(ctx context.Context, op, key string) func(outcome string, err error) {
 //		began := time.Now()
@@ -21,11 +23,12 @@ import "context"
 //		}
 //	}
 //
-// Here tracer is a trace.Tracer, and duration a metric.Float64Histogram. Client.Stats has what gauges need.
+// Here tracer is a trace.Tracer and duration is a metric.Float64Histogram. For gauges, use [Client.Stats].
 type Trace func(ctx context.Context, op, key string) func(outcome string, err error)
 
-// begin calls the hook, if there is one. What it returns is not nil.
-func (c *Client) begin(ctx context.Context, op, key string) func(outcome string, err error) {
+// startTrace calls the Trace hook, if any, and returns the function to call when the request ends. It never returns
+// nil.
+func (c *Client) startTrace(ctx context.Context, op, key string) func(outcome string, err error) {
 	if c.trace != nil {
 		if done := c.trace(ctx, op, key); done != nil {
 			return done

@@ -24,17 +24,17 @@ import (
 	"ticketing/client/wire"
 )
 
-// within returns what an acquire asks for that waits so long.
+// within returns options with the given wait and a lease of one second.
 func within(wait time.Duration) client.AcquireOptions {
 	return client.AcquireOptions{Wait: wait, Lease: time.Second}
 }
 
-// A request of which no byte was accepted moves to the next connection. One byte makes it Indeterminate.
+// After a failed write, a completely unsent request moves to the next connection. A single sent byte makes it
+// Indeterminate.
 func TestFailedWrites(t *testing.T) {
 	hello := len(wire.AppendHello(nil, "credential"))
 	for accepted, sent := range map[int]bool{0: false, hello - 1: false, hello: false, hello + 1: true} {
-		one := func(o *client.Options) { o.Addrs = o.Addrs[:1] } // the leader
-		inBubble(t, one, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			s.Network.FailWrite(accepted, accepted)
 			_, ok, err := c.Acquire(context.Background(), "key", minute)
 			require.Equal(t, sent, errors.Is(err, client.ErrIndeterminate), "%d bytes: %v", accepted, err)
@@ -48,7 +48,7 @@ func TestMissingReplies(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		s.Network.HoldReplies(true)
-		// A context that ends during a release ends the waiting, and neither the release nor the connection.
+		// When the context expires, Release stops waiting, but the request and the connection survive.
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		_, err := g.Release(ctx)
@@ -58,7 +58,7 @@ func TestMissingReplies(t *testing.T) {
 		synctest.Wait()
 		require.Zero(t, c.Stats().Releases)
 		require.Equal(t, 1, c.Stats().Connections)
-		release(t, g, client.Released) // the answer that the first call did not wait for
+		release(t, g, client.Released) // the reply that the first call did not wait for
 
 		s.Network.HoldReplies(true)
 		began := time.Now()
@@ -69,11 +69,12 @@ func TestMissingReplies(t *testing.T) {
 	})
 }
 
-// An acquire that is not sent because no connection comes to be says why, in one line.
+// When dialling fails, the error explains why in a single line.
 func TestFailedDials(t *testing.T) {
 	refused := errors.New("refused")
-	long, most := errors.New("a\nb"+strings.Repeat("x", 1<<20)), errors.New(strings.Repeat("x", 200))
-	for says, dial := range map[string]func(context.Context) (net.Conn, error){
+	long := errors.New("a\nb" + strings.Repeat("x", 1<<20))
+	atLimit := errors.New(strings.Repeat("x", 200))
+	for want, dial := range map[string]func(context.Context) (net.Conn, error){
 		": refused":                         func(context.Context) (net.Conn, error) { return nil, refused },
 		"neither a connection nor an error": func(context.Context) (net.Conn, error) { return nil, nil },
 		"it takes too long": func(ctx context.Context) (net.Conn, error) {
@@ -81,17 +82,18 @@ func TestFailedDials(t *testing.T) {
 			return nil, ctx.Err()
 		},
 		": a\uFFFDb" + strings.Repeat("x", 197) + "...": func(context.Context) (net.Conn, error) { return nil, long },
-		": " + strings.Repeat("x", 200):                 func(context.Context) (net.Conn, error) { return nil, most },
+		": " + strings.Repeat("x", 200):                 func(context.Context) (net.Conn, error) { return nil, atLimit },
 	} {
 		for _, config := range []*tls.Config{nil, {}} {
 			failing := func(o *client.Options) {
-				o.DialTimeout, o.TLS = time.Second, config
+				o.DialTimeout = time.Second
+				o.TLS = config
 				o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx) }
 			}
 			inBubble(t, failing, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 				_, _, err := c.Acquire(context.Background(), "key", within(5*time.Second))
 				require.ErrorIs(t, err, client.ErrNotSent)
-				require.True(t, strings.HasSuffix(err.Error(), says), err)
+				require.True(t, strings.HasSuffix(err.Error(), want), err)
 				require.NotErrorIs(t, err, refused, "the error is in the text, and not wrapped")
 				require.NotErrorIs(t, err, context.Canceled)
 			})
@@ -99,7 +101,8 @@ func TestFailedDials(t *testing.T) {
 	}
 }
 
-// A connection that opens after its dial was given up gets no byte. Close waits for it, or until its context ends.
+// Nothing is written to a connection that opens after its dial timed out. Close waits for that dial, unless its context
+// is done first.
 func TestLateDial(t *testing.T) {
 	var written atomic.Int64
 	var reading sync.WaitGroup
@@ -128,11 +131,11 @@ func TestLateDial(t *testing.T) {
 	})
 }
 
-// A connection that is lost while nothing waits for it is no reason of a later error.
+// The loss of an idle connection is not blamed for a later error.
 func TestLossOfAnIdleConnection(t *testing.T) {
 	silent := false
 	change := func(o *client.Options) {
-		leader(o)
+		leaderOnly(o)
 		dial := o.Dial
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if silent {
@@ -151,7 +154,7 @@ func TestLossOfAnIdleConnection(t *testing.T) {
 	})
 }
 
-// slowWriter writes only after a while, if slow is set.
+// slowWriter delays each write while slow is set.
 type slowWriter struct {
 	net.Conn
 	slow *atomic.Bool
@@ -164,11 +167,11 @@ func (w slowWriter) Write(b []byte) (int, error) {
 	return w.Conn.Write(b)
 }
 
-// A connection ends while a write is under way. The error says why, although the client has a new connection by then.
-func TestErrorsOfSlowWrites(t *testing.T) {
+// If a connection ends with a write in flight, the error describes that connection and not its successor.
+func TestErrorsWithWriteInFlight(t *testing.T) {
 	var slow atomic.Bool
 	change := func(o *client.Options) {
-		leader(o)
+		leaderOnly(o)
 		dial := o.Dial
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, addr)
@@ -183,20 +186,22 @@ func TestErrorsOfSlowWrites(t *testing.T) {
 			go c.Acquire(ctx, "held", minute)
 			synctest.Wait()
 			slow.Store(true)
-			end, says := cancel, "another request was cancelled, which closed the connection to node-0:1"
+			end := cancel
+			want := "another request was cancelled, which closed the connection to node-0:1"
 			if closed {
-				end, says = s.Close, "the connection to node-0:1 failed: the node closed it"
+				end = s.Close
+				want = "the connection to node-0:1 failed: the node closed it"
 			}
 			time.AfterFunc(time.Millisecond, func() {
 				slow.Store(false)
 				go try(c, time.Minute)
 				end()
 			})
-			require.EqualError(t, try(c, time.Minute), indeterminate+says)
+			require.EqualError(t, try(c, time.Minute), indeterminate+want)
 		})
 	}
 
-	// A cancel waits for the answer of the write.
+	// A cancellation takes effect once the write returns.
 	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		acquire(t, c, "ledger")
 		slow.Store(true)
@@ -207,10 +212,10 @@ func TestErrorsOfSlowWrites(t *testing.T) {
 	})
 }
 
-// A connection ends just before it gets a request. So no byte of that has left, and it moves to the next connection.
-func TestEndBeforeAWrite(t *testing.T) {
+// If a connection ends just before a write, the request is still unsent and moves to the next connection.
+func TestResetBeforeWrite(t *testing.T) {
 	change := func(o *client.Options) {
-		leader(o)
+		leaderOnly(o)
 		clienttest.Hooks{Pause: func() { time.Sleep(time.Millisecond) }}.Set(o)
 	}
 	inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
@@ -241,7 +246,7 @@ func TestSingleBytes(t *testing.T) {
 	})
 }
 
-// repeated sends the same bytes for as long as the client takes them. Without a pause no time would pass in a bubble.
+// repeated returns a node that sends line until the client disconnects. It sleeps so that the fake clock advances.
 func repeated(line string) func(net.Conn) {
 	return func(conn net.Conn) {
 		conn.Read(make([]byte, 4096))
@@ -251,7 +256,7 @@ func repeated(line string) func(net.Conn) {
 	}
 }
 
-// badNodes are nodes that do not keep to the protocol.
+// badNodes violate the protocol in various ways.
 var badNodes = map[string]func(net.Conn){
 	"silent":           func(conn net.Conn) { io.Copy(io.Discard, conn) },
 	"closes":           func(net.Conn) {},
@@ -265,8 +270,8 @@ var badNodes = map[string]func(net.Conn){
 	"grants to others": repeated("A key somebody-1 7 1000\n"),
 }
 
-// Whatever a node does, every acquire ends in time with a true outcome, and Close leaves nothing. No error and no log
-// has the credential.
+// Whatever a node does, every acquire returns in time with exactly one outcome, Close leaks nothing, and the credential
+// appears in no error or log.
 func TestBadNodes(t *testing.T) {
 	for name, node := range badNodes {
 		t.Run(name, func(t *testing.T) {
@@ -322,9 +327,9 @@ func TestTLS(t *testing.T) {
 	trusted.AddCert(web.Certificate())
 	const addr = "127.0.0.1:1"
 	for _, c := range []struct {
-		addrs  string // all are this node, by names that its certificate may have
+		addrs  string // space-separated aliases of the one node, not all covered by its certificate
 		config *tls.Config
-		says   string
+		want   string
 	}{
 		{addr, &tls.Config{RootCAs: trusted}, ""},
 		{"127.0.0.1", &tls.Config{RootCAs: trusted}, ""},
@@ -351,11 +356,11 @@ func TestTLS(t *testing.T) {
 				TLS:  c.config})
 			require.NoError(t, err)
 			_, _, err = cl.Acquire(context.Background(), "key", within(time.Second))
-			require.ErrorContains(t, err, c.says)
+			require.ErrorContains(t, err, c.want)
 			require.NoError(t, cl.Close(context.Background()))
 			require.NoError(t, listener.Close())
 			reading.Wait()
-			trusts := c.config != nil && c.says == ""
+			trusts := c.config != nil && c.want == ""
 			require.Equal(t, trusts, strings.HasPrefix(received.String(), "H 1 credential\nA key "), received.String())
 		})
 	}

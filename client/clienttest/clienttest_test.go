@@ -19,27 +19,27 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// line is a connection on which a test speaks the protocol by hand.
-type line struct {
+// A rawClient lets a test speak the wire protocol directly.
+type rawClient struct {
 	t *testing.T
 	net.Conn
 	in *bufio.Reader
 }
 
-func dial(t *testing.T, s *clienttest.Server, node int) *line {
+func dial(t *testing.T, s *clienttest.Server, node int) *rawClient {
 	conn, err := s.Network.Dial(context.Background(), s.Addrs[node])
 	require.NoError(t, err)
-	l := &line{t, conn, bufio.NewReader(conn)}
+	l := &rawClient{t: t, Conn: conn, in: bufio.NewReader(conn)}
 	l.send("H 1 credential")
 	return l
 }
 
-func (l *line) send(lines ...string) {
+func (l *rawClient) send(lines ...string) {
 	_, err := io.WriteString(l, strings.Join(lines, "\n")+"\n")
 	require.NoError(l.t, err)
 }
 
-func (l *line) receive(lines ...string) {
+func (l *rawClient) receive(lines ...string) {
 	l.t.Helper()
 	for _, want := range lines {
 		got, err := l.in.ReadString('\n')
@@ -48,13 +48,13 @@ func (l *line) receive(lines ...string) {
 	}
 }
 
-func (l *line) isClosed() {
+func (l *rawClient) wantClosed() {
 	l.t.Helper()
 	_, err := l.in.ReadString('\n')
 	require.ErrorIs(l.t, err, io.EOF)
 }
 
-// inBubble runs a test with a service, on a clock of its own. It fails if a goroutine is left.
+// inBubble runs test against a server in a synctest bubble, which provides a fake clock and detects leaked goroutines.
 func inBubble(t *testing.T, o clienttest.Options, test func(t *testing.T, s *clienttest.Server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -64,9 +64,10 @@ func inBubble(t *testing.T, o clienttest.Options, test func(t *testing.T, s *cli
 	})
 }
 
-func TestLeasesAndWaitsEndInTime(t *testing.T) {
+func TestExpiry(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
-		l, began := dial(t, s, 0), time.Now()
+		l := dial(t, s, 0)
+		began := time.Now()
 		l.send("A k o1 0 50", "A k o2 20 100", "A k o3 5000 10", "A k o4 5000 1000", "A j o5 0 99999999")
 		l.receive("A k o1 1 50", "A j o5 2 60000")
 		l.receive("T k o2")
@@ -86,21 +87,22 @@ func TestLeasesAndWaitsEndInTime(t *testing.T) {
 
 func TestLeaders(t *testing.T) {
 	inBubble(t, clienttest.Options{Nodes: 2}, func(t *testing.T, s *clienttest.Server) {
-		first, second := dial(t, s, 0), dial(t, s, 1)
+		first := dial(t, s, 0)
+		second := dial(t, s, 1)
 		first.send("A k o1 0 1000", "A k o2 5000 1000")
 		first.receive("A k o1 1 1000")
 		second.send("R k 1")
 		second.receive("M node-0:1")
-		second.isClosed()
+		second.wantClosed()
 		s.SetLeader(1)
 		first.receive("M node-1:1")
-		first.isClosed()
+		first.wantClosed()
 		second = dial(t, s, 1)
 		second.send("R k 1", "A k o3 0 1000")
 		second.receive("R k 1", "A k o3 2 1000")
 		s.SetLeader(-1)
 		second.receive("E no_leader")
-		second.isClosed()
+		second.wantClosed()
 		require.Equal(t, clienttest.Status{Leader: -1, Leaders: 2, Locks: 1, Granted: 2, Released: 1}, s.Status())
 	})
 }
@@ -117,7 +119,7 @@ func TestFull(t *testing.T) {
 	})
 }
 
-// A client that shows no credential in time is sent away. So many silent clients cannot lock the others out for long.
+// Connections that do not authenticate time out, so they cannot use up the connection limit for long.
 func TestSilentClients(t *testing.T) {
 	refused := map[string]int{}
 	o := clienttest.Options{Refused: func(_ net.Addr, why string) { refused[why]++ }}
@@ -139,14 +141,14 @@ func TestSilentClients(t *testing.T) {
 		wrong := connect()
 		_, err = io.WriteString(wrong, "H 1 wrong\n")
 		require.NoError(t, err)
-		answer, err := io.ReadAll(wrong)
+		reply, err := io.ReadAll(wrong)
 		require.NoError(t, err)
-		require.Equal(t, "E auth_failed\n", string(answer))
+		require.Equal(t, "E auth_failed\n", string(reply))
 		dial(t, s, 0).send("A j o2 0 1000")
 		served.send("R k 1")
 		served.receive("R k 1")
 	})
-	require.Equal(t, map[string]int{"too many connections": 1, "no credential in 10s": 1023, "a wrong credential": 1},
+	require.Equal(t, map[string]int{"too many connections": 1, "no credential in 10s": 1023, "wrong credential": 1},
 		refused)
 }
 
@@ -159,15 +161,16 @@ func TestViolations(t *testing.T) {
 	})
 	early := clienttest.Options{Violation: clienttest.EarlyExpiry, ViolationEvery: 2}
 	inBubble(t, early, func(t *testing.T, s *clienttest.Server) {
-		l, began := dial(t, s, 0), time.Now()
+		l := dial(t, s, 0)
+		began := time.Now()
 		l.send("A k o1 0 1000", "A k o2 5000 1000", "A k o3 5000 1000")
 		l.receive("A k o1 1 1000", "A k o2 2 1000", "A k o3 3 1000")
 		require.Equal(t, 1100*time.Millisecond, time.Since(began))
 	})
 }
 
-// A service that is asked for ever new keys and owners keeps none of them.
-func TestNamesAreUsedAgain(t *testing.T) {
+// The server recycles the table entries of keys and owners without confusing them.
+func TestNamesAreRecycled(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		for i := range 100 {
@@ -175,7 +178,8 @@ func TestNamesAreUsedAgain(t *testing.T) {
 			l.receive(fmt.Sprintf("A held-%d o %d 60000", i, i+1))
 		}
 		for i := range 1000 {
-			key, token := fmt.Sprint("key-", i), 101+2*i
+			key := fmt.Sprint("key-", i)
+			token := 101 + 2*i
 			l.send("A "+key+" o1 0 60000", "A "+key+" o2 9 60000", fmt.Sprintf("R %s %d", key, token))
 			l.receive(fmt.Sprintf("A %s o1 %d 60000", key, token), fmt.Sprintf("R %s %d", key, token))
 			l.receive(fmt.Sprintf("A %s o2 %d 60000", key, token+1))
@@ -186,7 +190,7 @@ func TestNamesAreUsedAgain(t *testing.T) {
 	})
 }
 
-func TestChosenFaults(t *testing.T) {
+func TestScriptedFaults(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		s.Network.HoldReplies(true)
@@ -200,7 +204,7 @@ func TestChosenFaults(t *testing.T) {
 		n, err := l.Write([]byte("R k 1\n"))
 		require.Equal(t, 2, n)
 		require.ErrorIs(t, err, syscall.EPIPE)
-		l.send("k 1") // the stream goes on where the write ended
+		l.send("k 1") // completes the frame that the failed write began
 		l.receive("N k 1")
 
 		s.Network.Reset()
@@ -211,14 +215,14 @@ func TestChosenFaults(t *testing.T) {
 	})
 }
 
-// Each random fault does what it says to a node that sends back what it gets.
+// Each random fault has its documented effect on a connection to an echo server.
 func TestRandomFaults(t *testing.T) {
 	const text = "0123456789012345678901234567890123456789"
 	for _, c := range []struct {
 		faults  clienttest.Faults
 		writes  error
 		written int
-		reads   string // in the first read; "" if it fails
+		reads   string // result of the first read; "" if it fails
 		takes   time.Duration
 	}{
 		{clienttest.Faults{}, nil, len(text), text, 0},

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// nodeConn is a node's end of a connection. One goroutine executes requests, another writes replies.
+// A nodeConn is the server side of a connection. One goroutine executes requests, and another writes replies.
 type nodeConn struct {
-	net   net.Conn
-	hello *time.Timer // sends the client away; stopped when it has shown its credential
-	// The mutex of the Service guards the rest.
-	out     []byte     // replies that are to be written
-	ended   bool       // no more will follow
-	changed *sync.Cond // out or ended has
+	net        net.Conn
+	helloTimer *time.Timer // closes the connection unless the client authenticates in time
+
+	// Server.mu guards the remaining fields.
+	out     []byte     // replies waiting to be written
+	ended   bool       // the session is over, so out will not grow
+	changed *sync.Cond // signalled when out or ended changes
 }
 
 const (
-	outMax     = 4 << 20          // bytes that wait for a client that does not read; then the node closes
-	writeStall = 5 * time.Second  // for one write
-	helloMax   = 10 * time.Second // from the connect to the credential, with the handshake of TLS
+	outMax       = 4 << 20          // bytes of unsent replies at which the node drops a client
+	writeTimeout = 5 * time.Second  // time limit for one write
+	helloTimeout = 10 * time.Second // time limit for the TLS handshake and authentication
 )
 
 func (s *Server) accept(node int16, l net.Listener) {
@@ -33,63 +34,68 @@ func (s *Server) accept(node int16, l net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			time.Sleep(10 * time.Millisecond) // as a rule, too many files are open
+			time.Sleep(10 * time.Millisecond) // probably out of file descriptors
 		}
 	}
 }
 
-// open starts a session at a free place.
+// open starts a session in a free slot, or closes conn if there is none.
 func (s *Server) open(node int16, conn net.Conn) {
 	s.lock()
 	defer s.unlock()
+
 	for i := range s.conns {
 		if s.conns[i] != nil || s.closed {
 			continue
 		}
-		c, place := &nodeConn{net: conn, changed: sync.NewCond(&s.mu)}, int32(i)
-		c.hello = time.AfterFunc(helloMax, func() {
+
+		c := &nodeConn{net: conn, changed: sync.NewCond(&s.mu)}
+		slot := int32(i)
+		c.helloTimer = time.AfterFunc(helloTimeout, func() {
 			s.lock()
-			s.refused(conn, fmt.Sprint("no credential in ", helloMax))
+			s.refused(conn, fmt.Sprint("no credential in ", helloTimeout))
 			s.unlock()
 			conn.Close()
 		})
 		s.conns[i] = c
-		s.state.Begin(place, node)
-		s.state.Open(place)
-		s.running.Go(func() { s.read(c, place) })
-		s.running.Go(func() { s.write(c, place) })
+
+		s.state.Begin(slot, node)
+		s.state.Open(slot)
+		s.running.Go(func() { s.read(c, slot) })
+		s.running.Go(func() { s.write(c, slot) })
 		return
 	}
+
 	s.refused(conn, "too many connections")
 	conn.Close()
 }
 
-// refused reports a client that is sent away. The mutex is locked.
+// refused reports a rejected client. s.mu must be held.
 func (s *Server) refused(conn net.Conn, why string) {
-	if s.o.Refused != nil {
-		s.o.Refused(conn.RemoteAddr(), why)
+	if s.opts.Refused != nil {
+		s.opts.Refused(conn.RemoteAddr(), why)
 	}
 }
 
-// read executes what arrives.
-func (s *Server) read(c *nodeConn, place int32) {
+// read executes incoming requests until the session ends.
+func (s *Server) read(c *nodeConn, slot int32) {
 	buf := make([]byte, 8<<10)
 	for ended := false; !ended; {
 		n, err := c.net.Read(buf)
 		s.lock()
 		if !c.ended {
-			s.state.Receive(place, buf[:n])
+			s.state.Receive(slot, buf[:n])
 		}
 		if err != nil && !c.ended {
-			s.state.Closed(place)
+			s.state.Closed(slot)
 		}
 		ended = c.ended
 		s.unlock()
 	}
 }
 
-// write writes replies until the session has ended, or the client takes none. Then the place is free.
-func (s *Server) write(c *nodeConn, place int32) {
+// write sends replies until the session ends or a write fails, and then frees the slot.
+func (s *Server) write(c *nodeConn, slot int32) {
 	var out []byte
 	var err error
 	for last := false; !last && err == nil; {
@@ -97,19 +103,22 @@ func (s *Server) write(c *nodeConn, place int32) {
 		for len(c.out) == 0 && !c.ended {
 			c.changed.Wait()
 		}
-		out, c.out, last = c.out, out[:0], c.ended
+		out, c.out = c.out, out[:0]
+		last = c.ended
 		s.mu.Unlock()
+
 		if len(out) > 0 {
-			c.net.SetWriteDeadline(time.Now().Add(writeStall))
+			c.net.SetWriteDeadline(time.Now().Add(writeTimeout))
 			_, err = c.net.Write(out)
-			c.net.SetWriteDeadline(time.Time{}) // TLS may write by itself later
+			c.net.SetWriteDeadline(time.Time{}) // a stale deadline would break TLS's own writes
 		}
 	}
-	c.net.Close() // the reader ends, too
+
+	c.net.Close() // also stops the reader
 	s.lock()
 	defer s.unlock()
 	if !c.ended {
-		s.state.Closed(place)
+		s.state.Closed(slot)
 	}
-	s.conns[place] = nil
+	s.conns[slot] = nil
 }

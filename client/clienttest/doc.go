@@ -1,16 +1,16 @@
-// Package clienttest provides a Ticketing service for tests, and a network with faults between it and its clients. It
-// is to package client what net/http/httptest is to net/http:
+// Package clienttest provides a Ticketing server for tests, and a network that injects faults between the server and
+// its clients. It is to package client what net/http/httptest is to net/http:
 //
-//	service := clienttest.New(clienttest.Options{Nodes: 3})
-//	defer service.Close()
-//	c, err := client.New(service.ClientOptions())
+//	srv := clienttest.New(clienttest.Options{Nodes: 3})
+//	defer srv.Close()
+//	c, err := client.New(srv.ClientOptions())
 //
-// The service runs the nodes of package sim/server, as simulated worlds do, and keeps all state in memory. Its
-// connections are pipes in memory, or TCP on loopback. With pipes a test can run in a bubble of testing/synctest: then
-// it does not depend on how busy the machine is.
+// The server runs the same state machine as the simulator, package sim/server, and keeps all state in memory.
+// Connections are in-memory pipes by default, or TCP on loopback. With pipes, a test can run in a testing/synctest
+// bubble, which makes it independent of machine load.
 //
-// While a test runs, it can change the leader or leave the service without one (SetLeader), and make the service answer
-// Busy (SetFull). Service.Network resets connections, holds replies back, makes writes fail, and injects random faults.
+// A test can change or remove the leader with [Server.SetLeader], and simulate overload with [Server.SetFull]. The
+// server's [Network] can reset connections, hold back replies, fail writes, and inject random faults.
 //
-// A test that plays a node by hand needs no Service: it accepts connections from Network.Listen.
+// To script a node by hand, skip the Server and accept connections from [Network.Listen].
 package clienttest

@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/server"
 )
 
-// driver is the Service as the Driver of its nodes. Its methods run while the mutex is locked.
+// driver implements server.Driver without adding its methods to the API of Server. They are called with mu held.
 type driver Server
 
 func (d *driver) Resolve(_ int32, r *wire.Request) (key int32, owner server.Owner) {
@@ -49,17 +49,18 @@ func (d *driver) LeaseTime(token uint64, lease clock.Time) clock.Time {
 }
 
 func (d *driver) violates(v Violation, token uint64) bool {
-	return d.o.Violation == v && token%d.o.ViolationEvery == 0
+	return d.opts.Violation == v && token%d.opts.ViolationEvery == 0
 }
 
 func (d *driver) Observe(e *server.Event) {
-	if d.o.Observe != nil {
+	if d.opts.Observe != nil {
 		key := ""
 		if int(e.Key) < len(d.names.keys) {
 			key = d.names.keys[e.Key]
 		}
-		d.o.Observe(e, key, string(d.AppendOwner(nil, e.Owner)))
+		d.opts.Observe(e, key, string(d.AppendOwner(nil, e.Owner)))
 	}
+
 	switch e.Kind {
 	case server.EventProposed:
 		d.state.CommitNext(d.now, e.Node)
@@ -80,11 +81,11 @@ func (d *driver) Observe(e *server.Event) {
 	case server.EventNotFound:
 		d.status.NotFound++
 	case server.EventHello:
-		d.conns[e.Conn].hello.Stop()
+		d.conns[e.Conn].helloTimer.Stop()
 	case server.EventRefused:
-		(*Server)(d).refused(d.conns[e.Conn].net, "a wrong credential")
+		(*Server)(d).refused(d.conns[e.Conn].net, "wrong credential")
 	case server.EventClosed:
-		d.conns[e.Conn].hello.Stop()
+		d.conns[e.Conn].helloTimer.Stop()
 		d.conns[e.Conn].ended = true
 		d.conns[e.Conn].changed.Signal()
 	}
@@ -92,7 +93,7 @@ func (d *driver) Observe(e *server.Event) {
 
 func (d *driver) Reply(c int32, frame []byte) { d.Write(c, frame) }
 
-// Write closes a connection whose client does not read.
+// Write queues a frame. It closes the connection if the client has fallen too far behind.
 func (d *driver) Write(c int32, frame []byte) {
 	conn := d.conns[c]
 	conn.out = append(conn.out, frame...)
@@ -102,24 +103,25 @@ func (d *driver) Write(c int32, frame []byte) {
 	}
 }
 
-// Close does nothing: EventClosed follows.
+// Close does nothing, because Observe handles the EventClosed that follows.
 func (d *driver) Close(int32) {}
 
-// names are the names of keys and owners by their numbers.
+// names maps between the keys and owners on the wire and the numbers that the state machine uses.
 type names struct {
-	keys    []string          // by the number of their lock
-	numbers map[string]int32  // of keys
+	keys    []string          // key of each lock, by index
+	numbers map[string]int32  // inverse of keys
 	queued  map[uint64]string // owners of queued acquires
-	key     int32             // of the last request
-	owner   []byte            // of the last acquire
-	owners  uint64            // number of the last acquire
+	key     int32             // lock index of the latest request
+	owner   []byte            // owner of the latest acquire
+	owners  uint64            // number of acquires so far, which also identifies the latest
 }
 
-// number returns the number of a key: its own, or that of a lock which is free.
+// number returns the lock index for key. A new key takes over an idle lock if there is one, which bounds memory.
 func (n *names) number(key []byte, locks []server.Lock) int32 {
 	if i, ok := n.numbers[string(key)]; ok {
 		return i
 	}
+
 	i := slices.IndexFunc(locks, func(l server.Lock) bool { return !l.Held && l.Queued == 0 })
 	if i < 0 {
 		i = len(locks)
@@ -127,6 +129,7 @@ func (n *names) number(key []byte, locks []server.Lock) int32 {
 	if i == len(n.keys) {
 		n.keys = append(n.keys, "")
 	}
+
 	delete(n.numbers, n.keys[i])
 	n.keys[i] = string(key)
 	n.numbers[n.keys[i]] = int32(i)

@@ -10,18 +10,18 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// A program that tries again after ErrIndeterminate gets its lock although the leader changes.
+// A caller that retries after ErrIndeterminate gets its lock despite a leader change.
 func Example() {
-	service := clienttest.New(clienttest.Options{Nodes: 3})
-	defer service.Close()
+	srv := clienttest.New(clienttest.Options{Nodes: 3})
+	defer srv.Close()
 	ctx := context.Background()
-	c, err := client.New(service.ClientOptions())
+	c, err := client.New(srv.ClientOptions())
 	if err != nil {
 		panic(err)
 	}
 	defer c.Close(ctx)
 
-	service.SetLeader(1) // the client asks node 0 first, and is sent away
+	srv.SetLeader(1) // the client tries node 0 first and is redirected
 	for {
 		grant, ok, err := c.Acquire(ctx, "ledger", client.AcquireOptions{Wait: time.Minute, Lease: time.Minute})
 		if errors.Is(err, client.ErrIndeterminate) {
@@ -32,7 +32,7 @@ func Example() {
 		fmt.Println(grant.Release(ctx))
 		break
 	}
-	fmt.Println("locks that are still held:", service.Status().Locks)
+	fmt.Println("locks that are still held:", srv.Status().Locks)
 	// Output:
 	// indeterminate
 	// granted: true <nil>

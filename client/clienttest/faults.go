@@ -9,32 +9,33 @@ import (
 	"time"
 )
 
-// Faults are what happens at random to the connections of a Network. Each probability is in thousandths of the reads
-// and writes of clients.
+// Faults configures the random faults of a Network. The int fields are probabilities, in thousandths, that apply to
+// each read or write by a client. The zero value injects nothing.
 type Faults struct {
-	Seed       uint64
-	DelayMax   time.Duration // each read and write takes up to this much longer
-	Split      int           // a read returns only a part of what has arrived; the rest follows
+	Seed       uint64        // seeds the random choice of faults
+	DelayMax   time.Duration // maximum extra latency of a read or write
+	Split      int           // a read returns only part of the available data
 	Reset      int           // the connection is reset
-	ShortWrite int           // only a part is written, and the write fails
-	HalfOpen   int           // from now on this direction carries nothing
-	WrongCount int           // a write fails, and the number of bytes that it reports is wrong
+	ShortWrite int           // a write fails after sending part of its data
+	HalfOpen   int           // one direction silently drops all further data
+	WrongCount int           // a write fails and reports an arbitrary byte count
 
-	// These hold for every connection.
-	CloseDelay  time.Duration // Close takes so long, and a Read or Write that waits ends no earlier
+	// These faults are not random: they apply to every connection.
+	CloseDelay  time.Duration // how long Close takes, and hence how long a blocked Read or Write stays blocked
 	NoDeadlines bool          // setting a deadline fails
 }
 
+// The directions of a connection.
 const (
 	toNode = iota
 	toClient
 )
 
-// conn is a client's end of a connection. Each of its methods injects the faults that concern it.
+// A conn is the client side of a connection, with fault injection.
 type conn struct {
 	net.Conn
 	network   *Network
-	silent    [2]atomic.Bool // by direction: it carries nothing any more
+	silent    [2]atomic.Bool // whether each direction is dropping its data
 	miscounts atomic.Bool    // a write reported a wrong number of bytes
 	once      sync.Once
 	closed    chan struct{}
@@ -42,7 +43,7 @@ type conn struct {
 
 func (c *conn) Read(b []byte) (int, error) {
 	for {
-		n, err := c.Conn.Read(b[:c.network.part(len(b))])
+		n, err := c.Conn.Read(b[:c.network.readSize(len(b))])
 		switch f := c.network.draw(c, toClient, n); {
 		case f.reset:
 			return 0, c.reset()
@@ -50,7 +51,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case !c.silent[toClient].Load():
 			return n, err
-		case err != nil: // the client does not learn of it
+		case err != nil: // a half-open connection hides the error
 			<-c.closed
 			return 0, net.ErrClosed
 		}
@@ -70,6 +71,7 @@ func (c *conn) Write(b []byte) (n int, err error) {
 	case f.accepted > 0:
 		n, err = c.Conn.Write(b[:f.accepted])
 	}
+
 	if err == nil && f.fails {
 		c.miscounts.Store(f.reported != n)
 		return f.reported, syscall.EPIPE
@@ -80,9 +82,9 @@ func (c *conn) Write(b []byte) (n int, err error) {
 // KernelStream tells the client whether it can trust the number of bytes that a failed write reports.
 func (c *conn) KernelStream() bool { return !c.miscounts.Load() }
 
-// Close ends a Read or Write that is under way, too.
+// Close closes the connection after Faults.CloseDelay, and unblocks any Read or Write.
 func (c *conn) Close() error {
-	time.Sleep(c.network.now().CloseDelay)
+	time.Sleep(c.network.currentFaults().CloseDelay)
 	return c.drop()
 }
 
@@ -101,13 +103,13 @@ func (c *conn) SetReadDeadline(t time.Time) error  { return c.setDeadline(c.Conn
 func (c *conn) SetWriteDeadline(t time.Time) error { return c.setDeadline(c.Conn.SetWriteDeadline, t) }
 
 func (c *conn) setDeadline(set func(time.Time) error, t time.Time) error {
-	if c.network.now().NoDeadlines {
+	if c.network.currentFaults().NoDeadlines {
 		return os.ErrNoDeadline
 	}
 	return set(t)
 }
 
-// reset closes the connection. Bytes that are under way are lost.
+// reset aborts the connection, discarding any bytes in flight.
 func (c *conn) reset() error {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
@@ -116,7 +118,7 @@ func (c *conn) reset() error {
 	return syscall.ECONNRESET
 }
 
-// wait waits as long as the fault says. It reports false if the connection is closed before the reply passes.
+// wait applies the fault's delay and blocks while replies are held. It reports false if c closes while blocked.
 func (c *conn) wait(f *fault) bool {
 	time.Sleep(f.delay)
 	if f.held == nil {
@@ -130,20 +132,21 @@ func (c *conn) wait(f *fault) bool {
 	}
 }
 
-// fault is what happens to one read or write.
+// A fault describes what happens to one read or write.
 type fault struct {
 	delay    time.Duration
-	held     <-chan struct{} // a reply passes once it is closed; nil: at once
+	held     <-chan struct{} // if not nil, the read blocks until this is closed
 	reset    bool
-	accepted int  // bytes of a write that are sent
-	fails    bool // the write
-	reported int  // bytes, by a write that fails
+	accepted int  // number of bytes that the write really sends
+	fails    bool // the write returns an error
+	reported int  // byte count that the failed write returns
 }
 
 // draw decides what happens to a read or write of size bytes.
 func (n *Network) draw(c *conn, direction, size int) fault {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	f := fault{accepted: size}
 	if direction == toClient {
 		f.held = n.held
@@ -152,25 +155,29 @@ func (n *Network) draw(c *conn, direction, size int) fault {
 		next.accepted = min(next.accepted, size)
 		return *next
 	}
+
 	if n.faults.DelayMax > 0 {
 		f.delay = time.Duration(n.random.Int64N(int64(n.faults.DelayMax)))
 	}
 	if n.happens(n.faults.ShortWrite) {
 		f.accepted = n.random.IntN(size + 1)
-		f.fails, f.reported = f.accepted < size, f.accepted
+		f.fails = f.accepted < size
+		f.reported = f.accepted
 	}
 	f.reset = n.happens(n.faults.Reset)
 	if n.happens(n.faults.HalfOpen) {
 		c.silent[direction].Store(true)
 	}
 	if n.happens(n.faults.WrongCount) {
-		f.accepted, f.fails, f.reported = n.random.IntN(size+1), true, n.random.IntN(size+3)-1
+		f.accepted = n.random.IntN(size + 1)
+		f.fails = true
+		f.reported = n.random.IntN(size+3) - 1
 	}
 	return f
 }
 
-// part returns how many of size bytes are read at once.
-func (n *Network) part(size int) int {
+// readSize returns how many bytes to read into a buffer of the given size.
+func (n *Network) readSize(size int) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if size > 0 && n.happens(n.faults.Split) {

@@ -1,26 +1,19 @@
 package clienttest
 
 import (
-	"reflect"
-
 	"ticketing/client"
 	"ticketing/client/demux"
+	"ticketing/client/internal/testhook"
 )
 
-// Hooks see into a client. They are for tests of the client itself.
+// Hooks instrument a client's I/O loop, for tests of the client itself. Either field may be nil.
 type Hooks struct {
-	// Step gets every step of the core, and the options that the core was made with, but for the credential.
+	// Step is called after every step of the core. It also receives the core's options, without the credential.
+	// It must not retain in or effects.
 	Step func(core *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect)
-	// Pause is called where another goroutine may go first. It may sleep.
+	// Pause is called at each preemption point. It may sleep to let other goroutines run.
 	Pause func()
 }
 
-// Set gives the hooks to the client that is made with these options. The fields are not exported, so that no other code
-// uses them.
-func (h Hooks) Set(o *client.Options) {
-	options := reflect.ValueOf(o).Elem()
-	for name, hook := range map[string]any{"steps": h.Step, "pause": h.Pause} {
-		field := options.FieldByName(name)
-		reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(hook))
-	}
-}
+// Set installs the hooks in every client that is later created from o.
+func (h Hooks) Set(o *client.Options) { testhook.Set(o, testhook.Hooks(h)) }

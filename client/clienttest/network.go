@@ -10,21 +10,22 @@ import (
 	"syscall"
 )
 
-// Network carries the connections of clients, and injects faults into them. It is safe for concurrent use.
+// A Network carries client connections and injects faults into them. It is safe for concurrent use.
 type Network struct {
-	dial func(ctx context.Context, addr string) (net.Conn, error) // below the faults
+	dial func(ctx context.Context, addr string) (net.Conn, error) // opens the underlying connection
 
 	mu        sync.Mutex
-	listeners map[string]*listener // in memory
-	conns     map[*conn]struct{}   // that are open
-	held      chan struct{}        // closed when replies pass; nil: they do
-	failWrite *fault               // of the next write
+	listeners map[string]*listener // in-memory listeners, by address
+	conns     map[*conn]struct{}   // open connections
+	held      chan struct{}        // not nil while replies are held; closed to release them
+	failWrite *fault               // if not nil, the fault for the next write
 	faults    Faults
 	random    *rand.Rand
 }
 
-// NewNetwork returns a network. It opens connections with dial, for example DialTCP; nil stands for its own listeners,
-// in memory. A connection in memory is a pipe: a write waits until its bytes are read.
+// NewNetwork returns a network that opens connections with dial, such as [DialTCP]. If dial is nil, it connects to the
+// in-memory listeners created by [Network.Listen]. An in-memory connection is a [net.Pipe], so a write blocks until it
+// is read.
 func NewNetwork(dial func(ctx context.Context, addr string) (net.Conn, error)) *Network {
 	n := &Network{dial: dial, listeners: map[string]*listener{}, conns: map[*conn]struct{}{}}
 	if dial == nil {
@@ -33,16 +34,18 @@ func NewNetwork(dial func(ctx context.Context, addr string) (net.Conn, error)) *
 	return n
 }
 
+// DialTCP opens a plain TCP connection to addr.
 func DialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// Dial connects to a node, for client.Options.
+// Dial connects to addr through the network. Use it as client.Options.Dial.
 func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	raw, err := n.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
+
 	c := &conn{Conn: raw, network: n, closed: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -50,17 +53,18 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// Reset resets all connections. Bytes that are under way are lost.
+// Reset aborts all open connections, discarding any bytes in flight.
 func (n *Network) Reset() {
 	n.mu.Lock()
 	conns := slices.Collect(maps.Keys(n.conns))
 	n.mu.Unlock()
+
 	for _, c := range conns {
 		c.reset()
 	}
 }
 
-// HoldReplies keeps back what nodes send, or ends that.
+// HoldReplies(true) delays everything that nodes send until HoldReplies(false) is called.
 func (n *Network) HoldReplies(hold bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,32 +76,37 @@ func (n *Network) HoldReplies(hold bool) {
 	}
 }
 
-// FailWrite makes the next write of a client fail. It sends so many bytes, and reports another number or the same.
+// FailWrite makes the next write by any client fail with EPIPE. The write delivers at most its first sent bytes and
+// returns reported as its byte count.
 func (n *Network) FailWrite(sent, reported int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.failWrite = &fault{accepted: sent, fails: true, reported: reported}
 }
 
-// SetFaults makes faults happen at random from now on. Connections that an earlier fault has silenced stay silent.
+// SetFaults replaces the network's fault configuration. Connections that are already half-open stay so.
 func (n *Network) SetFaults(f Faults) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults, n.random = f, rand.New(rand.NewPCG(f.Seed, 0))
+	n.faults = f
+	n.random = rand.New(rand.NewPCG(f.Seed, 0))
 }
 
-func (n *Network) now() Faults {
+func (n *Network) currentFaults() Faults {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.faults
 }
 
-// Listen returns a listener at an address in memory. A test that accepts its connections plays a node by hand.
+// Listen returns an in-memory listener for addr, replacing any earlier one.
 func (n *Network) Listen(addr string) net.Listener {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := &listener{addr: net.UnixAddr{Name: addr, Net: "memory"}}
-	l.conns, l.closed = make(chan net.Conn), make(chan struct{})
+	l := &listener{
+		addr:   net.UnixAddr{Name: addr, Net: "memory"},
+		conns:  make(chan net.Conn),
+		closed: make(chan struct{}),
+	}
 	n.listeners[addr] = l
 	return l
 }
@@ -109,6 +118,7 @@ func (n *Network) dialMemory(ctx context.Context, addr string) (net.Conn, error)
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
+
 	near, far := net.Pipe()
 	select {
 	case l.conns <- far:
@@ -120,7 +130,7 @@ func (n *Network) dialMemory(ctx context.Context, addr string) (net.Conn, error)
 	}
 }
 
-// listener accepts connections in memory.
+// A listener accepts in-memory connections.
 type listener struct {
 	addr   net.UnixAddr
 	conns  chan net.Conn

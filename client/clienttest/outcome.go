@@ -7,8 +7,8 @@ import (
 	"ticketing/model"
 )
 
-// AcquireOutcome is what an acquire without a grant means in a history (package model). It is 0 if err is no error of
-// Acquire.
+// AcquireOutcome converts the error of an acquire that returned no grant to its outcome in a history. It returns 0 if
+// err does not describe an outcome, as with an invalid argument.
 func AcquireOutcome(err error) model.Outcome {
 	switch {
 	case err == nil, errors.Is(err, client.ErrHeld):
@@ -23,8 +23,8 @@ func AcquireOutcome(err error) model.Outcome {
 	return 0
 }
 
-// ReleaseOutcome is the same for what Grant.Release returned. The client does not return the number of tries. The
-// judges need only none, one, or more.
+// ReleaseOutcome converts the results of Grant.Release to an outcome in a history. The client does not report how often
+// it sent the release, so tries is 0, 1, or 2 for "possibly more than once". The checker needs no more detail.
 func ReleaseOutcome(ending client.Ending, err error) (outcome model.Outcome, tries uint8) {
 	switch {
 	case ending == client.Released:

@@ -1,13 +1,17 @@
-// Command ticketd is a lock service over TCP, to try and test the Ticketing client with. It runs some nodes in one
-// process, and node 0 leads. All locks are in memory: when the process ends they are gone, and tokens start again.
+// Command ticketd is a Ticketing server for trying out and testing clients over TCP. It runs one node per listen
+// address in a single process, with node 0 as the leader. Nothing is persisted: a restart loses all locks and reuses
+// fencing tokens.
 //
 //	ticketd --listen 127.0.0.1:7001,127.0.0.1:7002 --credential-file FILE
 //
-// With --tls-cert and --tls-key the nodes speak TLS. Lines on stdin are commands: "lead N" makes node N the leader,
-// "lead none" leaves the service without one, and "status" prints what the service does. The output names each client
-// that the service sends away, and why.
+// The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands are
+// read from standard input, one per line:
 //
-// The exit status is 0 after SIGINT or SIGTERM, and 2 if an argument or a file is wrong or an address is in use.
+//	lead N     make node N the leader
+//	lead none  leave the server without a leader
+//	status     print the leader and the counters
+//
+// The exit status is 0 after SIGINT or SIGTERM, and 2 if an argument or file is invalid or an address is in use.
 package main
 
 import (
@@ -32,13 +36,13 @@ import (
 )
 
 type cli struct {
-	Listen         []string      `default:"127.0.0.1:7001" help:"The address of each node."`
-	Advertise      []string      `help:"The nodes as clients know them, if that is not --listen."`
-	CredentialFile string        `help:"Its first line is the credential; else TICKETD_CREDENTIAL is."`
-	TLSCert        string        `name:"tls-cert" help:"The nodes speak TLS with this certificate (PEM)."`
-	TLSKey         string        `name:"tls-key" help:"The private key of --tls-cert (PEM)."`
-	LeaseMax       time.Duration `default:"1m" help:"Longer leases are shortened to it."`
-	Violate        string        `enum:",double-grant,early-expiry" default:"" help:"Break this promise now and then."`
+	Listen         []string      `default:"127.0.0.1:7001" help:"Addresses to listen on, one per node."`
+	Advertise      []string      `help:"Addresses that clients use, if different from --listen."`
+	CredentialFile string        `help:"File whose first line is the credential. Overrides TICKETD_CREDENTIAL."`
+	TLSCert        string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
+	TLSKey         string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
+	LeaseMax       time.Duration `default:"1m" help:"Cap leases at this duration."`
+	Violate        string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject into one grant in 20."`
 }
 
 func main() {
@@ -48,15 +52,16 @@ func main() {
 	}
 }
 
-// run runs the service until ctx ends or a signal comes.
+// run serves until ctx is done or a signal arrives.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) error {
 	var c cli
 	helped := false
 	parser := kong.Must(&c, kong.Name("ticketd"), kong.Writers(stdout, stdout), kong.Exit(func(int) { helped = true }),
-		kong.Description("A lock service over TCP, for trying and testing. All locks are in memory."))
+		kong.Description("An in-memory Ticketing server for trying out and testing clients."))
 	if _, err := parser.Parse(args); err != nil || helped {
 		return err
 	}
+
 	credential, err := c.check()
 	if err != nil {
 		return err
@@ -65,23 +70,31 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	if err != nil {
 		return err
 	}
+
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+
 	out := newPrinter(ctx, stdout)
-	service := clienttest.New(clienttest.Options{Listeners: listeners, Addrs: c.Advertise, Credential: credential,
-		LeaseMax: c.LeaseMax, Violation: clienttest.Violation(c.Violate),
-		Refused: func(client net.Addr, why string) { out.print("refused %v: %s", client, why) }})
-	defer service.Close()
+	srv := clienttest.New(clienttest.Options{
+		Listeners:  listeners,
+		Addrs:      c.Advertise,
+		Credential: credential,
+		LeaseMax:   c.LeaseMax,
+		Violation:  clienttest.Violation(c.Violate),
+		Refused:    func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
+	})
+	defer srv.Close()
+
 	out.print("for tests only: all locks are in memory")
 	for i, l := range listeners {
 		out.print("node %d listens on %s", i, l.Addr())
 	}
-	go serveCommands(service, stdin, out)
+	go serveCommands(srv, stdin, out)
 	<-ctx.Done()
 	return nil
 }
 
-// printer prints lines. If their reader is too slow, it drops them, and the service goes on.
+// A printer writes lines asynchronously. If the output is slow, it drops lines instead of blocking the server.
 type printer chan string
 
 func newPrinter(ctx context.Context, w io.Writer) printer {
@@ -106,7 +119,8 @@ func (p printer) print(format string, args ...any) {
 	}
 }
 
-func serveCommands(service *clienttest.Server, stdin io.Reader, out printer) {
+// serveCommands executes the lines of stdin until it ends.
+func serveCommands(srv *clienttest.Server, stdin io.Reader, out printer) {
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	for {
 		line, more, err := in.ReadLine()
@@ -114,17 +128,18 @@ func serveCommands(service *clienttest.Server, stdin io.Reader, out printer) {
 			return
 		}
 		if !more {
-			out.print("%s", execute(service, string(line)))
+			out.print("%s", execute(srv, string(line)))
 			continue
 		}
+
 		for more && err == nil {
 			_, more, err = in.ReadLine()
 		}
-		out.print("a line of more than 64 KiB is no command")
+		out.print("ignored a line longer than 64 KiB")
 	}
 }
 
-// check returns the credential, or an error that names the wrong flag.
+// check validates the flags and returns the credential.
 func (c *cli) check() (credential string, err error) {
 	if len(c.Advertise) != 0 && len(c.Advertise) != len(c.Listen) {
 		return "", fmt.Errorf("--advertise: %d addresses for %d nodes", len(c.Advertise), len(c.Listen))
@@ -134,31 +149,36 @@ func (c *cli) check() (credential string, err error) {
 			return "", fmt.Errorf("--advertise: %w", err)
 		}
 	}
-	if most := wire.MaxLease * time.Millisecond; c.LeaseMax < time.Millisecond || c.LeaseMax > most {
-		return "", fmt.Errorf("--lease-max: %v is not in 1ms..%v", c.LeaseMax, most)
+	if limit := wire.MaxLease * time.Millisecond; c.LeaseMax < time.Millisecond || c.LeaseMax > limit {
+		return "", fmt.Errorf("--lease-max: %v is not in 1ms..%v", c.LeaseMax, limit)
 	}
 	return c.credential()
 }
 
-// credential reads the credential. It is no argument, because all users of a machine can read those.
+// credential reads the credential from the file or the environment. There is no flag for the value itself, because
+// command lines are visible to all users of a machine.
 func (c *cli) credential() (string, error) {
-	from, text := "TICKETD_CREDENTIAL", os.Getenv("TICKETD_CREDENTIAL")
+	from := "TICKETD_CREDENTIAL"
+	text := os.Getenv("TICKETD_CREDENTIAL")
 	if c.CredentialFile != "" {
 		f, err := os.Open(c.CredentialFile)
 		if err != nil {
 			return "", fmt.Errorf("--credential-file: %w", err)
 		}
 		defer f.Close()
-		in := bufio.NewScanner(io.LimitReader(f, 4096)) // a credential is shorter
+		in := bufio.NewScanner(io.LimitReader(f, 4096)) // more than any valid credential
 		in.Scan()
-		from, text = "--credential-file", in.Text()
+		from = "--credential-file"
+		text = in.Text()
 	}
+
 	if err := wire.CheckCredential(text); err != nil {
 		return "", fmt.Errorf("%s: %w", from, err)
 	}
 	return text, nil
 }
 
+// listen opens one listener per node. On error it leaves none open.
 func (c *cli) listen() ([]net.Listener, error) {
 	open := net.Listen
 	if c.TLSCert != "" || c.TLSKey != "" {
@@ -170,6 +190,7 @@ func (c *cli) listen() ([]net.Listener, error) {
 			return tls.Listen(network, addr, &tls.Config{Certificates: []tls.Certificate{pair}})
 		}
 	}
+
 	var listeners []net.Listener
 	for _, a := range c.Listen {
 		l, err := open("tcp", a)
@@ -187,20 +208,21 @@ func (c *cli) listen() ([]net.Listener, error) {
 	return listeners, nil
 }
 
-func execute(service *clienttest.Server, line string) string {
+// execute runs one command and returns its output.
+func execute(srv *clienttest.Server, line string) string {
 	words := strings.Fields(line)
 	switch {
 	case line == "status":
-		return fmt.Sprintf("%+v", service.Status())
+		return fmt.Sprintf("%+v", srv.Status())
 	case line == "lead none":
-		service.SetLeader(-1)
+		srv.SetLeader(-1)
 		return "no node leads"
 	case len(words) == 2 && words[0] == "lead":
 		node, err := strconv.Atoi(words[1])
-		if err != nil || node < 0 || node >= len(service.Addrs) {
+		if err != nil || node < 0 || node >= len(srv.Addrs) {
 			return "no node " + strconv.Quote(words[1])
 		}
-		service.SetLeader(node)
+		srv.SetLeader(node)
 		return fmt.Sprintf("node %d leads", node)
 	}
 	return "the commands are: lead N, lead none, status"

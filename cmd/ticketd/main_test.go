@@ -23,7 +23,7 @@ import (
 	"ticketing/client"
 )
 
-// TestServes talks to ticketd as a client does, and as somebody at its terminal.
+// TestServes exercises ticketd through a client and through its standard input.
 func TestServes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "credential")
 	require.NoError(t, os.WriteFile(file, []byte("secret\r\n"), 0o600))
@@ -55,29 +55,29 @@ func TestServes(t *testing.T) {
 	_, _, err = c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
 	require.Error(t, err)
 	require.NoError(t, c.Close(ctx))
-	require.Regexp(t, `^ticketd: refused 127.0.0.1:\d+: a wrong credential$`, next())
-	for _, l := range []struct{ command, answer string }{
+	require.Regexp(t, `^ticketd: refused 127.0.0.1:\d+: wrong credential$`, next())
+	for _, l := range []struct{ command, want string }{
 		{"status", "ticketd: {Leader:0 Leaders:1 Locks:1 Granted:1 Denied:0 Released:0 NotFound:0}"},
 		{"lead 1", "ticketd: node 1 leads"},
 		{"lead 2", `ticketd: no node "2"`},
 		{"lead none", "ticketd: no node leads"},
-		{strings.Repeat("status ", 20_000), "ticketd: a line of more than 64 KiB is no command"},
+		{strings.Repeat("status ", 20_000), "ticketd: ignored a line longer than 64 KiB"},
 		{"help", "ticketd: the commands are: lead N, lead none, status"},
 	} {
 		_, err := io.WriteString(commands, l.command+"\n")
 		require.NoError(t, err)
-		require.Equal(t, l.answer, next())
+		require.Equal(t, l.want, next())
 	}
 	stop()
 	require.NoError(t, <-ended)
 }
 
-// stuck is the output of a process whose reader has stopped.
+// stuck is a writer that blocks forever, like a pipe that nobody reads.
 type stuck struct{}
 
 func (stuck) Write([]byte) (int, error) { select {} }
 
-func TestEndsAlthoughNobodyReadsItsOutput(t *testing.T) {
+func TestExitsWithBlockedOutput(t *testing.T) {
 	t.Setenv("TICKETD_CREDENTIAL", "secret")
 	ctx, stop := context.WithCancel(context.Background())
 	commands := iotest.ErrReader(io.EOF)
@@ -121,12 +121,12 @@ func TestTLS(t *testing.T) {
 	require.NoError(t, <-ended)
 }
 
-func TestWrongArguments(t *testing.T) {
+func TestInvalidArguments(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
 	t.Setenv("TICKETD_CREDENTIAL", "secret")
-	for arg, says := range map[string]string{
+	for arg, want := range map[string]string{
 		"--nonsense":                        "unknown flag",
 		"--violate=nothing":                 "--violate must be one of",
 		"--advertise=a:1,b:1":               "--advertise: 2 addresses for 1 nodes",
@@ -140,7 +140,7 @@ func TestWrongArguments(t *testing.T) {
 		"--tls-cert=/no/such/file":          "--tls-cert, --tls-key: ",
 	} {
 		var stdout bytes.Buffer
-		require.ErrorContains(t, run(context.Background(), []string{arg}, strings.NewReader(""), &stdout), says)
+		require.ErrorContains(t, run(context.Background(), []string{arg}, strings.NewReader(""), &stdout), want)
 		require.Empty(t, stdout.String())
 	}
 	t.Setenv("TICKETD_CREDENTIAL", "two words")
@@ -150,7 +150,7 @@ func TestWrongArguments(t *testing.T) {
 	require.NoError(t, run(context.Background(), []string{"--help"}, strings.NewReader(""), io.Discard))
 }
 
-// The flags in the manifest exist. Kong prints help only if all flags before --help are good.
+// The Kubernetes manifest uses valid flags. Kong only honours --help if the flags before it parse.
 func TestManifest(t *testing.T) {
 	manifest, err := os.ReadFile("../deploy/ticketd.yaml")
 	require.NoError(t, err)

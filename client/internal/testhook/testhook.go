@@ -1,0 +1,14 @@
+// Package testhook lets package clienttest instrument a client without adding to the API of package client.
+package testhook
+
+import "ticketing/client/demux"
+
+// Hooks instrument the I/O loop. See clienttest.Hooks for the meaning of the fields.
+type Hooks struct {
+	Step  func(core *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect)
+	Pause func()
+}
+
+// Set stores h in options, which must be a *client.Options; naming that type here would be an import cycle.
+// Package client assigns Set during initialization.
+var Set func(options any, h Hooks)

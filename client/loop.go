@@ -1,0 +1,319 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync"
+	"time"
+
+	"ticketing/client/demux"
+	"ticketing/client/internal/testhook"
+)
+
+// A loop is the I/O loop that drives the core: it waits for an event, steps the core, and performs the effects. It
+// fulfils the driver's contract of package demux and makes no protocol decisions.
+type loop struct {
+	// These fields are immutable.
+	opts   demux.Options // the core's options, without the credential
+	dial   func(ctx context.Context, addr string) (net.Conn, error)
+	tls    *tls.Config // nil disables TLS
+	log    *slog.Logger
+	hooks  testhook.Hooks
+	origin time.Time     // time zero of the core's clock
+	done   chan struct{} // closed when run returns
+	wake   chan struct{} // signals that events are queued
+
+	// These fields are owned by the goroutine that executes run.
+	core     *demux.Machine
+	in       demux.Input // the current input, kept here to avoid an allocation per step
+	timer    *time.Timer
+	timerAt  demux.Time                 // when the timer fires, or demux.Never
+	calls    map[demux.OpID]*call       // calls that await their result
+	conns    map[demux.Generation]*conn // connections that have not posted connGone
+	closed   bool                       // the core has shut down
+	failure  *failure                   // the best current explanation for a request that gets no reply
+	dials    uint64                     // total number of dials
+	outcomes [demux.Closed + 1]uint64   // total number of calls, by outcome
+
+	mu      sync.Mutex // guards the fields below
+	events  []event    // posted, but not yet taken by run
+	stopped bool       // no further events are accepted
+}
+
+// An event is a message to the loop from a caller or a connection.
+type event struct {
+	kind  eventKind
+	n     int
+	op    demux.OpID
+	call  *call
+	conn  *conn
+	data  []byte
+	err   error
+	stats chan<- Stats
+}
+
+type eventKind uint8
+
+// The kinds of events, each with the fields that it sets.
+const (
+	callStarted    eventKind = iota // call
+	callCancelled                   // op
+	connOpened                      // conn
+	connRead                        // conn, data
+	connWrote                       // conn, n, err
+	connEnded                       // conn, err; later events of conn do not reach the core
+	connGone                        // conn; always the last event of conn
+	statsRequested                  // stats
+)
+
+func newLoop(o *Options, core demux.Options, machine *demux.Machine) *loop {
+	return &loop{
+		core:    machine,
+		opts:    core,
+		dial:    o.dialer(),
+		tls:     o.TLS.Clone(),
+		hooks:   o.hooks,
+		log:     cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+		origin:  time.Now(),
+		timer:   time.NewTimer(time.Hour),
+		timerAt: demux.Never,
+		calls:   map[demux.OpID]*call{},
+		conns:   map[demux.Generation]*conn{},
+		done:    make(chan struct{}),
+		wake:    make(chan struct{}, 1),
+	}
+}
+
+// post queues an event for the loop. It reports false if the loop has stopped. Every call that is queued gets a result.
+func (l *loop) post(e event) bool {
+	l.yield()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if l.stopped {
+		return false
+	}
+	l.events = append(l.events, e)
+	if len(l.events) == 1 {
+		select {
+		case l.wake <- struct{}{}:
+		default:
+		}
+	}
+	return true
+}
+
+// yield marks a preemption point, where a test can let other goroutines run.
+func (l *loop) yield() {
+	if l.hooks.Pause != nil {
+		l.hooks.Pause()
+	}
+}
+
+// take returns the queued events. It reuses spent, the previous batch, as the new queue.
+func (l *loop) take(spent []event) []event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	clear(spent)
+	events := l.events
+	l.events = spent[:0]
+	l.stopped = l.finished() && len(events) == 0
+	return events
+}
+
+// finished reports whether the core has shut down and all connections are gone.
+func (l *loop) finished() bool { return l.closed && len(l.conns) == 0 }
+
+// run processes events until the client has shut down and the queue is empty.
+func (l *loop) run() {
+	defer close(l.done)
+	defer l.timer.Stop()
+
+	var events []event
+	for !l.stopped {
+		tick := false
+		if !l.finished() {
+			select {
+			case <-l.wake:
+			case <-l.timer.C:
+				l.timerAt = demux.Never
+				tick = true
+			}
+		}
+
+		// One read can wake many callers, which immediately submit new requests. Let them run first, so that their
+		// requests are batched into one write. This halves the cost of an operation.
+		runtime.Gosched()
+		events = l.take(events)
+		for i := range events {
+			l.handle(&events[i])
+		}
+		if tick { // tick last, so that a reply that has already arrived beats its deadline
+			l.step(demux.Input{Kind: demux.InputTick})
+		}
+
+		// Only ever move the timer earlier. A spurious tick is harmless, and cheaper than a reset after every step.
+		if d := l.core.Deadline(); d < l.timerAt {
+			l.timerAt = d
+			l.timer.Reset(time.Duration(d - l.now()))
+		}
+	}
+}
+
+// now returns the time on the core's clock.
+func (l *loop) now() demux.Time { return demux.Time(time.Since(l.origin)) }
+
+// deadline converts the deadline of ctx to the core's clock. The result is at least 1, or 0 if there is no deadline. It
+// works from the time remaining: a deadline may lack a monotonic reading, and subtracting origin from it would then be
+// wrong after a wall-clock jump.
+func (l *loop) deadline(ctx context.Context) demux.Time {
+	const remainingMax = 1 << 62 // keeps the sum from overflowing
+	if d, ok := ctx.Deadline(); ok {
+		now := time.Now()
+		return max(1, demux.Time(now.Sub(l.origin)+min(d.Sub(now), remainingMax)))
+	}
+	return 0
+}
+
+// handle translates an event into an input for the core.
+func (l *loop) handle(e *event) {
+	switch e.kind {
+	case callStarted:
+		l.calls[e.call.in.Op] = e.call
+		l.step(e.call.in)
+	case callCancelled:
+		l.step(demux.Input{Kind: demux.InputCancel, Op: e.op})
+	case connGone:
+		delete(l.conns, e.conn.gen)
+	case statsRequested:
+		e.stats <- l.snapshot()
+	default:
+		l.handleConn(e.conn, e)
+	}
+}
+
+// handleConn handles an event from c. Once c has ended its events are dropped, but its reader is still unblocked.
+func (l *loop) handleConn(c *conn, e *event) {
+	switch {
+	case e.kind == connRead:
+		c.received = true
+		if !c.ended {
+			l.step(demux.Input{Kind: demux.InputReceived, Gen: c.gen, Data: e.data})
+		}
+		c.consumed <- struct{}{}
+	case c.ended:
+	case e.kind == connOpened:
+		c.opened = true
+		l.noteWaiting(c, " has not answered")
+		l.log.Debug("connected", "addr", c.addr, "generation", c.gen)
+		l.step(demux.Input{Kind: demux.InputOpened, Gen: c.gen})
+	case e.kind == connWrote:
+		c.writing = false
+		c.writeErr = e.err
+		l.step(demux.Input{Kind: demux.InputWrote, Gen: c.gen, N: e.n, Failed: e.err != nil})
+	case e.kind == connEnded:
+		l.endConn(c, e.err)
+	default:
+		panic(fmt.Sprintf("client: unknown event %d", e.kind))
+	}
+}
+
+// connsMax limits how many connections can pile up when a transport is slow to close them. Further dials fail.
+const connsMax = 64
+
+var errStuck = errors.New("earlier connections of this client have not ended yet")
+
+// endConn tells the core that c has closed, after failing any write in flight.
+func (l *loop) endConn(c *conn, err error) {
+	if c.failure == nil {
+		why := demux.ReasonLost
+		if !c.opened {
+			why = demux.ReasonNone
+		}
+		l.fail(c, why, nil, err)
+	}
+
+	c.ended = true
+	if c.writing {
+		n := len(c.writeBuf) // Write has not returned, so assume that all was sent (rule write-doubt)
+		select {
+		case <-c.writes: // the writer never picked it up
+			n = 0
+		default:
+		}
+		l.step(demux.Input{Kind: demux.InputWrote, Gen: c.gen, N: n, Failed: true})
+	}
+	l.step(demux.Input{Kind: demux.InputClosed, Gen: c.gen})
+}
+
+// step feeds one input to the core and performs the effects in order.
+func (l *loop) step(in demux.Input) {
+	l.in = in
+	now := l.now()
+	effects := l.core.Step(now, &l.in)
+	if l.hooks.Step != nil {
+		l.hooks.Step(&l.opts, now, &l.in, effects)
+	}
+
+	for i := range effects {
+		l.perform(&effects[i])
+	}
+}
+
+func (l *loop) perform(e *demux.Effect) {
+	switch e.Kind {
+	case demux.EffectDial:
+		l.dials++
+		c := newConn(l, e.Gen, l.opts.Addrs[e.Addr])
+		l.conns[e.Gen] = c
+		if l.failure == nil {
+			l.noteWaiting(c, " has not accepted the connection, or the TLS handshake")
+		}
+		if len(l.conns) > connsMax {
+			c.close(errStuck)
+		}
+		c.start()
+	case demux.EffectWrite:
+		c := l.conns[e.Gen]
+		c.writing = true
+		c.writeBuf = append(c.writeBuf[:0], e.Data...)
+		c.writes <- c.writeBuf // never blocks: at most one write is outstanding
+	case demux.EffectClose:
+		c := l.conns[e.Gen]
+		if c.failure == nil {
+			l.fail(c, e.Reason, e.Data, c.writeErr)
+		}
+		c.close(nil)
+	case demux.EffectComplete:
+		l.complete(e)
+	default:
+		panic(fmt.Sprintf("client: unknown effect %d", e.Kind))
+	}
+}
+
+// complete hands a result to its caller.
+func (l *loop) complete(e *demux.Effect) {
+	c := l.calls[e.Op]
+	delete(l.calls, e.Op)
+	l.outcomes[e.Outcome]++
+	l.closed = l.closed || e.Outcome == demux.Closed
+
+	c.result = result{Effect: *e}
+	if e.Outcome == demux.NotSent || e.Outcome == demux.Indeterminate {
+		c.result.failure = l.failure
+		if source := l.conns[l.in.Gen]; source != nil && source.failure != nil {
+			c.result.failure = source.failure
+		}
+	}
+	if c.grant != nil {
+		c.result.ending = c.grant.settle(&c.result)
+	}
+	c.done <- struct{}{}
+}
