@@ -73,7 +73,7 @@ func TestMissingReplies(t *testing.T) {
 func TestFailedDials(t *testing.T) {
 	refused := errors.New("refused")
 	long := errors.New("a\nb" + strings.Repeat("x", 1<<20))
-	atLimit := errors.New(strings.Repeat("x", 200))
+	full := errors.New(strings.Repeat("x", 200))
 	for want, dial := range map[string]func(context.Context) (net.Conn, error){
 		": refused":                         func(context.Context) (net.Conn, error) { return nil, refused },
 		"neither a connection nor an error": func(context.Context) (net.Conn, error) { return nil, nil },
@@ -82,7 +82,7 @@ func TestFailedDials(t *testing.T) {
 			return nil, ctx.Err()
 		},
 		": a\uFFFDb" + strings.Repeat("x", 197) + "...": func(context.Context) (net.Conn, error) { return nil, long },
-		": " + strings.Repeat("x", 200):                 func(context.Context) (net.Conn, error) { return nil, atLimit },
+		": " + strings.Repeat("x", 200):                 func(context.Context) (net.Conn, error) { return nil, full },
 	} {
 		for _, config := range []*tls.Config{nil, {}} {
 			failing := func(o *client.Options) {
@@ -96,6 +96,9 @@ func TestFailedDials(t *testing.T) {
 				require.True(t, strings.HasSuffix(err.Error(), want), err)
 				require.NotErrorIs(t, err, refused, "the error is in the text, and not wrapped")
 				require.NotErrorIs(t, err, context.Canceled)
+				if want == ": refused" {
+					require.Equal(t, refused, err.(*client.Error).Network)
+				}
 			})
 		}
 	}

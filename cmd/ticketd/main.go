@@ -42,7 +42,7 @@ type cli struct {
 	TLSCert        string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
 	TLSKey         string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
 	LeaseMax       time.Duration `default:"1m" help:"Cap leases at this duration."`
-	Violate        string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject into one grant in 20."`
+	Violate        string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject every 20 grants."`
 }
 
 func main() {

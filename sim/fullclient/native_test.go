@@ -47,7 +47,7 @@ func TestStory(t *testing.T) {
 }
 
 func TestCrashFacts(t *testing.T) {
-	require.Equal(t, []string{"panic: a bug", "at ticketing/client/shell.go:17"}, crashFacts(
-		"panic: a bug\n\ngoroutine 7 [running]:\nmain.x()\n\tmain.go:1 +0x1\n\tticketing/client/shell.go:17 +0x2\n"))
+	require.Equal(t, []string{"panic: a bug", "at ticketing/client/loop.go:17"}, crashFacts(
+		"panic: a bug\n\ngoroutine 7 [running]:\nmain.x()\n\tmain.go:1 +0x1\n\tticketing/client/loop.go:17 +0x2\n"))
 	require.Equal(t, []string{"fatal error: x"}, crashFacts("fatal error: x"))
 }

@@ -5,7 +5,7 @@ import (
 	"ticketing/sim/clock"
 )
 
-// commit executes a request as the leader n.
+// commit executes a proposal on the leader, n. It reports whether it denied an acquire.
 func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	switch {
 	case p.Op == wire.OpRelease:
@@ -20,20 +20,20 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 
 func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied bool) {
 	l := &s.Locks[p.Key]
-	v := Waiter{Key: p.Key, Lease: p.Lease, Owner: p.Owner, Reply: p.Reply}
+	w := Waiter{Key: p.Key, Lease: p.Lease, Owner: p.Owner, Reply: p.Reply}
 	switch {
 	case !l.Held && l.Queued == 0, l.Held && s.Driver.Decide(GrantHeldLock):
-		s.grant(now, n, &v)
+		s.grant(now, n, &w)
 	case p.Wait == 0 || s.Driver.Decide(TimeOutEarly):
 		s.Deny(n, wire.OpTimedOut, p.Key, p.Owner, p.Reply)
 		return true
-	case int(l.Queued) >= s.o.QueueMax || len(s.Waiters) >= s.o.WaitersMax:
+	case int(l.Queued) >= s.opts.QueueMax || len(s.Waiters) >= s.opts.WaitersMax:
 		s.Deny(n, wire.OpBusy, p.Key, p.Owner, p.Reply)
 		return true
 	default:
 		s.emit(Event{Kind: EventQueued, Node: n, Key: p.Key, Owner: p.Owner})
-		v.Ends = s.local(n, now) + clock.Time(p.Wait)*clock.Millisecond
-		s.Enqueue(&v)
+		w.Ends = s.local(n, now) + clock.Time(p.Wait)*clock.Millisecond
+		s.Enqueue(&w)
 	}
 	return false
 }
@@ -46,36 +46,48 @@ func (s *Server) commitRelease(now clock.Time, n int16, p *Proposal) {
 		s.Reply(n, p.Reply, wire.AppendNotFound(s.frame[:0], s.key, p.Token))
 		return
 	}
+
 	s.Free(n, p.Key, true)
 	s.Reply(n, p.Reply, wire.AppendReleased(s.frame[:0], s.key, p.Token))
 	s.grantNext(now, n, p.Key)
 }
 
-func (s *Server) grant(now clock.Time, n int16, v *Waiter) {
+func (s *Server) grant(now clock.Time, n int16, w *Waiter) {
 	s.Token += 1 + s.Driver.TokenGap()
-	lease := min(v.Lease, s.o.LeaseCap)
+	lease := min(w.Lease, s.opts.LeaseCap)
 	ends := s.Driver.LeaseTime(s.Token, clock.Time(lease)*clock.Millisecond)
 	if ends != clock.Never {
 		ends += s.local(n, now)
 	}
-	l := &s.Locks[v.Key]
-	l.Held, l.Lease, l.Owner, l.Token, l.Began, l.Ends = true, lease, v.Owner, s.Token, now, ends
-	frame := s.GrantedFrame(v.Key, v.Owner, s.Token, lease)
-	s.emit(Event{Kind: EventGranted, Node: n, Key: v.Key, Owner: v.Owner, Lease: lease, Token: s.Token})
-	s.Reply(n, v.Reply, frame)
+
+	l := &s.Locks[w.Key]
+	l.Held = true
+	l.Lease = lease
+	l.Owner = w.Owner
+	l.Token = s.Token
+	l.Began = now
+	l.Ends = ends
+
+	frame := s.GrantedFrame(w.Key, w.Owner, s.Token, lease)
+	s.emit(Event{Kind: EventGranted, Node: n, Key: w.Key, Owner: w.Owner, Lease: lease, Token: s.Token})
+	s.Reply(n, w.Reply, frame)
 }
 
-// GrantedFrame returns the A for a grant. It is valid until the next frame.
+// GrantedFrame encodes the A reply for a grant of lease milliseconds. The result is valid until the server encodes
+// another frame.
 func (s *Server) GrantedFrame(key int32, owner Owner, token uint64, lease uint32) []byte {
-	s.key, s.owner = s.Driver.AppendKey(s.key[:0], key), s.Driver.AppendOwner(s.owner[:0], owner)
+	s.key = s.Driver.AppendKey(s.key[:0], key)
+	s.owner = s.Driver.AppendOwner(s.owner[:0], owner)
 	s.frame = wire.AppendGranted(s.frame[:0], s.key, s.owner, token, lease)
 	return s.frame
 }
 
-// Deny ends an acquire without a grant, with T or B.
+// Deny makes node n reject an acquire. op is the reply: wire.OpTimedOut or wire.OpBusy.
 func (s *Server) Deny(n int16, op wire.Op, key int32, owner Owner, reply ReplyTo) {
-	s.key, s.owner = s.Driver.AppendKey(s.key[:0], key), s.Driver.AppendOwner(s.owner[:0], owner)
+	s.key = s.Driver.AppendKey(s.key[:0], key)
+	s.owner = s.Driver.AppendOwner(s.owner[:0], owner)
 	s.emit(Event{Kind: EventDenied, Node: n, Key: key, Owner: owner, Op: op})
+
 	frame := s.frame[:0]
 	if op == wire.OpBusy {
 		frame = wire.AppendBusy(frame, s.key, s.owner)
@@ -85,7 +97,8 @@ func (s *Server) Deny(n int16, op wire.Op, key int32, owner Owner, reply ReplyTo
 	s.Reply(n, reply, frame)
 }
 
-// Free ends the grant of a key, by a release or by its lease.
+// Free ends the current grant of key, without granting the lock to a waiter. released distinguishes a release from an
+// expiry in the resulting event.
 func (s *Server) Free(n int16, key int32, released bool) {
 	l := &s.Locks[key]
 	token := l.Token
@@ -93,27 +106,29 @@ func (s *Server) Free(n int16, key int32, released bool) {
 	s.emit(Event{Kind: EventFreed, Node: n, Key: key, Token: token, Released: released})
 }
 
-// grantNext grants a free lock to the acquire that was queued first.
+// grantNext grants a free lock to its oldest waiter, if any.
 func (s *Server) grantNext(now clock.Time, n int16, key int32) {
 	if s.Locks[key].Queued == 0 {
 		return
 	}
+
 	first := 0
 	for s.Waiters[first].Key != key {
 		first++
 	}
-	v := s.dequeue(first)
-	s.grant(now, n, &v)
+	w := s.dequeue(first)
+	s.grant(now, n, &w)
 }
 
-func (s *Server) Enqueue(v *Waiter) {
-	s.Waiters = append(s.Waiters, *v)
-	s.Locks[v.Key].Queued++
+// Enqueue appends a copy of w to the queue, without checking any limit.
+func (s *Server) Enqueue(w *Waiter) {
+	s.Waiters = append(s.Waiters, *w)
+	s.Locks[w.Key].Queued++
 }
 
 func (s *Server) dequeue(i int) Waiter {
-	v := s.Waiters[i]
+	w := s.Waiters[i]
 	s.Waiters = append(s.Waiters[:i], s.Waiters[i+1:]...)
-	s.Locks[v.Key].Queued--
-	return v
+	s.Locks[w.Key].Queued--
+	return w
 }

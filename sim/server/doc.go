@@ -1,27 +1,25 @@
-// Package server is a Ticketing service as a pure machine: nodes that take requests, and the committed state of all
-// locks, which only the leader changes. Simulated worlds and package clienttest run it. It runs no consensus protocol:
-// its driver says which node leads, and a commit of the leader always succeeds.
+// Package server implements a Ticketing server as a pure state machine: a set of nodes that accept requests, and the
+// committed state of all locks, which only the leader changes. The simulator, package clienttest and ticketd all run
+// it. It has no consensus protocol: the driver appoints the leader, and the leader's commits always succeed.
 //
-// It keeps what the protocol assumes of a service:
+// Unless the driver injects a violation, the server satisfies the assumptions in client/PROTOCOL.md:
 //
-//   - tokens grow over all keys and are never used again (a-token);
-//   - a lease ends no earlier than its length after the grant, by the clock of the leader (a-lease);
-//   - the leader sends T, B and N as it commits (a-final);
-//   - a line without its end is not executed (a-line).
+//   - Fencing tokens increase across all keys and are never reused (a-token).
+//   - A lease never expires early, as measured by the leader's clock (a-lease).
+//   - Only the leader sends T, B and N, and only when it commits the request (a-final).
+//   - An unterminated line is never executed (a-line).
 //
-// What the protocol leaves open, the Driver decides.
+// The [Driver] decides everything that the protocol leaves open. It must:
 //
-// The duties of a driver:
+//  1. Set Server.Driver, call Reset, and appoint a leader with BecomeLeader. Followers learn of it through
+//     Node.KnownLeader. A deposed leader keeps accepting requests, without committing them, until StepDown.
+//  2. Call Begin and Open for each connection, pass incoming bytes to Receive, and call Closed when it ends.
+//  3. Call CommitNext once for each EventProposed, immediately or later.
+//  4. At Deadline, call Expire until Expired returns 0. Leases and waits never expire in any other way.
+//  5. Take every now argument from one monotonic global clock. Each node derives its local time from that.
 //
-//  1. Set Service.Driver, and Reset the service. No node leads yet: BecomeLeader makes one the leader, ClearLeader
-//     leaves none. The other nodes learn the leader through Node.KnownLeader. An old leader learns that it does not
-//     lead through StepDown, now or later: until then it takes requests and commits none.
-//  2. Begin and Open a session for each connection, give what arrives to Receive, and call Closed when the connection
-//     has ended. What the service sends goes to the Driver.
-//  3. After each EventProposed call CommitNext once for that node, at once or later.
-//  4. At Deadline call Expire, as long as something has Expired. Leases and waits end there and nowhere else.
-//  5. All instants are of one clock, and never go back. Each node has a clock of its own beside it.
+// In method signatures, n is an index into Server.Nodes, and c is a slot: an index into Server.Sessions.
 //
-// A Service is plain data: CopyFrom clones it, AppendState identifies it. It allocates nothing once its tables are
-// warm. The cost of an operation grows with the number of locks that are held and of acquires that are queued.
+// A Server is plain data: CopyFrom clones it and AppendState fingerprints it. It stops allocating once its tables have
+// grown. An operation takes at most linear time in the size of those tables.
 package server

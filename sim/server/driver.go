@@ -5,57 +5,62 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Driver is what a service runs in. It gives numbers to keys and owners, carries bytes, observes, and decides what the
-// protocol leaves open. Its methods must not call the service, except where they say so.
+// A Driver is the environment of a Server. It numbers keys and owners, transports bytes, observes events, and makes the
+// decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
 type Driver interface {
-	// Resolve gets each request before it is executed. It returns the number of its key, and the owner of an
-	// acquire. A negative number means that the service does not know the key: it answers E.
+	// Resolve is called for each request before it is executed. It returns the index of the request's key and, for an
+	// acquire, its owner. A negative index means that the key is unknown, and the server replies E.
 	Resolve(c int32, r *wire.Request) (key int32, owner Owner)
-	// AppendKey and AppendOwner append the name that belongs to a number.
+	// AppendKey appends the name of a key that Resolve returned.
 	AppendKey(dst []byte, key int32) []byte
+	// AppendOwner appends the name of an owner that Resolve returned.
 	AppendOwner(dst []byte, o Owner) []byte
 
-	// Decide makes a decision. A service that keeps all promises and meets no fault gets false.
+	// Decide reports whether the server should take the action d. Always returning false yields a correct, fault-free
+	// server.
 	Decide(d Decision) bool
-	// TokenGap returns how many tokens are left out before the next one.
+	// TokenGap returns how many tokens to skip before the next grant.
 	TokenGap() uint64
-	// LeaseTime returns how long a grant lasts on the leader's clock: lease, for a service that keeps a-lease.
-	// clock.Never means for ever.
+	// LeaseTime returns how long a grant really lasts on the leader's clock, or clock.Never. A correct server returns
+	// lease (a-lease).
 	LeaseTime(token uint64, lease clock.Time) clock.Time
 
-	// Observe gets each event. On EventProposed it may call CommitNext, and on EventUnfinished Propose.
+	// Observe is called for each event. It may call CommitNext on EventProposed, and Propose on EventUnfinished.
 	Observe(e *Event)
-	// Reply sends the reply to a committed request, on a session that is open. It may call Close of the service.
+	// Reply sends the reply to a committed request on an open session. It may call Server.Close. It must not retain
+	// frame.
 	Reply(c int32, frame []byte)
-	// Write sends any other frame. It may call Close of the service.
+	// Write is like Reply, for any other frame.
 	Write(c int32, frame []byte)
-	// Close closes the connection of a session, after what was written.
+	// Close closes a session's connection once its output has been flushed.
 	Close(c int32)
 }
 
-// Decision is something that a service may do or not.
+// A Decision is an optional action of the server; see Driver.Decide.
 type Decision uint8
 
+// The decisions. The last four are bugs; the protocol allows the others.
 const (
-	RefuseCredential Decision = iota // a good credential fails
-	ExpireCredential                 // the credential of an open session is not valid any more (a-auth)
-	HideLeader                       // a node that does not lead answers not_active and does not name the leader
-	NoticeFirst                      // it sends L before M
-	KeepSession                      // a session stays open when its node steps down
-	CloseSilently                    // after a malformed line the node closes without E
-	RejectOverload                   // a node that holds twice its bound of requests answers E instead of B
-	AnswerBusy                       // the service is full: an acquire gets B
-	TimeOutEarly                     // a wait ends before its time (breaks a-final)
-	DenyHeldGrant                    // the release of a held grant gets N (breaks a-final)
-	GrantHeldLock                    // a held lock is granted again (breaks a-lease)
-	MisrouteReply                    // a reply whose connection has ended goes to another one (no correct service)
+	RefuseCredential Decision = iota // reject a valid credential
+	ExpireCredential                 // fail a request because the session's credential has expired (a-auth)
+	HideLeader                       // as a follower, reply not_active instead of redirecting
+	NoticeFirst                      // send L before the M of a redirect
+	KeepSession                      // keep a session open when its node steps down
+	CloseSilently                    // close without sending E after a malformed frame
+	RejectOverload                   // reply E instead of B once a node has twice ProposalsMax proposals
+	AnswerBusy                       // reply B to an acquire
+	TimeOutEarly                     // reply T without waiting (violates a-final)
+	DenyHeldGrant                    // reply N to the release of a held grant (violates a-final)
+	GrantHeldLock                    // grant a lock that is already held (violates a-lease)
+	MisrouteReply                    // send a reply on another connection if its own has closed
 )
 
-// Event is something that happened. It is only valid during the call of Observe.
+// An Event reports something that the server did. It is valid only during the call to Observe. Kind determines which
+// fields are set.
 type Event struct {
 	Kind     EventKind
-	Op       wire.Op // EventDenied: OpTimedOut or OpBusy
-	Released bool    // EventFreed: by a release; otherwise the lease ended
+	Op       wire.Op // the reply to a denied acquire: OpTimedOut or OpBusy
+	Released bool    // true if a release freed the lock, false if its lease expired
 	Node     int16
 	Conn     int32
 	Key      int32
@@ -65,29 +70,29 @@ type Event struct {
 	Data     []byte
 }
 
-// EventKind says what happened.
+// EventKind identifies the type of an Event.
 type EventKind uint8
 
-// The events. Beside each: the fields that it sets.
+// The kinds of events, each with the fields that it sets.
 const (
-	EventHello       EventKind = iota // Conn, Node: its H was accepted
-	EventRefused                      // Conn, Node: its H was refused
-	EventMalformed                    // Conn, Node, Data: what arrived is no frame
-	EventProposed                     // Node: it holds one more proposal
-	EventQueued                       // Node, Key, Owner
-	EventGranted                      // Node, Key, Owner, Lease, Token
-	EventDenied                       // Node, Key, Owner, Op: the acquire is never granted
+	EventHello       EventKind = iota // Conn, Node: the client authenticated
+	EventRefused                      // Conn, Node: the credential was rejected
+	EventMalformed                    // Conn, Node, Data: the input is not a valid frame
+	EventProposed                     // Node: a request is waiting to be committed
+	EventQueued                       // Node, Key, Owner: an acquire joined the queue
+	EventGranted                      // Node, Key, Owner, Lease, Token: an acquire was granted
+	EventDenied                       // Node, Key, Owner, Op: an acquire was denied
 	EventFreed                        // Node, Key, Token, Released: the grant ended
 	EventNotFound                     // Node, Key, Token: a release found no such grant
 	EventDropped                      // Conn, Key, Owner: a queued acquire ended with its connection
-	EventLost                         // Key, Owner: a new leader does not know a queued acquire
-	EventUnanswered                   // Conn, Node: the connection of a reply has ended
-	EventSteppedDown                  // Node: it learned that it does not lead
+	EventLost                         // Key, Owner: a queued acquire was lost in a leader change
+	EventUnanswered                   // Conn, Node: a reply's connection had already closed
+	EventSteppedDown                  // Node: the node learned that it is no longer the leader
 	EventUnfinished                   // Conn, Node, Data: a session ended in the middle of this line
 	EventClosed                       // Conn, Node: a session has ended
 )
 
-// emit passes an event to the driver. All events use one place, so that none is allocated.
+// emit passes an event to the driver. It reuses s.event to avoid an allocation.
 func (s *Server) emit(e Event) {
 	s.event = e
 	s.Driver.Observe(&s.event)

@@ -10,14 +10,14 @@ import (
 	"ticketing/sim/server"
 )
 
-// driver drives a service of the keys a, b and c, and writes down what the service does.
+// driver runs a server with the keys a, b and c, and logs what it does.
 type driver struct {
 	server.Server
 	now       clock.Time
 	owners    []string
 	decisions map[server.Decision]bool
 	gap       uint64
-	lease     clock.Time // how long each grant lasts, unless 0
+	lease     clock.Time // if not 0, overrides the duration of every lease
 	queued    []uint64   // owners that were queued
 	out       strings.Builder
 }
@@ -25,8 +25,14 @@ type driver struct {
 var keys = []string{"a", "b", "c"}
 
 func (d *driver) reset(o server.Options) {
-	o.Credential, o.Keys = "secret", len(keys)
-	d.now, d.owners, d.decisions, d.gap, d.lease, d.queued = 0, nil, map[server.Decision]bool{}, 0, 0, nil
+	o.Credential = "secret"
+	o.Keys = len(keys)
+	d.now = 0
+	d.owners = nil
+	d.decisions = map[server.Decision]bool{}
+	d.gap = 0
+	d.lease = 0
+	d.queued = nil
 	d.Driver = d
 	d.Reset(&o)
 	d.setLeader(0, false)
@@ -111,7 +117,7 @@ func (d *driver) Reply(c int32, frame []byte) {
 func (d *driver) Write(c int32, frame []byte) { d.Reply(c, frame) }
 func (d *driver) Close(c int32)               { d.printf("c%d: closed by its node", c) }
 
-// open opens a session that sends H, if it is to.
+// open opens a session, and authenticates it if hello is set.
 func (d *driver) open(c int32, node int16, hello bool) {
 	d.Begin(c, node)
 	d.Open(c)
@@ -129,7 +135,7 @@ func (d *driver) commit() {
 	}
 }
 
-// advance ends leases and waits at their time.
+// advance moves time forward, expiring leases and waits as they fall due.
 func (d *driver) advance(to clock.Time) {
 	for at := d.Deadline(); at <= to; at = d.Deadline() {
 		d.now = max(d.now, at)
@@ -138,7 +144,7 @@ func (d *driver) advance(to clock.Time) {
 	d.now = to
 }
 
-// setLeader makes n the leader, or none with -1. All other nodes learn it at once, but for a quiet old leader.
+// setLeader makes n the leader, or removes the leader if n is -1. If quiet is set, the old leader is not told.
 func (d *driver) setLeader(n int16, quiet bool) {
 	old := d.Leader
 	if n < 0 {

@@ -5,8 +5,7 @@ import (
 	"ticketing/sim/clock"
 )
 
-// ends returns when the i-th of all leases and waits ends: leases come first, by key, then waits in the order of their
-// commits.
+// ends returns the expiry time of timer i. The timers are the leases, by key, followed by the waits, in commit order.
 func (s *Server) ends(i int) clock.Time {
 	switch {
 	case i >= len(s.Locks):
@@ -17,7 +16,8 @@ func (s *Server) ends(i int) clock.Time {
 	return clock.Never
 }
 
-// Deadline returns the instant at which the first lease or wait ends, or clock.Never. Without a leader none ends.
+// Deadline returns the global time at which the next lease or wait expires, or clock.Never. Nothing expires while there
+// is no leader.
 func (s *Server) Deadline() clock.Time {
 	first := clock.Never
 	for i := range len(s.Locks) + len(s.Waiters) {
@@ -29,7 +29,7 @@ func (s *Server) Deadline() clock.Time {
 	return s.Nodes[s.Leader].Clock.Global(first)
 }
 
-// Expired returns how many leases and waits are over. There must be a leader.
+// Expired returns the number of leases and waits that are due to expire. It panics if there is no leader.
 func (s *Server) Expired(now clock.Time) (n int) {
 	local := s.local(s.Leader, now)
 	for i := range len(s.Locks) + len(s.Waiters) {
@@ -40,21 +40,24 @@ func (s *Server) Expired(now clock.Time) (n int) {
 	return n
 }
 
-// Expire ends the k-th lease or wait that is over, k below Expired. If it was a wait, it returns the acquire that was
-// denied.
+// Expire ends the k-th lease or wait that is due, which lets the driver choose their order. It requires 0 <= k <
+// Expired(now). If it ended a wait, it returns the waiter and true.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
-	n, i := s.Leader, 0
+	n := s.Leader
+	i := 0
 	for local := s.local(n, now); k > 0 || s.ends(i) > local; i++ {
 		if s.ends(i) <= local {
 			k--
 		}
 	}
+
 	if i < len(s.Locks) {
 		s.Free(n, int32(i), false)
 		s.grantNext(now, n, int32(i))
 		return Waiter{}, false
 	}
-	v := s.dequeue(i - len(s.Locks))
-	s.Deny(n, wire.OpTimedOut, v.Key, v.Owner, v.Reply)
-	return v, true
+
+	w := s.dequeue(i - len(s.Locks))
+	s.Deny(n, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
+	return w, true
 }

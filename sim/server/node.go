@@ -5,13 +5,13 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Node is one server process: what it believes, and the requests that it holds.
+// A Node is one server process, with its own view of the leadership. It is in one of these states:
 //
-//   - down: it has crashed and accepts no connection.
-//   - follower: !Leads. It sends clients away.
-//   - leader: Leads, and Service.Leader is this node.
-//   - old leader: Leads, and Service.Leader is another node, or none. It does not know that yet: it takes requests and
-//     commits none.
+//   - Down: Up is false. The node has crashed and accepts no connections.
+//   - Follower: Leads is false. The node redirects clients.
+//   - Leader: Leads is true, and Server.Leader is this node.
+//   - Deposed leader: Leads is true, but Server.Leader is not this node. The node still accepts requests, but cannot
+//     commit them.
 type Node struct {
 	Up          bool
 	Leads       bool
@@ -20,47 +20,51 @@ type Node struct {
 	Proposals   []Proposal
 }
 
-// Proposal is a request that a node holds until it can commit it.
+// A Proposal is a request that a node has accepted but not yet committed.
 type Proposal struct {
 	Op     wire.Op
-	Refuse bool // the node was full: answer B once it is sure that it leads (a-final)
+	Refuse bool // the node was full; reply B at commit, once its leadership is confirmed (a-final)
 	Key    int32
 	Owner  Owner
-	Token  uint64
-	Wait   uint32
-	Lease  uint32
+	Token  uint64 // the token to release
+	Wait   uint32 // requested wait, in milliseconds
+	Lease  uint32 // requested lease, in milliseconds
 	Reply  ReplyTo
 }
 
-// Propose makes the node of session c hold a request until it can commit it. It fills in Refuse and Reply.
+// Propose queues a copy of p on the node of session c, and sets the copy's Refuse and Reply fields. An overloaded node
+// may close the session instead; see RejectOverload.
 func (s *Server) Propose(c int32, p *Proposal) {
-	v := &s.Sessions[c]
-	n := &s.Nodes[v.Node]
-	// At twice the bound even B costs too much.
-	if len(n.Proposals) >= 2*s.o.ProposalsMax && s.Driver.Decide(RejectOverload) {
+	sess := &s.Sessions[c]
+	n := &s.Nodes[sess.Node]
+	// At twice the limit, even queueing the request to reply B may be too expensive.
+	if len(n.Proposals) >= 2*s.opts.ProposalsMax && s.Driver.Decide(RejectOverload) {
 		s.SendError(c, "overloaded")
 		return
 	}
+
 	for int(p.Key) >= len(s.Locks) {
 		s.Locks = append(s.Locks, Lock{})
 	}
-	full := len(n.Proposals) >= s.o.ProposalsMax
+
+	full := len(n.Proposals) >= s.opts.ProposalsMax
 	n.Proposals = append(n.Proposals, *p)
 	q := &n.Proposals[len(n.Proposals)-1]
 	q.Refuse = p.Op == wire.OpAcquire && full
-	q.Reply = ReplyTo{c, v.Incarnation}
-	s.emit(Event{Kind: EventProposed, Node: v.Node})
+	q.Reply = ReplyTo{Conn: c, Incarnation: sess.Incarnation}
+	s.emit(Event{Kind: EventProposed, Node: sess.Node})
 }
 
+// TakeProposal removes and returns the oldest proposal of node n, without committing it. It panics if there is none.
 func (s *Server) TakeProposal(n int16) Proposal {
-	d := &s.Nodes[n]
-	p := d.Proposals[0]
-	d.Proposals = append(d.Proposals[:0], d.Proposals[1:]...)
+	node := &s.Nodes[n]
+	p := node.Proposals[0]
+	node.Proposals = append(node.Proposals[:0], node.Proposals[1:]...)
 	return p
 }
 
-// CommitNext commits the oldest proposal of node n, or makes the node step down if it does not lead. It returns the
-// proposal, and whether it was an acquire that was denied.
+// CommitNext commits the oldest proposal of node n. It returns the proposal and reports whether it was an acquire that
+// was denied. If n is not the leader, the node steps down instead and CommitNext returns zero values.
 func (s *Server) CommitNext(now clock.Time, n int16) (p Proposal, denied bool) {
 	if s.Leader != n {
 		s.StepDown(n)
@@ -70,25 +74,32 @@ func (s *Server) CommitNext(now clock.Time, n int16) (p Proposal, denied bool) {
 	return p, s.commit(now, n, &p)
 }
 
-// StepDown makes node n learn that it does not lead. The proposals that it holds were never committed.
+// StepDown turns node n into a follower. The node discards its proposals and redirects its clients; see KeepSession.
 func (s *Server) StepDown(n int16) {
-	d := &s.Nodes[n]
-	d.Leads, d.KnownLeader, d.Proposals = false, s.Leader, d.Proposals[:0]
+	node := &s.Nodes[n]
+	node.Leads = false
+	node.KnownLeader = s.Leader
+	node.Proposals = node.Proposals[:0]
 	s.emit(Event{Kind: EventSteppedDown, Node: n})
+
 	for c := range s.Sessions {
-		if v := &s.Sessions[c]; v.Open && v.Node == n && !s.Driver.Decide(KeepSession) {
+		if sess := &s.Sessions[c]; sess.Open && sess.Node == n && !s.Driver.Decide(KeepSession) {
 			s.redirect(int32(c))
 		}
 	}
 }
 
+// ClearLeader leaves the server without a leader. The deposed leader is unaware of that until StepDown.
 func (s *Server) ClearLeader() { s.Leader = -1 }
 
-// BecomeLeader makes n the leader. It knows what was committed, but not how much of each lease and wait has passed.
+// BecomeLeader makes node n the leader. It inherits the committed state but not its predecessor's timers, so it
+// reschedules leases and waits as Options specifies.
 func (s *Server) BecomeLeader(now clock.Time, n int16) {
-	s.Nodes[n].Leads, s.Nodes[n].KnownLeader = true, n
+	s.Nodes[n].Leads = true
+	s.Nodes[n].KnownLeader = n
 	s.Leader = n
 	s.Changes++
+
 	local := s.local(n, now)
 	for i := range s.Locks {
 		l := &s.Locks[i]
@@ -97,34 +108,35 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 		}
 		full := clock.Time(l.Lease) * clock.Millisecond
 		left := full
-		if !s.o.LeaseRestarts {
-			// No earlier than the lease on any clock within the bound: twice the drift for two clocks.
-			left = max(0, full+full/1_000_000*clock.Time(2*s.o.DriftPPM)-(now-l.Began))
+		if !s.opts.LeaseRestarts {
+			// Pad the lease with the drift of both leaders' clocks, so that it cannot expire early on either.
+			left = max(0, full+full/1_000_000*clock.Time(2*s.opts.DriftPPM)-(now-l.Began))
 		}
 		l.Ends = local + left
 	}
-	for s.o.QueueLost && len(s.Waiters) > 0 {
-		v := s.dequeue(0)
-		s.emit(Event{Kind: EventLost, Key: v.Key, Owner: v.Owner})
+
+	for s.opts.QueueLost && len(s.Waiters) > 0 {
+		w := s.dequeue(0)
+		s.emit(Event{Kind: EventLost, Key: w.Key, Owner: w.Owner})
 	}
 	for i := range s.Waiters {
-		s.Waiters[i].Ends = local + clock.Time(s.o.WaitRestart)*clock.Millisecond
+		s.Waiters[i].Ends = local + clock.Time(s.opts.WaitRestart)*clock.Millisecond
 	}
 }
 
-// SendNotices makes node n send L to its clients. It returns to how many.
+// SendNotices makes node n announce leader to its authenticated clients with L. It returns the number of frames sent.
 func (s *Server) SendNotices(n, leader int16) int {
 	sent := 0
 	for c := range s.Sessions {
-		if v := &s.Sessions[c]; v.Open && v.Hello && v.Node == n {
+		if sess := &s.Sessions[c]; sess.Open && sess.Hello && sess.Node == n {
 			sent++
-			s.write(int32(c), wire.AppendNotice(s.frame[:0], s.o.Addrs[leader]))
+			s.write(int32(c), wire.AppendNotice(s.frame[:0], s.opts.Addrs[leader]))
 		}
 	}
 	return sent
 }
 
-// redirect sends a client away from a node that does not lead.
+// redirect tells the client of a follower where the leader is, or sends an error, and closes the session.
 func (s *Server) redirect(c int32) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader
@@ -136,8 +148,8 @@ func (s *Server) redirect(c int32) {
 		s.SendError(c, wire.CodeNoLeader)
 		return
 	case s.Driver.Decide(NoticeFirst):
-		s.write(c, wire.AppendNotice(s.frame[:0], s.o.Addrs[leader]))
+		s.write(c, wire.AppendNotice(s.frame[:0], s.opts.Addrs[leader]))
 	}
-	s.write(c, wire.AppendMoved(s.frame[:0], s.o.Addrs[leader]))
+	s.write(c, wire.AppendMoved(s.frame[:0], s.opts.Addrs[leader]))
 	s.Close(c)
 }

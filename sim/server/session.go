@@ -7,17 +7,17 @@ import (
 	"ticketing/client/wire"
 )
 
-// Session is a node's end of a connection.
+// A Session is the server side of a connection.
 type Session struct {
-	Incarnation uint32 // how many connections have used this place
+	Incarnation uint32 // number of connections that have used this slot
 	Node        int16
 	Open        bool
-	Hello       bool   // its H was accepted
-	Partial     []byte // a request that has not arrived completely
-	Read        uint64 // bytes of the requests before the present one
+	Hello       bool   // the client has authenticated
+	Partial     []byte // received bytes that do not yet form a complete request
+	Read        uint64 // stream offset of the current request
 }
 
-// ReplyTo is the connection that a reply goes to: a place among the sessions, and which of its connections.
+// ReplyTo identifies the connection that a reply belongs to. Slots are reused, so it includes the slot's incarnation.
 type ReplyTo struct {
 	Conn        int32
 	Incarnation uint32
@@ -25,43 +25,49 @@ type ReplyTo struct {
 
 const codeProtocol = "protocol"
 
-// Begin gives place c of the sessions to a new connection to node n. The session opens with Open.
+// Begin assigns slot c to a new connection to node n. The session ignores input until Open.
 func (s *Server) Begin(c int32, n int16) {
-	v := &s.Sessions[c]
-	v.Incarnation++
-	v.Node = n
+	sess := &s.Sessions[c]
+	sess.Incarnation++
+	sess.Node = n
 }
 
+// Open starts the session in slot c. Its first request must be H.
 func (s *Server) Open(c int32) {
-	v := &s.Sessions[c]
-	v.Open, v.Hello, v.Partial, v.Read = true, false, v.Partial[:0], 0
+	sess := &s.Sessions[c]
+	sess.Open = true
+	sess.Hello = false
+	sess.Partial = sess.Partial[:0]
+	sess.Read = 0
 }
 
-// Receive takes what arrived at the node's end of c. It does not keep data.
+// Receive processes bytes that arrived on session c, which need not end at a frame boundary. It does not retain data.
 func (s *Server) Receive(c int32, data []byte) {
-	v := &s.Sessions[c]
-	if !v.Open {
+	sess := &s.Sessions[c]
+	if !sess.Open {
 		return
 	}
-	v.Partial = append(v.Partial, data...)
+
+	sess.Partial = append(sess.Partial, data...)
 	at := 0
-	for v.Open {
-		n, err := wire.ParseRequest(v.Partial[at:], &s.request)
+	for sess.Open {
+		n, err := wire.ParseRequest(sess.Partial[at:], &s.request)
 		if err != nil {
-			s.malformed(c, v.Partial[at:])
+			s.malformed(c, sess.Partial[at:])
 			break
 		}
 		if n == 0 {
 			break
 		}
 		at += n
-		s.take(c, &s.request)
-		v.Read += uint64(n)
+		s.handleRequest(c, &s.request)
+		sess.Read += uint64(n)
 	}
-	v.Partial = v.Partial[:copy(v.Partial, v.Partial[min(at, len(v.Partial)):])]
+
+	sess.Partial = sess.Partial[:copy(sess.Partial, sess.Partial[min(at, len(sess.Partial)):])]
 }
 
-// malformed ends a session that sent something that is no frame.
+// malformed closes a session that sent an invalid frame.
 func (s *Server) malformed(c int32, data []byte) {
 	s.emit(Event{Kind: EventMalformed, Node: s.Sessions[c].Node, Conn: c, Data: data})
 	if s.Driver.Decide(CloseSilently) {
@@ -71,11 +77,11 @@ func (s *Server) malformed(c int32, data []byte) {
 	s.SendError(c, codeProtocol)
 }
 
-func (s *Server) take(c int32, r *wire.Request) {
-	v := &s.Sessions[c]
+func (s *Server) handleRequest(c int32, r *wire.Request) {
+	sess := &s.Sessions[c]
 	key, owner := s.Driver.Resolve(c, r)
 	switch {
-	case (r.Op == wire.OpHello) == v.Hello:
+	case (r.Op == wire.OpHello) == sess.Hello:
 		s.SendError(c, codeProtocol)
 	case r.Op == wire.OpHello:
 		s.hello(c, r)
@@ -83,7 +89,7 @@ func (s *Server) take(c int32, r *wire.Request) {
 		s.SendError(c, "unknown_key")
 	case s.Driver.Decide(ExpireCredential):
 		s.SendError(c, wire.CodeAuthFailed)
-	case !s.Nodes[v.Node].Leads:
+	case !s.Nodes[sess.Node].Leads:
 		s.redirect(c)
 	default:
 		s.Propose(c, &Proposal{Op: r.Op, Key: key, Owner: owner, Token: r.Token, Wait: r.Wait, Lease: r.Lease})
@@ -91,27 +97,30 @@ func (s *Server) take(c int32, r *wire.Request) {
 }
 
 func (s *Server) hello(c int32, r *wire.Request) {
-	v := &s.Sessions[c]
-	if string(r.Credential) != s.o.Credential || s.Driver.Decide(RefuseCredential) {
-		s.emit(Event{Kind: EventRefused, Node: v.Node, Conn: c})
+	sess := &s.Sessions[c]
+	if string(r.Credential) != s.opts.Credential || s.Driver.Decide(RefuseCredential) {
+		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
 		s.SendError(c, wire.CodeAuthFailed)
 		return
 	}
-	v.Hello = true
-	s.emit(Event{Kind: EventHello, Node: v.Node, Conn: c})
+
+	sess.Hello = true
+	s.emit(Event{Kind: EventHello, Node: sess.Node, Conn: c})
 }
 
+// SendError sends an E frame with the given code and closes session c.
 func (s *Server) SendError(c int32, code string) {
-	s.write(c, wire.AppendError(s.frame[:0], code, s.o.Text))
+	s.write(c, wire.AppendError(s.frame[:0], code, s.opts.Text))
 	s.Close(c)
 }
 
-// Reply sends the reply of node n to a committed request, if its connection is still open.
+// Reply sends node n's reply to a committed request, or emits EventUnanswered if the connection has closed. It takes
+// ownership of frame.
 func (s *Server) Reply(n int16, to ReplyTo, frame []byte) {
 	s.frame = frame[:0]
 	if !s.reachable(to) || s.Sessions[to.Conn].Node != n {
 		s.emit(Event{Kind: EventUnanswered, Node: n, Conn: to.Conn})
-		open := func(v Session) bool { return v.Open && v.Hello && v.Node == n }
+		open := func(sess Session) bool { return sess.Open && sess.Hello && sess.Node == n }
 		if c := slices.IndexFunc(s.Sessions, open); c >= 0 && s.Driver.Decide(MisrouteReply) {
 			s.Driver.Write(int32(c), frame)
 		}
@@ -120,10 +129,10 @@ func (s *Server) Reply(n int16, to ReplyTo, frame []byte) {
 	s.Driver.Reply(to.Conn, frame)
 }
 
-// reachable reports whether a reply can still arrive.
+// reachable reports whether the connection that to identifies is still open.
 func (s *Server) reachable(to ReplyTo) bool {
-	v := &s.Sessions[to.Conn]
-	return v.Open && v.Incarnation == to.Incarnation
+	sess := &s.Sessions[to.Conn]
+	return sess.Open && sess.Incarnation == to.Incarnation
 }
 
 func (s *Server) write(c int32, frame []byte) {
@@ -133,6 +142,7 @@ func (s *Server) write(c int32, frame []byte) {
 	}
 }
 
+// Close closes session c and its connection from the server side. It does nothing if the session is not open.
 func (s *Server) Close(c int32) {
 	if s.Sessions[c].Open {
 		s.Driver.Close(c)
@@ -140,33 +150,35 @@ func (s *Server) Close(c int32) {
 	}
 }
 
-// Closed ends the session of c, whose connection has ended.
+// Closed tells the server that the connection of session c has ended. It does nothing if the session is not open.
 func (s *Server) Closed(c int32) {
-	v := &s.Sessions[c]
-	if !v.Open {
+	sess := &s.Sessions[c]
+	if !sess.Open {
 		return
 	}
-	v.Open = false
+	sess.Open = false
+
 	// If the node closed the session because of a request, that request is still in Partial, with its newline.
-	if len(v.Partial) > 0 && bytes.IndexByte(v.Partial, '\n') < 0 {
-		s.emit(Event{Kind: EventUnfinished, Node: v.Node, Conn: c, Data: v.Partial})
+	if len(sess.Partial) > 0 && bytes.IndexByte(sess.Partial, '\n') < 0 {
+		s.emit(Event{Kind: EventUnfinished, Node: sess.Node, Conn: c, Data: sess.Partial})
 	}
-	v.Partial = v.Partial[:0]
+	sess.Partial = sess.Partial[:0]
+
 	// Only the leader drops queued acquires: another node cannot change the queue.
-	if s.o.QueueDies && v.Node == s.Leader {
-		s.dropQueued(ReplyTo{c, v.Incarnation})
+	if s.opts.QueueDies && sess.Node == s.Leader {
+		s.dropQueued(ReplyTo{Conn: c, Incarnation: sess.Incarnation})
 	}
-	s.emit(Event{Kind: EventClosed, Node: v.Node, Conn: c})
+	s.emit(Event{Kind: EventClosed, Node: sess.Node, Conn: c})
 }
 
 // dropQueued ends the queued acquires of a connection that has ended.
-func (s *Server) dropQueued(of ReplyTo) {
+func (s *Server) dropQueued(conn ReplyTo) {
 	for i := 0; i < len(s.Waiters); {
-		if s.Waiters[i].Reply != of {
+		if s.Waiters[i].Reply != conn {
 			i++
 			continue
 		}
-		v := s.dequeue(i)
-		s.emit(Event{Kind: EventDropped, Key: v.Key, Owner: v.Owner, Conn: of.Conn})
+		w := s.dequeue(i)
+		s.emit(Event{Kind: EventDropped, Key: w.Key, Owner: w.Owner, Conn: conn.Conn})
 	}
 }

@@ -5,57 +5,65 @@ import (
 	"ticketing/sim/state"
 )
 
-// CopyFrom makes s equal to src, but for its Driver. It reuses the memory of s.
+// CopyFrom makes s a deep copy of src, except for Driver. It reuses the memory of s.
 func (s *Server) CopyFrom(src *Server) {
-	s.Leader, s.Changes, s.Token = src.Leader, src.Changes, src.Token
-	s.o = src.o
+	s.Leader = src.Leader
+	s.Changes = src.Changes
+	s.Token = src.Token
+	s.opts = src.opts
+
 	s.Nodes = state.Resize(s.Nodes, len(src.Nodes))
 	for i := range s.Nodes {
 		reused := s.Nodes[i].Proposals[:0]
 		s.Nodes[i] = src.Nodes[i]
 		s.Nodes[i].Proposals = append(reused, src.Nodes[i].Proposals...)
 	}
+
 	s.Sessions = state.Resize(s.Sessions, len(src.Sessions))
 	for i := range s.Sessions {
 		reused := s.Sessions[i].Partial[:0]
 		s.Sessions[i] = src.Sessions[i]
 		s.Sessions[i].Partial = append(reused, src.Sessions[i].Partial...)
 	}
+
 	s.Locks = append(s.Locks[:0], src.Locks...)
 	s.Waiters = append(s.Waiters[:0], src.Waiters...)
 }
 
-// AppendState appends the canonical encoding at now. Services of equal options and equal encodings behave alike from
-// here on, given the same decisions.
+// AppendState appends a canonical encoding of the state, with times relative to now. Servers with equal options and
+// equal encodings behave identically from then on, given the same inputs and decisions.
 func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
-	e := encoder{state.Encoder{Dst: dst}, s, now}
+	e := encoder{Encoder: state.Encoder{Dst: dst}, s: s, now: now}
 	e.Uint(uint64(s.Leader+1), s.Token)
 	for i := range s.Locks {
 		e.lock(&s.Locks[i])
 	}
+
 	e.Uint(uint64(len(s.Waiters)))
 	for i := range s.Waiters {
-		v := &s.Waiters[i]
-		e.Uint(uint64(v.Key), uint64(v.Lease))
-		e.owner(v.Owner)
-		e.replyTo(v.Reply)
-		e.end(v.Ends)
+		w := &s.Waiters[i]
+		e.Uint(uint64(w.Key), uint64(w.Lease))
+		e.owner(w.Owner)
+		e.replyTo(w.Reply)
+		e.end(w.Ends)
 	}
+
 	for i := range s.Nodes {
 		e.node(&s.Nodes[i])
 	}
+
 	for i := range s.Sessions {
-		v := &s.Sessions[i]
-		e.Bool(v.Open, v.Open && v.Hello)
-		if v.Open {
-			e.Uint(uint64(v.Node))
-			e.Bytes(v.Partial)
+		sess := &s.Sessions[i]
+		e.Bool(sess.Open, sess.Open && sess.Hello)
+		if sess.Open {
+			e.Uint(uint64(sess.Node))
+			e.Bytes(sess.Partial)
 		}
 	}
 	return e.Dst
 }
 
-// encoder appends values to a canonical encoding. Numbers that can be -1 are encoded plus 1.
+// An encoder builds the canonical encoding. It adds 1 to values that can be -1.
 type encoder struct {
 	state.Encoder
 	s   *Server
@@ -71,7 +79,7 @@ func (e *encoder) lock(l *Lock) {
 	}
 	e.owner(l.Owner)
 	e.Uint(l.Token, uint64(l.Lease))
-	if !e.s.o.LeaseRestarts {
+	if !e.s.opts.LeaseRestarts {
 		e.Uint(uint64(e.now - l.Began))
 	}
 	e.end(l.Ends)
@@ -90,7 +98,7 @@ func (e *encoder) node(n *Node) {
 	}
 }
 
-// end encodes the end of a lease or wait, on the leader's clock. Without a leader it has no effect.
+// end encodes the time left until an expiry. Without a leader it encodes nothing, since the next leader reschedules it.
 func (e *encoder) end(t clock.Time) {
 	if e.s.Leader < 0 {
 		return

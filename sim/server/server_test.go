@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/server"
 )
 
-// start resets d to a service of two nodes, whose habits depend on seed.
+// start resets d to a two-node server whose policies depend on seed.
 func start(d *driver, seed uint64) *driver {
 	d.reset(server.Options{Addrs: []string{"n0:1", "n1:1"}, Conns: 6, ProposalsMax: 4, QueueMax: 6, WaitersMax: 14,
 		LeaseCap: 25, WaitRestart: 20, DriftPPM: 100,
@@ -23,7 +23,9 @@ func start(d *driver, seed uint64) *driver {
 
 // randomStep draws a step that can be applied to several drivers.
 func randomStep(r *rand.Rand, i int) func(d *driver) {
-	pause, c, key := clock.Time(r.IntN(3_000_000)), int32(r.IntN(6)), keys[r.IntN(len(keys))]
+	pause := clock.Time(r.IntN(3_000_000))
+	c := int32(r.IntN(6))
+	key := keys[r.IntN(len(keys))]
 	after := func(act func(d *driver)) func(d *driver) {
 		return func(d *driver) { d.advance(d.now + pause); act(d) }
 	}
@@ -47,9 +49,11 @@ func randomStep(r *rand.Rand, i int) func(d *driver) {
 	return after(func(d *driver) { d.setLeader(leader, false) })
 }
 
-// A clone, and a service that was used before and reset, behave like a new one.
-func TestCloneAndResetRunAlike(t *testing.T) {
-	used, clone, written := &driver{}, &driver{}, 0
+// A cloned server and a reused one both behave like a fresh one.
+func TestCloneAndReset(t *testing.T) {
+	used := &driver{}
+	clone := &driver{}
+	written := 0
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		d := start(&driver{}, seed)
@@ -58,7 +62,8 @@ func TestCloneAndResetRunAlike(t *testing.T) {
 		for i := range 300 {
 			if i == 100 {
 				clone.CopyFrom(&d.Server)
-				clone.now, clone.owners = d.now, append([]string{}, d.owners...)
+				clone.now = d.now
+				clone.owners = append([]string{}, d.owners...)
 				clone.queued = append([]uint64{}, d.queued...)
 				for what, yes := range d.decisions {
 					clone.decisions[what] = yes
@@ -81,10 +86,10 @@ func TestCloneAndResetRunAlike(t *testing.T) {
 	require.Greater(t, written, 50_000)
 }
 
-// Services that will behave alike have equal states, and each difference that matters shows.
+// AppendState distinguishes states if and only if the difference can affect behaviour.
 func TestState(t *testing.T) {
 	state := func(began clock.Time, change func(d *driver)) string {
-		d := start(&driver{}, 1) // leases go on under a new leader, so that their beginning matters
+		d := start(&driver{}, 1) // LeaseRestarts is off, so Lock.Began matters
 		d.advance(began)
 		d.open(0, 0, true)
 		d.open(1, 0, true)
@@ -167,7 +172,7 @@ func (q *quiet) Observe(e *server.Event) {
 	}
 }
 
-func TestNothingIsAllocated(t *testing.T) {
+func TestNoAllocations(t *testing.T) {
 	var q, clone quiet
 	q.Driver = &q
 	q.Reset(&server.Options{Addrs: []string{"n0:1"}, Credential: "secret", Conns: 2, Keys: 1,
@@ -196,7 +201,7 @@ func TestNothingIsAllocated(t *testing.T) {
 	require.Equal(t, string(release), string(q.last), "released")
 }
 
-func TestMisusePanics(t *testing.T) {
+func TestContractViolationsPanic(t *testing.T) {
 	addrs := []string{"n0:1"}
 	for _, o := range []server.Options{{}, {Addrs: addrs, Conns: -1}, {Addrs: addrs, Keys: -1},
 		{Addrs: addrs, ProposalsMax: -1}, {Addrs: addrs, QueueMax: -1}, {Addrs: addrs, WaitersMax: -1}} {
@@ -204,5 +209,5 @@ func TestMisusePanics(t *testing.T) {
 	}
 	d := start(&driver{}, 0)
 	require.Equal(t, clock.Never, d.Deadline())
-	require.Panics(t, func() { d.Expire(d.now, 0) }, "none is over")
+	require.Panics(t, func() { d.Expire(d.now, 0) }, "nothing is due")
 }

@@ -19,23 +19,23 @@ var decisions = map[string]server.Decision{
 	"time-out-early": server.TimeOutEarly, "grant-held-lock": server.GrantHeldLock,
 }
 
-// TestStories plays the stories in testdata. Their commands:
+// TestDataDriven runs the scripts in testdata. The commands are:
 //
 //	reset [nodes=N] [conns=N] [queue=N] [waiters=N] [proposals=N] [cap=MS] [dies] [lost] [restarts] [restart=MS]
-//	open conn=N [node=N]     a connection
-//	send conn=N [hold]       the lines that follow arrive on it; hold: the node does not commit them yet
-//	cut conn=N               the line that follows arrives on it without its end
-//	closed conn=N            it has ended
-//	at ms=N [late]           time passes until then; late: leases and waits do not end
-//	expire k=N               the k-th lease or wait that is over ends
-//	leader [node=N] [quiet]  the leader, or none; quiet: the old one does not learn of it
-//	commit                   nodes commit what they hold
-//	notices node=N leader=N  L
-//	decide DECISION=true     from here on
-//	gap n=N                  how many tokens are left out before each
-//	lease ms=N               how long grants last; 0: their leases
-//	waiters                  the queued acquires
-func TestStories(t *testing.T) {
+//	open conn=N [node=N]     open a session
+//	send conn=N [hold]       deliver the input lines; with hold, do not commit them yet
+//	cut conn=N               deliver the input without a final newline
+//	closed conn=N            end the connection
+//	at ms=N [late]           advance the clock; with late, do not expire anything
+//	expire k=N               expire the k-th lease or wait that is due
+//	leader [node=N] [quiet]  change or remove the leader; with quiet, do not tell the old one
+//	commit                   commit all proposals
+//	notices node=N leader=N  send L to the node's clients
+//	decide DECISION=BOOL     set the result of Driver.Decide
+//	gap n=N                  skip N tokens before each grant
+//	lease ms=N               override the duration of leases; 0 ends the override
+//	waiters                  print the queue
+func TestDataDriven(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		d := &driver{}
 		datadriven.RunTest(t, path, func(t *testing.T, td *datadriven.TestData) string {
@@ -51,16 +51,25 @@ func number(t *testing.T, td *datadriven.TestData, key string, def int) int {
 }
 
 func (d *driver) command(t *testing.T, td *datadriven.TestData) {
-	conn, node := int32(number(t, td, "conn", 0)), int16(number(t, td, "node", 0))
+	conn := int32(number(t, td, "conn", 0))
+	node := int16(number(t, td, "node", 0))
 	at := clock.Time(number(t, td, "ms", 0)) * clock.Millisecond
 	switch td.Cmd {
 	case "reset":
 		nodes := strings.Fields("n0:1 n1:1 n2:1")[:number(t, td, "nodes", 1)]
-		d.reset(server.Options{Addrs: nodes, Conns: number(t, td, "conns", 4), DriftPPM: 10_000,
-			ProposalsMax: number(t, td, "proposals", 16), QueueMax: number(t, td, "queue", 16),
-			WaitersMax: number(t, td, "waiters", 16), LeaseCap: uint32(number(t, td, "cap", 60_000)),
-			WaitRestart: uint32(number(t, td, "restart", 0)),
-			QueueDies:   td.HasArg("dies"), QueueLost: td.HasArg("lost"), LeaseRestarts: td.HasArg("restarts")})
+		d.reset(server.Options{
+			Addrs:         nodes,
+			Conns:         number(t, td, "conns", 4),
+			DriftPPM:      10_000,
+			ProposalsMax:  number(t, td, "proposals", 16),
+			QueueMax:      number(t, td, "queue", 16),
+			WaitersMax:    number(t, td, "waiters", 16),
+			LeaseCap:      uint32(number(t, td, "cap", 60_000)),
+			WaitRestart:   uint32(number(t, td, "restart", 0)),
+			QueueDies:     td.HasArg("dies"),
+			QueueLost:     td.HasArg("lost"),
+			LeaseRestarts: td.HasArg("restarts"),
+		})
 	case "open":
 		d.open(conn, node, false)
 	case "send":
@@ -103,6 +112,6 @@ func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 			d.printf("%s for %s, %dms more", d.owners[v.Owner.N], keys[v.Key], (v.Ends-d.now)/clock.Millisecond)
 		}
 	default:
-		t.Fatalf("%s: no command %s", td.Pos, td.Cmd)
+		t.Fatalf("%s: unknown command %s", td.Pos, td.Cmd)
 	}
 }
