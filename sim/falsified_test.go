@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/sim/internal/cluster"
 )
@@ -16,10 +15,9 @@ type change struct {
 	name  string
 	from  demux.Outcome
 	apply func(*demux.Effect)
-	// If the specification had the same bug, the audits would notice it in most worlds (audited), and the judges of the
-	// history in some (seen).
-	// What B, T and a lost reply say of a lock is that nothing is known to have happened: no history contradicts that.
-	audited, seen bool
+	// Without the reference model, the invariants detect the change in most runs if byInvariants is set, and the
+	// linearizability checker in some runs if byHistory is set.
+	byInvariants, byHistory bool
 }
 
 func to(out demux.Outcome) func(*demux.Effect) {
@@ -31,33 +29,33 @@ func to(out demux.Outcome) func(*demux.Effect) {
 	}
 }
 
-// inventing grants a token that is near to those given out.
+// inventing reports a grant with a plausible token that the server never gave to this call.
 func inventing(token uint64) func(*demux.Effect) {
 	return func(e *demux.Effect) { e.Outcome, e.Token, e.Lease = demux.Granted, token, 4000 }
 }
 
 var changes = []change{
-	{"busy where granted", demux.Granted, to(demux.Busy), true, false},
-	{"timed out where granted", demux.Granted, to(demux.TimedOut), true, false},
-	{"indeterminate where granted", demux.Granted, to(demux.Indeterminate), true, false},
+	{"busy instead of granted", demux.Granted, to(demux.Busy), true, false},
+	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, false},
+	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), true, false},
 	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true, true},
 	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true, true},
-	{"granted where timed out", demux.TimedOut, inventing(3), true, true},
-	{"granted where busy", demux.Busy, inventing(3), true, true},
-	{"busy where timed out", demux.TimedOut, to(demux.Busy), true, false},
-	{"timed out where busy", demux.Busy, to(demux.TimedOut), true, false},
-	{"not found where released", demux.Released, to(demux.NotFound), true, true},
-	{"indeterminate where released", demux.Released, to(demux.Indeterminate), true, false},
-	{"not sent where released", demux.Released, to(demux.NotSent), true, true},
-	{"released where not found", demux.NotFound, to(demux.Released), true, true},
-	{"resent where once", demux.NotFound, func(e *demux.Effect) { e.Resent = !e.Resent }, false, false},
-	{"not sent where indeterminate", demux.Indeterminate, to(demux.NotSent), true, true},
-	{"timed out where indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
-	{"indeterminate where not sent", demux.NotSent, to(demux.Indeterminate), false, true},
-	{"busy where not sent", demux.NotSent, to(demux.Busy), true, true},
+	{"granted instead of timed out", demux.TimedOut, inventing(3), true, true},
+	{"granted instead of busy", demux.Busy, inventing(3), true, true},
+	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), true, false},
+	{"timed out instead of busy", demux.Busy, to(demux.TimedOut), true, false},
+	{"not found instead of released", demux.Released, to(demux.NotFound), true, true},
+	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), true, false},
+	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},
+	{"released instead of not found", demux.NotFound, to(demux.Released), true, true},
+	{"resent instead of once", demux.NotFound, func(e *demux.Effect) { e.Resent = !e.Resent }, false, false},
+	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, true},
+	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
+	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), false, true},
+	{"busy instead of not sent", demux.NotSent, to(demux.Busy), true, true},
 }
 
-// falsifying is the core that ships, but it changes its third outcome of a kind.
+// falsifying is the real core, but it changes its third outcome of a kind.
 type falsifying struct {
 	demux.Core
 	change  *change
@@ -83,8 +81,8 @@ func (l *falsifying) Reset(o demux.Options) {
 	l.left = 3
 }
 
-// The specification notices each change in the same step. Without it the audits notice nearly all, and the judges of
-// the history what a history can show.
+// The reference model detects every change in the step that makes it. The invariants detect nearly all, and the
+// linearizability checker those that a history can show.
 func TestFalsifiedOutcomesAreFound(t *testing.T) {
 	for i := range changes {
 		l := &changes[i]
@@ -95,11 +93,11 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
 			runners := [...]*Runner{
-				newRunner(func() *cluster.Cluster { return NewCluster(newFalsifying) }),
-				newRunner(func() *cluster.Cluster { return cluster.New(newFalsifying, invariant.All()...) }),
+				NewRunnerOf(newFalsifying),
+				NewRunnerWithoutReference(newFalsifying),
 				newRunner(func() *cluster.Cluster { return cluster.New(newFalsifying) }),
 			}
-			worlds, found := 0, [len(runners)]int{}
+			runs, found := 0, [len(runners)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
 				for seed := range uint64(50) {
 					for k, r := range runners {
@@ -110,7 +108,7 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 						case !applied:
 							require.Equal(t, Pass, res.Verdict, "%s seed %d: %q", scenario, seed, res.Evidence)
 						case k == 0:
-							worlds++
+							runs++
 							require.Equal(t, Divergence, res.Property, "%s seed %d", scenario, seed)
 						}
 						if res.Verdict == Violation || res.Property == checker.Invalid.String() {
@@ -119,11 +117,11 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 					}
 				}
 			}
-			t.Logf("%d worlds, found in %v", worlds, found)
-			require.Positive(t, worlds)
-			require.Equal(t, worlds, found[0])
-			require.Equal(t, l.audited, found[1] > worlds/2)
-			require.Equal(t, l.seen, found[2] > 0)
+			t.Logf("%d runs, found in %v", runs, found)
+			require.Positive(t, runs)
+			require.Equal(t, runs, found[0])
+			require.Equal(t, l.byInvariants, found[1] > runs/2)
+			require.Equal(t, l.byHistory, found[2] > 0)
 		})
 	}
 }

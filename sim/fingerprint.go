@@ -1,26 +1,34 @@
 package sim
 
-import "sync"
+import (
+	"math/bits"
+	"sync"
+)
 
-// fingerprintSeeds is the number of worlds of each scenario that a fingerprint covers.
+// fingerprintSeeds is the number of seeds per scenario that a fingerprint covers.
 const fingerprintSeeds = 8
 
-// Fingerprint identifies what this build does with its seeds, in all scenarios. A seed that fails in one build fails
-// alike in every build with the same fingerprint. For another build it may mean another world.
+// goldenRatio is 2^64 divided by the golden ratio, the usual multiplier for hashing.
+const goldenRatio = 0x9e3779b97f4a7c15
+
+// Fingerprint identifies this build by hashing the traces of a few seeds of every scenario. In a build with another
+// fingerprint, a seed may name a different simulation.
 //
-// The first call takes a tenth of a second. Any goroutine may call it.
-var Fingerprint = sync.OnceValue(func() Hash { return fingerprint(NewRunner()) })
+// It is safe for concurrent use. The first call takes about a tenth of a second.
+func Fingerprint() Hash { return cachedFingerprint() }
+
+var cachedFingerprint = sync.OnceValue(func() Hash { return fingerprint(NewRunner()) })
 
 func fingerprint(r *Runner) Hash {
-	sum := Hash(0)
+	var sum uint64
 	for _, scenario := range Scenarios() {
 		for seed := range uint64(fingerprintSeeds) {
-			res, err := r.Run(seed, Config{Scenario: scenario, FastHistory: true})
+			res, err := r.Run(seed, Config{Scenario: scenario})
 			if err != nil {
 				panic(err)
 			}
-			sum = (sum<<5|sum>>59)*0x9e3779b97f4a7c15 ^ res.Hash
+			sum = bits.RotateLeft64(sum, 5)*goldenRatio ^ uint64(res.Hash)
 		}
 	}
-	return sum
+	return Hash(sum)
 }

@@ -5,27 +5,21 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
+	"ticketing/sim/internal/cluster"
 )
 
-// Property is something that holds in every world unless there is a bug.
-type Property invariant.Property
-
-// The properties that this package judges itself.
+// The IDs of the properties that the simulator itself checks. [Properties] states each.
 const (
-	Divergence        = "specification"
-	Quiescence        = "no-rest"
-	SlotLeak          = "lost-slot"
-	Panic             = "panic"
-	Hang              = "endless" // is found by package sweep, because that needs a clock
-	ContractViolation = "misuse"
+	Divergence        = cluster.PropertyDivergence
+	Panic             = cluster.PropertyPanic
+	ContractViolation = cluster.PropertyContract
+	Quiescence        = "quiescence"
+	SlotLeak          = "slot-leak"
+	Hang              = "hang" // detecting it needs a real clock, so package sweep does that
 	Clone             = "clone-differs"
 )
 
-// FullClient is the scenario whose worlds run the whole client, with its goroutines: package sim/fullclient. Scenarios
-// does not list it.
-const FullClient = "full-client"
-
-// The properties that only worlds of FullClient can violate.
+// The IDs of the properties that only the scenario [FullClient] checks.
 const (
 	ClientCrash     = "client-crash"
 	ClientHang      = "client-hang"
@@ -35,55 +29,94 @@ const (
 	ClientRedaction = "client-redaction"
 )
 
-var own = []Property{
-	{Divergence, "In every step the client does what the specification does.", nil,
-		"The client does not follow the protocol."},
-	{Quiescence, "After the faults stop, a world comes to rest.", []string{"deadline", "shut-down"},
-		"The system does not come to rest after the faults have stopped."},
-	{SlotLeak, "Each slot of the client's tables is used or free.", []string{"own-capacity"},
-		"The client has lost memory in its tables."},
-	{Panic, "The client does not panic.", nil,
-		"The client crashed."},
-	{Hang, "Each step of the client ends.", nil,
-		"The client hangs."},
-	{ContractViolation, "The client asks only for what its driver can do (package demux).",
-		[]string{"generations", "order", "torn-stream"},
-		"The client asked for something impossible."},
-	{Clone, "Copies are encoded as their originals, and other states in another way, as a complete search needs.", nil,
-		"The simulator copied a world wrongly."},
-	{ClientCrash, "No goroutine of the client panics.", nil,
-		"The client crashed."},
-	{ClientHang, "Every call of the client ends in time.", []string{"deadline"},
-		"A call of the client did not end in time."},
-	{ClientRest, "After Close, no goroutine, connection or timer of the client is left.", []string{"shut-down"},
-		"The client left something running after it was closed."},
-	{ClientDriver, "The client gives its core every event once, in order and in time, and does what the core asks for.",
-		[]string{"sent-per-frame", "generations"},
-		"The client and its core misunderstood each other."},
-	{ClientReports, "Callers get what the core has decided and the service has committed.", []string{"match"},
-		"The client reported something that did not happen."},
-	{ClientRedaction, "No log and no error has the credential.", []string{"redact"},
-		"The client showed its credential."},
+// Properties returns every property that a run can violate: those of the simulator, the invariants, and those of the
+// linearizability checker.
+func Properties() []checker.Property {
+	return slices.Concat(properties, invariant.Properties(), checker.Properties)
 }
 
-// Properties are all that is judged: the specification first, then what really happened, then the history.
-func Properties() []Property {
-	all := slices.Clone(own)
-	for _, p := range invariant.Properties() {
-		all = append(all, Property(p))
+// FindProperty returns the property with the given ID, and whether there is one.
+func FindProperty(id string) (checker.Property, bool) {
+	for _, p := range Properties() {
+		if p.ID == id {
+			return p, true
+		}
 	}
-	for _, p := range checker.Properties {
-		all = append(all, Property(p))
-	}
-	return all
+	return checker.Property{}, false
 }
 
-// FindProperty returns the property with this ID.
-func FindProperty(id string) (Property, bool) {
-	all := Properties()
-	i := slices.IndexFunc(all, func(p Property) bool { return p.ID == id })
-	if i < 0 {
-		return Property{}, false
-	}
-	return all[i], true
+var properties = []checker.Property{
+	{
+		ID:        Divergence,
+		Statement: "In every step the client does what the reference model does.",
+		Title:     "The client diverges from the reference model.",
+	},
+	{
+		ID:        Quiescence,
+		Statement: "After the faults stop, the cluster becomes quiescent.",
+		Rules:     []string{"deadline", "shut-down"},
+		Title:     "The cluster is still busy long after the faults have stopped.",
+	},
+	{
+		ID:        SlotLeak,
+		Statement: "Each slot of the client's tables is either in use or free.",
+		Rules:     []string{"own-capacity"},
+		Title:     "The client leaks slots of its tables.",
+	},
+	{
+		ID:        Panic,
+		Statement: "The client does not panic.",
+		Title:     "The client panicked.",
+	},
+	{
+		ID:        Hang,
+		Statement: "Each step of the client returns.",
+		Title:     "The client hangs.",
+	},
+	{
+		ID:        ContractViolation,
+		Statement: "The client keeps the contract of demux.Core.",
+		Rules:     []string{"generations", "order", "torn-stream"},
+		Title:     "The client produced an effect that cannot be performed.",
+	},
+	{
+		ID:        Clone,
+		Statement: "A copy of the cluster has the same state encoding as the original.",
+		Title:     "The simulator copied the cluster incorrectly.",
+	},
+	{
+		ID:        ClientCrash,
+		Statement: "No goroutine of the client panics.",
+		Title:     "The client crashed.",
+	},
+	{
+		ID:        ClientHang,
+		Statement: "Every call of the client returns in time.",
+		Rules:     []string{"deadline"},
+		Title:     "A call of the client did not return in time.",
+	},
+	{
+		ID:        ClientRest,
+		Statement: "After Close, no goroutine, connection or timer of the client is left.",
+		Rules:     []string{"shut-down"},
+		Title:     "The client left something running after it was closed.",
+	},
+	{
+		ID:        ClientDriver,
+		Statement: "The I/O loop feeds the core every event once, in order and in time, and performs its effects.",
+		Rules:     []string{"sent-per-frame", "generations"},
+		Title:     "The I/O loop broke its contract with the core.",
+	},
+	{
+		ID:        ClientReports,
+		Statement: "Callers get what the core decided and the server committed.",
+		Rules:     []string{"match"},
+		Title:     "The client reported something that did not happen.",
+	},
+	{
+		ID:        ClientRedaction,
+		Statement: "No log or error contains the credential.",
+		Rules:     []string{"redact"},
+		Title:     "The client leaked its credential.",
+	},
 }

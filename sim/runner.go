@@ -4,65 +4,61 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"runtime"
-	"strings"
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
-	"ticketing/model"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/coverage"
 	"ticketing/sim/internal/reference"
 	"ticketing/sim/internal/scenario"
 )
 
-// slotsEvery is after how many steps the tables of the clients are checked, which takes as long as a few steps.
-const slotsEvery = 32
+const (
+	// leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
+	leakCheckInterval = 32
+	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
+	scrambleSteps = 256
+)
 
-// originalSteps is how long the original of a clone goes on.
-const originalSteps = 256
-
-// Runner runs one world after another and keeps its memory between them. Only one goroutine may use it at a time.
+// A Runner executes one simulation after another and reuses its memory. It is not safe for concurrent use.
 type Runner struct {
-	newWorld func() *cluster.Cluster
-	world    *cluster.Cluster
-	clone    *cluster.Cluster // the next one; nil until a clone is asked for
-	state    [2][]byte        // of the world and its clone
-	record   cluster.Recorder
-	judge    *checker.Checker
-	seeded   choice.Seeded
-	other    choice.Seeded // for the originals of clones
-	probes   probe.Counts
+	newCluster func() *Cluster
+	cluster    *Cluster
+	spare      *Cluster // target of the next copy; nil until Config.CloneEvery is used
+	history    cluster.Recorder
+	checker    *checker.Checker
+	source     choice.Seeded
+	probes     probe.Counts
 }
 
-// NewRunner makes a Runner for the client that ships.
+// NewRunner returns a Runner for this module's client core.
 func NewRunner() *Runner {
 	return NewRunnerOf(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 }
 
-// NewRunnerOf makes a Runner for another client.
-func NewRunnerOf(newCore cluster.NewCore) *Runner {
-	return newRunner(func() *cluster.Cluster { return NewCluster(newCore) })
+// NewRunnerOf returns a Runner for another core, which must match the reference model step by step.
+func NewRunnerOf(newCore NewCore) *Runner {
+	return newRunner(func() *Cluster { return cluster.NewLockstep(newCore) })
 }
 
-// NewRunnerAlone makes a Runner for another client that is not compared with the specification.
-func NewRunnerAlone(newCore cluster.NewCore) *Runner {
-	return newRunner(func() *cluster.Cluster { return cluster.New(newCore, invariant.All()...) })
+// NewRunnerWithoutReference returns a Runner that checks only linearizability and the invariants. It suits a core that
+// makes its own choices where the protocol leaves them open.
+func NewRunnerWithoutReference(newCore NewCore) *Runner {
+	return newRunner(func() *Cluster { return cluster.New(newCore, invariant.All()...) })
 }
 
-func newRunner(newWorld func() *cluster.Cluster) *Runner {
-	r := &Runner{newWorld: newWorld, world: newWorld(), judge: checker.New()}
-	r.world.Listen(&r.record)
-	coverage.Attach(r.world, &r.probes)
+func newRunner(newCluster func() *Cluster) *Runner {
+	r := &Runner{newCluster: newCluster, cluster: newCluster(), checker: checker.New()}
+	r.cluster.Listen(&r.history)
+	coverage.Attach(r.cluster, &r.probes)
 	return r
 }
 
-// Run runs a world and judges it. It returns an error if the scenario does not exist.
+// Run is like the function [Run], for the Runner's core.
 func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	name := cmp.Or(c.Scenario, Mix)
 	if name == Mix {
@@ -72,162 +68,111 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	if !ok {
 		return Result{}, fmt.Errorf("there is no scenario %q", c.Scenario)
 	}
+
 	if c.Source == nil {
-		r.seeded.Reset(seed)
-		c.Source = &r.seeded
+		r.source.Reset(seed)
+		c.Source = &r.source
 	}
-	p := s.Draw(c.Source)
+	params := s.Draw(c.Source)
 	if c.StepsMax > 0 {
-		p.StepsMax = min(p.StepsMax, c.StepsMax)
+		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}
 	if c.Event != nil {
-		r.world.SetTrace(c.Event)
-		defer func() { r.world.SetTrace(nil) }()
+		r.cluster.SetTrace(c.Event)
+		defer func() { r.cluster.SetTrace(nil) }()
 	}
-	failure, ended := r.steps(seed, &p, &c)
-	w := r.world
-	h := r.record.History()
-	res := Result{Seed: seed, Scenario: s.Name, At: w.Now(), Step: w.Steps(), Hash: Hash(w.Hash()), Steps: w.Steps(),
-		Ops: int64(len(h.Ops))}
+
+	failure, quiescent := r.simulate(&params, &c)
+
+	h := r.history.History()
+	res := Result{
+		Seed:     seed,
+		Scenario: name,
+		At:       r.cluster.Now(),
+		Step:     r.cluster.Steps(),
+		Hash:     Hash(r.cluster.Hash()),
+		Steps:    r.cluster.Steps(),
+		Ops:      int64(len(h.Ops)),
+	}
 	switch {
 	case failure != nil:
-		res.fail(failure)
-	case !ended && w.Steps() >= p.StepsMax:
-		res.Verdict, res.Property = Unknown, "steps"
-		res.Evidence = []string{"the world goes on after the greatest number of steps"}
-	case !ended:
-		res.Verdict, res.Property, res.Evidence = Violation, Quiescence, w.PendingWork()
+		res.setFailure(failure)
+	case !quiescent && res.Steps >= params.StepsMax:
+		res.Verdict = Unknown
+		res.Property = "steps"
+		res.Evidence = []string{"the simulation reached its step limit"}
+	case !quiescent:
+		res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
 	case c.FastHistory:
-		res.judged(h, r.judge.CheckFast(h))
+		res.setChecked(h, r.checker.CheckFast(h))
 	default:
-		res.judged(h, r.judge.Check(h))
+		res.setChecked(h, r.checker.Check(h))
 	}
 	return res, nil
 }
 
-// steps runs a new world until it ends, fails, or reaches a bound. A panic of the client is a failure; other panics go
-// on.
-func (r *Runner) steps(seed uint64, p *cluster.Params, c *Config) (failure *trace.Failure, ended bool) {
+// simulate resets the cluster and steps it until it is quiescent, fails, or reaches a limit. A panic of the client is
+// returned as a failure; any other panic propagates.
+func (r *Runner) simulate(p *cluster.Params, c *Config) (failure *trace.Failure, quiescent bool) {
 	defer func() {
-		if what := recover(); what != nil {
-			if failure = PanicOf(what); failure == nil {
-				panic(what)
+		if recovered := recover(); recovered != nil {
+			if failure = cluster.PanicFailure(recovered); failure == nil {
+				panic(recovered)
 			}
 		}
 	}()
-	r.world.Reset(p, c.Source)
-	for w := r.world; !ended && failure == nil && w.Steps() < p.StepsMax && w.Now() < p.QuiescentBy; {
-		ended = !w.Step()
+
+	r.cluster.Reset(p, c.Source)
+	for !quiescent && failure == nil && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy {
+		quiescent = !r.cluster.Step()
 		if c.Step != nil {
-			c.Step(w)
+			c.Step(r.cluster)
 		}
-		failure = w.Failure()
-		if failure == nil && (ended || w.Steps()%slotsEvery == 0) {
-			failure = lostSlot(w)
+
+		steps := r.cluster.Steps()
+		failure = r.cluster.Failure()
+		if failure == nil && (quiescent || steps%leakCheckInterval == 0) {
+			failure = checkLeaks(r.cluster)
 		}
-		if failure == nil && c.CloneEvery > 0 && w.Steps()%c.CloneEvery == 0 {
-			failure = r.replace()
-			w = r.world
+		if failure == nil && c.CloneEvery > 0 && steps%c.CloneEvery == 0 {
+			failure = r.continueOnCopy()
 		}
 	}
-	return failure, ended
+	return failure, quiescent
 }
 
-func (res *Result) fail(f *trace.Failure) {
-	res.Verdict, res.Property, res.Evidence = Violation, f.Property, f.Evidence
-	if f.Step != 0 {
-		res.At, res.Step = f.At, f.Step
-	}
-	switch {
-	case strings.HasPrefix(f.Property, invariant.AssumptionPrefix):
-		res.Verdict = Assumption
-	case f.Property == Clone:
-		res.Verdict = InternalError
-	}
-}
-
-// judged takes the verdict on the history.
-func (res *Result) judged(history *model.History, h checker.Result) {
-	for i, op := range h.Witness {
-		h.Evidence[i] = operationText(&history.Ops[op])
-	}
-	switch h.Verdict {
-	case checker.Pass:
-		res.Verdict = Pass
-		return
-	case checker.Violation:
-		res.Verdict, res.Property = Violation, h.Property
-	case checker.Unknown:
-		res.Verdict, res.Property = Unknown, "history-steps"
-	default:
-		res.Verdict, res.Property = InternalError, h.Verdict.String()
-	}
-	res.At, res.Evidence = clock.Time(h.At), h.Evidence
-}
-
-// operationText says what a caller or its client did, in the words of events.
-func operationText(op *model.Op) string {
-	what := fmt.Sprintf("client %d calls %v of lock %s", op.Client, op.Kind, trace.KeyText(int16(op.Key)))
-	if op.Token != 0 {
-		what += ", token " + trace.NumberText(op.Token)
-	}
-	return fmt.Sprintf("%s, at %s s; at %s s it ends: %v", what, trace.Seconds(clock.Time(op.Call.At)),
-		trace.Seconds(clock.Time(op.Return.At)), op.Outcome)
-}
-
-// lostSlot finds slots of a client's tables that are neither used nor free. Nothing else shows them until memory runs
-// out.
-func lostSlot(w *cluster.Cluster) *trace.Failure {
-	for i := range w.Params().Clients {
-		if core, ok := reference.ClientOf(w.Core(i)).(interface{ Leaks() int }); ok && core.Leaks() != 0 {
-			fact := fmt.Sprintf("client %d has lost %d slots of its tables", i, core.Leaks())
-			return &trace.Failure{Property: SlotLeak, Evidence: []string{fact}}
+// checkLeaks reports slots of a client's tables that are neither in use nor free. Such a leak has no other symptom
+// until memory runs out.
+func checkLeaks(c *Cluster) *trace.Failure {
+	for i := range c.Params().Clients {
+		if core, ok := reference.ClientOf(c.Core(i)).(interface{ Leaks() int }); ok && core.Leaks() != 0 {
+			note := fmt.Sprintf("client %d has leaked %d slots of its tables", i, core.Leaks())
+			return &trace.Failure{Property: SlotLeak, Notes: []string{note}}
 		}
 	}
 	return nil
 }
 
-// replace puts a clone in the place of the world. Both must be encoded alike.
-func (r *Runner) replace() *trace.Failure {
-	if r.clone == nil {
-		r.clone = r.newWorld()
+// continueOnCopy replaces the cluster with a copy, which must have the same state encoding.
+func (r *Runner) continueOnCopy() *trace.Failure {
+	if r.spare == nil {
+		r.spare = r.newCluster()
 	}
-	r.clone.CopyFrom(r.world)
-	r.state[0], r.state[1] = r.world.AppendState(r.state[0][:0]), r.clone.AppendState(r.state[1][:0])
-	r.clone.TakeLog(r.world)
-	r.world, r.clone = r.clone, r.world
-	r.world.SetProbes(&r.probes)
-	r.clone.SetProbes(nil)
-	if !bytes.Equal(r.state[0], r.state[1]) {
-		return &trace.Failure{Property: Clone, Evidence: []string{"the encodings differ"}}
+	original, clone := r.cluster, r.spare
+	clone.CopyFrom(original)
+	clone.TakeLog(original)
+	clone.SetProbes(&r.probes)
+	original.SetProbes(nil)
+	r.cluster, r.spare = clone, original
+	if !bytes.Equal(original.AppendState(nil), clone.AppendState(nil)) {
+		return &trace.Failure{Property: Clone, Notes: []string{"the encodings differ"}}
 	}
-	// The original becomes another world. If the clone shares memory with it, the clone changes, and the run ends in
-	// another way than the first one.
-	r.other.Reset(uint64(r.world.Steps()))
-	for r.clone.Reset(r.clone.Params(), &r.other); r.clone.Steps() < originalSteps && r.clone.Step(); {
-	}
-	return nil
-}
 
-// PanicOf returns the violation that a panic in a step of a world shows, or nil if the client did not cause it. Call it
-// while the panic is being recovered.
-func PanicOf(what any) *trace.Failure {
-	if m, ok := what.(cluster.ContractViolation); ok {
-		return &trace.Failure{Property: ContractViolation, Evidence: []string{string(m)}}
-	}
-	callers := make([]uintptr, 64)
-	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
-	for panicking, more := false, true; more; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		panicking = panicking || f.Function == "runtime.gopanic"
-		if panicking && strings.HasPrefix(f.Function, "ticketing/") {
-			if !strings.HasPrefix(f.Function, "ticketing/client/") {
-				return nil
-			}
-			place := fmt.Sprintf("at %s line %d", f.Function, f.Line)
-			return &trace.Failure{Property: Panic, Evidence: []string{fmt.Sprint(what), place}}
-		}
+	// Run a different simulation on the original. If the copy shares memory with it, the copy's result changes.
+	var source choice.Seeded
+	source.Reset(uint64(clone.Steps()))
+	original.Reset(original.Params(), &source)
+	for original.Steps() < scrambleSteps && original.Step() {
 	}
 	return nil
 }

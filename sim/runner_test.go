@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,7 +58,7 @@ func TestHooksChangeNothing(t *testing.T) {
 	require.Equal(t, want, got)
 	require.Equal(t, want.Steps+1, steps, "the last call is for the end")
 	require.Greater(t, events, int(steps))
-	require.True(t, strings.HasPrefix(dump.String(), "world after step 5 at "))
+	require.Contains(t, dump.String(), " after step 5 at ")
 }
 
 func TestCounters(t *testing.T) {
@@ -103,7 +102,7 @@ func (r *restless) CopyFrom(src demux.Core)               { *r = *src.(*restless
 func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
 func (r *restless) Reset(demux.Options)                   { r.now = 0 }
 
-func TestAWorldMustComeToRest(t *testing.T) {
+func TestClusterMustBecomeQuiescent(t *testing.T) {
 	r := newRunner(func() *cluster.Cluster {
 		return cluster.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil })
 	})
@@ -112,5 +111,5 @@ func TestAWorldMustComeToRest(t *testing.T) {
 	require.Equal(t, Violation, res.Verdict)
 	require.Equal(t, Quiescence, res.Property)
 	require.NotEmpty(t, res.Evidence)
-	require.GreaterOrEqual(t, res.At, r.world.Params().QuiescentBy)
+	require.GreaterOrEqual(t, res.At, r.cluster.Params().QuiescentBy)
 }

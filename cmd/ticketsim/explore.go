@@ -83,10 +83,10 @@ type exploration struct {
 func (c *exploreCmd) explore(t *tool, s *explore.Scope) error {
 	p, begin := s.Draw(&choice.Replay{}), time.Now()
 	shown := t.begin(work{unit: "states of " + s.Name})
-	newWorld := func() *sim.Cluster { return sim.NewCluster(t.newCore) }
+	newWorld := func() *sim.Cluster { return explore.NewLockstep(t.newCore) }
 	x := exploration{Scope: s.Name, Report: explore.Run(newWorld, &p, explore.Options{
 		StatesMax: c.MaxStates, DepthMax: c.MaxDepth,
-		Panicked: sim.PanicOf,
+		Panicked: explore.PanicFailure,
 		Stop: func(states int) bool {
 			shown.update(uint64(states), 0, "") // how many there are is not known
 			return t.ctx.Err() != nil
@@ -116,7 +116,7 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 	found := &replay.File{
 		Scenario: x.Scope, Verdict: sim.Violation, Property: v.Property, Step: v.Step, Draws: v.Draws,
 	}
-	if strings.HasPrefix(v.Property, invariant.AssumptionPrefix) {
+	if invariant.IsAssumption(v.Property) {
 		found.Verdict = sim.Assumption
 	}
 	failed := verdictError(found.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, found.Verdict, v.Property))

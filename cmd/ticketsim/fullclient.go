@@ -33,7 +33,7 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 	res, details := fullclient.NewRunner().Run(seed)
 	if c.Record != "" {
 		recorded := replay.File{Scenario: res.Scenario, Seed: seed, Build: fullclient.Build(), Verdict: res.Verdict,
-			Property: res.Property, Symptom: res.Symptom(), Step: res.Step, Comment: report.Describe(&res)}
+			Property: res.Property, Symptom: res.Symptom, Step: res.Step, Comment: report.Describe(&res)}
 		if err := recorded.Save(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}

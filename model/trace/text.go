@@ -32,7 +32,7 @@ var words = map[string]func(*Event) string{
 	"LEASE":     func(e *Event) string { return fmt.Sprint(e.Lease) },
 	"NODE":      func(e *Event) string { return fmt.Sprintf("node %d", e.Node) },
 	"OPERATION": func(e *Event) string { return OperationText(e.Client, e.Op) },
-	"OUTCOME":   (*Event).outcomeText,
+	"OUTCOME":   (*Event).OutcomeText,
 	"OWNER":     func(e *Event) string { return e.OwnerText() },
 	"PART":      func(e *Event) string { return PartText(e.Op) },
 	"REASON":    func(e *Event) string { return e.Reason.String() },
@@ -75,7 +75,8 @@ func (e *Event) String() string {
 	return capitals.ReplaceAllStringFunc(text, func(word string) string { return words[word](e) })
 }
 
-func (e *Event) outcomeText() string {
+// OutcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
+func (e *Event) OutcomeText() string {
 	switch {
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)

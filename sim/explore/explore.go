@@ -91,3 +91,9 @@ type Scope = scenario.Scenario
 
 // Scopes lists all scopes.
 var Scopes = scenario.Scopes
+
+// The arguments of Run for a search with all checks.
+var (
+	NewLockstep  = cluster.NewLockstep
+	PanicFailure = cluster.PanicFailure
+)

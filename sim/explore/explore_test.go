@@ -18,7 +18,7 @@ import (
 
 func ships(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func worlds() *cluster.Cluster { return sim.NewCluster(ships) }
+func worlds() *cluster.Cluster { return cluster.NewLockstep(ships) }
 
 var busyForTimedOut = demuxtest.New(demuxtest.BusyForTimedOut)
 
@@ -52,7 +52,7 @@ func TestPlantedBugIsFound(t *testing.T) {
 	for i := range scenario.Scopes {
 		name := scenario.Scopes[i].Name
 		t.Run(name, func(t *testing.T) {
-			newWorld := func() *cluster.Cluster { return sim.NewCluster(busyForTimedOut) }
+			newWorld := func() *cluster.Cluster { return cluster.NewLockstep(busyForTimedOut) }
 			r := explore.Run(newWorld, scope(t, name), explore.Options{StatesMax: 10_000})
 			require.NotNil(t, r.Violation)
 			require.Equal(t, sim.Divergence, r.Violation.Property)
@@ -151,9 +151,9 @@ func TestSearchMissesNoState(t *testing.T) {
 
 func TestPanicIsAViolation(t *testing.T) {
 	panics := func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("planted") }
-	newWorld := func() *cluster.Cluster { return sim.NewCluster(demuxtest.New(panics)) }
+	newWorld := func() *cluster.Cluster { return cluster.NewLockstep(demuxtest.New(panics)) }
 	known := func(what any) *trace.Failure {
-		return &trace.Failure{Property: "panic", Evidence: []string{what.(string)}}
+		return &trace.Failure{Property: "panic", Notes: []string{what.(string)}}
 	}
 	r := explore.Run(newWorld, small(t, "replies"), explore.Options{Panicked: known})
 	require.NotNil(t, r.Violation)

@@ -117,7 +117,7 @@ func (s *search) arrive(w *cluster.Cluster) {
 	case known:
 		return
 	case onPath:
-		s.violated(trace.Failure{Property: Livelock, At: w.Now(), Evidence: []string{"the path returns to this state"}}, depth)
+		s.violated(trace.Failure{Property: Livelock, At: w.Now(), Notes: []string{"the path returns to this state"}}, depth)
 		return
 	}
 	s.report.Depth = max(s.report.Depth, depth)

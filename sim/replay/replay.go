@@ -72,7 +72,7 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 		return nil, res, err
 	}
 	recorded := &File{Scenario: res.Scenario, Seed: seed, Draws: picks.Draws,
-		Verdict: res.Verdict, Property: res.Property, Symptom: res.Symptom()}
+		Verdict: res.Verdict, Property: res.Property, Symptom: res.Symptom}
 	if res.Verdict != sim.Pass {
 		recorded.Step = res.Step
 	}
@@ -103,7 +103,7 @@ func (c *File) Replay(r Runner, config sim.Config) (again *File, res sim.Result,
 
 // Expects reports whether a result has the verdict of the case, for the same reason.
 func (c *File) Expects(res sim.Result) bool {
-	return res.Verdict == c.Verdict && res.Property == c.Property && (c.Symptom == "" || res.Symptom() == c.Symptom)
+	return res.Verdict == c.Verdict && res.Property == c.Property && (c.Symptom == "" || res.Symptom == c.Symptom)
 }
 
 // Load reads a case from a file.

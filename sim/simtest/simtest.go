@@ -51,7 +51,7 @@ func Run(t *testing.T, o Options) {
 	}
 	newRunner := sim.NewRunner
 	if o.Core != nil {
-		newRunner = func() *sim.Runner { return sim.NewRunnerAlone(o.Core) }
+		newRunner = func() *sim.Runner { return sim.NewRunnerWithoutReference(o.Core) }
 	}
 	s := sweep.NewSession(newRunner)
 	found := map[string]bool{}

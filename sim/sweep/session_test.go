@@ -167,7 +167,7 @@ func TestEndlessLoop(t *testing.T) {
 		require.ErrorIs(t, err, sweep.ErrHang)
 		require.Equal(t, 1, total.Signatures())
 		f := total.Findings[0]
-		require.Equal(t, "violation endless: the step does not end", f.Signature, name)
+		require.Equal(t, "violation hang", f.Signature, name)
 		require.Equal(t, "cancel-storm", f.Example.Scenario)
 		require.Contains(t, f.Example.Evidence[1], "at ticketing/client/demux")
 

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/network"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/reference"
 )
@@ -72,3 +73,14 @@ func (s callerState) String() string {
 
 var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client", "turn of caller", "work of node",
 	"service timer", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
+
+// InFlight calls yield for each direction of each connection that has bytes in flight.
+func (w *Cluster) InFlight(yield func(client int16, life uint8, conn trace.ConnID, toNode bool, bytes int)) {
+	for i, d := range w.clients.dialers {
+		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
+			if n := w.net.InFlight(network.Conn(i), side); n > 0 {
+				yield(d.client, d.life, d.gen, side == network.Dialer, n)
+			}
+		}
+	}
+}

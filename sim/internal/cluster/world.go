@@ -183,6 +183,9 @@ func (w *Cluster) Params() *Params { return &w.env.p }
 
 // Failure is the first contradiction that an audit found, or nil.
 func (w *Cluster) Failure() *trace.Failure {
+	if f := w.divergence(); f != nil {
+		return f
+	}
 	for _, a := range w.env.log.audits {
 		if f := a.Failure(); f != nil {
 			return f

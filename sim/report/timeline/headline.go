@@ -1,81 +1,142 @@
 package timeline
 
 import (
-	"regexp"
+	"fmt"
+	"slices"
 	"strings"
+
+	"ticketing/model/trace"
 )
 
-// headlines say in one sentence how two texts differ: what a client does or remembers, and after the bar, what it
-// should. The first expression that fits counts. Shorthands have those for which a word in capitals stands.
-var headlines = [][2]string{
-	{`nothing more: (only .*) \| .*`, "$1"},
-	{`(CALL) ends: not-sent.* \| it ends: indeterminate`, "$1 ends as not-sent, although a part of it was sent"},
-	{`(CALL) ends: indeterminate \| it ends: not-sent.*`, "$1 ends as indeterminate, although no byte was sent"},
-	{`(CALL) ends: (.*) \| it ends: (.*)`, "$1 ends as $2 instead of $3"},
-	{`(CALL) ends: .* \| (CALL) ends: .*`, "$1 ends instead of $2"},
-	{`(CALL) ends: (ANSWER).* \| .*\(unmatched\).*`, "THE REPLY settles $1, but is not for it"},
-	{`(CALL) ends: (ANSWER).* \| (nothing more|.* closes .*)`, "$1 ends as $2 without a valid reply"},
-	{`(CALL) ends: (.*?)(;.*)? \| (nothing more|.* writes .*)`, "$1 ends as $2, but must go on"},
-	{`.* closes (CONN) \((\S+)\) \| .* closes CONN \((\S+)\)`, "The client closes $1 as $2 instead of $3"},
-	{`.* \| .* names (.*), which is not configured`, "The client takes $1 for the address of a node"},
-	{`.* names (.*), which is not configured \| .*`, "The client does not know that $1 is the address of a node"},
-	{`.* \| .*; (CALL) ends: (ANSWER).*`, "Replies do not settle $1 and others"},
-	{`.* \| (CALL) ends: (ANSWER).*`, "THE REPLY does not settle $1"},
-	{`.* \| client \d+ closes (CONN) \((\S+)\).*`, "The client keeps $1 open, but must close it ($2)"},
-	{`nothing more \| (CALL) ends: ([^;]*).*`, "$1 does not end, but must be $2"},
-	{`.* closes (CONN) \((\S+)\).* \| nothing more`, "The client closes $1 ($2), but must keep it"},
-	{`.* dials (node .*): .* \| (nothing more|this dial .*)`, "The client dials $1 too early"},
-	{`.* dials (.*) \| .* dials (.*)`, "The client dials $1 instead of $2"},
-	{`nothing more \| .* dials (node .*): .*`, "The client does not dial $1, although a request waits"},
-	{`[^"]* writes "([^",]*).*, as in step.* \| .*`, `The client sends "$1" twice`},
-	{`[^"]* writes "([^",]*).* \| nothing more`, `The client sends "$1", but must not do so now`},
-	{`nothing more \| [^"]* writes "([^",]*).*`, `The client does not send "$1"`},
-	{`[^"]* writes "(acquire [^",]*), ([^"]*)".* \| [^"]* writes "acquire [^",]*, ([^"]*)".*`,
-		`The client sends "$1" with $2 instead of $3`},
-	{`[^"]* writes "([^",]*).* \| [^"]* writes "([^",]*).*`, `The client sends "$1" where "$2" has to come`},
-	{`.* sets (a timer for )?(.*) \| .* for (.*), because (.*)`, "The client wakes up in $2 instead of $3: $4"},
-
-	{`its clock goes back by (.*) \| .*`, "The client's clock goes back by $1"},
-	{`the held grant of (LOCK) with (TOKEN) is forgotten.*`, "The client forgets that a caller has $2 of $1"},
-	{`the held grant of (LOCK) with (TOKEN) .* is forgotten`, "The client believes that a caller has $2 of $1"},
-	{`the mark is (TOKEN) \| .* is (TOKEN)`, "The client may release grants above $1 by itself instead of above $2"},
-	{`.* own releases of (TOKEN) is (\d+) \| .* (\d+)`, "The client queues $2 releases of $1 instead of $3"},
-	{`the client's own release of (TOKEN) is missing.*`, "The client does not release $1, which no caller has"},
-	{`the client's own release of (TOKEN) .* is missing`, "The client releases $1 by itself, but must not"},
-	{`the client's own release of (TOKEN) .* in (.*) \| .* in (.*)`, "The client tries to release $1 for $2, not $3"},
-	{`the client's own release of (TOKEN) .* \| .* of (TOKEN) .*`, "The client releases $1 by itself instead of $2"},
-	{`the release of TOKEN is queued.* further request`, "A second release is sent too, instead of joining the first"},
-	{`(CALL) is settled \| .* waits for .*`, "The client forgets that $1 waits for its outcome"},
-	{`(CALL) is queued for sending .* is settled: (not-sent[^;]*).*`, "$1 waits to be sent instead of ending as $2"},
-	{`(CALL) is queued for sending .* is settled: ([^;]*).*`, "$1 is going to be sent again instead of ending as $2"},
-	{`the leader hint is empty \| .* is (.*)`, "The client forgets that $1 is named as the leader"},
-	{`the leader hint is (.*) \| .* is empty`, "The client takes $1 for the leader, but must not"},
-	{`(.*?) (is allowed|is|ends|waits for) (.*) \| .*? (is allowed|is|ends|waits for) (.*)`, "$1 $2 $3 instead of $5"},
+// divergence is what a headline is made from.
+type divergence struct {
+	got, want []trace.Event // see trace.Failure
+	reply     string        // names the reply that the client was handling
+	resent    bool          // whether the client had written got[0] before
 }
 
-var shorthands = strings.NewReplacer("CALL", `the [\w ]+`, "CONN", `connection \S+`, "TOKEN", `token \S+`, "LOCK",
-	`lock \S+`, "ANSWER", "granted|timed-out|busy|released|not-found")
+// headline says in one sentence how the client's effects differ from the reference model's.
+func (d *divergence) headline() string {
+	got, want := first(d.got), first(d.want)
+	if got.Kind == trace.OutcomeReached {
+		return d.wrongOutcome(got, want)
+	}
+	if i := slices.IndexFunc(d.want, needsReply); i >= 0 {
+		return fmt.Sprintf("%s does not settle %s", d.reply, callText(d.want[i]))
+	}
+	if got.Kind == want.Kind {
+		return wrongDetails(got, want)
+	}
 
-// headline says in one sentence how what a client did differs from what the protocol asks for, after a reply.
-func headline(did, asked, reply string) string {
-	_, did, _ = strings.Cut(did, ": ")
-	_, asked, _ = strings.Cut(asked, ": ")
-	who, _, _ := strings.Cut(did, " ends: ")
-	if did == asked {
-		asked += ", with other details"
+	switch {
+	case want.Kind == trace.ConnClosed:
+		return fmt.Sprintf("the client keeps %s open instead of closing it (%v)", connText(want), want.Reason)
+	case got.Kind == trace.ConnClosed:
+		return fmt.Sprintf("the client closes %s (%v) instead of keeping it", connText(got), got.Reason)
+	case want.Kind == trace.OutcomeReached:
+		return fmt.Sprintf("%s stays pending instead of ending as %s", callText(want), want.OutcomeText())
+	case got.Kind == trace.DialStarted:
+		return fmt.Sprintf("the client dials node %d too early", got.Node)
+	case want.Kind == trace.DialStarted:
+		return fmt.Sprintf("the client does not dial node %d, although a request waits", want.Node)
+	case d.resent:
+		return fmt.Sprintf("the client sends %q twice", got.Label())
+	case got.Kind == trace.FrameWritten:
+		return fmt.Sprintf("the client sends %q when the reference model does not", got.Label())
 	}
-	for _, same := range regexp.MustCompile(`, \w+ [^",;]+`).FindAllString(did, -1) {
-		if strings.Contains(asked, same) {
-			did, asked = strings.Replace(did, same, "", 1), strings.Replace(asked, same, "", 1)
-		}
-	}
-	text := did + " | " + strings.Replace(asked, who+" ends: ", "it ends: ", 1)
-	for _, h := range headlines {
-		fits := regexp.MustCompile("^" + shorthands.Replace(h[0]) + "$")
-		if at := fits.FindStringSubmatchIndex(text); at != nil {
-			title := strings.Replace(string(fits.ExpandString(nil, h[1], text, at)), "THE REPLY", reply, 1)
-			return strings.ToUpper(title[:1]) + title[1:]
-		}
-	}
-	return "Wrong: " + did + ". Right: " + asked
+	return fmt.Sprintf("the client does not send %q", want.Label())
 }
+
+// wrongOutcome is the headline for an outcome that only the client reported.
+func (d *divergence) wrongOutcome(got, want trace.Event) string {
+	call := callText(got)
+	unmatched := func(e trace.Event) bool { return e.Reason == trace.ReasonUnmatched }
+	switch {
+	case needsReply(got) && slices.ContainsFunc(d.want, unmatched):
+		return fmt.Sprintf("%s settles %s, but is not for it", d.reply, call)
+	case needsReply(got) && want.Kind != trace.OutcomeReached:
+		return fmt.Sprintf("%s ends as %v without a valid reply", call, got.Outcome)
+	}
+
+	i := slices.IndexFunc(d.want, func(e trace.Event) bool { return e.Kind == got.Kind && e.Op == got.Op })
+	switch {
+	case want.Kind == got.Kind && (i < 0 || i > 0 && sameEffect(&got, &d.want[i])):
+		return fmt.Sprintf("%s ends instead of %s", call, callText(want))
+	case i < 0:
+		return fmt.Sprintf("%s ends as %s instead of staying pending", call, got.OutcomeText())
+	}
+
+	switch want = d.want[i]; {
+	case got.Outcome == trace.NotSent && want.Outcome == trace.Indeterminate:
+		return call + " ends as not-sent, although a part of it was sent"
+	case got.Outcome == trace.Indeterminate && want.Outcome == trace.NotSent:
+		return call + " ends as indeterminate, although no byte was sent"
+	case sameEffect(&got, &want):
+		return reordered
+	case got.Outcome == want.Outcome && got.Tries != want.Tries:
+		return fmt.Sprintf("%s reports %d tries instead of %d", call, got.Tries, want.Tries)
+	}
+	return fmt.Sprintf("%s ends as %s instead of %s", call, got.OutcomeText(), want.OutcomeText())
+}
+
+// reordered is the headline if both sides begin with the same effect.
+const reordered = "the client repeats or reorders its effects"
+
+// wrongDetails is the headline for two dials, two closes or two frames that differ.
+func wrongDetails(got, want trace.Event) string {
+	switch {
+	case got.Conn != want.Conn:
+		return fmt.Sprintf("the client uses %s instead of %s", connText(got), connText(want))
+	case got.Node != want.Node:
+		return fmt.Sprintf("the client dials node %d instead of node %d", got.Node, want.Node)
+	case got.Reason != want.Reason:
+		return fmt.Sprintf("the client closes %s as %v instead of %v", connText(got), got.Reason, want.Reason)
+	case got.Kind == trace.ConnClosed && len(want.Word) > 0:
+		return fmt.Sprintf("the client takes %s for the address of a node", trace.Shorten(string(want.Word)))
+	case got.Kind == trace.ConnClosed && len(got.Word) > 0:
+		return fmt.Sprintf("the client does not know that %s is the address of a node", trace.Shorten(string(got.Word)))
+	case got.Frame != want.Frame || got.Key != want.Key || got.Token != want.Token:
+		return fmt.Sprintf("the client sends %q instead of %q", got.Label(), want.Label())
+	case got.Owner != want.Owner:
+		return fmt.Sprintf("the client sends %q with another owner than the reference model", got.Label())
+	case got.Wait != want.Wait:
+		return fmt.Sprintf("the client sends %q with wait %d ms instead of %d ms", got.Label(), got.Wait, want.Wait)
+	case got.Lease != want.Lease:
+		return fmt.Sprintf("the client sends %q with lease %d ms instead of %d ms", got.Label(), got.Lease, want.Lease)
+	}
+	return reordered
+}
+
+// first returns the first effect, or the zero Event if there is none.
+func first(effects []trace.Event) trace.Event {
+	if len(effects) == 0 {
+		return trace.Event{}
+	}
+	return effects[0]
+}
+
+// needsReply reports whether e is an outcome that only a reply can justify.
+func needsReply(e trace.Event) bool {
+	switch e.Outcome {
+	case trace.Granted, trace.TimedOut, trace.Busy, trace.Released, trace.NotFound:
+		return true
+	}
+	return false
+}
+
+// sameEffect reports whether two events describe the same effect, whenever each happened.
+func sameEffect(a, b *trace.Event) bool {
+	if a.Kind != b.Kind || a.Client != b.Client || a.Conn != b.Conn || a.Token != b.Token || a.Lease != b.Lease {
+		return false
+	}
+	if a.Kind == trace.FrameWritten {
+		return a.Frame == b.Frame && a.Key == b.Key && a.Owner == b.Owner
+	}
+	return a.Op == b.Op && a.Outcome == b.Outcome && a.Cause == b.Cause && a.Tries == b.Tries && a.Resent == b.Resent
+}
+
+func callText(e trace.Event) string { return "the " + trace.OperationText(e.Client, e.Op) }
+
+func connText(e trace.Event) string { return "connection " + trace.NumberText(uint64(e.Conn)) }
+
+func capitalize(s string) string { return strings.ToUpper(s[:1]) + s[1:] }

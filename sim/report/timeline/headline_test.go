@@ -4,35 +4,44 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
 )
 
-// TestHeadline: a headline says what differs, and nothing twice.
 func TestHeadline(t *testing.T) {
-	for want, c := range map[string][2]string{
-		"The acquire of caller 0 ends as busy instead of granted": {"the acquire of caller 0 ends: busy",
-			"the acquire of caller 0 ends: granted"},
-		"The acquire of caller 1 ends instead of the acquire of caller 0": {"the acquire of caller 1 ends: busy",
-			"the acquire of caller 0 ends: busy"},
-		"The reply settles the acquire of caller 0, but is not for it": {"the acquire of caller 0 ends: busy",
-			"client 0 closes connection 1 (unmatched); the acquire of caller 0 ends: indeterminate"},
-		"The client dials node 1 instead of node 2": {"client 0 dials node 1", "client 0 dials node 2"},
-		"The client dials node 1 too early":         {"client 0 dials node 1: connection 2", "this dial 5 ms later"},
-		"The client keeps connection 1 open, but must close it (torn)": {"nothing more",
-			"client 0 closes connection 1 (torn)"},
-		"The client forgets that node 1 is named as the leader": {"the leader hint is empty",
-			"the leader hint is node 1"},
-		"The client queues 2 releases of token 7 instead of 1": {
-			"the number of the client's own releases of token 7 is 2",
-			"the number of the client's own releases of token 7 is 1"},
-		"Only 64 of 73 replies settle a request": {"nothing more: only 64 of 73 replies settle a request",
-			"the acquire of caller 0 ends: busy; the acquire of caller 1 ends: busy"},
-		"Wrong: one. Right: another": {"one", "another"},
-		`The client sends "acquire a" with wait 9 ms instead of wait 8 ms`: {
-			`client 0 writes "acquire a, owner x, wait 9 ms, lease 1 ms" on`,
-			`client 0 writes "acquire a, owner x, wait 8 ms, lease 1 ms" on`},
-		`The client sends "hello" where "acquire a" has to come`: {`client 0 writes "hello" on`,
-			`client 0 writes "acquire a, owner x" on`},
+	ends := func(caller int, o trace.Outcome) trace.Event {
+		return trace.Event{Kind: trace.OutcomeReached, Op: trace.OpOf(caller, trace.PartAcquire), Outcome: o}
+	}
+	dials := func(node int16) trace.Event { return trace.Event{Kind: trace.DialStarted, Conn: 1, Node: node} }
+	closes := func(r trace.Reason) trace.Event { return trace.Event{Kind: trace.ConnClosed, Conn: 1, Reason: r} }
+	writes := func(frame byte, wait uint32) trace.Event {
+		return trace.Event{Kind: trace.FrameWritten, Conn: 1, Frame: frame, Wait: wait}
+	}
+	type effects = []trace.Event
+	const call = "the acquire of caller 0 of client 0"
+	busy, unknown := ends(0, trace.Busy), ends(0, trace.Indeterminate)
+
+	for _, tc := range []struct {
+		got, want effects
+		headline  string
+	}{
+		{effects{busy}, effects{ends(0, trace.TimedOut)}, call + " ends as busy instead of timed-out"},
+		{effects{busy}, effects{ends(1, trace.Busy)}, call + " ends instead of the acquire of caller 1 of client 0"},
+		{effects{busy}, effects{closes(trace.ReasonUnmatched), unknown}, "B settles " + call + ", but is not for it"},
+		{effects{busy}, nil, call + " ends as busy without a valid reply"},
+		{nil, effects{busy}, "B does not settle " + call},
+		{effects{busy, busy}, effects{busy}, reordered},
+		{effects{ends(0, trace.NotSent)}, effects{unknown}, call + " ends as not-sent, although a part of it was sent"},
+		{effects{unknown}, nil, call + " ends as indeterminate instead of staying pending"},
+		{nil, effects{unknown}, call + " stays pending instead of ending as indeterminate"},
+		{effects{dials(1)}, effects{dials(2)}, "the client dials node 1 instead of node 2"},
+		{effects{dials(1)}, nil, "the client dials node 1 too early"},
+		{nil, effects{closes(trace.ReasonTorn)}, "the client keeps connection 1 open instead of closing it (torn)"},
+		{effects{writes('A', 9)}, effects{writes('A', 8)}, `the client sends "acquire a" with wait 9 ms instead of 8 ms`},
+		{effects{writes('H', 0)}, effects{writes('A', 0)}, `the client sends "hello" instead of "acquire a"`},
+		{nil, effects{writes('A', 0)}, `the client does not send "acquire a"`},
 	} {
-		require.Equal(t, want, headline("the client did: "+c[0], "the protocol asks for: "+c[1], "the reply"))
+		d := divergence{got: tc.got, want: tc.want, reply: "B"}
+		require.Equal(t, tc.headline, d.headline())
 	}
 }

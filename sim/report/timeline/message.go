@@ -1,154 +1,165 @@
 package timeline
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"ticketing/model/trace"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim"
 )
 
-// connStreams are the two directions of a connection: what the client writes, and what the node writes.
-type connStreams [2]stream
-
-const (
-	fromClient = iota
-	fromNode
-)
-
-// stream is one direction. Positions count its bytes.
+// stream is one direction of a connection.
 type stream struct {
-	sent    []sent
-	next    int    // the first of them that has not arrived
-	arrived uint64 // bytes
-	onWay   uint64 // bytes that follow these, after the last step
+	spans    []span
+	next     int    // index of the first span that has not arrived completely
+	arrived  uint64 // bytes delivered so far
+	inFlight uint64 // bytes in flight after the latest step
 }
 
-// sent is a message on a stream.
-type sent struct {
-	message    int // its ID
+// span is the range of bytes that a message occupies in its stream.
+type span struct {
+	message    int
 	start, end uint64
 }
 
-// find returns the message that begins at a position, or 0.
-func (s *stream) find(offset uint64) int {
-	for i := len(s.sent) - 1; i >= 0; i-- {
-		if s.sent[i].start == offset {
-			return s.sent[i].message
-		}
+// stream returns one direction of c.
+func (c *Connection) stream(toNode bool) *stream {
+	if toNode {
+		return &c.requests
 	}
-	return 0
+	return &c.replies
 }
 
-// follow follows messages through an event. It returns the one that is sent or read, or 0.
-func (r *Recorder) follow(e *trace.Event, c *Connection, n int) int {
-	if c == nil {
-		return 0
-	}
-	streams := &r.streams[c.ID-1]
+// trackMessage updates the message that event e, with number n, writes or reads. It returns that message, or nil.
+func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
+	t := &r.timeline
+	s := c.stream(e.Kind != trace.ReplyWritten && e.Kind != trace.ReplyRead)
 	switch e.Kind {
 	case trace.FrameWritten, trace.ReplyWritten:
-		if n > 0 {
-			return r.send(e, c, n)
-		}
-	case trace.RequestRead, trace.ReplyRead, trace.FrameSent, trace.FrameUnsent, trace.MalformedRead:
-		from := fromClient
-		if e.Kind == trace.ReplyRead {
-			from = fromNode
-		}
-		id := streams[from].find(e.Offset)
-		if id == 0 || n == 0 {
-			return 0
-		}
-		m := &r.s.Messages[id-1]
+		m := Message{ID: len(t.Messages) + 1, Connection: c.ID, From: "client", Label: e.Label(), Sent: n, Fate: InFlight}
 		switch {
-		case e.Kind == trace.FrameUnsent:
+		case e.Kind == trace.ReplyWritten:
+			m.From = "node"
+			m.Origin = r.origin(e, c)
+		case e.Op == 0:
+			m.For = fmt.Sprintf("client %d itself", e.Client)
+		default:
+			m.For = trace.CallerText(e.Client, e.Op)
+		}
+		s.spans = append(s.spans, span{message: m.ID, start: e.Offset, end: e.Offset + uint64(e.Size)})
+		t.Messages = append(t.Messages, m)
+		return &t.Messages[m.ID-1]
+
+	case trace.RequestRead, trace.ReplyRead, trace.FrameSent, trace.FrameUnsent, trace.MalformedRead:
+		i := slices.IndexFunc(s.spans, func(p span) bool { return p.start == e.Offset })
+		if i < 0 {
+			return nil
+		}
+		m := &t.Messages[s.spans[i].message-1]
+		if e.Kind == trace.FrameUnsent {
 			m.Fate = Unsent
-		case e.Kind != trace.FrameSent && m.Read == 0:
-			m.Read, m.Fate = n, Read
+		} else if e.Kind != trace.FrameSent && m.Read == 0 {
+			m.Fate = Read
+			m.Read = n
 		}
-		return id
-	case trace.BytesArrived:
-		r.arrive(&streams[fromClient], e.Size, false)
-	case trace.BytesReceived:
-		r.arrive(&streams[fromNode], len(e.Data), c.Closed > 0)
+		return m
 	}
-	return 0
+	return nil
 }
 
-// send makes a message of a frame that is written.
-func (r *Recorder) send(e *trace.Event, c *Connection, n int) int {
-	id, from := len(r.s.Messages)+1, fromClient
-	m := Message{ID: id, Connection: c.ID, From: "client", Label: e.Label(), Sent: n, Fate: UnderWay, For: forWhom(e)}
-	if e.Kind == trace.ReplyWritten {
-		m.From, from = "node", fromNode
-	}
-	r.s.Messages = append(r.s.Messages, m)
-	s := &r.streams[c.ID-1][from]
-	s.sent = append(s.sent, sent{id, e.Offset, e.Offset + uint64(e.Size)})
-	return id
+// commitKinds maps the op letter of a reply to the server action that it reports.
+var commitKinds = map[byte]trace.Kind{
+	'A': trace.LockGranted,
+	'T': trace.AcquireDenied,
+	'B': trace.AcquireDenied,
+	'R': trace.LockFreed,
+	'N': trace.GrantNotFound,
 }
 
-// arrive notes that bytes arrived. Whether they are read shows afterwards.
-func (r *Recorder) arrive(s *stream, size int, late bool) {
+// origin classifies reply e for Message.Origin by comparing it with what the server did in this step.
+func (r *Recorder) origin(e *trace.Event, c *Connection) string {
+	n := r.index.inStep(r.index.commit(e))
+	if n == 0 {
+		// Without a commit, a well-formed reply is honest unless it is the first one after a Byzantine fault.
+		fault := r.index.inStep(c.lastFault)
+		forged := fault > 0 && strings.HasPrefix(r.event(fault).Fault, "byzantine.") && !r.replied[fault]
+		if e.Frame != 0 && !forged {
+			return ""
+		}
+		r.replied[fault] = true
+		return "forged"
+	}
+
+	switch commit := &r.event(n).raw; {
+	case commit.Kind != commitKinds[e.Frame] || commit.Key != e.Key || commit.Token != e.Token:
+		return "forged"
+	case r.replied[n]:
+		return "sent twice"
+	}
+	r.replied[n] = true
+	return ""
+}
+
+// deliver records the arrival of size bytes. The messages that are now complete get the given fate until they are read.
+func (r *Recorder) deliver(s *stream, size int, fate Fate) {
 	s.arrived += uint64(size)
-	for ; s.next < len(s.sent) && s.sent[s.next].end <= s.arrived; s.next++ {
-		if v := &r.s.Messages[s.sent[s.next].message-1]; v.Fate == UnderWay {
-			v.Fate = Ignored
-			if late {
-				v.Fate = Late
-			}
+	for ; s.next < len(s.spans) && s.spans[s.next].end <= s.arrived; s.next++ {
+		if m := &r.timeline.Messages[s.spans[s.next].message-1]; m.Fate == InFlight {
+			m.Fate = fate
 		}
 	}
 }
 
-// seeOnWay notes what is on its way now.
-func (r *Recorder) seeOnWay(w *cluster.Cluster) {
-	for _, i := range r.busy { // a run can have 100,000 connections
-		r.streams[i][fromClient].onWay, r.streams[i][fromNode].onWay = 0, 0
+// snapshotInFlight records how many bytes each stream has in flight.
+func (r *Recorder) snapshotInFlight(c *sim.Cluster) {
+	for _, i := range r.busy { // a run can have 100,000 connections, so do not visit them all
+		r.timeline.Connections[i].requests.inFlight = 0
+		r.timeline.Connections[i].replies.inFlight = 0
 	}
 	r.busy = r.busy[:0]
-	w.InFlight(func(client int16, life uint8, conn trace.ConnID, toNode bool, bytes int) {
-		from := fromNode
-		if toNode {
-			from = fromClient
-		}
-		if i, ok := r.conns[connName{client, life, conn}]; ok {
-			r.streams[i][from].onWay = uint64(bytes)
+
+	c.InFlight(func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int) {
+		if i, ok := r.conns[connKey{client, incarnation, conn}]; ok {
+			r.timeline.Connections[i].stream(toNode).inFlight = uint64(bytes)
 			r.busy = append(r.busy, i)
 		}
 	})
 }
 
-// settle decides what became of the messages that did not arrive.
-func (r *Recorder) settle() {
-	for i := range r.streams {
-		for k := range r.streams[i] {
-			s := &r.streams[i][k]
-			arrives := s.arrived + s.onWay
-			for _, m := range s.sent[s.next:] {
-				v := &r.s.Messages[m.message-1]
-				switch {
-				case v.Fate != UnderWay || m.end <= arrives:
-				case m.start < arrives:
-					v.Fate = Cut
+// fateNotes are appended to the sentence of the event that wrote a message.
+var fateNotes = map[Fate]string{
+	Ignored:  "it arrives but is not read",
+	Late:     "it arrives after the client has closed the connection",
+	Lost:     "it never arrives",
+	Cut:      "only its beginning arrives",
+	Unsent:   "no byte of it is sent",
+	InFlight: "it is still in flight at the end of the run",
+}
+
+// finishMessages decides the fate of the messages that did not arrive, and notes every unusual fate in the text.
+func (r *Recorder) finishMessages() {
+	t := &r.timeline
+	for _, c := range t.Connections {
+		for _, s := range []stream{c.requests, c.replies} {
+			reach := s.arrived + s.inFlight
+			for _, p := range s.spans[s.next:] {
+				switch m := &t.Messages[p.message-1]; {
+				case m.Fate != InFlight || p.end <= reach:
+				case p.start < reach:
+					m.Fate = Cut
 				default:
-					v.Fate = Lost
+					m.Fate = Lost
 				}
 			}
 		}
 	}
-	for i := range r.s.Messages {
-		m := &r.s.Messages[i]
-		v := r.event(m.Sent)
-		for _, note := range []string{notes[m.Fate], m.Origin} {
+
+	for _, m := range t.Messages {
+		for _, note := range []string{fateNotes[m.Fate], m.Origin} {
 			if note != "" {
-				v.Text += " (" + note + ")"
+				r.event(m.Sent).Text += " (" + note + ")"
 			}
 		}
 	}
-}
-
-// notes are what the sentence of a sending says about the fate of the message.
-var notes = map[Fate]string{
-	Ignored: "it arrives and is not read", Late: "it arrives after the client has closed the connection",
-	Lost: "it never arrives", Cut: "only its beginning arrives", Unsent: "no byte of it is sent",
-	UnderWay: "it is still under way at the end of the run",
 }

@@ -1,191 +1,223 @@
 package timeline
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
+	"ticketing/model"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/replay"
 )
 
-// Recorder makes the story of one run: let the run have its Config, then call Story.
+// Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
+func Of(runner replay.Runner, f *replay.File) *Timeline {
+	r := NewRecorder()
+	_, res, _ := f.Replay(runner, r.Config(sim.Config{}))
+	return r.Timeline(&res)
+}
+
+// A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
+// once.
 type Recorder struct {
-	s       Timeline
-	numbers []int // indices of s.Events that are no details
-	params  cluster.Params
-	conns   map[connName]int // indices of s.Connections
-	streams []connStreams    // by connection
-	busy    []int            // connections with bytes on their way after the last step
-	links   links
-	keys    map[int16]bool // that events name
-	failure *trace.Failure // of an audit or the specification
-	apart   [trace.MaxClients]difference
-	lines   [2]int // events that show what a client did, and what it had to do
+	timeline  Timeline
+	params    cluster.Params
+	positions []int // positions[n-1] is the index of event n in timeline.Events
+	index     causeIndex
+	diverged  [trace.MaxClients]stateDivergence
+
+	conns   map[connKey]int // indices into timeline.Connections
+	busy    []int           // indices of the connections that have bytes in flight
+	keys    map[int16]bool  // the keys that occur in events
+	replied map[int]bool    // commits and Byzantine faults whose reply has been written
+
 	history cluster.Recorder
-	stamps  []int // by the stamps of the history: the events that gave them
+	stamps  []int // stamps[seq-1] is the event that has this sequence number in the history
 }
 
-// connName names a connection as a client does.
-type connName struct {
-	client int16
-	life   uint8
-	gen    trace.ConnID
+// connKey identifies a connection in the trace.
+type connKey struct {
+	client      int16
+	incarnation uint8
+	conn        trace.ConnID
 }
 
-// NewRecorder returns a Recorder.
+// NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
-	r := &Recorder{conns: map[connName]int{}, keys: map[int16]bool{}, links: links{last: map[subject]int{}}}
+	r := &Recorder{
+		index:   causeIndex{stepStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
+		conns:   map[connKey]int{},
+		keys:    map[int16]bool{},
+		replied: map[int]bool{},
+	}
 	r.history.Reset(&cluster.Params{})
 	return r
 }
 
-// Config is c with callbacks that record the run. Those of c are called too.
-func (r *Recorder) Config(c sim.Config) sim.Config {
-	observe, step := c.Event, c.Step
-	c.Event = func(e *trace.Event) {
-		r.observe(e)
+// Config returns base with callbacks that record the run. The callbacks of base are still called.
+func (r *Recorder) Config(base sim.Config) sim.Config {
+	config := base
+	config.Event = func(e *trace.Event) {
+		r.observe(e.Clone())
 		r.history.Observe(e)
 		for len(r.stamps) < r.history.Stamps() {
-			r.stamps = append(r.stamps, r.links.count)
+			r.stamps = append(r.stamps, r.index.count)
 		}
-		if observe != nil {
-			observe(e)
-		}
-	}
-	c.Step = func(w *cluster.Cluster) {
-		r.params = *w.Params()
-		if r.failure == nil {
-			r.failure = w.Failure()
-			r.compare(w)
-			if r.acted() && r.apart[r.failure.Client].event < r.links.first { // else that says it all
-				r.showDifference(w)
-			}
-		}
-		r.seeOnWay(w)
-		if step != nil {
-			step(w)
+		if base.Event != nil {
+			base.Event(e)
 		}
 	}
-	return c
+	config.Step = func(c *sim.Cluster) {
+		r.params = *c.Params()
+		r.compareStates(c)
+		r.snapshotInFlight(c)
+		if base.Step != nil {
+			base.Step(c)
+		}
+	}
+	return config
 }
 
-func (r *Recorder) observe(e *trace.Event) {
-	conn := r.connection(e)
-	v := Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String()}
-	if e.IsDetail() && !r.links.cuts(e) {
-		v.Text = e.String()
-		r.s.Events = append(r.s.Events, v)
-		r.follow(e, conn, 0)
+// Timeline completes the timeline with the result of the recorded run, and returns it.
+func (r *Recorder) Timeline(res *sim.Result) *Timeline {
+	t := &r.timeline
+	property, _ := sim.FindProperty(res.Property)
+	t.Run = Run{
+		Version:   Version,
+		Seed:      strconv.FormatUint(res.Seed, 10),
+		Scenario:  res.Scenario,
+		Verdict:   res.Verdict.String(),
+		Property:  res.Property,
+		Title:     property.Title,
+		Statement: property.Statement,
+		Rules:     property.Rules,
+		Rule:      res.Rule,
+		Step:      res.Step,
+		At:        int64(res.At),
+		Steps:     res.Steps,
+		Hash:      res.Hash.String(),
+		Nodes:     r.params.Nodes,
+		Clients:   r.params.Clients,
+		Callers:   r.params.Callers,
+		Locks:     []Name{},
+		Legend:    t.Run.Legend,
+	}
+	for i, key := range r.params.Keys {
+		if r.keys[int16(i)] {
+			t.Run.Locks = append(t.Run.Locks, Name{Name: trace.KeyText(int16(i)), Full: key})
+		}
+	}
+
+	if res.Verdict != sim.Pass {
+		r.explain(res)
+	}
+	if t.Run.Rule != "" {
+		t.Run.RuleText = rule.Find(t.Run.Rule).Text
+	}
+	r.finishMessages()
+	r.markCausal()
+	return t
+}
+
+// History returns the calls and returns of the recorded run.
+func (r *Recorder) History() *model.History {
+	h := r.history.History()
+	h.Keys = r.params.Keys
+	h.Header.DriftPPM = uint32(r.params.DriftPPM)
+	return h
+}
+
+// observe appends an event of the trace to the timeline.
+func (r *Recorder) observe(raw trace.Event) {
+	e := &raw
+	x := &r.index
+	x.advance(e.Step)
+	c := r.connection(e)
+	switch {
+	case e.Kind == trace.BytesArrived:
+		r.deliver(&c.requests, e.Size, Ignored)
+	case e.Kind == trace.BytesReceived && c.Closed > 0:
+		r.deliver(&c.replies, len(e.Data), Late)
+	case e.Kind == trace.BytesReceived:
+		r.deliver(&c.replies, len(e.Data), Ignored)
+	case e.Kind == trace.FrameWritten && e.Frame == 'R':
+		// If both the client and a caller release a token on one connection, the client goes first (rule order).
+		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
+			c.orphans = append(c.orphans, e.Token)
+			e.Op = 0
+		}
+	}
+
+	v := Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: raw}
+	if e.IsDetail() && !x.startsPartialFrame(e) {
+		r.append(v)
 		return
 	}
-	if r.releasesByItself(e, conn) {
-		own := *e
-		own.Op, e = 0, &own
+
+	x.count++
+	v.N = x.count
+	v.Connection = c.ID
+	v.setFields(e)
+	c.record(e.Kind, v.N)
+	sent := 0
+	if m := r.trackMessage(e, c, v.N); m != nil {
+		v.Message = m.ID
+		sent = m.Sent
 	}
-	l := &r.links
-	l.begin(e)
+	v.Causes = normalize(x.causes(e, c, sent))
+	x.record(e, c)
+	r.append(v)
+
 	r.keys[e.Key] = true
-	v.N, v.Text = l.count, e.String()
-	v.describe(e)
-	var m *Message
-	if conn != nil {
-		v.Connection = conn.ID
-		conn.note(e, v.N)
-	}
-	if v.Message = r.follow(e, conn, v.N); v.Message > 0 {
-		m = &r.s.Messages[v.Message-1]
-	}
-	r.explain(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
-	r.explain(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
+	r.addToLegend(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
+	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
 	if e.Frame != 0 {
-		r.explain(trace.Shorten(string(e.Word)), string(e.Word))
-	}
-	if e.Kind == trace.ReplyWritten {
-		m.Origin = r.origin(e, &v)
-	}
-	v.Causes = l.because(e, conn, m)
-	r.s.Events = append(r.s.Events, v)
-	r.numbers = append(r.numbers, len(r.s.Events)-1)
-	l.remember(e, conn, v.N)
-}
-
-// explain enters a name that is shortened into the legend.
-func (r *Recorder) explain(short, whole string) {
-	if name := (Name{short, whole}); short != whole && !slices.Contains(r.s.Run.Legend, name) {
-		r.s.Run.Legend = append(r.s.Run.Legend, name)
+		r.addToLegend(trace.Shorten(string(e.Word)), string(e.Word))
 	}
 }
 
-// releasesByItself reports whether a frame is the release of a grant that the client decided to release by itself. A
-// caller may release the same token on the same connection; then the client's own R goes first (order).
-func (r *Recorder) releasesByItself(e *trace.Event, c *Connection) bool {
-	l := &r.links
-	if e.Kind != trace.FrameWritten || e.Frame != 'R' || l.of(theOrphan, e.Client, e.Token) == 0 ||
-		l.of(theRelease, int16(c.ID), e.Token) > 0 {
-		return false
+func (r *Recorder) append(v Event) {
+	if v.N > 0 {
+		r.positions = append(r.positions, len(r.timeline.Events))
 	}
-	l.set(theRelease, int16(c.ID), e.Token, 1)
-	return true
+	r.timeline.Events = append(r.timeline.Events, v)
 }
 
-// event is the event with that number.
-func (r *Recorder) event(n int) *Event { return &r.s.Events[r.numbers[n-1]] }
+// event returns the event with number n.
+func (r *Recorder) event(n int) *Event { return &r.timeline.Events[r.positions[n-1]] }
 
-// origin says whether a reply reports what the service did (""), or did so before, or is forged.
-func (r *Recorder) origin(e *trace.Event, v *Event) string {
-	l := &r.links
-	n := l.now(l.commit(e))
-	if n == 0 {
-		fault := l.now(l.of(theFault, int16(v.Connection), 0))
-		if forges := r.isForgery(fault) && l.of(theReply, trace.None, uint64(fault)) == 0; e.Frame != 0 && !forges {
-			return ""
-		}
-		l.set(theReply, trace.None, uint64(fault), v.N) // the next reply is a true one again
-		return "forged"
+func (r *Recorder) addToLegend(short, full string) {
+	run := &r.timeline.Run
+	if name := (Name{Name: short, Full: full}); short != full && !slices.Contains(run.Legend, name) {
+		run.Legend = append(run.Legend, name)
 	}
-	done := r.event(n)
-	if done.Kind != reports[e.Frame].String() || done.Lock != v.Lock || done.Token != v.Token {
-		return "forged"
-	}
-	if l.of(theReply, trace.None, uint64(n)) > 0 {
-		return "sent twice"
-	}
-	l.set(theReply, trace.None, uint64(n), v.N)
-	return ""
 }
 
-// isForgery reports whether a fault makes a node send what no correct node sends.
-func (r *Recorder) isForgery(fault int) bool {
-	return fault > 0 && strings.HasPrefix(r.event(fault).Fault, "byzantine.")
-}
-
-// reports are the events of the service that replies report, by the letter of the reply.
-var reports = map[byte]trace.Kind{'A': trace.LockGranted, 'T': trace.AcquireDenied, 'B': trace.AcquireDenied,
-	'R': trace.LockFreed, 'N': trace.GrantNotFound}
-
-// connection is the connection that an event is about, or nil.
+// connection returns the connection of e, adding it if it is new. If e has none, it returns a placeholder with ID 0.
 func (r *Recorder) connection(e *trace.Event) *Connection {
 	if e.Conn == 0 {
-		return nil
+		return &Connection{}
 	}
-	name := connName{e.Client, e.Incarnation, e.Conn}
-	i, ok := r.conns[name]
-	if !ok {
-		i = len(r.s.Connections)
-		r.conns[name] = i
-		r.streams = append(r.streams, connStreams{})
-		r.s.Connections = append(r.s.Connections, Connection{ID: i + 1, Client: number(e.Client), Process: int(e.Incarnation),
-			Number: trace.NumberText(uint64(e.Conn)), Node: number(e.Node)})
+	t := &r.timeline
+	key := connKey{e.Client, e.Incarnation, e.Conn}
+	if _, ok := r.conns[key]; !ok {
+		r.conns[key] = len(t.Connections)
+		t.Connections = append(t.Connections, Connection{
+			ID:          len(t.Connections) + 1,
+			Client:      hostName(e.Client),
+			Incarnation: int(e.Incarnation),
+			Number:      trace.NumberText(uint64(e.Conn)),
+			Node:        hostName(e.Node),
+		})
 	}
-	return &r.s.Connections[i]
+	return &t.Connections[r.conns[key]]
 }
 
-// note keeps the events of the life of a connection.
-func (c *Connection) note(e *trace.Event, n int) {
-	switch e.Kind {
+// record notes that event n, of the given kind, happened on c.
+func (c *Connection) record(kind trace.Kind, n int) {
+	switch kind {
 	case trace.DialStarted:
 		c.Dialled = n
 	case trace.ConnOpened:
@@ -197,15 +229,17 @@ func (c *Connection) note(e *trace.Event, n int) {
 	}
 }
 
-// describe sets the fields that an event has.
-func (v *Event) describe(e *trace.Event) {
-	v.Client, v.Node = number(e.Client), number(e.Node)
+// setFields copies the fields that e has into their JSON form.
+func (v *Event) setFields(e *trace.Event) {
+	v.Client = hostName(clientOf(e))
+	v.Node = hostName(e.Node)
+	v.Lease = e.Lease
+	v.Wait = e.Wait
+	v.Fault = e.Fault
 	if e.Op != 0 && e.Op != trace.CloseOp {
 		caller, _ := trace.CallerOf(e.Op)
-		v.Caller, v.Operation = strconv.Itoa(caller), trace.PartText(e.Op)
-	}
-	if v.Client == "" && e.Owner.Client != trace.None {
-		v.Client = number(e.Owner.Client)
+		v.Caller = strconv.Itoa(caller)
+		v.Operation = trace.PartText(e.Op)
 	}
 	if e.Key != trace.None {
 		v.Lock = trace.KeyText(e.Key)
@@ -216,35 +250,33 @@ func (v *Event) describe(e *trace.Event) {
 	if e.Token != 0 {
 		v.Token = strconv.FormatUint(e.Token, 10)
 	}
-	v.Lease, v.Wait, v.Fault = e.Lease, e.Wait, e.Fault
-	switch {
-	case e.Kind == trace.OutcomeReached:
+
+	switch e.Kind {
+	case trace.OutcomeReached:
 		v.Outcome = e.Outcome.String()
-		if e.Cause != trace.CauseNone {
+		if e.Outcome == trace.NotSent {
 			v.Reason = e.Cause.String()
 		}
-	case e.Kind == trace.ConnClosed:
+	case trace.ConnClosed:
 		v.Reason = e.Reason.String()
-	case e.Kind >= trace.ClientCrashed && e.Kind <= trace.BytesLost && e.Fault == "", e.Kind == trace.NodeCrashed:
-		v.Fault = e.Kind.String()
+	case trace.NodeCrashed, trace.ClientCrashed, trace.ProcessPaused, trace.ProcessResumed, trace.ClockJumped,
+		trace.BytesLost:
+		v.Fault = v.Kind
 	}
 }
 
-// number is the name of a client or a node. None has no name.
-func number(n int16) string {
+// clientOf returns the client that e concerns. A commit names it only through the owner.
+func clientOf(e *trace.Event) int16 {
+	if e.Client == trace.None {
+		return e.Owner.Client
+	}
+	return e.Client
+}
+
+// hostName returns the index of a client or node as a string, or "" for trace.None.
+func hostName(n int16) string {
 	if n == trace.None {
 		return ""
 	}
 	return strconv.Itoa(int(n))
-}
-
-// forWhom names for whom a request is.
-func forWhom(e *trace.Event) string {
-	switch {
-	case e.Kind != trace.FrameWritten:
-		return ""
-	case e.Op == 0:
-		return fmt.Sprintf("client %d itself", e.Client)
-	}
-	return trace.CallerText(e.Client, e.Op)
 }

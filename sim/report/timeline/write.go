@@ -2,11 +2,60 @@ package timeline
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
+	"strings"
+
+	"ticketing/model/trace"
 )
 
-// WriteJSON writes the JSON form.
-func (s *Timeline) WriteJSON(w io.Writer) error {
+// maxTextEvents is the number of events above which Text shows only the causal ones.
+const maxTextEvents = 200
+
+// Text renders the events as numbered lines. For a run of more than 200 events it shows only those that led to the
+// failure.
+func (t *Timeline) Text() string {
+	events := t.Select(func(e *Event) bool { return e.N > 0 })
+	if len(events) > maxTextEvents {
+		events = t.Select(func(e *Event) bool { return e.Causal })
+	}
+
+	var b strings.Builder
+	for _, e := range events {
+		fmt.Fprintf(&b, "%3d. %s s: %s\n", e.N, trace.Seconds(trace.Time(e.At)), e.Text)
+	}
+	return b.String()
+}
+
+// Select returns the events and details for which keep returns true, in order.
+func (t *Timeline) Select(keep func(e *Event) bool) []*Event {
+	var events []*Event
+	for i := range t.Events {
+		if e := &t.Events[i]; keep(e) {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+// Line renders the event in three columns: the step, the time in seconds, and the sentence.
+func (e *Event) Line() string {
+	return fmt.Sprintf("%5d %12s  %s", e.Step, trace.Seconds(trace.Time(e.At)), e.Text)
+}
+
+// String renders the evidence as one line.
+func (e Evidence) String() string {
+	switch {
+	case e.Label != "":
+		return e.Label + ": " + e.Text
+	case e.Want != "":
+		return e.Text + "; " + e.Want
+	}
+	return e.Text
+}
+
+// WriteJSON writes the timeline in the format that the package documentation describes. It returns w's first error.
+func (t *Timeline) WriteJSON(w io.Writer) error {
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
 	var err error
@@ -15,28 +64,29 @@ func (s *Timeline) WriteJSON(w io.Writer) error {
 			err = out.Encode(map[string]any{kind: value})
 		}
 	}
-	write("run", &s.Run)
-	for i := range s.Connections {
-		write("connection", &s.Connections[i])
+
+	write("run", t.Run)
+	for _, c := range t.Connections {
+		write("connection", c)
 	}
-	for i := range s.Events {
-		if e := &s.Events[i]; e.N > 0 {
+	for _, e := range t.Events {
+		if e.N > 0 {
 			write("event", e)
 		} else {
 			write("detail", e)
 		}
 	}
-	for i := range s.Messages {
-		write("message", &s.Messages[i])
+	for _, m := range t.Messages {
+		write("message", m)
 	}
-	for i := range s.Evidence {
-		write("fact", &s.Evidence[i])
+	for _, e := range t.Evidence {
+		write("evidence", e)
 	}
-	for i := range s.Estimates {
-		write("odds", &s.Estimates[i])
+	for _, e := range t.Estimates {
+		write("estimate", e)
 	}
-	if s.State != "" {
-		write("state", s.State)
+	if t.State != "" {
+		write("state", t.State)
 	}
 	return err
 }

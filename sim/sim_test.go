@@ -12,7 +12,7 @@ import (
 	"ticketing/sim"
 )
 
-// seedsOf is how many seeds of each scenario a test runs: few by default, as many as SEEDS says where it is set.
+// seedsOf returns the number of seeds to run per scenario: $SEEDS if it is set, otherwise few.
 func seedsOf(t *testing.T, few uint64) uint64 {
 	if s := os.Getenv("SEEDS"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 64)
@@ -22,7 +22,7 @@ func seedsOf(t *testing.T, few uint64) uint64 {
 	return few
 }
 
-// The client that ships passes everywhere, and a clone that takes the place of a world changes nothing.
+// The real core passes every scenario, and continuing on a copy of the cluster does not change the result.
 func TestScenariosPass(t *testing.T) {
 	for _, name := range sim.Scenarios() {
 		t.Run(name, func(t *testing.T) {
@@ -45,17 +45,17 @@ func TestScenariosPass(t *testing.T) {
 	}
 }
 
-// wrong is the client that ships, with a bug that violates a property.
-type wrong struct {
+// faulty is the real core with a bug that violates a property.
+type faulty struct {
 	demux.Core
 	property string
 	inWorld  bool
 	copied   bool
 }
 
-func (w *wrong) Step(now demux.Time, in *demux.Input) []demux.Effect {
+func (w *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	if w.property == sim.Panic {
-		in = &demux.Input{} // which no driver may feed
+		in = &demux.Input{} // an invalid input makes the core panic
 	}
 	effects := w.Core.Step(now, in)
 	for i := range effects {
@@ -66,33 +66,33 @@ func (w *wrong) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func (w *wrong) Leaks() int {
+func (w *faulty) Leaks() int {
 	if w.property == sim.SlotLeak {
 		return 1
 	}
 	return 0
 }
 
-func (w *wrong) CopyFrom(from demux.Core) {
-	w.Core.CopyFrom(from.(*wrong).Core)
+func (w *faulty) CopyFrom(from demux.Core) {
+	w.Core.CopyFrom(from.(*faulty).Core)
 	w.copied = w.inWorld
 }
 
-func (w *wrong) AppendState(now demux.Time, dst []byte) []byte {
+func (w *faulty) AppendState(now demux.Time, dst []byte) []byte {
 	if w.property == sim.Clone && w.copied {
 		dst = append(dst, 1)
 	}
 	return w.Core.AppendState(now, dst)
 }
 
-func TestWrongClientsAreFound(t *testing.T) {
+func TestFaultyClientsAreDetected(t *testing.T) {
 	for property, verdict := range map[string]sim.Verdict{
 		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
 		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError,
 	} {
 		r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
-			return &wrong{Core: core, property: property, inWorld: o.MaxHeld != 4096}, err
+			return &faulty{Core: core, property: property, inWorld: o.MaxHeld != 4096}, err
 		})
 		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})
 		require.NoError(t, err)
@@ -101,7 +101,7 @@ func TestWrongClientsAreFound(t *testing.T) {
 	}
 }
 
-// A client that refuses valid options is at fault, and not this project.
+// A client that refuses valid options is a violation, not an internal error.
 func TestRefusedOptions(t *testing.T) {
 	r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 		if o.MaxClosing > 0 {
@@ -116,7 +116,7 @@ func TestRefusedOptions(t *testing.T) {
 	}
 }
 
-// Whatever a judge can find is explained.
+// Every property has a unique ID and a statement.
 func TestProperties(t *testing.T) {
 	ids := map[string]bool{}
 	for _, p := range sim.Properties() {

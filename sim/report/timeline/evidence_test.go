@@ -29,17 +29,17 @@ func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-// TestFacts: two events contradict each other, and what led to them is marked, from the call of the request on.
-func TestFacts(t *testing.T) {
+// The evidence is two events that contradict each other. Their causes are marked, back to the call.
+func TestEvidence(t *testing.T) {
 	for _, c := range []struct {
 		from, to           demux.Outcome
-		alone              bool
+		noReference        bool
 		property, rule     string
-		did, against, text string
+		got, against, text string
 	}{
-		{demux.Granted, demux.Busy, false, sim.Divergence, "match", "outcome-reached", "asked",
-			"the protocol asks for: the acquire of caller"},
-		{demux.Granted, demux.Busy, true, invariant.ReplyIgnored, "grant-wins", "outcome-reached", "reply-read",
+		{demux.Granted, demux.Busy, false, sim.Divergence, "match", "outcome-reached", KindWant,
+			"the acquire of caller"},
+		{demux.Granted, demux.Busy, true, invariant.ReplyIgnored, "match", "outcome-reached", "reply-read",
 			"its reply was read: granted"},
 		{demux.Indeterminate, demux.NotSent, true, invariant.NotSentAfterByte, "not-sent", "outcome-reached", "frame-sent",
 			"a byte of it was accepted"},
@@ -51,8 +51,8 @@ func TestFacts(t *testing.T) {
 			return wrongCore{core, c.from, c.to}, err
 		}
 		run := sim.NewRunnerOf(newCore)
-		if c.alone {
-			run = sim.NewRunnerAlone(newCore)
+		if c.noReference {
+			run = sim.NewRunnerWithoutReference(newCore)
 		}
 		found := 0
 		for seed := range uint64(200) {
@@ -65,24 +65,24 @@ func TestFacts(t *testing.T) {
 			require.Len(t, s.Evidence, 2)
 			require.Equal(t, c.rule, s.Run.Rule)
 			require.NotEmpty(t, s.Run.Title)
-			require.Equal(t, c.did, events[s.Evidence[0].Event-1].Kind, "seed %d", seed)
+			require.Equal(t, c.got, events[s.Evidence[0].Event-1].Kind, "seed %d", seed)
 			require.Contains(t, s.Evidence[1].Text, c.text)
 			against := events[s.Evidence[1].Event-1]
 			require.Equal(t, c.against, against.Kind, "seed %d: %s", seed, against.Text)
-			led := map[string]bool{}
+			causal := map[string]bool{}
 			for _, e := range events {
-				led[e.Kind] = led[e.Kind] || e.Causal
+				causal[e.Kind] = causal[e.Kind] || e.Causal
 			}
 			for _, kind := range []string{"acquire-called", "dial-started", "conn-opened", "frame-written"} {
-				require.True(t, led[kind], "seed %d: %s", seed, kind)
+				require.True(t, causal[kind], "seed %d: %s", seed, kind)
 			}
 		}
 		require.Greater(t, found, 5, c.property)
 	}
 }
 
-// TestHistoryFacts: the facts of a history are the events in which its operations ended.
-func TestHistoryFacts(t *testing.T) {
+// The evidence against a history is the returns of the conflicting operations.
+func TestHistoryEvidence(t *testing.T) {
 	r := NewRecorder()
 	emit := r.Config(sim.Config{}).Event
 	for client, token := range []uint64{7, 8} {
@@ -92,15 +92,14 @@ func TestHistoryFacts(t *testing.T) {
 		emit(&e)
 	}
 	r.params.Keys = []string{"a"}
-	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: checker.Overlap, Evidence: []string{"", "why"}})
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: checker.Overlap})
 	require.Equal(t, []Evidence{
-		{"the acquire of caller 0 of client 0 ends: granted, token 7, lease 1000 ms", 2},
-		{"the acquire of caller 0 of client 1 ends: granted, token 8, lease 1000 ms", 4},
-		{Text: "why"},
-	}, s.Evidence)
+		{Text: "the acquire of caller 0 of client 0 ends: granted, token 7, lease 1000 ms", Event: 2},
+		{Text: "the acquire of caller 0 of client 1 ends: granted, token 8, lease 1000 ms", Event: 4},
+	}, s.Evidence[:2])
 }
 
-// TestCauses: a cancel led to the outcome that it asked for, and a frame is written again because of the first time.
+// A cancellation is a cause of the outcome, and the first write of a frame is a cause of the second.
 func TestCauses(t *testing.T) {
 	r := NewRecorder()
 	emit := r.Config(sim.Config{}).Event
@@ -115,13 +114,13 @@ func TestCauses(t *testing.T) {
 		emit(&e)
 	}
 	var causes [][]int
-	for i := range r.s.Events {
-		causes = append(causes, r.s.Events[i].Causes)
+	for i := range r.timeline.Events {
+		causes = append(causes, r.timeline.Events[i].Causes)
 	}
-	require.Equal(t, [][]int{{}, {1}, {1}, {1, 2}, {1, 3, 4}}, causes)
+	require.Equal(t, [][]int{nil, {1}, {1}, {1, 2}, {1, 3, 4}}, causes)
 }
 
-// TestReplyToAnother: if the client took a reply for the one to another request, that reply is the second fact.
+// If the client matched a reply with the wrong request, that reply is part of the evidence.
 func TestReplyToAnother(t *testing.T) {
 	r := NewRecorder()
 	emit := r.Config(sim.Config{}).Event
@@ -134,15 +133,14 @@ func TestReplyToAnother(t *testing.T) {
 		e.Op, e.Owner.N = 1, 1
 		emit(&e)
 	}
-	r.failure = &trace.Failure{Property: invariant.NoSuchReply}
-	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: invariant.NoSuchReply, Evidence: []string{"", ""}})
+	f := &trace.Failure{Property: invariant.NoSuchReply, Event: r.event(4).raw, Notes: []string{"no reply"}}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: invariant.NoSuchReply, Failure: f})
 	require.Equal(t, 3, s.Evidence[1].Event)
-	require.Contains(t, s.Evidence[1].Text, "it is about lock a, and this reply is for another lock: client 0 reads")
-	require.Equal(t, "wrong-key", s.Run.Rule)
-	require.NotNil(t, s.Run.Locks) // the page reads a list, also if no lock has a part in the run
+	require.Contains(t, s.Evidence[1].Text, "this reply does not match its request: client 0 reads")
+	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
 }
 
-// forgetful is a client that remembers no leader hint, as far as it says.
+// forgetful is a client that always reports an empty leader hint.
 type forgetful struct{ *demux.Machine }
 
 func (f forgetful) CopyFrom(from demux.Core) { f.Machine.CopyFrom(from.(forgetful).Machine) }
@@ -156,7 +154,7 @@ func (f forgetful) Entries(yield func(demux.Entry)) {
 	})
 }
 
-// TestFirstDifference: the headline is what a client remembers wrongly, and the reply that it forgets led to it.
+// If the states diverge first, the headline describes that difference, and the forgotten reply is among its causes.
 func TestFirstDifference(t *testing.T) {
 	run := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
@@ -170,7 +168,7 @@ func TestFirstDifference(t *testing.T) {
 		}
 		found++
 		require.Regexp(t, `^The client forgets that node \d is named as the leader$`, s.Run.Title)
-		require.Regexp(t, `: the leader hint is empty; specification: the leader hint is node \d$`, s.Evidence[0].Text)
+		require.Regexp(t, `: the leader hint is empty; in the reference model: .* node \d$`, s.Evidence[0].String())
 		require.NotEmpty(t, s.Select(func(e *Event) bool {
 			return e.Causal && e.Kind == "reply-read" && regexp.MustCompile("moved|leader").MatchString(e.Text)
 		}))

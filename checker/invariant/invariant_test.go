@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// wrongClients are stories in which a client violates a property.
-var wrongClients = []struct{ property, story string }{
+// faultyClients are scripts in which a client violates a property.
+var faultyClients = []struct{ property, script string }{
 	{SettledTwice, "[held], granted"},
 	{SettledTwice, "not-sent"},
 	{NeverSettled, "[sent], end"},
@@ -35,23 +35,23 @@ var wrongClients = []struct{ property, story string }{
 	{DeniedAfterGrant, "[sent], grant, read T, timed-out"},
 	{OwnerSentAgain, "[sent], lose, dial conn=2, write A conn=2"},
 	{OwnerSentAgain, "[held], acquire, write A"},
-	{LeaderNotFound, "calm, [fails], [fails], [fails], [fails]"},
+	{LeaderNotFound, "heal, [fails], [fails], [fails], [fails]"},
 	{TimerAfterClose, "close, closed, timer"},
 }
 
-func TestWrongClientsAreRejected(t *testing.T) {
-	for _, tc := range wrongClients {
-		t.Run(tc.story, func(t *testing.T) {
-			f := judge(t, tc.story, All()[1:]...)
+func TestFaultyClientsAreRejected(t *testing.T) {
+	for _, tc := range faultyClients {
+		t.Run(tc.script, func(t *testing.T) {
+			f := check(t, tc.script, All()[1:]...)
 			require.NotNil(t, f)
-			require.Equal(t, tc.property, f.Property, "%q", f.Evidence)
-			require.Len(t, f.Evidence, 2)
+			require.Equal(t, tc.property, f.Property, "%q", f.Evidence())
+			require.Len(t, f.Evidence(), 2)
 		})
 	}
 }
 
-func TestRightClientsPass(t *testing.T) {
-	for name, story := range map[string]string{
+func TestCorrectClientsPass(t *testing.T) {
+	for name, script := range map[string]string{
 		"released":                         "[releasing], read R, released, close, lose, closed, step, end",
 		"lost":                             "[sent], lose, indeterminate, end",
 		"two releases share one R":         "[releasing], release op=3, read N, not-found, not-found op=3, end",
@@ -63,85 +63,85 @@ func TestRightClientsPass(t *testing.T) {
 		"dropped after an unmatched reply": "[sent], grant, read A owner=2, read A, step, indeterminate, end",
 		"the client may release it too":    "[held], read A, release, write R, sent R, not-sent op=2, end",
 		"a client that crashes":            "[sent], crash, end",
-		"a leader found in time":           "calm, [fails], [fails], [fails]",
-		"a leader found again":             "calm, [fails], [fails], dial, read B, lose, [fails], [fails], [fails]",
-		"an impatient caller":              "calm, [fails], [fails], dial, open, hang up, [fails], [fails], [fails]",
-		"dials that fail":                  "calm, dial, lose, dial, lose, dial, lose, dial, lose, dial, lose",
-		"faults go on":                     "[fails], [fails], [fails], [fails], [fails]",
+		"a leader found in time":           "heal, [fails], [fails], [fails]",
+		"a leader found again":             "heal, [fails], [fails], dial, read B, lose, [fails], [fails], [fails]",
+		"an impatient caller":              "heal, [fails], [fails], dial, open, hang up, [fails], [fails], [fails]",
+		"dials that fail":                  "heal, dial, lose, dial, lose, dial, lose, dial, lose, dial, lose",
+		"faults continue":                  "[fails], [fails], [fails], [fails], [fails]",
 	} {
-		t.Run(name, func(t *testing.T) { require.Nil(t, judge(t, story, All()[1:]...)) })
+		t.Run(name, func(t *testing.T) { require.Nil(t, check(t, script, All()[1:]...)) })
 	}
 }
 
-// wrongServices are stories in which the service violates an assumption.
-var wrongServices = []struct{ property, story string }{
-	{TokenGrows, "[granted], asks R, free, asks A owner=2, grant owner=2"},
-	{TokenGrows, "[granted], asks A owner=2, grant owner=2 key=1 token=6"},
-	{LeaseEnds, "[granted], asks A owner=2, grant owner=2 token=8"},
-	{LeaseEnds, "leader, asks A, grant node=1"},
+// faultyServers are scripts in which the server violates an assumption.
+var faultyServers = []struct{ property, script string }{
+	{TokenGrows, "[granted], request R, free, request A owner=2, grant owner=2"},
+	{TokenGrows, "[granted], request A owner=2, grant owner=2 key=1 token=6"},
+	{LeaseEnds, "[granted], request A owner=2, grant owner=2 token=8"},
+	{LeaseEnds, "leader, request A, grant node=1"},
 	{LeaseEnds, "[granted], expire at=1006.991ms"},
 	{LeaseEnds, "[granted], step at=1013ms"},
 	{LeaseEnds, "[granted], end"},
 	{LeaseEnds, "[granted], free"},
-	{LeaseEnds, "[granted], asks R token=6, free"},
+	{LeaseEnds, "[granted], request R token=6, free"},
 	{LeaseEnds, "leader, expire"},
-	{Final, "leader, asks A, T, grant"},
-	{Final, "leader, asks A, B, grant"},
+	{Final, "leader, request A, T, grant"},
+	{Final, "leader, request A, B, grant"},
 	{Final, "[granted], T"},
-	{Final, "leader, asks A wait=1008, T at=1006.991ms"},
-	{Final, "leader, asks A, T node=1"},
-	{Final, "leader, asks R, N node=1"},
-	{Final, "[granted], asks R, N"},
+	{Final, "leader, request A wait=1008, T at=1006.991ms"},
+	{Final, "leader, request A, T node=1"},
+	{Final, "leader, request R, N node=1"},
+	{Final, "[granted], request R, N"},
 	{LineWhole, "leader, cut R"},
 	{LineWhole, "leader, grant"},
 	{LineWhole, "leader, B"},
-	{LineWhole, "[granted], asks R, free, grant token=8"},
+	{LineWhole, "[granted], request R, free, grant token=8"},
 }
 
-func TestWrongServicesAreRejected(t *testing.T) {
-	for _, tc := range wrongServices {
-		t.Run(tc.story, func(t *testing.T) {
-			f := judge(t, tc.story, &Server{})
+func TestFaultyServersAreRejected(t *testing.T) {
+	for _, tc := range faultyServers {
+		t.Run(tc.script, func(t *testing.T) {
+			f := check(t, tc.script, &serverMonitor{})
 			require.NotNil(t, f)
-			require.Equal(t, tc.property, f.Property, "%q", f.Evidence)
+			require.Equal(t, tc.property, f.Property, "%q", f.Evidence())
 		})
 	}
 }
 
-func TestRightServicesPass(t *testing.T) {
-	for name, story := range map[string]string{
-		"released": "[granted], asks R, free, asks A owner=2, grant owner=2 token=8, " +
+func TestCorrectServersPass(t *testing.T) {
+	for name, script := range map[string]string{
+		"released": "[granted], request R, free, request A owner=2, grant owner=2 token=8, " +
 			"expire token=8 at=1008ms, end",
 		"on the fastest clock":       "[granted], expire at=1006.992ms, end",
 		"on the slowest clock":       "[granted], expire at=1009.1ms, end",
-		"started again":              "[granted], leader node=1 at=1007ms, expire at=2015ms",
+		"lease restarted":            "[granted], leader node=1 at=1007ms, expire at=2015ms",
 		"no leader":                  "[granted], leader node=-1, leader at=9s, expire at=9s",
 		"a leader that pauses":       "[granted], pause, resume at=9s, expire at=9s",
-		"released twice":             "[granted], asks R, free, asks R, N",
-		"released before it existed": "leader, asks R, asks A, grant, free",
-		"denied":                     "leader, asks A, T, asks A owner=2, B owner=2",
-		"T on the fastest clock":     "leader, asks A wait=1008, T at=1006.992ms",
-		"T after a clock jumped":     "leader, asks A wait=1008, jump, T",
-		"an owner sent twice":        "leader, asks A, asks A, grant, asks R, free, grant token=8",
+		"released twice":             "[granted], request R, free, request R, N",
+		"released before it existed": "leader, request R, request A, grant, free",
+		"denied":                     "leader, request A, T, request A owner=2, B owner=2",
+		"T on the fastest clock":     "leader, request A wait=1008, T at=1006.992ms",
+		"T after a clock jumped":     "leader, request A wait=1008, jump, T",
+		"an owner sent twice":        "leader, request A, request A, grant, request R, free, grant token=8",
 	} {
-		t.Run(name, func(t *testing.T) { require.Nil(t, judge(t, story, &Server{})) })
+		t.Run(name, func(t *testing.T) { require.Nil(t, check(t, script, &serverMonitor{})) })
 	}
 }
 
-// A property that no story violates may never be judged.
-func TestEachPropertyIsJudged(t *testing.T) {
-	judged := map[string]bool{}
-	for _, tc := range append(wrongClients, wrongServices...) {
-		judged[tc.property] = true
+// Every property needs a script that violates it; otherwise its check might be unable to fail.
+func TestEachPropertyCanFail(t *testing.T) {
+	violated := map[string]bool{}
+	for _, tc := range append(faultyClients, faultyServers...) {
+		violated[tc.property] = true
 	}
 	for _, p := range Properties() {
-		require.True(t, judged[p.ID], "no story violates %s", p.ID)
+		require.True(t, violated[p.ID], "no script violates %s", p.ID)
 	}
 }
 
-// A copy judges as its original, and is encoded alike.
+// A copy has the same encoding as its original and reaches the same verdict.
 func TestCopies(t *testing.T) {
-	all := events(t, "leader, asks A, [releasing], read A owner=2, lose, calm, dial conn=2, close, closed, timer")
+	all := events(t, "leader, request A, [releasing], read A owner=2, lose, heal, dial conn=2, close, closed, timer")
 	p := Config{Clients: 2, Nodes: 2, Keys: 1}
 	for cut := range all {
 		for i, a := range All() {

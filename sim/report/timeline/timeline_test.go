@@ -19,16 +19,16 @@ func record(t *testing.T, run *sim.Runner, scenario string, seed uint64) *Timeli
 	s := r.Timeline(&res)
 	var text bytes.Buffer
 	require.NoError(t, s.WriteJSON(&text))
-	// In some worlds the credential is the name of a lock, too.
+	// Some runs use the credential as a key.
 	if credential := r.params.Core.Credential; !slices.Contains(r.params.Keys, credential) {
 		require.NotContains(t, text.String(), credential[:min(len(credential), 8)])
 	}
 	return s
 }
 
-// TestStories reads the stories of worlds of all scenarios: numbers lead to what they name, causes come first, and
-// every message has a fate. Once a world has come to rest, nothing is under way.
-func TestStories(t *testing.T) {
+// In every scenario, cross-references are consistent, causes precede their effects, and every message has a fate. No
+// message is in flight once the cluster is quiescent.
+func TestTimelinesAreConsistent(t *testing.T) {
 	run := sim.NewRunner()
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
@@ -50,7 +50,7 @@ func TestStories(t *testing.T) {
 				require.Equal(t, m.ID, events[m.Sent-1].Message)
 				require.Equal(t, m.Fate == Read, m.Read > 0)
 				if s.Run.Verdict == "pass" {
-					require.NotEqual(t, UnderWay, m.Fate, "%s %d: %+v", scenario.All[i].Name, seed, m)
+					require.NotEqual(t, InFlight, m.Fate, "%s %d: %+v", scenario.All[i].Name, seed, m)
 				}
 				if m.Read > 0 {
 					require.Equal(t, m.ID, events[m.Read-1].Message)
@@ -63,5 +63,5 @@ func TestStories(t *testing.T) {
 	}
 	require.Positive(t, origins["forged"])
 	require.Positive(t, origins["sent twice"])
-	require.Greater(t, origins[""], 9*(origins["forged"]+origins["sent twice"]), "most replies are true")
+	require.Greater(t, origins[""], 9*(origins["forged"]+origins["sent twice"]), "most replies are honest")
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/trace"
-	"ticketing/sim/clock"
 )
 
-// The tests tell the audits stories: events, separated by commas. An event is one of these phrases, followed by fields
-// that differ from those given here: "read A owner=2 at=5ms". A name in brackets stands for a part of a story.
+// A test script is a comma-separated list of events. An event is one of these phrases, followed by fields
+// that differ from those given here: "read A owner=2 at=5ms". A name in brackets expands to one of the macros.
 var phrases = map[string]trace.Event{
 	"acquire": {Kind: trace.AcquireCalled, Op: 1, Wait: 1008, Lease: 1008},
 	"release": {Kind: trace.ReleaseCalled, Op: 2, Token: 7},
@@ -43,39 +42,39 @@ var phrases = map[string]trace.Event{
 	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'R', Token: 7},
 	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'N', Token: 7},
 	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'L'},
-	"step":    {Kind: trace.StepEnded, Timer: clock.Never},
+	"step":    {Kind: trace.StepEnded, Timer: trace.Never},
 	"timer":   {Kind: trace.StepEnded, Timer: 5},
 
-	"leader": {Kind: trace.LeaderChanged},
-	"asks A": {Kind: trace.RequestRead, Frame: 'A', Owner: trace.Owner{N: 1}, Lease: 1008},
-	"asks R": {Kind: trace.RequestRead, Frame: 'R', Token: 7},
-	"cut R":  {Kind: trace.RequestRead, Frame: 'R', Token: 7, Unfinished: true},
-	"grant":  {Kind: trace.LockGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
-	"T":      {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'T'},
-	"B":      {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'B'},
-	"N":      {Kind: trace.GrantNotFound, Token: 7},
-	"free":   {Kind: trace.LockFreed, Token: 7, Released: true},
-	"expire": {Kind: trace.LockFreed, Token: 7},
-	"forge":  {Kind: trace.ReplyForged, Owner: trace.Owner{N: 1}},
-	"pause":  {Kind: trace.ProcessPaused, Client: trace.None},
-	"resume": {Kind: trace.ProcessResumed, Client: trace.None},
-	"jump":   {Kind: trace.ClockJumped, Client: trace.None, Jump: 2 * clock.Second},
+	"leader":    {Kind: trace.LeaderChanged},
+	"request A": {Kind: trace.RequestRead, Frame: 'A', Owner: trace.Owner{N: 1}, Lease: 1008},
+	"request R": {Kind: trace.RequestRead, Frame: 'R', Token: 7},
+	"cut R":     {Kind: trace.RequestRead, Frame: 'R', Token: 7, Unfinished: true},
+	"grant":     {Kind: trace.LockGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
+	"T":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'T'},
+	"B":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'B'},
+	"N":         {Kind: trace.GrantNotFound, Token: 7},
+	"free":      {Kind: trace.LockFreed, Token: 7, Released: true},
+	"expire":    {Kind: trace.LockFreed, Token: 7},
+	"forge":     {Kind: trace.ReplyForged, Owner: trace.Owner{N: 1}},
+	"pause":     {Kind: trace.ProcessPaused, Client: trace.None},
+	"resume":    {Kind: trace.ProcessResumed, Client: trace.None},
+	"jump":      {Kind: trace.ClockJumped, Client: trace.None, Jump: 2 * trace.Second},
 
-	"calm": {Kind: trace.FaultsEnded},
+	"heal": {Kind: trace.FaultsEnded},
 	"end":  {Kind: trace.RunEnded},
 }
 
-var parts = map[string]string{
+var macros = map[string]string{
 	"[sent]":      "acquire, dial, open, write A, sent A, step",
 	"[held]":      "[sent], grant, read A, granted, step",
 	"[releasing]": "[held], release, write R, step, sent R, step",
 	"[fails]":     "dial, open, lose", // a connection without a reply
-	"[granted]":   "leader, asks A, grant",
+	"[granted]":   "leader, request A, grant",
 }
 
-func events(t *testing.T, story string) (all []trace.Event) {
-	for text := range strings.SplitSeq(story, ", ") {
-		if part, ok := parts[text]; ok {
+func events(t *testing.T, script string) (all []trace.Event) {
+	for text := range strings.SplitSeq(script, ", ") {
+		if part, ok := macros[text]; ok {
 			all = append(all, events(t, part)...)
 			continue
 		}
@@ -85,7 +84,7 @@ func events(t *testing.T, story string) (all []trace.Event) {
 			phrase, fields = text[:i], text[i+1:]
 		}
 		e, ok := phrases[phrase]
-		require.True(t, ok, "%q in %q", phrase, story)
+		require.True(t, ok, "%q in %q", phrase, script)
 		for _, field := range strings.Fields(fields) {
 			set(t, &e, field)
 		}
@@ -99,7 +98,7 @@ func set(t *testing.T, e *trace.Event, field string) {
 	if name == "at" {
 		at, err := time.ParseDuration(value)
 		require.NoError(t, err)
-		e.At = clock.Time(at)
+		e.At = trace.Time(at)
 		return
 	}
 	n, err := strconv.Atoi(value)
@@ -126,20 +125,20 @@ func set(t *testing.T, e *trace.Event, field string) {
 	}
 }
 
-// judge returns the first failure of an audit.
-func judge(t *testing.T, story string, audits ...Monitor) *trace.Failure {
+// check runs a script and returns the first failure of a monitor.
+func check(t *testing.T, script string, monitors ...Monitor) *trace.Failure {
 	p := Config{Clients: 2, Nodes: 2, Keys: 2, DriftPPM: 1000}
 	p.QueueMax = 4
-	for _, a := range audits {
+	for _, a := range monitors {
 		a.Reset(p)
 	}
 	step := int64(1)
-	for _, e := range events(t, story) {
+	for _, e := range events(t, script) {
 		e.Step = step
 		if e.Kind == trace.StepEnded {
 			step++
 		}
-		for _, a := range audits {
+		for _, a := range monitors {
 			if a.Wants(e.Kind) {
 				a.Observe(&e)
 			}

@@ -1,0 +1,271 @@
+package invariant
+
+import (
+	"slices"
+	"time"
+
+	"ticketing/model/trace"
+)
+
+// serverMonitor checks the protocol's assumptions about the server: a-token, a-lease, a-final and a-line.
+//
+// It measures waits and leases in simulated time, allowing for the drift of the nodes' clocks. Each new leader may
+// restart a lease, and no lease has to expire while there is no leader or the leader is paused.
+type serverMonitor struct {
+	firstFailure
+	driftPPM trace.Time
+	maxLag   trace.Time // total lateness of all timers that can be due at the same instant
+
+	leader     int16
+	paused     [trace.MaxNodes]bool
+	nextExpiry trace.Time // the earliest time by which some lease must have expired
+	maxToken   uint64     // the highest token committed so far
+	locks      []lock     // indexed by key
+	acquires   []acquire
+	releases   []uint64 // tokens whose release a node has read but not yet executed
+}
+
+// lock is the committed state of one key.
+type lock struct {
+	held     bool
+	token    uint64
+	lease    uint32     // milliseconds
+	earliest trace.Time // the lease must not expire before this time
+	latest   trace.Time // the lease must have expired by this time
+}
+
+// acquire records what the server did with one owner.
+type acquire struct {
+	owner           trace.Owner
+	pending         uint8 // requests that nodes have read but not yet executed
+	denied, granted bool
+	timeout         trace.Time // T must not be sent before this time
+}
+
+func (s *serverMonitor) Reset(c Config) {
+	timers := c.Keys * (1 + c.QueueMax) // one lease and a full queue of waiters per key
+	*s = serverMonitor{
+		driftPPM:   trace.Time(c.DriftPPM),
+		maxLag:     trace.Time(timers)*c.TimerLag + trace.Microsecond,
+		leader:     trace.None,
+		nextExpiry: trace.Never,
+		maxToken:   c.FirstToken,
+		locks:      s.locks[:0],
+		acquires:   s.acquires[:0],
+		releases:   s.releases[:0],
+	}
+	for range c.Keys {
+		s.locks = append(s.locks, lock{})
+	}
+}
+
+func (s *serverMonitor) Wants(kind trace.Kind) bool { return !kind.OfFrame() }
+
+func (s *serverMonitor) Observe(e *trace.Event) {
+	if e.At > s.nextExpiry {
+		s.checkExpired(e, s.nextExpiry)
+	}
+	switch e.Kind {
+	case trace.RequestRead:
+		s.read(e)
+	case trace.LockGranted:
+		s.grant(e, &s.locks[e.Key])
+	case trace.LockFreed:
+		s.free(e, &s.locks[e.Key])
+	case trace.AcquireDenied:
+		s.deny(e)
+	case trace.GrantNotFound:
+		if l := &s.locks[e.Key]; e.Node != s.leader {
+			s.fail(e, Final, trace.LeaderChanged, "node %d leads", s.leader)
+		} else if l.held && l.token == e.Token {
+			s.fail(e, Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
+		}
+	case trace.LeaderChanged:
+		s.leader = e.Node
+		s.restartLeases(e.At)
+	case trace.ProcessPaused, trace.ProcessResumed:
+		if e.Client == trace.None {
+			s.paused[e.Node] = e.Kind == trace.ProcessPaused
+			s.restartLeases(e.At)
+		}
+	case trace.ClockJumped:
+		// A jump of a node's clock breaks a-lease. Report the early expiry, and excuse the early timeouts.
+		for i := range s.acquires {
+			if e.Client == trace.None {
+				s.acquires[i].timeout -= max(0, e.Jump)
+			}
+		}
+	case trace.RunEnded:
+		s.checkExpired(e, trace.Never)
+	}
+}
+
+// read records a request that a node has read.
+func (s *serverMonitor) read(e *trace.Event) {
+	switch {
+	case e.Unfinished:
+		s.fail(e, LineWhole, trace.FrameWritten, "that frame is incomplete")
+	case e.Frame == 'A' && e.Owner.Client != trace.None:
+		a := s.acquire(e.Owner)
+		if timeout := e.At + s.minDuration(e.Wait); a.pending == 0 || timeout < a.timeout {
+			a.timeout = timeout
+		}
+		a.pending++
+	case e.Frame == 'R' && e.Key != trace.None:
+		// A client that got a forged grant may release a token that is committed only later.
+		l := &s.locks[e.Key]
+		if (l.held && l.token == e.Token || e.Token > s.maxToken) && !slices.Contains(s.releases, e.Token) {
+			s.releases = append(s.releases, e.Token)
+		}
+	}
+}
+
+// grant checks that lock l may be granted.
+func (s *serverMonitor) grant(e *trace.Event, l *lock) {
+	switch {
+	case e.Node != s.leader:
+		s.fail(e, LeaseEnds, trace.LeaderChanged, "node %d leads", s.leader)
+	case e.Token <= s.maxToken:
+		s.fail(e, TokenGrows, trace.LockGranted, "token %s was committed before", trace.NumberText(s.maxToken))
+	case l.held:
+		s.fail(e, LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
+	}
+	if e.Owner.Client != trace.None {
+		a := s.acquire(e.Owner)
+		switch {
+		case a.denied:
+			s.fail(e, Final, trace.AcquireDenied, "T or B was sent for this owner")
+		case a.pending == 0:
+			s.fail(e, LineWhole, trace.RequestRead, "no acquire with this owner is pending")
+		default:
+			a.pending--
+			a.granted = true
+		}
+	}
+	*l = lock{
+		held:     true,
+		token:    e.Token,
+		lease:    e.Lease,
+		earliest: e.At + s.minDuration(e.Lease),
+		latest:   e.At + s.maxDuration(e.Lease),
+	}
+	s.maxToken = max(s.maxToken, e.Token)
+	s.updateNextExpiry()
+}
+
+// deny checks a T or B.
+func (s *serverMonitor) deny(e *trace.Event) {
+	if e.Node != s.leader {
+		s.fail(e, Final, trace.LeaderChanged, "node %d leads", s.leader)
+	}
+	if e.Owner.Client == trace.None {
+		return
+	}
+	switch a := s.acquire(e.Owner); {
+	case a.granted && a.pending == 0:
+		s.fail(e, Final, trace.LockGranted, "the acquire was granted")
+	case a.denied && a.pending == 0: // a repetition of the same denial
+	case a.pending == 0:
+		s.fail(e, LineWhole, trace.AcquireCalled, "no node read an acquire of this owner")
+	case e.Frame == 'T' && e.At < a.timeout:
+		s.fail(e, Final, trace.RequestRead, "the wait lasts at least %v longer", time.Duration(a.timeout-e.At))
+	default:
+		a.pending--
+		a.denied = true
+	}
+}
+
+// free checks the end of a grant, by release or by lease expiry.
+func (s *serverMonitor) free(e *trace.Event, l *lock) {
+	switch {
+	case !l.held || l.token != e.Token:
+		s.fail(e, LeaseEnds, trace.LockFreed, "that token does not hold the lock")
+	case e.Released && !slices.Contains(s.releases, e.Token):
+		s.fail(e, LeaseEnds, trace.LockGranted, "no node read an R for it")
+	case !e.Released && e.At < l.earliest:
+		s.fail(e, LeaseEnds, trace.LockGranted, "a lease of %d ms lasts at least %v longer", l.lease,
+			time.Duration(l.earliest-e.At))
+	}
+	s.releases = slices.DeleteFunc(s.releases, func(token uint64) bool { return token == e.Token })
+	*l = lock{}
+	s.updateNextExpiry()
+}
+
+// restartLeases allows every lease to run in full again from now.
+func (s *serverMonitor) restartLeases(now trace.Time) {
+	for i := range s.locks {
+		if l := &s.locks[i]; l.held {
+			l.latest = max(l.latest, now+s.maxDuration(l.lease))
+		}
+	}
+	s.updateNextExpiry()
+}
+
+func (s *serverMonitor) updateNextExpiry() {
+	s.nextExpiry = trace.Never
+	for i := range s.locks {
+		if s.locks[i].held && s.leader != trace.None && !s.paused[s.leader] {
+			s.nextExpiry = min(s.nextExpiry, s.locks[i].latest)
+		}
+	}
+}
+
+// checkExpired reports a lock that is still held although its lease had to expire by the given time.
+func (s *serverMonitor) checkExpired(e *trace.Event, by trace.Time) {
+	for i := range s.locks {
+		if l := &s.locks[i]; l.held && l.latest <= by {
+			s.fail(e, LeaseEnds, trace.LockGranted, "token %s still holds lock %s, with a lease of %d ms",
+				trace.NumberText(l.token), trace.KeyText(int16(i)), l.lease)
+		}
+	}
+}
+
+const million = 1_000_000
+
+// minDuration returns the simulated time in which the fastest allowed clock advances by ms milliseconds.
+func (s *serverMonitor) minDuration(ms uint32) trace.Time {
+	return trace.Time(ms) * (million * million / (million + s.driftPPM))
+}
+
+// maxDuration returns the longest simulated time that a lease can last after a leader starts its timer. A new leader
+// extends the lease by twice the drift bound, to allow for its predecessor's clock, and its own clock may be slow.
+func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
+	slow := million * million / (million - s.driftPPM)
+	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag
+}
+
+// acquire returns the record of an owner, adding one if needed. Most lookups are for recent owners.
+func (s *serverMonitor) acquire(owner trace.Owner) *acquire {
+	for i := len(s.acquires) - 1; i >= 0; i-- {
+		if s.acquires[i].owner == owner {
+			return &s.acquires[i]
+		}
+	}
+	s.acquires = append(s.acquires, acquire{owner: owner})
+	return &s.acquires[len(s.acquires)-1]
+}
+
+func (s *serverMonitor) CopyFrom(src Monitor) {
+	clone := *src.(*serverMonitor)
+	clone.locks = append(s.locks[:0], clone.locks...)
+	clone.acquires = append(s.acquires[:0], clone.acquires...)
+	clone.releases = append(s.releases[:0], clone.releases...)
+	*s = clone
+}
+
+func (s *serverMonitor) AppendState(now trace.Time, dst []byte) []byte {
+	dst = appendFlags(dst, s.failure != nil)
+	dst = appendFlags(dst, s.paused[:]...)
+	dst = appendUints(dst, uint64(s.leader+1), s.maxToken, uint64(len(s.acquires)), uint64(len(s.releases)))
+	for _, l := range s.locks {
+		dst = appendFlags(dst, l.held)
+		if l.held {
+			dst = appendUints(dst, l.token, uint64(l.lease), until(l.earliest, now), until(l.latest, now))
+		}
+	}
+	for _, a := range s.acquires {
+		dst = appendFlags(dst, a.denied, a.granted)
+		dst = appendUints(dst, uint64(a.owner.Client), a.owner.N, uint64(a.pending), until(a.timeout, now))
+	}
+	return appendUints(dst, s.releases...)
+}

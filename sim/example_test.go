@@ -1,0 +1,36 @@
+package sim_test
+
+import (
+	"fmt"
+	"log"
+
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+)
+
+func Example() {
+	first, err := sim.Run(7, sim.Config{Scenario: "leader-storm"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	second, _ := sim.Run(7, sim.Config{Scenario: "leader-storm"})
+
+	fmt.Println("verdict:", first.Verdict)
+	fmt.Println("same trace:", first.Hash == second.Hash)
+	// Output:
+	// verdict: pass
+	// same trace: true
+}
+
+// A failure is a typed value. This core reports Busy for an acquire that timed out.
+func ExampleRunner() {
+	runner := sim.NewRunnerOf(demuxtest.New(demuxtest.BusyForTimedOut))
+	for seed := range uint64(100) {
+		res, _ := runner.Run(seed, sim.Config{Scenario: "calm"})
+		if f := res.Failure; f != nil {
+			fmt.Printf("%s, rule %s: got %v, want %v\n", f.Property, f.Rule, f.Got[0].Outcome, f.Want[0].Outcome)
+			break
+		}
+	}
+	// Output: divergence, rule values: got busy, want timed-out
+}

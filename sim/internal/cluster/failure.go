@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"fmt"
+	"runtime"
+	"strconv"
+	"strings"
+
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/internal/reference"
+)
+
+// The IDs of the properties whose violations this package reports.
+const (
+	PropertyDivergence = "divergence"
+	PropertyPanic      = "panic"
+	PropertyContract   = "contract"
+)
+
+// NewLockstep returns a cluster that checks all invariants, and runs each core in lockstep with the reference model.
+func NewLockstep(newCore NewCore) *Cluster {
+	return New(func(o demux.Options) (demux.Core, error) {
+		core, err := newCore(o)
+		if err != nil {
+			return nil, err
+		}
+		model, err := reference.New(o)
+		if err != nil {
+			return nil, err
+		}
+		return reference.NewLockstep(core, model), nil
+	}, invariant.All()...)
+}
+
+// divergence returns the first divergence of a client from its reference model, or nil.
+func (w *Cluster) divergence() *trace.Failure {
+	for client := range w.Params().Clients {
+		if l, ok := w.Core(client).(*reference.Lockstep); ok && l.Divergence() != nil {
+			return w.divergenceFailure(client, l)
+		}
+	}
+	return nil
+}
+
+// divergenceFailure translates a divergence from the core's types into those of the trace.
+func (w *Cluster) divergenceFailure(client int, l *reference.Lockstep) *trace.Failure {
+	d := l.Divergence()
+	f := &trace.Failure{
+		Property: PropertyDivergence,
+		Rule:     d.Rule,
+		At:       w.Now(),
+		Step:     w.Steps(),
+		Event:    w.inputEvent(client, &d.Input),
+		Got:      w.effectEvents(client, d.Extra),
+		Want:     w.effectEvents(client, d.Missing),
+	}
+
+	switch {
+	case d.State != nil:
+		f.State = &w.describeDiff(client, d.State).StateDiff
+	case !f.EffectsDiffer():
+		got, want := w.timeText(client, int64(d.GotDeadline)), w.timeText(client, int64(d.WantDeadline))
+		f.State = &trace.StateDiff{
+			Variable: "the next wake-up",
+			Got:      got,
+			Want:     want,
+			Headline: fmt.Sprintf("the client wakes up %s instead of %s", got, want),
+		}
+		if d.WantDeadline != demux.Never {
+			reason := l.WaitsFor(d.WantDeadline)
+			f.State.Want += ", because " + w.EntryText(client, &reason)
+		}
+	case len(f.Got) > 0 && d.WantDeadline > 0:
+		f.Notes = []string{"the reference model dials " + w.timeText(client, int64(d.WantDeadline))}
+	}
+	return f
+}
+
+// inputKinds maps each input of a core to the event that reports it.
+var inputKinds = [...]trace.Kind{
+	demux.InputAcquire:  trace.AcquireCalled,
+	demux.InputRelease:  trace.ReleaseCalled,
+	demux.InputCancel:   trace.CancelCalled,
+	demux.InputClose:    trace.CloseCalled,
+	demux.InputOpened:   trace.ConnOpened,
+	demux.InputReceived: trace.BytesReceived,
+	demux.InputWrote:    trace.WriteEnded,
+	demux.InputClosed:   trace.ConnEnded,
+	demux.InputTick:     trace.TimerFired,
+}
+
+// inputEvent returns the event that describes an input of a client.
+func (w *Cluster) inputEvent(client int, in *demux.Input) trace.Event {
+	e := w.clients.begin(inputKinds[in.Kind], client)
+	e.Conn = trace.ConnID(in.Gen)
+	e.Op = w.env.traceOp(in.Op)
+	e.Key = w.env.keyOf([]byte(in.Key))
+	e.Token = in.Token
+	e.Wait = in.Wait
+	e.Lease = in.Lease
+	e.Data = in.Data
+	e.Size = in.N
+	e.Failed = in.Failed
+	return e.Clone()
+}
+
+// effectEvents returns the events that describe effects of a client, with one event for each frame of a write.
+func (w *Cluster) effectEvents(client int, effects []demux.Effect) []trace.Event {
+	var events []trace.Event
+	for _, effect := range effects {
+		begin := func(kind trace.Kind) *trace.Event {
+			events = append(events, *w.clients.begin(kind, client))
+			e := &events[len(events)-1]
+			e.Conn = trace.ConnID(effect.Gen)
+			return e
+		}
+
+		switch effect.Kind {
+		case demux.EffectDial:
+			begin(trace.DialStarted).Node = int16(effect.Addr)
+		case demux.EffectClose:
+			e := begin(trace.ConnClosed)
+			e.Reason = trace.Reason(effect.Reason)
+			e.Word = effect.Data
+		case demux.EffectComplete:
+			e := begin(trace.OutcomeReached)
+			setOutcome(e, &effect)
+			e.Op = w.env.traceOp(effect.Op)
+		case demux.EffectWrite:
+			for data := effect.Data; len(data) > 0; {
+				e := begin(trace.FrameWritten)
+				data = data[w.clients.readRequest(e, data):]
+				*e = e.Clone()
+				if e.IsDetail() && len(data) > 0 {
+					events = events[:len(events)-1] // a hello matters only if it is the whole difference
+				}
+			}
+		}
+	}
+	return events
+}
+
+// PanicFailure returns the failure for a value recovered from a panic in Reset or Step, or nil if the client did not
+// cause the panic. It inspects the stack, so call it from the deferred function that recovers.
+func PanicFailure(recovered any) *trace.Failure {
+	if v, ok := recovered.(ContractViolation); ok {
+		return &trace.Failure{Property: PropertyContract, Site: strconv.Quote(string(v)), Notes: []string{string(v)}}
+	}
+
+	pcs := make([]uintptr, 64)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
+	belowPanic := false
+	for f, _ := frames.Next(); f.PC != 0; f, _ = frames.Next() {
+		switch {
+		case !belowPanic:
+			belowPanic = f.Function == "runtime.gopanic"
+		case strings.HasPrefix(f.Function, "ticketing/client/"):
+			return &trace.Failure{
+				Property: PropertyPanic,
+				Site:     f.Function,
+				Notes:    []string{fmt.Sprint(recovered), fmt.Sprintf("at %s line %d", f.Function, f.Line)},
+			}
+		case strings.HasPrefix(f.Function, "ticketing/"):
+			return nil
+		}
+	}
+	return nil
+}

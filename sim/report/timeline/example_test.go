@@ -1,0 +1,32 @@
+package timeline_test
+
+import (
+	"fmt"
+
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+	"ticketing/sim/report/timeline"
+)
+
+func Example() {
+	// This core reports Busy for an acquire that timed out.
+	runner := sim.NewRunnerOf(demuxtest.New(demuxtest.BusyForTimedOut))
+	for seed := range uint64(100) {
+		recorder := timeline.NewRecorder()
+		res, _ := runner.Run(seed, recorder.Config(sim.Config{Scenario: "calm"}))
+		if res.Verdict == sim.Pass {
+			continue
+		}
+
+		t := recorder.Timeline(&res)
+		fmt.Println(t.Run.Property, "under rule", t.Run.Rule)
+		for _, evidence := range t.Evidence {
+			fmt.Println(evidence.Label)
+		}
+		break
+	}
+	// Output:
+	// divergence under rule values
+	// the client does
+	// the reference model does
+}

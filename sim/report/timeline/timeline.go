@@ -1,0 +1,175 @@
+// Package timeline annotates the trace of a run for people: it numbers the events, follows each message to its fate,
+// links every event to its causes, and marks the evidence of a failure. The printed counterexample, the JSON output and
+// the run page are all rendered from a [Timeline].
+//
+// # JSON format
+//
+// Each line is an object with a single field, which names the type of the line:
+//
+//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"divergence",…}}
+//	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
+//	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
+//	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
+//	{"message":{"id":1,"connection":1,"from":"client","label":"acquire a","sent":5,"fate":"in flight",…}}
+//	{"evidence":{"label":"the client does","text":"…","event":9}}
+//	{"estimate":{"step":3,"at_ns":0,"failures":59,"runs":64,"turning_point":true}}
+//	{"state":"cluster after step 3 at …"}
+//
+// The lines come in this order, except that events and details are interleaved chronologically. The types of this
+// package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
+//
+// Clients, callers, nodes, locks, owners and tokens are strings even where they look like numbers, since a token can
+// exceed 2^53. Events, connections and messages are numbered from 1. Texts abbreviate long names, and the run's legend
+// has the full ones.
+package timeline
+
+import "ticketing/model/trace"
+
+// Version is the version of the JSON format. It changes when a field is renamed or changes its meaning.
+const Version = 2
+
+// A Timeline is the annotated trace of one run.
+type Timeline struct {
+	Run         Run
+	Connections []Connection
+	Events      []Event // numbered events and details, in chronological order
+	Messages    []Message
+	Evidence    []Evidence
+	Estimates   []Estimate // empty unless the turning point was searched for
+	State       string     // a dump of the cluster after one step; empty unless requested
+}
+
+// Run identifies a run and gives its verdict.
+type Run struct {
+	Version   int      `json:"version"`
+	Seed      string   `json:"seed"`
+	Scenario  string   `json:"scenario"`
+	Verdict   string   `json:"verdict"`             // see sim.Verdict
+	Property  string   `json:"property,omitempty"`  // ID of the violated property
+	Title     string   `json:"title,omitempty"`     // headline that says what went wrong
+	Statement string   `json:"statement,omitempty"` // what the property requires
+	Rules     []string `json:"rules,omitempty"`     // IDs of the protocol rules behind the property
+	Rule      string   `json:"rule,omitempty"`      // ID of the rule that the failure cites
+	RuleText  string   `json:"rule_text,omitempty"`
+	Step      int64    `json:"step"`  // step in which the failure was detected
+	At        int64    `json:"at_ns"` // simulated time at which the failure was detected
+	Steps     int64    `json:"steps"` // length of the run
+	Hash      string   `json:"hash"`  // hash of the trace
+	Build     string   `json:"build,omitempty"`
+	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
+	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
+	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
+
+	Nodes   int    `json:"nodes"`
+	Clients int    `json:"clients"`
+	Callers int    `json:"callers"`          // callers per client
+	Locks   []Name `json:"locks"`            // the keys that occur in the run
+	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
+}
+
+// Name pairs an abbreviation with the full name.
+type Name struct {
+	Name string `json:"name"`
+	Full string `json:"full"`
+}
+
+// Connection is a connection between a client and a node.
+type Connection struct {
+	ID          int    `json:"id"`
+	Client      string `json:"client"`
+	Incarnation int    `json:"incarnation,omitempty"` // how many times the client had crashed before
+	Number      string `json:"number"`                // the 2 in "connection 2"; each incarnation counts anew
+	Node        string `json:"node"`
+
+	// These are event numbers, or 0 if the event did not happen.
+	Dialled int `json:"dialled"`
+	Opened  int `json:"opened,omitempty"`
+	Closed  int `json:"closed,omitempty"` // the client closed the connection
+	Ended   int `json:"ended,omitempty"`  // the client learned that the connection is gone
+
+	requests, replies stream
+	lastFault         int      // number of the latest fault event
+	orphans           []uint64 // tokens whose orphan release was written
+}
+
+// A timeline adds events of these kinds to the trace of a run that diverges from the reference model.
+const (
+	KindGot           = "got"            // what the client did, if no event of the trace shows it
+	KindWant          = "want"           // what the reference model did instead
+	KindStateDiverged = "state-diverged" // the states first differ, possibly long before the effects do
+)
+
+// Event is an event of the trace, rendered and linked to its causes.
+type Event struct {
+	N    int    `json:"n,omitempty"` // the event's number, or 0 for a detail that only full traces show
+	Step int64  `json:"step"`
+	At   int64  `json:"at_ns"`
+	Kind string `json:"kind"` // the name of a trace.Kind, or one of the kinds above
+	Text string `json:"text"` // a self-contained sentence
+
+	Client     string `json:"client,omitempty"`
+	Caller     string `json:"caller,omitempty"`
+	Node       string `json:"node,omitempty"`
+	Connection int    `json:"connection,omitempty"` // ID of the connection
+	Message    int    `json:"message,omitempty"`    // ID of the message that is sent or read
+	Lock       string `json:"lock,omitempty"`
+	Owner      string `json:"owner,omitempty"`
+	Token      string `json:"token,omitempty"`
+	Lease      uint32 `json:"lease_ms,omitempty"`
+	Wait       uint32 `json:"wait_ms,omitempty"`
+	Operation  string `json:"operation,omitempty"` // acquire, release, second release, …
+	Outcome    string `json:"outcome,omitempty"`
+	Reason     string `json:"reason,omitempty"` // why a connection was closed, or why a request was not sent
+	Fault      string `json:"fault,omitempty"`  // the name of the fault, if the event is one
+
+	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
+	Causal bool  `json:"causal,omitempty"` // whether the event shows the failure or led to it
+
+	raw trace.Event // the event as it was emitted; zero for the kinds that a timeline adds
+}
+
+// Message is one request or reply.
+type Message struct {
+	ID         int    `json:"id"`
+	Connection int    `json:"connection"`
+	From       string `json:"from"`           // "client" or "node"
+	Label      string `json:"label"`          // the frame in a few words
+	Sent       int    `json:"sent"`           // number of the event that wrote it
+	Read       int    `json:"read,omitempty"` // number of the event that read it
+	Fate       Fate   `json:"fate"`
+	Origin     string `json:"origin,omitempty"` // "forged" or "sent twice" for a Byzantine reply
+	For        string `json:"for,omitempty"`    // on whose behalf a request is sent, such as "caller 0 of client 0"
+}
+
+// Fate is what happened to a message.
+type Fate string
+
+// The fates of a message.
+const (
+	Read     Fate = "read"
+	Ignored  Fate = "ignored"   // it arrived, but the receiver did not read it
+	Late     Fate = "late"      // it arrived after the client had closed the connection
+	Lost     Fate = "lost"      // it never arrived
+	Cut      Fate = "cut"       // only a prefix of it arrived
+	Unsent   Fate = "unsent"    // no byte of it was sent
+	InFlight Fate = "in flight" // it was still in flight when the run ended
+)
+
+// Evidence is one of the observations that together show a failure.
+type Evidence struct {
+	Label string `json:"label,omitempty"` // which side of a divergence this is: trace.GotLabel or trace.WantLabel
+	Text  string `json:"text"`
+	// Want is set if the states differ. It gives the reference model's state, and Text the client's.
+	Want  string `json:"want,omitempty"`
+	Event int    `json:"event,omitempty"` // number of the event that shows the observation, if any
+}
+
+// An Estimate measures how likely the failure has become after a step. Of Runs runs that replay the draws up to that
+// step and continue at random, Failures fail with the same signature.
+type Estimate struct {
+	Step     int64 `json:"step"`
+	At       int64 `json:"at_ns"`
+	Failures int   `json:"failures"`
+	Runs     int   `json:"runs"`
+	Turn     bool  `json:"turning_point,omitempty"` // whether this step raises the probability most
+}

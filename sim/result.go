@@ -1,0 +1,156 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"ticketing/checker"
+	"ticketing/checker/invariant"
+	"ticketing/model"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// Result is the verdict on one simulation, with its reasons.
+type Result struct {
+	Seed     uint64  `json:"seed"`
+	Scenario string  `json:"scenario"` // the scenario that ran; never Mix
+	Verdict  Verdict `json:"verdict"`
+
+	// Property is the ID of the violated property or, if the verdict is Unknown, of the limit that was reached.
+	Property string `json:"property,omitempty"`
+	// Rule is the ID of the protocol rule that the failure cites, if any.
+	Rule string `json:"rule,omitempty"`
+	// Symptom tells apart failures of one property. It is a single line, and the same for most seeds that hit one bug.
+	Symptom string `json:"symptom,omitempty"`
+	// Evidence explains the verdict to people, line by line. Programs use Failure.
+	Evidence []string `json:"evidence,omitempty"`
+	// Failure is the failure that stopped the run. It is nil if the run went on to the linearizability check.
+	Failure *trace.Failure `json:"-"`
+
+	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
+	Step  int64      `json:"step"`       // step of the failure, or the last step
+	Hash  Hash       `json:"hash"`       // hash of the trace
+	Steps int64      `json:"steps"`      // number of steps taken
+	Ops   int64      `json:"operations"` // number of operations in the history
+}
+
+// Signature returns the verdict, property and symptom as one line. Sweeps group failures by it.
+func (r *Result) Signature() string {
+	signature := r.Verdict.String() + " " + r.Property
+	if r.Symptom != "" {
+		signature += ": " + r.Symptom
+	}
+	return signature
+}
+
+// setFailure records a failure that stopped the run.
+func (r *Result) setFailure(f *trace.Failure) {
+	switch {
+	case invariant.IsAssumption(f.Property):
+		r.Verdict = Assumption
+	case f.Property == Clone:
+		r.Verdict = InternalError
+	default:
+		r.Verdict = Violation
+	}
+
+	f.At = cmp.Or(f.At, r.At)
+	f.Step = cmp.Or(f.Step, r.Step)
+	r.Failure = f
+	r.Property = f.Property
+	r.Rule = f.Rule
+	r.Symptom = f.Site
+	if f.Rule != "" {
+		r.Symptom = "rule " + f.Rule
+		r.Evidence = []string{r.Symptom + ": " + rule.Find(f.Rule).Text}
+	}
+	r.Evidence = append(r.Evidence, f.Evidence()...)
+}
+
+// setChecked records the linearizability checker's verdict on history h.
+func (r *Result) setChecked(h *model.History, checked checker.Result) {
+	switch checked.Verdict {
+	case checker.Pass:
+		r.Verdict = Pass
+		return
+	case checker.Violation:
+		r.Verdict = Violation
+		r.Property = checked.Property
+	case checker.Unknown:
+		r.Verdict = Unknown
+		r.Property = "history-steps"
+	default:
+		r.Verdict = InternalError
+		r.Property = string(checked.Verdict)
+	}
+
+	r.At = trace.Time(checked.At)
+	r.Evidence = checked.Evidence
+	for i, op := range checked.Witness {
+		r.Evidence[i] = operationText(&h.Ops[op])
+	}
+}
+
+// operationText describes an operation with the short names that the trace uses.
+func operationText(op *model.Op) string {
+	call := fmt.Sprintf("client %d calls %v of lock %s", op.Client, op.Kind, trace.KeyText(int16(op.Key)))
+	if op.Token != 0 {
+		call += ", token " + trace.NumberText(op.Token)
+	}
+	return fmt.Sprintf("%s, at %s s; at %s s it returns %v",
+		call, trace.Seconds(trace.Time(op.Call.At)), trace.Seconds(trace.Time(op.Return.At)), op.Outcome)
+}
+
+//go:generate go tool stringer -type=Verdict -linecomment
+
+// Verdict classifies the result of a run. The zero value is not a verdict.
+type Verdict uint8
+
+// The verdicts.
+const (
+	// Pass means that all checks passed.
+	Pass Verdict = iota + 1 // pass
+	// Violation means that the client violated a property.
+	Violation // violation
+	// Assumption means that the server broke an assumption of the protocol, as some scenarios make it do.
+	Assumption // assumption
+	// Unknown means that a limit was reached before the checks were complete.
+	Unknown // unknown
+	// InternalError means that the simulator or a checker has a bug.
+	InternalError // internal-error
+)
+
+// MarshalText returns the verdict's name.
+func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+
+// UnmarshalText parses a verdict's name, and returns an error for any other text.
+func (v *Verdict) UnmarshalText(text []byte) error {
+	for known := Pass; known <= InternalError; known++ {
+		if known.String() == string(text) {
+			*v = known
+			return nil
+		}
+	}
+	return fmt.Errorf("%.40q is not a verdict", text)
+}
+
+// Hash identifies a trace or a set of traces. It is the same on every platform.
+type Hash uint64
+
+// String returns h as 16 hexadecimal digits.
+func (h Hash) String() string { return fmt.Sprintf("%016x", uint64(h)) }
+
+// MarshalText returns h as 16 hexadecimal digits.
+func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
+
+// UnmarshalText parses exactly 16 hexadecimal digits, and returns an error for any other text.
+func (h *Hash) UnmarshalText(text []byte) error {
+	n, err := strconv.ParseUint(string(text), 16, 64)
+	if err != nil || len(text) != 16 {
+		return fmt.Errorf("%.40q is not 16 hexadecimal digits", text)
+	}
+	*h = Hash(n)
+	return nil
+}

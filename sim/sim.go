@@ -1,0 +1,48 @@
+// Package sim is a deterministic simulator for Ticketing clients.
+//
+// [Run] executes one simulation. It runs the real client core against a simulated network, clock and lock server,
+// injects faults, and applies three checks:
+//
+//   - the history of calls and returns must be linearizable (package checker);
+//   - the trace must satisfy the invariants (package invariant);
+//   - in every step the core must do what its reference model does.
+//
+// The seed determines everything: cluster size, workload, faults and schedule. With the same source code, a seed gives
+// the same run on every machine. To run many seeds, see packages sweep and simtest.
+package sim
+
+import (
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+)
+
+// Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error
+// is an unknown scenario. To run many seeds, or a core of your own, use a [Runner].
+func Run(seed uint64, c Config) (Result, error) { return NewRunner().Run(seed, c) }
+
+// Config adjusts a simulation. The zero value is what a sweep runs by default.
+type Config struct {
+	// Scenario is one of [Scenarios]. The default is [Mix].
+	Scenario string
+	// Source replaces the seed as the source of all draws, if it is not nil. Replay and shrinking use it.
+	Source choice.Source
+	// StepsMax lowers the scenario's step limit, if it is positive. A run that reaches the limit is [Unknown].
+	StepsMax int64
+	// FastHistory runs Porcupine only if the checker's linear pass finds a violation.
+	FastHistory bool
+	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
+	// not change; this tests the copying that model checking relies on.
+	CloneEvery int64
+
+	// Event, if not nil, is called with every event. The event is valid only during the call.
+	Event func(*trace.Event)
+	// Step, if not nil, is called after every step. It must not change the cluster.
+	Step func(*Cluster)
+}
+
+// NewCore makes the client core under test: func(demux.Options) (demux.Core, error).
+type NewCore = cluster.NewCore
+
+// Cluster is the state of a running simulation. Its method Dump(io.Writer) prints that state.
+type Cluster = cluster.Cluster
