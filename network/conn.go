@@ -5,58 +5,54 @@ import (
 	"ticketing/sim/state"
 )
 
+// conn is the state of one connection. Its arrays are indexed by Side.
 type conn struct {
-	host   [2]Host
-	phase  [2]phase
-	answer answer
-	pipe   [2]pipe // by the side that writes
-	write  write
+	host       [2]Host
+	phase      [2]phase
+	dialResult dialResult
+	pipe       [2]pipe // pipe[s] carries what side s writes
+	write      write
 }
 
-// phase is the state of one side.
-//
-//   - gone: it does not exist, has had its EventClosed, or crashed.
-//   - dialing: the dial is on its way; of the dialer: it has no answer yet.
-//   - open: it has had its EventOpened or EventAccepted.
-//   - closing: it has ended, and its EventClosed is due.
+// phase is the state of one side of a connection.
 type phase uint8
 
 const (
-	gone phase = iota
-	dialing
-	open
-	closing
+	gone    phase = iota // never existed, got its EventClosed, or crashed
+	dialing              // the dialer awaits the result; the dial has not yet reached the acceptor
+	open                 // got its EventOpened or EventAccepted
+	closing              // closed, with its EventClosed still to come
 )
 
-// answer is what is on its way to a dialer that is dialing.
-type answer uint8
+// dialResult is the response to a dial while it travels back to the dialer.
+type dialResult uint8
 
 const (
-	answerNone answer = iota
-	answerOpened
-	answerRefused
+	resultNone dialResult = iota
+	resultOpened
+	resultRefused
 )
 
-// write is the dialer's write that has no EventWrote yet.
+// write is the state of the dialer's write until its EventWrote.
 type write struct {
 	pending bool
 	failed  bool
-	halted  bool   // by FaultZeroWindow
+	halted  bool   // FaultZeroWindow has suspended the write
 	n       int    // bytes accepted
-	held    []byte // the rest
+	held    []byte // bytes not yet accepted
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }
 
-// canReceive reports whether bytes can be passed to s.
+// canReceive reports whether bytes can be delivered to s.
 func (k *conn) canReceive(s Side) bool {
 	return k.phase[s] == open || k.phase[s] == closing && !(s == Dialer && k.opensLate())
 }
 
-// opensLate reports whether the dialer closed, and is still to get its EventOpened.
-func (k *conn) opensLate() bool { return k.phase[Dialer] == closing && k.answer == answerOpened }
+// opensLate reports whether the dialer has closed but will still get an EventOpened.
+func (k *conn) opensLate() bool { return k.phase[Dialer] == closing && k.dialResult == resultOpened }
 
-// exists reports whether the host of s has the connection: an acceptor has none before its EventAccepted.
+// exists reports whether the host of s knows the connection. An acceptor does not before its EventAccepted.
 func (k *conn) exists(s Side) bool {
 	return k.phase[s] == open || k.phase[s] == closing || s == Dialer && k.phase[s] == dialing
 }
@@ -64,19 +60,21 @@ func (k *conn) exists(s Side) bool {
 // losesAll reports whether all that s sends from now on is lost.
 func (k *conn) losesAll(s Side) bool {
 	p := &k.pipe[s]
-	return p.hole || p.ended || k.phase[s.other()] == gone
+	return p.blackHole || p.eof || k.phase[s.other()] == gone
 }
 
-// canReset reports whether k has bytes on their way and no end yet, so that a reset would make a difference.
+// canReset reports whether a reset would be observable: bytes are in flight and neither side has sent an EOF.
 func (k *conn) canReset() bool {
-	return !k.pipe[Dialer].ended && !k.pipe[Acceptor].ended &&
+	return !k.pipe[Dialer].eof && !k.pipe[Acceptor].eof &&
 		(k.pipe[Dialer].hasBytes() || k.pipe[Acceptor].hasBytes())
 }
 
 func (w *write) clear() { *w = write{held: w.held[:0]} }
 
 func (k *conn) clear() {
-	k.host, k.phase, k.answer = [2]Host{}, [2]phase{}, answerNone
+	k.host = [2]Host{}
+	k.phase = [2]phase{}
+	k.dialResult = resultNone
 	k.pipe[Dialer].clear()
 	k.pipe[Acceptor].clear()
 	k.write.clear()
@@ -87,22 +85,28 @@ func (k *conn) copyFrom(src *conn) {
 		k.clear()
 		return
 	}
-	k.host, k.phase, k.answer = src.host, src.phase, src.answer
+
+	k.host = src.host
+	k.phase = src.phase
+	k.dialResult = src.dialResult
 	k.pipe[Dialer].copyFrom(&src.pipe[Dialer])
 	k.pipe[Acceptor].copyFrom(&src.pipe[Acceptor])
+
 	held := append(k.write.held[:0], src.write.held...)
 	k.write = src.write
 	k.write.held = held
 }
 
-func (k *conn) append(e *state.Encoder, now clock.Time) {
-	e.Uint(uint64(k.phase[Dialer]) | uint64(k.phase[Acceptor])<<2 | uint64(k.answer)<<4)
+func (k *conn) encode(e *state.Encoder, now clock.Time) {
+	e.Uint(uint64(k.phase[Dialer]) | uint64(k.phase[Acceptor])<<2 | uint64(k.dialResult)<<4)
 	if k.free() {
 		return
 	}
+
 	e.Uint(uint64(k.host[Dialer]), uint64(k.host[Acceptor]))
-	k.pipe[Dialer].append(e, now)
-	k.pipe[Acceptor].append(e, now)
+	k.pipe[Dialer].encode(e, now)
+	k.pipe[Acceptor].encode(e, now)
+
 	w := &k.write
 	e.Bool(w.pending, w.failed, w.halted)
 	if w.pending {

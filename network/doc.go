@@ -1,22 +1,22 @@
-// Package network simulates byte streams between hosts, and their faults. It knows bytes, hosts and connections, and
-// nothing of locks, clients or services.
+// Package network simulates TCP-like byte streams between hosts, with fault injection. It knows nothing about the
+// protocol that they carry.
 //
-// A Net has a fixed number of connections. Each uses a few slots of a clock.Queue. The owner of the queue passes a slot
-// that is due to Net.Take, and passes the event that it returns to the host that it concerns.
+// A [Net] has a fixed number of connections, each of which uses a few slots of a [clock.Queue]. The caller runs the
+// event loop: it takes a slot from the queue, passes it to [Net.Take], and hands the resulting [Event] to its host.
 //
-// The contract:
+// A Net guarantees the following:
 //
 //  1. A connection has a dialer and an acceptor. The dialer gets at most one EventOpened and then exactly one
-//     EventClosed; a failed dial gets EventClosed alone. The acceptor gets nothing, or one EventAccepted and then
-//     exactly one EventClosed. A host that crashed gets no event of the connections that it had.
-//  2. Each write of the dialer is answered by exactly one EventWrote, with the number of bytes that were accepted. It
-//     comes before the EventClosed, perhaps long after the dialer closed. Only if the connection ends first, it can be
-//     missing. The writes of the acceptor are not answered.
-//  3. Accepted bytes are on their way at once: a reply to them can arrive before the EventWrote.
-//  4. What a side receives is a prefix of what the other side had accepted, in order, cut and joined anywhere.
-//  5. A close ends both directions. What was accepted before still arrives, perhaps much later, unless a fault destroys
-//     it. The side that closes may still receive bytes until its EventClosed.
-//  6. The number of a connection is used again once both sides have ended.
+//     EventClosed; a failed dial gets only EventClosed. The acceptor gets either nothing, or one EventAccepted and then
+//     exactly one EventClosed. A crashed host gets no more events for the connections it had.
+//  2. Each write by the dialer completes with one EventWrote, which reports how many bytes the transport accepted. It
+//     precedes EventClosed, but may come long after Close. It can be missing only if the connection ends first. Writes
+//     by the acceptor have no completion event.
+//  3. Accepted bytes are in flight immediately, so a reply to them can arrive before EventWrote.
+//  4. Each side receives a prefix of the bytes accepted from its peer, in order, split or coalesced arbitrarily.
+//  5. Close shuts down both directions. Bytes already accepted still arrive, possibly much later, unless a fault drops
+//     them. The closing side may still receive bytes until its EventClosed.
+//  6. A connection number is reused only after both sides have closed.
 //
-// Whether a fault happens is a choice at the moment at which it would happen. A fault with odds zero is no choice.
+// Each fault is drawn from a [choice.Source] at the moment it could occur. A fault with probability zero makes no draw.
 package network

@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// Dump writes the state for a person: a line for each connection, and none of the bytes. An error of w is not reported.
+// Dump writes a human-readable summary of n, one line per connection, without payloads. It ignores write errors.
 func (n *Net) Dump(w io.Writer) {
-	fmt.Fprintf(w, "network healed=%v listening=%b blocked=%b\n", n.healed, n.listening, n.blocked)
+	fmt.Fprintf(w, "network healed=%v listening=%b partitions=%b\n", n.healed, n.listening, n.partitions)
 	for i := range n.conns {
 		k := &n.conns[i]
 		if k.free() {
@@ -16,10 +16,10 @@ func (n *Net) Dump(w io.Writer) {
 		fmt.Fprintf(w, "  connection %d", i)
 		for s, name := range [...]string{"dialer", "acceptor"} {
 			p := &k.pipe[s]
-			fmt.Fprintf(w, ", %s host %d %s, %d bytes on the way", name, k.host[s], phases[k.phase[s]], p.size())
+			fmt.Fprintf(w, ", %s host %d %s, %d bytes in flight", name, k.host[s], phaseNames[k.phase[s]], p.size())
 		}
 		fmt.Fprintf(w, ", write pending=%v accepted=%d held=%d\n", k.write.pending, k.write.n, len(k.write.held))
 	}
 }
 
-var phases = [...]string{"gone", "dialing", "open", "closing"}
+var phaseNames = [...]string{"gone", "dialing", "open", "closing"}

@@ -1,16 +1,18 @@
 package network
 
-// Host numbers the machines of a world from 0.
+// Host identifies a simulated machine. Hosts are numbered from 0 to Options.Hosts-1.
 type Host uint8
 
+// NoHost is returned by [Net.HostOf] for an event that the network handles itself.
 const NoHost Host = 255
 
-// Conn is the number of a connection. It is used again once both sides have ended.
+// Conn identifies a connection, from 0 to Options.Conns-1. The number is reused after both sides have closed.
 type Conn int
 
 // Side is one end of a connection.
 type Side uint8
 
+// The dialer initiates a connection, and the acceptor listens for it.
 const (
 	Dialer Side = iota
 	Acceptor
@@ -18,25 +20,25 @@ const (
 
 func (s Side) other() Side { return 1 - s }
 
-// EventKind says what an Event is about.
+// EventKind is the type of an [Event].
 type EventKind uint8
 
-// The events. Beside each: the side that gets it, and the fields that it sets besides Conn and Side.
+// The kinds of events.
 const (
-	EventNone     EventKind = iota // no side: the slot was taken, and nothing happened that a host can see
-	EventOpened                    // dialer: the connection is open
-	EventAccepted                  // acceptor: a connection is open
-	EventReceived                  // either: Data arrived, 1 byte or more
-	EventWrote                     // dialer: its write ended with N bytes accepted; Failed
-	EventClosed                    // either: the connection has ended for this side; Failed
+	EventNone     EventKind = iota // nothing happened that a host can observe
+	EventOpened                    // the dial succeeded (dialer only)
+	EventAccepted                  // a connection was accepted (acceptor only)
+	EventReceived                  // at least one byte arrived in Data
+	EventWrote                     // a write completed; see N and Failed (dialer only)
+	EventClosed                    // the connection has ended for this side; see Failed
 )
 
-// Event is what happened to one side of a connection.
+// An Event notifies one side of a connection.
 type Event struct {
 	Kind   EventKind
 	Side   Side
 	Failed bool // the write ended with an error, or the dial was refused
 	Conn   Conn
-	N      int
-	Data   []byte // valid until the next call of a method of the Net
+	N      int    // bytes that the write accepted
+	Data   []byte // bytes received; valid until the next call to a method of the Net
 }

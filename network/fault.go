@@ -8,47 +8,47 @@ import (
 // Fault is a way in which the network can fail.
 type Fault uint8
 
-// The faults. Beside each: when it can happen, and what it does.
+// The faults that a Net can inject.
 const (
-	FaultRefuse         Fault = iota // a dial arrives: it is refused, although the host listens
-	FaultDialHole                    // a dial: it is never answered
-	FaultStall                       // bytes are accepted, or a dial begins: they are on their way far longer
-	FaultStallWrote                  // a write is accepted: its EventWrote comes far later
-	FaultShortWrite                  // a write: it ends with fewer bytes than asked, without an error
-	FaultWriteError                  // a write: it ends with an error after any number of bytes, even all
-	FaultZeroWindow                  // a write: it halts after any number of bytes until Heal or the connection's end
-	FaultSplit                       // bytes arrive: a part of them comes first
-	FaultJoin                        // bytes arrive: together with later ones that are due
-	FaultTrickle                     // bytes are accepted: they arrive one by one
-	FaultReset                       // bytes are accepted or arrive: the connection is reset, and bytes are lost
-	FaultBlackHole                   // bytes are accepted: from these on, nothing arrives in one direction, or in both
-	FaultHalfOpen                    // bytes arrive at the acceptor: it ends, and the dialer does not see that
-	FaultCloseReset                  // a side closes: its bytes on their way are lost
-	FaultLeftOver                    // a side closes: its bytes on their way arrive far later
-	FaultCrashLoss                   // a host crashes: its bytes on their way are lost
-	FaultCrashUnnoticed              // a host crashes: the other side does not see that
-	FaultLinger                      // the dialer closes: its EventWrote, or its EventClosed, comes far later
-	FaultUnanswered                  // the connection has ended for the dialer: its write has no EventWrote
-	FaultLateOpen                    // the dialer closes before its EventOpened: it gets that far later
+	FaultRefuse         Fault = iota // a dial is refused although the host is listening
+	FaultDialHole                    // a dial gets no response
+	FaultStall                       // bytes or a dial take between StallMin and StallMax to arrive
+	FaultStallWrote                  // a write's EventWrote stalls, but its bytes do not
+	FaultShortWrite                  // a write accepts only some of its bytes, without an error
+	FaultWriteError                  // a write fails after any number of bytes, possibly all
+	FaultZeroWindow                  // a write blocks partway until Heal or the end of the connection
+	FaultSplit                       // the bytes of one write arrive in separate reads
+	FaultJoin                        // the bytes of several writes arrive in one read
+	FaultTrickle                     // the bytes of a write arrive one at a time
+	FaultReset                       // the connection is reset while bytes are in flight
+	FaultBlackHole                   // one or both directions silently drop everything from now on
+	FaultHalfOpen                    // the acceptor's side closes, and the dialer is not told
+	FaultCloseReset                  // Close drops the closing side's bytes in flight
+	FaultLeftOver                    // Close stalls the closing side's bytes in flight
+	FaultCrashLoss                   // Crash drops the host's bytes in flight
+	FaultCrashUnnoticed              // the peer of a crashed host is not told
+	FaultLinger                      // after the dialer closes, its EventWrote or EventClosed stalls
+	FaultUnanswered                  // a write on a closing connection gets no EventWrote
+	FaultLateOpen                    // a dialer that closed while dialing still gets a late EventOpened
 	NumFaults           = int(iota)
 )
 
-// Faults has the odds of each fault, out of choice.OddsOne. Zero: it never happens.
+// Faults holds the probability of each [Fault] per opportunity, out of [choice.ProbOne]. Zero disables the fault.
 type Faults [NumFaults]uint16
 
-// Budgets bounds how often each fault can happen since Reset. Zero: no bound.
+// Budgets limits how often each [Fault] can occur after Reset. Zero means unlimited.
 type Budgets [NumFaults]uint8
 
 // The coverage probes of events other than faults.
 var (
 	probeCut          = probe.New("net.cut")           // Cut was called on a live connection
-	probeOverflow     = probe.New("net.overflow")      // an acceptor wrote more than fits, and the connection was reset
+	probeOverflow     = probe.New("net.overflow")      // an acceptor overflowed its buffer, causing a reset
 	probeWait         = probe.New("net.wait")          // a write had to wait for room
 	probeEarlyReply   = probe.New("net.early-reply")   // the dialer received bytes before its EventWrote
-	probeStale        = probe.New("net.stale")         // the acceptor received bytes after the EventClosed of the dialer
+	probeStale        = probe.New("net.stale")         // the acceptor received bytes after the dialer's EventClosed
 	probeLateReceived = probe.New("net.late-received") // a side received bytes after it had closed
-	probeRefused      = probe.New("net.refused")       // a dial met a host that does not listen
-	probeBlocked      = probe.New("net.blocked")       // bytes, an end or a dial waited for the end of a partition
+	probeRefused      = probe.New("net.refused")       // a dial reached a host that was not listening
+	probePartitioned  = probe.New("net.blocked")       // a partition held back bytes, an EOF or a dial
 	probeCrash        = probe.New("net.crash")         // a crash ended a side
 )
 
@@ -68,7 +68,7 @@ var faultProbes = [NumFaults]probe.Probe{
 	FaultBlackHole:      probe.New("net.black-hole"),
 	FaultHalfOpen:       probe.New("net.half-open"),
 	FaultCloseReset:     probe.New("net.close-reset"),
-	FaultLeftOver:       probe.New("net.left-over"),
+	FaultLeftOver:       probe.New("net.budgets-over"),
 	FaultCrashLoss:      probe.New("net.crash-loss"),
 	FaultCrashUnnoticed: probe.New("net.crash-hush"),
 	FaultLinger:         probe.New("net.linger"),
@@ -76,37 +76,38 @@ var faultProbes = [NumFaults]probe.Probe{
 	FaultLateOpen:       probe.New("net.late-open"),
 }
 
-// String is the name of the fault, of its choice, and of its count: "net.split".
+// String returns the name of the fault, such as "net.split". Its draw and its coverage probe have the same name.
 func (f Fault) String() string { return faultProbes[f].String() }
 
-// fault decides whether f happens now on connection n.at, and in which way: 0 is no, and 1 to ways are its ways.
-func (n *Net) fault(src choice.Source, f Fault, ways int) int {
-	odds := n.o.Faults[f]
-	if odds == 0 || ways < 1 {
+// fault draws whether f occurs now on n.current. It returns 0 if not, and otherwise a variant in [1, variants].
+func (n *Net) fault(src choice.Source, f Fault, variants int) int {
+	prob := n.opts.Faults[f]
+	if prob == 0 || variants < 1 {
 		return 0
 	}
-	way := src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: odds}, ways+1)
-	if way == 0 {
+	variant := src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: prob}, variants+1)
+	if variant == 0 {
 		return 0
 	}
+
 	n.probes.Hit(faultProbes[f])
-	if f != FaultSplit && f != FaultJoin { // these change no more than when bytes arrive
-		n.incidents = append(n.incidents, Incident{Conn: n.at, Fault: f})
+	if f != FaultSplit && f != FaultJoin { // these affect only the timing of delivery
+		n.incidents = append(n.incidents, Incident{Conn: n.current, Fault: f})
 	}
-	if n.left[f] > 0 {
-		if n.left[f]--; n.left[f] == 0 {
-			n.o.Faults[f] = 0 // as AppendState shows
+	if n.budgets[f] > 0 {
+		if n.budgets[f]--; n.budgets[f] == 0 {
+			n.opts.Faults[f] = 0 // AppendState captures this through n.budgets
 		}
 	}
-	return way
+	return variant
 }
 
-// Incident is something that went wrong on a connection: a fault happened, or bytes were lost.
+// An Incident reports an injected fault or a loss of bytes on a connection.
 type Incident struct {
 	Conn  Conn
-	Fault Fault
-	Lost  int  // the last so many bytes that From sent never arrive; 0: it is a fault
-	From  Side // of Lost
+	Fault Fault // the injected fault; meaningful only if Lost is 0
+	Lost  int   // number of bytes dropped from the end of what From has sent
+	From  Side  // the sender of the lost bytes
 }
 
 // TakeIncidents returns the incidents since the last call. They are valid until the next call of any method.

@@ -15,10 +15,10 @@ func TestCutsSpread(t *testing.T) {
 		{0, 3, []int{0, 1, 2}}, {5, 3, []int{0, 1, 2}}, {3, 101, []int{0, 50, 100}}, {1, 9, []int{0}},
 		{2, 9, []int{0, 8}}, {3, 0, nil},
 	} {
-		n := Net{o: Options{Cuts: c.cuts}}
+		n := Net{opts: Options{Cuts: c.cuts}}
 		var got []int
-		for way := 1; way <= n.cuts(c.total); way++ {
-			got = append(got, n.cutAt(way, c.total))
+		for variant := 1; variant <= n.numCuts(c.total); variant++ {
+			got = append(got, n.cutAt(variant, c.total))
 		}
 		require.Equal(t, c.want, got)
 	}
@@ -28,7 +28,7 @@ func TestCutsSpread(t *testing.T) {
 func TestEveryFaultHasAName(t *testing.T) {
 	seen := map[string]Fault{}
 	for c := range Fault(NumFaults) {
-		require.NotEmpty(t, c.String(), "count %d", c)
+		require.NotEmpty(t, c.String(), "fault %d", c)
 		require.NotContains(t, seen, c.String())
 		seen[c.String()] = c
 	}
@@ -47,15 +47,15 @@ func TestOptions(t *testing.T) {
 
 func TestWriteFaults(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault   Fault
-		answers []int
-		want    string
+		fault  Fault
+		values []int
+		want   string
 	}{
-		"short":         {FaultShortWrite, []int{3}, "dialer: wrote 2; acceptor: received as"},
-		"short of all":  {FaultShortWrite, []int{1}, "dialer: wrote 0"},
-		"error":         {FaultWriteError, []int{2}, "dialer: wrote 1 failed; acceptor: received a"},
-		"error at once": {FaultWriteError, []int{1}, "dialer: wrote 0 failed"},
-		"error but all": {FaultWriteError, []int{4}, "dialer: wrote 3 failed; acceptor: received ask"},
+		"short":           {FaultShortWrite, []int{3}, "dialer: wrote 2; acceptor: received as"},
+		"short, no bytes": {FaultShortWrite, []int{1}, "dialer: wrote 0"},
+		"error":           {FaultWriteError, []int{2}, "dialer: wrote 1 failed; acceptor: received a"},
+		"error at once":   {FaultWriteError, []int{1}, "dialer: wrote 0 failed"},
+		"error at end":    {FaultWriteError, []int{4}, "dialer: wrote 3 failed; acceptor: received ask"},
 		"split": {FaultSplit, []int{1, 1},
 			"dialer: wrote 3; acceptor: received a; acceptor: received s; acceptor: received k"},
 		"trickle": {FaultTrickle, []int{1},
@@ -68,10 +68,10 @@ func TestWriteFaults(t *testing.T) {
 			"dialer: wrote 3; acceptor: received ask; acceptor: closed; dialer: closed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := opened(t, Options{}, script{c.fault.String(): c.answers})
-			d.write(Dialer, "ask")
-			d.want(strings.Split(c.want+"; silence", "; ")...)
-			require.NotZero(t, d.n.probes.Hits(faultProbes[c.fault]))
+			f := opened(t, Options{}, script{c.fault.String(): c.values})
+			f.write(Dialer, "ask")
+			f.want(strings.Split(c.want+"; silence", "; ")...)
+			require.NotZero(t, f.n.probes.Hits(faultProbes[c.fault]))
 		})
 	}
 }

@@ -7,53 +7,60 @@ import (
 	"ticketing/sim/state"
 )
 
-// The queue slots of a connection, from base + slotsPerConn * its number on.
+// Offsets of a connection's queue slots, which start at base + slotsPerConn*Conn.
 const (
-	slotDialer   = iota // the answer to its dial, or its EventClosed
-	slotWrote           // its EventWrote
-	slotBytes           // + Side: what that side wrote, and its end
-	_                   // (the second of these)
-	slotAcceptor        // the dial, or its EventClosed
+	slotDialer   = iota // the result of the dial, or the dialer's EventClosed
+	slotWrote           // the dialer's EventWrote
+	slotBytes           // slotBytes+Side delivers the bytes and the EOF that Side sent
+	_                   // slotBytes+Acceptor
+	slotAcceptor        // the arrival of the dial, or the acceptor's EventClosed
 	slotsPerConn
 )
 
-// Net is the network between the hosts of a world. The zero Net has no hosts; Reset gives it some.
+// Net is a simulated network. Call Reset before use, and pass the same queue to all methods. A Net is not safe for
+// concurrent use.
 type Net struct {
-	o         Options
-	base      int
-	healed    bool
-	listening uint64   // a bit for each host
-	blocked   []uint64 // by sending host: a bit for each receiving one
-	conns     []conn
-	left      Budgets
+	opts       Options
+	base       int // first queue slot
+	healed     bool
+	listening  uint64   // bit set of listening hosts
+	partitions []uint64 // for each sender, the bit set of hosts that it cannot reach
+	conns      []conn
+	budgets    Budgets // remaining occurrences of each limited fault
 
-	// What is no part of the state.
-	event     Event // of the last Take
-	out       []byte
+	// The remaining fields are neither copied nor encoded.
+	event     Event  // storage for the result of Take
+	out       []byte // storage for event.Data
 	probes    *probe.Counts
 	incidents []Incident
-	at        Conn // the connection that is being handled
+	current   Conn // the connection to which faults are attributed
 }
 
-// Reset makes n a network without faults on which nothing has happened: no host listens. It uses the Slots queue slots
-// from base on, which are idle. It panics if an option is out of bounds.
+// Reset initializes n with no connections, partitions or listeners. n will use the queue slots [base, base+n.Slots()),
+// which must be idle. Reset panics if an option is out of bounds.
 func (n *Net) Reset(o Options, base int) {
-	n.o, n.base, n.healed, n.listening = o.withDefaults(), base, false, 0
-	n.left, n.incidents = o.Budgets, n.incidents[:0]
-	n.blocked, n.conns = state.Resize(n.blocked, n.o.Hosts), state.Resize(n.conns, n.o.Conns)
-	clear(n.blocked)
+	n.opts = o.withDefaults()
+	n.base = base
+	n.healed = false
+	n.listening = 0
+	n.budgets = o.Budgets
+	n.incidents = n.incidents[:0]
+
+	n.partitions = state.Resize(n.partitions, n.opts.Hosts)
+	n.conns = state.Resize(n.conns, n.opts.Conns)
+	clear(n.partitions)
 	for i := range n.conns {
 		n.conns[i].clear()
 	}
 }
 
-// Slots is how many queue slots n uses.
-func (n *Net) Slots() int { return n.o.Conns * slotsPerConn }
+// Slots returns the number of queue slots that n uses.
+func (n *Net) Slots() int { return n.opts.Conns * slotsPerConn }
 
 // SetProbes makes n count its coverage probes in c. Nil turns counting off. Reset and CopyFrom keep the setting.
 func (n *Net) SetProbes(c *probe.Counts) { n.probes = c }
 
-// SetListening says whether dials to h are accepted.
+// SetListening sets whether h accepts dials.
 func (n *Net) SetListening(h Host, up bool) {
 	n.listening &^= 1 << h
 	if up {
@@ -61,12 +68,12 @@ func (n *Net) SetListening(h Host, up bool) {
 	}
 }
 
-// Partition holds back everything from one host to another, or lets it go on. Nothing is lost by it.
+// Partition starts or ends a one-way partition between two hosts. Traffic is held back, not dropped.
 func (n *Net) Partition(q *clock.Queue, from, to Host, on bool) {
 	if n.Partitioned(from, to) == on {
 		return
 	}
-	n.blocked[from] ^= 1 << to
+	n.partitions[from] ^= 1 << to
 	for c := range n.conns {
 		k := &n.conns[c]
 		for _, s := range [2]Side{Dialer, Acceptor} {
@@ -77,124 +84,141 @@ func (n *Net) Partition(q *clock.Queue, from, to Host, on bool) {
 	}
 }
 
-// Partitioned reports whether everything from one host to another is held back.
-func (n *Net) Partitioned(from, to Host) bool { return n.blocked[from]>>to&1 != 0 }
+// Partitioned reports whether there is a partition in the given direction.
+func (n *Net) Partitioned(from, to Host) bool { return n.partitions[from]>>to&1 != 0 }
 
-// healedBuffer is the least buffer of a healed network.
+// healedBuffer is the minimum buffer size after Heal, in bytes.
 const healedBuffer = 1 << 16
 
-// Heal ends the faults for good: partitions and stalls are over, halted writes go on, and buffers have room. A
-// connection that is dead already without an end (a black hole, a half-open one, a dial that is never answered) stays
-// so until a side closes it.
+// Heal disables all faults until the next Reset. It ends partitions and stalls, resumes blocked writes and enlarges
+// small buffers. A connection that died silently (black hole, half-open, lost dial) stays dead until a side closes it.
 func (n *Net) Heal(q *clock.Queue) {
 	n.healed = true
-	n.o.Faults = Faults{}
-	// With a buffer smaller than its replies, an acceptor would reset its connections for ever.
-	n.o.Buffer = max(n.o.Buffer, healedBuffer)
-	clear(n.blocked)
+	n.opts.Faults = Faults{}
+	// With a buffer smaller than its replies, an acceptor would reset its connections forever.
+	n.opts.Buffer = max(n.opts.Buffer, healedBuffer)
+	clear(n.partitions)
+
 	now := q.Now()
 	for i := range n.conns {
-		c, k := Conn(i), &n.conns[i]
+		c := Conn(i)
+		k := &n.conns[i]
 		if k.free() {
 			continue
 		}
-		k.pipe[Dialer].endStalls(now, now+n.o.DelayMax)
-		k.pipe[Acceptor].endStalls(now, now+n.o.DelayMax)
+
+		k.pipe[Dialer].endStalls(now, now+n.opts.DelayMax)
+		k.pipe[Acceptor].endStalls(now, now+n.opts.DelayMax)
 		n.armFrom(q, c, Dialer)
 		n.armFrom(q, c, Acceptor)
-		if slot := n.slot(c, slotWrote); q.Armed(slot) {
-			q.Set(slot, now, now+n.o.WroteMax)
+		if q.Armed(n.slot(c, slotWrote)) {
+			n.armLocal(q, c, slotWrote)
 		}
-		if slot := n.slot(c, slotDialer); q.Armed(slot) && k.phase[Dialer] == closing {
-			q.Set(slot, now, now+n.o.WroteMax)
+		if q.Armed(n.slot(c, slotDialer)) && k.phase[Dialer] == closing {
+			n.armLocal(q, c, slotDialer)
 		}
+
 		k.write.halted = false
-		n.acceptHeld(q, nil, c) // without faults there is no choice
+		n.acceptHeld(q, nil, c) // no source is needed: disabled faults make no draws
 	}
 }
 
-// CopyFrom makes n equal to src, except for its probes. It reuses the memory of n.
+// CopyFrom makes n a deep copy of src, reusing n's memory. Probes and incidents are not copied.
 func (n *Net) CopyFrom(src *Net) {
-	n.o, n.base, n.healed, n.listening, n.left = src.o, src.base, src.healed, src.listening, src.left
-	n.blocked, n.conns = append(n.blocked[:0], src.blocked...), state.Resize(n.conns, len(src.conns))
+	n.opts = src.opts
+	n.base = src.base
+	n.healed = src.healed
+	n.listening = src.listening
+	n.budgets = src.budgets
+	n.partitions = append(n.partitions[:0], src.partitions...)
+	n.conns = state.Resize(n.conns, len(src.conns))
 	for i := range n.conns {
 		n.conns[i].copyFrom(&src.conns[i])
 	}
 }
 
-// AppendState appends the canonical encoding of n: two Nets with equal options, base and encodings behave alike, if the
-// encodings of their queues are equal too.
+// AppendState appends the canonical encoding of n, with times relative to now. Nets that were Reset with the same
+// arguments behave identically if their encodings and those of their queues are equal.
 func (n *Net) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: dst}
 	e.Bool(n.healed)
-	if n.o.Budgets != (Budgets{}) {
-		e.Dst = append(e.Dst, n.left[:]...)
+	if n.opts.Budgets != (Budgets{}) {
+		e.Dst = append(e.Dst, n.budgets[:]...)
 	}
 	e.Uint(n.listening)
-	e.Uint(n.blocked...)
+	e.Uint(n.partitions...)
 	for i := range n.conns {
-		n.conns[i].append(&e, now)
+		n.conns[i].encode(&e, now)
 	}
 	return e.Dst
 }
 
 func (n *Net) slot(c Conn, i int) int { return n.base + int(c)*slotsPerConn + i }
 
-// soon is when something that is sent now arrives.
-func (n *Net) soon(now clock.Time) window { return window{now + n.o.DelayMin, now + n.o.DelayMax} }
-
-// stalled is soon for what stalls.
-func (n *Net) stalled(now clock.Time) window { return window{now + n.o.StallMin, now + n.o.StallMax} }
-
-// delay is soon, or stalled if that fault happens.
-func (n *Net) delay(now clock.Time, src choice.Source) window {
-	if n.fault(src, FaultStall, 1) > 0 {
-		return n.stalled(now)
-	}
-	return n.soon(now)
+// normalWindow returns the arrival window of something sent now.
+func (n *Net) normalWindow(now clock.Time) window {
+	return window{earliest: now + n.opts.DelayMin, latest: now + n.opts.DelayMax}
 }
 
-// armFrom arms again what is on its way from s.
+// stalledWindow returns the arrival window of something that is sent now and stalls.
+func (n *Net) stalledWindow(now clock.Time) window {
+	return window{earliest: now + n.opts.StallMin, latest: now + n.opts.StallMax}
+}
+
+// delay returns the arrival window of something sent now, possibly injecting FaultStall.
+func (n *Net) delay(now clock.Time, src choice.Source) window {
+	if n.fault(src, FaultStall, 1) > 0 {
+		return n.stalledWindow(now)
+	}
+	return n.normalWindow(now)
+}
+
+// armFrom reschedules everything in flight from s.
 func (n *Net) armFrom(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	if s == Dialer && k.phase[Acceptor] == dialing {
-		n.armCrossing(q, c, s, slotAcceptor, n.soon(q.Now()))
+		n.armRemote(q, c, s, slotAcceptor, n.normalWindow(q.Now()))
 	}
-	if s == Acceptor && k.answer != answerNone && k.phase[Dialer] == dialing {
-		n.armCrossing(q, c, s, slotDialer, n.soon(q.Now()))
+	if s == Acceptor && k.dialResult != resultNone && k.phase[Dialer] == dialing {
+		n.armRemote(q, c, s, slotDialer, n.normalWindow(q.Now()))
 	}
 	n.armBytes(q, c, s)
 }
 
-// armBytes arms the next bytes from s, or its end.
+// armBytes schedules the delivery of the next bytes from s, or of its EOF.
 func (n *Net) armBytes(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	p := &k.pipe[s]
 	switch {
 	case k.canReceive(s.other()) && p.hasBytes():
-		n.armCrossing(q, c, s, slotBytes+int(s), p.headChunk().at)
-	case k.canReceive(s.other()) && p.ended && p.hole:
-		// The other side stops waiting by itself, whether there is a partition or not.
-		q.Set(n.slot(c, slotBytes+int(s)), p.endAt.earliest, p.endAt.latest)
-	case k.canReceive(s.other()) && p.ended:
-		n.armCrossing(q, c, s, slotBytes+int(s), p.endAt)
+		n.armRemote(q, c, s, slotBytes+int(s), p.chunks[0].at)
+	case k.canReceive(s.other()) && p.eof && p.blackHole:
+		// This is the peer's keep-alive timeout, which a partition does not delay.
+		n.arm(q, c, slotBytes+int(s), p.eofAt)
+	case k.canReceive(s.other()) && p.eof:
+		n.armRemote(q, c, s, slotBytes+int(s), p.eofAt)
 	default:
 		q.Clear(n.slot(c, slotBytes+int(s)))
 	}
 }
 
-// armCrossing arms what crosses the network from s, unless a partition blocks it.
-func (n *Net) armCrossing(q *clock.Queue, c Conn, s Side, slot int, at window) {
+// armRemote schedules an event that travels from s to its peer, unless a partition holds it back.
+func (n *Net) armRemote(q *clock.Queue, c Conn, s Side, slot int, at window) {
 	k := &n.conns[c]
 	if n.Partitioned(k.host[s], k.host[s.other()]) {
-		n.probes.Hit(probeBlocked)
+		n.probes.Hit(probePartitioned)
 		q.Clear(n.slot(c, slot))
 		return
 	}
-	q.Set(n.slot(c, slot), at.earliest, at.latest)
+	n.arm(q, c, slot, at)
 }
 
-// armOwn arms an event that a side gets from its own host.
-func (n *Net) armOwn(q *clock.Queue, c Conn, slot int) {
-	q.Set(n.slot(c, slot), q.Now(), q.Now()+n.o.WroteMax)
+// armLocal schedules an event that a side gets from its own host.
+func (n *Net) armLocal(q *clock.Queue, c Conn, slot int) {
+	q.Set(n.slot(c, slot), q.Now(), q.Now()+n.opts.WroteMax)
+}
+
+// arm schedules one of the slots of c.
+func (n *Net) arm(q *clock.Queue, c Conn, slot int, at window) {
+	q.Set(n.slot(c, slot), at.earliest, at.latest)
 }

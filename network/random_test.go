@@ -11,15 +11,15 @@ import (
 	"ticketing/sim/clock"
 )
 
-// TestContract runs many worlds against the contract, and then heals and closes them: nothing is left.
+// Random runs keep the guarantees in the package documentation, and leave no state behind after Heal and Close.
 func TestContract(t *testing.T) {
 	var counts probe.Counts
 	for seed := range uint64(150) {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
 		o.Faults = allFaults([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
-		o.Faults[FaultCrashLoss] *= 4 // few crashes meet bytes on their way
-		r := newRig(t, o, seed)
+		o.Faults[FaultCrashLoss] *= 4 // few crashes happen with bytes in flight
+		r := newHarness(t, o, seed)
 		r.n.SetProbes(&counts)
 		for range 400 {
 			r.step(false)
@@ -31,7 +31,7 @@ func TestContract(t *testing.T) {
 	}
 }
 
-func (r *rig) drain() {
+func (r *harness) drain() {
 	r.n.Heal(&r.q)
 	for range 50 {
 		r.step(true)
@@ -50,18 +50,18 @@ func (r *rig) drain() {
 	_, ok := r.q.Take(&r.src)
 	require.False(r.t, ok)
 	listening := r.n.listening
-	fresh := newRig(r.t, r.n.o, 0)
+	fresh := newHarness(r.t, r.n.opts, 0)
 	fresh.n.Heal(&fresh.q)
 	fresh.n.listening = listening
-	require.Equal(r.t, fresh.n.AppendState(0, nil), r.n.AppendState(r.q.Now(), nil), "what is over is still encoded")
+	require.Equal(r.t, fresh.n.AppendState(0, nil), r.n.AppendState(r.q.Now(), nil), "closed connections still affect the encoding")
 }
 
-// TestHealedIsCalm: what is open when the network heals carries bytes within bounded time, unless it was dead.
-func TestHealedIsCalm(t *testing.T) {
+// After Heal no fault occurs, and all writes complete and all pipes drain within a bounded time.
+func TestHealDrainsInBoundedTime(t *testing.T) {
 	for seed := range uint64(300) {
 		o := smallOptions
 		o.Faults = allFaults(choice.ProbOne / 16)
-		r := newRig(t, o, seed)
+		r := newHarness(t, o, seed)
 		for range 300 {
 			r.step(false)
 		}
@@ -72,13 +72,13 @@ func TestHealedIsCalm(t *testing.T) {
 			r.take()
 		}
 		last := r.q.Now()
-		require.LessOrEqual(t, last, healed+2*r.n.o.KeepAlive+100*r.n.o.DelayMax)
+		require.LessOrEqual(t, last, healed+2*r.n.opts.KeepAlive+100*r.n.opts.DelayMax)
 		for f := range NumFaults {
 			require.Equal(t, counts.Hits(faultProbes[f]), r.n.probes.Hits(faultProbes[f]))
 		}
 		for i := range r.n.conns {
 			k := &r.n.conns[i]
-			require.False(t, k.write.pending, "a write was not answered")
+			require.False(t, k.write.pending, "a write did not complete")
 			for s := range k.pipe {
 				require.Zero(t, k.pipe[s].size(), "bytes are left")
 			}
@@ -86,40 +86,39 @@ func TestHealedIsCalm(t *testing.T) {
 	}
 }
 
-func TestCloneRunsAlike(t *testing.T) {
+func TestCloneBehavesIdentically(t *testing.T) {
 	for seed := range uint64(200) {
 		o := smallOptions
 		o.Faults = allFaults(choice.ProbOne / 16)
-		r, twin := newRig(t, o, seed), newRig(t, Options{Hosts: 1, Conns: 9}, 0)
+		r, clone := newHarness(t, o, seed), newHarness(t, Options{Hosts: 1, Conns: 9}, 0)
 		for range 200 {
 			r.step(false)
 		}
 		for range 20 {
-			twin.step(false) // it has a past of its own
+			clone.step(false) // give CopyFrom some state to overwrite
 		}
-		twin.copyFrom(r)
-		require.Equal(t, r.state(), twin.state())
-		r.log, twin.log = nil, nil
+		clone.copyFrom(r)
+		require.Equal(t, r.state(), clone.state())
+		r.log, clone.log = nil, nil
 		for range 200 {
 			r.step(false)
-			twin.step(false)
+			clone.step(false)
 		}
-		require.Equal(t, string(r.log), string(twin.log))
-		require.Equal(t, r.state(), twin.state())
+		require.Equal(t, string(r.log), string(clone.log))
+		require.Equal(t, r.state(), clone.state())
 	}
 }
 
-// TestEqualStatesBehaveAlike lets small worlds wander, and whenever a state comes back, by another way and at another
-// time, the same choices must lead on to the same events.
-func TestEqualStatesBehaveAlike(t *testing.T) {
+// Whenever random runs reach the same encoding, by any path and at any time, equal draws must produce equal events.
+func TestEncodingDeterminesBehavior(t *testing.T) {
 	o := Options{Hosts: 2, Conns: 2, Buffer: 4, Chunks: 2, DelayMax: 2, WroteMax: 1, StallMin: 3, StallMax: 4,
 		KeepAlive: 5}
 	o.Faults = allFaults(choice.ProbOne / 8)
 	future := map[string]string{}
-	met := 0
-	branch := newRig(t, o, 0)
+	revisits := 0
+	branch := newHarness(t, o, 0)
 	for seed := range uint64(400) {
-		r := newRig(t, o, seed)
+		r := newHarness(t, o, seed)
 		for range 60 {
 			r.step(false)
 			state := string(r.state())
@@ -129,23 +128,23 @@ func TestEqualStatesBehaveAlike(t *testing.T) {
 			for range 12 {
 				branch.step(false)
 			}
-			is := string(branch.log) + string(branch.state())
-			was, ok := future[state]
+			got := string(branch.log) + string(branch.state())
+			want, ok := future[state]
 			if ok {
-				require.Equal(t, was, is)
-				met++
+				require.Equal(t, want, got)
+				revisits++
 			}
-			future[state] = is
+			future[state] = got
 		}
 	}
-	require.Greater(t, met, 500)
-	t.Logf("%d states, %d met again", len(future), met)
+	require.Greater(t, revisits, 500)
+	t.Logf("%d states, %d revisits", len(future), revisits)
 }
 
-// TestEncodingIsSharp: what can still show is encoded.
-func TestEncodingIsSharp(t *testing.T) {
-	base := func() *rig {
-		r := newRig(t, smallOptions, 1)
+// Every field that can affect future behavior changes the encoding.
+func TestEncodingDistinguishesStates(t *testing.T) {
+	base := func() *harness {
+		r := newHarness(t, smallOptions, 1)
 		r.dial(0, 1)
 		for range 2 {
 			r.take()
@@ -155,18 +154,18 @@ func TestEncodingIsSharp(t *testing.T) {
 	}
 	was := string(base().state())
 	require.Equal(t, was, string(base().state()))
-	for name, change := range map[string]func(r *rig){
-		"bytes":     func(r *rig) { r.n.conns[0].pipe[Dialer].data[2] = 'x' },
-		"trickle":   func(r *rig) { r.n.conns[0].pipe[Dialer].chunks[0].trickle = true },
-		"hole":      func(r *rig) { r.n.conns[0].pipe[Acceptor].hole = true },
-		"window":    func(r *rig) { r.n.conns[0].pipe[Dialer].chunks[0].at.latest++ },
-		"accepted":  func(r *rig) { r.n.conns[0].write.n-- },
-		"failed":    func(r *rig) { r.n.conns[0].write.failed = true },
-		"host":      func(r *rig) { r.n.conns[0].host[Acceptor] = 2 },
-		"listening": func(r *rig) { r.n.SetListening(2, false) },
-		"partition": func(r *rig) { r.n.Partition(&r.q, 2, 0, true) },
-		"healed":    func(r *rig) { r.n.healed = true },
-		"end":       func(r *rig) { r.n.conns[0].pipe[Dialer].ended = true },
+	for name, change := range map[string]func(r *harness){
+		"bytes":     func(r *harness) { r.n.conns[0].pipe[Dialer].data.Bytes()[2] = 'x' },
+		"trickle":   func(r *harness) { r.n.conns[0].pipe[Dialer].chunks[0].trickle = true },
+		"hole":      func(r *harness) { r.n.conns[0].pipe[Acceptor].blackHole = true },
+		"window":    func(r *harness) { r.n.conns[0].pipe[Dialer].chunks[0].at.latest++ },
+		"accepted":  func(r *harness) { r.n.conns[0].write.n-- },
+		"failed":    func(r *harness) { r.n.conns[0].write.failed = true },
+		"host":      func(r *harness) { r.n.conns[0].host[Acceptor] = 2 },
+		"listening": func(r *harness) { r.n.SetListening(2, false) },
+		"partition": func(r *harness) { r.n.Partition(&r.q, 2, 0, true) },
+		"healed":    func(r *harness) { r.n.healed = true },
+		"end":       func(r *harness) { r.n.conns[0].pipe[Dialer].eof = true },
 	} {
 		r := base()
 		change(r)
@@ -175,20 +174,22 @@ func TestEncodingIsSharp(t *testing.T) {
 }
 
 func TestNothingIsAllocated(t *testing.T) {
-	r, twin := benchRig(t), benchRig(t)
+	r, clone := benchHarness(t), benchHarness(t)
 	state := make([]byte, 0, 1<<16)
 	require.Zero(t, testing.AllocsPerRun(2000, func() {
 		r.traffic()
-		twin.n.CopyFrom(&r.n)
+		clone.n.CopyFrom(&r.n)
 		state = r.n.AppendState(r.q.Now(), state[:0])
 	}))
 }
 
-func benchRig(t testing.TB) *rig {
+func benchHarness(t testing.TB) *harness {
 	o := Options{Hosts: 4, Conns: 12}
 	o.Faults = allFaults(choice.ProbOne / 256)
-	o.Faults[FaultBlackHole], o.Faults[FaultDialHole], o.Faults[FaultZeroWindow] = 0, 0, 0
-	r := newRig(t, o, 1)
+	o.Faults[FaultBlackHole] = 0
+	o.Faults[FaultDialHole] = 0
+	o.Faults[FaultZeroWindow] = 0
+	r := newHarness(t, o, 1)
 	r.data = make([]byte, 60)
 	for range 20_000 {
 		r.traffic()
@@ -196,10 +197,10 @@ func benchRig(t testing.TB) *rig {
 	return r
 }
 
-// traffic takes one event and answers it: dialled connections write 60 bytes, are answered by 40, and write again.
-func (r *rig) traffic() {
+// traffic processes one event of a request-response workload with 60-byte requests and 40-byte replies.
+func (r *harness) traffic() {
 	for r.live() < 4 {
-		if _, ok := r.n.Dial(&r.q, &r.src, 0, Host(1+r.pick(3))); !ok {
+		if _, ok := r.n.Dial(&r.q, &r.src, 0, Host(1+r.draw(3))); !ok {
 			break
 		}
 	}
@@ -212,7 +213,7 @@ func (r *rig) traffic() {
 	}
 	e := r.n.Take(&r.q, &r.src, slot)
 	switch {
-	case e.Kind == EventOpened || e.Kind == EventReceived && e.Side == Dialer && r.pick(64) > 0:
+	case e.Kind == EventOpened || e.Kind == EventReceived && e.Side == Dialer && r.draw(64) > 0:
 		if !r.n.conns[e.Conn].write.pending {
 			r.n.Write(&r.q, &r.src, e.Conn, Dialer, r.data)
 		}
@@ -223,7 +224,7 @@ func (r *rig) traffic() {
 	}
 }
 
-func (r *rig) live() (live int) {
+func (r *harness) live() (live int) {
 	for i := range r.n.conns {
 		if k := &r.n.conns[i]; k.phase[Dialer] == dialing || k.phase[Dialer] == open {
 			live++
@@ -233,7 +234,7 @@ func (r *rig) live() (live int) {
 }
 
 func BenchmarkEvent(b *testing.B) {
-	r := benchRig(b)
+	r := benchHarness(b)
 	b.ReportAllocs()
 	for b.Loop() {
 		r.traffic()
@@ -243,7 +244,7 @@ func BenchmarkEvent(b *testing.B) {
 func BenchmarkCopyFrom(b *testing.B) {
 	for _, conns := range []int{1, 4, 12} {
 		b.Run(fmt.Sprintf("conns=%d", conns), func(b *testing.B) {
-			r := newRig(b, Options{Conns: conns}, 1)
+			r := newHarness(b, Options{Conns: conns}, 1)
 			for range conns {
 				r.dial(0, 1)
 			}
@@ -253,11 +254,11 @@ func BenchmarkCopyFrom(b *testing.B) {
 			for c := range conns {
 				r.n.Write(&r.q, &r.src, Conn(c), Dialer, make([]byte, 60))
 			}
-			var twin Net
-			twin.CopyFrom(&r.n)
+			var clone Net
+			clone.CopyFrom(&r.n)
 			b.ReportAllocs()
 			for b.Loop() {
-				twin.CopyFrom(&r.n)
+				clone.CopyFrom(&r.n)
 			}
 			b.ReportMetric(float64(len(r.n.AppendState(0, nil))), "state-bytes")
 		})
@@ -265,7 +266,7 @@ func BenchmarkCopyFrom(b *testing.B) {
 }
 
 func BenchmarkAppendState(b *testing.B) {
-	r := benchRig(b)
+	r := benchHarness(b)
 	var dst []byte
 	var now clock.Time
 	b.ReportAllocs()

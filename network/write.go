@@ -7,32 +7,34 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Write hands data to the transport, which copies it.
+// Write sends a copy of data from side s of c.
 //
-// A dialer has one write at a time. Its bytes wait if there is no room, and EventWrote ends it. The write of an
-// acceptor has no answer, and one for which there is no room resets the connection. Write panics if the connection is
-// not open for s, or if s has a write already.
+// A dialer may have one write pending at a time. The write waits for buffer space and completes with EventWrote. An
+// acceptor's write has no completion event, and resets the connection if the buffer is full. Write panics if s has not
+// opened, has had its EventClosed, or has a write pending.
 func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []byte) {
 	k := &n.conns[c]
-	n.at = c
+	n.current = c
 	if !k.canReceive(s) || s == Dialer && k.write.pending {
-		panic(fmt.Sprintf("network: write on connection %d by a side that may not", c))
+		panic(fmt.Sprintf("network: connection %d is not open or has a write pending", c))
 	}
+
 	switch {
 	case s == Dialer:
 		n.writeDialer(q, src, c, data)
 	case k.phase[s] == closing || len(data) == 0:
 		return
-	case k.pipe[s].size()+len(data) > n.o.Buffer && !k.losesAll(s):
+	case k.pipe[s].size()+len(data) > n.opts.Buffer && !k.losesAll(s):
 		n.probes.Hit(probeOverflow)
-		n.reset(q, c, 1)
+		n.reset(q, c, resetKeepsNone)
 		return
 	default:
 		n.accept(q, src, c, s, data)
 	}
+
 	if k.phase[s] == open && k.canReset() {
-		if way := n.fault(src, FaultReset, resetWays); way > 0 {
-			n.reset(q, c, way)
+		if variant := n.fault(src, FaultReset, resetVariants); variant > 0 {
+			n.reset(q, c, variant)
 		}
 	}
 }
@@ -44,16 +46,19 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	if k.phase[Dialer] == closing {
 		w.failed = true
 		q.Clear(n.slot(c, slotDialer)) // the EventClosed comes after the EventWrote
-		n.armOwn(q, c, slotWrote)
+		n.armLocal(q, c, slotWrote)
 		return
 	}
-	size := n.sizeOfWrite(src, w, len(data))
+
+	size := n.drawWriteSize(src, w, len(data))
 	if w.halted {
 		size = min(size, n.room(c))
-		w.n, w.held = size, append(w.held[:0], data[size:]...)
+		w.n = size
+		w.held = append(w.held[:0], data[size:]...)
 		n.accept(q, src, c, Dialer, data[:size])
 		return
 	}
+
 	w.held = append(w.held[:0], data[:size]...)
 	n.acceptHeld(q, src, c)
 	if len(w.held) > 0 {
@@ -61,53 +66,54 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	}
 }
 
-// sizeOfWrite decides after how many of size bytes a write ends, and how.
-func (n *Net) sizeOfWrite(src choice.Source, w *write, size int) int {
-	if way := n.fault(src, FaultWriteError, n.cuts(size+1)); way > 0 {
+// drawWriteSize draws how many of size bytes a write accepts, and marks w if it then fails or halts.
+func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
+	if variant := n.fault(src, FaultWriteError, n.numCuts(size+1)); variant > 0 {
 		w.failed = true
-		return n.cutAt(way, size+1)
+		return n.cutAt(variant, size+1)
 	}
-	if way := n.fault(src, FaultShortWrite, n.cuts(size)); way > 0 {
-		return n.cutAt(way, size)
+	if variant := n.fault(src, FaultShortWrite, n.numCuts(size)); variant > 0 {
+		return n.cutAt(variant, size)
 	}
-	if way := n.fault(src, FaultZeroWindow, n.cuts(size)); way > 0 {
+	if variant := n.fault(src, FaultZeroWindow, n.numCuts(size)); variant > 0 {
 		w.halted = true
-		return n.cutAt(way, size)
+		return n.cutAt(variant, size)
 	}
 	return size
 }
 
-// cuts is how many of the numbers 0..total-1 are offered as places for a cut, and cutAt is the number for way 1 to
-// cuts. They are spread evenly, the first and the last included.
-func (n *Net) cuts(total int) int {
-	if n.o.Cuts > 0 {
-		return min(n.o.Cuts, total)
+// numCuts returns how many offsets in [0, total) a fault can choose from.
+func (n *Net) numCuts(total int) int {
+	if n.opts.Cuts > 0 {
+		return min(n.opts.Cuts, total)
 	}
 	return total
 }
 
-func (n *Net) cutAt(way, total int) int {
-	if n.o.Cuts == 0 || total <= n.o.Cuts || n.o.Cuts == 1 {
-		return way - 1
+// cutAt maps a variant in [1, numCuts(total)] to its offset. See Options.Cuts.
+func (n *Net) cutAt(variant, total int) int {
+	if n.opts.Cuts == 0 || total <= n.opts.Cuts || n.opts.Cuts == 1 {
+		return variant - 1
 	}
-	return (way - 1) * (total - 1) / (n.o.Cuts - 1)
+	return (variant - 1) * (total - 1) / (n.opts.Cuts - 1)
 }
 
-// room is how many bytes of the dialer can be accepted.
+// room returns the free space in the dialer's send buffer.
 func (n *Net) room(c Conn) int {
 	k := &n.conns[c]
 	if k.losesAll(Dialer) {
-		return n.o.Buffer
+		return n.opts.Buffer
 	}
-	return n.o.Buffer - k.pipe[Dialer].size()
+	return n.opts.Buffer - k.pipe[Dialer].size()
 }
 
-// acceptHeld accepts the bytes that the write holds, as far as there is room, and arms its EventWrote after the last.
+// acceptHeld accepts as much of the pending write as fits, and schedules EventWrote once nothing is left.
 func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 	w := &n.conns[c].write
 	if !w.pending || w.halted || q.Armed(n.slot(c, slotWrote)) {
 		return
 	}
+
 	for room := n.room(c); room > 0 && len(w.held) > 0; room = n.room(c) {
 		size := min(room, len(w.held))
 		n.accept(q, src, c, Dialer, w.held[:size])
@@ -117,32 +123,35 @@ func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 	if len(w.held) > 0 {
 		return
 	}
-	at := window{q.Now(), q.Now() + n.o.WroteMax}
+
 	if n.fault(src, FaultStallWrote, 1) > 0 {
-		at = n.stalled(q.Now())
+		n.arm(q, c, slotWrote, n.stalledWindow(q.Now()))
+	} else {
+		n.armLocal(q, c, slotWrote)
 	}
-	q.Set(n.slot(c, slotWrote), at.earliest, at.latest)
 }
 
-// endWrite ends the write soon, with the bytes that were accepted by now.
+// endWrite schedules the completion of a pending write, which fails if some of its bytes were not accepted.
 func (n *Net) endWrite(q *clock.Queue, c Conn) {
 	w := &n.conns[c].write
 	if !w.pending {
 		return
 	}
 	w.failed = w.failed || len(w.held) > 0
-	w.halted, w.held = false, w.held[:0]
-	n.armOwn(q, c, slotWrote)
+	w.halted = false
+	w.held = w.held[:0]
+	n.armLocal(q, c, slotWrote)
 }
 
-// wrote ends the write. If the dialer is closing, its EventClosed comes next.
+// wrote completes the pending write. If the dialer is closing, it schedules EventClosed next.
 func (n *Net) wrote(q *clock.Queue, src choice.Source, c Conn) *Event {
 	k := &n.conns[c]
 	e := n.newEvent(EventWrote, c, Dialer)
-	e.N, e.Failed = k.write.n, k.write.failed
+	e.N = k.write.n
+	e.Failed = k.write.failed
 	k.write.clear()
 	if k.phase[Dialer] == closing {
-		n.armOwn(q, c, slotDialer)
+		n.armLocal(q, c, slotDialer)
 		n.linger(q, src, c, slotDialer)
 		if n.fault(src, FaultUnanswered, 1) > 0 {
 			e.Kind = EventNone
@@ -151,25 +160,28 @@ func (n *Net) wrote(q *clock.Queue, src choice.Source, c Conn) *Event {
 	return e
 }
 
-// accept puts bytes of s on their way.
+// accept puts data from s in flight.
 func (n *Net) accept(q *clock.Queue, src choice.Source, c Conn, s Side, data []byte) {
 	k := &n.conns[c]
 	if len(data) == 0 {
 		return
 	}
-	if !k.pipe[Dialer].ended && !k.pipe[Acceptor].ended {
-		way := n.fault(src, FaultBlackHole, 3)
-		k.pipe[s].hole = k.pipe[s].hole || way&1 != 0
-		k.pipe[s.other()].hole = k.pipe[s.other()].hole || way&2 != 0
+	if !k.pipe[Dialer].eof && !k.pipe[Acceptor].eof {
+		// Bit 0 of the variant selects this direction, and bit 1 the reverse.
+		variant := n.fault(src, FaultBlackHole, 3)
+		k.pipe[s].blackHole = k.pipe[s].blackHole || variant&1 != 0
+		k.pipe[s.other()].blackHole = k.pipe[s.other()].blackHole || variant&2 != 0
 	}
 	if k.losesAll(s) {
-		n.lost(c, s, len(data))
+		n.reportLoss(c, s, len(data))
 		return
 	}
+
 	at := n.delay(q.Now(), src)
 	p := &k.pipe[s]
-	p.push(data, chunk{len(data), n.fault(src, FaultTrickle, 1) > 0, at}, n.o.Chunks)
-	if len(p.live()) == 1 {
+	trickle := n.fault(src, FaultTrickle, 1) > 0
+	p.push(data, chunk{size: len(data), trickle: trickle, at: at}, n.opts.Chunks)
+	if len(p.chunks) == 1 {
 		n.armBytes(q, c, s)
 	}
 }

@@ -7,14 +7,16 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Take handles a queue slot that is due and returns its event. The event is valid until the next call.
+// Take processes a slot that the caller has just taken from q. The returned event is never nil and is valid until the
+// next call. Take panics if n did not arm the slot.
 func (n *Net) Take(q *clock.Queue, src choice.Source, slot int) *Event {
 	c, i := n.connOf(slot)
 	k := &n.conns[c]
-	n.at = c
+	n.current = c
+
 	switch {
 	case i == slotDialer && k.phase[Dialer] == dialing:
-		return n.answered(q, c)
+		return n.completeDial(q, c)
 	case i == slotDialer && k.opensLate():
 		return n.openedLate(q, src, c)
 	case i == slotDialer && k.phase[Dialer] == closing:
@@ -22,11 +24,11 @@ func (n *Net) Take(q *clock.Queue, src choice.Source, slot int) *Event {
 	case i == slotWrote && k.write.pending:
 		return n.wrote(q, src, c)
 	case i == slotBytes+int(Dialer) && k.canReceive(Acceptor):
-		return n.arrive(q, src, c, Dialer)
+		return n.deliver(q, src, c, Dialer)
 	case i == slotBytes+int(Acceptor) && k.canReceive(Dialer):
-		return n.arrive(q, src, c, Acceptor)
+		return n.deliver(q, src, c, Acceptor)
 	case i == slotAcceptor && k.phase[Acceptor] == dialing:
-		return n.dialed(q, src, c)
+		return n.acceptDial(q, src, c)
 	case i == slotAcceptor && k.phase[Acceptor] == closing:
 		e := n.closed(q, c, Acceptor)
 		n.acceptHeld(q, src, c)
@@ -39,14 +41,14 @@ func (n *Net) connOf(slot int) (Conn, int) {
 	return Conn((slot - n.base) / slotsPerConn), (slot - n.base) % slotsPerConn
 }
 
-// newEvent clears the event that Take returns. There is one place for it, so that none is allocated or copied.
+// newEvent initializes the event that Take returns. Reusing one Event avoids an allocation per step.
 func (n *Net) newEvent(kind EventKind, c Conn, s Side) *Event {
-	n.event = Event{}
-	n.event.Kind, n.event.Conn, n.event.Side = kind, c, s
+	n.event = Event{Kind: kind, Conn: c, Side: s}
 	return &n.event
 }
 
-// HostOf is the host that gets the event of a queue slot, or NoHost: the network itself answers a dial.
+// HostOf returns the host that gets the event of a queue slot. For an arriving dial it returns NoHost, because the
+// network completes the handshake even if the process is paused.
 func (n *Net) HostOf(slot int) Host {
 	c, i := n.connOf(slot)
 	k := &n.conns[c]
@@ -61,26 +63,28 @@ func (n *Net) HostOf(slot int) Host {
 	return k.host[Acceptor]
 }
 
-// arrive delivers what s wrote.
-func (n *Net) arrive(q *clock.Queue, src choice.Source, c Conn, s Side) *Event {
+// deliver passes the next bytes from s, or its EOF, to the peer.
+func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	p := &k.pipe[s]
 	if !p.hasBytes() {
-		return n.arriveEnd(q, c, s)
+		return n.deliverEOF(q, c, s)
 	}
+
 	if k.canReset() {
-		if way := n.fault(src, FaultReset, resetWays); way > 0 {
-			n.reset(q, c, way)
+		if variant := n.fault(src, FaultReset, resetVariants); variant > 0 {
+			n.reset(q, c, variant)
 			return n.newEvent(EventNone, c, s)
 		}
 	}
 	if s == Dialer && k.phase[Acceptor] == open && n.fault(src, FaultHalfOpen, 1) > 0 {
-		k.pipe[Acceptor].hole = true
+		k.pipe[Acceptor].blackHole = true
 		e := n.closed(q, c, Acceptor)
 		n.acceptHeld(q, src, c)
 		return e
 	}
-	n.out = p.take(n.out[:0], n.piece(q.Now(), src, p), n.soon(q.Now()))
+
+	n.out = p.take(n.out[:0], n.drawReadSize(q.Now(), src, p), n.normalWindow(q.Now()))
 	n.armBytes(q, c, s)
 	n.countReceived(k, s.other())
 	e := n.newEvent(EventReceived, c, s.other())
@@ -91,16 +95,17 @@ func (n *Net) arrive(q *clock.Queue, src choice.Source, c Conn, s Side) *Event {
 	return e
 }
 
-// piece decides how many of the bytes on their way arrive together.
-func (n *Net) piece(now clock.Time, src choice.Source, p *pipe) int {
-	chunks := p.live()
+// drawReadSize draws how many of the bytes in flight arrive in one read.
+func (n *Net) drawReadSize(now clock.Time, src choice.Source, p *pipe) int {
+	chunks := p.chunks
 	size := chunks[0].size
 	if chunks[0].trickle {
 		return 1
 	}
-	if way := n.fault(src, FaultSplit, n.cuts(size-1)); way > 0 {
-		return 1 + n.cutAt(way, size-1)
+	if variant := n.fault(src, FaultSplit, n.numCuts(size-1)); variant > 0 {
+		return 1 + n.cutAt(variant, size-1)
 	}
+
 	due := 0
 	for _, c := range chunks[1:] {
 		if c.at.earliest > now || c.trickle {
@@ -126,13 +131,15 @@ func (n *Net) countReceived(k *conn, s Side) {
 	}
 }
 
-// arriveEnd delivers the end of what s wrote. A dialer gets the EventWrote of its write before.
-func (n *Net) arriveEnd(q *clock.Queue, c Conn, s Side) *Event {
+// deliverEOF passes the EOF from s to the peer. A dialer with a pending write gets its EventWrote first.
+func (n *Net) deliverEOF(q *clock.Queue, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	if s == Dialer || !k.write.pending {
 		return n.closed(q, c, s.other())
 	}
-	k.pipe[s].ended, k.pipe[s].hole = false, true
+
+	k.pipe[s].eof = false
+	k.pipe[s].blackHole = true
 	k.phase[Dialer] = closing
 	n.endWrite(q, c)
 	return n.newEvent(EventNone, c, s)

@@ -14,48 +14,48 @@ import (
 
 var labelOp = choice.Label{Stream: choice.Workload, Name: "test.op"}
 
-// rig drives a Net at random, and holds it to its contract. What it does next depends on the Net and the source
-// alone, so that two rigs whose Nets behave alike do the same.
-type rig struct {
+// harness drives a Net at random and checks its guarantees. Its actions depend only on the Net and the source, so two
+// harnesses with equivalent Nets act identically.
+type harness struct {
 	t    testing.TB
 	n    Net
 	q    clock.Queue
 	src  choice.Seeded
 	conn []ledger
-	log  []byte // what happened, times relative
+	log  []byte // events so far, with relative times
 	data []byte
 }
 
-// ledger is what the rig knows of a connection.
+// ledger is what the harness knows of a connection.
 type ledger struct {
 	opened, accepted bool
 	ended            [2]bool // had its EventClosed, or its host crashed
 	writing          bool
-	pending          []byte    // of the outstanding write
-	sent             [2][]byte // accepted from each side; of the acceptor: handed over
+	pending          []byte    // data of the outstanding write
+	sent             [2][]byte // bytes accepted from the dialer, and bytes written by the acceptor
 	got              [2][]byte // received from each side
 }
 
-func newRig(t testing.TB, o Options, seed uint64) *rig {
-	r := &rig{t: t}
+func newHarness(t testing.TB, o Options, seed uint64) *harness {
+	r := &harness{t: t}
 	r.reset(o, seed)
 	return r
 }
 
-func (r *rig) reset(o Options, seed uint64) {
+func (r *harness) reset(o Options, seed uint64) {
 	r.src.Reset(seed)
 	r.n.Reset(o, 3)
 	r.n.SetProbes(new(probe.Counts))
 	r.q.Reset(3+r.n.Slots(), 0)
-	r.conn = make([]ledger, r.n.o.Conns)
-	for h := range r.n.o.Hosts {
+	r.conn = make([]ledger, r.n.opts.Conns)
+	for h := range r.n.opts.Hosts {
 		r.n.SetListening(Host(h), true)
 	}
 }
 
-func (r *rig) pick(n int) int { return r.src.Choose(labelOp, n) }
+func (r *harness) draw(n int) int { return r.src.Choose(labelOp, n) }
 
-func (r *rig) copyFrom(src *rig) {
+func (r *harness) copyFrom(src *harness) {
 	r.n.CopyFrom(&src.n)
 	r.q.CopyFrom(&src.q)
 	r.src = src.src
@@ -69,15 +69,15 @@ func (r *rig) copyFrom(src *rig) {
 	}
 }
 
-func (r *rig) state() []byte { return r.q.AppendState(r.n.AppendState(r.q.Now(), nil)) }
+func (r *harness) state() []byte { return r.q.AppendState(r.n.AppendState(r.q.Now(), nil)) }
 
-// step does one thing to the network and lets one thing happen.
-func (r *rig) step(calm bool) {
-	op := r.pick(40)
-	c := Conn(r.pick(r.n.o.Conns))
-	s := Side(r.pick(2))
-	h := Host(r.pick(r.n.o.Hosts))
-	g := Host(r.pick(r.n.o.Hosts))
+// step performs one random operation and then processes one event.
+func (r *harness) step(healed bool) {
+	op := r.draw(40)
+	c := Conn(r.draw(r.n.opts.Conns))
+	s := Side(r.draw(2))
+	h := Host(r.draw(r.n.opts.Hosts))
+	g := Host(r.draw(r.n.opts.Hosts))
 	switch {
 	case op < 8:
 		r.dial(h, g)
@@ -85,19 +85,19 @@ func (r *rig) step(calm bool) {
 		r.write(c, s)
 	case op < 30 && r.n.conns[c].phase[s] != gone:
 		r.n.Close(&r.q, &r.src, c, s)
-	case op == 31 && !calm:
+	case op == 31 && !healed:
 		r.crash(h)
-	case op == 32 && !calm:
+	case op == 32 && !healed:
 		r.n.Cut(&r.q, &r.src, c)
-	case op == 33 && !calm:
-		r.n.Partition(&r.q, h, g, r.pick(3) == 0)
+	case op == 33 && !healed:
+		r.n.Partition(&r.q, h, g, r.draw(3) == 0)
 	case op == 34:
-		r.n.SetListening(h, r.pick(8) > 0)
+		r.n.SetListening(h, r.draw(8) > 0)
 	}
 	r.take()
 }
 
-func (r *rig) dial(from, to Host) {
+func (r *harness) dial(from, to Host) {
 	c, ok := r.n.Dial(&r.q, &r.src, from, to)
 	if !ok {
 		require.Zero(r.t, c)
@@ -108,14 +108,14 @@ func (r *rig) dial(from, to Host) {
 	require.True(r.t, unused, "a slot was used again while in use")
 }
 
-func (r *rig) write(c Conn, s Side) {
+func (r *harness) write(c Conn, s Side) {
 	k := &r.n.conns[c]
 	if !k.canReceive(s) || k.write.pending && s == Dialer {
 		return
 	}
 	r.data = r.data[:0]
-	for range r.pick(r.n.o.Buffer * 3 / 2) {
-		r.data = append(r.data, byte(r.pick(256)))
+	for range r.draw(r.n.opts.Buffer * 3 / 2) {
+		r.data = append(r.data, byte(r.draw(256)))
 	}
 	l := &r.conn[c]
 	if s == Dialer {
@@ -124,10 +124,10 @@ func (r *rig) write(c Conn, s Side) {
 		l.sent[s] = append(l.sent[s], r.data...)
 	}
 	r.n.Write(&r.q, &r.src, c, s, r.data)
-	clear(r.data) // it was copied
+	clear(r.data) // Write must have copied it
 }
 
-func (r *rig) crash(h Host) {
+func (r *harness) crash(h Host) {
 	for c := range r.conn {
 		for s := range r.conn[c].ended {
 			k := &r.n.conns[c]
@@ -142,11 +142,11 @@ func (r *rig) crash(h Host) {
 		}
 	}
 	r.n.Crash(&r.q, &r.src, h)
-	r.sweep()
+	r.forgetFree()
 }
 
-// sweep forgets the connections whose slots are free.
-func (r *rig) sweep() {
+// forgetFree forgets the connections whose slots are free.
+func (r *harness) forgetFree() {
 	for c := range r.conn {
 		if r.n.conns[c].free() {
 			r.conn[c] = ledger{}
@@ -157,7 +157,7 @@ func (r *rig) sweep() {
 	}
 }
 
-func (r *rig) take() {
+func (r *harness) take() {
 	before := r.q.Now()
 	slot, ok := r.q.Take(&r.src)
 	if !ok {
@@ -171,10 +171,10 @@ func (r *rig) take() {
 	}
 	r.log = fmt.Appendf(r.log, "%d %d %v %q\n", r.q.Now()-before, slot, e.Kind, e.Data)
 	r.check(e)
-	r.sweep()
+	r.forgetFree()
 }
 
-func (r *rig) check(e *Event) {
+func (r *harness) check(e *Event) {
 	l := &r.conn[e.Conn]
 	require.False(r.t, e.Kind != EventNone && l.ended[e.Side], "an event after the end")
 	switch e.Kind {
@@ -193,13 +193,13 @@ func (r *rig) check(e *Event) {
 		l.writing, l.pending = false, nil
 		require.True(r.t, bytes.HasPrefix(l.sent[Dialer], l.got[Dialer]), "more arrived than was accepted")
 	case EventClosed:
-		require.False(r.t, e.Side == Dialer && l.writing, "a write was not answered before the end")
+		require.False(r.t, e.Side == Dialer && l.writing, "a write did not complete before EventClosed")
 		require.True(r.t, e.Side == Dialer || l.accepted)
 		l.ended[e.Side] = true
 	}
 }
 
-func (r *rig) checkReceived(e *Event, l *ledger) {
+func (r *harness) checkReceived(e *Event, l *ledger) {
 	from := e.Side.other()
 	require.NotEmpty(r.t, e.Data)
 	require.True(r.t, e.Side == Acceptor && l.accepted || e.Side == Dialer && l.opened)
@@ -211,9 +211,9 @@ func (r *rig) checkReceived(e *Event, l *ledger) {
 	require.True(r.t, bytes.HasPrefix(sent, l.got[from]), "what arrived is not what was sent")
 }
 
-func allFaults(odds uint16) (f Faults) {
+func allFaults(prob uint16) (f Faults) {
 	for i := range f {
-		f[i] = odds
+		f[i] = prob
 	}
 	return f
 }

@@ -5,29 +5,30 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Dial begins a connection. It reports false if there is none left. The dialer gets EventOpened or EventClosed, or
-// nothing: then Close ends the dial.
+// Dial starts connecting one host to another. It reports false if all connections are in use. The dialer later gets
+// EventOpened or EventClosed, or no response at all, in which case it must call Close.
 func (n *Net) Dial(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
 	for i := range n.conns {
 		k := &n.conns[i]
 		if !k.free() {
 			continue
 		}
+
 		c := Conn(i)
-		n.at = c
+		n.current = c
 		k.host = [2]Host{from, to}
 		k.phase[Dialer] = dialing
 		if n.fault(src, FaultDialHole, 1) == 0 {
 			k.phase[Acceptor] = dialing
-			n.armCrossing(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
+			n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
 		}
 		return c, true
 	}
 	return 0, false
 }
 
-// dialed handles a dial that has reached its host.
-func (n *Net) dialed(q *clock.Queue, src choice.Source, c Conn) *Event {
+// acceptDial accepts or refuses a dial that has reached its destination.
+func (n *Net) acceptDial(q *clock.Queue, src choice.Source, c Conn) *Event {
 	k := &n.conns[c]
 	refused := n.listening>>k.host[Acceptor]&1 == 0
 	if refused {
@@ -35,27 +36,31 @@ func (n *Net) dialed(q *clock.Queue, src choice.Source, c Conn) *Event {
 	} else {
 		refused = n.fault(src, FaultRefuse, 1) > 0
 	}
-	k.phase[Acceptor], k.answer = open, answerOpened
+
+	k.phase[Acceptor] = open
+	k.dialResult = resultOpened
 	if refused {
-		k.phase[Acceptor], k.answer = gone, answerRefused
+		k.phase[Acceptor] = gone
+		k.dialResult = resultRefused
 	}
-	n.armCrossing(q, c, Acceptor, slotDialer, n.soon(q.Now()))
+	n.armRemote(q, c, Acceptor, slotDialer, n.normalWindow(q.Now()))
 	if refused {
 		return n.newEvent(EventNone, c, Acceptor)
 	}
 	return n.newEvent(EventAccepted, c, Acceptor)
 }
 
-// answered handles an answer that has reached the dialer.
-func (n *Net) answered(q *clock.Queue, c Conn) *Event {
+// completeDial delivers the result of a dial to the dialer.
+func (n *Net) completeDial(q *clock.Queue, c Conn) *Event {
 	k := &n.conns[c]
-	refused := k.answer == answerRefused
-	k.answer = answerNone
+	refused := k.dialResult == resultRefused
+	k.dialResult = resultNone
 	if refused {
 		e := n.closed(q, c, Dialer)
 		e.Failed = true
 		return e
 	}
+
 	k.phase[Dialer] = open
 	n.armBytes(q, c, Acceptor)
 	return n.newEvent(EventOpened, c, Dialer)
@@ -63,94 +68,98 @@ func (n *Net) answered(q *clock.Queue, c Conn) *Event {
 
 // openedLate handles the EventOpened of a dialer that has closed.
 func (n *Net) openedLate(q *clock.Queue, src choice.Source, c Conn) *Event {
-	n.conns[c].answer = answerNone
+	n.conns[c].dialResult = resultNone
 	n.armBytes(q, c, Acceptor)
-	n.armOwn(q, c, slotDialer)
+	n.armLocal(q, c, slotDialer)
 	n.linger(q, src, c, slotDialer)
 	return n.newEvent(EventOpened, c, Dialer)
 }
 
-// Close ends the connection for s, which gets its EventClosed soon, after the EventWrote of its write. The other side
-// sees the end after the bytes that were accepted before, unless a fault prevents it. Close does nothing for a side
-// that has ended already, or that does not have the connection yet.
+// Close closes side s of c. That side gets the EventWrote of any pending write and then EventClosed. Unless a fault
+// intervenes, the peer receives the bytes already accepted and then EventClosed. Close does nothing if s is already
+// closed or has not yet accepted the connection.
 func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	k := &n.conns[c]
 	if !k.exists(s) || k.phase[s] == closing {
 		return
 	}
-	n.at = c
+	n.current = c
+
+	// Abort a dial in progress, unless it is to succeed late.
 	late := s == Dialer && k.phase[s] == dialing && n.fault(src, FaultLateOpen, 1) > 0
-	if !late || k.answer != answerOpened {
+	if !late || k.dialResult != resultOpened {
 		n.cancelDial(q, c, s)
 	}
 	if late {
-		k.answer = answerOpened
+		k.dialResult = resultOpened
 	}
 	k.phase[s] = closing
+
+	// Notify the peer.
 	p := &k.pipe[s]
-	if k.phase[s.other()] != gone && !p.ended {
+	if k.phase[s.other()] != gone && !p.eof {
 		if n.fault(src, FaultCloseReset, 1) > 0 {
 			n.lose(c, s)
 		}
 		n.end(q, c, s)
 		if p.hasBytes() && n.fault(src, FaultLeftOver, 1) > 0 {
-			p.headChunk().at = n.stalled(q.Now())
+			p.chunks[0].at = n.stalledWindow(q.Now())
 		}
 		n.armBytes(q, c, s)
 	}
+
+	// Schedule the next event of the closing side.
 	switch {
 	case s == Acceptor:
-		n.armOwn(q, c, slotAcceptor)
+		n.armLocal(q, c, slotAcceptor)
 	case k.write.pending:
 		n.endWrite(q, c)
 		n.linger(q, src, c, slotWrote)
 	case late:
-		at := n.stalled(q.Now())
-		q.Set(n.slot(c, slotDialer), at.earliest, at.latest)
+		n.arm(q, c, slotDialer, n.stalledWindow(q.Now()))
 	default:
-		n.armOwn(q, c, slotDialer)
+		n.armLocal(q, c, slotDialer)
 		n.linger(q, src, c, slotDialer)
 	}
 }
 
-// linger lets an event that the dialer gets after its close come far later, if that fault happens.
+// linger may inject FaultLinger, which stalls an event of a closing dialer.
 func (n *Net) linger(q *clock.Queue, src choice.Source, c Conn, slot int) {
 	if n.fault(src, FaultLinger, 1) > 0 {
-		at := n.stalled(q.Now())
-		q.Set(n.slot(c, slot), at.earliest, at.latest)
+		n.arm(q, c, slot, n.stalledWindow(q.Now()))
 	}
 }
 
-// cancelDial ends a dial of s that has no answer yet.
+// cancelDial aborts the dial if s is a dialer that still awaits the result.
 func (n *Net) cancelDial(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	if s == Acceptor || k.phase[Dialer] != dialing {
 		return
 	}
-	k.answer = answerNone
+	k.dialResult = resultNone
 	q.Clear(n.slot(c, slotDialer))
 	n.lose(c, Acceptor) // a dialer without an EventOpened gets no bytes
-	k.pipe[Acceptor].hole = true
+	k.pipe[Acceptor].blackHole = true
 	if k.phase[Acceptor] == dialing {
 		k.phase[Acceptor] = gone
 		q.Clear(n.slot(c, slotAcceptor))
 	}
 }
 
-// lose destroys the bytes that s has on their way.
+// lose drops the bytes in flight from s.
 func (n *Net) lose(c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
-	n.lost(c, s, p.size())
+	n.reportLoss(c, s, p.size())
 	p.drop()
 }
 
-func (n *Net) lost(c Conn, s Side, size int) {
+func (n *Net) reportLoss(c Conn, s Side, size int) {
 	if size > 0 {
 		n.incidents = append(n.incidents, Incident{Conn: c, Lost: size, From: s})
 	}
 }
 
-// InFlight is how many bytes of s can still arrive, with those that its write holds.
+// InFlight returns how many bytes from s may still arrive, including those that a pending write has yet to send.
 func (n *Net) InFlight(c Conn, s Side) int {
 	k := &n.conns[c]
 	if s == Acceptor {
@@ -159,31 +168,35 @@ func (n *Net) InFlight(c Conn, s Side) int {
 	return k.pipe[s].size() + len(k.write.held)
 }
 
-// end ends what s writes.
+// end sends an EOF from s.
 func (n *Net) end(q *clock.Queue, c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
-	p.ended, p.endAt = true, n.soon(q.Now())
-	if p.hole {
+	p.eof = true
+	p.eofAt = n.normalWindow(q.Now())
+	if p.blackHole {
 		n.endSilently(q, c, s)
 	}
 }
 
-// endSilently ends s so that the other side does not see it. A dialer waits for ever. An acceptor gives up after a
-// time, or its connection would never be free again.
+// endSilently ends the stream from s without telling the peer. A dialer then waits forever. An acceptor times out after
+// KeepAlive; otherwise the connection could never be reused.
 func (n *Net) endSilently(q *clock.Queue, c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
-	p.hole, p.ended = true, false
+	p.blackHole = true
+	p.eof = false
 	if s == Dialer {
-		p.ended, p.endAt = true, window{q.Now() + n.o.KeepAlive, q.Now() + 2*n.o.KeepAlive}
+		p.eof = true
+		p.eofAt = window{earliest: q.Now() + n.opts.KeepAlive, latest: q.Now() + 2*n.opts.KeepAlive}
 	}
 }
 
-// closed makes s gone, and the connection free if it was the last side.
+// closed removes side s and returns its EventClosed.
 func (n *Net) closed(q *clock.Queue, c Conn, s Side) *Event {
 	n.remove(q, c, s)
 	return n.newEvent(EventClosed, c, s)
 }
 
+// remove discards side s and its pending events, and frees the connection if the peer is gone too.
 func (n *Net) remove(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	k.phase[s] = gone
@@ -191,7 +204,7 @@ func (n *Net) remove(q *clock.Queue, c Conn, s Side) {
 	k.pipe[s.other()].clear()
 	q.Clear(n.slot(c, slotBytes+int(s.other())))
 	if s == Dialer {
-		k.answer = answerNone
+		k.dialResult = resultNone
 		k.write.clear()
 		q.Clear(n.slot(c, slotDialer))
 		q.Clear(n.slot(c, slotWrote))
@@ -203,45 +216,48 @@ func (n *Net) remove(q *clock.Queue, c Conn, s Side) {
 	}
 }
 
-// Cut resets the connection now. The bytes on their way are lost, or those of one direction survive.
+// Cut resets c, if it is in use. A draw decides whether bytes in flight are lost in both directions or only in one.
 func (n *Net) Cut(q *clock.Queue, src choice.Source, c Conn) {
 	if !n.conns[c].free() {
 		n.probes.Hit(probeCut)
-		n.reset(q, c, 1+src.Choose(choice.Label{Stream: choice.Network, Name: "net.cut-loss"}, resetWays))
+		n.reset(q, c, 1+src.Choose(choice.Label{Stream: choice.Network, Name: "net.cut-loss"}, resetVariants))
 	}
 }
 
-// The ways of a reset: way 1 loses all bytes on their way, and these keep those of one side.
+// The variants of a reset differ in whose bytes in flight survive.
 const (
+	resetKeepsNone     = 1
 	resetKeepsDialer   = 2 + int(Dialer)
 	resetKeepsAcceptor = 2 + int(Acceptor)
-	resetWays          = 3
+	resetVariants      = 3
 )
 
-func (n *Net) reset(q *clock.Queue, c Conn, way int) {
+func (n *Net) reset(q *clock.Queue, c Conn, variant int) {
 	k := &n.conns[c]
 	if k.phase[Dialer] == dialing && !k.canReceive(Acceptor) {
-		k.phase[Acceptor], k.answer = gone, answerRefused
+		k.phase[Acceptor] = gone
+		k.dialResult = resultRefused
 		q.Clear(n.slot(c, slotAcceptor))
-		n.armCrossing(q, c, Acceptor, slotDialer, n.soon(q.Now()))
+		n.armRemote(q, c, Acceptor, slotDialer, n.normalWindow(q.Now()))
 		return
 	}
+
 	for s, keep := range [2]int{resetKeepsDialer, resetKeepsAcceptor} {
 		if k.phase[Side(s).other()] == gone {
 			continue
 		}
-		if way != keep {
+		if variant != keep {
 			n.lose(c, Side(s))
 		}
-		k.pipe[s].hole = false
+		k.pipe[s].blackHole = false
 		n.end(q, c, Side(s))
 		n.armBytes(q, c, Side(s))
 	}
 	n.endWrite(q, c)
 }
 
-// Crash ends every connection of h without an event for it, and stops its listening. The other sides see a reset after
-// the bytes that h had on their way, or, by faults, no such bytes, or nothing at all. A dial on its way to h goes on.
+// Crash stops h listening and drops all its connections without any event for h. Peers receive the bytes in flight and
+// then EventClosed, unless faults suppress either. Dials that have not yet reached h stay in flight.
 func (n *Net) Crash(q *clock.Queue, src choice.Source, h Host) {
 	n.SetListening(h, false)
 	for i := range n.conns {
@@ -258,14 +274,15 @@ func (n *Net) crash(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	k := &n.conns[c]
 	p := &k.pipe[s]
 	n.probes.Hit(probeCrash)
-	n.at = c
+	n.current = c
 	n.cancelDial(q, c, s)
+
 	if k.phase[s.other()] != gone {
 		if p.hasBytes() && n.fault(src, FaultCrashLoss, 1) > 0 {
 			n.lose(c, s)
 		}
 		switch {
-		case p.ended:
+		case p.eof:
 		case n.fault(src, FaultCrashUnnoticed, 1) > 0:
 			n.endSilently(q, c, s)
 		default:

@@ -1,0 +1,37 @@
+package network_test
+
+import (
+	"fmt"
+
+	"ticketing/network"
+	"ticketing/sim/choice"
+	"ticketing/sim/clock"
+)
+
+// This example sends a message over a network that always delivers one byte at a time.
+func Example() {
+	const client, server = 0, 1
+
+	var net network.Net
+	net.Reset(network.Options{Faults: network.Faults{network.FaultTrickle: choice.ProbOne}}, 0)
+	net.SetListening(server, true)
+
+	var q clock.Queue
+	q.Reset(net.Slots(), 0)
+	var src choice.Seeded
+	src.Reset(1)
+
+	net.Dial(&q, &src, client, server)
+	for slot, ok := q.Take(&src); ok; slot, ok = q.Take(&src) {
+		switch e := net.Take(&q, &src, slot); e.Kind {
+		case network.EventOpened:
+			net.Write(&q, &src, e.Conn, network.Dialer, []byte("hi"))
+		case network.EventReceived:
+			fmt.Printf("server received %q\n", e.Data)
+		}
+	}
+
+	// Output:
+	// server received "h"
+	// server received "i"
+}
