@@ -7,158 +7,182 @@ import (
 	"ticketing/client/wire"
 	"ticketing/network"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 )
 
 var (
-	shortBackoffs = equalBackoffs(20*time.Millisecond, 50*time.Millisecond)
-	// All of these differ, so that a client that uses the wrong one is noticed.
+	shortBackoffs = equalBackoffs(20*ms, 50*ms)
+	// All values differ, to expose a client that uses the wrong one.
 	variedBackoffs = demux.Backoffs{Moved: backoff(20, 50), NoLeader: backoff(21, 54), NotActive: backoff(22, 58),
 		Auth: backoff(23, 62), Broken: backoff(24, 66), Lost: backoff(25, 70), Own: backoff(12, 900)}
 )
 
-// backoff is a delay in milliseconds.
-func backoff(base, most time.Duration) demux.Backoff {
-	return demux.Backoff{Base: base * time.Millisecond, Cap: most * time.Millisecond}
+// backoff returns a back-off with the given base and cap in milliseconds.
+func backoff(base, limit time.Duration) demux.Backoff {
+	return demux.Backoff{Base: base * ms, Cap: limit * ms}
 }
 
-// extremes draws what is at a bound: names, tables, buffers, tokens and delays.
-func (d *drawer) extremes(p *cluster.Params) {
-	if pick(d, "scenario.long", false, false, false, false, false, true) {
+// boundaryValues pushes names, tables, buffers, tokens and delays to their limits.
+func boundaryValues(p *builder) {
+	if oneOf(p, "scenario.long", false, false, false, false, false, true) {
 		p.Names = cluster.LongNames
 		p.Keys = longKeys[:len(p.Keys)]
-		if pick(d, "scenario.mixed-keys", false, true) {
+		if oneOf(p, "scenario.mixed-keys", false, true) {
 			p.Keys = mixedKeys[:len(p.Keys)]
 		}
 	}
-	p.Net.Buffer = pick(d, "scenario.buffer", 1<<16, 1<<16, 1<<16, 900)
-	p.Net.Conns = pick(d, "scenario.spare-conns", p.Net.Conns, p.Net.Conns, 0)
+	p.Net.Buffer = oneOf(p, "scenario.buffer", 1<<16, 1<<16, 1<<16, 900)
+	p.Net.Conns = oneOf(p, "scenario.spare-conns", p.Net.Conns, p.Net.Conns, 0)
+
 	o := &p.Core
-	o.MaxLane = pick(d, "scenario.max-lane", 4, 1, 12)
-	o.MaxHeld = pick(d, "scenario.few-held", o.MaxHeld, o.MaxHeld, 1)
-	o.CloseGrace = pick(d, "scenario.close-grace", o.CloseGrace, 20*time.Millisecond)
-	o.LaneSlack = pick(d, "scenario.lane-slack", o.LaneSlack, time.Millisecond)
-	o.DialSpacing = pick(d, "scenario.dial-spacing", o.DialSpacing, o.DialSpacing, 200*time.Millisecond)
-	if pick(d, "scenario.short-back-off", false, false, true) {
+	o.MaxLane = oneOf(p, "scenario.max-lane", 4, 1, 12)
+	o.MaxHeld = oneOf(p, "scenario.few-held", o.MaxHeld, o.MaxHeld, 1)
+	o.CloseGrace = oneOf(p, "scenario.close-grace", o.CloseGrace, 20*ms)
+	o.LaneSlack = oneOf(p, "scenario.lane-slack", o.LaneSlack, ms)
+	o.DialSpacing = oneOf(p, "scenario.dial-spacing", o.DialSpacing, o.DialSpacing, 200*ms)
+	if oneOf(p, "scenario.short-back-off", false, false, true) {
 		o.Backoff = shortBackoffs
 	}
-	if pick(d, "scenario.varied-back-off", false, false, true) {
+	if oneOf(p, "scenario.varied-back-off", false, false, true) {
 		o.Backoff = variedBackoffs
 	}
-	if pick(d, "scenario.no-back-off", false, false, false, true) {
-		o.Backoff.Own = demux.Backoff{Base: 1, Cap: 1} // half of which is nothing
+	if oneOf(p, "scenario.no-back-off", false, false, false, true) {
+		o.Backoff.Own = demux.Backoff{Base: 1, Cap: 1} // half of 1 ns rounds to zero
 	}
-	// Where numbers of fewer bits end.
-	p.Server.FirstToken = pick[uint64](d, "scenario.first-token", 0, 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4,
+
+	// Start just below the limits of int32, uint32, float64, int64 and uint64.
+	p.Server.FirstToken = oneOf[uint64](p, "scenario.first-token", 0, 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4,
 		1<<64-1<<20)
-	if d.rarely("scenario.slow", 28) {
-		d.slow(p)
+
+	if p.rarely("scenario.slow", 28) {
+		longDurations(p)
 	}
-	if d.rarely("scenario.old", 16) {
-		d.old(p)
+	if p.rarely("scenario.old", 16) {
+		longUptime(p)
 	}
-	if d.rarely("scenario.alike", 20) {
-		d.alike(p)
+	if p.rarely("scenario.alike", 20) {
+		confusableNames(p)
 	}
 }
 
-// restByMax is by when all worlds are at rest: after 8 years.
-const restByMax = 8 * 365 * 24 * 3600 * clock.Second
+// quiescentByMax is a liveness deadline that suffices for any parameters: 8 years.
+const quiescentByMax = 8 * 365 * 24 * 3600 * time.Second
 
-// slow draws times up to the greatest that the protocol and the options allow. Virtual time costs nothing.
-func (d *drawer) slow(p *cluster.Params) {
+// longDurations draws durations up to the maximum that the protocol and the options allow. Virtual time is free.
+func longDurations(p *builder) {
 	const hour, day = time.Hour, 24 * time.Hour
-	c, o := &p.Workload, &p.Core
-	c.WaitsMax = pick[uint32](d, "scenario.slow-wait", wire.MaxWait, 1<<23, c.WaitsMax)
-	c.LeaseMax = pick[uint32](d, "scenario.slow-lease", wire.MaxLease, 1<<23, c.LeaseMax)
-	c.LeaseMin = pick(d, "scenario.slow-leases", c.LeaseMin, c.LeaseMax)
-	c.Hold = window(0, pick(d, "scenario.slow-hold", time.Second, 2*hour, 25*day))
+	w := &p.Workload
+	o := &p.Core
+	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", wire.MaxWait, 1<<23, w.WaitsMax)
+	w.LeaseMax = oneOf[uint32](p, "scenario.slow-lease", wire.MaxLease, 1<<23, w.LeaseMax)
+	w.LeaseMin = oneOf(p, "scenario.slow-leases", w.LeaseMin, w.LeaseMax)
+	w.Hold = window(0, oneOf(p, "scenario.slow-hold", time.Second, 2*hour, 25*day))
 	p.Server.LeaseCap = wire.MaxLease
-	o.Backoff = pick(d, "scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
+
+	o.Backoff = oneOf(p, "scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
 		equalBackoffs(hour, hour))
-	o.Grace = pick(d, "scenario.slow-grace", o.Grace, hour)
-	o.DialTimeout = pick(d, "scenario.slow-dial", o.DialTimeout, hour)
-	o.WriteStall = pick(d, "scenario.slow-write", o.WriteStall, hour)
-	o.Probe = pick(d, "scenario.slow-probe", o.Probe, hour)
-	o.CloseGrace = pick(d, "scenario.slow-close", o.CloseGrace, hour)
-	o.LaneSlack = pick(d, "scenario.slow-lane", o.LaneSlack, hour)
-	o.DialSpacing = pick(d, "scenario.slow-spacing", o.DialSpacing, hour)
-	healAt := pick(d, "scenario.slow-heal-at", 12*time.Second, 5*hour, 5*day)
-	p.HealAt, p.Nemesis.Every = clock.Time(healAt), window(10*time.Millisecond, healAt/8)
-	p.QuiescentBy = restByMax
+	o.Grace = oneOf(p, "scenario.slow-grace", o.Grace, hour)
+	o.DialTimeout = oneOf(p, "scenario.slow-dial", o.DialTimeout, hour)
+	o.WriteStall = oneOf(p, "scenario.slow-write", o.WriteStall, hour)
+	o.Probe = oneOf(p, "scenario.slow-probe", o.Probe, hour)
+	o.CloseGrace = oneOf(p, "scenario.slow-close", o.CloseGrace, hour)
+	o.LaneSlack = oneOf(p, "scenario.slow-lane", o.LaneSlack, hour)
+	o.DialSpacing = oneOf(p, "scenario.slow-spacing", o.DialSpacing, hour)
+
+	healAt := oneOf(p, "scenario.slow-heal-at", 12*time.Second, 5*hour, 5*day)
+	p.HealAt = healAt
+	p.Nemesis.Every = window(10*ms, healAt/8)
+	p.QuiescentBy = quiescentByMax
 }
 
-// equalBackoffs are the same delay after everything.
-func equalBackoffs(base, most time.Duration) demux.Backoffs {
-	b := demux.Backoff{Base: base, Cap: most}
+// equalBackoffs returns the same back-off for every cause.
+func equalBackoffs(base, limit time.Duration) demux.Backoffs {
+	b := demux.Backoff{Base: base, Cap: limit}
 	return demux.Backoffs{Moved: b, NoLeader: b, NotActive: b, Auth: b, Broken: b, Lost: b, Own: b}
 }
 
-// old draws a client and a service that have run for months or years: each counter is near the end of a width.
-func (d *drawer) old(p *cluster.Params) {
-	p.Uptime = pick(d, "scenario.uptime", 0, 1<<31*clock.Millisecond-2*clock.Second,
-		1<<32*clock.Millisecond-2*clock.Second, 1<<53-2*clock.Second, 2*365*24*3600*clock.Second)
-	p.Core.First = pick[uint64](d, "scenario.first-owner", 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4, demux.MaxFirst)
-	p.OpShift = pick(d, "scenario.operations", 0, 47, 32)
-	// Tokens that are equal in their low 32 bits, or for the hash of the client's tables.
-	p.Server.TokenStep = pick[uint64](d, "scenario.token-step", 0, 1<<32-1, 2971215073-1)
+// longUptime simulates processes that have run for months or years, with clocks and counters close to overflow.
+func longUptime(p *builder) {
+	p.Uptime = oneOf(p, "scenario.uptime", 0, 1<<31*ms-2*time.Second,
+		1<<32*ms-2*time.Second, 1<<53-2*time.Second, 2*365*24*3600*time.Second)
+	p.Core.First = oneOf[uint64](p, "scenario.first-owner", 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4, demux.MaxFirst)
+	p.OpShift = oneOf(p, "scenario.operations", 0, 47, 32)
+	// Make tokens collide in their low 32 bits, or under Fibonacci hashing (2971215073 is a Fibonacci number).
+	p.Server.TokenStep = oneOf[uint64](p, "scenario.token-step", 0, 1<<32-1, 2971215073-1)
 	if p.Server.TokenStep > 0 {
 		p.Server.TokenGapMax = 0
 		p.Server.FirstToken = min(p.Server.FirstToken, 1<<64-1<<50)
 	}
 }
 
-// alike draws names that are easily confused.
-func (d *drawer) alike(p *cluster.Params) {
-	a := &alike[d.choose("scenario.alike-names", len(alike))]
-	p.Keys, p.Names = a.keys[:max(3, len(p.Keys))], &a.Names
-	p.Aliases = pick(d, "scenario.aliases", true, false, false)
+// confusableNames draws keys, addresses and owner prefixes from similarNames.
+func confusableNames(p *builder) {
+	a := &similarNames[p.choose("scenario.alike-names", len(similarNames))]
+	p.Keys = a.keys[:max(3, len(p.Keys))]
+	p.Names = &a.Names
+	p.Aliases = oneOf(p, "scenario.aliases", true, false, false)
 }
 
-// crowd draws hundreds of callers of one client, whose tables are as large as those that ship. Such a world takes as
-// long as a hundred others.
-func (d *drawer) crowd(p *cluster.Params) {
-	p.Clients, p.Nemesis.Budget = 1, min(p.Nemesis.Budget, 2)
-	p.Callers = pick(d, "scenario.crowd-size", 200, 200, 200, crowdMax)
-	p.Ops = pick(d, "scenario.crowd-ops", 1, 2)
-	p.OpShift = pick(d, "scenario.crowd-operations", 0, 47)
-	locks := pick(d, "scenario.crowd-locks", keysMax, p.Callers)
+// crowd configures one client with hundreds of callers and production-sized tables. Such a run costs about as much as a
+// hundred ordinary ones.
+func crowd(p *builder) {
+	p.Clients = 1
+	p.Nemesis.Budget = min(p.Nemesis.Budget, 2)
+	p.Callers = oneOf(p, "scenario.crowd-size", 200, 200, 200, crowdMax)
+	p.Ops = oneOf(p, "scenario.crowd-ops", 1, 2)
+	p.OpShift = oneOf(p, "scenario.crowd-operations", 0, 47)
+
+	locks := oneOf(p, "scenario.crowd-locks", keysMax, p.Callers)
 	o := &p.Core
-	o.MaxAcquires, o.MaxReleases = pick(d, "scenario.crowd-acquires", 1024, 128), 1024
-	o.MaxHeld = pick(d, "scenario.crowd-held", 4096, 64)
-	o.MaxLane, o.MaxClosing, o.MaxWrite = 64, 4, 1<<16
+	o.MaxAcquires = oneOf(p, "scenario.crowd-acquires", 1024, 128)
+	o.MaxReleases = 1024
+	o.MaxHeld = oneOf(p, "scenario.crowd-held", 4096, 64)
+	o.MaxLane = 64
+	o.MaxClosing = 4
+	o.MaxWrite = 1 << 16
 	p.Keys = crowdKeys(locks, 0)
-	if pick(d, "scenario.crowd-keys", false, true) { // 200 requests have more than 64 KiB, and fit into one write
-		p.Keys, p.Names, o.MaxAcquires = crowdKeys(locks, wire.MaxName), cluster.LongNames, 1024
-		o.MaxWrite = pick(d, "scenario.crowd-write", 1<<24, 1<<16)
+	if oneOf(p, "scenario.crowd-keys", false, true) { // 200 such requests exceed 64 KiB
+		p.Keys = crowdKeys(locks, wire.MaxName)
+		p.Names = cluster.LongNames
+		o.MaxAcquires = 1024
+		o.MaxWrite = oneOf(p, "scenario.crowd-write", 1<<24, 1<<16)
 	}
-	o.Grace, o.DialTimeout, o.WriteStall = 5*time.Second, 5*time.Second, 5*time.Second
-	p.Server.ProposalsMax, p.Server.QueueMax = crowdMax, crowdMax
+	o.Grace = 5 * time.Second
+	o.DialTimeout = 5 * time.Second
+	o.WriteStall = 5 * time.Second
+
+	p.Server.ProposalsMax = crowdMax
+	p.Server.QueueMax = crowdMax
 	p.Server.Work = window(0, 20*time.Microsecond)
-	if pick(d, "scenario.crowd-delay", false, true, true) { // hundreds of replies arrive at once
-		p.Net.DelayMin, p.Net.DelayMax = 100*clock.Millisecond, 200*clock.Millisecond
+	if oneOf(p, "scenario.crowd-delay", false, true, true) { // hundreds of replies arrive at once
+		p.Net.DelayMin, p.Net.DelayMax = 100*ms, 200*ms
 	}
-	c := &p.Workload
-	c.LeaseMin, c.LeaseMax = 1<<11, 1<<14
-	c.WaitsMax = pick[uint32](d, "scenario.crowd-wait", 60_000, 0, 0, wire.MaxWait)
-	p.QuiescentBy = restByMax
-	c.Think = window(0, pick(d, "scenario.crowd-think", time.Millisecond, time.Second))
-	// What seldom happens to a few requests would happen to a crowd all the time.
-	c.CloseProb, p.Nemesis.CloseClientProb = 0, 0
-	if pick(d, "scenario.crowd-close", false, false, true) {
-		p.Nemesis.Budget, p.Nemesis.CloseClientProb = 1, choice.ProbOne
-		p.Nemesis.Every = window(0, 300*time.Millisecond)
+
+	w := &p.Workload
+	w.LeaseMin, w.LeaseMax = 1<<11, 1<<14
+	w.WaitsMax = oneOf[uint32](p, "scenario.crowd-wait", 60_000, 0, 0, wire.MaxWait)
+	p.QuiescentBy = quiescentByMax
+	w.Think = window(0, oneOf(p, "scenario.crowd-think", ms, time.Second))
+
+	// Scale faults down: what is rare among a few requests would happen constantly among hundreds.
+	w.CloseProb = 0
+	p.Nemesis.CloseClientProb = 0
+	if oneOf(p, "scenario.crowd-close", false, false, true) {
+		p.Nemesis.Budget = 1
+		p.Nemesis.CloseClientProb = choice.ProbOne
+		p.Nemesis.Every = window(0, 300*ms)
 	}
 	s := &p.Server
-	s.LeaseCap = c.LeaseMax
-	for _, odds := range []*uint16{&c.CancelProb, &c.CancelReleaseProb, &s.DropReplyProb, &s.ExpireCredentialProb,
+	s.LeaseCap = w.LeaseMax
+	for _, probability := range []*uint16{&w.CancelProb, &w.CancelReleaseProb, &s.DropReplyProb, &s.ExpireCredentialProb,
 		&s.Byzantine.Probability} {
-		*odds /= 64
+		*probability /= 64
 	}
 	for f := range p.Net.Faults {
 		p.Net.Faults[f] /= 16
 	}
-	// A write of hundreds of requests that ends early returns them to the queue.
-	p.Net.Faults[network.FaultShortWrite], p.Net.Budgets[network.FaultShortWrite] = choice.ProbOne/8, 1
+
+	// Allow one short write, which returns hundreds of requests to the queue.
+	p.Net.Faults[network.FaultShortWrite] = choice.ProbOne / 8
+	p.Net.Budgets[network.FaultShortWrite] = 1
 }

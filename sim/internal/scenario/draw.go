@@ -8,52 +8,54 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 )
 
-func window(min, max time.Duration) cluster.Window {
-	return cluster.Window{Min: clock.Time(min), Max: clock.Time(max)}
+const ms = time.Millisecond
+
+func window(lo, hi time.Duration) cluster.Window {
+	return cluster.Window{Min: lo, Max: hi}
 }
 
-// drawer draws the parameters of one world.
-type drawer struct {
+// A builder holds the parameters of one simulation while they are being drawn.
+type builder struct {
+	cluster.Params
 	src choice.Source
 }
 
-// pick answers one of the options; the first is the calmest.
-func pick[T any](d *drawer, name string, options ...T) T {
-	return options[d.choose(name, len(options))]
+// oneOf draws one of the options uniformly; repeating an option gives it more weight. Shrinking prefers the first.
+func oneOf[T any](p *builder, name string, options ...T) T {
+	return options[p.choose(name, len(options))]
 }
 
-// odds draws how often a fault happens: never in half of the worlds, otherwise rarely, now and then, or often.
-func (d *drawer) odds(name string) uint16 {
-	return pick[uint16](d, name, 0, 0, 0, choice.ProbOne/64, choice.ProbOne/16, choice.ProbOne/4)
+// probability draws the probability of a fault. It is zero in half of all runs, and otherwise 1/64, 1/16 or 1/4.
+func (p *builder) probability(name string) uint16 {
+	return oneOf[uint16](p, name, 0, 0, 0, choice.ProbOne/64, choice.ProbOne/16, choice.ProbOne/4)
 }
 
-func (d *drawer) choose(name string, n int) int {
-	return d.src.Choose(choice.Label{Stream: choice.Scenario, Name: name}, n)
+func (p *builder) choose(name string, n int) int {
+	return p.src.Choose(choice.Label{Stream: choice.Scenario, Name: name}, n)
 }
 
-// rarely reports whether something happens, in one of so many worlds: most worlds have to do without it, because it
-// hides other things.
-func (d *drawer) rarely(name string, worlds uint16) bool {
-	return d.src.Choose(choice.Label{Stream: choice.Scenario, Name: name, Probability: choice.ProbOne / worlds}, 2) == 1
+// rarely returns true in one run out of n. It guards features that are expensive or would mask other behavior.
+func (p *builder) rarely(name string, n uint16) bool {
+	return p.src.Choose(choice.Label{Stream: choice.Scenario, Name: name, Probability: choice.ProbOne / n}, 2) == 1
 }
 
-// keysMax is how many keys a world has, if it has no crowd.
+// keysMax is the maximum number of keys, except in runs configured by crowd.
 const keysMax = 12
 
 var keyNames = [keysMax]string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"}
 
-// longKeys are keyNames as long as a key may be, with the first and the last byte that a key may have. Some of
-// mixedKeys are shorter, so that a frame for which a write has no room can be followed by one that would fit.
+// longKeys have the maximum length and contain the lowest and highest valid bytes. The other two sets include shorter
+// keys, so that a frame that does not fit in a write can be followed by one that would.
 var (
 	longKeys    = makeKeys([keysMax]int{})
 	oneShortKey = makeKeys([keysMax]int{1: 197})
 	mixedKeys   = makeKeys([keysMax]int{1: 197, 3: 1, 4: 197, 7: 139, 9: 191, 10: 1})
 )
 
+// makeKeys returns distinct keys, where key i is shorter[i] bytes below the maximum length.
 func makeKeys(shorter [keysMax]int) (names [keysMax]string) {
 	for i, k := range keyNames {
 		names[i] = strings.Repeat(k, wire.MaxName-2-shorter[i]) + "!~"
@@ -61,10 +63,10 @@ func makeKeys(shorter [keysMax]int) (names [keysMax]string) {
 	return names
 }
 
-// crowdMax is the greatest number of callers of one client.
+// crowdMax is the maximum number of callers per client. It exceeds the client's default limit on pending acquires.
 const crowdMax = 1100
 
-// crowdKeys are names of so many locks, of at least size bytes.
+// crowdKeys returns one distinct key per lock, each padded to at least size bytes.
 func crowdKeys(locks, size int) []string {
 	keys := make([]string, locks)
 	for i := range keys {
@@ -79,17 +81,17 @@ type names struct {
 	cluster.Names
 }
 
-// alike are names of which each can be taken for another one: they differ in their first or their last byte only, or
-// begin and end like each other.
-var alike = makeAlike()
+// similarNames holds sets of names that a sloppy comparison would confuse: they differ only in the first byte, the last
+// byte, or their length.
+var similarNames = makeSimilarNames()
 
-func makeAlike() (all []names) {
+func makeSimilarNames() (all []names) {
 	for _, pad := range []int{8, 64, wire.MaxName - 1} {
-		same := strings.Repeat("~", pad)
-		long := strings.Repeat("-7", min(pad, demux.MaxPrefix-3)/2) // it looks like the end of an owner
+		padding := strings.Repeat("~", pad)
+		long := strings.Repeat("-7", min(pad, demux.MaxPrefix-3)/2) // resembles an owner's counter suffix
 		all = append(all,
-			makeNames(func(i int) string { return string(rune('0'+i)) + same }, cluster.NewPrefixes("", long)),
-			makeNames(func(i int) string { return same + string(rune('0'+i)) }, cluster.NewPrefixes(long, "")))
+			makeNames(func(i int) string { return string(rune('0'+i)) + padding }, cluster.NewPrefixes("", long)),
+			makeNames(func(i int) string { return padding + string(rune('0'+i)) }, cluster.NewPrefixes(long, "")))
 	}
 	return append(all, makeNames(func(i int) string { return strings.Repeat("~", i+1) }, cluster.NewPrefixes("~", "~")))
 }

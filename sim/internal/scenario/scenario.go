@@ -1,4 +1,10 @@
-// Package scenario has the kinds of worlds: each draws the parameters of one world.
+// Package scenario defines the distributions from which the parameters of a simulation are drawn.
+//
+// Most scenarios build on swarm testing (Groce et al., ISSTA 2012): each run enables its own random subset of the
+// faults, so that no fault masks another in every run.
+//
+// Replay files store each draw by name and by index of the option. Renaming a draw or changing its options changes what
+// those files mean.
 package scenario
 
 import (
@@ -8,42 +14,59 @@ import (
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 )
 
-// Scenario is a kind of world: it draws the parameters of one.
+// A Scenario is a named distribution of simulation parameters.
 type Scenario struct {
 	Name   string
-	Doc    string // one line
-	Breaks string // the assumption that its service violates on purpose ("a-token"), or ""
-	draw   func(*drawer, *cluster.Params)
+	Breaks string // the assumption that the server violates on purpose, such as "a-token"; usually empty
+	draw   func(*builder)
 }
 
-// All are the named scenarios.
+// All lists the scenarios for random simulation.
 var All = [...]Scenario{
-	{"swarm", "every fault of network, service and callers, each on or off by draw", "", swarm},
-	{"calm", "no faults: many callers, queues, leases that end", "", calm},
-	{"leader-storm", "the leader changes and nodes crash all the time", "", leaderStorm},
-	{"lease-edge", "leases, waits and holds that end at the same instants", "", leaseEdge},
-	{"capacity", "tables, queues and nodes that are full", "", capacity},
-	{"cancel-storm", "callers that cancel at every stage, and close their client", "", cancelStorm},
-	{"clocks", "clocks that drift and jump; clients and leaders that pause for longer than a lease", "", clocks},
-	{"half-open", "peers that go silent: stalls, black holes, zero windows", "", halfOpen},
-	{"byzantine", "a service that sends false replies and malformed frames", "", byzantineService},
-	{"token-from-backup", "a new leader continues the tokens from a backup", "a-token", violating(cluster.TokenFromBackup)},
-	{"lease-ends-early", "the leader's clock jumps ahead", "a-lease", violating(cluster.LeaseEndsEarly)},
-	{"lease-never-ends", "leases that never end", "a-lease", violating(cluster.LeaseNeverEnds)},
-	{"grant-by-old-leader", "an old leader still grants locks", "a-lease", violating(cluster.GrantByOldLeader)},
-	{"grants-lost", "a new leader does not know committed grants", "a-lease", violating(cluster.GrantsLost)},
-	{"grant-after-denial", "an acquire is granted after T or B", "a-final", violating(cluster.GrantAfterDenial)},
-	{"denial-too-early", "an acquire gets T before its wait is over", "a-final", violating(cluster.DenialTooEarly)},
-	{"held-grant-not-found", "a release of a held grant gets N", "a-final", violating(cluster.HeldGrantNotFound)},
-	{"denial-by-old-leader", "an old leader sends T to a queued acquire", "a-final", violating(cluster.DenialByOldLeader)},
-	{"unfinished-line", "a line that was cut off is executed", "a-line", violating(cluster.UnfinishedExecuted)},
+	// Every network, server and workload fault, each enabled at random.
+	{Name: "swarm", draw: swarm},
+	// No faults: contention, queues and lease expiry.
+	{Name: "calm", draw: calm},
+	// Frequent leader changes and node crashes.
+	{Name: "leader-storm", draw: leaderStorm},
+	// Leases, waits and holds that end at the same instants.
+	{Name: "lease-edge", draw: leaseEdge},
+	// Full client tables and server queues.
+	{Name: "capacity", draw: capacity},
+	// Callers that cancel at every stage, and close their client.
+	{Name: "cancel-storm", draw: cancelStorm},
+	// Clocks that drift and jump; clients and leaders that pause for longer than a lease.
+	{Name: "clocks", draw: clocks},
+	// Peers that go silent: stalls, black holes, zero windows.
+	{Name: "half-open", draw: halfOpen},
+	// A server that sends forged replies and malformed frames.
+	{Name: "byzantine", draw: byzantine},
+	// A new leader restores its fencing token counter from a stale backup.
+	{Name: "token-from-backup", Breaks: "a-token", draw: violating(cluster.TokenFromBackup)},
+	// The leader's clock jumps ahead.
+	{Name: "lease-ends-early", Breaks: "a-lease", draw: violating(cluster.LeaseEndsEarly)},
+	// Leases that never end.
+	{Name: "lease-never-ends", Breaks: "a-lease", draw: violating(cluster.LeaseNeverEnds)},
+	// An old leader still grants locks.
+	{Name: "grant-by-old-leader", Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader)},
+	// A new leader loses committed grants.
+	{Name: "grants-lost", Breaks: "a-lease", draw: violating(cluster.GrantsLost)},
+	// An acquire is granted after T or B.
+	{Name: "grant-after-denial", Breaks: "a-final", draw: violating(cluster.GrantAfterDenial)},
+	// An acquire gets T before its wait is over.
+	{Name: "denial-too-early", Breaks: "a-final", draw: violating(cluster.DenialTooEarly)},
+	// A release of a held grant gets N.
+	{Name: "held-grant-not-found", Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound)},
+	// An old leader sends T to a queued acquire.
+	{Name: "denial-by-old-leader", Breaks: "a-final", draw: violating(cluster.DenialByOldLeader)},
+	// A truncated request is executed.
+	{Name: "unfinished-line", Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted)},
 }
 
-// Find returns the scenario or the scope of that name.
+// Find returns the entry of All or Scopes with the given name, and whether there is one.
 func Find(name string) (*Scenario, bool) {
 	for _, all := range [...][]Scenario{All[:], Scopes[:]} {
 		for i := range all {
@@ -55,185 +78,212 @@ func Find(name string) (*Scenario, bool) {
 	return nil, false
 }
 
-// usualHealAt is when the faults of most worlds have ended.
-const usualHealAt = 12 * clock.Second
+// usualHealAt is the time by which faults stop in most runs.
+const usualHealAt = 12 * time.Second
 
+// Draw draws the parameters of one simulation from the Scenario stream of src.
 func (s *Scenario) Draw(src choice.Source) cluster.Params {
-	d := &drawer{src: src}
-	p := base(d)
-	s.draw(d, &p)
-	// During a partition a client dials once in a back-off.
-	most := clock.Time(cmp.Or(p.Core.Backoff.Lost.Cap, 5*time.Second))
-	p.HealAt = min(p.HealAt, max(usualHealAt, 60*most))
-	// A dial crosses the network twice. The client's clock may be fast.
-	p.Core.DialTimeout = max(p.Core.DialTimeout, 4*time.Duration(p.Net.DelayMax))
+	p := &builder{src: src}
+	base(p)
+	s.draw(p)
+
+	// A partitioned client dials once per back-off, so limit the fault phase to about 60 dials.
+	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 5*time.Second)
+	p.HealAt = min(p.HealAt, max(usualHealAt, 60*limit))
+	// A dial takes a round trip. Allow twice that, because the client's clock may run fast.
+	p.Core.DialTimeout = max(p.Core.DialTimeout, 4*p.Net.DelayMax)
 	p.Scenario = s.Name
 	p.Net.Conns += p.Clients * (p.Core.MaxClosing + 1)
-	return p
+	return p.Params
 }
 
-func calm(_ *drawer, p *cluster.Params) { p.DriftPPM, p.ClientPPM = 0, 0 }
+func calm(p *builder) {
+	p.DriftPPM = 0
+	p.ClientPPM = 0
+}
 
-func leaderStorm(d *drawer, p *cluster.Params) {
-	swarm(d, p)
-	p.Nodes = pick(d, "scenario.storm-nodes", 3, 2, 5)
+func leaderStorm(p *builder) {
+	swarm(p)
+	p.Nodes = oneOf(p, "scenario.storm-nodes", 3, 2, 5)
 	p.Nemesis.Budget = 30
-	p.Nemesis.Every = window(time.Millisecond, pick(d, "scenario.every", 300*time.Millisecond, 50*time.Millisecond))
+	p.Nemesis.Every = window(ms, oneOf(p, "scenario.every", 300*ms, 50*ms))
 	p.Nemesis.StepDownProb = choice.ProbOne / 2
 	p.Nemesis.CrashProb = choice.ProbOne / 8
 	p.Server.StaleProb = choice.ProbOne / 4
 	p.Server.NoticeProb = choice.ProbOne / 4
 }
 
-func leaseEdge(d *drawer, p *cluster.Params) {
-	swarm(d, p)
-	// Everything takes a multiple of one lease, and nothing lags: much falls on one instant.
-	lease := pick[uint32](d, "scenario.edge", 64, 128, 512)
-	edge := time.Duration(lease) * time.Millisecond
+func leaseEdge(p *builder) {
+	swarm(p)
+	// Durations are multiples of one lease and timers are exact, so many events coincide.
+	lease := oneOf[uint32](p, "scenario.edge", 64, 128, 512)
+	edge := time.Duration(lease) * ms
 	p.Workload.LeaseMin, p.Workload.LeaseMax = lease, lease
-	p.Workload.WaitsMax = pick[uint32](d, "scenario.edge-waits", 2, 1, 8) * lease
-	p.Workload.Hold = pick(d, "scenario.edge-hold", window(edge, edge),
-		window(edge-time.Millisecond, edge+time.Millisecond), window(0, 2*edge))
+	p.Workload.WaitsMax = oneOf[uint32](p, "scenario.edge-waits", 2, 1, 8) * lease
+	p.Workload.Hold = oneOf(p, "scenario.edge-hold", window(edge, edge),
+		window(edge-ms, edge+ms), window(0, 2*edge))
 	p.Workload.ForgetProb = choice.ProbOne / 4
-	p.TimerLag, p.Server.TimerLag = 0, 0
+	p.TimerLag = 0
+	p.Server.TimerLag = 0
 }
 
-func capacity(d *drawer, p *cluster.Params) {
-	swarm(d, p)
-	p.Callers = pick(d, "scenario.crowd", 8, 12, 16)
+func capacity(p *builder) {
+	swarm(p)
+	p.Callers = oneOf(p, "scenario.crowd", 8, 12, 16)
 	p.Clients = 1
-	p.Workload.Think = window(0, 5*time.Millisecond)
-	p.Core.MaxAcquires = pick(d, "scenario.few-acquires", 2, 4, 16)
-	p.Core.MaxReleases = pick(d, "scenario.few-releases", 1, 2, 16)
-	if pick(d, "scenario.every-key", false, true) {
-		// As many holders as can be: their releases can fill a write.
-		all := pick(d, "scenario.keys-of-all", 8, keysMax)
+	p.Workload.Think = window(0, 5*ms)
+	p.Core.MaxAcquires = oneOf(p, "scenario.few-acquires", 2, 4, 16)
+	p.Core.MaxReleases = oneOf(p, "scenario.few-releases", 1, 2, 16)
+
+	if oneOf(p, "scenario.every-key", false, true) {
+		// Use many keys, so that the holders' releases can fill a write.
+		all := oneOf(p, "scenario.keys-of-all", 8, keysMax)
 		p.Keys = keyNames[:all]
-		// After the longest H and six of the longest R, an A for a short key still fits where an R does not.
-		p.Core.MaxWrite = pick(d, "scenario.few-bytes", p.Core.MaxWrite, 2232)
+		// 2232 bytes hold the longest hello, six of the longest releases and a short acquire, but no seventh release.
+		p.Core.MaxWrite = oneOf(p, "scenario.few-bytes", p.Core.MaxWrite, 2232)
 		if p.Names == cluster.LongNames {
-			p.Keys = pick(d, "scenario.keys-of-mixed", longKeys[:all], mixedKeys[:all])
+			p.Keys = oneOf(p, "scenario.keys-of-mixed", longKeys[:all], mixedKeys[:all])
 		}
 	}
-	p.Server.ProposalsMax = pick(d, "scenario.few-proposals", 1, 2, 16)
-	p.Server.QueueMax = pick(d, "scenario.few-waiters", 1, 2)
+
+	p.Server.ProposalsMax = oneOf(p, "scenario.few-proposals", 1, 2, 16)
+	p.Server.QueueMax = oneOf(p, "scenario.few-waiters", 1, 2)
 	switch {
-	case d.rarely("scenario.crowd-of-callers", 256):
-		d.crowd(p)
-	case d.rarely("scenario.releases-at-once", 8):
+	case p.rarely("scenario.crowd-of-callers", 256):
+		crowd(p)
+	case p.rarely("scenario.releases-at-once", 8):
 		releasesAtOnce(p)
 	}
 }
 
-// releasesAtOnce makes callers hold their locks equally long, and writes slow: more releases wait than a write can
-// hold, and behind them shorter acquires.
-func releasesAtOnce(p *cluster.Params) {
-	p.Callers, p.Names, p.Keys = 16, nil, oneShortKey[:]
-	p.Workload.Hold, p.Workload.CancelIn = window(200*time.Millisecond, 200*time.Millisecond), p.Workload.Think
-	p.Core.MaxAcquires, p.Core.MaxReleases, p.Core.MaxHeld, p.Core.Grace = 16, 16, 16, 2*time.Second
+// releasesAtOnce gives all callers the same hold time and slows down writes. More releases then queue up than fit in
+// one write, with shorter acquires behind them.
+func releasesAtOnce(p *builder) {
+	p.Callers = 16
+	p.Names = nil
+	p.Keys = oneShortKey[:]
+	p.Workload.Hold = window(200*ms, 200*ms)
+	p.Workload.CancelIn = p.Workload.Think
+	p.Core.MaxAcquires = 16
+	p.Core.MaxReleases = 16
+	p.Core.MaxHeld = 16
+	p.Core.Grace = 2 * time.Second
 	p.Server.ProposalsMax = 16
 	p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 8
 }
 
-func cancelStorm(d *drawer, p *cluster.Params) {
-	swarm(d, p)
-	c := &p.Workload
-	c.CancelProb = choice.ProbOne / 2
-	c.CancelReleaseProb = choice.ProbOne / 2
-	c.JoinProb = choice.ProbOne / 2
-	c.JoinsMax = pick(d, "scenario.joins", 1, trace.JoinsMax)
-	c.ReleaseAgainProb = choice.ProbOne / 4
-	c.CloseProb = choice.ProbOne / 32
-	c.CancelIn = window(0, pick(d, "scenario.storm-in", 10*time.Millisecond, 100*time.Millisecond, time.Second))
+func cancelStorm(p *builder) {
+	swarm(p)
+	w := &p.Workload
+	w.CancelProb = choice.ProbOne / 2
+	w.CancelReleaseProb = choice.ProbOne / 2
+	w.JoinProb = choice.ProbOne / 2
+	w.JoinsMax = oneOf(p, "scenario.joins", 1, trace.JoinsMax)
+	w.ReleaseAgainProb = choice.ProbOne / 4
+	w.CloseProb = choice.ProbOne / 32
+	w.CancelIn = window(0, oneOf(p, "scenario.storm-in", 10*ms, 100*ms, time.Second))
 }
 
-func clocks(d *drawer, p *cluster.Params) {
-	swarm(d, p)
+func clocks(p *builder) {
+	swarm(p)
 	p.Nemesis.Budget = 20
-	p.Nemesis.Every = window(time.Millisecond, 400*time.Millisecond)
+	p.Nemesis.Every = window(ms, 400*ms)
 	p.Nemesis.ClockJumpProb = choice.ProbOne / 2
 	p.Nemesis.PauseClientProb = choice.ProbOne / 4
 	p.Nemesis.PauseNodeProb = choice.ProbOne / 4
 	p.Nemesis.StepDownProb = choice.ProbOne / 16
-	p.ClientPPM = pick[int64](d, "scenario.clock-rate", 100_000, 400_000)
+	p.ClientPPM = oneOf[int64](p, "scenario.clock-rate", 100_000, 400_000)
 	p.DriftPPM = 20_000
 }
 
-func halfOpen(d *drawer, p *cluster.Params) {
-	swarm(d, p)
+func halfOpen(p *builder) {
+	swarm(p)
 	for _, f := range [...]network.Fault{network.FaultDialHole, network.FaultStall, network.FaultStallWrote,
 		network.FaultZeroWindow,
 		network.FaultBlackHole, network.FaultHalfOpen, network.FaultCrashUnnoticed, network.FaultLeftOver} {
 		p.Net.Faults[f] = choice.ProbOne / 16
 	}
-	// Orphans, so that the lane meets silence too.
-	p.Server.Byzantine.AfterHelloProb = pick[uint16](d, "scenario.half-open-after-hello", 0, 0, choice.ProbOne/4)
+	// Send orphan grants, so that the release lane also faces a silent peer.
+	p.Server.Byzantine.AfterHelloProb = oneOf[uint16](p, "scenario.half-open-after-hello", 0, 0, choice.ProbOne/4)
 }
 
-func byzantineService(d *drawer, p *cluster.Params) {
-	swarm(d, p)
-	p.Server.Byzantine.Probability = pick[uint16](d, "scenario.byzantine-replies", choice.ProbOne/16, choice.ProbOne/4)
-	p.Server.Byzantine.AfterHelloProb = pick[uint16](d, "scenario.byzantine-after-hello", 0, choice.ProbOne/8,
+func byzantine(p *builder) {
+	swarm(p)
+	p.Server.Byzantine.Probability = oneOf[uint16](p, "scenario.byzantine-replies", choice.ProbOne/16, choice.ProbOne/4)
+	p.Server.Byzantine.AfterHelloProb = oneOf[uint16](p, "scenario.byzantine-after-hello", 0, choice.ProbOne/8,
 		choice.ProbOne/2, choice.ProbOne)
 	p.Nemesis.UnsolicitedProb = choice.ProbOne / 2
-	p.Server.Byzantine.ReleaseReplyProb = pick[uint16](d, "scenario.byzantine-release-reply", 0, choice.ProbOne/8)
+	p.Server.Byzantine.ReleaseReplyProb = oneOf[uint16](p, "scenario.byzantine-release-reply", 0, choice.ProbOne/8)
 	p.Nemesis.CloseClientProb = choice.ProbOne / 16
-	if pick(d, "scenario.flood", false, false, false, true) {
+
+	if oneOf(p, "scenario.flood", false, false, false, true) {
 		// More orphans than one write can take.
-		p.Names, p.Keys = cluster.LongNames, pick(d, "scenario.flood-keys", longKeys[:len(p.Keys)], mixedKeys[:len(p.Keys)])
-		p.Core.MaxLane, p.Core.Backoff = pick(d, "scenario.flooded-lane", 12, 12, 64), shortBackoffs
-		// With the longest H, and releases of tokens of two digits, seven of these make a write that is full to the
-		// byte.
-		p.Core.MaxWrite = pick(d, "scenario.max-write", p.Core.MaxWrite, 805+7*206)
+		p.Names = cluster.LongNames
+		p.Keys = oneOf(p, "scenario.flood-keys", longKeys[:len(p.Keys)], mixedKeys[:len(p.Keys)])
+		p.Core.MaxLane = oneOf(p, "scenario.flooded-lane", 12, 12, 64)
+		p.Core.Backoff = shortBackoffs
+		// The longest hello (805 bytes) and seven releases of two-digit tokens (206 each) fill a write exactly.
+		p.Core.MaxWrite = oneOf(p, "scenario.max-write", p.Core.MaxWrite, 805+7*206)
 		p.Server.Byzantine.AfterHelloProb = choice.ProbOne
 		p.Nemesis.CloseClientProb = choice.ProbOne / 64
-		p.Core.MaxClosing, p.Net.Faults[network.FaultStallWrote] = 16, choice.ProbOne/4
-		// Some of them end while others wait for room.
-		p.Core.LaneSlack = pick(d, "scenario.flood-slack", p.Core.LaneSlack, 200*time.Millisecond)
+		p.Core.MaxClosing = 16
+		p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 4
+		// With little slack, some orphans expire while others wait for room.
+		p.Core.LaneSlack = oneOf(p, "scenario.flood-slack", p.Core.LaneSlack, 200*ms)
 	}
+
 	p.Nemesis.Budget = 12
-	if d.rarely("scenario.slow-byzantine", 8) {
-		d.slow(p) // long leases of unsolicited grants
+	if p.rarely("scenario.slow-byzantine", 8) {
+		longDurations(p) // gives unsolicited grants long leases
 	}
-	if d.rarely("scenario.grants-again", 4) {
-		d.grantsAgain(p)
+	if p.rarely("scenario.grants-again", 4) {
+		duplicateGrants(p)
 	}
 }
 
-// grantsAgain draws a service that repeats the grants of one client, and gives some to two callers.
-func (d *drawer) grantsAgain(p *cluster.Params) {
-	p.Clients, p.Callers, p.Ops = 1, 5, 12
-	b, n := &p.Server.Byzantine, &p.Nemesis
-	b.Probability, b.GrantsOnly, b.AfterHelloProb = choice.ProbOne/4, true, 0
-	b.OwnGrantProb, n.UnsolicitedProb = choice.ProbOne, choice.ProbOne
-	n.Budget, n.Every = 24, window(64*time.Millisecond, 512*time.Millisecond)
+// duplicateGrants makes the server repeat grants to a single client, and give some to two callers.
+func duplicateGrants(p *builder) {
+	p.Clients = 1
+	p.Callers = 5
+	p.Ops = 12
+
+	b := &p.Server.Byzantine
+	n := &p.Nemesis
+	b.Probability = choice.ProbOne / 4
+	b.GrantsOnly = true
+	b.AfterHelloProb = 0
+	b.OwnGrantProb = choice.ProbOne
+	n.UnsolicitedProb = choice.ProbOne
+	n.Budget = 24
+	n.Every = window(64*ms, 512*ms)
 	p.Workload.ForgetProb = choice.ProbOne / 4
 	p.Workload.ReleaseAgainProb = choice.ProbOne / 2
-	if pick(d, "scenario.grants-in-one-instant", false, true) {
-		d.grid(p)
+	if oneOf(p, "scenario.grants-in-one-instant", false, true) {
+		alignedTimes(p)
 	}
 }
 
-// violating returns a scenario in which the service violates one assumption and is right otherwise. The network has few
-// faults, so that they do not hide the effects.
-func violating(f cluster.AssumptionFault) func(*drawer, *cluster.Params) {
-	return func(d *drawer, p *cluster.Params) {
-		p.Callers = pick(d, "scenario.violating-callers", 3, 5)
+// violating returns a scenario whose server violates one assumption and is otherwise correct. Network faults are rare,
+// so that they do not mask the violation.
+func violating(f cluster.AssumptionFault) func(*builder) {
+	return func(p *builder) {
+		p.Callers = oneOf(p, "scenario.violating-callers", 3, 5)
 		p.Ops = 4
 		p.Keys = p.Keys[:1]
 		p.Server.AssumptionFault = f
 		p.Server.ViolateProb = choice.ProbOne / 2
 		p.Server.QueueLost = false
 		p.Server.QueueDies = p.Server.QueueDies && f != cluster.DenialByOldLeader
-		p.Workload.ForgetProb = d.odds("scenario.forget")
-		p.Workload.CancelProb = d.odds("scenario.cancel")
-		p.Workload.Hold = window(0, 500*time.Millisecond)
+		p.Workload.ForgetProb = p.probability("scenario.forget")
+		p.Workload.CancelProb = p.probability("scenario.cancel")
+		p.Workload.Hold = window(0, 500*ms)
+
 		p.Net.Faults[network.FaultWriteError] = choice.ProbOne / 64
 		p.Net.Faults[network.FaultSplit] = choice.ProbOne / 8
 		p.Net.Faults[network.FaultReset] = choice.ProbOne / 128
 		p.Nemesis.Budget = 20
-		p.Nemesis.Every = window(10*time.Millisecond, 400*time.Millisecond)
-		p.Server.Election = window(time.Millisecond, 50*time.Millisecond)
+		p.Nemesis.Every = window(10*ms, 400*ms)
+		p.Server.Election = window(ms, 50*ms)
 		p.Nemesis.StepDownProb = choice.ProbOne / 2
 		p.Nemesis.ResetProb = choice.ProbOne / 16
 		if f == cluster.UnfinishedExecuted {

@@ -1,102 +1,129 @@
 package scenario
 
 import (
-	"time"
-
 	"ticketing/network"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
-	"ticketing/sim/internal/cluster"
 )
 
-// Scopes are worlds small enough to visit completely (package explore). Each is a scenario that asks nothing: its
-// parameters are fixed, every call is one of finitely many, and every fault has a budget in place of an end in time.
+// Scopes lists the configurations that are small enough for model checking (package explore), which uses their minimal
+// draws. The workload is finite, and faults are limited by budgets instead of a deadline.
 //
-// Each event happens as early as it may (Instants is 1), and what is under way takes no time at least, so that time
-// stands still while messages are in flight: they arrive in every order, and the timers come after.
+// Every event happens as early as possible and the minimum latency is zero. Messages can therefore arrive in every
+// order without time advancing.
 var Scopes = [...]Scenario{
-	{"one-connection", "one connection, two acquires: cancelled, reset, or cut at any byte", "", oneConnection},
-	{"leader-change", "two clients want one key and may cancel, and the leader changes once", "", leaderChange},
-	{"late-grant", "a late or unsolicited grant, callers that cancel, and the release lane", "", lateGrant},
-	{"replies", "two acquires that may be cancelled, and two replies that are false or lost", "", replies},
-	{"redirect", "two nodes that redirect a client to each other", "", redirect},
-	{"notices", "a node names a leader, right or wrong, twice, and a connection is reset", "", notices},
-	{"leader-changes", "leader-change with two changes and a reset: the largest", "", leaderChanges},
+	// One connection, two acquires: cancelled, reset, or cut at any byte.
+	{Name: "one-connection", draw: oneConnection},
+	// Two clients want one key and may cancel, and the leader changes once.
+	{Name: "leader-change", draw: leaderChange},
+	// A late or unsolicited grant, callers that cancel, and the release lane.
+	{Name: "late-grant", draw: lateGrant},
+	// Two acquires that may be cancelled, and two forged or lost replies.
+	{Name: "replies", draw: replies},
+	// Two nodes that redirect a client to each other.
+	{Name: "redirect", draw: redirect},
+	// Two leader notices, right or wrong, and a connection reset.
+	{Name: "notices", draw: notices},
+	// Leader-change with two changes and a reset: the largest.
+	{Name: "leader-changes", draw: leaderChanges},
 }
 
-// always is the odds of what a search takes and leaves: it visits both, whatever the odds.
-const always = choice.ProbOne / 2
+// enabled is the probability of a fault in a scope. Any nonzero value would do: the search takes both branches.
+const enabled = choice.ProbOne / 2
 
-// bounded makes p a world without faults that one node serves, for one client with so many callers of one acquire each.
-func bounded(p *cluster.Params, callers int) {
-	p.Nodes, p.Clients, p.Callers, p.Ops = 1, 1, callers, 1
+// bounded configures one node and one client without faults. Each caller makes one acquire.
+func bounded(p *builder, callers int) {
+	p.Nodes = 1
+	p.Clients = 1
+	p.Callers = callers
+	p.Ops = 1
 	p.Keys = keyNames[:1]
 	p.Instants = 1
 	p.HealAt = 0
-	p.Net.Faults, p.Net.Buffer, p.Net.Conns = network.Faults{}, 1<<12, 1
-	p.Core.MaxAcquires, p.Core.MaxReleases, p.Core.MaxLane, p.Core.MaxHeld, p.Core.MaxClosing = 4, 4, 2, 4, 1
-	p.Workload.Think = window(0, 10*time.Millisecond)
-	p.Workload.Hold = window(0, 10*time.Millisecond)
-	p.Workload.CancelIn = window(0, 10*time.Millisecond)
-	p.Workload.WaitsMax, p.Workload.LeaseMin, p.Workload.LeaseMax = 0, 640, 640
-	p.Nemesis.Every = window(0, 20*time.Millisecond)
-	p.Server.Election = window(0, 20*time.Millisecond)
-	p.Nemesis.Restart = window(0, 20*time.Millisecond)
+
+	p.Net.Faults = network.Faults{}
+	p.Net.Buffer = 1 << 12
+	p.Net.Conns = 1
+
+	p.Core.MaxAcquires = 4
+	p.Core.MaxReleases = 4
+	p.Core.MaxLane = 2
+	p.Core.MaxHeld = 4
+	p.Core.MaxClosing = 1
+
+	p.Workload.Think = window(0, 10*ms)
+	p.Workload.Hold = window(0, 10*ms)
+	p.Workload.CancelIn = window(0, 10*ms)
+	p.Workload.WaitsMax = 0
+	p.Workload.LeaseMin = 640
+	p.Workload.LeaseMax = 640
+
+	p.Nemesis.Every = window(0, 20*ms)
+	p.Server.Election = window(0, 20*ms)
+	p.Nemesis.Restart = window(0, 20*ms)
 	// Leases and waits that end within this lag of each other end in every order.
-	p.Server.TimerLag = 16 * clock.Millisecond
+	p.Server.TimerLag = 16 * ms
 }
 
-// once makes a fault happen at most once.
-func once(p *cluster.Params, faults ...network.Fault) {
+// once allows each of the faults to occur at most once.
+func once(p *builder, faults ...network.Fault) {
 	for _, f := range faults {
-		p.Net.Faults[f], p.Net.Budgets[f] = always, 1
+		p.Net.Faults[f] = enabled
+		p.Net.Budgets[f] = 1
 	}
 }
 
-func oneConnection(_ *drawer, p *cluster.Params) {
+func oneConnection(p *builder) {
 	bounded(p, 2)
-	p.Workload.CancelProb = always
+	p.Workload.CancelProb = enabled
 	p.Net.Cuts = 0 // every byte
 	once(p, network.FaultReset, network.FaultShortWrite, network.FaultWriteError, network.FaultZeroWindow)
 }
 
-func leaderChange(_ *drawer, p *cluster.Params) {
+func leaderChange(p *builder) {
 	bounded(p, 1)
-	p.Nodes, p.Clients = 2, 2
-	p.Workload.CancelProb = always
-	p.Nemesis.Budget, p.Nemesis.StepDownProb = 1, always
+	p.Nodes = 2
+	p.Clients = 2
+	p.Workload.CancelProb = enabled
+	p.Nemesis.Budget = 1
+	p.Nemesis.StepDownProb = enabled
 }
 
-func leaderChanges(_ *drawer, p *cluster.Params) {
-	leaderChange(nil, p)
+func leaderChanges(p *builder) {
+	leaderChange(p)
 	p.Nemesis.Budget = 2
 	once(p, network.FaultReset)
 }
 
-func lateGrant(_ *drawer, p *cluster.Params) {
+func lateGrant(p *builder) {
 	bounded(p, 2)
-	p.Workload.CancelProb, p.Workload.CancelReleaseProb = always, always
-	p.Nemesis.Budget, p.Nemesis.UnsolicitedProb = 1, always
+	p.Workload.CancelProb = enabled
+	p.Workload.CancelReleaseProb = enabled
+	p.Nemesis.Budget = 1
+	p.Nemesis.UnsolicitedProb = enabled
 	once(p, network.FaultStall, network.FaultLeftOver)
 }
 
-func replies(_ *drawer, p *cluster.Params) {
+func replies(p *builder) {
 	bounded(p, 2)
-	p.Workload.CancelProb = always
-	p.Server.Byzantine.Probability, p.Server.Byzantine.Budget = always, 2
+	p.Workload.CancelProb = enabled
+	p.Server.Byzantine.Probability = enabled
+	p.Server.Byzantine.Budget = 2
 }
 
-func redirect(_ *drawer, p *cluster.Params) {
+func redirect(p *builder) {
 	bounded(p, 2)
 	p.Nodes = 2
-	p.Nemesis.Budget, p.Nemesis.StepDownProb = 2, always
-	p.Server.StaleProb, p.Server.NoticeProb = always, always
+	p.Nemesis.Budget = 2
+	p.Nemesis.StepDownProb = enabled
+	p.Server.StaleProb = enabled
+	p.Server.NoticeProb = enabled
 }
 
-func notices(_ *drawer, p *cluster.Params) {
+func notices(p *builder) {
 	bounded(p, 2)
 	p.Nodes = 2
-	p.Workload.CancelProb = always
-	p.Nemesis.Budget, p.Nemesis.NoticeProb = 2, always
+	p.Workload.CancelProb = enabled
+	p.Nemesis.Budget = 2
+	p.Nemesis.NoticeProb = enabled
 	once(p, network.FaultReset)
 }

@@ -5,106 +5,111 @@ import (
 
 	"ticketing/network"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/server"
 )
 
-// base draws what every scenario has: a small service without faults and callers who behave.
-func base(d *drawer) cluster.Params {
-	p := cluster.Params{
-		Nodes:       pick(d, "scenario.nodes", 3, 1, 2, 3),
-		Clients:     pick(d, "scenario.clients", 1, 2, 3),
-		Callers:     pick(d, "scenario.callers", 1, 2, 3, 5),
-		Ops:         pick(d, "scenario.ops", 2, 4, 6),
-		Keys:        keyNames[:pick(d, "scenario.keys", 1, 2, 4)],
-		TimerLag:    pick[clock.Time](d, "scenario.timer-lag", 0, 0, 2*clock.Millisecond, 40*clock.Millisecond),
-		DriftPPM:    pick[int64](d, "scenario.drift", 0, 100, 20_000),
-		ClientPPM:   pick[int64](d, "scenario.client-drift", 0, 200, 100_000),
-		HealAt:      pick(d, "scenario.heal-at", 4*clock.Second, 12*clock.Second),
-		QuiescentBy: 10 * 60 * clock.Second, // the longest of 500,000 worlds took 83 seconds
+// base draws the starting point of every scenario: a small cluster with no faults and a well-behaved workload.
+func base(p *builder) {
+	p.Params = cluster.Params{
+		Nodes:       oneOf(p, "scenario.nodes", 3, 1, 2, 3),
+		Clients:     oneOf(p, "scenario.clients", 1, 2, 3),
+		Callers:     oneOf(p, "scenario.callers", 1, 2, 3, 5),
+		Ops:         oneOf(p, "scenario.ops", 2, 4, 6),
+		Keys:        keyNames[:oneOf(p, "scenario.keys", 1, 2, 4)],
+		TimerLag:    oneOf(p, "scenario.timer-lag", 0, 0, 2*ms, 40*ms),
+		DriftPPM:    oneOf[int64](p, "scenario.drift", 0, 100, 20_000),
+		ClientPPM:   oneOf[int64](p, "scenario.client-drift", 0, 200, 100_000),
+		HealAt:      oneOf(p, "scenario.heal-at", 4*time.Second, 12*time.Second),
+		QuiescentBy: 10 * 60 * time.Second, // the longest of 500,000 runs took 83 seconds
 		StepsMax:    200_000,
 	}
 	p.Net = network.Options{
-		Conns:    4, // more than the clients can have: for ends that linger
+		Conns:    4, // spares for lingering connections; Draw adds those that the clients need
 		Cuts:     8,
-		DelayMax: pick(d, "scenario.delay", 2*clock.Millisecond, 20*clock.Millisecond, 200*clock.Millisecond),
+		DelayMax: oneOf(p, "scenario.delay", 2*ms, 20*ms, 200*ms),
 	}
-	p.Core.Jitter = pick[uint64](d, "scenario.jitter", 0, 0x5eed)
-	p.Core.MaxAcquires = pick(d, "scenario.max-acquires", 16, 16, 4)
-	p.Core.MaxReleases = pick(d, "scenario.max-releases", 16, 16, 4)
+
+	p.Core.Jitter = oneOf[uint64](p, "scenario.jitter", 0, 0x5eed)
+	p.Core.MaxAcquires = oneOf(p, "scenario.max-acquires", 16, 16, 4)
+	p.Core.MaxReleases = oneOf(p, "scenario.max-releases", 16, 16, 4)
 	p.Core.MaxLane = 4
-	p.Core.MaxHeld = pick(d, "scenario.max-held", 16, 16, 2)
-	p.Core.MaxClosing = pick(d, "scenario.max-closing", 3, 1)
+	p.Core.MaxHeld = oneOf(p, "scenario.max-held", 16, 16, 2)
+	p.Core.MaxClosing = oneOf(p, "scenario.max-closing", 3, 1)
 	p.Core.MaxWrite = 2048
-	p.Core.Grace = pick(d, "scenario.grace", 500*time.Millisecond, 100*time.Millisecond, 2*time.Second)
-	p.Core.Probe = pick(d, "scenario.probe", 250*time.Millisecond, 20*time.Millisecond)
+	p.Core.Grace = oneOf(p, "scenario.grace", 500*ms, 100*ms, 2*time.Second)
+	p.Core.Probe = oneOf(p, "scenario.probe", 250*ms, 20*ms)
 	p.Core.DialTimeout = 3 * time.Second
 	p.Core.WriteStall = 2 * time.Second
 	p.Core.CloseGrace = time.Second
 	p.Core.LaneSlack = time.Second
-	p.Core.DialSpacing = 5 * time.Millisecond
+	p.Core.DialSpacing = 5 * ms
+
 	p.Workload = cluster.WorkloadParams{
-		Think:    window(0, 300*time.Millisecond),
-		Hold:     window(0, pick(d, "scenario.hold", 50*time.Millisecond, 500*time.Millisecond, 4*time.Second)),
-		WaitsMax: pick[uint32](d, "scenario.wait", 2000, 400, 8000),
+		Think:    window(0, 300*ms),
+		Hold:     window(0, oneOf(p, "scenario.hold", 50*ms, 500*ms, 4*time.Second)),
+		WaitsMax: oneOf[uint32](p, "scenario.wait", 2000, 400, 8000),
 		LeaseMin: 64,
-		LeaseMax: pick[uint32](d, "scenario.lease", 4000, 800),
+		LeaseMax: oneOf[uint32](p, "scenario.lease", 4000, 800),
 		JoinsMax: 1,
 
 		DeadlineQuarters: 2,
-		CancelIn:         window(0, pick(d, "scenario.cancel-in", 100*time.Millisecond, 2*time.Second)),
+		CancelIn:         window(0, oneOf(p, "scenario.cancel-in", 100*ms, 2*time.Second)),
 	}
 	p.Server = cluster.ServerParams{
-		Election: window(time.Millisecond, 400*time.Millisecond),
-		Work:     window(0, pick(d, "scenario.work", time.Millisecond, 10*time.Millisecond)),
+		Election: window(ms, 400*ms),
+		Work:     window(0, oneOf(p, "scenario.work", ms, 10*ms)),
 		Options: server.Options{
 			ProposalsMax: 16, QueueMax: 16, LeaseCap: 1 << 30,
-			QueueDies:     pick(d, "scenario.queue-dies", true, false),
-			QueueLost:     pick(d, "scenario.queue-lost", true, false),
-			LeaseRestarts: pick(d, "scenario.lease-restarts", true, false),
+			QueueDies:     oneOf(p, "scenario.queue-dies", true, false),
+			QueueLost:     oneOf(p, "scenario.queue-lost", true, false),
+			LeaseRestarts: oneOf(p, "scenario.lease-restarts", true, false),
 		},
-		TimerLag: pick[clock.Time](d, "scenario.service-lag", 0, clock.Millisecond),
+		TimerLag: oneOf(p, "scenario.service-lag", 0, ms),
 	}
 	p.Nemesis = cluster.NemesisParams{
-		Every:   window(10*time.Millisecond, time.Second),
-		Restart: window(10*time.Millisecond, 2*time.Second),
-		Pause:   window(10*time.Millisecond, pick(d, "scenario.pause-length", time.Second, 6*time.Second)),
+		Every:   window(10*ms, time.Second),
+		Restart: window(10*ms, 2*time.Second),
+		Pause:   window(10*ms, oneOf(p, "scenario.pause-length", time.Second, 6*time.Second)),
 	}
-	p.Server.TokenGapMax = pick(d, "scenario.token-gap", 0, 3)
-	return p
+	p.Server.TokenGapMax = oneOf(p, "scenario.token-gap", 0, 3)
 }
 
-func swarm(d *drawer, p *cluster.Params) {
-	d.network(p)
-	d.callers(p)
-	d.service(p)
-	d.extremes(p)
-	n, b := &p.Nemesis, &p.Server.Byzantine
-	n.Budget = pick(d, "scenario.nemesis", 0, 2, 6, 12)
-	n.StepDownProb = 3 * d.odds("scenario.step-down")
-	n.CrashProb = d.odds("scenario.crash")
-	n.ResetProb = 2 * d.odds("scenario.reset")
-	n.PartitionProb = d.odds("scenario.block")
-	n.NoticeProb = d.odds("scenario.wrong-notice")
-	n.PauseNodeProb = d.odds("scenario.pause-node")
-	n.PauseClientProb = d.odds("scenario.pause-client")
-	n.ClockJumpProb = d.odds("scenario.clock-jump")
-	n.RestartClientProb = d.odds("scenario.restart-client") / 2
-	b.Probability = pick[uint16](d, "scenario.byzantine", 0, 0, 0, 0, 0, 0, choice.ProbOne/64, choice.ProbOne/8)
-	b.NearMisses = pick(d, "scenario.near-misses", false, true)
+// swarm enables a random subset of all faults.
+func swarm(p *builder) {
+	networkFaults(p)
+	workloadFaults(p)
+	serverFaults(p)
+	boundaryValues(p)
+
+	n := &p.Nemesis
+	b := &p.Server.Byzantine
+	n.Budget = oneOf(p, "scenario.nemesis", 0, 2, 6, 12)
+	n.StepDownProb = 3 * p.probability("scenario.step-down")
+	n.CrashProb = p.probability("scenario.crash")
+	n.ResetProb = 2 * p.probability("scenario.reset")
+	n.PartitionProb = p.probability("scenario.block")
+	n.NoticeProb = p.probability("scenario.wrong-notice")
+	n.PauseNodeProb = p.probability("scenario.pause-node")
+	n.PauseClientProb = p.probability("scenario.pause-client")
+	n.ClockJumpProb = p.probability("scenario.clock-jump")
+	n.RestartClientProb = p.probability("scenario.restart-client") / 2
+
+	b.Probability = oneOf[uint16](p, "scenario.byzantine", 0, 0, 0, 0, 0, 0, choice.ProbOne/64, choice.ProbOne/8)
+	b.NearMisses = oneOf(p, "scenario.near-misses", false, true)
 	if b.Probability > 0 {
-		n.UnsolicitedProb = d.odds("scenario.unsolicited")
-		b.ReleaseReplyProb = d.odds("scenario.release-reply")
-		b.AfterHelloProb = d.odds("scenario.after-hello")
+		n.UnsolicitedProb = p.probability("scenario.unsolicited")
+		b.ReleaseReplyProb = p.probability("scenario.release-reply")
+		b.AfterHelloProb = p.probability("scenario.after-hello")
 	}
-	d.late(p)
-	if d.rarely("scenario.refusing", 100) {
-		d.refusing(p)
+
+	timingFaults(p)
+	if p.rarely("scenario.refusing", 100) {
+		longOutage(p)
 	}
 }
 
-// networkLabels are the names of the network's faults as labels of the stream Scenario.
+// networkLabels holds the name of the draw that sets the probability of each network fault.
 var networkLabels = func() (names [network.NumFaults]string) {
 	for f := range names {
 		names[f] = choice.ScenarioPrefix + network.Fault(f).String()
@@ -112,11 +117,12 @@ var networkLabels = func() (names [network.NumFaults]string) {
 	return names
 }()
 
-func (d *drawer) network(p *cluster.Params) {
+func networkFaults(p *builder) {
 	for f := range p.Net.Faults {
-		p.Net.Faults[f] = d.odds(networkLabels[f])
+		p.Net.Faults[f] = p.probability(networkLabels[f])
 	}
-	// Each of these ends a connection or a request. With high odds a world would make no progress.
+
+	// These faults end a connection or a request. At a high probability the run would make no progress.
 	for _, f := range [...]network.Fault{network.FaultRefuse, network.FaultDialHole, network.FaultStall,
 		network.FaultStallWrote, network.FaultShortWrite, network.FaultWriteError, network.FaultZeroWindow,
 		network.FaultReset, network.FaultBlackHole, network.FaultHalfOpen} {
@@ -125,32 +131,32 @@ func (d *drawer) network(p *cluster.Params) {
 	p.Net.Faults[network.FaultTrickle] /= 16
 }
 
-func (d *drawer) callers(p *cluster.Params) {
-	c := &p.Workload
-	c.CancelProb = d.odds("scenario.cancel")
-	c.CancelReleaseProb = d.odds("scenario.cancel-release")
-	c.DeadlineProb = d.odds("scenario.deadline")
-	c.DeadlineQuarters = pick(d, "scenario.deadline-at", 2, 2, 0, 5, -4, 1<<12)
-	c.ForgetProb = d.odds("scenario.forget")
-	c.JoinProb = d.odds("scenario.join")
-	c.ReleaseAgainProb = d.odds("scenario.release-again")
-	c.CloseProb = d.odds("scenario.close") / 16
-	c.LateCancelProb = d.odds("scenario.late-cancel")
-	c.CloseAgainProb = d.odds("scenario.close-again")
-	p.Nemesis.CloseClientProb = d.odds("scenario.close-client") / 4
+func workloadFaults(p *builder) {
+	w := &p.Workload
+	w.CancelProb = p.probability("scenario.cancel")
+	w.CancelReleaseProb = p.probability("scenario.cancel-release")
+	w.DeadlineProb = p.probability("scenario.deadline")
+	w.DeadlineQuarters = oneOf(p, "scenario.deadline-at", 2, 2, 0, 5, -4, 1<<12)
+	w.ForgetProb = p.probability("scenario.forget")
+	w.JoinProb = p.probability("scenario.join")
+	w.ReleaseAgainProb = p.probability("scenario.release-again")
+	w.CloseProb = p.probability("scenario.close") / 16
+	w.LateCancelProb = p.probability("scenario.late-cancel")
+	w.CloseAgainProb = p.probability("scenario.close-again")
+	p.Nemesis.CloseClientProb = p.probability("scenario.close-client") / 4
 }
 
-func (d *drawer) service(p *cluster.Params) {
+func serverFaults(p *builder) {
 	s := &p.Server
-	s.ProposalsMax = pick(d, "scenario.proposals", 16, 16, 2)
-	s.QueueMax = pick(d, "scenario.queue", 16, 16, 1)
-	s.LeaseCap = pick[uint32](d, "scenario.lease-cap", 1<<30, 1<<30, 1<<30, 500, 500, 1)
-	s.DropReplyProb = d.odds("scenario.drop-reply") / 4
-	s.RefuseCredentialProb = d.odds("scenario.refuse-credential") / 4
-	s.ExpireCredentialProb = d.odds("scenario.expire-credential") / 8
-	s.CloseOnAcceptProb = d.odds("scenario.close-on-accept") / 2
-	s.IgnoreInputProb = d.odds("scenario.ignore-input") / 4
-	s.HideLeaderProb = d.odds("scenario.hide-leader")
-	s.NoticeProb = d.odds("scenario.notice")
-	s.StaleProb = d.odds("scenario.stale-leader")
+	s.ProposalsMax = oneOf(p, "scenario.proposals", 16, 16, 2)
+	s.QueueMax = oneOf(p, "scenario.queue", 16, 16, 1)
+	s.LeaseCap = oneOf[uint32](p, "scenario.lease-cap", 1<<30, 1<<30, 1<<30, 500, 500, 1)
+	s.DropReplyProb = p.probability("scenario.drop-reply") / 4
+	s.RefuseCredentialProb = p.probability("scenario.refuse-credential") / 4
+	s.ExpireCredentialProb = p.probability("scenario.expire-credential") / 8
+	s.CloseOnAcceptProb = p.probability("scenario.close-on-accept") / 2
+	s.IgnoreInputProb = p.probability("scenario.ignore-input") / 4
+	s.HideLeaderProb = p.probability("scenario.hide-leader")
+	s.NoticeProb = p.probability("scenario.notice")
+	s.StaleProb = p.probability("scenario.stale-leader")
 }

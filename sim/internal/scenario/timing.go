@@ -6,53 +6,82 @@ import (
 	"ticketing/client/demux"
 	"ticketing/network"
 	"ticketing/sim/choice"
-	"ticketing/sim/clock"
-	"ticketing/sim/internal/cluster"
 )
 
-// late draws what makes events meet: some end late, and some happen in one instant.
-func (d *drawer) late(p *cluster.Params) {
-	p.Server.GreetingProb = d.odds("scenario.greeting")
-	p.Server.Byzantine.OwnGrantProb = pick[uint16](d, "scenario.own-grants", 0, choice.ProbOne/2)
+// timingFaults provokes rare interleavings by delaying some events and making others simultaneous.
+func timingFaults(p *builder) {
+	p.Server.GreetingProb = p.probability("scenario.greeting")
+	p.Server.Byzantine.OwnGrantProb = oneOf[uint16](p, "scenario.own-grants", 0, choice.ProbOne/2)
 	if p.HealAt > usualHealAt {
 		return // hours of short delays would take too many steps
 	}
-	if d.rarely("scenario.slow-ends", 5) {
+
+	if p.rarely("scenario.slow-ends", 5) {
 		// Several connections are closing while the next ones work.
 		p.Net.Faults[network.FaultLinger] = choice.ProbOne / 2
-		p.Core.MaxClosing = pick(d, "scenario.many-closing", 3, 6)
+		p.Core.MaxClosing = oneOf(p, "scenario.many-closing", 3, 6)
 		p.Core.Backoff = shortBackoffs
-		p.Core.DialTimeout = pick(d, "scenario.short-dial", p.Core.DialTimeout, 50*time.Millisecond)
-		p.Net.Faults[network.FaultLateOpen], p.Server.GreetingProb = choice.ProbOne/2, choice.ProbOne/2
+		p.Core.DialTimeout = oneOf(p, "scenario.short-dial", p.Core.DialTimeout, 50*ms)
+		p.Net.Faults[network.FaultLateOpen] = choice.ProbOne / 2
+		p.Server.GreetingProb = choice.ProbOne / 2
 	}
-	if d.rarely("scenario.late-timers", 8) {
-		p.TimerLag = 3 * clock.Second
+	if p.rarely("scenario.late-timers", 8) {
+		p.TimerLag = 3 * time.Second
 	}
-	if d.rarely("scenario.one-instant", 8) {
-		d.grid(p)
+	if p.rarely("scenario.one-instant", 8) {
+		alignedTimes(p)
 	}
 }
 
-// refusing draws a service without a leader, which refuses a client in one way again and again: the back-off grows up
-// to its cap.
-func (d *drawer) refusing(p *cluster.Params) {
-	s, n := &p.Server, &p.Nemesis
-	*pick(d, "scenario.refusing-by", &s.HideLeaderProb, &s.RefuseCredentialProb, &s.CloseOnAcceptProb,
-		&s.IgnoreInputProb, &s.StaleProb) = choice.ProbOne
-	p.HealAt, p.Clients, p.Callers, p.Ops, p.Core.Backoff = 300*clock.Second, 1, 2, 12, demux.Backoffs{}
-	p.Workload.WaitsMax, s.Election, p.QuiescentBy = 300_000, cluster.Window{Min: p.HealAt, Max: p.HealAt}, restByMax
-	n.Budget, n.StepDownProb, n.CloseClientProb, n.Every = 1, choice.ProbOne, 0, window(0, time.Second)
+// longOutage leaves the cluster without a leader for five minutes. The nodes reject the client in the same way each
+// time, so that its back-off grows to the cap.
+func longOutage(p *builder) {
+	s := &p.Server
+	n := &p.Nemesis
+	rejectProb := oneOf(p, "scenario.refusing-by", &s.HideLeaderProb, &s.RefuseCredentialProb, &s.CloseOnAcceptProb,
+		&s.IgnoreInputProb, &s.StaleProb)
+	*rejectProb = choice.ProbOne
+
+	p.HealAt = 300 * time.Second
+	p.Clients = 1
+	p.Callers = 2
+	p.Ops = 12
+	p.Core.Backoff = demux.Backoffs{}
+	p.Workload.WaitsMax = 300_000
+	s.Election = window(p.HealAt, p.HealAt)
+	p.QuiescentBy = quiescentByMax
+
+	n.Budget = 1
+	n.StepDownProb = choice.ProbOne
+	n.CloseClientProb = 0
+	n.Every = window(0, time.Second)
 }
 
-// grid makes everything take one of few times, on clocks without drift: much happens in one nanosecond.
-func (d *drawer) grid(p *cluster.Params) {
-	p.Instants = 2 // a window offers its first and its last instant
-	p.ClientPPM, p.DriftPPM, p.Core.Jitter, p.TimerLag, p.Server.TimerLag = 0, 0, 0, 0, 0
-	p.Net.DelayMin, p.Net.DelayMax, p.Net.WroteMax = clock.Millisecond, clock.Millisecond, clock.Millisecond
-	const unit = 64 * time.Millisecond
-	c, o := &p.Workload, &p.Core
-	c.Think, c.Hold, c.CancelIn = window(0, unit), window(0, unit), window(0, unit)
-	c.LeaseMin, c.LeaseMax, p.Server.LeaseCap = 64, 64, 64
-	o.Grace, o.DialTimeout, o.Probe, o.LaneSlack = unit, unit, unit, unit
-	o.WriteStall = pick(d, "scenario.one-instant-write", unit, 2*unit)
+// alignedTimes removes drift and jitter and uses only a few distinct durations, so that many events are simultaneous.
+func alignedTimes(p *builder) {
+	p.Instants = 2 // only the start and the end of each window
+	p.ClientPPM = 0
+	p.DriftPPM = 0
+	p.Core.Jitter = 0
+	p.TimerLag = 0
+	p.Server.TimerLag = 0
+	p.Net.DelayMin = ms
+	p.Net.DelayMax = ms
+	p.Net.WroteMax = ms
+
+	const unit = 64 * ms
+	w := &p.Workload
+	o := &p.Core
+	w.Think = window(0, unit)
+	w.Hold = window(0, unit)
+	w.CancelIn = window(0, unit)
+	w.LeaseMin = 64
+	w.LeaseMax = 64
+	p.Server.LeaseCap = 64
+
+	o.Grace = unit
+	o.DialTimeout = unit
+	o.Probe = unit
+	o.LaneSlack = unit
+	o.WriteStall = oneOf(p, "scenario.one-instant-write", unit, 2*unit)
 }

@@ -1,0 +1,93 @@
+package scenario
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
+	"ticketing/network"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+)
+
+// forEachRun calls check with the parameters and the draws of the first seeds of every scenario.
+func forEachRun(t *testing.T, check func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw)) {
+	for _, s := range All {
+		t.Run(s.Name, func(t *testing.T) {
+			for seed := range uint64(500) {
+				var src choice.Seeded
+				src.Reset(seed)
+				recorder := choice.Recorder{Source: &src}
+				p := s.Draw(&recorder)
+				check(t, s, p, recorder.Draws)
+			}
+		})
+	}
+}
+
+func TestFind(t *testing.T) {
+	for _, list := range [][]Scenario{All[:], Scopes[:]} {
+		for i := range list {
+			got, ok := Find(list[i].Name)
+			require.True(t, ok)
+			require.Same(t, &list[i], got, "duplicate name %s", got.Name)
+		}
+	}
+
+	_, ok := Find("unknown")
+	require.False(t, ok)
+}
+
+// A replay matches scenario draws by name, so each name must have the scenario prefix and occur once per run.
+func TestDrawsReplay(t *testing.T) {
+	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
+		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
+
+		var replay choice.Replay
+		replay.Reset(draws)
+		require.Equal(t, p, s.Draw(&replay))
+		require.Nil(t, replay.Divergence())
+		require.Zero(t, replay.Left())
+	})
+}
+
+func TestParamsAreConsistent(t *testing.T) {
+	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
+		require.Equal(t, s.Name, p.Scenario)
+		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
+		require.Positive(t, p.HealAt)
+		require.Less(t, p.HealAt, p.QuiescentBy)
+		require.Greater(t, p.Core.DialTimeout, 2*p.Net.DelayMax)
+		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)
+
+		distinct := slices.Compact(slices.Sorted(slices.Values(p.Keys)))
+		require.Len(t, distinct, len(p.Keys))
+		for _, key := range p.Keys {
+			require.LessOrEqual(t, len(key), wire.MaxName)
+		}
+	})
+}
+
+// Shrinking moves draws towards 0, which must turn faults off.
+func TestMinimalSwarmHasNoFaults(t *testing.T) {
+	s, _ := Find("swarm")
+	p := s.Draw(&choice.Replay{})
+	require.Zero(t, p.Net.Faults)
+	require.Zero(t, p.Nemesis.Budget)
+	require.Zero(t, p.Server.Byzantine)
+}
+
+// Model checking needs a finite state space, and its symmetry reduction needs identical clients.
+func TestScopesAreBoundedAndSymmetric(t *testing.T) {
+	for _, s := range Scopes {
+		p := s.Draw(&choice.Replay{})
+		for f, prob := range p.Net.Faults {
+			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, network.Fault(f))
+		}
+		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
+		require.Zero(t, p.Core.Jitter, s.Name)
+		require.Zero(t, p.ClientPPM, s.Name)
+	}
+}
