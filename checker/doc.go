@@ -1,55 +1,54 @@
-// Package checker judges a history of a lock service by what its callers saw, and by nothing else.
+// Package checker decides whether a history of a lock service is linearizable, and explains why if it is not.
 //
-// It knows no client, no wire and no simulator, so it judges recorded histories too. An operation without an
-// effect (TimedOut, Busy, NotSent) says nothing about a lock, and an acquire whose token never became known can
-// only have delayed others: both are left out.
+// It uses only what callers observed, so it applies to simulated and recorded histories of any client and any service.
+// Call [Check] for one history, or reuse a [Checker] for many.
 //
-// # When a history is legal
+// # Linearizability
 //
-// A history is legal if each operation can take effect at one instant between its call and its return, so that on
-// each key
+// A history is linearizable (Herlihy and Wing, 1990) if each operation can take effect at one instant between its call
+// and its return, such that on each key:
 //
-//   - a grant begins after the grant before it has ended;
-//   - a grant ends by the one release answered Released; without one, by a release that has no answer, or because
-//     its lease ended, which happens no earlier than its length less the declared drift, and at any time after that;
-//   - when a release is answered NotFound, its grant has ended; if it was tried more than once, an earlier try may
-//     have ended it;
-//   - a release without an answer acts at any time after its call, or never;
-//   - a lease that is renewed lasts at least its new length from a moment between call and return of the renewal;
+//   - A grant starts only after the previous grant has ended.
+//   - If a release returned Released, that release ends the grant. Otherwise an Indeterminate release may end it, or
+//     its lease may expire.
+//   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time. A renewal
+//     restarts it.
+//   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier try may have
+//     ended the grant.
+//   - An Indeterminate release takes effect at any time after its call, or never.
 //
-// and tokens grow from grant to grant over the whole service. Properties lists what can be violated.
+// Fencing tokens must also increase with every grant, across all keys unless the header says otherwise. [Properties]
+// names the ways in which a history can fail.
 //
-// # Why no order has to be searched for
+// The checker ignores operations without an effect (TimedOut, Busy, NotSent). It also ignores Indeterminate acquires
+// whose token is unknown, because assuming that they failed is always possible.
 //
-// On a key, each grant ends before the next one begins, and tokens grow from grant to grant. So only one order of all
-// begins and ends is possible, and the tokens tell it: begin 1, end 1, begin 2, end 2, and so on. Releases add no steps
-// to it. They only bound the instant at which their grant ends:
+// # The linear pass
 //
-//   - The release answered Released is the end. Nothing else ends that grant: no other release, and no lease.
-//   - A release answered NotFound returns after the end. Only the first one that returns matters.
-//   - A release that may have acted allows the end from its call on. Only the first one that is called matters.
+// Checking linearizability is NP-complete in general, but fencing tokens reveal the only possible order on a key:
+// grant 1 starts, grant 1 ends, grant 2 starts, and so on. Releases only bound the instant at which a grant ends:
 //
-// What is left is a chain of steps, each with a first and a last instant. Let every step take the first instant that
-// the step before allows. No other choice is better, because an earlier end never forbids what a later one allows. So
-// one pass decides, and the time grows with the number of operations, whatever is open at once.
+//   - It ends during the release that returned Released, if there is one.
+//   - It ends before the first NotFound returns.
+//   - It may end before its lease does, once a release with an unknown effect has been called.
 //
-// # Tokens without an order
+// What remains is a chain of steps, each with an earliest and a latest instant. The pass schedules every step as early
+// as its predecessor allows. That is optimal, because an earlier end permits everything that a later one does. So after
+// sorting, one pass decides, however many operations are concurrent.
 //
-// Then the grants of a key get numbers in the order in which their acquires returned. That is the one possible order,
-// unless a grant may have ended before its acquire returned: because it waited for longer than its lease, or the lease
-// is unknown and nothing released it. Such a grant is movable. If a key is illegal, but legal without its movable
-// grants, Porcupine looks for another order. It gets the grants from one that ends at a certain instant to the next
-// such one, so the length of a history does not matter. The time doubles with each grant that is movable at the same
-// time. The default budget, which costs up to 10 s and 1 GB, is enough for 6 movable grants among 1,000 others, for 10
-// among 100, and for 14 among 10. With more, a history for which no order is found is inconclusive.
+// # Porcupine
 //
-// # Two judges
+// Porcupine checks the same chain against [model.Lock], and a different verdict is an [InternalError]. Only the linear
+// pass checks token order across keys. Both start from the same summary of each grant's releases, so the tests compare
+// them with an exhaustive search that shares no code with either.
 //
-// The greedy judge takes that pass. Porcupine judges the same chain with the specification, model.Lock. They share only
-// the grants type, which collects what the releases of each token say. An exhaustive search over small histories, in
-// the tests, knows nothing of the argument above, and checks both. If the two disagree about a history, one of them is
-// wrong. That tokens grow from key to key is left to the greedy judge, and that no order exists to Porcupine.
+// # Unordered tokens
 //
-// After a violation, the greedy judge goes on as if it knew nothing of the time before, so it counts each violation
-// once.
+// If tokens are opaque or absent, the checker numbers the grants in the order in which their acquires returned. No other
+// order is possible unless a grant is movable, meaning that it may have ended before its acquire returned. That happens
+// if the acquire took longer than the lease, or if the lease is unknown and was not released.
+//
+// If a key fails in return order but passes without its movable grants, Porcupine searches for another order. The cost
+// doubles with each concurrent movable grant. [DefaultBudget] is enough for 6 movable grants that overlap 1,000 others,
+// 10 that overlap 100, or 14 that overlap 10. Beyond that the verdict may be [Unknown].
 package checker

@@ -8,158 +8,171 @@ import (
 )
 
 const (
-	findingsMax = 100 // violations beyond are counted by property alone
-	causesMax   = 8   // grants that delay each other, in one explanation
+	findingsMax = 100 // beyond this many findings, violations on further keys are grouped by property only
+	delaysMax   = 8   // how far an explanation follows a chain of grants that delay each other
 )
 
-// Finding is one property that is violated on one key, with the facts of the first violation.
+// A Finding counts the violations of one property on one key, and explains the first of them.
 type Finding struct {
-	Property string   `json:"property"`      // its ID
-	Key      string   `json:"key,omitempty"` // empty: all keys that have no Finding of their own
-	Count    int      `json:"count"`
-	At       int64    `json:"at_ns"`           // when the refuted operation returned, on the recorder's clock
-	Evidence []string `json:"facts,omitempty"` // one line each: the operations that contradict each other, and why
-	Witness  []int    `json:"-"`               // these operations, as indices
+	// Property is the ID of the violated property.
+	Property string `json:"property"`
+	// Key is the name of the lock. After the first 100 findings it is empty and stands for all remaining keys.
+	Key string `json:"key,omitempty"`
+	// Count is the number of violations.
+	Count int `json:"count"`
+	// At is when Witness[0] returned, in nanoseconds on the recorder's clock.
+	At int64 `json:"at_ns"`
+	// Witness holds indices into History.Ops: the operation that cannot be linearized, followed by the operation
+	// that contradicts it, if a single one does.
+	Witness []int `json:"-"`
+	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
+	Evidence []string `json:"evidence,omitempty"`
 }
 
-// violation is two operations that cannot both be true, and the property that they violate.
+// A violation is the result of one check of the linear pass.
 type violation struct {
-	property string // its ID
-	op       int32  // the operation that is refuted
-	other    int32  // the operation that refutes it, -1 if none does by itself
-	holder   int32  // the grant that holds the lock then
+	property string     // ID of the violated property, or "" if the check passed
+	op       opIndex    // the operation that cannot be linearized
+	other    opIndex    // the operation that contradicts it, if a single one does
+	holder   grantIndex // the grant that op conflicts with, if any
 }
 
+func (v violation) found() bool { return v.property != "" }
+
+// findings groups violations by property and key.
 type findings struct {
-	list    []Finding
-	index   map[findingOf]int // in list
-	illegal []bool            // by key, whether it is illegal by itself
+	list  []Finding
+	index map[findingID]int // position in list
 }
 
-type findingOf struct {
-	property string
-	key      int32
-}
+type findingID struct{ property, key string }
 
-func (f *findings) reset(keys int) {
-	f.list = nil // the last result has it
-	clear(f.index)
-	f.illegal = f.illegal[:0]
-	for range keys {
-		f.illegal = append(f.illegal, false)
+// report records v, with an explanation if it is the first of its group.
+func (a *analysis) report(v violation) {
+	all := &a.findings
+	op := &a.h.Ops[v.op]
+	id := findingID{property: v.property, key: a.h.Keys[op.Key]}
+	if _, ok := all.index[id]; !ok && len(all.list) >= findingsMax {
+		id.key = ""
 	}
-}
-
-// report counts a violation. It explains the first one of each property and key.
-func (gs *grants) report(v violation) {
-	f, op := &gs.found, &gs.h.Ops[v.op]
-	id := findingOf{v.property, op.Key}
-	i, ok := f.index[id]
-	if !ok && len(f.list) >= findingsMax {
-		id.key = -1
-		i, ok = f.index[id]
-	}
-	if ok {
-		f.list[i].Count++
+	if i, ok := all.index[id]; ok {
+		all.list[i].Count++
 		return
 	}
-	if f.index == nil {
-		f.index = map[findingOf]int{}
+
+	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At}
+	for _, i := range []opIndex{v.op, v.other} {
+		if i != none {
+			f.Witness = append(f.Witness, int(i))
+			f.Evidence = append(f.Evidence, a.describe(i))
+		}
 	}
-	f.index[id] = len(f.list)
-	found := Finding{Property: v.property, Count: 1, At: op.Return.At, Witness: []int{int(v.op)}}
-	if v.other >= 0 {
-		found.Witness = append(found.Witness, int(v.other))
+	f.Evidence = append(f.Evidence, a.explain(v)...)
+	if a.noOrder != nil && a.noOrder[op.Key] {
+		f.Evidence = append(f.Evidence, "this orders the grants by their returns; no other order is linearizable either")
 	}
-	if id.key >= 0 {
-		found.Key = gs.h.Keys[id.key]
+
+	if all.index == nil {
+		all.index = map[findingID]int{}
 	}
-	found.Evidence = gs.explain(v, found.Witness)
-	if gs.noOrder != nil && gs.noOrder[op.Key] {
-		found.Evidence = append(found.Evidence, "so it is in the order of returns, and no other order is possible")
-	}
-	f.list = append(f.list, found)
+	all.index[id] = len(all.list)
+	all.list = append(all.list, f)
 }
 
-// explain returns the operations that contradict each other, then what delayed the grant that held the lock, and last
-// why this is impossible.
-func (gs *grants) explain(v violation, against []int) (facts []string) {
-	for _, i := range against {
-		facts = append(facts, history.Describe(gs.source, i))
+// explain returns the reason for v. The last line is the conclusion, and any earlier lines support it.
+func (a *analysis) explain(v violation) []string {
+	if v.holder == none {
+		return []string{"its process had not acquired the lock"}
 	}
-	if v.holder < 0 {
-		return append(facts, "its process had not got the lock")
-	}
-	g := &gs.list[v.holder]
-	name := gs.name(g.op)
+
+	g := &a.grants[v.holder]
+	name := a.grantName(g.acquire)
 	switch v.property {
 	case TokenUnique:
-		return append(facts, name+" was granted twice")
+		return []string{name + " was granted twice"}
 	case DoubleRelease:
-		return append(facts, name+" was released twice")
+		return []string{name + " was released twice"}
 	case NotHolder:
-		return append(facts, name+" was released before it was renewed")
+		return []string{name + " was released before it was renewed"}
 	case NotFoundThenReleased:
-		return append(facts, name+" had lost the lock when its release was called")
+		return []string{name + " had lost the lock when its release was called"}
 	case StaleRelease:
-		return append(facts, fmt.Sprintf("%s had lost the lock to %s when its release was called",
-			name, gs.name(v.other)))
+		return []string{name + " had lost the lock to " + a.grantName(v.other) + " when its release was called"}
 	case TokenOrder:
-		return append(append(facts, gs.causes(v.holder)...),
-			fmt.Sprintf("%s was granted before the lower %s", gs.name(v.op), name))
+		return append(a.explainStart(g), a.grantName(v.op)+" was granted before the lower "+name)
+	default: // Overlap, NotFoundWhileHeld
+		return a.explainEnd(g, v.other)
 	}
-	why := fmt.Sprintf("until %d ns or later: its lease began at %d ns or later, for at least %d ns, and nothing "+
-		"released it before", g.end.At, g.start.At, gs.lease(g))
-	end := gs.endedBy(g)
-	if g.renewal >= 0 && gs.renewals[g.renewal].op != end {
-		facts = append(facts, history.Describe(gs.source, int(gs.renewals[g.renewal].op)))
+}
+
+// explainEnd says why g cannot have ended earlier. It does not repeat the operation that is already quoted.
+func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
+	endedBy := a.endedBy(g)
+	if g.renewal != none && a.renewals[g.renewal].op != endedBy {
+		lines = append(lines, a.describe(a.renewals[g.renewal].op))
 	}
-	if end != g.op {
-		why = fmt.Sprintf("until %d ns or later, because of its %v", g.end.At, gs.h.Ops[end].Kind)
-		if end != v.other {
-			facts = append(facts, history.Describe(gs.source, int(end)))
-		}
-	} else if g.end == model.Never {
-		why = "without end: it has no lease, and nothing released it"
+	if endedBy != g.acquire && endedBy != quoted {
+		lines = append(lines, a.describe(endedBy))
 	}
+
+	// A delayed start is relevant only if it also delays the end.
 	alone := *g
-	if gs.endAfter(&alone, gs.called(g.op)); alone.end != g.end { // else it does not matter when it began
-		facts = append(facts, gs.causes(v.holder)...)
+	a.scheduleAlone(&alone)
+	if alone.end != g.end {
+		lines = append(lines, a.explainStart(g)...)
 	}
-	return append(facts, fmt.Sprintf("%s held the lock %s", name, why))
-}
 
-// name names the grant of an acquire. Tokens without an order are numbers here that no caller has seen.
-func (gs *grants) name(acquire int32) string {
-	if gs.source != gs.h {
-		return "the grant of " + history.Location(gs.source, int(acquire))
-	}
-	return fmt.Sprintf("token %d", gs.h.Ops[acquire].Token)
-}
-
-// endedBy returns the operation that tells when g can have ended: a release, or the acquire, whose lease ended.
-func (gs *grants) endedBy(g *grant) int32 {
+	var until string
 	switch {
-	case g.renewal >= 0 && (g.end == gs.renewals[g.renewal].last || g.end == gs.renewals[g.renewal].until):
-		return gs.renewals[g.renewal].op
-	case g.released >= 0:
-		return g.released
-	case g.end == g.start.Later(g.mayEnd):
-		return g.unanswered
+	case endedBy != g.acquire:
+		until = fmt.Sprintf("until %d ns or later, because of its %v", g.end.At, a.h.Ops[endedBy].Kind)
+	case g.end == model.Never:
+		until = "indefinitely: it has no lease, and nothing released it"
+	default:
+		until = fmt.Sprintf("until %d ns or later: its lease began at %d ns or later, for at least %d ns, "+
+			"and nothing released it before", g.end.At, g.start.At, a.lease(g))
 	}
-	return g.op
+	return append(lines, a.grantName(g.acquire)+" held the lock "+until)
 }
 
-// causes explains why grant i cannot have begun earlier.
-func (gs *grants) causes(i int32) (facts []string) {
-	for g := &gs.list[i]; g.cause >= 0 && len(facts) < causesMax; g = &gs.list[g.cause] {
-		c := &gs.list[g.cause]
-		why, op := "ended", gs.endedBy(c)
-		if c.key != g.key {
-			why, op = "began", c.op // the lower token, on another key
+// explainStart says why g cannot have started earlier, by following the grants that delayed it.
+func (a *analysis) explainStart(g *grant) (lines []string) {
+	for g.delayedBy != none && len(lines) < delaysMax {
+		cause := &a.grants[g.delayedBy]
+		event, op := "ended", a.endedBy(cause)
+		if cause.key != g.key {
+			event, op = "began", cause.acquire // a lower token on another key only has to start first
 		}
-		facts = append(facts, fmt.Sprintf("%s began at %d ns or later, because %s %s only then: %s",
-			gs.name(g.op), g.start.At, gs.name(c.op), why, history.Describe(gs.source, int(op))))
+		lines = append(lines, fmt.Sprintf("%s began at %d ns or later, because %s %s only then: %s",
+			a.grantName(g.acquire), g.start.At, a.grantName(cause.acquire), event, a.describe(op)))
+		g = cause
 	}
-	return facts
+	return lines
 }
+
+// endedBy returns the operation that determines g.end: a renewal, a release, or the acquire if its lease expired.
+func (a *analysis) endedBy(g *grant) opIndex {
+	if g.renewal != none {
+		if r := &a.renewals[g.renewal]; g.end == r.last || g.end == r.until {
+			return r.op
+		}
+	}
+	switch {
+	case g.released != none:
+		return g.released
+	case g.end == g.start.Later(g.maybeReleasedAt):
+		return g.maybeReleased
+	}
+	return g.acquire
+}
+
+// grantName names a grant by its token. If tokens are unordered it uses the location of the acquire, because the
+// numbers that the checker assigns mean nothing to the reader.
+func (a *analysis) grantName(acquire opIndex) string {
+	if a.unordered() {
+		return "the grant of " + history.Location(a.original, int(acquire))
+	}
+	return fmt.Sprintf("token %d", a.h.Ops[acquire].Token)
+}
+
+func (a *analysis) describe(i opIndex) string { return history.Describe(a.original, int(i)) }

@@ -13,8 +13,8 @@ import (
 	"ticketing/model/history"
 )
 
-// longHistory returns a legal history of so many grants: callers that queue for a few keys. A fifth of the acquires
-// and a fifth of the releases have no answer.
+// longHistory returns a linearizable history in which callers queue for a few keys. A fifth of the acquires and a
+// fifth of the releases are Indeterminate.
 func longHistory(grants, keys int) *model.History {
 	w := longWriter{rng: rand.New(rand.NewPCG(uint64(grants), 1)), free: make([]int64, keys)}
 	w.h.Header = model.Header{DriftPPM: 200, LaneRecorded: true}
@@ -24,7 +24,7 @@ func longHistory(grants, keys int) *model.History {
 	for i := range grants {
 		w.grant(int32(i % keys))
 	}
-	w.number()
+	w.assignPositions()
 	return &w.h
 }
 
@@ -38,22 +38,23 @@ type longWriter struct {
 
 const longLease = 1000 // milliseconds
 
-// soon is a delay of up to a millisecond.
-func (w *longWriter) soon() int64 { return 1 + w.rng.Int64N(1e6) }
+// delay is a delay of up to a millisecond.
+func (w *longWriter) delay() int64 { return 1 + w.rng.Int64N(1e6) }
 
-// grant plays one grant and its release.
+// grant appends one acquire and its release.
 func (w *longWriter) grant(key int32) {
-	w.now = max(w.now, w.free[key]) + w.soon()
+	w.now = max(w.now, w.free[key]) + w.delay()
 	w.token++
 	acquire := model.Op{Kind: model.Acquire, Outcome: model.Granted, Key: key, Token: w.token, Lease: longLease}
-	acquire.Call.At, acquire.Return.At = w.now-16*w.soon(), w.now+w.soon()
+	acquire.Call.At, acquire.Return.At = w.now-16*w.delay(), w.now+w.delay()
 	release := model.Op{Kind: model.Release, Outcome: model.Released, Key: key, Token: w.token, Tries: 1}
-	release.Call.At = acquire.Return.At + w.soon()
+	release.Call.At = acquire.Return.At + w.delay()
 	leaseEnd := w.now + longLease*1e6
-	w.free[key] = release.Call.At + w.soon()
+	w.free[key] = release.Call.At + w.delay()
 	switch w.rng.IntN(20) {
 	case 0, 1, 2, 3: // the reply to the acquire is lost
-		acquire.Outcome, acquire.Token, acquire.Lease = model.Indeterminate, 0, 0
+		acquire.Outcome = model.Indeterminate
+		acquire.Token, acquire.Lease = 0, 0
 		w.free[key] = leaseEnd
 	case 4, 5: // the reply to the release is lost
 		release.Outcome = model.Indeterminate
@@ -65,15 +66,15 @@ func (w *longWriter) grant(key int32) {
 		release.Outcome, w.free[key] = model.NotFound, leaseEnd
 		release.Call.At = leaseEnd
 	}
-	release.Return.At = max(release.Call.At, w.free[key]) + w.soon()
+	release.Return.At = max(release.Call.At, w.free[key]) + w.delay()
 	w.h.Ops = append(w.h.Ops, acquire)
 	if acquire.Token != 0 {
 		w.h.Ops = append(w.h.Ops, release)
 	}
 }
 
-// number gives all stamps their positions.
-func (w *longWriter) number() {
+// assignPositions gives all stamps their positions.
+func (w *longWriter) assignPositions() {
 	var stamps []*model.Stamp
 	for i := range w.h.Ops {
 		stamps = append(stamps, &w.h.Ops[i].Call, &w.h.Ops[i].Return)
@@ -99,22 +100,22 @@ func addOverlap(h *model.History) {
 	}
 }
 
-// TestLongHistories also shows that Porcupine does not try many orders, not even of a history that has none.
+// Long histories need only a linear budget, whether or not they are linearizable.
 func TestLongHistories(t *testing.T) {
-	j := New()
-	j.Budget = 3 * 20_000
+	c := New()
+	c.Budget = 3 * 20_000
 	for keys := 1; keys <= 3; keys++ {
 		h := longHistory(20_000, keys)
-		r := j.Check(h)
+		r := c.Check(h)
 		require.Equal(t, Pass, r.Verdict, "%v", r)
-		require.Zero(t, testing.AllocsPerRun(10, func() { j.CheckFast(h) })) // on average: the runtime allocates, too
+		require.Zero(t, testing.AllocsPerRun(10, func() { c.CheckFast(h) })) // on average: the runtime allocates, too
 		addOverlap(h)
-		r = j.Check(h)
+		r = c.Check(h)
 		require.Equal(t, []any{Violation, Overlap}, []any{r.Verdict, r.Property}, "%v", r)
 	}
 }
 
-// BenchmarkCheck judges a million operations.
+// BenchmarkCheck checks a million operations.
 func BenchmarkCheck(b *testing.B) {
 	h := longHistory(550_000, 1)
 	var text bytes.Buffer
@@ -130,8 +131,8 @@ func BenchmarkCheck(b *testing.B) {
 	run("text", func() Result {
 		h, err := history.Read(bytes.NewReader(text.Bytes()))
 		require.NoError(b, err)
-		return New().Check(h)
+		return Check(h)
 	})
-	run("memory", func() Result { return New().Check(h) })
+	run("memory", func() Result { return Check(h) })
 	run("fast", func() Result { return New().CheckFast(h) })
 }

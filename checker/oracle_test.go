@@ -7,16 +7,15 @@ import (
 	"ticketing/model"
 )
 
-// oracle judges a small history by playing the service in every possible way, nanosecond by nanosecond. At each instant
-// any open operation may take effect, any lease that is over may end, or nothing happens. The oracle shares nothing
-// with the judges: it leaves out nothing, joins nothing and knows no earliest instants. All must happen within a
-// hundred nanoseconds.
+// An oracle checks a small history by exhaustive search, nanosecond by nanosecond. At each instant any pending
+// operation may take effect, any elapsed lease may expire, or time may advance. It uses none of the code or the
+// reductions of the checker. A history must fit in 100 ns.
 type oracle struct {
-	byName bool // whether processes hold locks, and not tokens
-	tokens string
-	ops    []oracleOp
-	events []oracleEvent // in the order of time
-	tried  map[oracleState]bool
+	byProcess bool // whether processes hold locks, and not tokens
+	tokens    string
+	ops       []oracleOp
+	events    []oracleEvent // in the order of time
+	visited   map[oracleState]bool
 }
 
 type oracleOp struct {
@@ -46,7 +45,7 @@ type oracleEvent struct {
 }
 
 type oracleState struct {
-	event  int8    // the next one
+	event  int8    // index of the next event
 	now    int8    // nanoseconds
 	done   uint16  // a bit for each operation that took effect
 	last   [3]int8 // the operation that took a lock last, plus one; by key, if tokens grow by key
@@ -54,20 +53,22 @@ type oracleState struct {
 	until  [3]int8 // by key, when its lease can end
 }
 
-// judge also says whether a violation shows only when the keys are looked at together.
-func (o *oracle) judge(h *model.History) (v Verdict, acrossKeys bool) {
+// check returns the verdict on h, and whether the violation appears only when all keys are checked together.
+func (o *oracle) check(h *model.History) (v Verdict, acrossKeys bool) {
 	for key := range h.Keys {
-		if !o.legal(h, func(op *model.Op) bool { return int(op.Key) == key }) {
+		if !o.linearizable(h, func(op *model.Op) bool { return int(op.Key) == key }) {
 			return Violation, false
 		}
 	}
-	legal := o.legal(h, func(*model.Op) bool { return true })
-	return verdict(legal), !legal
+	linearizable := o.linearizable(h, func(*model.Op) bool { return true })
+	return verdict(linearizable), !linearizable
 }
 
-// legal judges some operations of h.
-func (o *oracle) legal(h *model.History, include func(*model.Op) bool) bool {
-	o.tokens, o.ops, o.events = h.Header.Tokens, o.ops[:0], o.events[:0]
+// linearizable checks the operations of h that include selects.
+func (o *oracle) linearizable(h *model.History, include func(*model.Op) bool) bool {
+	o.tokens = h.Header.Tokens
+	o.ops = o.ops[:0]
+	o.events = o.events[:0]
 	for i := range h.Ops {
 		op := &h.Ops[i]
 		if include(op) && !slices.Contains(h.Taints, model.Taint{Token: op.Token, Key: op.Key}) {
@@ -77,11 +78,11 @@ func (o *oracle) legal(h *model.History, include func(*model.Op) bool) bool {
 	slices.SortFunc(o.events, func(a, b oracleEvent) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
 	})
-	if o.tried == nil {
-		o.tried = map[oracleState]bool{}
+	if o.visited == nil {
+		o.visited = map[oracleState]bool{}
 	}
-	clear(o.tried)
-	return o.play(oracleState{})
+	clear(o.visited)
+	return o.search(oracleState{})
 }
 
 func (o *oracle) add(h *model.History, op *model.Op) {
@@ -95,9 +96,9 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 	case op.Kind == model.Release && op.Outcome == model.Indeterminate:
 		p.effect, returns = frees, false
 	case op.Outcome == model.Released:
-		p.effect, returns = frees, !(o.byName && inDoubt(h, op))
+		p.effect, returns = frees, !(o.byProcess && inDoubt(h, op))
 	case op.Outcome == model.Renewed || op.Kind == model.Renew && op.Outcome == model.Indeterminate:
-		p.effect, returns = extends, op.Outcome == model.Renewed && !(o.byName && inDoubt(h, op))
+		p.effect, returns = extends, op.Outcome == model.Renewed && !(o.byProcess && inDoubt(h, op))
 	case op.Outcome == model.NotFound && op.Tries <= 1:
 		p.effect = finds
 	case op.Outcome == model.NotFound:
@@ -116,7 +117,7 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 	}
 }
 
-// inDoubt says whether a release or renewal may be about a grant that its process does not know of.
+// inDoubt reports whether a release or renewal may be about a grant that its process does not know of.
 func inDoubt(h *model.History, op *model.Op) bool {
 	return slices.ContainsFunc(h.Ops, func(a model.Op) bool {
 		return a.Client == op.Client && a.Key == op.Key && a.Call.Seq < op.Call.Seq &&
@@ -124,8 +125,8 @@ func inDoubt(h *model.History, op *model.Op) bool {
 	})
 }
 
-// addEvent adds an event of the next operation. If clocks may be wrong, a call may be earlier and a return later, and
-// positions order nothing.
+// addEvent adds the call or return of the next operation. Clock uncertainty widens the interval and makes positions
+// meaningless.
 func (o *oracle) addEvent(h *model.History, s model.Stamp, returns bool) {
 	e := oracleEvent{at: s.At, order: s.Seq, op: len(o.ops), returns: returns}
 	if u := h.Header.UncertaintyNanos; u > 0 && returns {
@@ -137,20 +138,20 @@ func (o *oracle) addEvent(h *model.History, s model.Stamp, returns bool) {
 	o.events = append(o.events, e)
 }
 
-// play says whether the rest of the history is possible after s.
-func (o *oracle) play(s oracleState) bool {
+// search reports whether the rest of the history is possible after s.
+func (o *oracle) search(s oracleState) bool {
 	if int(s.event) == len(o.events) {
 		return true
 	}
-	if o.tried[s] {
+	if o.visited[s] {
 		return false
 	}
-	o.tried[s] = true
-	return o.pass(s) || o.takeEffect(s) || o.endLease(s)
+	o.visited[s] = true
+	return o.advance(s) || o.takeEffect(s) || o.endLease(s)
 }
 
-// pass lets a nanosecond pass, or one event.
-func (o *oracle) pass(s oracleState) bool {
+// advance moves on by one nanosecond or one event.
+func (o *oracle) advance(s oracleState) bool {
 	e := o.events[s.event]
 	switch {
 	case int64(s.now) < e.at:
@@ -160,14 +161,14 @@ func (o *oracle) pass(s oracleState) bool {
 	default:
 		s.event++
 	}
-	return o.play(s)
+	return o.search(s)
 }
 
 // takeEffect lets any one open operation take effect.
 func (o *oracle) takeEffect(s oracleState) bool {
 	for _, e := range o.events[:s.event] {
 		if !e.returns && s.done&(1<<e.op) == 0 {
-			if next, ok := o.effect(s, e.op); ok && o.play(next) {
+			if next, ok := o.effect(s, e.op); ok && o.search(next) {
 				return true
 			}
 		}
@@ -206,7 +207,7 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 		return free, holds
 	case freesOrFinds:
 		if holds {
-			return free, true // by an earlier try; the answer is still to come
+			return free, true // by an earlier try; the reply is still to come
 		}
 	}
 	return next, !holds && o.granted(s, op)
@@ -215,7 +216,7 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 // leaseEnd returns the first nanosecond at which a lease can end, or 127.
 func leaseEnd(now int8, lease int64) int8 { return int8(min(127, uint64(now)+uint64(lease))) }
 
-// granted says whether the token of a release was granted.
+// granted reports whether the token of a release was granted.
 func (o *oracle) granted(s oracleState, release *oracleOp) bool {
 	for i := range o.ops {
 		g := &o.ops[i]
@@ -226,7 +227,7 @@ func (o *oracle) granted(s oracleState, release *oracleOp) bool {
 	return false
 }
 
-// endLease lets any one lease end that is over.
+// endLease tries expiring each lease that has elapsed.
 func (o *oracle) endLease(s oracleState) bool {
 	for key, holder := range s.holder {
 		if holder == 0 || s.until[key] == 127 || s.now < s.until[key] {
@@ -234,7 +235,7 @@ func (o *oracle) endLease(s oracleState) bool {
 		}
 		next := s
 		next.holder[key], next.until[key] = 0, 0
-		if o.play(next) {
+		if o.search(next) {
 			return true
 		}
 	}

@@ -11,194 +11,189 @@ import (
 	"ticketing/model"
 )
 
-// stateBytes is about what Porcupine needs to remember a state, besides a bit for each step. While it looks for an
-// order, each byte costs a step of the budget.
+// stateBytes approximates the memory that Porcupine needs to cache a state, excluding its one bit per step.
+// findOrder charges one step per byte, so that the budget bounds memory as well as time.
 const stateBytes = 256
 
-// number returns a history whose tokens are numbers. If they were words or missing, they grow from grant to grant now,
-// in the order in which the acquires returned. Releases and renewals have the numbers of their grants.
-func (gs *grants) number(h *model.History) (*model.History, error) {
-	if h.Header.Tokens != model.TokensUnordered {
-		return h, nil
-	}
-	if err := gs.check.Validate(h); err != nil {
-		return nil, err
-	}
-	n, order := *h, make([]int32, len(h.Ops))
-	n.Ops, n.Header.Tokens = slices.Clone(h.Ops), model.TokensByKey
-	for i := range order {
-		order[i] = int32(i)
-		if op := &n.Ops[i]; op.Outcome == model.Granted || op.Kind == model.Acquire && op.Token != 0 {
-			op.Token = uint64(op.Return.Seq)
+// reorder searches for a linearizable order of the grants of each key that failed in return order, and rebuilds the
+// grants in the orders that it finds. It returns a key on which the budget ran out, or none.
+func (s *search) reorder() (undecidedKey int) {
+	chains := make([][]grantIndex, len(s.h.Keys))
+	for i, g := range s.grants {
+		if s.failed[g.key] {
+			chains[g.key] = append(chains[g.key], grantIndex(i))
 		}
 	}
-	slices.SortFunc(order, func(a, b int32) int {
-		return cmp.Or(compareHolders(&h.Ops[a], &h.Ops[b]), cmp.Compare(h.Ops[a].Call.Seq, h.Ops[b].Call.Seq))
-	})
-	last, doubt := uint64(0), false // of a holder: its last grant, and whether it may have got another one
-	for i, o := range order {
-		if i == 0 || compareHolders(&h.Ops[order[i-1]], &h.Ops[o]) != 0 {
-			last, doubt = 0, false
-		}
-		op := &n.Ops[o]
-		success := op.Outcome == model.Released || op.Outcome == model.Renewed
-		switch {
-		case op.Kind == model.Acquire && op.Token != 0:
-			last = op.Token
-		case op.Kind == model.Acquire:
-			doubt = doubt || op.Outcome == model.Indeterminate
-		case last == 0: // it says nothing of a grant
-			if success && !doubt && h.Ops[o].Token == 0 {
-				gs.notHeld = append(gs.notHeld, o)
-			}
-			call, returned := op.Call, op.Return
-			*op = model.Op{Kind: model.Acquire, Outcome: model.Indeterminate, Key: op.Key, Call: call, Return: returned}
-		default:
-			if op.Token = last; success && doubt {
-				op.Outcome = model.Indeterminate
-			}
-		}
-	}
-	return &n, nil
-}
 
-// compareHolders compares what holds the lock after a grant: its token, or the process if there is none.
-func compareHolders(a, b *model.Op) int {
-	if c := cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Token, b.Token)); c != 0 || a.Token != 0 {
-		return c
-	}
-	return cmp.Compare(a.Client, b.Client)
-}
-
-// order looks for a possible order of the grants of each key that is illegal in the order of returns. It returns a key
-// for which the budget was not enough, or -1.
-func (s *search) order() (undecided int) {
-	undecided, s.noOrder, s.apart = -1, make([]bool, len(s.h.Keys)), make([]bool, len(s.h.Ops))
-	chains, numbers := make([][]int32, len(s.h.Keys)), map[uint64]uint64{}
-	for i := range s.list {
-		if key := s.list[i].key; s.found.illegal[key] {
-			chains[key] = append(chains[key], int32(i))
-		}
-	}
+	undecidedKey = none
+	s.noOrder = make([]bool, len(s.h.Keys))
+	s.detached = make([]bool, len(s.h.Ops))
+	newTokens := map[uint64]uint64{}
 	for key, chain := range chains {
-		certain := !s.isOrder(slices.DeleteFunc(slices.Clone(chain), s.isMovable), model.Always)
-		found := certain || s.orderKey(chain, numbers)
-		if s.noOrder[key] = !found && s.left > 0; !found && s.left <= 0 {
-			undecided = key
-		}
-		for _, i := range chain { // no verdict blames a movable grant, nor any grant of a key that is undecided
-			s.apart[s.list[i].op] = certain && s.isMovable(i) || undecided == key
+		immovable := slices.DeleteFunc(slices.Clone(chain), s.isMovable)
+		switch {
+		case !s.fitsInOrder(immovable, model.Always):
+			// No order can help. Keep movable grants out of the explanation, because their place is a guess.
+			for _, i := range chain {
+				s.detached[s.grants[i].acquire] = s.isMovable(i)
+			}
+		case s.reorderKey(chain, newTokens):
+			// The key is linearizable.
+		case s.budget > 0:
+			s.noOrder[key] = true
+		default:
+			// An order may still exist, so no conflict between these grants may be reported.
+			undecidedKey = key
+			for _, i := range chain {
+				s.detached[s.grants[i].acquire] = true
+			}
 		}
 	}
+
 	for i := range s.h.Ops {
-		s.h.Ops[i].Token = cmp.Or(numbers[s.h.Ops[i].Token], s.h.Ops[i].Token)
+		op := &s.h.Ops[i]
+		op.Token = cmp.Or(newTokens[op.Token], op.Token)
 	}
-	if err := s.load(s.h); err != nil {
-		panic(err) // it was loaded before
+	if err := s.buildGrants(); err != nil {
+		panic(err) // permuting tokens cannot make a history malformed
 	}
-	s.place()
-	return undecided
+	return undecidedKey
 }
 
-// isMovable says whether grant i may have ended before its acquire returned. The order of all other grants of a key is
-// certain: that of their returns.
-func (s *search) isMovable(i int32) bool {
-	g := &s.list[i]
-	s.endAfter(g, s.called(g.op))
-	return !s.returned(g.op).Before(g.end)
+// earliestEnd returns the earliest instant at which grant i can end in any order.
+func (a *analysis) earliestEnd(i grantIndex) model.Stamp {
+	g := a.grants[i]
+	a.scheduleAlone(&g)
+	return g.end
 }
 
-// isOrder says whether some grants of a key are possible one after another.
-func (s *search) isOrder(grants []int32, now model.Stamp) bool {
+// isMovable reports whether grant i may have ended before its acquire returned. All other grants hold the lock when
+// they return, so they must be linearized in return order.
+func (a *analysis) isMovable(i grantIndex) bool {
+	return !a.returned(a.grants[i].acquire).Before(a.earliestEnd(i))
+}
+
+// fitsInOrder reports whether the grants can hold a lock one after another, if it is free from freeAt on.
+func (a *analysis) fitsInOrder(grants []grantIndex, freeAt model.Stamp) bool {
 	for _, i := range grants {
-		g := &s.list[i]
-		s.endAfter(g, now.Later(s.called(g.op)))
-		if s.returned(g.op).Before(g.start) || s.compareReleases(i).property != "" {
+		g := &a.grants[i]
+		a.schedule(g, freeAt.Later(a.called(g.acquire)))
+		if !a.fits(i) {
 			return false
 		}
-		now = g.end
+		freeAt = g.end
 	}
 	return true
 }
 
-// orderKey finds an order for the grants of a key, if there is one, and notes their new numbers. It cuts them into
-// regions: where the lock is idle until the next call, or after a grant that ends at the same instant wherever it
-// begins, and later than any grant before can begin.
-func (s *search) orderKey(chain []int32, numbers map[uint64]uint64) bool {
-	later := make([]grant, len(chain)+1) // the earliest instants of the grants from one on
-	later[len(chain)].start, later[len(chain)].end = model.Never, model.Never
-	for n := len(chain) - 1; n >= 0; n-- {
-		s.isMovable(chain[n])
-		if later[n] = s.list[chain[n]]; later[n+1].start.Before(later[n].start) {
-			later[n].start = later[n+1].start
-		}
-		if later[n+1].end.Before(later[n].end) {
-			later[n].end = later[n+1].end
-		}
-	}
-	first, now, latest := 0, model.Always, model.Always
-	for n, i := range chain {
-		g, returned := &s.list[i], s.returned(s.list[i].op)
-		fixed, end := !s.isMovable(i), g.end
-		s.endAfter(g, returned)
-		fixed = fixed && end == g.end && returned.Before(later[n+1].end)
-		if latest = latest.Later(g.end); !later[n+1].start.Before(latest) {
-			end = latest
-		} else if !fixed {
+// reorderKey reports whether it found a linearizable order for the grants of one key. It records that order in
+// newTokens, as a permutation of their tokens.
+func (s *search) reorderKey(chain []grantIndex, newTokens map[uint64]uint64) bool {
+	for _, r := range s.splitRegions(chain) {
+		if s.fitsInOrder(r.grants, r.freeAt) {
 			continue
 		}
-		if region := chain[first : n+1]; !s.isOrder(region, now) {
-			order := s.findOrder(region, now)
-			if order == nil {
-				return false
-			}
-			for at, token := range order {
-				numbers[token] = s.list[region[at]].token
-			}
+		order := s.findOrder(r)
+		if order == nil {
+			return false
 		}
-		first, now = n+1, end
+		for n, token := range order {
+			newTokens[token] = s.grants[r.grants[n]].token
+		}
 	}
 	return true
 }
 
-// findOrder lets Porcupine look for an order of some grants. It returns their tokens in that order, or nothing.
-func (s *search) findOrder(region []int32, now model.Stamp) []uint64 {
-	s.clear()
-	var times [][2]int64 // by step, the call and the return
-	for at, i := range region {
-		// A grant that must begin before this one can end comes before it.
-		s.isMovable(i)
-		end := s.list[i].end
-		before := sort.Search(at, func(n int) bool { return !s.returned(s.list[region[n]].op).Before(end) })
-		g := s.list[i]
-		g.next = i // any other grant may come next, so this one ends
-		s.addGrant(&g)
-		s.steps[len(times)].Previous = model.AnyToken
-		for len(times) < len(s.steps) {
-			times = append(times, [2]int64{int64(2 * before), int64(2*at + 1)})
+// A region is a run of grants that can be ordered independently of the other grants of their key.
+type region struct {
+	grants []grantIndex
+	freeAt model.Stamp // when the previous region has freed the lock
+}
+
+// splitRegions splits the grants of one key, given in return order, into regions. This makes the cost of the search
+// depend on the concurrency of a history and not on its length.
+func (a *analysis) splitRegions(chain []grantIndex) (regions []region) {
+	// nextStart[n] and nextEnd[n] are the earliest instants at which any grant after chain[n] can start and end.
+	nextStart := slices.Repeat([]model.Stamp{model.Never}, len(chain))
+	nextEnd := slices.Clone(nextStart)
+	for n := len(chain) - 1; n > 0; n-- {
+		nextStart[n-1] = nextStart[n].Earlier(a.called(a.grants[chain[n]].acquire))
+		nextEnd[n-1] = nextEnd[n].Earlier(a.earliestEnd(chain[n]))
+	}
+
+	first := 0
+	freeAt := model.Always
+	allEnded := model.Always // by this instant, all grants so far can have ended, whatever their order
+	for n, i := range chain {
+		late := a.grants[i] // a copy that starts as late as possible
+		a.schedule(&late, a.returned(late.acquire))
+		allEnded = allEnded.Later(late.end)
+
+		r := region{grants: chain[first : n+1], freeAt: freeAt}
+		switch {
+		case !nextStart[n].Before(allEnded):
+			// The lock is idle before any later acquire is called.
+			freeAt = allEnded
+		case !a.isMovable(i) && late.start.Before(nextEnd[n]) && late.end == a.earliestEnd(i):
+			// This grant is a barrier: no other grant can move across it, and its end does not depend on its start.
+			freeAt = late.end
+		default:
+			continue
 		}
+		regions = append(regions, r)
+		first = n + 1
 	}
-	s.makeOperations()
-	for n, t := range times {
-		s.operations[n].Call, s.operations[n].Return = t[0], t[1]
-	}
-	s.last, s.tries, s.cost = &model.Lock{Now: now}, math.MaxInt, int64(stateBytes+len(times)/8)
-	left := s.left
-	s.before = map[*model.Lock]*model.Lock{}
+	return regions
+}
+
+// findOrder runs Porcupine on a region. It returns the tokens in a linearizable order, or nil if there is no such order
+// or the budget ran out.
+func (s *search) findOrder(r region) (tokens []uint64) {
+	s.loadRegion(r.grants)
+	s.last = &model.Lock{Now: r.freeAt}
+	s.stepsLeft = math.MaxInt
+	s.stateCost = int64(stateBytes + len(s.steps)/8)
+	s.parent = map[*model.Lock]*model.Lock{}
+	defer func() { s.parent = nil }()
+
+	budget := s.budget
 	found := porcupine.CheckOperations(s.adapter, s.operations)
-	before := s.before
-	if s.before = nil; s.left > 0 {
-		s.left = left - int64(math.MaxInt-s.tries) // the memory is free again
+	if s.budget > 0 {
+		s.budget = budget - int64(math.MaxInt-s.stepsLeft) // refund the memory, and charge only the steps
 	}
 	if !found {
 		return nil
 	}
-	var tokens []uint64
-	for state := s.last; before[state] != nil; state = before[state] {
-		if state.Held && !before[state].Held {
+
+	for state := s.last; s.parent[state] != nil; state = s.parent[state] {
+		if state.Held && !s.parent[state].Held {
 			tokens = append(tokens, state.Token)
 		}
 	}
 	slices.Reverse(tokens)
 	return tokens
+}
+
+// loadRegion fills s.operations with the steps of grants that may be linearized in any order. Their call and return
+// times are ranks that prune the search: a grant that returned before another can end must precede it.
+func (s *search) loadRegion(grants []grantIndex) {
+	s.clear()
+	s.operations = s.operations[:0]
+	for rank, i := range grants {
+		end := s.earliestEnd(i)
+		predecessors := sort.Search(rank, func(n int) bool {
+			return !s.returned(s.grants[grants[n]].acquire).Before(end)
+		})
+
+		first := len(s.steps)
+		g := s.grants[i]
+		g.next = i // any grant may have a successor, so each needs an End step
+		s.addGrant(&g)
+		s.steps[first].Previous = model.AnyToken
+
+		for _, step := range s.steps[first:] {
+			s.operations = append(s.operations,
+				porcupine.Operation{Input: &step, Call: int64(2 * predecessors), Return: int64(2*rank + 1)})
+		}
+	}
 }

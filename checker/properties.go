@@ -1,13 +1,14 @@
 package checker
 
-// Property is something that holds unless there is a bug. Those of this package are what makes a history legal.
+// A Property is a named correctness condition.
 type Property struct {
-	ID        string
-	Statement string   // one sentence
-	Rules     []string // of the protocol, that a violation may have broken
-	Title     string   // what went wrong if it is violated, for somebody who does not know the protocol
+	ID        string   // stable identifier, used in output
+	Statement string   // what must hold, in one sentence
+	Rules     []string // IDs of the rules in client/PROTOCOL.md that a violation may have broken
+	Title     string   // headline of a violation, for readers who do not know the protocol
 }
 
+// The IDs of the [Properties].
 const (
 	TokenUnique          = "token-unique"
 	TokenOrder           = "token-order"
@@ -19,25 +20,53 @@ const (
 	NotHolder            = "not-holder"
 )
 
-// Properties are all that a history is judged by.
+// Properties lists the conditions that a linearizable history meets. Every violation names one of them.
 var Properties = []Property{
-	{TokenUnique, "No token is granted twice, on one key or on two.", []string{"a-token", "match", "wrong-key"},
-		"Two grants had the same token."},
-	{TokenOrder, "A grant that returned before another was called has the lower token.", []string{"a-token", "match"},
-		"A later grant had a smaller token."},
-	{Overlap, "A lock is granted only after the grant before has ended.", []string{"a-lease", "held-grant", "match"},
-		"Two callers held the same lock at the same time."},
-	{DoubleRelease, "At most one release of a token is answered Released.", []string{"one-release", "match"},
-		"One grant was released twice."},
-	{StaleRelease, "After a later grant of its key returned, no release of a token is answered Released.",
-		[]string{"release-again", "match"},
-		"A release worked although the lock had already passed to another caller."},
-	{NotFoundWhileHeld, "No release is answered NotFound while its token must still hold the lock.",
-		[]string{"held-grant", "resent-n", "match"},
-		"The client reported a lock as gone while its caller still had it."},
-	{NotFoundThenReleased, "After one release of a token was answered NotFound, none is answered Released.",
-		[]string{"a-final", "match"},
-		"A lock that was gone was released."},
-	{NotHolder, "Only the holder of a lock can release it or renew its lease.", nil,
-		"Somebody without the lock could release it or renew its lease."},
+	{
+		ID:        TokenUnique,
+		Statement: "No token is granted twice, on one key or on two.",
+		Rules:     []string{"a-token", "match", "wrong-key"},
+		Title:     "Two grants had the same token.",
+	},
+	{
+		ID:        TokenOrder,
+		Statement: "A grant that returned before another was called has the lower token.",
+		Rules:     []string{"a-token", "match"},
+		Title:     "A later grant had a smaller token.",
+	},
+	{
+		ID:        Overlap,
+		Statement: "A lock is granted only after the previous grant has ended.",
+		Rules:     []string{"a-lease", "held-grant", "match"},
+		Title:     "Two callers held the same lock at the same time.",
+	},
+	{
+		ID:        DoubleRelease,
+		Statement: "At most one release of a token returns Released.",
+		Rules:     []string{"one-release", "match"},
+		Title:     "One grant was released twice.",
+	},
+	{
+		ID:        StaleRelease,
+		Statement: "After a later grant of its key returned, no release of a token returns Released.",
+		Rules:     []string{"release-again", "match"},
+		Title:     "A release succeeded although the lock had already passed to another caller.",
+	},
+	{
+		ID:        NotFoundWhileHeld,
+		Statement: "No release returns NotFound while its token must still hold the lock.",
+		Rules:     []string{"held-grant", "resent-n", "match"},
+		Title:     "The client reported a lock as gone while its caller still had it.",
+	},
+	{
+		ID:        NotFoundThenReleased,
+		Statement: "After one release of a token returned NotFound, none returns Released.",
+		Rules:     []string{"a-final", "match"},
+		Title:     "A lock that was gone was released.",
+	},
+	{
+		ID:        NotHolder,
+		Statement: "Only the holder of a lock can release it or renew its lease.",
+		Title:     "A caller released or renewed a lock that it did not hold.",
+	},
 }

@@ -19,16 +19,16 @@ const (
 	uncertain  = "ticketing-history 1 drift 0 uncertainty 1000000 lane recorded\n"
 )
 
-// story is a history by hand. In the text, "5@20" stands for position 5 at 20 ms.
-type story struct {
-	name string
-	head string // recorded if empty
-	want string // the property, empty if legal
-	text string
+// A testCase is a handwritten history. Its times are in milliseconds: "5@20" is position 5 at 20 ms.
+type testCase struct {
+	name   string
+	header string // defaults to recorded
+	want   string // the property, empty if linearizable
+	text   string
 }
 
-// stories come in groups: what must be rejected, and the closest that must pass.
-var stories = []story{
+// testCases pairs histories that must be rejected with the most similar ones that must pass.
+var testCases = []testCase{
 	{name: "one token granted twice on a key", want: TokenUnique, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@20 4@20 wait 0 granted 7 lease 10`},
@@ -70,23 +70,23 @@ var stories = []story{
 	{name: "a lock granted as its lease ends", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@10 wait 0 granted 8 lease 10`},
-	{name: "a lock granted by the declared drift early", head: drifting, text: `
+	{name: "a lock granted early, within the declared drift", header: drifting, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@9 wait 0 granted 8 lease 10`},
-	{name: "a lock granted by more than the drift early", head: drifting, want: Overlap, text: `
+	{name: "a lock granted early, beyond the declared drift", header: drifting, want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@8 wait 0 granted 8 lease 10`},
-	{name: "a lock granted early, by what the clocks may be wrong", head: uncertain, text: `
+	{name: "a lock granted early, within the clock uncertainty", header: uncertain, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@8 wait 0 granted 8 lease 10`},
-	{name: "a lock granted earlier than the clocks explain", head: uncertain, want: Overlap, text: `
+	{name: "a lock granted earlier than the clocks explain", header: uncertain, want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@7 wait 0 granted 8 lease 10`},
 	{name: "a lock granted before its release is called", want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@2 wait 0 granted 8 lease 10
 		release c1 k 5@2 6@3 token 7 tries 1 released`},
-	{name: "a lock granted while its release is under way", text: `
+	{name: "a lock granted while its release is in flight", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 6@3 token 7 tries 1 released
 		acquire c2 k 4@1 5@1 wait 0 granted 8 lease 10`},
@@ -102,7 +102,7 @@ var stories = []story{
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 0 not-sent
 		acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10`},
-	{name: "a lock granted after an unanswered release and before the answered one", want: Overlap, text: `
+	{name: "a lock granted after an indeterminate release and before the successful one", want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 1 indeterminate
 		acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10
@@ -118,13 +118,13 @@ var stories = []story{
 	{name: "a lock granted without a release, the lane being recorded", want: Overlap, text: `
 		acquire c1 k 1@0 2@1 wait 0 indeterminate 7 lease 10
 		acquire c2 k 3@2 4@2 wait 0 granted 8 lease 10`},
-	{name: "a lock granted that the lane may have released", head: unrecorded, text: `
+	{name: "a lock granted that the lane may have released", header: unrecorded, text: `
 		acquire c1 k 1@0 2@1 wait 0 indeterminate 7 lease 10
 		acquire c2 k 3@2 4@2 wait 0 granted 8 lease 10`},
-	{name: "a lock granted before the lane can have released it", head: unrecorded, want: Overlap, text: `
+	{name: "a lock granted before the lane can have released it", header: unrecorded, want: Overlap, text: `
 		acquire c1 k 1@0 4@2 wait 0 indeterminate 7 lease 10
 		acquire c2 k 2@1 3@1 wait 0 granted 8 lease 10`},
-	{name: "a lock granted that a caller holds and no lane may release", head: unrecorded, want: Overlap, text: `
+	{name: "a lock granted that a caller holds and no lane may release", header: unrecorded, want: Overlap, text: `
 		acquire c1 k 1@0 2@1 wait 0 granted 7 lease 10
 		acquire c2 k 3@2 4@2 wait 0 granted 8 lease 10`},
 	{name: "a lock granted twice, the first token forged", text: `
@@ -147,11 +147,11 @@ var stories = []story{
 		acquire c2 k 2@0 5@12 wait 99 granted 8 lease 10
 		acquire c3 k 3@0 6@20 wait 99 granted 9 lease 10`},
 
-	{name: "two releases of one token answered Released", want: DoubleRelease, text: `
+	{name: "two releases of one token returning Released", want: DoubleRelease, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 5@2 token 7 tries 1 released
 		release c1 k 4@1 6@2 token 7 tries 1 released`},
-	{name: "the second release answered NotFound", text: `
+	{name: "the second release returning NotFound", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 5@2 token 7 tries 1 released
 		release c1 k 4@1 6@2 token 7 tries 1 not-found`},
@@ -159,15 +159,15 @@ var stories = []story{
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@2 token 7 tries 3 released`},
 
-	{name: "a release answered Released after the lock passed on", want: StaleRelease, text: `
+	{name: "a release returning Released after the lock passed on", want: StaleRelease, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@20 4@20 wait 0 granted 8 lease 10
 		release c1 k 5@21 6@21 token 7 tries 1 released`},
-	{name: "a release answered Released long after the lease", text: `
+	{name: "a release returning Released long after the lease", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@99 4@99 token 7 tries 1 released
 		acquire c2 k 5@99 6@99 wait 0 granted 8 lease 10`},
-	{name: "a release answered NotFound after the lock passed on", text: `
+	{name: "a release returning NotFound after the lock passed on", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@20 4@20 wait 0 granted 8 lease 10
 		release c1 k 5@21 6@21 token 7 tries 1 not-found`},
@@ -184,11 +184,11 @@ var stories = []story{
 	{name: "NotFound within the lease, tried twice", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@9 token 7 tries 2 not-found`},
-	{name: "NotFound within the lease, after an unanswered release", text: `
+	{name: "NotFound within the lease, after an indeterminate release", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 1 indeterminate
 		release c1 k 5@2 6@2 token 7 tries 1 not-found`},
-	{name: "NotFound before the unanswered release is called", want: NotFoundWhileHeld, text: `
+	{name: "NotFound before the indeterminate release is called", want: NotFoundWhileHeld, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@2 token 7 tries 1 not-found
 		release c1 k 5@3 6@3 token 7 tries 1 indeterminate`},
@@ -257,7 +257,7 @@ var stories = []story{
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@11 4@11 wait 9 granted 8 lease none
 		renew c1 k 5@12 6@12 token 7 lease 10 renewed`},
-	{name: "a renewal answered NotFound within the lease", want: NotFoundWhileHeld, text: `
+	{name: "a renewal returning NotFound within the lease", want: NotFoundWhileHeld, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		renew c1 k 3@1 4@9 token 7 lease 10 not-found`},
 	{name: "a lock granted although the one before has no lease", want: Overlap, text: `
@@ -266,52 +266,55 @@ var stories = []story{
 	{name: "a lock granted after a lease of unknown length", text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease unknown
 		acquire c2 k 3@0 4@0 wait 0 granted 8 lease none`},
-	{name: "tokens that fall from key to key, but grow on each", head: byKey, text: `
+	{name: "tokens that fall from key to key, but grow on each", header: byKey, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c1 l 3@1 4@1 wait 0 granted 7 lease 10
 		acquire c1 m 5@2 6@2 wait 0 granted 6 lease 10`},
 
-	{name: "a release without a grant", head: unordered, want: NotHolder, text: `
+	{name: "a release without a grant", header: unordered, want: NotHolder, text: `
 		release c1 k 1@0 2@0 token - tries 1 released`},
-	{name: "a release without a grant, but with a token that may be from before", head: unordered, text: `
+	{name: "a release by a process other than the holder", header: unordered, want: NotHolder, text: `
+		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
+		release c2 k 3@1 4@1 token - tries 1 released`},
+	{name: "a release without a grant, but with a token that may be from before", header: unordered, text: `
 		release c1 k 1@0 2@0 token x tries 1 released`},
-	{name: "no tokens, and two holders", head: unordered, want: Overlap, text: `
+	{name: "no tokens, and two holders", header: unordered, want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
 		acquire c2 k 3@1 4@9 wait 0 granted - lease 10`},
-	{name: "no tokens, and the same holder twice", head: unordered, want: Overlap, text: `
+	{name: "no tokens, and the same holder twice", header: unordered, want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted - lease none
 		acquire c1 k 3@1 4@1 wait 0 granted - lease none`},
-	{name: "no tokens, and the lock passed on", head: unordered, text: `
+	{name: "no tokens, and the lock passed on", header: unordered, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted - lease none
 		release c1 k 3@1 5@3 token - tries 1 released
 		acquire c2 k 4@1 6@4 wait 0 granted - lease none`},
-	{name: "no tokens, and a release after the lock passed on", head: unordered, want: StaleRelease, text: `
+	{name: "no tokens, and a release after the lock passed on", header: unordered, want: StaleRelease, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
 		acquire c2 k 3@20 4@20 wait 0 granted - lease 10
 		release c1 k 5@21 6@21 token - tries 1 released`},
-	{name: "a release that may belong to an acquire without an answer", head: unordered, text: `
+	{name: "a release that may belong to an acquire without a reply", header: unordered, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
 		acquire c1 k 3@1 4@1 wait 0 indeterminate
 		acquire c2 k 5@20 6@20 wait 0 granted - lease 10
 		release c1 k 7@31 8@31 token - tries 1 released`},
-	{name: "a release of nothing but an acquire without an answer", head: unordered, text: `
+	{name: "a release of nothing but an acquire without a reply", header: unordered, text: `
 		acquire c1 k 1@0 - wait 0 indeterminate
 		release c1 k 2@1 3@1 token - tries 1 released`},
-	{name: "a grant that returned after the next one", head: unordered, text: `
+	{name: "a grant that returned after the next one", header: unordered, text: `
 		acquire c1 k 1@0 4@20 wait 0 granted x lease 10
 		acquire c2 k 2@0 3@12 wait 0 granted y lease none
 		release c2 k 5@30 6@30 token y tries 1 released`},
-	{name: "a grant without a place", head: unordered, want: Overlap, text: `
+	{name: "a grant that fits in no order", header: unordered, want: Overlap, text: `
 		acquire c1 k 1@0 4@20 wait 0 granted x lease 10
 		acquire c2 k 2@0 3@9 wait 0 granted y lease none
 		release c2 k 5@30 6@30 token y tries 1 released`},
 }
 
-func (s *story) history(t *testing.T) *model.History {
+func (s *testCase) history(t *testing.T) *model.History {
 	t.Helper()
 	text := recorded
-	if s.head != "" {
-		text = s.head
+	if s.header != "" {
+		text = s.header
 	}
 	for line := range strings.Lines(strings.TrimSpace(s.text)) {
 		text += strings.TrimSpace(line) + "\n"
@@ -327,15 +330,19 @@ func (s *story) history(t *testing.T) *model.History {
 	return h
 }
 
-func TestStories(t *testing.T) {
+func TestProperties(t *testing.T) {
 	violated := map[string]int{}
-	for _, j := range []*Checker{New(), shortSegments(1)} {
-		for _, s := range stories {
+	for _, c := range []*Checker{New(), shortSegments(1)} {
+		for _, s := range testCases {
 			h := s.history(t)
-			r := j.Check(h)
+			r := c.Check(h)
 			require.Equal(t, s.want, r.Property, "%s: %v", s.name, r)
 			require.Equal(t, verdict(s.want == ""), r.Verdict, "%s: %v", s.name, r)
-			require.Equal(t, r, j.CheckFast(h), s.name)
+			require.Equal(t, r, c.CheckFast(h), s.name)
+			for n, op := range r.Witness {
+				require.Equal(t, history.Describe(h, op), r.Evidence[n], s.name)
+			}
+			require.Equal(t, s.want != "", len(r.Evidence) > len(r.Witness), "%s: a reason follows the witness", s.name)
 			violated[s.want]++
 		}
 	}

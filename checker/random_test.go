@@ -17,27 +17,27 @@ import (
 )
 
 var (
-	histories    = flag.Int("histories", 60_000, "how many random histories are judged")
-	historiesFor = flag.Uint64("histories-seed", 0, "which ones")
+	histories     = flag.Int("histories", 60_000, "how many random histories to check")
+	historiesSeed = flag.Uint64("histories-seed", 0, "seed of the random histories")
 )
 
-// TestRandomHistories compares both judges with the oracle on small random histories.
+// TestRandomHistories compares the checker with the oracle on small random histories.
 func TestRandomHistories(t *testing.T) {
 	for part := range uint64(4) {
 		t.Run(fmt.Sprint("part ", part), func(t *testing.T) {
 			t.Parallel()
-			r := randomHistory{rng: rand.New(rand.NewPCG(*historiesFor, part))}
-			// Short segments try the cuts, which small histories have none of otherwise.
-			judges := []*Checker{New(), shortSegments(1), shortSegments(2)}
+			r := randomHistory{rng: rand.New(rand.NewPCG(*historiesSeed, part))}
+			// Short segments exercise segment boundaries, which small histories would not reach.
+			checkers := []*Checker{New(), shortSegments(1), shortSegments(2)}
 			var oracle oracle
 			seen := map[any]int{}
 			for range *histories / 4 {
 				r.draw()
-				oracle.byName = r.byName
-				want, acrossKeys := oracle.judge(&r.h)
+				oracle.byProcess = r.byProcess
+				want, acrossKeys := oracle.check(&r.h)
 				scaled := r.scale(t)
-				for _, j := range judges {
-					got := j.Check(scaled)
+				for _, c := range checkers {
+					got := c.Check(scaled)
 					if got.Verdict != want {
 						require.Failf(t, "", "want %v, got %v\n%s%s", want, got, text(&r.h), text(scaled))
 					}
@@ -46,7 +46,7 @@ func TestRandomHistories(t *testing.T) {
 					}
 					seen[got.Property]++
 				}
-				require.Equal(t, want, judges[0].CheckFast(scaled).Verdict, text(&r.h))
+				require.Equal(t, want, checkers[0].CheckFast(scaled).Verdict, text(&r.h))
 				seen[acrossKeys]++
 				seen[r.h.Header]++
 				for _, op := range r.h.Ops {
@@ -65,14 +65,14 @@ func TestRandomHistories(t *testing.T) {
 }
 
 func shortSegments(n int) *Checker {
-	j := New()
-	j.search.segmentGrants = n
-	return j
+	c := New()
+	c.search.segmentGrants = n
+	return c
 }
 
 // verdict is Pass or Violation.
-func verdict(legal bool) Verdict {
-	if legal {
+func verdict(linearizable bool) Verdict {
+	if linearizable {
 		return Pass
 	}
 	return Violation
@@ -80,12 +80,12 @@ func verdict(legal bool) Verdict {
 
 // randomHistory draws histories of up to seven operations on up to three keys, with every outcome.
 type randomHistory struct {
-	rng     *rand.Rand
-	h       model.History
-	byName  bool // whether processes hold locks, and not tokens
-	last    model.Stamp
-	open    []int // operations that have not returned
-	granted []int // acquires that returned with a token, in the order of their returns
+	rng       *rand.Rand
+	h         model.History
+	byProcess bool // whether processes hold locks, and not tokens
+	last      model.Stamp
+	open      []int // operations that have not returned
+	granted   []int // acquires that returned with a token, in the order of their returns
 }
 
 func (r *randomHistory) oneIn(n int) bool { return r.rng.IntN(n) == 0 }
@@ -96,12 +96,13 @@ func text(h *model.History) string {
 	return b.String()
 }
 
-// scale returns the same history with other units and counts, often at their limits, and as a file has it. The verdict
-// must be the same.
+// scale returns an equivalent history with times, positions and tokens rescaled, often to their limits. Half of the
+// time it also round-trips the history through a file format.
 func (r *randomHistory) scale(t *testing.T) *model.History {
 	h := r.h
 	h.Ops, h.Taints = slices.Clone(h.Ops), slices.Clone(h.Taints)
-	leases, unit := []uint32{1, 1 + r.rng.Uint32N(1e6), history.MillisMax / 4}[r.rng.IntN(3)], int64(1<<57)
+	leases := []uint32{1, 1 + r.rng.Uint32N(1e6), history.MillisMax / 4}[r.rng.IntN(3)]
+	unit := int64(1 << 57)
 	if h.Header.DriftPPM < history.DriftPPMMax {
 		h.Header.DriftPPM = []uint32{0, 200, r.rng.Uint32N(1e6), 999_999}[r.rng.IntN(4)]
 		unit = h.Header.LeaseFloor(leases)
@@ -121,7 +122,7 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 			op.Lease *= leases
 		}
 		switch {
-		case r.byName:
+		case r.byProcess:
 			op.Token = 0
 		case op.Token > 0 && h.Header.Tokens != model.TokensUnordered:
 			op.Token += tokens
@@ -144,24 +145,26 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 	return read
 }
 
-// draw makes the next history. It skips those that no recorder can write.
+// draw generates the next well-formed history.
 func (r *randomHistory) draw() {
-	for ok := false; !ok; ok = new(grants).load(&r.h) == nil {
-		r.open, r.granted, r.last = r.open[:0], r.granted[:0], model.Stamp{}
+	for ok := false; !ok; ok = wellFormed(&r.h) {
+		r.open = r.open[:0]
+		r.granted = r.granted[:0]
+		r.last = model.Stamp{}
 		r.h = model.History{Keys: []string{"a", "b", "c"}[:1+max(0, r.rng.IntN(5)-2)], Ops: r.h.Ops[:0]}
 		r.h.Header = model.Header{LaneRecorded: !r.oneIn(3), DriftPPM: 999_999} // a lease of 1 ms lasts 1 ns
 		r.h.Header.Tokens = []string{model.TokensGlobal, model.TokensByKey, model.TokensUnordered}[r.rng.IntN(3)]
 		if r.h.Header.Tokens == model.TokensUnordered {
 			r.h.OpaqueTokens = strings.Split("eghbcfda", "")
 		}
-		r.byName = r.h.Header.Tokens == model.TokensUnordered && r.oneIn(2)
+		r.byProcess = r.h.Header.Tokens == model.TokensUnordered && r.oneIn(2)
 		if r.oneIn(6) {
 			r.h.Header.DriftPPM = history.DriftPPMMax
 		}
 		if r.oneIn(6) {
 			r.h.Header.UncertaintyNanos = 1
 		}
-		for most := 2 + r.rng.IntN(6); len(r.h.Ops) < most; {
+		for size := 2 + r.rng.IntN(6); len(r.h.Ops) < size; {
 			switch {
 			case len(r.open) > 0 && r.rng.IntN(5) < 2:
 				r.returnOne()
@@ -176,6 +179,12 @@ func (r *randomHistory) draw() {
 		}
 		r.numberTokens()
 	}
+}
+
+// wellFormed reports whether h is valid and each of its releases follows the acquire of its token.
+func wellFormed(h *model.History) bool {
+	a := analysis{h: h}
+	return a.validator.Validate(h) == nil && a.buildGrants() == nil
 }
 
 func (r *randomHistory) stamp() model.Stamp {
@@ -195,16 +204,16 @@ func (r *randomHistory) callAcquire() {
 	if r.oneIn(3) {
 		op.Outcome = []model.Outcome{model.TimedOut, model.Busy, model.NotSent, model.Indeterminate}[r.rng.IntN(4)]
 	}
-	if op.Outcome == model.Granted || op.Outcome == model.Indeterminate && r.oneIn(2) && !r.byName {
+	if op.Outcome == model.Granted || op.Outcome == model.Indeterminate && r.oneIn(2) && !r.byProcess {
 		op.Token, op.Lease = 1, r.lease()
 	}
-	if op.Client = int32(-1 - r.rng.IntN(3)); r.byName && r.isCalling(op.Client) {
+	if op.Client = int32(-1 - r.rng.IntN(3)); r.byProcess && r.isCalling(op.Client) {
 		op.Client = int32(-9 - len(r.h.Ops))
 	}
 	r.call(op)
 }
 
-// isCalling says whether a process waits for an answer.
+// isCalling reports whether a process waits for a reply.
 func (r *randomHistory) isCalling(process int32) bool {
 	return slices.ContainsFunc(r.open, func(i int) bool { return r.h.Ops[i].Client == process })
 }
@@ -220,7 +229,7 @@ func (r *randomHistory) lease() uint32 {
 func (r *randomHistory) callRelease() {
 	grant := r.granted[r.rng.IntN(len(r.granted))]
 	op := model.Op{Kind: model.Release, Outcome: model.Released, Key: r.h.Ops[grant].Key, Token: uint64(grant)}
-	if op.Client = r.h.Ops[grant].Client; r.byName {
+	if op.Client = r.h.Ops[grant].Client; r.byProcess {
 		for _, g := range r.granted { // only the last one of the process can be meant
 			if r.h.Ops[g].Client == op.Client && r.h.Ops[g].Key == op.Key {
 				op.Token = uint64(g)

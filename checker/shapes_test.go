@@ -10,27 +10,27 @@ import (
 	"ticketing/model"
 )
 
-// shape is a kind of history that makes a careless judge slow: so many operations are open at once, belong to one
-// token, or violate something.
+// A shape is a family of histories that would make a naive checker slow, because many operations are concurrent, share
+// one token, or violate a property.
 type shape struct {
-	name  string
-	want  string // the property, empty if legal
-	u     int64  // uncertainty, nanoseconds
-	write func(w *shapeWriter, n int)
+	name        string
+	want        string // the property, empty if linearizable
+	uncertainty int64  // nanoseconds
+	write       func(w *shapeWriter, n int)
 }
 
-// openEnd is when operations return that are open until the end.
+// openEnd is the return time of operations that stay in flight until the end.
 const openEnd = 1 << 30
 
 var shapes = []shape{
-	{"two releases of each token in flight", "", 0, func(w *shapeWriter, n int) {
+	{name: "two releases of each token in flight", write: func(w *shapeWriter, n int) {
 		for t := range n / 3 {
 			w.acquire(0, t, t, t)
 			w.release(0, t, t, openEnd, model.NotFound, 2)
 			w.release(0, t, t, openEnd, model.Released, 1)
 		}
 	}},
-	{"two releases of each token in flight, and two holders at last", Overlap, 0, func(w *shapeWriter, n int) {
+	{name: "releases in flight, then two holders", want: Overlap, write: func(w *shapeWriter, n int) {
 		for t := range n / 3 {
 			w.acquire(0, t, t, t)
 			w.release(0, t, t, openEnd, model.NotFound, 2)
@@ -39,73 +39,73 @@ var shapes = []shape{
 		w.acquire(0, n, n, n)
 		w.acquire(0, n+1, n, n)
 	}},
-	{"unanswered releases of each token", "", 0, func(w *shapeWriter, n int) {
+	{name: "indeterminate releases of each token", write: func(w *shapeWriter, n int) {
 		for t := range n / 3 {
 			w.acquire(0, t, t, t)
 			w.release(0, t, t, openEnd, model.Indeterminate, 1)
 			w.release(0, t, t, openEnd, model.Indeterminate, 1)
 		}
 	}},
-	{"one token, NotFound at once beside a Released", "", 0, func(w *shapeWriter, n int) {
+	{name: "one token, NotFound at once beside a Released", write: func(w *shapeWriter, n int) {
 		w.acquire(0, 1, 0, 0)
 		for range n - 2 {
 			w.release(0, 1, 1, openEnd, model.NotFound, 2)
 		}
 		w.release(0, 1, 2, 3, model.Released, 1)
 	}},
-	{"one token, NotFound in turn", "", 0, func(w *shapeWriter, n int) {
+	{name: "one token, NotFound in turn", write: func(w *shapeWriter, n int) {
 		w.acquire(0, 1, 0, 0)
 		w.release(0, 1, 0, 0, model.Released, 1)
 		for i := range n - 2 {
 			w.release(0, 1, i, i, model.NotFound, 1)
 		}
 	}},
-	{"one token, Released in turn", DoubleRelease, 0, func(w *shapeWriter, n int) {
+	{name: "one token, Released in turn", want: DoubleRelease, write: func(w *shapeWriter, n int) {
 		w.acquire(0, 1, 0, 0)
 		for i := range n - 1 {
 			w.release(0, 1, i, i, model.Released, 1)
 		}
 	}},
-	{"all wait from the beginning", "", 0, func(w *shapeWriter, n int) {
+	{name: "all wait from the beginning", write: func(w *shapeWriter, n int) {
 		for t := range n / 2 {
 			w.acquire(0, t, 0, 2*t+1)
 			w.release(0, t, 2*t+1, 2*t+2, model.Released, 1)
 		}
 	}},
-	{"clocks that are more wrong than half a lease", "", 600_000, func(w *shapeWriter, n int) {
+	{name: "uncertainty above half a lease", uncertainty: 600_000, write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(0, t, t*1_000_000, t*1_000_000)
 		}
 	}},
-	{"tainted tokens", "", 0, func(w *shapeWriter, n int) {
+	{name: "tainted tokens", write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(0, t, t, t)
 			w.h.Taints = append(w.h.Taints, model.Taint{Token: uint64(t) + 1})
 		}
 	}},
-	{"illegal keys", Overlap, 0, func(w *shapeWriter, n int) {
+	{name: "failing keys", want: Overlap, write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(t/2, t, t, t)
 		}
 	}},
-	{"nothing but holders of one lock", Overlap, 0, func(w *shapeWriter, n int) {
+	{name: "nothing but holders of one lock", want: Overlap, write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(0, t, t, t)
 		}
 	}},
-	{"keys that only tokens put in order", "", 0, func(w *shapeWriter, n int) {
+	{name: "keys that only tokens put in order", write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(t, t, 0, openEnd)
 		}
 	}},
-	{"no tokens", "", 0, func(w *shapeWriter, n int) {
+	{name: "no tokens", write: func(w *shapeWriter, n int) {
 		for t := range n / 2 {
 			w.acquire(0, t, 0, 2*t+1)
 			w.release(0, t, 2*t+1, 2*t+2, model.Released, 1)
 		}
 		w.withoutTokens()
 	}},
-	{"no tokens, and two holders at last", Overlap, 0, func(w *shapeWriter, n int) {
+	{name: "no tokens, and two holders at the end", want: Overlap, write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(0, t, 0, t*1_000_000)
 		}
@@ -113,7 +113,7 @@ var shapes = []shape{
 		w.acquire(0, n+1, n*1_000_000, n*1_000_000)
 		w.withoutTokens()
 	}},
-	{"no tokens, and every other grant returned too late", "", 0, func(w *shapeWriter, n int) {
+	{name: "no tokens, and every other grant returned too late", write: func(w *shapeWriter, n int) {
 		for t := range n / 3 {
 			at := t * 4_000_000
 			w.acquire(0, 2*t, at, at+2_000_000)
@@ -124,14 +124,16 @@ var shapes = []shape{
 	}},
 }
 
-// shapeWriter makes histories of leases of a millisecond. Tokens count from 0 here.
+// A shapeWriter builds histories with leases of 1 ms. Its methods count tokens from 0.
 type shapeWriter struct{ longWriter }
 
 func (w *shapeWriter) add(op model.Op, key, token, called, returned int) {
 	for key >= len(w.h.Keys) {
 		w.h.Keys = append(w.h.Keys, fmt.Sprint("key-", len(w.h.Keys)))
 	}
-	op.Key, op.Token, op.Call.At, op.Return.At = int32(key), uint64(token)+1, int64(called), int64(returned)
+	op.Key = int32(key)
+	op.Token = uint64(token) + 1
+	op.Call.At, op.Return.At = int64(called), int64(returned)
 	w.h.Ops = append(w.h.Ops, op)
 }
 
@@ -154,22 +156,22 @@ func (w *shapeWriter) withoutTokens() {
 
 func (s *shape) history(n int) *model.History {
 	w := &shapeWriter{}
-	w.h.Header = model.Header{LaneRecorded: true, UncertaintyNanos: s.u}
+	w.h.Header = model.Header{LaneRecorded: true, UncertaintyNanos: s.uncertainty}
 	s.write(w, n)
-	w.number()
+	w.assignPositions()
 	return &w.h
 }
 
 // TestShapes shows that Porcupine needs few steps for each operation, whatever the shape.
 func TestShapes(t *testing.T) {
 	for _, s := range shapes {
-		j := New()
+		c := New()
 		for _, n := range []int{30, 3000} {
-			j.Budget = int64(4*n) + 2*segmentGrants*segmentGrants
+			c.Budget = int64(4*n) + 2*segmentGrants*segmentGrants
 			if strings.HasPrefix(s.name, "no tokens") {
-				j.Budget += 20 * stateBytes // for a moment
+				c.Budget += 20 * stateBytes // charged during a search, and refunded after it
 			}
-			r := j.Check(s.history(n))
+			r := c.Check(s.history(n))
 			require.Equal(t, s.want, r.Property, "%s: %v", s.name, r)
 			require.Equal(t, verdict(s.want == ""), r.Verdict, "%s: %v", s.name, r)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkShapes reports how the CPU time to read and judge a text grows from a thousand to a million operations:
+// BenchmarkShapes reports how the CPU time to read and check a text grows from a thousand to a million operations:
 // exponent 1 is linear.
 func BenchmarkShapes(b *testing.B) {
 	for _, s := range shapes {
@@ -36,12 +36,12 @@ func (s *shape) text(t testing.TB, n int) []byte {
 	return text.Bytes()
 }
 
-// cpuTime returns the CPU time in which a text is read and judged, on average.
+// cpuTime returns the mean CPU time to read and check text.
 func cpuTime(times int, text []byte) time.Duration {
 	began := usedCPU()
 	for range times {
 		h, _ := history.Read(bytes.NewReader(text))
-		New().Check(h)
+		Check(h)
 	}
 	return (usedCPU() - began) / time.Duration(times)
 }

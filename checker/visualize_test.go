@@ -9,8 +9,8 @@ import (
 	"ticketing/model"
 )
 
-// TestDraw draws a history in which two callers hold a lock at once.
-func TestDraw(t *testing.T) {
+// TestVisualize draws a history in which two callers hold a lock at once.
+func TestVisualize(t *testing.T) {
 	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq, At: seq} }
 	acquire := func(call int64, token uint64) model.Op {
 		return model.Op{Kind: model.Acquire, Outcome: model.Granted, Call: at(call), Return: at(call + 1), Token: token,
@@ -19,10 +19,10 @@ func TestDraw(t *testing.T) {
 	h := &model.History{Keys: []string{"a"}, Ops: []model.Op{acquire(1, 1), acquire(3, 2)}}
 	var page strings.Builder
 	require.NoError(t, New().Visualize(&page, h))
-	for _, text := range []string{"granted #1", "granted #2", "held by #1", "fact 1", "fact 2"} {
+	for _, text := range []string{"granted #1", "granted #2", "held by #1", "witness 1", "witness 2"} {
 		require.Contains(t, page.String(), text)
 	}
-	for _, s := range stories { // with every kind of lease and token
+	for _, s := range testCases { // with every kind of lease and token
 		if h := s.history(t); len(h.Ops) > 0 && s.text != "" {
 			if err := New().Visualize(&page, h); err != nil {
 				require.ErrorIs(t, err, ErrNoGrants, s.name)

@@ -15,8 +15,8 @@ const overlapText = `
 	acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 	acquire c2 k 3@1 4@9 wait 0 granted 8 lease 10`
 
-func TestFacts(t *testing.T) {
-	s := story{text: overlapText}
+func TestEvidence(t *testing.T) {
+	s := testCase{text: overlapText}
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
 	want.Evidence = []string{
 		"line 3: acquire c2 k 3@1000000 4@9000000 wait 0 granted 8 lease 10",
@@ -26,12 +26,12 @@ func TestFacts(t *testing.T) {
 	}
 	want.Violations = []Finding{
 		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness}}
-	require.Equal(t, want, New().Check(s.history(t)))
+	require.Equal(t, want, Check(s.history(t)))
 }
 
-// TestCounts has violations that follow from each other only in part.
+// TestCounts checks that each independent violation is counted once, without cascades.
 func TestCounts(t *testing.T) {
-	s := story{text: `
+	s := testCase{text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 1 lease 10
 		acquire c1 k 3@1 4@1 wait 0 granted 2 lease 10
 		acquire c1 k 5@2 6@2 wait 0 granted 3 lease 10
@@ -44,7 +44,7 @@ func TestCounts(t *testing.T) {
 		acquire c1 o 19@7 20@7 wait 0 granted 7 lease 10
 		acquire c1 k 21@14 22@14 wait 0 granted 9 lease 10`}
 	var got []string
-	for _, f := range New().Check(s.history(t)).Violations {
+	for _, f := range Check(s.history(t)).Violations {
 		got = append(got, fmt.Sprint(f.Property, f.Key, f.Count))
 		require.Len(t, f.Witness, 2-min(1, strings.Count(f.Property, "not-found")), f)
 	}
@@ -52,47 +52,47 @@ func TestCounts(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-// TestFindingsAreBounded has more illegal keys than are explained.
+// TestFindingsAreBounded has more failing keys than are explained.
 func TestFindingsAreBounded(t *testing.T) {
 	var all shapeWriter
 	for i := range 3 * findingsMax {
 		all.acquire(i/2, i, i, i)
 	}
-	all.number()
-	r := New().Check(&all.h)
+	all.assignPositions()
+	r := Check(&all.h)
 	require.Len(t, r.Violations, findingsMax+1)
 	require.Empty(t, r.Violations[findingsMax].Key)
 	require.Equal(t, findingsMax/2, r.Violations[findingsMax].Count)
 }
 
-// TestCauses shows why a lease cannot have begun earlier.
-func TestCauses(t *testing.T) {
-	s := story{text: `
+// TestEvidenceFollowsDelays shows why a lease cannot have begun earlier.
+func TestEvidenceFollowsDelays(t *testing.T) {
+	s := testCase{text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 1 lease 10
 		release c1 k 6@5 30@99 token 1 tries 1 released
 		acquire c1 k 3@0 31@99 wait 0 granted 2 lease 10
 		acquire c1 k 4@0 32@99 wait 0 granted 3 lease 10
 		acquire c1 k 5@0 7@24 wait 0 granted 4 lease 10`}
-	facts := New().Check(s.history(t)).Evidence
-	require.Len(t, facts, 5)
+	evidence := Check(s.history(t)).Evidence
+	require.Len(t, evidence, 5)
 	const why = "token %d began at %d ns or later, because token %d ended only then: line %d: "
-	require.Contains(t, facts[2], fmt.Sprintf(why, 3, 15_000_000, 2, 4))
-	require.Contains(t, facts[3], fmt.Sprintf(why, 2, 5_000_000, 1, 3))
+	require.Contains(t, evidence[2], fmt.Sprintf(why, 3, 15_000_000, 2, 4))
+	require.Contains(t, evidence[3], fmt.Sprintf(why, 2, 5_000_000, 1, 3))
 }
 
-// TestRenewalIsAFact shows the renewal that lets a lease of unknown length last.
-func TestRenewalIsAFact(t *testing.T) {
-	s := story{text: `
+// A renewal that gives an unknown lease a minimum duration is part of the evidence.
+func TestEvidenceQuotesRenewal(t *testing.T) {
+	s := testCase{text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 1 lease unknown
 		renew c1 k 3@1 4@2 token 1 lease 10 renewed
 		acquire c2 k 5@2 6@3 wait 0 granted 2 lease 10
 		release c1 k 7@5 8@5 token 1 tries 1 indeterminate`}
-	facts := strings.Join(New().Check(s.history(t)).Evidence, "\n")
-	require.Regexp(t, `^line 4: .*\nline 2: .*\nline 3: .*\nline 5: .*\ntoken 1 held .* because of its release$`, facts)
+	evidence := strings.Join(Check(s.history(t)).Evidence, "\n")
+	require.Regexp(t, `^line 4: .*\nline 2: .*\nline 3: .*\nline 5: .*\ntoken 1 held .* because of its release$`, evidence)
 }
 
-// TestWhatCanBeContradicted counts grants that clocks cannot explain, whatever happens.
-func TestWhatCanBeContradicted(t *testing.T) {
+// Result.Grants excludes grants for which clock error could explain any overlap.
+func TestCheckableGrants(t *testing.T) {
 	const one = "acquire c1 k 1@0 2@0 wait 0 granted 1 lease 10\n"
 	const two = one + "acquire c1 k 3@20 4@20 wait 0 granted 2 lease 10\n"
 	const released = one + "release c1 k 3@5 4@5 token 1 tries 1 released\n"
@@ -108,55 +108,55 @@ func TestWhatCanBeContradicted(t *testing.T) {
 		{0, 5e6 - 1, two, 2}, {0, 5e6, two, 1}, {0, 1e7 - 1, two, 1}, {0, 1e7, two, 0}, {0, 1 << 60, two, 0},
 		{1_000_000, 2.4e6, released, 1}, {1_000_000, 2.5e6, released, 0},
 	} {
-		s := story{head: fmt.Sprintf(head, c.drift, c.uncertainty), text: c.text}
-		r := New().Check(s.history(t))
+		s := testCase{header: fmt.Sprintf(head, c.drift, c.uncertainty), text: c.text}
+		r := Check(s.history(t))
 		require.Equal(t, []any{Pass, c.want}, []any{r.Verdict, r.Grants}, "%v", c)
 	}
 }
 
-func TestMistakesOfTheRecorder(t *testing.T) {
+func TestMalformedHistories(t *testing.T) {
 	for want, text := range map[string]string{
 		"line 3: position 2 is taken twice": `
 			acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 			acquire c1 k 2@0 3@0 wait 0 busy`,
-		"line 2: a release of token 7, which no acquire of the key shows": `
+		"line 2: a release of token 7, which no acquire of this key returned": `
 			release c1 k 1@0 2@0 token 7 tries 0 not-sent
 			acquire c1 l 3@0 4@0 wait 0 granted 7 lease 10`,
 		"line 3: called before the acquire of its token returned": `
 			acquire c1 k 1@0 3@0 wait 0 granted 7 lease 10
 			release c1 k 2@0 4@0 token 7 tries 1 released`,
 	} {
-		s := story{text: text}
-		require.Equal(t, Result{Verdict: Invalid, Evidence: []string{want}, Ops: 2}, New().Check(s.history(t)))
+		s := testCase{text: text}
+		require.Equal(t, Result{Verdict: Invalid, Evidence: []string{want}, Ops: 2}, Check(s.history(t)))
 	}
 }
 
-func TestWithoutSteps(t *testing.T) {
-	j := New()
-	j.Budget = 1
+func TestBudgetExhausted(t *testing.T) {
+	c := New()
+	c.Budget = 1
 	h := longHistory(100, 1)
-	r := j.Check(h)
+	r := c.Check(h)
 	require.Equal(t, Unknown, r.Verdict)
 	require.Contains(t, r.Evidence[0], "Porcupine ran out of its budget of 1 steps")
-	require.Contains(t, r.Evidence[2], "32 grants of the key, from operation 1: acquire ")
-	require.Equal(t, Pass, j.CheckFast(h).Verdict)
+	require.Contains(t, r.Evidence[2], "32 grants that starts at operation 1: acquire ")
+	require.Equal(t, Pass, c.CheckFast(h).Verdict)
 	addOverlap(h)
-	require.Equal(t, Violation, j.Check(h).Verdict, "the greedy judge needs no steps")
+	require.Equal(t, Violation, c.Check(h).Verdict, "the linear pass needs no steps")
 }
 
-func TestJudgesThatDisagree(t *testing.T) {
-	s := story{text: overlapText}
+func TestInternalError(t *testing.T) {
+	s := testCase{text: overlapText}
 	for h, allowed := range map[*model.History]bool{s.history(t): true, longHistory(9, 1): false} {
-		j := New()
-		j.search.adapter.StepContext = func(_ context.Context, state, _, _ any) (bool, any) { return allowed, state }
-		r := j.Check(h)
+		c := New()
+		c.search.adapter.StepContext = func(_ context.Context, state, _, _ any) (bool, any) { return allowed, state }
+		r := c.Check(h)
 		require.Equal(t, InternalError, r.Verdict)
-		require.Contains(t, fmt.Sprint(r.Evidence), "the greedy judge ")
+		require.Contains(t, fmt.Sprint(r.Evidence), "the linear pass ")
 	}
 }
 
-// TestManyAnswersAtOnce has releases of one token that are all open at once. Their order must not matter.
-func TestManyAnswersAtOnce(t *testing.T) {
+// Many concurrent releases of one token must not cause a search over their orders.
+func TestConcurrentReleases(t *testing.T) {
 	text := "acquire c0 k 0@0 1@1 wait 0 granted 1 lease 1000\n"
 	for i := range 40 {
 		text += fmt.Sprintf("release c1 k %d@2 %d@100 token 1 tries %d not-found\n", 2+i, 100+i, 1+i%2)
@@ -167,10 +167,10 @@ func TestManyAnswersAtOnce(t *testing.T) {
 		"acquire c0 k 50@3 51@50 wait 0 granted 2 lease 1":      "",
 		"release c0 k 200@200 201@200 token 1 tries 1 released": NotFoundWhileHeld,
 	} {
-		j := New()
-		j.Budget = 100
-		s := story{text: text + last}
-		r := j.Check(s.history(t))
+		c := New()
+		c.Budget = 100
+		s := testCase{text: text + last}
+		r := c.Check(s.history(t))
 		require.Equal(t, want, r.Property, "%v", r)
 		require.Equal(t, verdict(want == ""), r.Verdict, "%v", r)
 	}

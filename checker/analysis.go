@@ -1,0 +1,282 @@
+package checker
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ticketing/model"
+	"ticketing/model/history"
+)
+
+type (
+	opIndex    int32 // index into History.Ops, or none
+	grantIndex int32 // index into analysis.grants, or none
+)
+
+// none is the index of something that does not exist.
+const none = -1
+
+// An analysis is the working state for one history. It condenses the operations into grants, sorted by token and
+// linked into one chain per key. Both the linear pass and Porcupine work on those chains.
+type analysis struct {
+	original  *model.History // the caller's history
+	h         *model.History // the same, or a copy with numbered grants if its tokens are unordered
+	validator history.Validator
+
+	grants   []grant
+	renewals []renewal
+	index    []tokenRef   // parallel to grants; compact, for sorting and binary search
+	taints   []tokenRef   // sorted
+	tails    []grantIndex // last grant of each key
+
+	findings findings
+	failed   []bool // for each key, whether the linear pass rejected it in isolation
+
+	// These fields are used only with unordered tokens.
+	detached []bool    // for each acquire, whether its grant gets a synthetic key, so that it conflicts with no other
+	noOrder  []bool    // for each key, whether Porcupine proved that no order of its grants works
+	notHeld  []opIndex // successful releases and renewals by processes that had never acquired the lock
+}
+
+// A grant is one period of holding a lock: an acquire, and a summary of the releases and renewals of its token.
+type grant struct {
+	token          uint64
+	key            int32
+	previous, next grantIndex // neighbors on the same key
+
+	acquire       opIndex
+	released      opIndex // the release that returned Released, and so ended the grant
+	releasedAgain opIndex // a second such release, which is a violation
+	notFound      opIndex // the first operation to return NotFound; the grant had ended by then
+	renewal       int32   // index into analysis.renewals, or none
+
+	// maybeReleased is the first release with an unknown effect. It can end the grant at any time from
+	// maybeReleasedAt, which is Never if there is no such release. The acquire stands in for an unrecorded lane release.
+	maybeReleased   opIndex
+	maybeReleasedAt model.Stamp
+
+	// The linear pass computes the remaining fields.
+	start, end model.Stamp // earliest instants at which the grant can start and end
+	delayedBy  grantIndex  // the grant that keeps this one from starting at its call
+	heldNanos  uint64      // how long this grant and its predecessors hold the lock in total
+}
+
+// A renewal summarizes the successful renewals of one grant.
+type renewal struct {
+	op    opIndex     // the renewal that was called last
+	last  model.Stamp // when op was called; the grant cannot end earlier
+	until model.Stamp // earliest expiry of the renewed lease
+	lease int64       // longest renewed lease, in nanoseconds
+}
+
+// A tokenRef is the sort key of a grant or a taint.
+type tokenRef struct {
+	token   uint64
+	key     int32
+	acquire opIndex // not part of the sort key
+}
+
+func compareTokens(x, y tokenRef) int {
+	if x.token != y.token {
+		return cmp.Compare(x.token, y.token)
+	}
+	return cmp.Compare(x.key, y.key)
+}
+
+// findToken searches sorted refs for the token and key of op.
+func findToken(refs []tokenRef, op *model.Op) (int, bool) {
+	return slices.BinarySearchFunc(refs, tokenRef{token: op.Token, key: op.Key}, compareTokens)
+}
+
+// load starts the analysis of h. It returns an error if h is malformed.
+func (a *analysis) load(h *model.History) error {
+	if err := a.validator.Validate(h); err != nil {
+		return err
+	}
+
+	a.original = h
+	a.h = h
+	a.detached = nil
+	a.noOrder = nil
+	a.notHeld = nil
+	if a.unordered() {
+		a.h, a.notHeld = numberGrants(h)
+	}
+	return a.buildGrants()
+}
+
+func (a *analysis) unordered() bool { return a.original.Header.Tokens == model.TokensUnordered }
+
+// buildGrants condenses a.h into a.grants.
+func (a *analysis) buildGrants() error {
+	a.taints = a.taints[:0]
+	for _, t := range a.h.Taints {
+		a.taints = append(a.taints, tokenRef{token: t.Token, key: t.Key})
+	}
+	slices.SortFunc(a.taints, compareTokens)
+
+	a.indexAcquires()
+	a.linkGrants()
+
+	for i := range a.h.Ops {
+		op := &a.h.Ops[i]
+		if op.Kind == model.Acquire || a.isTainted(op) {
+			continue
+		}
+		if err := a.attach(opIndex(i), op); err != nil {
+			return history.OpError(a.h, i, err)
+		}
+	}
+	return nil
+}
+
+func (a *analysis) isTainted(op *model.Op) bool {
+	_, found := findToken(a.taints, op)
+	return found
+}
+
+// indexAcquires fills a.index with the acquires that obtained a token. Duplicate tokens are ordered by return.
+func (a *analysis) indexAcquires() {
+	ops := a.h.Ops
+	a.index = a.index[:0]
+	for i := range ops {
+		if op := &ops[i]; op.Kind == model.Acquire && op.Token != 0 && !a.isTainted(op) {
+			a.index = append(a.index, tokenRef{token: op.Token, key: op.Key, acquire: opIndex(i)})
+		}
+	}
+
+	slices.SortFunc(a.index, func(x, y tokenRef) int {
+		if c := compareTokens(x, y); c != 0 {
+			return c
+		}
+		return cmp.Compare(ops[x.acquire].Return.Seq, ops[y.acquire].Return.Seq)
+	})
+}
+
+// linkGrants creates a grant for each entry of a.index and chains the grants of each key.
+func (a *analysis) linkGrants() {
+	a.grants = slices.Grow(a.grants[:0], len(a.index))
+	a.renewals = a.renewals[:0]
+	a.tails = a.tails[:0]
+	for range a.h.Keys {
+		a.tails = append(a.tails, none)
+	}
+
+	for i, ref := range a.index {
+		if a.detached != nil && a.detached[ref.acquire] {
+			ref.key = int32(len(a.tails))
+			a.tails = append(a.tails, none)
+		}
+		g := grant{
+			token:           ref.token,
+			key:             ref.key,
+			previous:        a.tails[ref.key],
+			next:            none,
+			acquire:         ref.acquire,
+			released:        none,
+			releasedAgain:   none,
+			notFound:        none,
+			renewal:         none,
+			maybeReleased:   ref.acquire,
+			maybeReleasedAt: model.Never,
+		}
+		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate && !a.h.Header.LaneRecorded {
+			g.maybeReleasedAt = a.earliest(op.Return) // the client may have released this late grant unobserved
+		}
+
+		if g.previous != none {
+			a.grants[g.previous].next = grantIndex(i)
+		}
+		a.tails[g.key] = grantIndex(i)
+		a.grants = append(a.grants, g)
+	}
+}
+
+// attach adds op, a release or renewal with index i, to the summary of its grant.
+func (a *analysis) attach(i opIndex, op *model.Op) error {
+	at, found := findToken(a.index, op)
+	if !found {
+		if op.Lane {
+			return nil // the recorder did not see the late grant
+		}
+		return fmt.Errorf("a %v of token %d, which no acquire of this key returned", op.Kind, op.Token)
+	}
+	g := &a.grants[at]
+	if op.Call.Seq <= a.h.Ops[g.acquire].Return.Seq {
+		return errors.New("called before the acquire of its token returned")
+	}
+
+	switch {
+	case op.Outcome == model.Released && g.released == none:
+		g.released = i
+	case op.Outcome == model.Released && g.releasedAgain == none:
+		g.releasedAgain = i
+	case op.Outcome == model.NotFound && (g.notFound == none || op.Return.Seq < a.h.Ops[g.notFound].Return.Seq):
+		g.notFound = i
+	case op.Outcome == model.Renewed:
+		a.attachRenewal(g, i)
+	}
+
+	if mayHaveReleased(op) && a.called(i).Before(g.maybeReleasedAt) {
+		g.maybeReleased = i
+		g.maybeReleasedAt = a.called(i)
+	}
+	return nil
+}
+
+// mayHaveReleased reports whether op is a release with an unknown effect. That includes a resent release that returned
+// NotFound, because its first try may have succeeded.
+func mayHaveReleased(op *model.Op) bool {
+	return op.Kind == model.Release &&
+		(op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Tries > 1)
+}
+
+func (a *analysis) attachRenewal(g *grant, i opIndex) {
+	if g.renewal == none {
+		g.renewal = int32(len(a.renewals))
+		a.renewals = append(a.renewals, renewal{last: model.Always, until: model.Always})
+	}
+
+	r := &a.renewals[g.renewal]
+	called := a.called(i)
+	if r.last.Before(called) {
+		r.op = i
+		r.last = called
+	}
+
+	lease := a.h.Header.LeaseFloor(a.h.Ops[i].Lease)
+	r.until = r.until.Later(called.After(lease))
+	r.lease = max(r.lease, lease)
+}
+
+// earliest returns the earliest true instant that s can stand for. With uncertain clocks it discards the position,
+// which was derived from those same clocks.
+func (a *analysis) earliest(s model.Stamp) model.Stamp {
+	if u := a.h.Header.UncertaintyNanos; u > 0 {
+		return model.Stamp{Seq: model.Always.Seq, At: s.At - u}
+	}
+	return s
+}
+
+// called returns the earliest instant at which operation i can take effect.
+func (a *analysis) called(i opIndex) model.Stamp { return a.earliest(a.h.Ops[i].Call) }
+
+// returned returns the latest instant at which operation i can take effect.
+func (a *analysis) returned(i opIndex) model.Stamp {
+	s := a.h.Ops[i].Return
+	if u := a.h.Header.UncertaintyNanos; u > 0 {
+		return model.Stamp{Seq: model.Never.Seq, At: s.At + u}
+	}
+	return s
+}
+
+// lease returns the minimum duration of g's lease, in nanoseconds.
+func (a *analysis) lease(g *grant) int64 {
+	lease := a.h.Header.LeaseFloor(a.h.Ops[g.acquire].Lease)
+	if g.renewal != none {
+		lease = max(lease, a.renewals[g.renewal].lease)
+	}
+	return lease
+}

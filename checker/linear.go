@@ -1,0 +1,199 @@
+package checker
+
+import (
+	"slices"
+
+	"ticketing/model"
+)
+
+// checkKeys runs the linear pass on each key in isolation. It schedules every grant as early as possible, in token
+// order, and reports the operations that returned too early even for that schedule.
+//
+// After a violation it drops the violated constraint, so that one bug does not cause a cascade of reports.
+func (a *analysis) checkKeys() {
+	a.findings = findings{}
+	a.failed = slices.Grow(a.failed[:0], len(a.tails))[:len(a.tails)]
+	clear(a.failed)
+
+	for i := range grantIndex(len(a.grants)) {
+		g := &a.grants[i]
+		a.scheduleAfterPrevious(g)
+		a.sumHeld(g)
+
+		if v := a.checkHandover(g); v.found() {
+			a.report(v)
+			a.failed[g.key] = true
+			a.scheduleAlone(g)
+		}
+		if v := a.checkReleases(i); v.found() {
+			a.report(v)
+			a.failed[g.key] = true
+			g.end = g.start
+		}
+	}
+}
+
+// checkAcrossKeys repeats the linear pass with one more constraint: no grant starts before a grant with a lower token
+// on any key. It skips the keys that checkKeys rejected, so every new violation is due to that constraint.
+func (a *analysis) checkAcrossKeys() {
+	lower := grantIndex(none)
+	for i := range grantIndex(len(a.grants)) {
+		g := &a.grants[i]
+		if a.failed[g.key] {
+			continue
+		}
+
+		a.scheduleAfterPrevious(g)
+		if v := a.checkTokenOrder(lower, i); v.found() {
+			a.report(v)
+			a.scheduleAlone(g)
+		}
+		lower = i
+	}
+}
+
+// checkTokenOrder delays grant i until the grant with the next lower token has started, and checks that it still fits.
+func (a *analysis) checkTokenOrder(lower, i grantIndex) violation {
+	if lower == none {
+		return violation{}
+	}
+	prev, g := &a.grants[lower], &a.grants[i]
+	if g.start.Before(prev.start) {
+		g.delayedBy = lower
+		a.schedule(g, prev.start)
+	}
+
+	v := violation{op: g.acquire, other: prev.acquire, holder: lower}
+	switch {
+	case g.token == prev.token:
+		v.property = TokenUnique
+	case !a.fits(i):
+		v.property = TokenOrder
+	}
+	return v
+}
+
+// checkHandover checks that the previous grant of g's key can have ended by the time g's acquire returned.
+func (a *analysis) checkHandover(g *grant) violation {
+	if g.previous == none {
+		return violation{}
+	}
+	prev := &a.grants[g.previous]
+	returned := a.returned(g.acquire)
+
+	v := violation{op: g.acquire, other: prev.acquire, holder: g.previous}
+	switch {
+	case prev.token == g.token:
+		v.property = TokenUnique
+	case returned.Before(prev.start):
+		v.property = TokenOrder
+	case !returned.Before(prev.end):
+		// The lock was free in time.
+	case prev.released != none && !returned.Before(a.expiry(prev)):
+		// Lease expiry would explain the new grant, so blame the release that succeeded afterwards.
+		v.property = StaleRelease
+		v.op, v.other = prev.released, g.acquire
+	default:
+		v.property = Overlap
+	}
+	return v
+}
+
+// checkReleases checks the releases and renewals of grant i against its schedule and against each other.
+func (a *analysis) checkReleases(i grantIndex) violation {
+	g := &a.grants[i]
+	v := violation{other: g.released, holder: i}
+	switch {
+	case g.next != none && a.grants[g.next].token == g.token:
+		// The releases may belong to either grant of this token. checkHandover reports the duplicate.
+	case g.releasedAgain != none:
+		v.property = DoubleRelease
+		v.op = g.releasedAgain
+	case g.released != none && a.returned(g.released).Before(g.end):
+		// Only a renewal can push the end past the release.
+		v.property = NotHolder
+		v.op = a.renewals[g.renewal].op
+	case g.notFound == none || !a.returned(g.notFound).Before(g.end):
+		// No operation returned NotFound too early.
+	case g.released != none && !a.returned(g.notFound).Before(a.expiry(g)):
+		// Lease expiry would explain the NotFound, so blame the release that succeeded afterwards.
+		v.property = NotFoundThenReleased
+		v.op, v.other = g.released, g.notFound
+	default:
+		v.property = NotFoundWhileHeld
+		v.op = g.notFound
+	}
+	return v
+}
+
+// fits reports whether the schedule of grant i is consistent with the grant's own operations.
+func (a *analysis) fits(i grantIndex) bool {
+	g := &a.grants[i]
+	return !a.returned(g.acquire).Before(g.start) && !a.checkReleases(i).found()
+}
+
+// scheduleAlone starts g at its call, ignoring all other grants.
+func (a *analysis) scheduleAlone(g *grant) {
+	g.delayedBy = none
+	a.schedule(g, a.called(g.acquire))
+}
+
+// scheduleAfterPrevious starts g at its call or at the end of the previous grant of its key, whichever is later.
+func (a *analysis) scheduleAfterPrevious(g *grant) {
+	if g.previous == none || !a.called(g.acquire).Before(a.grants[g.previous].end) {
+		a.scheduleAlone(g)
+		return
+	}
+	g.delayedBy = g.previous
+	a.schedule(g, a.grants[g.previous].end)
+}
+
+// schedule starts g at start and ends it as early as possible.
+func (a *analysis) schedule(g *grant, start model.Stamp) {
+	g.start = start
+	stillHeld := start
+	expiry := a.expiry(g)
+	if g.renewal != none {
+		r := &a.renewals[g.renewal]
+		stillHeld = start.Later(r.last)
+		expiry = expiry.Later(r.until)
+	}
+
+	if g.released != none {
+		g.end = stillHeld.Later(a.called(g.released)) // the release succeeded, so nothing else ended the grant
+	} else {
+		g.end = expiry.Earlier(stillHeld.Later(g.maybeReleasedAt))
+	}
+}
+
+// expiry returns the earliest expiry of g's lease, counted from g.start.
+func (a *analysis) expiry(g *grant) model.Stamp { return g.start.After(a.lease(g)) }
+
+// heldNanosMax caps grant.heldNanos to prevent overflow. It exceeds twice the maximum uncertainty.
+const heldNanosMax = 1 << 62
+
+// sumHeld computes g.heldNanos from g's schedule.
+func (a *analysis) sumHeld(g *grant) {
+	var held uint64
+	if g.start.Before(g.end) {
+		// The difference may overflow int64, but is correct as a uint64. A grant that starts and ends at different
+		// positions within one nanosecond counts as 1 ns.
+		held = min(max(1, uint64(g.end.At-g.start.At)), heldNanosMax)
+	}
+	if g.previous != none {
+		held += a.grants[g.previous].heldNanos
+	}
+	g.heldNanos = min(held, heldNanosMax)
+}
+
+// countCheckable computes Result.Grants. Clock error can explain any overlap until a key has been held for more than
+// twice the uncertainty in total.
+func (a *analysis) countCheckable() (n int) {
+	slack := 2 * uint64(a.h.Header.UncertaintyNanos)
+	for i := range a.grants {
+		if a.grants[i].heldNanos > slack {
+			n++
+		}
+	}
+	return n
+}
