@@ -17,58 +17,65 @@ import (
 	"ticketing/sim/report"
 )
 
+// checkCmd checks history files for linearizability.
 type checkCmd struct {
-	Files  []string `arg:"" name:"file" help:"Histories in the formats of 'go doc ./model'; - is stdin."`
-	JSON   bool     `name:"json" help:"Print one JSON object a file."`
-	HTML   string   `name:"html" placeholder:"PAGE" help:"Write a picture of the first violation to this file."`
-	From   string   `enum:"ticketing,jepsen" default:"ticketing" help:"The format. jepsen: EDN of Jepsen or Knossos."`
-	Budget int64    `default:"1,000,000,000" help:"Steps of Porcupine for each history."`
+	Files  []string `arg:"" name:"file" help:"Histories in the formats of 'go doc ./model/history'; - is stdin."`
+	JSON   bool     `name:"json" help:"Print one JSON object per file."`
+	HTML   string   `name:"html" placeholder:"PAGE" help:"Write a visualization of the first violation to this file."`
+	From   string   `enum:"ticketing,jepsen" default:"ticketing" help:"File format; jepsen is the EDN of Jepsen."`
+	Budget int64    `default:"1,000,000,000" help:"Maximum number of Porcupine steps per history."`
 }
 
+// Run checks every file, even if an earlier one fails.
 func (c *checkCmd) Run(t *tool) error {
-	judge := checker.New()
-	if judge.Budget = c.Budget; c.Budget < 1 {
+	if c.Budget < 1 {
 		return fmt.Errorf("--budget: %d is below 1", c.Budget)
 	}
 	if c.HTML != "" && len(c.Files) > 1 {
 		return errors.New("--html: give one history at a time")
 	}
+
+	chk := checker.New()
+	chk.Budget = c.Budget
 	var all error
 	for i, name := range c.Files {
 		var v checker.Result
 		var err error
-		judged, p := make(chan struct{}), t.begin(work{unit: "bytes"})
+		done := make(chan struct{})
+		p := t.begin(work{unit: "bytes"})
 		go func() {
-			defer close(judged)
-			v, err = c.judgeFile(judge, name, t.stdin, p)
+			defer close(done)
+			v, err = c.checkFile(chk, name, t.stdin, p)
 		}()
 		select {
-		case <-judged:
+		case <-done:
 			p.end()
-		case <-t.ctx.Done(): // a long history, a stdin that does not end, or a pipe without a writer
+		case <-t.ctx.Done(): // reading can block forever and cannot be canceled, so abandon the goroutine
 			p.end()
 			left := len(c.Files) - i
 			return errors.Join(all,
-				fmt.Errorf("%w: %d of %d files were not judged", context.Cause(t.ctx), left, len(c.Files)))
+				fmt.Errorf("%w: %d of %d files were not checked", context.Cause(t.ctx), left, len(c.Files)))
 		}
+
 		if c.JSON || v.Verdict != checker.Invalid {
 			c.print(t, name, &v)
 		}
-		all = errors.Join(all, exitOfVerdict(name, &v), err)
+		all = errors.Join(all, historyError(name, &v), err)
 	}
 	return all
 }
 
-// judgeFile reads and judges one history. The error is about the page.
-func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, p *progress) (checker.Result, error) {
+// checkFile reads and checks one history. An unreadable file is an Invalid result; the error concerns only --html.
+func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p *progress) (checker.Result, error) {
 	if name != "-" {
 		f, err := os.Open(name)
-		if path := (*fs.PathError)(nil); errors.As(err, &path) {
-			return invalid(path.Err), nil
+		if path, ok := errors.AsType[*fs.PathError](err); ok {
+			return invalid(path.Err), nil // the caller prints the file name
 		}
 		defer f.Close()
 		in = f
 	}
+
 	read := history.Read
 	if c.From == "jepsen" {
 		read = jepsen.Read
@@ -77,11 +84,12 @@ func (c *checkCmd) judgeFile(judge *checker.Checker, name string, in io.Reader, 
 	if err != nil {
 		return invalid(err), nil
 	}
-	v := judgeHistory(judge, h)
+
+	v := checkHistory(chk, h)
 	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	err = report.WriteFile(c.HTML, func(w io.Writer) error { return judge.Visualize(w, h) })
+	err = report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h) })
 	if errors.Is(err, checker.ErrNoGrants) {
 		err = exitWith(statusUndecided, "--html: %v", err)
 	}
@@ -92,7 +100,7 @@ func invalid(err error) checker.Result {
 	return checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}
 }
 
-// readHistory reads a history. Verdicts quote its lines if it comes from a file.
+// readHistory reads a history and reports progress. If in is a file, explanations will quote its lines.
 func readHistory(read func(io.Reader) (*model.History, error), in io.Reader, p *progress) (*model.History, error) {
 	tracked := &trackedReader{Reader: in, progress: p}
 	f, ok := in.(*os.File)
@@ -108,33 +116,34 @@ func readHistory(read func(io.Reader) (*model.History, error), in io.Reader, p *
 	return h, err
 }
 
-// judgeHistory judges a history. One in which nothing can be contradicted is inconclusive.
-func judgeHistory(judge *checker.Checker, h *model.History) checker.Result {
-	v := judge.Check(h)
+// checkHistory checks h, and downgrades a vacuous Pass to Unknown.
+func checkHistory(chk *checker.Checker, h *model.History) checker.Result {
+	v := chk.Check(h)
 	if v.Verdict == checker.Pass && v.Grants == 0 {
-		v.Verdict, v.Evidence = checker.Unknown, []string{fmt.Sprintf("nothing could be judged: there is no grant, "+
-			"all are tainted, or clocks with a drift of %d ppm and an uncertainty of %d ns explain whatever happens",
+		v.Verdict = checker.Unknown
+		v.Evidence = []string{fmt.Sprintf("nothing to check: there is no grant, "+
+			"all are tainted, or a drift of %d ppm and an uncertainty of %d ns could explain any overlap",
 			h.Header.DriftPPM, h.Header.UncertaintyNanos)}
 	}
 	return v
 }
 
-// exitOfVerdict returns the error with which a command ends after a verdict.
-func exitOfVerdict(name string, v *checker.Result) error {
-	switch {
-	case v.Verdict == checker.Violation:
+// historyError returns an error with the exit status for v, or nil for a Pass.
+func historyError(name string, v *checker.Result) error {
+	switch v.Verdict {
+	case checker.Violation:
 		return exitWith(statusViolation, "%s: %s is violated", name, v.Property)
-	case v.Verdict == checker.InternalError:
-		return exitWith(statusTool, "%s: the judges disagree", name)
-	case v.Verdict == checker.Unknown:
+	case checker.InternalError:
+		return exitWith(statusTool, "%s: internal error: the linear pass and Porcupine disagree", name)
+	case checker.Unknown:
 		return exitWith(statusUndecided, "%s: %s", name, v.Evidence[0])
-	case v.Verdict == checker.Invalid:
+	case checker.Invalid:
 		return exitWith(statusUsage, "%s: %s", name, v.Evidence[0])
 	}
 	return nil
 }
 
-// print writes a verdict at once: the next file may take long. tool.run reports a write error.
+// print writes and flushes a verdict, because the next file may take long. Write errors are reported on exit.
 func (c *checkCmd) print(t *tool, name string, v *checker.Result) {
 	if c.JSON {
 		t.encode(struct {
@@ -142,39 +151,41 @@ func (c *checkCmd) print(t *tool, name string, v *checker.Result) {
 			*checker.Result
 		}{name, v})
 	} else {
-		var format []string
+		var flags []string
 		if c.From == "jepsen" {
-			format = []string{"--from", c.From}
+			flags = []string{"--from", c.From}
 		}
-		printVerdict(t.out, name, v, format...)
+		printVerdict(t.out, name, v, flags...)
 	}
 	t.out.Flush()
 }
 
-// printVerdict prints the verdict on a file, or on a live run that has none.
-func printVerdict(w io.Writer, name string, v *checker.Result, format ...string) {
+// printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags. The name is
+// empty for a live run that saved no history.
+func printVerdict(w io.Writer, name string, v *checker.Result, flags ...string) {
 	fmt.Fprintf(w, "%s: %v; %d operations, %d grants\n", cmp.Or(name, "live"), v.Verdict, v.Ops, v.Grants)
 	for _, f := range v.Violations {
-		where, count := "key "+f.Key, "once, at"
+		where := "key " + f.Key
 		if f.Key == "" {
 			where = "other keys"
 		}
+		count := "once, at"
 		if f.Count > 1 {
 			count = fmt.Sprintf("%d times, first at", f.Count)
 		}
 		fmt.Fprintf(w, "  %s on %s %s %v\n", f.Property, where, count, time.Duration(f.At))
-		printFacts(w, f.Evidence)
+		printEvidence(w, f.Evidence)
 	}
 	if v.Verdict != checker.Violation {
-		printFacts(w, v.Evidence)
+		printEvidence(w, v.Evidence)
 	}
 	if v.Verdict != checker.Pass && name != "" {
-		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", name}, format...)...))
+		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", name}, flags...)...))
 	}
 }
 
-func printFacts(w io.Writer, facts []string) {
-	for _, f := range facts {
+func printEvidence(w io.Writer, lines []string) {
+	for _, f := range lines {
 		fmt.Fprintf(w, "    %s\n", f)
 	}
 }

@@ -22,41 +22,47 @@ import (
 	"ticketing/model/history"
 )
 
-// liveCmd makes callers use a running service, and judges the history that they saw.
+// liveCmd runs a workload against a real service and checks the recorded history for linearizability.
 type liveCmd struct {
-	Addr           []string      `required:"" placeholder:"HOST:PORT" help:"The nodes, as they name each other."`
-	CredentialFile string        `help:"Its first line is the credential; else TICKETSIM_CREDENTIAL."`
-	TLS            bool          `name:"tls" help:"Connect by TLS."`
-	CA             string        `name:"ca" placeholder:"FILE" help:"Connect by TLS. Trust only these certificates."`
-	For            time.Duration `default:"10s" help:"How long callers go on."`
-	Ops            int           `default:"1,000,000" help:"End after so many operations: they are kept in memory."`
-	Callers        int           `default:"16" help:"Callers at a time, over two clients."`
-	Keys           int           `default:"4" help:"Keys that they contend for."`
-	Seed           uint64        `help:"Of the random choices of callers and faults."`
-	DriftPPM       uint32        `name:"drift-ppm" default:"1000" help:"Bound of the drift of the service's clocks."`
-	Proxy          bool          `help:"Put a faulty network between: delays, parts, resets, silence."`
+	Addr           []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
+	CredentialFile string        `help:"File whose first line is the credential (default: TICKETSIM_CREDENTIAL)."`
+	TLS            bool          `name:"tls" help:"Use TLS."`
+	CA             string        `name:"ca" placeholder:"FILE" help:"Use TLS and trust only these certificates."`
+	For            time.Duration `default:"10s" help:"Duration of the workload."`
+	Ops            int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
+	Callers        int           `default:"16" help:"Concurrent callers, spread over two clients."`
+	Keys           int           `default:"4" help:"Number of keys to contend for."`
+	Seed           uint64        `help:"Seed for the workload and the faults."`
+	DriftPPM       uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
+	Proxy          bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
 	Out            string        `placeholder:"FILE" help:"Write the history to this new file."`
 	JSON           bool          `name:"json" help:"Print one JSON object."`
 }
 
-// fileMax is how much is read of a file with a credential or certificates, in bytes.
+// fileMax limits the size of a credential or certificate file, in bytes.
 const fileMax = 1 << 20
 
-// liveFaults are those of --proxy. Seldom enough that most requests succeed.
+// liveFaults are the faults that --proxy injects. They are rare enough that most requests succeed.
 var liveFaults = clienttest.Faults{DelayMax: 5 * time.Millisecond, Split: 200, Reset: 3, ShortWrite: 2, HalfOpen: 2}
 
+// Run records a history and checks it. If interrupted, it checks what it has recorded so far.
 func (c *liveCmd) Run(t *tool) error {
+	if err := c.checkFlags(); err != nil {
+		return err
+	}
 	o, err := c.clientOptions(t.stderr)
 	if err != nil {
 		return err
 	}
+
 	var out *os.File
-	if c.Out != "" { // before hours are spent on the history
+	if c.Out != "" { // fail now rather than after hours of recording
 		if out, err = os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
 			return fmt.Errorf("--out: %w", err)
 		}
 		defer out.Close()
 	}
+
 	r := &liveRun{seed: c.Seed, opsMax: c.Ops, began: time.Now()}
 	for i := range c.Keys { // keys that no other run uses
 		r.keys = append(r.keys, fmt.Sprintf("live-%x-%d", r.began.UnixNano(), i))
@@ -65,44 +71,54 @@ func (c *liveCmd) Run(t *tool) error {
 	defer cancel()
 	r.progress = t.begin(work{unit: "operations", limit: c.For})
 	err = r.run(ctx, o, c.Callers)
-	if r.progress.end(); err != nil {
+	r.progress.end()
+	if err != nil {
 		if out != nil {
 			os.Remove(c.Out)
 		}
 		return err
 	}
+
 	h := &model.History{Header: model.Header{DriftPPM: c.DriftPPM}, Keys: r.keys, Ops: r.ops}
 	if out != nil {
 		err = errors.Join(history.WriteText(out, h), out.Close())
 	}
-	return errors.Join(c.judge(t, h, r), err, context.Cause(t.ctx))
+	return errors.Join(c.check(t, h, r), err, context.Cause(t.ctx))
 }
 
-// clientOptions checks all flags.
-func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
-	// Warnings are about the service or the credential. They explain why nothing is granted.
-	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	o := client.Options{Addrs: c.Addr, MaxAcquires: c.Callers, MaxReleases: c.Callers, Logger: logger}
+// checkFlags rejects numbers that are out of range and addresses that do not resolve.
+func (c *liveCmd) checkFlags() error {
 	for _, b := range []struct {
 		flag            string
 		value, min, max int
 	}{
-		{"callers", c.Callers, 1, 1024}, {"keys", c.Keys, 1, 1024}, {"ops", c.Ops, 1, 10_000_000},
-		{"drift-ppm", int(c.DriftPPM), 0, history.DriftPPMMax},
+		{flag: "callers", value: c.Callers, min: 1, max: 1024},
+		{flag: "keys", value: c.Keys, min: 1, max: 1024},
+		{flag: "ops", value: c.Ops, min: 1, max: 10_000_000},
+		{flag: "drift-ppm", value: int(c.DriftPPM), min: 0, max: history.DriftPPMMax},
 	} {
 		if b.value < b.min || b.value > b.max {
-			return o, fmt.Errorf("--%s: %d is not in %d..%d", b.flag, b.value, b.min, b.max)
+			return fmt.Errorf("--%s: %d is not in %d..%d", b.flag, b.value, b.min, b.max)
 		}
 	}
 	if c.For <= 0 || c.For > 24*time.Hour {
-		return o, fmt.Errorf("--for: %v is not above 0 and up to 24h", c.For)
+		return fmt.Errorf("--for: %v must be positive and at most 24h", c.For)
 	}
 	for _, a := range c.Addr {
-		// A node that cannot be dialled fails like one that is down: callers would go on to the end of their time.
+		// The client would treat a mistyped address as a node that is down, and retry for the whole run.
 		if _, err := net.ResolveTCPAddr("tcp", a); err != nil {
-			return o, fmt.Errorf("--addr: %w", err)
+			return fmt.Errorf("--addr: %w", err)
 		}
 	}
+	return nil
+}
+
+// clientOptions builds the client configuration from the flags and the environment.
+func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
+	// Warnings are about the service or the credential. They explain why nothing is granted.
+	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	o := client.Options{Addrs: c.Addr, MaxAcquires: c.Callers, MaxReleases: c.Callers, Logger: logger}
+
 	o.Credential = os.Getenv("TICKETSIM_CREDENTIAL")
 	if c.CredentialFile != "" {
 		text, err := readFile(c.CredentialFile, fileMax)
@@ -115,6 +131,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	if o.Credential == "" {
 		return o, errors.New("no credential: set TICKETSIM_CREDENTIAL or --credential-file")
 	}
+
 	if c.TLS || c.CA != "" {
 		o.TLS = &tls.Config{}
 	}
@@ -123,10 +140,12 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		if err != nil {
 			return o, fmt.Errorf("--ca: %w", err)
 		}
-		if o.TLS.RootCAs = x509.NewCertPool(); !o.TLS.RootCAs.AppendCertsFromPEM(text) {
+		o.TLS.RootCAs = x509.NewCertPool()
+		if !o.TLS.RootCAs.AppendCertsFromPEM(text) {
 			return o, fmt.Errorf("--ca: no certificate in %s", c.CA)
 		}
 	}
+
 	if c.Proxy {
 		faults := liveFaults
 		faults.Seed = c.Seed
@@ -137,13 +156,15 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-func (c *liveCmd) judge(t *tool, h *model.History, r *liveRun) error {
-	p := t.begin(work{unit: "judging the history"})
-	v := judgeHistory(checker.New(), h)
+// check checks h, and prints the verdict and the number of operations by outcome.
+func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
+	p := t.begin(work{unit: "checking the history"})
+	v := checkHistory(checker.New(), h)
 	p.end()
 	if v.Verdict == checker.Invalid {
-		return exitWith(statusTool, "live: the recorded history is wrong: %s", v.Evidence[0])
+		return exitWith(statusTool, "live: the recorded history is malformed: %s", v.Evidence[0])
 	}
+
 	outcomes := map[string]int{}
 	for i := range h.Ops {
 		outcomes[h.Ops[i].Outcome.String()]++
@@ -162,7 +183,8 @@ func (c *liveCmd) judge(t *tool, h *model.History, r *liveRun) error {
 		}
 		fmt.Fprintf(t.out, "    %s\n", strings.Join(list, ", "))
 	}
-	err := exitOfVerdict("live", &v)
+
+	err := historyError("live", &v)
 	if v.Grants == 0 {
 		err = fmt.Errorf("%w; the last acquire: %v", err, r.lastErr)
 	}

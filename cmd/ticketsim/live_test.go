@@ -22,38 +22,38 @@ import (
 	"ticketing/model/history"
 )
 
-// runLive runs callers against a service. It returns the status and what was printed.
-func runLive(service *clienttest.Server, args ...string) (status, string) {
+// runLive runs callers against a server. It returns the status and what was printed.
+func runLive(server *clienttest.Server, args ...string) (status, string) {
 	var output bytes.Buffer
-	args = append([]string{"live", "--addr", strings.Join(service.Addrs, ","), "--for", "10m", "--ops", "200"}, args...)
+	args = append([]string{"live", "--addr", strings.Join(server.Addrs, ","), "--for", "10m", "--ops", "200"}, args...)
 	s := testTool(&output, &output).run(args)
 	return s, output.String()
 }
 
 func TestLive(t *testing.T) {
 	t.Setenv("TICKETSIM_CREDENTIAL", "credential")
-	honest := clienttest.New(clienttest.Options{Nodes: 3, TCP: true})
-	defer honest.Close()
+	correct := clienttest.New(clienttest.Options{Nodes: 3, TCP: true})
+	defer correct.Close()
 	double := clienttest.New(clienttest.Options{TCP: true, Violation: clienttest.DoubleGrant, ViolationEvery: 1})
 	defer double.Close()
 	early := clienttest.New(clienttest.Options{TCP: true, Violation: clienttest.EarlyExpiry, ViolationEvery: 1})
 	defer early.Close()
 	file := filepath.Join(t.TempDir(), "history")
 	for _, c := range []struct {
-		service *clienttest.Server
-		args    string
-		status  status
-		says    string
+		server *clienttest.Server
+		args   string
+		status status
+		want   string
 	}{
-		{honest, "--out " + file, statusPassed, file + ": pass"},
-		{honest, "--out " + file, statusUsage, "--out: "},
-		{honest, "--proxy --seed 7 --json", statusPassed, `"verdict":"pass"`},
+		{correct, "--out " + file, statusPassed, file + ": pass"},
+		{correct, "--out " + file, statusUsage, "--out: "},
+		{correct, "--proxy --seed 7 --json", statusPassed, `"verdict":"pass"`},
 		{double, "--ops 500", statusViolation, "live: violation; "},
 		{early, "--ops 500", statusViolation, "live: violation; "},
 	} {
-		s, output := runLive(c.service, strings.Fields(c.args)...)
+		s, output := runLive(c.server, strings.Fields(c.args)...)
 		require.Equal(t, c.status, s, "%s: %s", c.args, output)
-		require.Contains(t, output, c.says)
+		require.Contains(t, output, c.want)
 	}
 	var output bytes.Buffer
 	require.Equal(t, statusPassed, testTool(&output, &output).run([]string{"check", file}), output.String())
@@ -62,15 +62,18 @@ func TestLive(t *testing.T) {
 	require.Equal(t, statusPassed, testTool(&output, &output).run(args), output.String())
 }
 
-// writeJepsen writes a history in the form of Jepsen. Each grant has a process of its own. That has no leases: if one
-// may end, its process begins a release that never ends.
+// writeJepsen converts a history to Jepsen's format, with one process per grant. That format has no leases, so a
+// lease that may expire becomes a release that never returns.
 func writeJepsen(t *testing.T, file string) {
 	text, err := os.Open(file)
 	require.NoError(t, err)
 	defer text.Close()
 	h, err := history.Read(text)
 	require.NoError(t, err)
-	events, processes, released := map[int64]string{}, map[uint64]int{}, map[uint64]bool{}
+
+	events := map[int64]string{}
+	processes := map[uint64]int{}
+	released := map[uint64]bool{}
 	for _, op := range h.Ops {
 		released[op.Token] = released[op.Token] || op.Outcome == model.Released
 	}
@@ -102,16 +105,16 @@ func writeJepsen(t *testing.T, file string) {
 	require.NoError(t, os.WriteFile(file+".edn", []byte(edn.String()), 0o600))
 }
 
-// A run in which nothing is granted is no pass, and says why.
+// A run without grants is unknown rather than a pass, and reports the cause.
 func TestLiveWithoutGrants(t *testing.T) {
-	service := clienttest.New(clienttest.Options{TCP: true})
+	server := clienttest.New(clienttest.Options{TCP: true})
 	t.Setenv("TICKETSIM_CREDENTIAL", "another-one")
-	s, output := runLive(service, "--callers", "40", "--for", "1s")
+	s, output := runLive(server, "--callers", "40", "--for", "1s")
 	require.Equal(t, statusUndecided, s, output)
 	require.Contains(t, output, "authentication failed")
 	require.NotContains(t, output, "another-one")
-	service.Close()
-	s, output = runLive(service, "--for", "100ms")
+	server.Close()
+	s, output = runLive(server, "--for", "100ms")
 	require.Equal(t, statusUndecided, s, output)
 	require.Contains(t, output, "refused")
 }
@@ -126,11 +129,11 @@ func TestLiveOverTLS(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	l = tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})
-	service := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}})
-	defer service.Close()
-	s, output := runLive(service, "--ca", ca, "--ops", "50")
+	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}})
+	defer server.Close()
+	s, output := runLive(server, "--ca", ca, "--ops", "50")
 	require.Equal(t, statusPassed, s, output)
-	s, output = runLive(service, "--tls", "--for", "100ms")
+	s, output = runLive(server, "--tls", "--for", "100ms")
 	require.Equal(t, statusUndecided, s, output)
 	require.Contains(t, output, "certificate")
 }

@@ -13,30 +13,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const lease = 2 * time.Second // the shortest that etcd grants
-const callersMax = 6
+const lease = 2 * time.Second // the shortest lease that etcd grants
+const callerCount = 6
 
 var keys = []string{"printer", "scanner"}
 
-// locks is a lock client as one caller uses it: it holds one lock at a time. Each method returns the end of a line of
-// the history, which says what the caller learned.
-type locks interface {
-	acquire(ctx context.Context, key string) (token, result string) // there is a token if the lock was granted
+// A locker adapts a lock client for one caller, which holds one lock at a time. Each method returns its outcome as
+// the end of a line in the text format of package history.
+type locker interface {
+	acquire(ctx context.Context, key string) (token, result string) // token is empty unless the lock was granted
 	renew(ctx context.Context) string
 	release(ctx context.Context) string
 }
 
-// callerVariable makes this program a caller. Its value is the number of the caller, when the run began, the service,
-// and its address.
-const callerVariable = "OTHERLOCKS_CALLER"
+// callerEnv names the environment variable that makes this program run as a caller. It holds the caller's number, the
+// start time of the run, the service's name and its address.
+const callerEnv = "OTHERLOCKS_CALLER"
 
-// startCallers starts processes, so that each can be paused. They end when ctx does.
+// startCallers runs each caller in its own process, so that it can be paused. The callers exit when ctx is done.
 func startCallers(ctx context.Context, service string, history, log *os.File) (all []*exec.Cmd, err error) {
 	self, err := os.Executable()
 	began := now()
-	for i := 0; i < callersMax && err == nil; i++ {
+	for i := 0; i < callerCount && err == nil; i++ {
 		p := exec.CommandContext(ctx, self)
-		p.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d %s", callerVariable, i, began, service))
+		p.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d %s", callerEnv, i, began, service))
 		p.Stdout, p.Stderr = history, log
 		in, pipeErr := p.StdinPipe()
 		p.Cancel = func() error { return cmp.Or(in.Close(), os.ErrProcessDone) }
@@ -48,8 +48,12 @@ func startCallers(ctx context.Context, service string, history, log *os.File) (a
 	return all, err
 }
 
-// caller is what a caller knows of itself. Times are microseconds.
-type caller struct{ number, began, last int64 }
+// A caller records the operations of one process.
+type caller struct {
+	number int64
+	began  int64 // start of the run, as returned by now
+	last   int64 // time of the latest stamp, in microseconds since began
+}
 
 // runCaller acquires and releases locks until its input ends.
 func runCaller(settings string) {
@@ -61,9 +65,11 @@ func runCaller(settings string) {
 		io.Copy(io.Discard, os.Stdin)
 		cancel()
 	}()
+
 	l := services[service].client(ctx, addr)
 	for ctx.Err() == nil {
-		key, token := keys[rand.IntN(len(keys))], ""
+		key := keys[rand.IntN(len(keys))]
+		var token string
 		c.call(ctx, "acquire", key, "wait 0", func(ctx context.Context) (result string) {
 			token, result = l.acquire(ctx, key)
 			return result
@@ -72,6 +78,7 @@ func runCaller(settings string) {
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
+
 		switch rand.IntN(10) {
 		case 0: // longer than the lease
 			time.Sleep(lease * 3 / 2)
@@ -85,21 +92,22 @@ func runCaller(settings string) {
 	}
 }
 
-func (c *caller) call(ctx context.Context, kind, key, about string, do func(context.Context) string) {
+// call runs do with a timeout, and prints it as one operation of the history.
+func (c *caller) call(ctx context.Context, kind, key, args string, do func(context.Context) string) {
 	ctx, cancel := context.WithTimeout(ctx, lease/2)
 	defer cancel()
 	called := c.stamp()
 	result := do(ctx)
-	fmt.Printf("%s c%d %s %s %s %s %s\n", kind, c.number, key, called, c.stamp(), about, result)
+	fmt.Printf("%s c%d %s %s %s %s %s\n", kind, c.number, key, called, c.stamp(), args, result)
 }
 
-// stamp returns the time, with a position that no other stamp has.
+// stamp returns the current stamp, with a position that is unique across all callers.
 func (c *caller) stamp() string {
 	c.last = max(now()-c.began, c.last+1)
-	return fmt.Sprintf("%d@%d", c.last*callersMax+c.number, c.last*1000)
+	return fmt.Sprintf("%d@%d", c.last*callerCount+c.number, c.last*1000)
 }
 
-// now returns the microseconds of a clock that all processes share.
+// now reads the monotonic clock that all processes share, in microseconds.
 func now() int64 {
 	var t unix.Timespec
 	unix.ClockGettime(unix.CLOCK_MONOTONIC, &t)

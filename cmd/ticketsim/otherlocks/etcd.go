@@ -10,28 +10,29 @@ import (
 )
 
 func etcdServer(data, addr string) *exec.Cmd {
-	url, peers := "http://"+addr, "http://127.0.0.1:0" // there is no other member
+	url := "http://" + addr
+	peers := "http://127.0.0.1:0" // there is no other member
 	return exec.Command("etcd", "--data-dir", data, "--listen-client-urls", url, "--advertise-client-urls", url,
 		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", "default="+peers)
 }
 
-type etcdLocks struct {
+type etcdLocker struct {
 	*clientv3.Client
-	session *concurrency.Session // for all locks of this caller
+	session *concurrency.Session // shared by all locks of this caller
 	held    *concurrency.Mutex
 	grants  int64
 }
 
-func etcdClient(ctx context.Context, addr string) locks {
+func etcdClient(ctx context.Context, addr string) locker {
 	c, err := clientv3.New(clientv3.Config{Context: ctx, Endpoints: []string{addr}, DialTimeout: lease,
 		DialKeepAliveTime: 5 * lease, DialKeepAliveTimeout: lease})
 	if err != nil {
 		panic(err)
 	}
-	return &etcdLocks{Client: c}
+	return &etcdLocker{Client: c}
 }
 
-func (l *etcdLocks) acquire(ctx context.Context, key string) (token, result string) {
+func (l *etcdLocker) acquire(ctx context.Context, key string) (token, result string) {
 	if l.session == nil || l.session.Ctx().Err() != nil {
 		s, err := concurrency.NewSession(l.Client, concurrency.WithTTL(int(lease.Seconds())))
 		if err != nil {
@@ -43,7 +44,9 @@ func (l *etcdLocks) acquire(ctx context.Context, key string) (token, result stri
 	if l.held.Lock(ctx) != nil {
 		return "", "indeterminate"
 	}
-	// The revision is the fencing token. If an Unlock fails, the session may get the same one again.
+
+	// The revision is the fencing token. After a failed Unlock the session may get the same revision again, so a
+	// counter in the low bits keeps tokens unique.
 	owner := l.held.IsOwner()
 	l.grants++
 	token = fmt.Sprint(owner.GetCompare().GetCreateRevision()<<20 + l.grants)
@@ -51,7 +54,7 @@ func (l *etcdLocks) acquire(ctx context.Context, key string) (token, result stri
 }
 
 // renew shows that the session is alive. The session also renews itself.
-func (l *etcdLocks) renew(ctx context.Context) string {
+func (l *etcdLocker) renew(ctx context.Context) string {
 	alive, err := l.KeepAliveOnce(ctx, l.session.Lease())
 	if err != nil {
 		return "lease 2000 indeterminate"
@@ -60,7 +63,7 @@ func (l *etcdLocks) renew(ctx context.Context) string {
 }
 
 // release records what Unlock promises: this caller no longer holds the lock. It may have been lost before.
-func (l *etcdLocks) release(ctx context.Context) string {
+func (l *etcdLocker) release(ctx context.Context) string {
 	if l.held.Unlock(ctx) != nil {
 		return "tries 2 indeterminate"
 	}

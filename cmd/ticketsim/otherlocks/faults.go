@@ -16,12 +16,12 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// injectFaults makes the network faulty, and lets one process after another fail, until ctx ends.
+// injectFaults is the nemesis. It enables the named network faults, then injects process faults until ctx is done.
 func injectFaults(ctx context.Context, names string, s *server, r *relay, callers []*exec.Cmd) error {
-	sleep := func(most time.Duration) {
+	sleep := func(limit time.Duration) {
 		select {
 		case <-ctx.Done():
-		case <-time.After(rand.N(most)):
+		case <-time.After(rand.N(limit)):
 		}
 	}
 	pause := func(p *exec.Cmd) error {
@@ -29,6 +29,7 @@ func injectFaults(ctx context.Context, names string, s *server, r *relay, caller
 		sleep(2 * lease)
 		return cmp.Or(err, p.Process.Signal(syscall.SIGCONT))
 	}
+
 	faults := []func() error{func() error { return nil }}
 	for name := range strings.SplitSeq(names, ",") {
 		switch name {
@@ -50,9 +51,10 @@ func injectFaults(ctx context.Context, names string, s *server, r *relay, caller
 				return s.start()
 			})
 		default:
-			return fmt.Errorf("-faults: there is no %q", name)
+			return fmt.Errorf("-faults: unknown fault %q", name)
 		}
 	}
+
 	for sleep(4 * lease); ctx.Err() == nil; sleep(4 * lease) {
 		if err := faults[rand.IntN(len(faults))](); err != nil {
 			return err
@@ -80,13 +82,13 @@ func (s *server) kill() {
 	s.process.Wait()
 }
 
-// relay listens for callers, and connects them to the server through a network with faults. As in a real network, a
-// delayed request arrives even if its caller has given up since.
+// A relay is a TCP proxy that injects faults between the callers and the server. As in a real network, a delayed
+// request arrives even if its caller has given up.
 type relay struct {
 	net.Listener
-	server  string // its address
+	server  string // address of the server
 	network *clienttest.Network
-	loss    atomic.Bool // one packet in 20 is lost
+	loss    atomic.Bool // whether one packet in 20 is lost
 }
 
 func newRelay() (*relay, error) {
@@ -115,12 +117,12 @@ func (r *relay) forward(to, from net.Conn) {
 	b := make([]byte, 16<<10)
 	for {
 		n, err := from.Read(b)
-		// TCP sends a lost packet again after 200 ms, and then each time after twice as long.
-		for again := 200 * time.Millisecond; r.loss.Load() && rand.IntN(20) == 0; again *= 2 {
+		// TCP retransmits a lost packet after 200 ms, with exponential backoff.
+		for backoff := 200 * time.Millisecond; r.loss.Load() && rand.IntN(20) == 0; backoff *= 2 {
 			if rand.IntN(2) == 0 {
-				from.Close() // the sender gives the connection up
+				from.Close() // the sender abandons the connection
 			}
-			time.Sleep(again)
+			time.Sleep(backoff)
 		}
 		if _, writeErr := to.Write(b[:n]); err != nil || writeErr != nil {
 			return

@@ -18,13 +18,13 @@ import (
 	"google.golang.org/grpc"
 )
 
-// These tests show the defects that the README describes: two callers hold a lock at once, because an old release
-// arrives late. If a test fails after an update, its defect is repaired.
+// These tests reproduce the bugs that the README describes: two callers hold a lock at once, because an old release
+// arrives late. If a test fails after an update, its bug has been fixed upstream.
 
 // lateNetwork delays what one of its connections sends.
 type lateNetwork struct {
 	mu    sync.Mutex
-	first func(b []byte) bool // reports whether the delay begins with this write; nil: no more
+	first func(b []byte) bool // reports whether the delay begins with this write; nil once it has begun
 }
 
 func (n *lateNetwork) dial(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -53,7 +53,7 @@ func (c *lateConn) Write(b []byte) (int, error) {
 			return c.Conn.Write(b)
 		}
 		c.network.first = nil
-		c.Conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond)) // then the client gives the connection up
+		c.Conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond)) // then the client abandons the connection
 		time.AfterFunc(time.Second, func() {
 			c.network.mu.Lock()
 			defer c.network.mu.Unlock()
@@ -65,7 +65,7 @@ func (c *lateConn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// SetReadDeadline lets no client wait longer for a connection that it has given up.
+// SetReadDeadline keeps the client from extending the deadline once the delay has begun.
 func (c *lateConn) SetReadDeadline(t time.Time) error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
@@ -75,14 +75,14 @@ func (c *lateConn) SetReadDeadline(t time.Time) error {
 	return c.Conn.SetReadDeadline(t)
 }
 
-// Close leaves time for what is late, as a kernel does.
+// Close lingers so that delayed bytes are still sent, as a kernel does.
 func (c *lateConn) Close() error {
 	time.AfterFunc(2*time.Second, func() { c.Conn.Close() })
 	return nil
 }
 
 func startServer(t *testing.T, name string, command func(data, addr string) *exec.Cmd) string {
-	needs(t, name)
+	skipUnlessInstalled(t, name)
 	r, err := newRelay()
 	require.NoError(t, err)
 	s := &server{command: command, data: t.TempDir(), addr: r.server}
@@ -94,8 +94,8 @@ func startServer(t *testing.T, name string, command func(data, addr string) *exe
 func TestLateReleaseOfRedsync(t *testing.T) {
 	addr := startServer(t, "redis-server", redisServer)
 	client := redis.NewClient(&redis.Options{Addr: addr})
-	answers := func() bool { return client.Ping(t.Context()).Err() == nil }
-	require.Eventually(t, answers, 10*time.Second, 10*time.Millisecond)
+	ready := func() bool { return client.Ping(t.Context()).Err() == nil }
+	require.Eventually(t, ready, 10*time.Second, 10*time.Millisecond)
 	var n lateNetwork
 	n.delayFrom(func(b []byte) bool { return bytes.Contains(b, []byte("evalsha")) })
 	slow := redis.NewClient(&redis.Options{Addr: addr, Dialer: n.dial})

@@ -12,33 +12,35 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/model"
+	"ticketing/model/history"
 )
 
-// everybody is a lock client that grants each lock to everybody.
-type everybody int
+// broken is a lock client whose every acquire succeeds.
+type broken int
 
-func (e *everybody) acquire(context.Context, string) (token, result string) {
-	*e++
-	token = strconv.Itoa(os.Getpid()) + "-" + strconv.Itoa(int(*e))
+func (b *broken) acquire(context.Context, string) (token, result string) {
+	*b++
+	token = strconv.Itoa(os.Getpid()) + "-" + strconv.Itoa(int(*b))
 	return token, "granted " + token + " lease 2000"
 }
 
-func (*everybody) renew(context.Context) string   { return "lease 2000 renewed" }
-func (*everybody) release(context.Context) string { return "tries 1 released" }
+func (*broken) renew(context.Context) string   { return "lease 2000 renewed" }
+func (*broken) release(context.Context) string { return "tries 1 released" }
 
 func TestMain(m *testing.M) {
-	services["everybody"] = service{"unordered",
-		func(string, string) *exec.Cmd { return exec.Command("sleep", "60") },
-		func(context.Context, string) locks { return new(everybody) }}
-	if settings := os.Getenv(callerVariable); settings != "" {
+	services["broken"] = service{
+		tokens: "unordered",
+		server: func(string, string) *exec.Cmd { return exec.Command("sleep", "60") },
+		client: func(context.Context, string) locker { return new(broken) },
+	}
+	if settings := os.Getenv(callerEnv); settings != "" {
 		runCaller(settings)
 		return
 	}
 	os.Exit(m.Run())
 }
 
-// Each client gets locks, and a client that grants locks to everybody is convicted.
+// The real clients produce linearizable histories, and a broken client does not.
 func TestServices(t *testing.T) {
 	for _, c := range []struct {
 		service, server, faults string
@@ -47,26 +49,26 @@ func TestServices(t *testing.T) {
 	}{
 		{"redis", "redis-server", "none", 2 * time.Second, checker.Pass},
 		{"etcd", "etcd", "network", 6 * time.Second, checker.Pass}, // it takes some seconds to start
-		{"everybody", "sleep", "none", time.Second, checker.Violation},
+		{"broken", "sleep", "none", time.Second, checker.Violation},
 	} {
 		t.Run(c.service, func(t *testing.T) {
 			t.Parallel()
-			needs(t, c.server)
+			skipUnlessInstalled(t, c.server)
 			out := filepath.Join(t.TempDir(), "out")
 			require.NoError(t, run(t.Context(), c.service, out, c.faults, c.length))
-			history, err := os.Open(filepath.Join(out, "history"))
+			file, err := os.Open(filepath.Join(out, "history"))
 			require.NoError(t, err)
-			defer history.Close()
-			h, err := model.Read(history)
+			defer file.Close()
+			h, err := history.Read(file)
 			require.NoError(t, err)
-			v := checker.NewJudge().Check(h)
-			require.Equal(t, c.verdict, v.Verdict, v.Facts)
+			v := checker.Check(h)
+			require.Equal(t, c.verdict, v.Verdict, v.Evidence)
 			require.NotZero(t, v.Ops)
 		})
 	}
 }
 
-func needs(t *testing.T, server string) {
+func skipUnlessInstalled(t *testing.T, server string) {
 	if _, err := exec.LookPath(server); err != nil {
 		t.Skip(err)
 	}

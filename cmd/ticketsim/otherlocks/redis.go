@@ -11,25 +11,25 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// redisServer loses nothing if it is killed.
+// redisServer syncs every write to disk, so that killing the server loses no data.
 func redisServer(data, addr string) *exec.Cmd {
 	_, port, _ := net.SplitHostPort(addr)
 	return exec.Command("redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", data, "--save", "",
 		"--appendonly", "yes", "--appendfsync", "always")
 }
 
-type redisLocks struct {
+type redisLocker struct {
 	*redsync.Redsync
 	held *redsync.Mutex
 }
 
-// redisClient makes go-redis obey the timeouts of redsync, and leaves it to redsync to try again.
-func redisClient(_ context.Context, addr string) locks {
+// redisClient makes go-redis honor redsync's timeouts, and leaves retries to redsync.
+func redisClient(_ context.Context, addr string) locker {
 	c := redis.NewClient(&redis.Options{Addr: addr, ContextTimeoutEnabled: true, MaxRetries: -1})
-	return &redisLocks{Redsync: redsync.New(goredis.NewPool(c))}
+	return &redisLocker{Redsync: redsync.New(goredis.NewPool(c))}
 }
 
-func (l *redisLocks) acquire(ctx context.Context, key string) (token, result string) {
+func (l *redisLocker) acquire(ctx context.Context, key string) (token, result string) {
 	l.held = l.NewMutex(key, redsync.WithExpiry(lease))
 	if err := l.held.LockContext(ctx); err != nil {
 		return "", "indeterminate"
@@ -37,17 +37,17 @@ func (l *redisLocks) acquire(ctx context.Context, key string) (token, result str
 	return l.held.Value(), "granted " + l.held.Value() + " lease 2000"
 }
 
-func (l *redisLocks) renew(ctx context.Context) string {
+func (l *redisLocker) renew(ctx context.Context) string {
 	ok, err := l.held.ExtendContext(ctx)
 	return "lease 2000 " + redisResult(ok, "renewed", err)
 }
 
-func (l *redisLocks) release(ctx context.Context) string {
+func (l *redisLocker) release(ctx context.Context) string {
 	ok, err := l.held.UnlockContext(ctx)
 	return "tries 1 " + redisResult(ok, "released", err)
 }
 
-// redisResult says how a call ended that needs the lock: not-found if Redis has another value or none.
+// redisResult returns the outcome of a release or renewal. It is not-found if the key is gone or has another value.
 func redisResult(ok bool, success string, err error) string {
 	switch taken := (*redsync.ErrTaken)(nil); {
 	case ok:

@@ -12,7 +12,7 @@ import (
 	"ticketing/model"
 )
 
-// liveRun is the callers of a live run, and the history that they see.
+// A liveRun generates the workload of the live command and records its history.
 type liveRun struct {
 	seed   uint64
 	keys   []string
@@ -25,12 +25,12 @@ type liveRun struct {
 	stamps  int64
 	ops     []model.Op
 	grants  int
-	lastErr error // of an acquire
+	lastErr error // error of the last acquire that failed
 }
 
 // run lets callers acquire and release until ctx ends or opsMax operations are recorded.
 func (r *liveRun) run(ctx context.Context, o client.Options, callers int) error {
-	var clients [2]*client.Client // two, so that they exclude each other
+	var clients [2]*client.Client // two, to test mutual exclusion between clients
 	for i := range clients {
 		c, err := client.New(o)
 		if err != nil {
@@ -39,6 +39,7 @@ func (r *liveRun) run(ctx context.Context, o client.Options, callers int) error 
 		defer c.Close(context.Background())
 		clients[i] = c
 	}
+
 	var running sync.WaitGroup
 	for i := range callers {
 		running.Go(func() {
@@ -58,7 +59,7 @@ func (r *liveRun) isFull() bool {
 	return len(r.ops) >= r.opsMax
 }
 
-// stamp returns the next position in the history. The mutex keeps the order of positions and times equal.
+// stamp returns the next stamp. Reading the clock under the mutex keeps positions and times in the same order.
 func (r *liveRun) stamp() model.Stamp {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,33 +80,39 @@ func (r *liveRun) record(op *model.Op, err error) {
 	}
 }
 
-// acquire makes one acquire. If it is granted, the lock is held for a short while, and then released as a rule.
+// acquire tries to acquire a random key. If that succeeds, it usually holds the lock briefly and releases it.
 func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	switch random.IntN(50) {
+	switch random.IntN(50) { // occasionally cancel the call, or give it a deadline
 	case 0:
 		defer time.AfterFunc(time.Duration(random.IntN(20))*time.Millisecond, cancel).Stop()
 	case 1, 2, 3:
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(600+random.IntN(600))*time.Millisecond)
 		defer cancel()
 	}
+
 	key := random.IntN(len(r.keys))
 	wait := []time.Duration{0, 50 * time.Millisecond, 500 * time.Millisecond}[random.IntN(3)]
 	lease := time.Duration(100+random.IntN(400)) * time.Millisecond
+
 	op := model.Op{Kind: model.Acquire, Client: process, Key: int32(key), Wait: uint32(wait.Milliseconds())}
 	op.Call = r.stamp()
 	g, ok, err := c.Acquire(ctx, r.keys[key], client.AcquireOptions{Wait: wait, Lease: lease})
 	op.Return = r.stamp()
-	if op.Outcome = clienttest.AcquireOutcome(err); ok {
-		op.Outcome, op.Token, op.Lease = model.Granted, g.Token(), uint32(g.Lease().Milliseconds())
+	op.Outcome = clienttest.AcquireOutcome(err)
+	if ok {
+		op.Outcome = model.Granted
+		op.Token = g.Token()
+		op.Lease = uint32(g.Lease().Milliseconds())
 	}
 	r.record(&op, err)
 	if !ok {
-		time.Sleep(time.Millisecond) // the key is held, or the service is down: no tight loop
+		time.Sleep(time.Millisecond) // do not spin while the key is held or the service is down
 		return
 	}
-	// Short holds make many grants. Long ones, and grants that are left to their leases, show a lease that ends early.
+
+	// Short holds yield many grants. Long holds and abandoned grants expose leases that expire early.
 	switch random.IntN(25) {
 	case 0:
 		return
