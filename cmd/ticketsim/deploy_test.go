@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestManifest runs the commands of the manifest in another directory, as a Job with one pod, and with a few seeds.
+// TestManifest runs the commands in sweep.yaml as a single pod would, with a temporary directory and few seeds.
 func TestManifest(t *testing.T) {
 	text, err := os.ReadFile("../deploy/sweep.yaml")
 	require.NoError(t, err)
@@ -27,6 +27,6 @@ func TestManifest(t *testing.T) {
 	for _, c := range commands {
 		output, err := exec.Command("ticketsim", strings.Split(edit.Replace(c[1]), ", ")...).CombinedOutput()
 		require.NoError(t, err, string(output))
-		require.Contains(t, string(output), "100 worlds")
+		require.Contains(t, string(output), "100 seeds")
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"ticketing/sim/report"
 )
 
-// loadFullClient compiles the whole client, for worlds that run it.
+// loadFullClient compiles the whole client to WebAssembly, for the full-client scenario.
 func (t *tool) loadFullClient() error {
 	p := t.begin(work{unit: "compiling the client: the first time takes half a minute"})
 	defer p.end()
@@ -19,25 +19,35 @@ func (t *tool) loadFullClient() error {
 	return nil
 }
 
-// runFullClient runs a seed or a case of the whole client.
+// runFullClient runs one seed of the full-client scenario. If the seed comes from a replay file, old is that file.
 func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
-	if (*c != runCmd{World: c.World, Scenario: c.Scenario, Trace: c.Trace, JSON: c.JSON, Record: c.Record}) {
-		return fmt.Errorf("%s: only --trace, --json and --record go with it", sim.FullClient)
+	if (*c != runCmd{Target: c.Target, Scenario: c.Scenario, Trace: c.Trace, JSON: c.JSON, Record: c.Record}) {
+		return fmt.Errorf("%s: only --trace, --json and --record are supported", sim.FullClient)
 	}
 	if err := t.loadFullClient(); err != nil {
 		return err
 	}
 	if old != nil && old.Build != fullclient.Build() {
-		return exitWith(statusUndecided, "another client recorded this case: its seed means another world now")
+		return exitWith(statusUndecided, "the replay file is from a different build, so its seed no longer applies")
 	}
+
 	res, details := fullclient.NewRunner().Run(seed)
 	if c.Record != "" {
-		recorded := replay.File{Scenario: res.Scenario, Seed: seed, Build: fullclient.Build(), Verdict: res.Verdict,
-			Property: res.Property, Symptom: res.Symptom, Step: res.Step, Comment: report.Describe(&res)}
+		recorded := replay.File{
+			Scenario: res.Scenario,
+			Seed:     seed,
+			Build:    fullclient.Build(),
+			Verdict:  res.Verdict,
+			Property: res.Property,
+			Symptom:  res.Symptom,
+			Step:     res.Step,
+			Comment:  report.Describe(&res),
+		}
 		if err := recorded.Save(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
+
 	if c.JSON {
 		t.encode(&res)
 	} else {
@@ -46,6 +56,7 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 		}
 		fmt.Fprintf(t.out, "%v: %d steps, %d operations, hash %v\n", res.Verdict, res.Steps, res.Ops, res.Hash)
 	}
+
 	if res.Verdict != sim.Pass {
 		return exitWith(statusViolation, "%s", report.Describe(&res))
 	}

@@ -7,28 +7,25 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// writePage writes a page that explains a run. If it fails, the page also has the shortest run that fails alike, and
-// the odds of the failure.
-func (c *runCmd) writePage(t *tool, s *sweep.Session, whole *replay.File, command string) error {
-	cases, commands := []*replay.File{whole}, []string{command}
-	fails := whole.Verdict != sim.Pass
+// writePage writes the HTML page of a run. For a failure, the page also shows the shrunk counterexample and how the
+// probability of failing grows from step to step.
+func (c *runCmd) writePage(t *tool, s *sweep.Session, original *replay.File, command string) error {
+	files := []*replay.File{original}
+	commands := []string{command}
+	fails := original.Verdict != sim.Pass
 	if fails {
-		p := t.begin(work{unit: "steps of shorter runs", atMost: true})
-		s.Progress = p.track
-		short, _, err := s.Shrink(t.ctx, whole)
-		if p.end(); err == nil && short.Step < whole.Step {
-			cases, commands = []*replay.File{short, whole}, []string{command + " --shrink", command}
+		if shrunk, _, err := t.shrink(s, original); err == nil && shrunk.Step < original.Step {
+			files = []*replay.File{shrunk, original}
+			commands = []string{command + " --shrink", command}
 		}
 	}
-	r := report.Explain(s, cases...)
-	for i, s := range r.Timelines {
-		s.Run.Command = commands[i]
+
+	r := report.Explain(s, files...)
+	for i, tl := range r.Timelines {
+		tl.Run.Command = commands[i]
 	}
 	if fails {
-		p := t.begin(work{unit: "worlds that begin alike", atMost: true})
-		s.Progress = p.track
-		r.Timelines[len(r.Timelines)-1].Estimates = s.FindCause(t.ctx, whole)
-		p.end()
+		r.Timelines[len(r.Timelines)-1].Estimates = t.findCause(s, original)
 	}
 	return report.WriteFile(c.HTML, r.Write)
 }

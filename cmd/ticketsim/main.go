@@ -1,14 +1,16 @@
-// Command ticketsim tests the Ticketing client in simulated worlds and judges histories of locks.
+// Command ticketsim tests the Ticketing client by deterministic simulation and model checking, and checks lock
+// histories for linearizability.
 //
-//	ticketsim sweep [--seeds A..B | --for DURATION]   run many seeds, each a world of its own
-//	ticketsim run SEED | CASE | DIR                   run one seed, one recorded case, or all cases of a directory
-//	ticketsim report DIR...                           add up the results of sweeps
-//	ticketsim explore [--scope NAME]                  visit every state of small worlds
-//	ticketsim check FILE...                           judge recorded histories
+//	ticketsim sweep [--seeds A..B | --for DURATION]   run many seeds, one simulation each
+//	ticketsim run SEED | FILE | DIR                   reproduce a seed, a replay file, or a directory of them
+//	ticketsim report DIR...                           merge the results of sweeps
+//	ticketsim explore [--scope NAME]                  model-check small clusters exhaustively
+//	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
-//	ticketsim mutants                                 plant known bugs and see whether they are found
+//	ticketsim mutants                                 run mutation tests
+//	ticketsim list scenarios | scopes                 list the values of --scenario or --scope
 //
-// Results go to stdout, progress and errors to stderr. If the exit status is not 0, the last line says why.
+// Results go to stdout; progress and errors go to stderr. If the exit status is not 0, the last line gives the reason.
 package main
 
 import (
@@ -20,8 +22,6 @@ import (
 	"io"
 	"os"
 	"reflect"
-	"regexp"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -29,37 +29,38 @@ import (
 	"ticketing/sim"
 )
 
-const description = `Tests the Ticketing client in simulated worlds and judges histories of locks.
+const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock
+histories for linearizability.
 
-Exit status: 0 passed, 1 a violation was found, 2 an argument or a file is wrong, 3 undecided, 4 the tool is at fault,
-130 and 143 interrupted.`
+Exit status: 0 passed, 1 violation, 2 bad argument or file, 3 unknown, 4 internal error, 130 and 143 interrupted.`
 
-// cli is the command line. Kong calls the method Run of the selected command.
+// cli declares the command line. Kong calls the Run method of the selected command.
 type cli struct {
-	Quiet   bool        `help:"Print no progress."`
-	Version versionFlag `help:"Print which build this is: say it when you report a bug."`
+	Quiet   bool        `help:"Do not print progress."`
+	Version versionFlag `help:"Print the version and build hash. Include them in bug reports."`
 
-	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, each a world of its own."`
-	Run     runCmd     `cmd:"" help:"Run one seed, one recorded case, or all cases of a directory."`
-	Report  reportCmd  `cmd:"" help:"Add up the results of sweeps, of many nights and machines."`
-	Explore exploreCmd `cmd:"" help:"Visit every state of small worlds."`
-	Check   checkCmd   `cmd:"" help:"Judge recorded histories."`
+	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, one simulation each."`
+	Run     runCmd     `cmd:"" help:"Reproduce a seed, a replay file, or a directory of replay files."`
+	Report  reportCmd  `cmd:"" help:"Merge the results of sweeps from many runs and machines."`
+	Explore exploreCmd `cmd:"" help:"Model-check small clusters exhaustively."`
+	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
-	Mutants mutantsCmd `cmd:"" help:"Plant known bugs and see whether they are found."`
+	Mutants mutantsCmd `cmd:"" help:"Run mutation tests: inject known bugs and check that they are caught."`
+	List    listCmd    `cmd:"" help:"List the scenarios or scopes."`
 }
 
-// tool is what a command works with.
+// A tool is the environment in which a command runs.
 type tool struct {
-	ctx     context.Context // ends with the first signal; its cause has the status of that signal
+	ctx     context.Context // canceled by the first signal; the cause carries the exit status
 	stdin   io.Reader
-	out     *bufio.Writer // results. main flushes it at the end and reports its errors
+	out     *bufio.Writer // results; run flushes it and reports write errors
 	stderr  *terminal     // progress and errors
-	quiet   bool          // no progress
-	newCore sim.NewCore   // makes the client's core: demux.New, or in tests one that is wrong
+	quiet   bool          // suppresses progress
+	newCore sim.NewCore   // creates the client core under test; tests substitute faulty ones
 
-	// 0 except in tests: seeds of a chunk, and what tells a program with a client that is wrong from one that is right.
-	chunkSeeds uint64
-	program    sim.Hash
+	// Only tests set these.
+	chunkSeeds uint64   // overrides the chunk size of sweeps
+	program    sim.Hash // added to the program hash, so that a faulty core counts as a different program
 }
 
 func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
@@ -67,7 +68,10 @@ func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
 func newTool(newCore sim.NewCore) *tool {
 	stderr := newTerminal()
 	return &tool{
-		ctx: untilSignal(), stdin: os.Stdin, out: bufio.NewWriter(results{stderr, os.Stdout}), stderr: stderr,
+		ctx:     untilSignal(),
+		stdin:   os.Stdin,
+		out:     bufio.NewWriter(results{terminal: stderr, stdout: os.Stdout}),
+		stderr:  stderr,
 		newCore: newCore,
 	}
 }
@@ -76,12 +80,13 @@ func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
 func (t *tool) newRunner() *sim.Runner { return sim.NewRunnerOf(t.newCore) }
 
-// run runs a command line. The reason for a status other than 0 is the last line on stderr.
+// run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.
 func (t *tool) run(args []string) status {
 	err := t.command(args)
-	if failed := t.out.Flush(); failed != nil {
-		err = errors.Join(err, fmt.Errorf("cannot write the results: %w", failed))
+	if flushErr := t.out.Flush(); flushErr != nil {
+		err = errors.Join(err, fmt.Errorf("cannot write the results: %w", flushErr))
 	}
+
 	s, reason := statusOf(err)
 	if reason != "" {
 		fmt.Fprintln(t.stderr, "ticketsim: "+reason)
@@ -90,57 +95,37 @@ func (t *tool) run(args []string) status {
 }
 
 func (t *tool) command(args []string) error {
-	helped, flags := false, &cli{}
-	options := append(numbers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Writers(t.out, t.stderr), kong.Exit(func(int) { helped = true }))
-	parser := kong.Must(flags, options...)
-	k, err := parser.Parse(args)
-	if helped {
+	var flags cli
+	exited := false // set by --help and --version
+	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
+		kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
+	k, err := kong.Must(&flags, options...).Parse(args)
+	if exited {
 		return nil
 	}
 	if err == nil {
-		err = findEmpty(k)
+		err = rejectEmpty(k)
 	}
 	if err != nil {
-		return plainError(parser, err)
+		return err
 	}
+
 	t.quiet = flags.Quiet
 	return k.Run(t)
 }
 
-// missingValue is an error of kong about a flag without a value. It takes -5 for a flag.
-var missingValue = regexp.MustCompile(`^(--[a-z-]+): expected \S+ value but got "(.*)" \((<EOL>|short flag)\)`)
-
-// plainError puts some errors of kong into plain words.
-func plainError(parser *kong.Kong, err error) error {
-	if m := missingValue.FindStringSubmatch(err.Error()); m != nil {
-		if m[3] == "short flag" {
-			return fmt.Errorf("%s: no value. If %s is the value, write %s=%s", m[1], m[2], m[1], m[2])
-		}
-		return fmt.Errorf("%s: no value", m[1])
-	}
-	if strings.HasPrefix(err.Error(), "expected one of ") { // kong names only some of the commands
-		var names []string
-		for _, command := range parser.Model.Children {
-			names = append(names, command.Name)
-		}
-		return fmt.Errorf("no command: expected one of %s", strings.Join(names, ", "))
-	}
-	return err
-}
-
-// findEmpty returns an error for a text argument that is given and empty: a script's variable that is not set.
-func findEmpty(k *kong.Context) error {
+// rejectEmpty returns an error if a string argument is present but empty, which usually means an unset shell variable.
+func rejectEmpty(k *kong.Context) error {
 	for _, p := range k.Path {
 		switch {
 		case p.Flag != nil && p.Flag.Target.Kind() == reflect.String && p.Flag.Target.String() == "":
-			return fmt.Errorf("--%s: empty", p.Flag.Name)
+			return fmt.Errorf("--%s: must not be empty", p.Flag.Name)
 		case p.Positional != nil && p.Positional.Target.Kind() == reflect.String && p.Positional.Target.String() == "":
-			return fmt.Errorf("<%s>: empty", p.Positional.Name)
+			return fmt.Errorf("<%s>: must not be empty", p.Positional.Name)
 		}
 	}
 	return nil
 }
 
-// encode writes a result as one line of JSON. main reports what cannot be written.
+// encode prints a result as one line of JSON. Write errors surface when run flushes the output.
 func (t *tool) encode(result any) { _ = json.NewEncoder(t.out).Encode(result) }

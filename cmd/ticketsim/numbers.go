@@ -10,8 +10,8 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// numbers lets kong read each number as sweep.ParseNumber does.
-var numbers = []kong.Option{
+// numberMappers make integer flags accept the notations of sweep.ParseNumber, such as 10,000 and 1e6.
+var numberMappers = []kong.Option{
 	kong.KindMapper(reflect.Int, kong.MapperFunc(decodeNumber)),
 	kong.KindMapper(reflect.Int64, kong.MapperFunc(decodeNumber)),
 	kong.KindMapper(reflect.Uint32, kong.MapperFunc(decodeNumber)),
@@ -23,13 +23,15 @@ func decodeNumber(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err := ctx.Scan.PopValueInto("number", &text); err != nil {
 		return err
 	}
+
 	digits, negative := strings.CutPrefix(text, "-")
 	n, err := sweep.ParseNumber(digits)
 	switch {
 	case err != nil:
 		return err
 	case target.CanInt() && n < 1<<63 && !target.OverflowInt(int64(n)):
-		if target.SetInt(int64(n)); negative {
+		target.SetInt(int64(n))
+		if negative {
 			target.SetInt(-int64(n))
 		}
 		return nil

@@ -9,21 +9,21 @@ import (
 	"ticketing/sim/report"
 )
 
-// When a progress is shown. On a terminal it changes all the time; elsewhere there are few lines, the longer it takes
-// the fewer.
+// On a terminal, the progress line is redrawn in place. Elsewhere, lines are printed at doubling intervals.
 const (
-	progressAfter  = 2 * time.Second
-	progressEvery  = 200 * time.Millisecond // on a terminal
-	progressSeldom = time.Minute            // at least so often elsewhere
+	progressDelay       = 2 * time.Second        // delay before the first line
+	progressRedraw      = 200 * time.Millisecond // redraw interval on a terminal
+	progressIntervalMax = time.Minute            // longest interval between lines in a log
 )
 
+// work describes a task whose progress is shown.
 type work struct {
-	unit   string        // what is counted, in the plural
-	atMost bool          // the end may come long before the total is reached
-	limit  time.Duration // 0: none
+	unit   string        // plural noun for what is counted, or a description if nothing is counted
+	atMost bool          // the total is only an upper bound
+	limit  time.Duration // time limit; 0 means none
 }
 
-// progress shows how far a command is, if that takes longer than progressAfter.
+// A progress reports on a task that takes longer than progressDelay.
 type progress struct {
 	work
 	stderr *terminal
@@ -32,12 +32,12 @@ type progress struct {
 	shown  sync.WaitGroup
 
 	mu    sync.Mutex
-	done  uint64 // units
-	total uint64 // 0: unknown
-	note  string // what was found so far
+	done  uint64 // units completed
+	total uint64 // units expected; 0 if unknown
+	note  string // summary of the results so far
 }
 
-// begin begins to show the progress of a work, until end.
+// begin starts reporting progress. The caller must call end.
 func (t *tool) begin(w work) *progress {
 	p := &progress{work: w, stderr: t.stderr, began: time.Now(), ended: make(chan struct{})}
 	if !t.quiet {
@@ -47,37 +47,42 @@ func (t *tool) begin(w work) *progress {
 }
 
 func (p *progress) show() {
-	for wait := progressAfter; ; {
+	for wait := progressDelay; ; {
 		select {
 		case <-p.ended:
 			return
 		case <-time.After(wait):
 		}
+
 		took := time.Since(p.began)
 		p.stderr.status(p.text(took))
-		if wait = progressEvery; p.stderr.width == nil {
-			wait = min(took, progressSeldom)
+		wait = progressRedraw
+		if p.stderr.width == nil {
+			wait = min(took, progressIntervalMax)
 		}
 	}
 }
 
-// update sets how many of the units are done, and what was found.
+// update records how many units are done, and a note about the results so far.
 func (p *progress) update(done, total uint64, note string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.done, p.total, p.note = done, total, note
+	p.done = done
+	p.total = total
+	p.note = note
 }
 
 // track is update without a note.
 func (p *progress) track(done, total uint64) { p.update(done, total, "") }
 
-// trackedReader updates a progress with the bytes that are read.
+// A trackedReader reports the number of bytes read as progress.
 type trackedReader struct {
 	io.Reader
 	progress   *progress
 	done, size uint64
 }
 
+// Read implements io.Reader.
 func (r *trackedReader) Read(into []byte) (int, error) {
 	n, err := r.Reader.Read(into)
 	r.done += uint64(n)
@@ -85,15 +90,18 @@ func (r *trackedReader) Read(into []byte) (int, error) {
 	return n, err
 }
 
+// end stops reporting and clears the progress line.
 func (p *progress) end() {
 	close(p.ended)
 	p.shown.Wait()
-	_, _ = p.stderr.Write(nil) // removes the line
+	_, _ = p.stderr.Write(nil) // any write clears the line
 }
 
+// text formats the progress line, with an estimate of the remaining time if there is one.
 func (p *progress) text(took time.Duration) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	line := fmt.Sprintf("%v: ", took.Round(time.Second))
 	if p.done+p.total == 0 {
 		return line + p.unit
@@ -103,22 +111,25 @@ func (p *progress) text(took time.Duration) string {
 	if p.note != "" {
 		line += ", " + p.note
 	}
-	seconds, kind := p.limit.Seconds()-took.Seconds(), "at most"
+
+	seconds := (p.limit - took).Seconds()
+	qualifier := "at most"
 	if p.total > 0 && p.done > 0 {
 		estimate := took.Seconds() * float64(p.total-min(p.total, p.done)) / float64(p.done)
 		if p.limit == 0 || estimate < seconds {
 			seconds = estimate
 			if !p.atMost {
-				kind = "about"
+				qualifier = "about"
 			}
 		}
 	}
-	if seconds <= 0 || seconds > (1000*time.Hour).Seconds() { // nothing is known
+	if seconds <= 0 || seconds > (1000*time.Hour).Seconds() { // no useful estimate
 		return line
 	}
-	return fmt.Sprintf("%s, %s %v left", line, kind, time.Duration(seconds+0.5)*time.Second)
+	return fmt.Sprintf("%s, %s %v left", line, qualifier, time.Duration(seconds+0.5)*time.Second)
 }
 
+// rate returns n per second.
 func rate(n uint64, took time.Duration) uint64 {
 	return uint64(float64(n) / max(took.Seconds(), 1e-9))
 }

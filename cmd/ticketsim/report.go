@@ -1,9 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,25 +13,15 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// reportCmd adds up the results of sweeps. If a directory has results of several builds, those of the last one count.
+// reportCmd merges the results of sweeps. If a directory has results from several builds, only the latest counts.
 type reportCmd struct {
-	Dirs     []string `arg:"" name:"dir" help:"Directories of sweep --out, or above them. The last build counts."`
-	Out      string   `placeholder:"DIR" help:"Write the files of the report to DIR (default the first one)."`
-	Counters bool     `help:"Print how often each thing happened."`
-	JSON     bool     `name:"json" help:"Print one JSON object for each scenario."`
+	Dirs   []string `arg:"" name:"dir" help:"Directories to search for results of sweep --out. The latest build counts."`
+	Out    string   `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
+	Probes bool     `help:"Print the hit count of every coverage probe."`
+	JSON   bool     `name:"json" help:"Print one JSON object per scenario."`
 }
 
-// reportFiles are the forms of the report that are written to files.
-var reportFiles = []struct {
-	name  string
-	write func(*report.Report, io.Writer) error
-}{
-	{"summary.md", (*report.Report).WriteSummary},
-	{"junit.xml", (*report.Report).WriteJUnit},
-	{"findings.json", (*report.Report).WriteJSON},
-	{"report.html", (*report.Report).WriteHTML},
-}
-
+// Run implements "ticketsim report".
 func (c *reportCmd) Run(t *tool) error {
 	results, err := c.read(t)
 	if err != nil {
@@ -41,41 +31,44 @@ func (c *reportCmd) Run(t *tool) error {
 	if len(r.Totals) == 0 {
 		return exitWith(statusUndecided, "nothing ran")
 	}
+
 	var ran []sweep.Finding
 	for _, total := range r.Totals {
 		ran = append(ran, total.Findings...)
-		one := sweepReport{Chunk: &total.Chunk}
-		err = errors.Join(err, one.check(t.ctx), missingError(total))
+		summary := sweepReport{Chunk: &total.Chunk}
+		err = errors.Join(err, summary.check(t.ctx), missingError(total))
 		if c.JSON {
 			t.encode(total)
 			continue
 		}
-		one.print(t.out)
+		summary.print(t.out)
 		if len(total.Repeated) > 0 {
-			fmt.Fprintf(t.out, "Seeds that ran more than once, and count once: %s\n", listed(total.Repeated))
+			fmt.Fprintf(t.out, "Duplicate seeds, counted once: %s\n", formatList(total.Repeated))
 		}
 	}
-	err = errors.Join(err, checkCases(r.Findings, ran))
+
+	err = errors.Join(err, checkRegressions(r.Findings, ran))
 	_, r.Failed = statusOf(err)
+
 	if !c.JSON {
 		report.WriteFindings(t.out, r.Findings)
 	}
-	if c.Counters && !c.JSON {
+	if c.Probes && !c.JSON {
 		for _, total := range r.Totals {
 			fmt.Fprintf(t.out, "\n%s:\n", total.Scenario)
-			printCounters(t.out, total.Probes)
+			printProbes(t.out, total.Probes)
 		}
 	}
 	return errors.Join(err, c.write(t, r))
 }
 
-// read reads the results in the directories and below them: a night of several machines leaves a directory of each.
+// read loads the results under the given directories. It searches recursively because every shard has a subdirectory.
 func (c *reportCmd) read(t *tool) (*sweep.Results, error) {
 	var dirs []string
 	size := uint64(0)
 	for _, dir := range c.Dirs {
 		before := len(dirs)
-		// The slash at the end follows a symbolic link.
+		// The trailing slash makes WalkDir follow dir if it is a symbolic link.
 		err := filepath.WalkDir(dir+"/", func(file string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.Name() != sweep.ChunkFile {
 				return err
@@ -91,52 +84,57 @@ func (c *reportCmd) read(t *tool) (*sweep.Results, error) {
 			return nil, err
 		}
 		if len(dirs) == before {
-			return nil, fmt.Errorf("%s has no results of sweep --out", dir)
+			return nil, fmt.Errorf("%s contains no results of sweep --out", dir)
 		}
 	}
+
 	p := t.begin(work{unit: "bytes of results"})
 	defer p.end()
-	return sweep.ReadResults(dirs, func(bytes uint64) { p.update(bytes, size, "") })
+	return sweep.ReadResults(dirs, func(bytes uint64) { p.track(bytes, size) })
 }
 
+// write saves the report in all formats.
 func (c *reportCmd) write(t *tool, r *report.Report) error {
 	p := t.begin(work{unit: "writing the report"})
 	defer p.end()
-	dir := c.Out
-	if dir == "" {
-		dir = c.Dirs[0]
-	} else if err := os.MkdirAll(dir, 0o777); err != nil {
+
+	dir := cmp.Or(c.Out, c.Dirs[0])
+	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	for _, file := range reportFiles {
-		render := func(w io.Writer) error { return file.write(r, w) }
-		if err := report.WriteFile(filepath.Join(dir, file.name), render); err != nil {
-			return fmt.Errorf("the report cannot be written: %w. Choose a directory with --out", err)
-		}
+	err := cmp.Or(
+		report.WriteFile(filepath.Join(dir, "summary.md"), r.WriteSummary),
+		report.WriteFile(filepath.Join(dir, "junit.xml"), r.WriteJUnit),
+		report.WriteFile(filepath.Join(dir, "findings.json"), r.WriteJSON),
+		report.WriteFile(filepath.Join(dir, "report.html"), r.WriteHTML))
+	if err != nil {
+		return fmt.Errorf("cannot write the report: %w; choose another directory with --out", err)
 	}
+
 	if !c.JSON {
 		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(dir, "report.html"))
 	}
 	return nil
 }
 
-// missingError names what no directory has.
+// missingError returns an error if shards or seeds of a sweep are missing from the results.
 func missingError(t *sweep.Total) (err error) {
 	if len(t.Absent) > 0 {
-		err = exitWith(statusUndecided, "%s: no directory of shard %s", t.Scenario, listed(t.Absent))
+		err = exitWith(statusUndecided, "%s: no results for shard %s", t.Scenario, formatList(t.Absent))
 	}
 	if len(t.Missing) > 0 {
 		err = errors.Join(err, exitWith(statusUndecided, "%s: %s seeds are missing: %s",
-			t.Scenario, report.FormatNumber(t.Missing.Seeds()), listed(t.Missing)))
+			t.Scenario, report.FormatNumber(t.Missing.Seeds()), formatList(t.Missing)))
 	}
 	return err
 }
 
-const listedMax = 8
+const listMax = 8
 
-func listed[T fmt.Stringer](items []T) string {
+// formatList joins the first listMax items with commas and counts the rest.
+func formatList[T fmt.Stringer](items []T) string {
 	var names []string
-	for _, item := range items[:min(len(items), listedMax)] {
+	for _, item := range items[:min(len(items), listMax)] {
 		names = append(names, item.String())
 	}
 	list := strings.Join(names, ", ")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,25 +16,27 @@ import (
 )
 
 type runCmd struct {
-	World    string `arg:"" name:"seed|case|dir" help:"A seed, the file of a case, or a directory of cases."`
-	Scenario string `placeholder:"NAME" help:"The scenario of the seed (default mix). An unknown name lists them."`
+	Target   string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
+	Scenario string `placeholder:"NAME" help:"Scenario of the seed (default mix). See 'ticketsim list scenarios'."`
 	Trace    bool   `help:"Print every event."`
-	At       *int64 `placeholder:"STEP" help:"Print the state of every part of the world after this step."`
-	Shrink   bool   `help:"Look for the shortest run that fails alike, and print its story."`
-	Why      bool   `help:"Look for the step that causes the failure."`
-	Record   string `placeholder:"FILE" help:"Write the run, shrunk or not, as a new case."`
-	Bisect   bool   `help:"End as git bisect run wants it: 0 the case passes, 1 it still fails, 125 it does not apply."`
-	HTML     string `name:"html" placeholder:"FILE" help:"Write a page that explains the run, in pictures."`
-	JSON     bool   `name:"json" help:"Print the run as JSON lines (go doc ./sim/report/timeline), or an object for each case."`
+	At       *int64 `placeholder:"STEP" help:"Print the state of the whole cluster after this step."`
+	Shrink   bool   `help:"Shrink the failure and print the minimal counterexample."`
+	Why      bool   `help:"Find the step that makes the failure likely."`
+	Record   string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	Bisect   bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
+	HTML     string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
+	JSON     bool   `name:"json" help:"Print JSON lines (go doc ./sim/report/timeline), or one object per file."`
 }
 
+// Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
-	if info, err := os.Stat(c.World); err == nil && info.IsDir() {
-		if *c != (runCmd{World: c.World, JSON: c.JSON}) {
-			return fmt.Errorf("%s is a directory: only --json goes with it", c.World)
+	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
+		if *c != (runCmd{Target: c.Target, JSON: c.JSON}) {
+			return fmt.Errorf("%s is a directory: only --json is supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
+
 	r := &runReport{}
 	err := c.runOne(t, r)
 	if c.Bisect {
@@ -42,90 +45,113 @@ func (c *runCmd) Run(t *tool) error {
 	return err
 }
 
+// runOne runs a single seed or replay file, fills in r and prints it.
 func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
 		if err := checkNew(c.Record); err != nil {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
-	if seed, err := sweep.ParseNumber(c.World); err == nil && c.Scenario == sim.FullClient {
+
+	if seed, err := sweep.ParseNumber(c.Target); err == nil && c.Scenario == sim.FullClient {
 		return c.runFullClient(t, seed, nil)
-	} else if old, err := replay.Load(c.World); err == nil && old.Scenario == sim.FullClient {
+	}
+	if old, err := replay.Load(c.Target); err == nil && old.Scenario == sim.FullClient {
 		return c.runFullClient(t, old.Seed, old)
 	}
+
 	s := sweep.NewSession(t.newRunner)
-	p := t.begin(work{unit: "running the world"})
-	world, err := c.load(s, r)
-	if p.end(); err != nil {
+	p := t.begin(work{unit: "running the simulation"})
+	file, err := c.load(s, r)
+	p.end()
+	if err != nil {
 		return err
 	}
 	r.Build = sweep.Build("")
+
 	if c.HTML != "" {
-		if err := c.writePage(t, s, world, r.Command); err != nil {
+		if err := c.writePage(t, s, file, r.Command); err != nil {
 			return fmt.Errorf("--html: %w", err)
 		}
 	}
 	if c.Shrink {
-		p := t.begin(work{unit: "steps of shorter runs", atMost: true})
-		s.Progress = p.track
-		world, err = r.shrink(t.ctx, s, world)
-		if p.end(); err != nil {
+		r.originalSteps = file.Step
+		if file, r.minimal, err = t.shrink(s, file); err != nil {
 			return fmt.Errorf("--shrink: %w", err)
 		}
+		r.Command += " --shrink"
 	}
-	c.replay(s, world, r)
+
+	c.replay(s, file, r)
 	err = stateError(&r.Replayed)
 	switch {
 	case c.Why && r.Result.Property == sim.Hang:
-		err = errors.Join(err, errors.New("--why: the step that does not end is the cause"))
+		err = errors.Join(err, errors.New("--why: the cause is the step that hangs"))
 	case c.Why && r.State.Fails():
-		p := t.begin(work{unit: "worlds that begin alike", atMost: true})
-		s.Progress = p.track
-		r.story.Estimates = s.FindCause(t.ctx, r.Replayed.File)
-		p.end()
+		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
 	case c.Why:
 		err = errors.Join(err, errors.New("--why: the run does not fail"))
 	}
 	err = errors.Join(err, context.Cause(t.ctx))
+
 	if c.At != nil && r.dump == "" {
-		err = errors.Join(err, fmt.Errorf("--at: the run has the steps 1 to %d", r.Result.Steps))
+		err = errors.Join(err, fmt.Errorf("--at: the run has steps 1 to %d", r.Result.Steps))
 	}
 	if c.Record != "" {
-		err = errors.Join(err, r.record(s, c.Record))
+		err = errors.Join(err, r.record(c.Record))
 	}
+
 	if c.JSON {
-		return errors.Join(err, r.write(t.out))
+		return errors.Join(err, r.writeJSON(t.out))
 	}
 	r.print(t.out)
 	return err
 }
 
-// load returns the case of a file, or makes one of a seed.
+// shrink calls s.Shrink and shows its progress.
+func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, minimal bool, err error) {
+	p := t.begin(work{unit: "shrink steps", atMost: true})
+	defer p.end()
+	s.Progress = p.track
+	return s.Shrink(t.ctx, f)
+}
+
+// findCause calls s.FindCause and shows its progress.
+func (t *tool) findCause(s *sweep.Session, f *replay.File) []timeline.Estimate {
+	p := t.begin(work{unit: "random continuations", atMost: true})
+	defer p.end()
+	s.Progress = p.track
+	return s.FindCause(t.ctx, f)
+}
+
+// load reads the target replay file or, if the target is a seed, records one in memory.
 func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
-	seed, notSeed := sweep.ParseNumber(c.World)
-	if notSeed == nil && c.Bisect {
-		return nil, errors.New("--bisect: a seed means another world in another build. Record a case")
+	seed, seedErr := sweep.ParseNumber(c.Target)
+	if seedErr == nil && c.Bisect {
+		return nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
 	}
-	if notSeed != nil {
+	if seedErr != nil {
 		if c.Scenario != "" {
-			return nil, errors.New("--scenario: a case has its own")
+			return nil, errors.New("--scenario: a replay file specifies its own scenario")
 		}
-		r.File, r.Command = c.World, report.Command("run", c.World)
-		if replay.IsLine(c.World) {
-			r.File = "the case"
-			return replay.ParseLine(c.World)
+		r.File = c.Target
+		r.Command = report.Command("run", c.Target)
+		if replay.IsLine(c.Target) {
+			r.File = "inline replay"
+			return replay.ParseLine(c.Target)
 		}
-		world, err := replay.Load(c.World)
+		file, err := replay.Load(c.Target)
 		if err != nil {
-			err = fmt.Errorf("%s is no seed (a number below 2^64) and no case: %w", c.World, err)
+			err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
 		}
-		return world, err
+		return file, err
 	}
-	scenario, err := findScenario(c.Scenario)
-	if err != nil {
+
+	scenario := cmp.Or(c.Scenario, sim.Mix)
+	if err := checkScenario(scenario); err != nil {
 		return nil, err
 	}
-	world, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
+	file, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
 	if err != nil {
 		return nil, err
 	}
@@ -133,27 +159,30 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
 		return nil, exitWith(statusTool, "%s", report.Describe(&again))
 	}
 	r.Command = report.SeedCommand(&res)
-	return world, nil
+	return file, nil
 }
 
-// replay runs the world as the flags say.
-func (c *runCmd) replay(s *sweep.Session, world *replay.File, r *runReport) {
+// replay runs file and collects the events and the state that the flags ask for.
+func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	var dump bytes.Buffer
 	var config sim.Config
 	if c.At != nil {
-		config.Step = func(w *sim.Cluster) {
-			if w.Steps() == *c.At {
-				w.Dump(&dump)
+		config.Step = func(cluster *sim.Cluster) {
+			if cluster.Steps() == *c.At {
+				cluster.Dump(&dump)
 			}
 		}
 	}
+
 	recorder := timeline.NewRecorder()
-	r.Replayed = s.Replay(world, recorder.Config(config))
-	r.story, r.dump = recorder.Timeline(&r.Result), dump.String()
+	r.Replayed = s.Replay(file, recorder.Config(config))
+	r.timeline = recorder.Timeline(&r.Result)
+	r.dump = dump.String()
+
 	switch {
 	case c.Trace:
-		r.shown = r.story.Select(func(*timeline.Event) bool { return true })
+		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
 	case r.State.Fails() && !c.Why:
-		r.shown = r.story.Select(func(e *timeline.Event) bool { return e.Causal })
+		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
 }

@@ -13,13 +13,13 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// notRead is the state of a file that is no case.
-const notRead sweep.ReplayState = "not read"
+// unreadable is the state of a file that cannot be loaded.
+const unreadable sweep.ReplayState = "unreadable"
 
-// runDirectory runs every case in a directory and below it, and prints what became of it.
+// runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
 	var files []string
-	err := filepath.WalkDir(c.World, func(file string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir(c.Target, func(file string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(file) == ".replay" {
 			files = append(files, file)
 		}
@@ -29,26 +29,29 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	if len(files) == 0 {
-		return exitWith(statusUndecided, "%s has no files *.replay", c.World)
+		return exitWith(statusUndecided, "%s contains no *.replay files", c.Target)
 	}
+
 	s := sweep.NewSession(t.newRunner)
 	var failed error
 	states := map[sweep.ReplayState]int{}
-	p := t.begin(work{unit: "cases"})
+	p := t.begin(work{unit: "replay files"})
 	defer p.end()
 	for i, file := range files {
 		if t.ctx.Err() != nil {
 			break
 		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
-		r := runReport{File: file, Command: report.Command("run", file), Replayed: sweep.Replayed{State: notRead}}
-		world, err := replay.Load(file)
+
+		r := runReport{File: file, Command: report.Command("run", file), Replayed: sweep.Replayed{State: unreadable}}
+		recorded, err := replay.Load(file)
 		if err == nil {
-			r.Replayed = s.Replay(world, sim.Config{})
+			r.Replayed = s.Replay(recorded, sim.Config{})
 			err = stateError(&r.Replayed)
 		} else {
 			r.Why = err.Error()
 		}
+
 		failed = errors.Join(failed, err)
 		states[r.State]++
 		if c.JSON {
@@ -57,9 +60,10 @@ func (c *runCmd) runDirectory(t *tool) error {
 			fmt.Fprintln(t.out, r.verdict())
 		}
 	}
-	summary := fmt.Sprintf("of %d cases %d still fail, %d fail otherwise, %d pass, %d diverged, %d cannot be read",
+
+	summary := fmt.Sprintf("%d replay files: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
 		len(files), states[sweep.StillFails], states[sweep.FailsOtherwise], states[sweep.Passes],
-		states[sweep.Diverged], states[notRead])
+		states[sweep.Diverged], states[unreadable])
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)
 		return context.Cause(t.ctx)

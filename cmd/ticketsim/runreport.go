@@ -1,46 +1,44 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
 
-// runReport is the result of a run command, as text or as JSON.
+// A runReport is the result of "ticketsim run" for one seed or replay file.
 type runReport struct {
-	File string `json:"file,omitempty"` // of the case
+	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
 	sweep.Replayed
 	Build   sim.Hash `json:"build,omitempty"`
-	Command string   `json:"command"` // repeats the run
+	Command string   `json:"command"` // command line that reproduces the run
 
-	story     *timeline.Timeline
-	shown     []*timeline.Event // lines of the trace
-	dump      string            // of --at
-	shrunk    int64             // steps of the run before it was shrunk; 0: it was not
-	notShrunk string            // why there may be a shorter run
+	timeline      *timeline.Timeline
+	shown         []*timeline.Event // events to print
+	dump          string            // cluster state requested by --at
+	originalSteps int64             // length of the run before shrinking; 0 without --shrink
+	minimal       bool              // the shrinker finished within its budget
 }
 
-// stateError is the error that the state of a case asks for: nil if it passes.
+// stateError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
 func stateError(r *sweep.Replayed) error {
 	switch {
 	case r.State.Fails():
 		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
 	case r.State == sweep.Diverged:
-		return exitWith(statusUndecided, "the case no longer applies: %s", r.Why)
+		return exitWith(statusUndecided, "the replay file no longer applies: %s", r.Why)
 	}
 	return nil
 }
 
-// bisectError makes an error with the status that git bisect run wants. A run that fails otherwise says nothing of the
-// recorded failure.
+// bisectError maps err to the exit statuses of git bisect run. A build that fails in a different way is skipped,
+// because that says nothing about the recorded failure.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
 	switch {
@@ -50,23 +48,11 @@ func bisectError(r *runReport, err error) error {
 	return exitWith(statusSkip, "%s", reason)
 }
 
-func (r *runReport) shrink(ctx context.Context, s *sweep.Session, world *replay.File) (*replay.File, error) {
-	short, minimal, err := s.Shrink(ctx, world)
-	if err != nil {
-		return nil, err
-	}
-	r.shrunk = world.Step
-	if !minimal {
-		r.notShrunk = "; there may be a shorter run"
-	}
-	r.Command += " --shrink"
-	return short, nil
-}
-
-func (r *runReport) record(s *sweep.Session, file string) error {
+// record saves the run as a new replay file.
+func (r *runReport) record(file string) error {
 	r.Replayed.File.Build = r.Build
 	if r.Replayed.File.Comment == "" {
-		r.Replayed.File.Comment = r.story.Text() + report.Describe(&r.Result)
+		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)
 	}
 	if err := saveNew(file, r.Replayed.File); err != nil {
 		return fmt.Errorf("--record: %w", err)
@@ -75,7 +61,7 @@ func (r *runReport) record(s *sweep.Session, file string) error {
 	return nil
 }
 
-// print writes the verdict first and the command that repeats a failure last.
+// print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
 func (r *runReport) print(w io.Writer) {
 	fmt.Fprintf(w, "%s, %d steps, %d operations, hash %v, build %v\n",
 		r.verdict(), r.Result.Steps, r.Result.Ops, r.Result.Hash, r.Build)
@@ -83,11 +69,17 @@ func (r *runReport) print(w io.Writer) {
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	}
-	if r.shrunk > 0 {
-		fmt.Fprintf(w, "shrunk from %d steps to %d%s:\n%s", r.shrunk, r.Result.Step, r.notShrunk, r.story.Text())
+
+	if r.originalSteps > 0 {
+		caveat := ""
+		if !r.minimal {
+			caveat = "; there may be a shorter run"
+		}
+		fmt.Fprintf(w, "shrunk from %d steps to %d%s:\n%s", r.originalSteps, r.Result.Step, caveat, r.timeline.Text())
 	} else {
 		printEvents(w, r.shown)
 	}
+
 	fmt.Fprint(w, r.dump)
 	r.printCause(w)
 	if failed {
@@ -95,7 +87,7 @@ func (r *runReport) print(w io.Writer) {
 	}
 }
 
-// verdict is the verdict on a seed, or the state of a case.
+// verdict names the seed or replay file and its outcome.
 func (r *runReport) verdict() string {
 	if r.File == "" {
 		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Scenario, r.Result.Verdict)
@@ -112,29 +104,33 @@ func printEvents(w io.Writer, events []*timeline.Event) {
 	}
 }
 
-func (r *runReport) write(w io.Writer) error {
-	run := &r.story.Run
-	run.Build, run.Command, run.Shrunk = r.Build.String(), r.Command, r.shrunk
+func (r *runReport) writeJSON(w io.Writer) error {
+	run := &r.timeline.Run
+	run.Build = r.Build.String()
+	run.Command = r.Command
+	run.Shrunk = r.originalSteps
 	if r.File != "" {
 		run.State = strings.TrimSpace(string(r.State) + " " + r.Why)
 	}
-	r.story.State = r.dump
-	return r.story.WriteJSON(w)
+	r.timeline.State = r.dump
+	return r.timeline.WriteJSON(w)
 }
 
+// printCause writes the result of --why, if any.
 func (r *runReport) printCause(w io.Writer) {
-	odds := r.story.Estimates
-	if len(odds) == 0 {
+	estimates := r.timeline.Estimates
+	if len(estimates) == 0 {
 		return
 	}
-	cause := slices.IndexFunc(odds, func(o timeline.Estimate) bool { return o.Turn })
+	cause := slices.IndexFunc(estimates, func(o timeline.Estimate) bool { return o.Turn })
 	if cause < 0 {
 		fmt.Fprintln(w, "no step stands out as the cause")
 		return
 	}
-	after, before := odds[cause], odds[cause-1]
-	fmt.Fprintf(w, "the cause is step %d: of %d worlds that go on at random after it, %d fail alike; before it, %d\n",
+
+	after, before := estimates[cause], estimates[cause-1]
+	fmt.Fprintf(w, "the cause is step %d: of %d random continuations, %d fail this way after it and %d before it\n",
 		after.Step, after.Runs, after.Failures, before.Failures)
-	printEvents(w, r.story.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step == after.Step }))
+	printEvents(w, r.timeline.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step == after.Step }))
 	fmt.Fprintf(w, "%s --at %d\n", r.Command, after.Step)
 }

@@ -4,21 +4,19 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/sweep"
 )
 
-// TestMain lets scripts run the tool as a process: ticketsim, ticketbad, which tests a client that is wrong, and
-// tickethang, which tests one that never ends a step with a cancel.
+// TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
+// outcome; and tickethang, whose core loops forever on a cancellation.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": main,
@@ -42,13 +40,7 @@ func TestMain(m *testing.M) {
 
 func TestScripts(t *testing.T) {
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits}
-	readme, err := filepath.Abs("../../README.md")
-	require.NoError(t, err)
-	setup := func(e *testscript.Env) error {
-		e.Setenv("README", readme)
-		return nil
-	}
-	testscript.Run(t, testscript.Params{Dir: "testdata/script", Cmds: commands, Setup: setup})
+	testscript.Run(t, testscript.Params{Dir: "testdata/script", Cmds: commands})
 }
 
 // exits runs a program and checks its exit status: exits STATUS PROGRAM ARGUMENTS...

@@ -8,21 +8,23 @@ import (
 	"time"
 )
 
-// How the process ends after the first signal.
+// Timing of the shutdown that the first signal starts.
 const (
-	// A second signal ends the process at once. One that comes sooner than this counts as the first: a terminal and a
-	// script that forwards signals send two of them.
+	// A second signal kills the process, unless it arrives within this time. One Ctrl-C can be delivered twice: by the
+	// terminal, and by a script that forwards signals.
 	secondSignalAfter = time.Second
+
 	// After this time the process exits even if it is blocked, for example because its output is not read.
 	signalTimeout = 5 * time.Second
 )
 
-// untilSignal returns a context that ends with the first SIGINT, SIGTERM or SIGHUP. Its cause is an error with the
-// status of that signal.
+// untilSignal returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. Its cause carries the exit status
+// for that signal.
 func untilSignal() context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+
 	go func() {
 		s := statusTerminated
 		if <-signals == syscall.SIGINT {

@@ -7,44 +7,47 @@ import (
 	"strings"
 )
 
+// A status is an exit status of the process.
 type status int
 
-// The statuses. Each but the first has a reason, which is the last line of the output.
+// Every nonzero status comes with a reason, which is printed as the last line on stderr.
 const (
-	statusPassed     status = 0   // all that was asked ran and passed
+	statusPassed     status = 0   // everything requested ran and passed
 	statusViolation  status = 1   // a violation was found
-	statusUsage      status = 2   // an argument or a file is wrong
-	statusUndecided  status = 3   // a budget ran out, nothing could be judged, or a stored case no longer applies
-	statusTool       status = 4   // the tool is at fault: judges disagree, a run does not repeat, the tool panics
-	statusSkip       status = 125 // only with run --bisect: nothing can be said about this build
-	statusInterrupt  status = 130 // SIGINT; what was done is kept
-	statusTerminated status = 143 // SIGTERM or SIGHUP; what was done is kept
+	statusUsage      status = 2   // bad argument or file
+	statusUndecided  status = 3   // a budget ran out, nothing was checked, or a replay file no longer applies
+	statusTool       status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
+	statusSkip       status = 125 // only with run --bisect: this build cannot be tested
+	statusInterrupt  status = 130 // SIGINT; results so far are kept
+	statusTerminated status = 143 // SIGTERM or SIGHUP; results so far are kept
 )
 
-// severity orders the statuses. If several apply, the first in this order counts.
+// severity lists the statuses, most severe first. If several apply, the most severe one wins.
 var severity = []status{
 	statusViolation, statusTool, statusUsage, statusInterrupt, statusTerminated, statusUndecided, statusPassed,
 }
 
-// statusError is an error with a status. A command returns any other error for a wrong argument or file.
+// A statusError is an error with an exit status. Any other error that a command returns means statusUsage.
 type statusError struct {
 	status status
 	reason string
 }
 
+// Error returns the reason for the status.
 func (e *statusError) Error() string { return e.reason }
 
-// exitWith makes the error with which a command ends with a status. Errors of several kinds are joined by errors.Join.
+// exitWith returns an error that makes the process exit with status s. Combine several with errors.Join.
 func exitWith(s status, format string, args ...any) error {
-	return &statusError{s, fmt.Sprintf(format, args...)}
+	return &statusError{status: s, reason: fmt.Sprintf(format, args...)}
 }
 
-// statusOf is the status that an error asks for, and the reasons in one line, the most severe first.
+// statusOf returns the exit status for err, and all of its reasons on one line, most severe first.
 func statusOf(err error) (status, string) {
 	reasons := reasonsOf(err)
 	if len(reasons) == 0 {
 		return statusPassed, ""
 	}
+
 	slices.SortStableFunc(reasons, func(a, b *statusError) int {
 		return slices.Index(severity, a.status) - slices.Index(severity, b.status)
 	})
@@ -55,6 +58,7 @@ func statusOf(err error) (status, string) {
 	return reasons[0].status, strings.Join(line, "; ")
 }
 
+// reasonsOf flattens joined errors and assigns a status to each.
 func reasonsOf(err error) []*statusError {
 	switch e := err.(type) {
 	case nil:
@@ -68,7 +72,8 @@ func reasonsOf(err error) []*statusError {
 		}
 		return all
 	}
+
 	reason := &statusError{status: statusUsage}
 	errors.As(err, &reason)
-	return []*statusError{{reason.status, err.Error()}}
+	return []*statusError{{status: reason.status, reason: err.Error()}}
 }

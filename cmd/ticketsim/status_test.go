@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMostSevereStatusCounts(t *testing.T) {
+func TestMostSevereStatusWins(t *testing.T) {
 	order := []status{1, 4, 2, 130, 143, 3}
 	for i, a := range order {
 		for _, b := range order[i:] {

@@ -11,7 +11,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"ticketing/sim"
@@ -20,62 +19,65 @@ import (
 )
 
 type sweepCmd struct {
-	Seeds       *sweep.Range   `placeholder:"A..B" help:"The seeds A to B-1 (default 0..10000, or with --for no end)."`
-	For         *time.Duration `placeholder:"DURATION" help:"End after this time, for example 10m."`
-	Scenario    string         `placeholder:"NAME" help:"The scenario (default mix). An unknown name lists them."`
-	Jobs        int            `placeholder:"N" help:"Worlds at a time (default one for each processor)."`
-	MaxFindings int            `placeholder:"N" default:"10" help:"End after N kinds of failures (default ${default})."`
-	Out         string         `placeholder:"DIR" help:"Keep results and findings in DIR, and go on from there."`
-	Shard       *sweep.Shard   `placeholder:"I/N" help:"Run the part of machine I of N (see JOB_COMPLETION_INDEX)."`
-	Counters    bool           `help:"Print how often each thing happened."`
+	Seeds       *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
+	For         *time.Duration `placeholder:"DURATION" help:"Stop after this time, for example 10m."`
+	Scenario    string         `placeholder:"NAME" default:"mix" help:"One of 'ticketsim list scenarios' (default mix)."`
+	Jobs        int            `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
+	MaxFindings int            `placeholder:"N" default:"10" help:"Stop after N distinct failures (default ${default})."`
+	Out         string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
+	Shard       *sweep.Shard   `placeholder:"I/N" help:"Run shard I of N (default: from JOB_COMPLETION_INDEX)."`
+	Probes      bool           `help:"Print the hit count of every coverage probe."`
 	JSON        bool           `name:"json" help:"Print the result as one JSON object."`
 }
 
+// Run implements "ticketsim sweep".
 func (c *sweepCmd) Run(t *tool) error {
-	scenario, err := findScenario(c.Scenario)
-	switch {
+	switch err := checkScenario(c.Scenario); {
 	case err != nil:
 		return err
 	case c.For != nil && *c.For <= 0:
-		return fmt.Errorf("--for: %v is not above 0", *c.For)
+		return fmt.Errorf("--for: %v is not positive", *c.For)
 	case c.Jobs < 0 || c.Jobs > 1024:
 		return fmt.Errorf("--jobs: %d is not in 0..1024", c.Jobs)
 	case c.MaxFindings < 1:
-		return fmt.Errorf("--max-findings: %d is not a number above 0", c.MaxFindings)
+		return fmt.Errorf("--max-findings: %d is not positive", c.MaxFindings)
 	}
 	c.Jobs = cmp.Or(c.Jobs, runtime.GOMAXPROCS(0))
-	if scenario == sim.FullClient {
+
+	if c.Scenario == sim.FullClient {
 		if err := t.loadFullClient(); err != nil {
 			return err
 		}
 	}
-	plan, err := c.plan(scenario)
+	plan, err := c.plan()
 	if err != nil {
 		return err
 	}
+
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // worlds keep little memory: a collection costs more than it frees
+		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
 	}
 	r, err := c.sweep(t, plan)
 	if r == nil {
 		return err
 	}
 	err = errors.Join(err, r.check(t.ctx))
+
 	if c.JSON {
 		t.encode(&r.Chunk)
 		return err
 	}
 	r.print(t.out)
 	report.WriteFindings(t.out, r.found)
-	if c.Counters {
-		printCounters(t.out, r.Probes)
+	if c.Probes {
+		printProbes(t.out, r.Probes)
 	}
 	return err
 }
 
-// plan is what the flags and the environment ask for.
-func (c *sweepCmd) plan(scenario string) (sweep.Plan, error) {
-	p := sweep.Plan{Build: sweep.Build(scenario), Scenario: scenario, Seeds: sweep.Range{To: 10_000}}
+// plan selects the seeds to run, according to the flags and the environment.
+func (c *sweepCmd) plan() (sweep.Plan, error) {
+	p := sweep.Plan{Build: sweep.Build(c.Scenario), Scenario: c.Scenario, Seeds: sweep.Range{To: 10_000}}
 	p.Timed = c.For != nil
 	if p.Timed {
 		p.Seeds.To = math.MaxUint64
@@ -83,11 +85,12 @@ func (c *sweepCmd) plan(scenario string) (sweep.Plan, error) {
 	if c.Seeds != nil {
 		p.Seeds = *c.Seeds
 	}
+
 	if c.Shard != nil {
 		p.Shard = *c.Shard
 		return p, nil
 	}
-	index := os.Getenv("JOB_COMPLETION_INDEX") // of a pod of an Indexed Job, from 0
+	index := os.Getenv("JOB_COMPLETION_INDEX") // zero-based; Kubernetes sets it in the pods of an Indexed Job
 	if index == "" {
 		return p, nil
 	}
@@ -101,18 +104,20 @@ func (c *sweepCmd) plan(scenario string) (sweep.Plan, error) {
 	return p, err
 }
 
-// shrinkPart is the part of the time of --for that is left for shrinking if there are findings: a tenth.
-const shrinkPart = 10
+// If there are findings, the last 1/shrinkDivisor of the --for duration is reserved for shrinking them.
+const shrinkDivisor = 10
 
-// sweep runs a plan. The error is one of the directory; without a report, nothing ran.
+// sweep runs a plan. It returns an error if the sweep stopped early or the output directory failed. The report is nil
+// if the sweep could not start.
 func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 	o := sweep.Options{
 		Scenario: plan.Scenario, Seeds: plan.Seeds, Shard: plan.Shard, ChunkSeeds: t.chunkSeeds,
 		Workers: c.Jobs, FindingsMax: c.MaxFindings, NewRunner: t.newRunner,
 	}
+
 	var store *sweep.Store
 	if c.Out != "" {
-		p := t.begin(work{unit: "reading what earlier sweeps found, and running their cases"})
+		p := t.begin(work{unit: "replaying the findings of earlier sweeps"})
 		var err error
 		if store, err = sweep.OpenStore(c.Out, t.newRunner, report.Comment); err == nil {
 			defer store.Close()
@@ -122,13 +127,17 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 		if err == nil {
 			o.Skip, err = store.Begin(plan, plan.Timed && c.Seeds == nil)
 		}
-		if p.end(); err != nil {
+		p.end()
+		if err != nil {
 			return nil, fmt.Errorf("--out: %w", err)
 		}
 		o.Known = store.Tonight(plan)
 		o.Chunk = store.AddChunk
 	}
-	ctx, limit := t.ctx, time.Duration(0) // of the worlds, and of shrinking what they find
+
+	// The time limit covers both the simulations and the shrinking of their findings.
+	ctx := t.ctx
+	var limit time.Duration
 	if c.For != nil {
 		var cancel func()
 		limit = *c.For
@@ -137,28 +146,33 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 	}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	p := t.begin(work{unit: "worlds", limit: limit})
-	worlds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
-	worlds /= max(1, o.Shard.Count)
-	o.Progress = func(done uint64, kinds int) {
-		p.update(done, worlds, fmt.Sprintf("findings: %d", kinds))
-		if store != nil && limit > 0 && kinds > 0 && time.Since(p.began) > limit-limit/shrinkPart {
+
+	p := t.begin(work{unit: "seeds", limit: limit})
+	seeds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
+	seeds /= max(1, o.Shard.Count)
+	o.Progress = func(done uint64, findings int) {
+		p.update(done, seeds, fmt.Sprintf("findings: %d", findings))
+		if store != nil && limit > 0 && findings > 0 && time.Since(p.began) > limit-limit/shrinkDivisor {
 			stop()
 		}
 	}
 	total, err := sweep.Run(running, o)
 	p.end()
+
 	var early error
 	switch {
 	case errors.Is(err, sweep.ErrFindingsMax):
-		early, err = exitWith(statusUndecided, "--max-findings %d ended the sweep early", c.MaxFindings), nil
+		early = exitWith(statusUndecided, "--max-findings %d ended the sweep early", c.MaxFindings)
+		err = nil
 	case errors.Is(err, sweep.ErrHang):
-		early, err = exitWith(statusUndecided, "%v", err), nil
+		early = exitWith(statusUndecided, "%v", err)
+		err = nil
 	}
+
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
 	r.found = report.SortFindings(total.Findings)
 	if store != nil {
-		// What is reported is what the directory has.
+		// Report everything in the directory, including the results of earlier sweeps.
 		r.Chunk = &store.Total(&plan).Chunk
 		if err == nil {
 			p := t.begin(work{unit: fmt.Sprintf("shrinking %d findings", len(r.Findings))})
@@ -172,19 +186,4 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 		}
 	}
 	return r, errors.Join(err, early)
-}
-
-// findScenario returns a scenario by its name. The default has the name "".
-func findScenario(name string) (string, error) {
-	all := sim.Scenarios()
-	switch {
-	case name == "":
-		return all[0], nil
-	case name == sim.FullClient:
-		return name, nil
-	case !slices.Contains(all, name):
-		return "", fmt.Errorf("--scenario: unknown scenario %q, not %s, and not one of %s", name,
-			sim.FullClient, strings.Join(all, ", "))
-	}
-	return name, nil
 }

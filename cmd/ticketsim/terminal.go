@@ -9,18 +9,19 @@ import (
 	"golang.org/x/term"
 )
 
-// terminal is stderr, with a status line that any other output replaces.
+// A terminal wraps stderr and maintains a status line, which any other output erases.
 type terminal struct {
 	stderr io.Writer
-	width  func() int // in columns. nil: stderr is no terminal, or one without escape codes
+	width  func() int // returns the number of columns; nil unless stderr is a terminal with escape codes
 
 	mu    sync.Mutex
-	shown bool // the status line
+	shown bool // a status line is on the screen
 }
 
 func newTerminal() *terminal {
 	t := &terminal{stderr: os.Stderr}
-	stderr, kind := int(os.Stderr.Fd()), os.Getenv("TERM")
+	stderr := int(os.Stderr.Fd())
+	kind := os.Getenv("TERM")
 	if term.IsTerminal(stderr) && kind != "" && kind != "dumb" {
 		t.width = func() int {
 			if width, _, err := term.GetSize(stderr); err == nil && width > 0 {
@@ -32,7 +33,7 @@ func newTerminal() *terminal {
 	return t
 }
 
-// status shows a line. On a terminal it replaces the last one.
+// status prints a status line. On a terminal it replaces the previous one.
 func (t *terminal) status(line string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,32 +41,31 @@ func (t *terminal) status(line string) {
 		fmt.Fprintln(t.stderr, line)
 		return
 	}
-	// A line that wraps would not be replaced as a whole.
+
+	// Truncate the line: a carriage return cannot erase one that has wrapped.
 	fmt.Fprint(t.stderr, "\r", line[:min(len(line), t.width()-1)], "\x1b[K")
 	t.shown = true
 }
 
+// Write erases the status line and writes to stderr.
 func (t *terminal) Write(text []byte) (int, error) { return t.write(t.stderr, text) }
 
 // write removes the status line and writes to stdout or stderr.
 func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.clear()
-	return to.Write(text)
-}
-
-func (t *terminal) clear() {
 	if t.shown {
 		fmt.Fprint(t.stderr, "\r\x1b[K")
 		t.shown = false
 	}
+	return to.Write(text)
 }
 
-// results is stdout, which may be the same terminal.
+// results wraps stdout, which may share a screen with the status line.
 type results struct {
 	*terminal
 	stdout io.Writer
 }
 
+// Write erases the status line and writes to stdout.
 func (r results) Write(text []byte) (int, error) { return r.write(r.stdout, text) }

@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// On a terminal, whatever is written replaces the status line. Elsewhere there are no escape codes.
+// On a terminal, any output erases the status line. Elsewhere there are no escape codes.
 func TestStatusLine(t *testing.T) {
 	var screen strings.Builder
 	term := &terminal{stderr: &screen, width: func() int { return 10 }}
-	stdout := results{term, &screen}
+	stdout := results{terminal: term, stdout: &screen}
 	write := func() {
 		term.status("one")
 		term.status("two, which is too long")
@@ -34,10 +34,10 @@ func TestProgressText(t *testing.T) {
 		done, total uint64
 		want        string
 	}{
-		{work{unit: "worlds"}, 5000, 20_000, "5,000 worlds, 500/s, 2 found, about 30s left"},
-		{work{unit: "worlds"}, 5000, 1<<64 - 1, "5,000 worlds, 500/s, 2 found"},
-		{work{unit: "worlds", limit: time.Minute}, 5000, 1<<64 - 1, "5,000 worlds, 500/s, 2 found, at most 50s left"},
-		{work{unit: "worlds", limit: time.Minute}, 5000, 20_000, "5,000 worlds, 500/s, 2 found, about 30s left"},
+		{work{unit: "seeds"}, 5000, 20_000, "5,000 seeds, 500/s, 2 found, about 30s left"},
+		{work{unit: "seeds"}, 5000, 1<<64 - 1, "5,000 seeds, 500/s, 2 found"},
+		{work{unit: "seeds", limit: time.Minute}, 5000, 1<<64 - 1, "5,000 seeds, 500/s, 2 found, at most 50s left"},
+		{work{unit: "seeds", limit: time.Minute}, 5000, 20_000, "5,000 seeds, 500/s, 2 found, about 30s left"},
 		{work{unit: "states", atMost: true}, 10, 20, "10 states, 1/s, 2 found, at most 10s left"},
 		{work{unit: "waiting"}, 0, 0, "waiting"},
 	} {

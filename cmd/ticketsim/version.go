@@ -13,11 +13,11 @@ import (
 // versionFlag prints the version instead of running a command.
 type versionFlag bool
 
-// BeforeReset is called by kong.
+// BeforeReset is the kong hook that prints the version and ends parsing.
 func (versionFlag) BeforeReset(k *kong.Kong) error {
 	version := "unknown version"
 	if build, ok := debug.ReadBuildInfo(); ok {
-		version = build.Main.Version // it names the commit, if the go command knows that
+		version = build.Main.Version // includes the commit if the build had VCS information
 	}
 	fmt.Fprintf(k.Stdout, "ticketsim %s, build %v, %s %s/%s\n",
 		version, sim.Fingerprint(), runtime.Version(), runtime.GOOS, runtime.GOARCH)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// testTool is a tool that writes to these.
+// testTool returns a tool with the given output streams.
 func testTool(stdout, stderr io.Writer) *tool {
 	return &tool{
 		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr}, newCore: newCore,
@@ -22,7 +22,7 @@ type fullDisk struct{}
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("disk full") }
 
-// TestLostResults: a run whose results cannot be written did not pass.
+// A run whose results cannot be written must not exit with status 0.
 func TestLostResults(t *testing.T) {
 	var stderr strings.Builder
 	require.Equal(t, statusUsage, testTool(fullDisk{}, &stderr).run([]string{"run", "1"}))

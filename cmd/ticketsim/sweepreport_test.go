@@ -10,11 +10,11 @@ import (
 	"ticketing/sim/sweep"
 )
 
-func TestStatusOfASweep(t *testing.T) {
+func TestSweepStatus(t *testing.T) {
 	interrupted, cancel := context.WithCancelCause(context.Background())
 	cancel(exitWith(statusInterrupt, "interrupted"))
 	type verdicts = map[sim.Verdict]uint64
-	type counters = map[string]uint64
+	type hits = map[string]uint64
 	for _, c := range []struct {
 		ctx    context.Context
 		sum    sweep.Sum
@@ -26,14 +26,14 @@ func TestStatusOfASweep(t *testing.T) {
 		{interrupted, sweep.Sum{}, statusInterrupt, "interrupted; nothing ran"},
 		{interrupted, sweep.Sum{Seeds: 3, Verdicts: verdicts{sim.Violation: 1, sim.Unknown: 2}},
 			statusViolation,
-			"1 world violates a property; interrupted; 2 worlds are inconclusive"},
+			"1 seed violated a property; interrupted; 2 seeds had an unknown result"},
 		{t.Context(), sweep.Sum{Seeds: 1, Verdicts: verdicts{sim.InternalError: 1}},
-			statusTool, "1 world shows a fault of the tool"},
-		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: counters{"match/acquire": 0, "match/release": 1}},
-			statusTool, "match/acquire never happened in 10,000 worlds of mix"},
-		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: counters{"match/acquire": 0},
-			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 world violates a property"},
-		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: counters{"match/acquire": 0}}, statusPassed, ""},
+			statusTool, "1 seed hit an internal error"},
+		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0, "match/release": 1}},
+			statusTool, "probe match/acquire was never hit in 10,000 seeds of mix"},
+		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0},
+			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
+		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0}}, statusPassed, ""},
 	} {
 		r := sweepReport{Chunk: &sweep.Chunk{Scenario: sim.Mix, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))

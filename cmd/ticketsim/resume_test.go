@@ -18,15 +18,16 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// smallChunks is the environment variable that makes ticketbad sweep in chunks of so many seeds.
+// smallChunks names the environment variable that sets the chunk size of ticketbad.
 const smallChunks = "TEST_CHUNK_SEEDS"
 
-// readReport returns the merged result of directories, without the places of the cases, and the text of the summary and
-// of each case.
+// readReport merges the results in dirs. It returns the total, with replay file paths reduced to base names, and the
+// contents of the summary and of every replay file.
 func readReport(t *testing.T, dirs ...string) (total sweep.Total, texts []string) {
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run(append([]string{"report", "--json"}, dirs...)))
 	require.NoError(t, json.Unmarshal(stdout.Bytes(), &total), stderr.String())
+
 	files := []string{filepath.Join(dirs[0], "summary.md")}
 	for i := range total.Findings {
 		f := &total.Findings[i]
@@ -41,8 +42,8 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total, texts []string
 	return total, texts
 }
 
-// TestKilledSweeps kills the sweeps of three shards at random moments and runs them again until they are complete. Then
-// their sum is the result of a sweep that nothing disturbed.
+// TestKilledSweeps kills three shards at random moments and resumes them until they finish. Their merged result must
+// equal that of one uninterrupted sweep.
 func TestKilledSweeps(t *testing.T) {
 	t.Setenv(smallChunks, "32")
 	dir := t.TempDir()
@@ -51,6 +52,7 @@ func TestKilledSweeps(t *testing.T) {
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())
+
 	random := rand.New(rand.NewPCG(1, 2))
 	var shards []string
 	for i := range 3 {
@@ -67,6 +69,7 @@ func TestKilledSweeps(t *testing.T) {
 		}
 		require.Error(t, command(name, "--shard", shard).Run())
 	}
+
 	want, wantTexts := readReport(t, filepath.Join(dir, "one"))
 	got, gotTexts := readReport(t, shards...)
 	require.Equal(t, want, got)

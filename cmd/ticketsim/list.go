@@ -1,0 +1,36 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/explore"
+)
+
+type listCmd struct {
+	What string `arg:"" name:"scenarios|scopes" enum:"scenarios,scopes" help:"Scenarios to sweep or scopes to explore."`
+}
+
+// Run implements "ticketsim list". Scripts rely on the format: one name per line.
+func (c *listCmd) Run(t *tool) error {
+	if c.What == "scenarios" {
+		fmt.Fprintln(t.out, strings.Join(scenarios(), "\n"))
+		return nil
+	}
+	for _, s := range explore.Scopes {
+		fmt.Fprintln(t.out, s.Name)
+	}
+	return nil
+}
+
+func scenarios() []string { return append(sim.Scenarios(), sim.FullClient) }
+
+// checkScenario validates the value of --scenario.
+func checkScenario(name string) error {
+	if !slices.Contains(scenarios(), name) {
+		return fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", name)
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"ticketing/sim"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+// A sweepReport is the result of sweeping one scenario.
+type sweepReport struct {
+	*sweep.Chunk
+	found []sweep.Finding // current failures, including replay files from earlier sweeps
+	shard sweep.Shard
+	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
+	took  time.Duration
+}
+
+// verdictPhrases describe the failing verdicts. Each follows a number of seeds.
+var verdictPhrases = map[sim.Verdict]string{
+	sim.Violation:     "violated a property",
+	sim.Assumption:    "violated an assumption",
+	sim.Unknown:       "had an unknown result",
+	sim.InternalError: "hit an internal error",
+}
+
+func formatSeeds(n uint64) string {
+	if n == 1 {
+		return "1 seed"
+	}
+	return report.FormatNumber(n) + " seeds"
+}
+
+// check returns every reason why the sweep did not pass, or nil if it did.
+func (r *sweepReport) check(ctx context.Context) (err error) {
+	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
+		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
+	}
+	if err == nil { // a failure matters more than coverage, and may be why a probe was missed
+		for _, name := range r.NotCovered() {
+			err = errors.Join(err, exitWith(statusTool, "probe %s was never hit in %s of %s",
+				name, formatSeeds(r.Seeds), r.Scenario))
+		}
+	}
+	if r.Seeds == 0 {
+		err = errors.Join(err, exitWith(statusUndecided, "nothing ran"))
+	}
+	return errors.Join(err, checkRegressions(r.found, r.Findings), context.Cause(ctx))
+}
+
+// checkRegressions returns an error for each finding in found whose replay file still fails. It skips the findings in
+// ran, which the seeds of the sweep have already reported.
+func checkRegressions(found, ran []sweep.Finding) (err error) {
+	for _, f := range found {
+		same := func(o sweep.Finding) bool { return o.Signature == f.Signature }
+		if f.State.Fails() && !slices.ContainsFunc(ran, same) {
+			err = errors.Join(err, verdictError(f.Example.Verdict, f.ReplayFile+" still fails"))
+		}
+	}
+	return err
+}
+
+// verdictError converts a verdict to an error with an exit status. It returns nil for a pass.
+func verdictError(v sim.Verdict, reason string) error {
+	switch v {
+	case sim.Pass:
+		return nil
+	case sim.Violation:
+		return exitWith(statusViolation, "%s", reason)
+	case sim.InternalError:
+		return exitWith(statusTool, "%s", reason)
+	}
+	return exitWith(statusUndecided, "%s", reason)
+}
+
+// print writes the one-line summary of the sweep.
+func (r *sweepReport) print(w io.Writer) {
+	verdict := "passed"
+	if r.Seeds == 0 {
+		verdict = "nothing ran"
+	}
+	if failed := r.Failed(); failed > 0 {
+		verdict = report.FormatNumber(failed) + " failed"
+	}
+
+	name := r.Scenario
+	if r.shard.Count > 0 {
+		name += fmt.Sprintf(", shard %v", r.shard)
+	}
+
+	speed := ""
+	if r.took > 0 {
+		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), report.FormatNumber(rate(r.ran, r.took)))
+	}
+	if r.took > 0 && r.ran < r.Seeds {
+		speed = report.FormatNumber(r.ran) + " new, " + speed
+	}
+
+	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, verdict, speed, r.Hash)
+}
+
+func printProbes(w io.Writer, hits map[string]uint64) {
+	for _, name := range slices.Sorted(maps.Keys(hits)) {
+		fmt.Fprintf(w, "%15s  %s\n", report.FormatNumber(hits[name]), name)
+	}
+}
