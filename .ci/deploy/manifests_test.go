@@ -14,15 +14,16 @@ import (
 	"github.com/yannh/kubeconform/pkg/validator"
 )
 
-// schemaModule has the schemas of Kubernetes. Kubeconform's own ones are on the network.
+// schemaModule contains the Kubernetes schemas, which kubeconform would otherwise download from the web.
 const schemaModule = "sigs.k8s.io/kubectl-validate@v0.0.4"
 
-// writeSchemas writes a schema for each kind of object, which allows no unknown field.
+// writeSchemas writes one strict schema per object kind: unknown fields are errors.
 func writeSchemas(t *testing.T, dir string) {
 	output, err := exec.Command("go", "mod", "download", "-json", schemaModule).Output()
 	require.NoError(t, err, string(output))
 	var module struct{ Dir string }
 	require.NoError(t, json.Unmarshal(output, &module))
+
 	for group, file := range map[string]string{"core": "api/v1", "apps": "apis/apps/v1", "batch": "apis/batch/v1"} {
 		text, err := os.ReadFile(filepath.Join(module.Dir, "pkg/openapiclient/builtins/1.30", file+".json"))
 		require.NoError(t, err)
@@ -32,6 +33,7 @@ func writeSchemas(t *testing.T, dir string) {
 			} `json:"components"`
 		}
 		require.NoError(t, json.Unmarshal(text, &api))
+
 		all := filepath.Join(dir, group+".json")
 		for name, schema := range api.Components.Schemas {
 			if schema["properties"] != nil {
@@ -57,7 +59,8 @@ func TestManifests(t *testing.T) {
 	writeSchemas(t, dir)
 	kubeconform, err := validator.New([]string{dir + "/kind-{{.ResourceKind}}.json"}, validator.Opts{Strict: true})
 	require.NoError(t, err)
-	// problems are the objects that are wrong.
+
+	// problems returns one message per invalid object.
 	problems := func(manifest string) (found []string) {
 		for _, r := range kubeconform.Validate("", io.NopCloser(strings.NewReader(manifest))) {
 			if r.Status != validator.Valid {
@@ -66,6 +69,7 @@ func TestManifests(t *testing.T) {
 		}
 		return found
 	}
+
 	files, err := filepath.Glob("../../cmd/deploy/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -74,6 +78,7 @@ func TestManifests(t *testing.T) {
 		require.NoError(t, err)
 		manifest := string(text)
 		require.Empty(t, problems(manifest), file)
+
 		for _, c := range []struct{ from, to, problem string }{
 			{"automountServiceAccountToken:", "automountToken:", "additional properties 'automountToken' not allowed"},
 			{"\n  name: ", "\n  name: 1 # ", "'/metadata/name': got number, want string"},

@@ -2,8 +2,8 @@ package main
 
 import (
 	"go/ast"
-	"go/token"
 	"go/types"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,38 +11,41 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// deterministic reports whether a package must do the same on every machine, every time.
-func deterministic(local string) bool {
-	if under(local, "sim/fullclient") || under(local, "sim/wasm") {
-		return false
-	}
-	return slices.ContainsFunc([]string{"client/demux", "client/wire", "network", "model", "sim", "checker"},
-		func(root string) bool { return under(local, root) })
+const (
+	// Deterministic packages must behave identically on every run and every platform.
+	deterministic patterns = "client/demux/... client/wire network/... model/... checker/... sim/..."
+
+	// These parts of the simulator are exempt. They schedule simulations, store and render results, or run WebAssembly.
+	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest sim/replay sim/fullclient/... sim/wasm/..."
+
+	// Deterministic packages must not import these.
+	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +
+		"sync/... syscall/... unique unsafe weak"
+)
+
+// exceptions lists, by package, the forbidden imports that do not affect its results.
+var exceptions = map[string]patterns{
+	"checker": "context",      // Porcupine's API takes one
+	"sim":     "runtime sync", // reads the stack of a panic, and computes the build fingerprint once
 }
 
-// forbidden are the packages that a deterministic package must not import, with all below them.
-var forbidden = strings.Fields(
-	"C context crypto/rand hash/maphash log math/rand net os runtime sync syscall unique unsafe weak")
+// clockFree lists the names in package time that do not involve a clock.
+var clockFree = strings.Fields("Duration Nanosecond Microsecond Millisecond Second Minute Hour ParseDuration")
 
-// exceptions are forbidden packages that a package may import all the same, because they do not influence what it does:
-// Porcupine passes a context, and the checker reads the stack of a panic and computes its fingerprint once.
-var exceptions = map[string]string{"checker/blackbox": "context", "checker": "runtime sync"}
-
-// numbers are the names of package time that have nothing to do with a clock.
-var numbers = strings.Fields("Duration Nanosecond Microsecond Millisecond Second Minute Hour ParseDuration")
-
-// allowOrder marks a loop over a map whose order does not show. It stands on the line above the loop, with the reason.
+// allowOrder, followed by a reason, permits a range over a map on the next line. The order must not affect the result.
 const allowOrder = "//lint:sorted "
 
-// checkDeterministic looks for clocks, goroutines, channels, locks, floating-point numbers, and the order of maps.
+// checkDeterministic reports clocks, goroutines, channels, locks, floating point and iteration over maps.
 func checkDeterministic(r *report, p *packages.Package) {
 	for _, name := range p.IgnoredFiles {
 		if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
-			r.add(token.Position{Filename: name}, "a build constraint excludes this file on some platforms")
+			r.add(p.Syntax[0].Package, "a deterministic package must not have platform-specific files: %s",
+				filepath.Base(name))
 		}
 	}
+
 	for _, f := range p.Syntax {
-		c := &checked{report: r, Package: p, allowed: map[int]bool{}}
+		c := &fileChecker{report: r, Package: p, allowed: map[int]bool{}}
 		for _, group := range f.Comments {
 			for _, comment := range group.List {
 				if strings.HasPrefix(comment.Text, allowOrder) {
@@ -57,23 +60,22 @@ func checkDeterministic(r *report, p *packages.Package) {
 	}
 }
 
-// checked is a file of a deterministic package.
-type checked struct {
+// A fileChecker checks one file of a deterministic package.
+type fileChecker struct {
 	*report
 	*packages.Package
-	allowed map[int]bool // lines whose loop has an allowOrder
+	allowed map[int]bool // lines that follow an allowOrder directive
 }
 
-func (c *checked) add(n ast.Node, format string, args ...any) {
-	c.report.add(c.Fset.Position(n.Pos()), format, args...)
+func (c *fileChecker) add(n ast.Node, format string, args ...any) {
+	c.report.add(n.Pos(), format, args...)
 }
 
-func (c *checked) node(n ast.Node) {
+func (c *fileChecker) node(n ast.Node) {
 	switch n := n.(type) {
 	case *ast.ImportSpec:
 		path, _ := strconv.Unquote(n.Path.Value)
-		allowed := slices.Contains(strings.Fields(exceptions[local(c.Package)]), path)
-		if !allowed && slices.ContainsFunc(forbidden, func(root string) bool { return under(path, root) }) {
+		if forbidden.match(path) && !exceptions[local(c.Package)].match(path) {
 			c.add(n, "a deterministic package must not import %s", path)
 		}
 	case *ast.GoStmt:
@@ -82,7 +84,7 @@ func (c *checked) node(n ast.Node) {
 		c.use(n)
 	case *ast.RangeStmt:
 		if _, ok := c.typeOf(n.X).(*types.Map); ok && !c.allowed[c.Fset.Position(n.Pos()).Line] {
-			c.add(n, "the order of a map shows: sort the keys first, or write %sREASON above the loop", allowOrder)
+			c.add(n, "map order is random: sort the keys first, or write %sREASON above the loop", allowOrder)
 		}
 	}
 	if e, ok := n.(ast.Expr); ok {
@@ -91,22 +93,22 @@ func (c *checked) node(n ast.Node) {
 }
 
 // use checks a use of a name from another package.
-func (c *checked) use(n *ast.Ident) {
+func (c *fileChecker) use(n *ast.Ident) {
 	o := c.TypesInfo.Uses[n]
 	if o == nil || o.Pkg() == nil || o.Parent() != o.Pkg().Scope() {
 		return
 	}
 	switch name := o.Pkg().Path() + "." + o.Name(); {
-	case o.Pkg().Path() == "time" && !slices.Contains(numbers, o.Name()):
+	case o.Pkg().Path() == "time" && !slices.Contains(clockFree, o.Name()):
 		c.add(n, "a deterministic package must not use %s", name)
 	case name == modulePath+"client/demux.New" || name == modulePath+"client/demux.Machine":
-		if at := local(c.Package); under(at, "sim") || at == "checker/audit" {
-			c.add(n, "%s must not use %s: it runs any core", at, name)
+		if at := local(c.Package); strings.HasPrefix(at, "sim/") {
+			c.add(n, "%s must not use %s: it has to work with any core", at, name)
 		}
 	}
 }
 
-func (c *checked) expression(e ast.Expr) {
+func (c *fileChecker) expression(e ast.Expr) {
 	switch t := c.typeOf(e).(type) {
 	case *types.Chan:
 		c.add(e, "a deterministic package must not use channels")
@@ -117,7 +119,7 @@ func (c *checked) expression(e ast.Expr) {
 	}
 }
 
-func (c *checked) typeOf(e ast.Expr) types.Type {
+func (c *fileChecker) typeOf(e ast.Expr) types.Type {
 	if t := c.TypesInfo.TypeOf(e); t != nil {
 		return t.Underlying()
 	}

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// Each archive of testdata is a module. Its file "want" lists the findings.
+// Each archive in testdata is a module. Its file "want" lists the findings.
 func TestArchives(t *testing.T) {
 	names, err := filepath.Glob("testdata/*.txtar")
 	require.NoError(t, err)
@@ -19,7 +19,9 @@ func TestArchives(t *testing.T) {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			archive, err := txtar.ParseFile(name)
 			require.NoError(t, err)
-			root, want := t.TempDir(), ""
+
+			root := t.TempDir()
+			want := ""
 			for _, f := range archive.Files {
 				if f.Name == "want" {
 					want = string(f.Data)
@@ -39,7 +41,6 @@ func write(t *testing.T, name, text string) {
 	require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
 }
 
-// Each bound is met exactly, and then exceeded by one.
 func TestNothingToCheck(t *testing.T) {
 	_, err := lint(t.TempDir())
 	require.Error(t, err)

@@ -1,10 +1,9 @@
-// Command lint checks the rules of the design that no compiler checks: which package imports which, what a
-// deterministic package must not use, and how long lines, functions, files and packages may be.
+// Command lint enforces the design rules that the compiler cannot: layering, determinism and doc comments.
 //
 //	lint DIRECTORY
 //
-// DIRECTORY is the root of the module. Lint prints a line for each finding. Its status is 1 if there are findings,
-// and 2 if it cannot check.
+// DIRECTORY is the module root. Lint prints one line per finding. It exits with status 1 if there are findings, and
+// with status 2 if it cannot load the module.
 package main
 
 import (
@@ -26,11 +25,13 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: lint DIRECTORY")
 		os.Exit(2)
 	}
+
 	findings, err := lint(os.Args[1])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "lint:", err)
 		os.Exit(2)
 	}
+
 	for _, f := range findings {
 		fmt.Println(f)
 	}
@@ -39,16 +40,19 @@ func main() {
 	}
 }
 
+// A report collects findings.
 type report struct {
 	root     string
+	fset     *token.FileSet
 	findings []string
 }
 
-func (r *report) add(at token.Position, format string, args ...any) {
+func (r *report) add(pos token.Pos, format string, args ...any) {
+	at := r.fset.Position(pos)
 	if file, err := filepath.Rel(r.root, at.Filename); err == nil {
 		at.Filename = filepath.ToSlash(file)
 	}
-	r.findings = append(r.findings, fmt.Sprintf("%s:%d: ", at.Filename, max(1, at.Line))+fmt.Sprintf(format, args...))
+	r.findings = append(r.findings, fmt.Sprintf("%s:%d: ", at.Filename, at.Line)+fmt.Sprintf(format, args...))
 }
 
 // lint checks the module at root and returns the findings.
@@ -57,31 +61,44 @@ func lint(root string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &report{root: root}
+
+	r := &report{root: root, fset: token.NewFileSet()}
 	mode := packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedSyntax | packages.NeedTypes |
 		packages.NeedTypesInfo
-	all, err := packages.Load(&packages.Config{Dir: root, Mode: mode}, "./...")
+	all, err := packages.Load(&packages.Config{Dir: root, Mode: mode, Fset: r.fset}, "./...")
 	if err != nil {
 		return nil, err
 	}
+
 	for _, p := range all {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %w", p.PkgPath, p.Errors[0])
 		}
 		checkImports(r, p)
-		if deterministic(local(p)) {
+		if !docsOptional.match(local(p)) {
+			checkDocs(r, p)
+		}
+		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) {
 			checkDeterministic(r, p)
 		}
 	}
 	if len(all) == 0 {
 		return nil, errors.New("no packages")
 	}
+
 	slices.Sort(r.findings)
 	return slices.Compact(r.findings), nil
 }
 
-// local is the path of a package inside the module.
+// local returns the import path of p relative to the module.
 func local(p *packages.Package) string { return strings.TrimPrefix(p.PkgPath, modulePath) }
 
-// under reports whether path is root or below it.
-func under(path, root string) bool { return path == root || strings.HasPrefix(path, root+"/") }
+// patterns is a space-separated list of import paths. As for the go command, "x/..." matches x and everything below it.
+type patterns string
+
+func (p patterns) match(path string) bool {
+	return slices.ContainsFunc(strings.Fields(string(p)), func(pattern string) bool {
+		prefix, wildcard := strings.CutSuffix(pattern, "...")
+		return path == pattern || wildcard && strings.HasPrefix(path+"/", prefix)
+	})
+}

@@ -1,8 +1,8 @@
-# New seeds every night on eight machines, one report about all of them, all scopes, and all planted bugs.
+# Sweeps new seeds on eight machines every night and merges the results. Also explores all scopes and runs all mutants.
 #
-# Each shard goes on with its results of the night before, which the cache keeps. So the report knows which findings are
-# new. If the cache is gone, the sweep begins again with seed 0, and every finding counts as new. The results up to then
-# are in the artifacts of the earlier nights: gh run download RUN --pattern 'results-*'
+# Each shard resumes from its cached results, which is how the report tells new findings from known ones. If the cache
+# is evicted, the sweep restarts at seed 0 and every finding counts as new. Older results remain available as
+# artifacts: gh run download RUN --pattern 'results-*'
 name: nightly
 on:
   schedule:
@@ -10,7 +10,7 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
-concurrency: nightly # a night that is not over delays the next one
+concurrency: nightly # an unfinished run delays the next one
 jobs:
   sweep:
     runs-on: ubuntu-24.04
@@ -22,7 +22,7 @@ jobs:
     env:
       JOB_COMPLETION_INDEX: ${{ strategy.job-index }}
       JOB_COMPLETIONS: ${{ strategy.job-total }}
-      SWEEP_FOR: 1h # at most 5h: a job ends after 6
+      SWEEP_FOR: 1h # at most 5h: jobs are killed after 6h
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -47,7 +47,7 @@ jobs:
           name: results-${{ matrix.shard }}
           path: findings
           retention-days: 30
-          overwrite: true # by a second attempt
+          overwrite: true # a rerun replaces the artifact
   report:
     needs: sweep
     if: always()
@@ -72,7 +72,7 @@ jobs:
         if: always()
         with:
           name: report
-          path: findings/*.* # report.html and the same for other programs
+          path: findings/*.* # report.html and its Markdown, JUnit and JSON forms
           overwrite: true
   mutants:
     runs-on: ubuntu-24.04

@@ -1,5 +1,5 @@
-# A sweep every night on eight machines. Each has a directory on the volume and runs seeds that no earlier night has run.
-# A pod that fails has found something, or its exit status says why. In the morning, the report adds up the directories.
+# A nightly sweep in eight shards. Each shard has a directory on the volume and runs seeds that it has not run before.
+# A pod exits with status 1 if it finds a violation. In the morning, a second job merges the directories into a report.
 #
 #   kubectl apply -f cmd/deploy/sweep.yaml
 #   kubectl create job --from=cronjob/sweep sweep-now
@@ -24,11 +24,11 @@ spec:
   jobTemplate:
     spec:
       completionMode: Indexed
-      completions: 8 # also in JOB_COMPLETIONS below
+      completions: 8 # must equal JOB_COMPLETIONS below
       parallelism: 8
-      backoffLimitPerIndex: 0 # a finding ends its shard, and the others go on
+      backoffLimitPerIndex: 0 # a failed shard is not retried, and the others continue
       podFailurePolicy:
-        rules: # a pod whose node goes away is replaced, and goes on with its directory
+        rules: # an evicted pod is replaced, and resumes from its directory
           - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
       template:
         spec:
@@ -60,7 +60,7 @@ spec:
   timeZone: Etc/UTC
   jobTemplate:
     spec:
-      backoffLimit: 0 # the report would say the same again
+      backoffLimit: 0 # a retry would produce the same report
       template:
         spec:
           restartPolicy: Never

@@ -1,5 +1,5 @@
-# A lock service for trying and testing: three nodes in one process. All locks are in memory: when the pod ends they are
-# gone, and tokens start again.
+# A lock server for experiments and tests: three nodes in one process. State is in memory only, so a restart loses all
+# locks and resets the fencing tokens.
 #
 #   kubectl create secret generic ticketd-credential --from-file=credential=FILE
 #   kubectl apply -f cmd/deploy/ticketd.yaml
@@ -11,7 +11,7 @@ kind: Deployment
 metadata:
   name: ticketd
 spec:
-  # Two pods would be two services that grant the same tokens.
+  # Two pods would be independent servers that issue the same fencing tokens.
   replicas: 1
   strategy: {type: Recreate}
   selector:

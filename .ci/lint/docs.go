@@ -1,0 +1,58 @@
+package main
+
+import (
+	"go/ast"
+	"go/types"
+	"strings"
+
+	"golang.org/x/tools/go/packages"
+)
+
+// docsOptional lists the packages that checkDocs skips.
+const docsOptional patterns = "sim/fullclient/... sim/wasm/..."
+
+// checkDocs reports packages and exported names without a doc comment. A comment on a group of constants or variables
+// covers its members. Unlike golint and its successors, it does not exempt common methods such as String.
+func checkDocs(r *report, p *packages.Package) {
+	check := func(name *ast.Ident, doc string) {
+		if name.IsExported() && doc == "" {
+			r.add(name.Pos(), "%s has no doc comment", name)
+		}
+	}
+
+	packageDoc := ""
+	for _, f := range p.Syntax {
+		packageDoc += f.Doc.Text()
+		if ast.IsGenerated(f) {
+			continue
+		}
+
+		for _, decl := range f.Decls {
+			switch d := decl.(type) {
+			case *ast.FuncDecl:
+				if !hasUnexportedReceiver(d) {
+					check(d.Name, d.Doc.Text())
+				}
+			case *ast.GenDecl:
+				for _, spec := range d.Specs {
+					switch s := spec.(type) {
+					case *ast.TypeSpec:
+						check(s.Name, d.Doc.Text()+s.Doc.Text())
+					case *ast.ValueSpec:
+						for _, name := range s.Names {
+							check(name, d.Doc.Text()+s.Doc.Text())
+						}
+					}
+				}
+			}
+		}
+	}
+
+	if packageDoc == "" && len(p.Syntax) > 0 {
+		r.add(p.Syntax[0].Package, "package %s has no doc comment", p.Name)
+	}
+}
+
+func hasUnexportedReceiver(d *ast.FuncDecl) bool {
+	return d.Recv != nil && !ast.IsExported(strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*"))
+}
