@@ -70,6 +70,11 @@ const quiescentByMax = 8 * 365 * 24 * 3600 * time.Second
 
 // longDurations draws durations up to the maximum that the protocol and the options allow. Virtual time is free.
 func longDurations(p *builder) {
+	if p.hasLongDurations {
+		return
+	}
+	p.hasLongDurations = true
+
 	const hour, day = time.Hour, 24 * time.Hour
 	w := &p.Workload
 	o := &p.Core

@@ -21,6 +21,10 @@ func window(lo, hi time.Duration) cluster.Window {
 type builder struct {
 	cluster.Params
 	src choice.Source
+
+	// A scenario may reach these steps twice, but they must draw only once, because a replay matches draws by name.
+	hasLongDurations bool
+	hasAlignedTimes  bool
 }
 
 // oneOf draws one of the options uniformly; repeating an option gives it more weight. Shrinking prefers the first.

@@ -44,6 +44,11 @@ func TestFind(t *testing.T) {
 func TestDrawsReplay(t *testing.T) {
 	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
 		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
+		seen := map[string]bool{}
+		for _, d := range draws {
+			require.False(t, seen[d.Name], "%s is drawn twice", d.Name)
+			seen[d.Name] = true
+		}
 
 		var replay choice.Replay
 		replay.Reset(draws)

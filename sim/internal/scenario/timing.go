@@ -59,6 +59,11 @@ func longOutage(p *builder) {
 
 // alignedTimes removes drift and jitter and uses only a few distinct durations, so that many events are simultaneous.
 func alignedTimes(p *builder) {
+	if p.hasAlignedTimes {
+		return
+	}
+	p.hasAlignedTimes = true
+
 	p.Instants = 2 // only the start and the end of each window
 	p.ClientPPM = 0
 	p.DriftPPM = 0
