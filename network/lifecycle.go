@@ -283,7 +283,7 @@ func (n *Net) crash(q *clock.Queue, src choice.Source, c Conn, s Side) {
 		}
 		switch {
 		case p.eof:
-		case n.fault(src, FaultCrashUnnoticed, 1) > 0:
+		case n.fault(src, FaultSilentCrash, 1) > 0:
 			n.endSilently(q, c, s)
 		default:
 			n.end(q, c, s)

@@ -305,8 +305,8 @@ func TestCrash(t *testing.T) {
 	}{
 		"reset":       {script{}, []string{"dialer: received reply", "dialer: closed", "silence"}},
 		"loss":        {script{"net.crash-loss": {1}}, []string{"dialer: closed", "silence"}},
-		"silent":      {script{"net.crash-hush": {1}}, []string{"dialer: received reply", "silence"}},
-		"silent loss": {script{"net.crash-hush": {1}, "net.crash-loss": {1}}, []string{"silence"}},
+		"silent":      {script{"net.silent-crash": {1}}, []string{"dialer: received reply", "silence"}},
+		"silent loss": {script{"net.silent-crash": {1}, "net.crash-loss": {1}}, []string{"silence"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := opened(t, Options{}, c.values)
@@ -323,7 +323,7 @@ func TestCrash(t *testing.T) {
 }
 
 func TestKeepAliveDetectsCrashedDialer(t *testing.T) {
-	f := opened(t, Options{}, script{"net.crash-hush": {1}})
+	f := opened(t, Options{}, script{"net.silent-crash": {1}})
 	f.write(Dialer, "ask")
 	f.n.Crash(&f.q, f.src, 0)
 	f.want("acceptor: received ask")

@@ -43,7 +43,7 @@ var rare = map[string]Floor{
 	"meeting.shared-token":       {"byzantine", 50_000},
 	"moved/off-list":             {"byzantine", 10_000},
 	"moved/self":                 {"byzantine", 50_000},
-	"net.crash-hush":             {"byzantine", 10_000},
+	"net.silent-crash":           {"byzantine", 10_000},
 	"net.crash-loss":             {"byzantine", 50_000},
 	"notice/off-list":            {"byzantine", 10_000},
 	"order/write-full":           {"capacity", 10_000},

@@ -60,7 +60,7 @@ func boundaryValues(p *builder) {
 	if p.rarely("scenario.old", 16) {
 		longUptime(p)
 	}
-	if p.rarely("scenario.alike", 20) {
+	if p.rarely("scenario.similar", 20) {
 		confusableNames(p)
 	}
 }
@@ -122,7 +122,7 @@ func longUptime(p *builder) {
 
 // confusableNames draws keys, addresses and owner prefixes from similarNames.
 func confusableNames(p *builder) {
-	a := &similarNames[p.choose("scenario.alike-names", len(similarNames))]
+	a := &similarNames[p.choose("scenario.similar-names", len(similarNames))]
 	p.Keys = a.keys[:max(3, len(p.Keys))]
 	p.Names = &a.Names
 	p.Aliases = oneOf(p, "scenario.aliases", true, false, false)

@@ -200,7 +200,7 @@ func halfOpen(p *builder) {
 	swarm(p)
 	for _, f := range [...]network.Fault{network.FaultDialHole, network.FaultStall, network.FaultStallWrote,
 		network.FaultZeroWindow,
-		network.FaultBlackHole, network.FaultHalfOpen, network.FaultCrashUnnoticed, network.FaultLeftOver} {
+		network.FaultBlackHole, network.FaultHalfOpen, network.FaultSilentCrash, network.FaultLeftOver} {
 		p.Net.Faults[f] = choice.ProbOne / 16
 	}
 	// Send orphan grants, so that the release lane also faces a silent peer.

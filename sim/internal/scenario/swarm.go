@@ -65,7 +65,7 @@ func base(p *builder) {
 			QueueLost:     oneOf(p, "scenario.queue-lost", true, false),
 			LeaseRestarts: oneOf(p, "scenario.lease-restarts", true, false),
 		},
-		TimerLag: oneOf(p, "scenario.service-lag", 0, ms),
+		TimerLag: oneOf(p, "scenario.server-lag", 0, ms),
 	}
 	p.Nemesis = cluster.NemesisParams{
 		Every:   window(10*ms, time.Second),
@@ -88,7 +88,7 @@ func swarm(p *builder) {
 	n.StepDownProb = 3 * p.probability("scenario.step-down")
 	n.CrashProb = p.probability("scenario.crash")
 	n.ResetProb = 2 * p.probability("scenario.reset")
-	n.PartitionProb = p.probability("scenario.block")
+	n.PartitionProb = p.probability("scenario.partition")
 	n.NoticeProb = p.probability("scenario.wrong-notice")
 	n.PauseNodeProb = p.probability("scenario.pause-node")
 	n.PauseClientProb = p.probability("scenario.pause-client")
