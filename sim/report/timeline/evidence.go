@@ -59,7 +59,7 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	case invariant.NoSuchReply:
 		// Show the reply that the client mistook for the matching one, if there is one.
 		for _, cause := range e.Causes {
-			if reply := r.event(cause); reply.raw.Kind == trace.ReplyRead {
+			if reply := r.event(cause); reply.raw.Kind == trace.ReplyRead && reply.Lock != "" {
 				related = Evidence{Text: "this reply does not match its request: " + reply.Text, Event: cause}
 			}
 		}
