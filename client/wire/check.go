@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// CheckName returns nil if s may be a key or an owner: 1 to MaxName bytes of '!'..'~'.
+// CheckName returns an error unless s is a valid key or owner: 1 to MaxName bytes of '!'..'~'.
 func CheckName(s string) error { return checkWord("name", s, MaxName) }
 
-// CheckAddr returns nil if s may be an address: 1 to MaxAddr bytes of '!'..'~'.
+// CheckAddr returns an error unless s is a valid address: 1 to MaxAddr bytes of '!'..'~'.
 func CheckAddr(s string) error { return checkWord("addr", s, MaxAddr) }
 
 var errCheckCredential = errors.New("wire: credential is not 1..800 bytes of '!'..'~'")
 
-// CheckCredential returns nil if s may be a credential: 1 to MaxCredential bytes of '!'..'~'. Its error does not
-// depend on s (rule redact).
+// CheckCredential returns an error unless s is a valid credential: 1 to MaxCredential bytes of '!'..'~'. The error
+// reveals nothing about s (rule redact).
 func CheckCredential(s string) error {
 	if checkWord("credential", s, MaxCredential) != nil {
 		return errCheckCredential
@@ -22,7 +22,7 @@ func CheckCredential(s string) error {
 	return nil
 }
 
-// CheckToken returns nil if token may be a token: 1 or more.
+// CheckToken returns an error unless token is a valid fencing token: 1 or more.
 func CheckToken(token uint64) error {
 	if token == 0 {
 		return errors.New("wire: token is 0")
@@ -30,7 +30,7 @@ func CheckToken(token uint64) error {
 	return nil
 }
 
-// CheckWait returns nil if ms may be a wait: at most MaxWait milliseconds.
+// CheckWait returns an error unless ms is a valid wait: at most MaxWait milliseconds.
 func CheckWait(ms uint32) error {
 	if ms > MaxWait {
 		return fmt.Errorf("wire: wait is %d ms, not 0..%d", ms, uint32(MaxWait))
@@ -38,7 +38,7 @@ func CheckWait(ms uint32) error {
 	return nil
 }
 
-// CheckLease returns nil if ms may be a lease: 1 to MaxLease milliseconds.
+// CheckLease returns an error unless ms is a valid lease: 1 to MaxLease milliseconds.
 func CheckLease(ms uint32) error {
 	if ms < 1 || ms > MaxLease {
 		return fmt.Errorf("wire: lease is %d ms, not 1..%d", ms, uint32(MaxLease))

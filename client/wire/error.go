@@ -1,45 +1,41 @@
 package wire
 
-// Kind is why a frame is invalid. Every kind ends the connection (rule fatal).
+// Kind classifies an invalid frame. Every kind is fatal to the connection (rule fatal).
 type Kind uint8
 
-// The kinds.
+// The kinds of invalid frames.
 const (
-	KindMalformed Kind = iota + 1 // the format does not allow this line
-	KindOversized                 // MaxFrame bytes without a newline
-	KindUnknown                   // an upper-case op that this direction does not have
+	// KindMalformed is a line that violates the grammar.
+	KindMalformed Kind = iota + 1 // malformed
+	// KindOversized is a run of MaxFrame bytes without a newline.
+	KindOversized // oversized
+	// KindUnknown is an upper-case op letter that is not defined for this direction.
+	KindUnknown // unknown
 )
 
-var kindNames = [...]string{"invalid", "malformed", "oversized", "unknown"}
-
-func (k Kind) String() string {
-	if int(k) < len(kindNames) {
-		return kindNames[k]
-	}
-	return kindNames[0]
-}
-
-// Error is the error of the parsers. It holds no bytes of a frame (rule redact).
+// Error reports an invalid frame. It never contains bytes of the frame, so it is safe to log (rule redact).
 type Error struct {
 	Kind Kind
-	What string // the invalid part
+	What string // which part is invalid, such as "token"
 }
 
+// Error returns a message such as "wire: malformed frame: token".
 func (e *Error) Error() string { return "wire: " + e.Kind.String() + " frame: " + e.What }
 
+// The errors are preallocated so that parsing never allocates.
 var (
-	errOversized  = &Error{KindOversized, "no newline in 1024 bytes"}
-	errUnknown    = &Error{KindUnknown, "op"}
-	errOp         = &Error{KindMalformed, "op"}
-	errVersion    = &Error{KindMalformed, "version"}
-	errCredential = &Error{KindMalformed, "credential"}
-	errKey        = &Error{KindMalformed, "key"}
-	errOwner      = &Error{KindMalformed, "owner"}
-	errToken      = &Error{KindMalformed, "token"}
-	errWait       = &Error{KindMalformed, "wait"}
-	errLease      = &Error{KindMalformed, "lease"}
-	errAddr       = &Error{KindMalformed, "addr"}
-	errCode       = &Error{KindMalformed, "code"}
-	errText       = &Error{KindMalformed, "text"}
-	errExtra      = &Error{KindMalformed, "extra bytes"}
+	errOversized  = &Error{Kind: KindOversized, What: "no newline in 1024 bytes"}
+	errUnknown    = &Error{Kind: KindUnknown, What: "op"}
+	errOp         = &Error{Kind: KindMalformed, What: "op"}
+	errVersion    = &Error{Kind: KindMalformed, What: "version"}
+	errCredential = &Error{Kind: KindMalformed, What: "credential"}
+	errKey        = &Error{Kind: KindMalformed, What: "key"}
+	errOwner      = &Error{Kind: KindMalformed, What: "owner"}
+	errToken      = &Error{Kind: KindMalformed, What: "token"}
+	errWait       = &Error{Kind: KindMalformed, What: "wait"}
+	errLease      = &Error{Kind: KindMalformed, What: "lease"}
+	errAddr       = &Error{Kind: KindMalformed, What: "addr"}
+	errCode       = &Error{Kind: KindMalformed, What: "code"}
+	errText       = &Error{Kind: KindMalformed, What: "text"}
+	errExtra      = &Error{Kind: KindMalformed, What: "extra bytes"}
 )

@@ -1,13 +1,10 @@
 package wire
 
 import (
-	"bytes"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
-// FuzzParse checks that the Append functions make the same bytes of the fields that were parsed.
+// FuzzParse compares the parsers with the grammar on arbitrary input.
 func FuzzParse(f *testing.F) {
 	for _, c := range replyFrames {
 		f.Add([]byte(c.frame))
@@ -15,24 +12,10 @@ func FuzzParse(f *testing.F) {
 	for _, c := range requestFrames {
 		f.Add([]byte(c.frame))
 	}
-	for _, s := range append(append(never, malformedReplies...), malformedRequests...) {
+	for _, s := range append(append(malformedLines, malformedReplies...), malformedRequests...) {
 		f.Add([]byte(s))
 	}
-	f.Fuzz(func(t *testing.T, in []byte) {
-		var reply Reply
-		if n, err := ParseReply(in, &reply); n > 0 && err == nil {
-			require.Equal(t, string(in[:n]), string(appendReply(nil, &reply)))
-		} else if err == nil {
-			require.Equal(t, -1, bytes.IndexByte(in, '\n'))
-			require.Less(t, len(in), MaxFrame)
-		}
-		var request Request
-		if n, err := ParseRequest(in, &request); n > 0 && err == nil {
-			require.Equal(t, string(in[:n]), string(appendRequest(nil, &request)))
-		} else if err == nil {
-			require.Equal(t, -1, bytes.IndexByte(in, '\n'))
-		}
-	})
+	f.Fuzz(func(t *testing.T, in []byte) { checkParsers(t, string(in)) })
 }
 
 func BenchmarkParseGranted(b *testing.B) {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// never are lines that are malformed in both directions.
-var never = []string{
+// malformedLines are lines that are malformed in both directions.
+var malformedLines = []string{
 	"\n", "\r\n", " \n", " A k o 1 1\n", "a k o 1 1\n", "AA k o 1 1\n", "1 k\n", "\x00\n", "\xc3\x84 k\n", "A\tk\n",
 }
 
@@ -45,11 +45,11 @@ func requireKind(t *testing.T, want Kind, n int, err error, frame string) {
 func TestMalformed(t *testing.T) {
 	var reply Reply
 	var request Request
-	for _, s := range append(never, malformedReplies...) {
+	for _, s := range append(malformedLines, malformedReplies...) {
 		n, err := ParseReply([]byte(s+"A k o 1 1\n"), &reply)
 		requireKind(t, KindMalformed, n, err, s)
 	}
-	for _, s := range append(never, malformedRequests...) {
+	for _, s := range append(malformedLines, malformedRequests...) {
 		n, err := ParseRequest([]byte(s+"R k 1\n"), &request)
 		requireKind(t, KindMalformed, n, err, s)
 	}
@@ -68,7 +68,7 @@ func TestUnknown(t *testing.T) {
 	}
 }
 
-// The limit less one, the limit, and one more.
+// A frame may have MaxFrame bytes, but not one more.
 func TestOversized(t *testing.T) {
 	var r Reply
 	for _, c := range []struct {
@@ -94,7 +94,7 @@ func TestOversized(t *testing.T) {
 	requireKind(t, KindOversized, n, err, "x...")
 }
 
-// An error contains no bytes of the peer (rule redact).
+// Errors never quote their input (rule redact).
 func TestErrorHoldsNoBytes(t *testing.T) {
 	var r Request
 	_, err := ParseRequest([]byte("H 1 hunter2 again\n"), &r)
@@ -112,7 +112,7 @@ func TestCheck(t *testing.T) {
 	}{{CheckName, MaxName}, {CheckAddr, MaxAddr}, {CheckCredential, MaxCredential}} {
 		require.NoError(t, c.check("!"))
 		require.NoError(t, c.check(long(c.limit)))
-		for _, s := range []string{"", long(c.limit + 1), " ", "a b", "a\n", "\x7f", "\x1f", "é"} {
+		for _, s := range []string{"", long(c.limit + 1), " ", "a b", "a\n", "\x7f", "\x1f", "é", "\u0161"} {
 			require.Error(t, c.check(s), "%q", s)
 		}
 	}
@@ -126,8 +126,13 @@ func TestCheck(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	require.Equal(t, "error", OpError.String())
-	require.Equal(t, "invalid(99)", Op(99).String())
-	require.Equal(t, "oversized", KindOversized.String())
-	require.Equal(t, "invalid", Kind(9).String())
+	for op, want := range []string{
+		"none", "hello", "acquire", "release", "granted", "timed-out", "busy", "released", "not-found", "moved",
+		"notice", "error", "Op(12)",
+	} {
+		require.Equal(t, want, Op(op).String())
+	}
+	for kind, want := range []string{"Kind(0)", "malformed", "oversized", "unknown", "Kind(4)"} {
+		require.Equal(t, want, Kind(kind).String())
+	}
 }

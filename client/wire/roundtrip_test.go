@@ -2,6 +2,7 @@ package wire
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,8 +84,8 @@ func appendRequest(dst []byte, r *Request) []byte {
 }
 
 func TestReplyRoundTrip(t *testing.T) {
-	for _, c := range replyFrames {
-		var r Reply
+	var r Reply // reused, so that a field left over from the previous frame shows
+	for _, c := range slices.Concat(replyFrames, replyFrames) {
 		n, err := ParseReply([]byte(c.frame+"next"), &r)
 		require.NoError(t, err, "%q", c.frame)
 		require.Equal(t, len(c.frame), n)
@@ -94,8 +95,8 @@ func TestReplyRoundTrip(t *testing.T) {
 }
 
 func TestRequestRoundTrip(t *testing.T) {
-	for _, c := range requestFrames {
-		var r Request
+	var r Request // reused, so that a field left over from the previous frame shows
+	for _, c := range slices.Concat(requestFrames, requestFrames) {
 		n, err := ParseRequest([]byte(c.frame+"next"), &r)
 		require.NoError(t, err, "%q", c.frame)
 		require.Equal(t, len(c.frame), n)
@@ -104,7 +105,7 @@ func TestRequestRoundTrip(t *testing.T) {
 	}
 }
 
-func TestStringsAndBytesAppendAlike(t *testing.T) {
+func TestStringsAndBytesAppendTheSame(t *testing.T) {
 	require.Equal(t, AppendAcquire(nil, []byte("k"), []byte("o"), 1, 2), AppendAcquire(nil, "k", "o", 1, 2))
 	require.Equal(t, "H 1 secret\n", string(AppendHello(nil, "secret")))
 }

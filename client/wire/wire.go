@@ -1,88 +1,89 @@
-// Package wire is the codec of the Ticketing protocol: it appends frames to a buffer and parses one frame from the
-// head of a buffer. It does no I/O, has no state, and knows no rule about what a frame means.
+// Package wire is the codec of the Ticketing protocol. It appends frames to a buffer and parses one frame at a time
+// from the start of a buffer. It does no I/O, keeps no state, and leaves the meaning of frames to its callers.
 //
-// A frame is one line of ASCII that ends with '\n', at most MaxFrame bytes with it. Exactly one space splits its
-// fields. The contract:
+// A frame is one line of ASCII, at most [MaxFrame] bytes long including the final '\n'. Its fields are separated by
+// exactly one space. The contract:
 //
-//  1. The Append functions do not check their arguments. The Check functions do. A frame of valid arguments has at most
-//     MaxFrame bytes and parses back to the same fields.
-//  2. The parsers get all bytes that have arrived. Less than a whole frame is not an error.
-//  3. Parsing is strict: a line that the Append functions cannot make is an Error.
+//  1. The Append functions do not validate their arguments; the Check functions do. Valid arguments yield a frame of
+//     at most MaxFrame bytes that parses back to the same fields.
+//  2. Pass the parsers all bytes received so far. An incomplete frame is not an error.
+//  3. Parsing is strict: any line that the Append functions cannot produce is an [Error].
 //
-// A deployment with another format replaces this package alone. Only the errors of the Check functions are allocated.
+// Parsing never allocates, and appending allocates only to grow the buffer.
 package wire
 
-import "strconv"
+//go:generate go tool stringer -type=Op,Kind -linecomment -output=enum_string.go
 
-// Limits, in bytes and milliseconds.
+// Inclusive upper bounds on frames and their fields.
 const (
-	MaxFrame      = 1024      // a frame with its newline
-	MaxName       = 200       // a key or an owner
-	MaxAddr       = 255       // an address
-	MaxCredential = 800       // a credential
-	MaxWait       = 1<<31 - 1 // a wait, milliseconds
-	MaxLease      = 1<<31 - 1 // a lease, milliseconds
+	MaxFrame      = 1024      // bytes in a frame, including its newline
+	MaxName       = 200       // bytes in a key or an owner
+	MaxAddr       = 255       // bytes in an address
+	MaxCredential = 800       // bytes in a credential
+	MaxWait       = 1<<31 - 1 // milliseconds that an acquire may wait
+	MaxLease      = 1<<31 - 1 // milliseconds in a lease
 )
 
-// Version is the protocol version in the hello.
+// Version is the protocol version sent in the hello frame.
 const Version = "1"
 
-// Op says which frame a Request or a Reply is. A letter that both directions use stands for two Ops.
+// Op is the type of a Request or Reply. The letters A and R occur in both directions and have an Op for each.
 type Op uint8
 
-// The ops.
+// The frame types.
 const (
-	OpNone     Op = iota
-	OpHello       // H, from the client: first line of a connection
-	OpAcquire     // A, from the client
-	OpRelease     // R, from the client
-	OpGranted     // A, from the server: answers an acquire
-	OpTimedOut    // T: answers an acquire
-	OpBusy        // B: answers an acquire
-	OpReleased    // R, from the server: answers a release
-	OpNotFound    // N: answers a release
-	OpMoved       // M: this node is not the leader
-	OpNotice      // L: the leader is now another
-	OpError       // E: a code and free text
+	// OpNone is the zero Op. No frame has it.
+	OpNone Op = iota // none
+	// OpHello is request H, which opens every connection and carries the credential.
+	OpHello // hello
+	// OpAcquire is request A, which asks for a lock.
+	OpAcquire // acquire
+	// OpRelease is request R, which gives up a grant.
+	OpRelease // release
+	// OpGranted is reply A: the acquire succeeded.
+	OpGranted // granted
+	// OpTimedOut is reply T: the acquire's wait elapsed without a grant.
+	OpTimedOut // timed-out
+	// OpBusy is reply B: the server has no capacity to queue the acquire.
+	OpBusy // busy
+	// OpReleased is reply R: the release succeeded.
+	OpReleased // released
+	// OpNotFound is reply N: the grant named by the release does not exist.
+	OpNotFound // not-found
+	// OpMoved is reply M: this node is not the leader and redirects the client.
+	OpMoved // moved
+	// OpNotice is the unsolicited frame L, which announces a new leader.
+	OpNotice // notice
+	// OpError is reply E, which carries an error code and optional free text.
+	OpError // error
 )
 
-var opNames = [...]string{"none", "hello", "acquire", "release", "granted", "timed-out", "busy", "released",
-	"not-found", "moved", "notice", "error"}
-
-func (o Op) String() string {
-	if int(o) < len(opNames) {
-		return opNames[o]
-	}
-	return "invalid(" + strconv.Itoa(int(o)) + ")"
-}
-
-// The codes of an OpError that the protocol defines. Others are allowed.
+// The error codes that the protocol defines. An OpError may also carry other codes.
 const (
-	CodeNoLeader   = "no_leader"
-	CodeNotActive  = "not_active"
-	CodeAuthFailed = "auth_failed"
+	CodeNoLeader   = "no_leader"   // the cluster currently has no leader
+	CodeNotActive  = "not_active"  // the node is starting or draining
+	CodeAuthFailed = "auth_failed" // the credential was rejected
 )
 
-// Reply is a frame from a server. Its slices are parts of the parsed buffer. Fields that its Op does not have are zero.
+// Reply is a frame from a server. Its slices alias the parsed buffer. Fields that its Op does not use are zero.
 type Reply struct {
 	Op    Op
-	Key   []byte // of granted, timed-out, busy, released, not-found
-	Owner []byte // of granted, timed-out, busy
-	Addr  []byte // of moved, notice
-	Code  []byte // of error
-	Text  []byte // of error; free text, which no log may contain (rule redact)
-	Token uint64 // of granted, released, not-found; 1 or more
-	Lease uint32 // of granted; milliseconds, 1 to MaxLease
+	Key   []byte // set for OpGranted, OpTimedOut, OpBusy, OpReleased, OpNotFound
+	Owner []byte // set for OpGranted, OpTimedOut, OpBusy
+	Addr  []byte // set for OpMoved, OpNotice
+	Code  []byte // set for OpError
+	Text  []byte // set for OpError; free text, which no log may contain (rule redact)
+	Token uint64 // set for OpGranted, OpReleased, OpNotFound; 1 or more
+	Lease uint32 // set for OpGranted; milliseconds, 1 to MaxLease
 }
 
-// Request is a frame from a client. Its slices are parts of the parsed buffer. Fields that its Op does not have are
-// zero.
+// Request is a frame from a client. Its slices alias the parsed buffer. Fields that its Op does not use are zero.
 type Request struct {
 	Op         Op
-	Key        []byte // of acquire, release
-	Owner      []byte // of acquire
-	Credential []byte // of hello
-	Token      uint64 // of release; 1 or more
-	Wait       uint32 // of acquire; milliseconds, 0 to MaxWait
-	Lease      uint32 // of acquire; milliseconds, 1 to MaxLease
+	Key        []byte // set for OpAcquire, OpRelease
+	Owner      []byte // set for OpAcquire
+	Credential []byte // set for OpHello
+	Token      uint64 // set for OpRelease; 1 or more
+	Wait       uint32 // set for OpAcquire; milliseconds, 0 to MaxWait
+	Lease      uint32 // set for OpAcquire; milliseconds, 1 to MaxLease
 }
