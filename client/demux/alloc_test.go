@@ -23,7 +23,7 @@ func TestNothingIsAllocatedOnceWarm(t *testing.T) {
 	}))
 }
 
-// Connections that come and go, ends and shut-downs allocate nothing either. Only an orphan does: its key.
+// Reconnecting does not allocate. The one allocation per cycle is the key of an orphan.
 func TestNothingIsAllocatedByReconnecting(t *testing.T) {
 	b := newBusy(10)
 	gen := Generation(1)
@@ -31,7 +31,7 @@ func TestNothingIsAllocatedByReconnecting(t *testing.T) {
 		b.acquire()
 		b.feed(Input{Kind: InputWrote, Gen: gen, N: 0, Failed: true})
 		b.feed(Input{Kind: InputClosed, Gen: gen})
-		b.now = max(b.now, b.m.gate)
+		b.now = max(b.now, b.m.dialAfter)
 		b.feed(Input{Kind: InputTick})
 		gen++
 		b.feed(Input{Kind: InputOpened, Gen: gen})
@@ -42,7 +42,7 @@ func TestNothingIsAllocatedByReconnecting(t *testing.T) {
 		b.feed(Input{Kind: InputReceived, Gen: gen, Data: b.reply[7:]})
 		b.feed(Input{Kind: InputClosed, Gen: gen})
 		b.acquire()
-		b.now = max(b.now, b.m.gate)
+		b.now = max(b.now, b.m.dialAfter)
 		b.feed(Input{Kind: InputTick})
 		gen++
 		b.feed(Input{Kind: InputOpened, Gen: gen})

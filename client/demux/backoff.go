@@ -5,33 +5,44 @@ import "ticketing/client/wire"
 // numClasses is the number of fields of Backoffs.
 const numClasses = 7
 
-// classes says which field of Backoffs belongs to a reason: its place among them.
-var classes = [NumReasons]uint8{
-	ReasonMoved: 0, ReasonNoLeader: 1, ReasonNotActive: 2, ReasonAuth: 3, ReasonFatal: 4, ReasonUnmatched: 4,
-	ReasonTorn: 5, ReasonStall: 5, ReasonDial: 5, ReasonLost: 5, ReasonCancel: 6, ReasonDeadline: 6, ReasonShut: 6,
+// backoffClass maps a Reason to the position of its field in Backoffs.
+var backoffClass = [NumReasons]uint8{
+	ReasonMoved:     0,
+	ReasonNoLeader:  1,
+	ReasonNotActive: 2,
+	ReasonAuth:      3,
+	ReasonFatal:     4,
+	ReasonUnmatched: 4,
+	ReasonTorn:      5,
+	ReasonStall:     5,
+	ReasonDial:      5,
+	ReasonLost:      5,
+	ReasonCancel:    6,
+	ReasonDeadline:  6,
+	ReasonShut:      6,
 }
 
-// account handles what the end of a connection means for the next dial: its address and its time (rules one-hint,
-// pacing).
-func (m *Machine) account(c *conn, reason Reason) {
+// scheduleRedial updates the leader hint and the backoff after connection c has ended (rules one-hint, pacing).
+func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	if c.hinted && !c.proven {
 		m.count(probeOneHintUnproven)
 		m.hint = 0
 	}
-	k := classes[reason]
-	b := &m.o.Backoff
+
+	k := backoffClass[reason]
+	b := &m.opts.Backoff
 	all := [numClasses]Backoff{b.Moved, b.NoLeader, b.NotActive, b.Auth, b.Broken, b.Lost, b.Own}
-	d, capped := all[k].delay(m.losses[k])
+	d, capped := all[k].delay(m.failures[k])
 	if capped {
 		m.count(probePacingCapped)
 	} else {
-		// A higher count would change nothing but the encoding of the state.
-		m.losses[k]++
+		// Counting stops at the cap, so that states that behave the same have the same encoding.
+		m.failures[k]++
 	}
-	m.gate = max(m.gate, after(m.now, m.jitter(d)))
+	m.dialAfter = max(m.dialAfter, after(m.now, m.jitter(d)))
 }
 
-// delay is the wait after that many earlier losses. capped says whether it has reached the cap.
+// delay returns the backoff after the given number of earlier failures, and whether it has reached the cap.
 func (b Backoff) delay(earlier uint8) (d Time, capped bool) {
 	d = Time(b.Base)
 	for range earlier {
@@ -40,14 +51,15 @@ func (b Backoff) delay(earlier uint8) (d Time, capped bool) {
 	return min(d, Time(b.Cap)), d >= Time(b.Cap)
 }
 
-// jitter picks a delay from the upper half of d: by number g of the SplitMix64 sequence with seed Jitter, where g is
-// the generation of the next dial.
+// jitter returns a pseudorandom delay in [d/2, d]. It uses output g of SplitMix64 seeded with Options.Jitter, where g
+// is the generation of the next dial.
 func (m *Machine) jitter(d Time) Time {
-	if m.o.Jitter == 0 {
+	if m.opts.Jitter == 0 {
 		return d
 	}
+
 	half := d / 2
-	x := m.o.Jitter + (uint64(m.gen)+1)*0x9e3779b97f4a7c15
+	x := m.opts.Jitter + (uint64(m.gen)+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	x ^= x >> 31

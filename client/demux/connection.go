@@ -1,28 +1,31 @@
 package demux
 
-// conn is one slot for a connection, from its dial to its InputClosed. At most one is dialing or open.
+import "ticketing/model/probe"
+
+// conn is the slot that a connection occupies from its dial until its InputClosed. It is in one of four states, and at
+// most one conn is dialing or open:
 //
 //   - vacant: the slot is free.
-//   - dialing: it waits for InputOpened.
-//   - open: it carries requests.
-//   - closing: it ended. Only its outstanding write may still be answered.
+//   - dialing: waiting for InputOpened.
+//   - open: carrying requests.
+//   - closing: the connection has ended, but the result of its outstanding write may still arrive.
 type conn struct {
-	gen     Generation
-	state   connState
-	addr    int32
-	hinted  bool // dialled by a hint
-	proven  bool // a reply matched (rule proven)
-	greeted bool // H was handed over
+	gen       Generation
+	state     connState
+	addr      int32
+	hinted    bool // the address came from a leader hint
+	proven    bool // a reply matched (rule proven)
+	helloSent bool // H has been included in a write
 
-	writing         bool // one write is outstanding
-	hasLaneReleases bool
-	length          int     // its bytes
-	frames          []frame // the requests in it
-	buf             []byte  // its Data
+	writing         bool    // one write is outstanding
+	hasLaneReleases bool    // the write includes lane entries
+	length          int     // size of the write in bytes
+	frames          []frame // the requests in the write
+	buf             []byte  // backs the write's Effect.Data
 
-	until Time   // dialing: end of the dial; writing: end of the stall
-	probe Time   // end of the probation by silence; zero: no acquire yet
-	carry []byte // the head of a frame whose rest has not arrived, less than wire.MaxFrame bytes
+	deadline     Time   // when the dial or the outstanding write times out
+	probationEnd Time   // when probation ends without a reply; zero before the first acquire
+	partial      []byte // an incomplete received frame, shorter than wire.MaxFrame
 }
 
 type connState uint8
@@ -34,13 +37,14 @@ const (
 	closing
 )
 
-// frame names a request in a write. If seq differs, that request is settled and another one uses its slot.
+// frame refers to a request in a write. If seq no longer matches the slot, the request has been settled and the slot
+// may have been reused.
 type frame struct {
 	slot int32
 	seq  uint64
 }
 
-// current is the connection that is dialing or open, or nil.
+// current returns the connection that is dialing or open, or nil.
 func (m *Machine) current() *conn {
 	if m.cur == 0 {
 		return nil
@@ -48,7 +52,7 @@ func (m *Machine) current() *conn {
 	return &m.conns[m.cur-1]
 }
 
-// connection finds the connection of a generation. It returns nil if that one is gone (rule generations).
+// connection returns the connection of a generation, or nil if it is gone (rule generations).
 func (m *Machine) connection(gen Generation) *conn {
 	if c := m.current(); c != nil && c.gen == gen {
 		return c
@@ -62,41 +66,46 @@ func (m *Machine) connection(gen Generation) *conn {
 	return nil
 }
 
-// wantsDial says whether work waits for a connection and a slot is free for one (rule pacing).
+// wantsDial reports whether requests are waiting for a connection and a slot is free for one (rule pacing).
 func (m *Machine) wantsDial() bool {
 	waits := m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
-	return waits && m.cur == 0 && !m.shut && m.used < len(m.conns)
+	return waits && m.cur == 0 && !m.shuttingDown && m.used < len(m.conns)
 }
 
+// dial starts a connection if one is needed and the backoff has elapsed.
 func (m *Machine) dial() {
 	if !m.wantsDial() {
-		if m.cur == 0 && !m.shut && m.used == len(m.conns) {
+		if m.cur == 0 && !m.shuttingDown && m.used == len(m.conns) {
 			m.count(probeGenerationsNoSlot)
 		}
 		return
 	}
-	if m.now < m.gate {
+	if m.now < m.dialAfter {
 		m.count(probePacingWaits)
 		return
 	}
+
 	i := 0
 	for m.conns[i].state != vacant {
 		i++
 	}
+
 	m.gen++
 	c := &m.conns[i]
 	c.reset()
-	c.gen, c.state = m.gen, dialing
+	c.gen = m.gen
+	c.state = dialing
 	c.addr, c.hinted = m.nextAddr()
-	c.until = after(m.now, Time(m.o.DialTimeout))
-	m.cur, m.used = i+1, m.used+1
-	m.gate = after(m.now, Time(m.o.DialSpacing))
-	e := m.emit(EffectDial)
-	e.Gen, e.Addr = c.gen, int(c.addr)
+	c.deadline = after(m.now, Time(m.opts.DialTimeout))
+
+	m.cur = i + 1
+	m.used++
+	m.dialAfter = after(m.now, Time(m.opts.DialSpacing))
+	m.emit(Effect{Kind: EffectDial, Gen: c.gen, Addr: int(c.addr)})
 }
 
 func (c *conn) reset() {
-	*c = conn{frames: c.frames[:0], buf: c.buf[:0], carry: c.carry[:0]}
+	*c = conn{frames: c.frames[:0], buf: c.buf[:0], partial: c.partial[:0]}
 }
 
 func (m *Machine) opened(c *conn) {
@@ -110,18 +119,17 @@ func (m *Machine) opened(c *conn) {
 // closeCurrent closes the current connection.
 func (m *Machine) closeCurrent(reason Reason) {
 	c := m.current()
-	e := m.emit(EffectClose)
-	e.Gen, e.Reason = c.gen, reason
-	m.end(c, reason)
+	m.emit(Effect{Kind: EffectClose, Gen: c.gen, Reason: reason})
+	m.endConnection(c, reason)
 }
 
 // closed handles the last input of a generation.
 func (m *Machine) closed(c *conn) {
 	if c == m.current() {
-		if len(c.carry) > 0 {
+		if len(c.partial) > 0 {
 			m.count(probeRestDroppedMidFrame)
 		}
-		m.end(c, ReasonLost)
+		m.endConnection(c, ReasonLost)
 	}
 	if c.writing {
 		m.wrote(c, c.length, true)
@@ -130,56 +138,68 @@ func (m *Machine) closed(c *conn) {
 	m.used--
 }
 
-// end handles the work of a connection that ended. Sent acquires are Indeterminate (rule ends-sent). Releases and lane
-// entries go on the next connection (rules release-again, lane). Requests that are writing wait for the answer to their
-// write. Grants that callers hold stay held (rule close-proves-nothing).
-func (m *Machine) end(c *conn, reason Reason) {
+// endConnection disposes of the requests on a connection that has ended. Sent acquires become Indeterminate (rule
+// ends-sent). Releases and lane entries are requeued (rules release-again, lane). Requests being written wait for the
+// write's result. Held grants are unaffected (rule close-proves-nothing).
+func (m *Machine) endConnection(c *conn, reason Reason) {
 	m.cur = 0
 	c.state = closing
-	moved := false
+
+	requeued := false
 	for s := range numSides {
 		for slot := m.pending.all.head(s); slot != 0; {
 			next := m.pending.all.next(slot)
 			if r := m.pending.reqs.at(slot); r.gen == c.gen && r.stage == sent {
-				moved = m.endSent(slot) || moved
+				requeued = m.endSent(slot) || requeued
 			}
 			slot = next
 		}
 	}
-	if moved {
+	if requeued {
 		m.pending.requeue()
 	}
+
 	m.lane.endConnection(m, c.gen)
-	m.account(c, reason)
+	m.scheduleRedial(c, reason)
 }
 
 // endSent handles a sent request whose connection ended. It reports whether the request returned to its queue.
 func (m *Machine) endSent(slot int32) bool {
 	if m.pending.reqs.at(slot).side == releases {
-		return m.again(slot)
+		return m.retryRelease(slot)
 	}
-	m.settle(slot, ending{outcome: Indeterminate})
+	m.settle(slot, result{outcome: Indeterminate})
 	return false
 }
 
-// expireConnection fires the first timer of the current connection if it is due by that instant.
+// expireConnection closes the current connection if its earliest timer is due at or before by.
 func (m *Machine) expireConnection(by Time) {
 	c := m.current()
 	if c == nil {
 		return
 	}
-	first, why, counted := Never, ReasonNone, probeDeadlineDial
+
+	var reason Reason
+	var hit probe.Probe
+	first := Never
 	switch {
 	case c.state == dialing:
-		first, why = c.until, ReasonDial
+		first = c.deadline
+		reason = ReasonDial
+		hit = probeDeadlineDial
 	case c.writing:
-		first, why, counted = c.until, ReasonStall, probeDeadlineStall
+		first = c.deadline
+		reason = ReasonStall
+		hit = probeDeadlineStall
 	}
-	if m.shut && m.closeAt < first {
-		first, why, counted = m.closeAt, ReasonShut, probeShutDownGrace
+	if m.shuttingDown && m.closeAt < first {
+		first = m.closeAt
+		reason = ReasonShut
+		hit = probeShutDownGrace
 	}
+
 	if first <= by {
-		m.count(counted)
-		m.closeCurrent(why)
+		m.count(hit)
+		m.closeCurrent(reason)
 	}
 }

@@ -1,26 +1,25 @@
 package demux
 
-import "strconv"
+//go:generate go tool stringer -type=Outcome,Cause,Reason -linecomment -output=enum_string.go
 
-// Time is an instant on the client's own monotonic clock, in nanoseconds since an origin that the driver picks once,
-// before its first step. Step clamps it to be non-decreasing, and not negative (rule clock).
+// Time is an instant on the client's monotonic clock, in nanoseconds since an origin that the driver chooses before the
+// first step. Step clamps it so that it is never negative and never decreases (rule clock).
 type Time int64
 
-// Never is the Deadline of a core that waits for nothing but input.
+// Never is the Deadline of a core that has no timer running.
 const Never Time = 1<<63 - 1
 
-// OpID is the driver's handle of one operation. The driver picks it. It is not zero, and it differs from that of every
-// operation that is not settled yet.
+// OpID identifies an operation. The driver chooses it; it must be nonzero and unique among unsettled operations.
 type OpID uint64
 
-// Generation numbers the dials of one core, from Options.First + 1. Every connection input and effect carries it (rule
-// generations).
+// Generation identifies a connection. A core numbers its dials consecutively from Options.First + 1, and every input
+// and effect that concerns a connection carries the number (rule generations).
 type Generation uint64
 
-// InputKind says which event an Input is.
+// InputKind is the type of an Input.
 type InputKind uint8
 
-// The inputs. Beside each: the fields that it reads.
+// The kinds of inputs. Each comment begins with the fields of Input that the kind uses.
 const (
 	InputNone     InputKind = iota
 	InputAcquire            // Op, Key, Wait, Lease, Deadline: a caller requests a lock
@@ -29,8 +28,8 @@ const (
 	InputClose              // Op: shut down; Op completes as Closed when nothing is left (rule shut-down)
 	InputOpened             // Gen: the dial succeeded
 	InputReceived           // Gen, Data: bytes arrived; Data is only read during the Step
-	InputWrote              // Gen, N, Failed: the one outstanding write of Gen ended with N bytes accepted
-	InputClosed             // Gen: the connection is gone, or the dial failed; nothing of Gen follows
+	InputWrote              // Gen, N, Failed: the outstanding write finished with N bytes accepted
+	InputClosed             // Gen: the connection is gone or the dial failed; the last input for Gen
 	InputTick               // no field: time passed
 )
 
@@ -40,24 +39,24 @@ type Input struct {
 	Failed   bool // the write ended with an error
 	Op       OpID
 	Gen      Generation
-	Key      string // valid by wire.CheckName
-	Token    uint64 // 1 or more
+	Key      string // must satisfy wire.CheckName
+	Token    uint64 // fencing token; 1 or more
 	Wait     uint32 // milliseconds; at most wire.MaxWait
 	Lease    uint32 // milliseconds; 1 to wire.MaxLease
-	Deadline Time   // the caller's own deadline; zero: none. It caps the wire wait (rule deadline)
+	Deadline Time   // the caller's deadline, which caps Wait (rule deadline); zero means none
 	Data     []byte
 	N        int
 }
 
-// EffectKind says what the driver has to do.
+// EffectKind is the type of an Effect.
 type EffectKind uint8
 
-// The effects. Beside each: the fields that it sets.
+// The kinds of effects. Each comment begins with the fields of Effect that the kind sets.
 const (
 	EffectNone     EffectKind = iota
 	EffectDial                // Gen, Addr: connect to Addr, an index into Options.Addrs
-	EffectWrite               // Gen, Data: hand Data to the transport; at most one a connection is outstanding
-	EffectClose               // Gen, Reason, Data: close; the core ignores what the peer still sends
+	EffectWrite               // Gen, Data: write Data; each connection has at most one outstanding write
+	EffectClose               // Gen, Reason, Data: close the connection; further bytes from it are ignored
 	EffectComplete            // Op, Outcome and the fields of that outcome: the operation is settled
 )
 
@@ -65,17 +64,18 @@ const (
 type Effect struct {
 	Kind    EffectKind
 	Outcome Outcome
-	Cause   Cause  // of NotSent
-	Reason  Reason // of a close
-	Resent  bool   // of NotFound: more than one R was sent (rule resent-n)
-	Tries   uint8  // of a release: how many R frames had a byte accepted, 0 to 3
+	Cause   Cause  // why the outcome is NotSent
+	Reason  Reason // why the connection is closed
+	Resent  bool   // the outcome is NotFound, but an earlier try may have released the grant (rule resent-n)
+	Tries   uint8  // number of times that a release was sent, 0 to 3
 	Addr    int
 	Op      OpID
 	Gen     Generation
-	Token   uint64 // of Granted
-	Lease   uint32 // of Granted, milliseconds, from the reply
-	// Data of a write is valid and unchanged until the Wrote or Closed of Gen is fed in. Data of a close is the address
-	// in M if that is not configured. It is a part of the received bytes, so it is valid until the next Step.
+	Token   uint64 // fencing token, if Granted
+	Lease   uint32 // lease in milliseconds as stated in the reply, if Granted
+
+	// For EffectWrite, Data holds the bytes to write and stays valid until the InputWrote or InputClosed of Gen.
+	// For EffectClose, it holds the target of a redirect outside Options.Addrs, if any, valid until the next Step.
 	Data []byte
 }
 
@@ -84,100 +84,111 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	OutcomeNone   Outcome = iota
-	Granted               // reply A
-	TimedOut              // reply T: nothing was granted
-	Busy                  // reply B: nothing was granted
-	NotSent               // no byte was accepted; see Cause
-	Indeterminate         // a byte was accepted and no reply was parsed: unknown
-	Released              // reply R
-	NotFound              // reply N
-	Closed                // of InputClose alone: nothing is left
+	// OutcomeNone is the zero Outcome. No operation ends with it.
+	OutcomeNone Outcome = iota // none
+	// Granted means that the acquire obtained the lock (reply A).
+	Granted // granted
+	// TimedOut means that the wait elapsed and nothing was granted (reply T).
+	TimedOut // timed-out
+	// Busy means that the server had no capacity and nothing was granted (reply B).
+	Busy // busy
+	// NotSent means that the transport accepted no byte of the request, so it had no effect. See Cause.
+	NotSent // not-sent
+	// Indeterminate means that the request was at least partly sent but got no reply. It may have taken effect.
+	Indeterminate // indeterminate
+	// Released means that the grant was released (reply R).
+	Released // released
+	// NotFound means that the server does not know the grant (reply N).
+	NotFound // not-found
+	// Closed is the outcome of InputClose: all requests are settled and all connections are gone.
+	Closed // closed
 )
-
-var outcomeNames = [...]string{"none", "granted", "timed-out", "busy", "not-sent", "indeterminate", "released",
-	"not-found", "closed"}
-
-func (o Outcome) String() string { return name(outcomeNames[:], int(o)) }
 
 // Cause is why a request was not sent.
 type Cause uint8
 
 // The causes of NotSent.
 const (
-	CauseNone      Cause = iota
-	CauseFull            // a table was at its bound (rule own-capacity)
-	CauseCancelled       // the caller cancelled first
-	CauseDeadline        // its time ran out before a byte was accepted
-	CauseClosed          // the client was closed
+	// CauseNone accompanies every outcome other than NotSent.
+	CauseNone Cause = iota // none
+	// CauseFull means that the client's table of acquires or releases was full (rule own-capacity).
+	CauseFull // full
+	// CauseCancelled means that the caller cancelled the request.
+	CauseCancelled // cancelled
+	// CauseDeadline means that the request's deadline passed.
+	CauseDeadline // deadline
+	// CauseClosed means that the client was closed.
+	CauseClosed // closed
 )
 
-var causeNames = [...]string{"none", "full", "cancelled", "deadline", "closed"}
-
-func (c Cause) String() string { return name(causeNames[:], int(c)) }
-
-// Reason is why a core closed a connection. Each has a back-off of its own (rule pacing).
+// Reason is why a connection ended. It selects the backoff before the next dial (rule pacing).
 type Reason uint8
 
-// The reasons of a close.
+// The reasons for which a connection ends.
 const (
-	ReasonNone      Reason = iota
-	ReasonMoved            // M (rule moved)
-	ReasonNoLeader         // E no_leader
-	ReasonNotActive        // E not_active
-	ReasonAuth             // E auth_failed
-	ReasonFatal            // another E, or a malformed, oversized or unknown frame (rule fatal)
-	ReasonUnmatched        // a well-formed reply with no waiter (rule unmatched)
-	ReasonCancel           // a request with a byte accepted was cancelled (rule cancel)
-	ReasonDeadline         // a reply is missing (rule deadline)
-	ReasonTorn             // a failed or short write (rule torn-stream)
-	ReasonStall            // a write did not end within WriteStall
-	ReasonDial             // a dial did not end within DialTimeout
-	ReasonShut             // the client was closed (rule shut-down)
-	ReasonLost             // never on an effect: the peer or the network ended it
-	NumReasons      = int(iota)
+	// ReasonNone is the zero Reason.
+	ReasonNone Reason = iota // none
+	// ReasonMoved is a redirect, M (rule moved).
+	ReasonMoved // moved
+	// ReasonNoLeader is the reply E no_leader.
+	ReasonNoLeader // no-leader
+	// ReasonNotActive is the reply E not_active.
+	ReasonNotActive // not-active
+	// ReasonAuth is the reply E auth_failed.
+	ReasonAuth // auth-failed
+	// ReasonFatal is any other E, or a malformed, oversized or unknown frame (rule fatal).
+	ReasonFatal // fatal
+	// ReasonUnmatched is a well-formed reply that matches no request (rule unmatched).
+	ReasonUnmatched // unmatched
+	// ReasonCancel is the cancellation of a sent request (rule cancel).
+	ReasonCancel // cancel
+	// ReasonDeadline is a reply that did not arrive in time (rule deadline).
+	ReasonDeadline // deadline
+	// ReasonTorn is a failed or short write (rule torn-stream).
+	ReasonTorn // torn
+	// ReasonStall is a write that did not finish within Options.WriteStall.
+	ReasonStall // stall
+	// ReasonDial is a dial that did not finish within Options.DialTimeout.
+	ReasonDial // dial-timeout
+	// ReasonShut is the shutdown of the client (rule shut-down).
+	ReasonShut // shut-down
+	// ReasonLost is a connection ended by the peer or the network. It never appears in an Effect.
+	ReasonLost // lost
 )
 
-var reasonNames = [...]string{"none", "moved", "no-leader", "not-active", "auth-failed", "fatal", "unmatched",
-	"cancel", "deadline", "torn", "stall", "dial-timeout", "shut-down", "lost"}
+// NumReasons is the length of an array indexed by Reason.
+const NumReasons = int(ReasonLost) + 1
 
-func (r Reason) String() string { return name(reasonNames[:], int(r)) }
-
-func name(names []string, i int) string {
-	if i < len(names) {
-		return names[i]
-	}
-	return "invalid(" + strconv.Itoa(i) + ")"
-}
-
-// Core is a client core: plain data with a pure step. Machine is the one that ships. A simulated world runs any Core.
+// Core is a client's protocol logic as a deterministic state machine. [Machine] is the production implementation; a
+// simulation can run any other.
 //
-// The duties of its driver:
+// The driver of a Core must:
 //
-//  1. Feed every event to Step with the time at which it happened, one at a time.
+//  1. Pass events to Step one at a time, each with the time at which it happened.
 //  2. Perform the effects in order before the next Step, which reuses their slice.
-//  3. Feed InputTick when the clock reaches Deadline. Later is allowed, earlier is harmless.
-//  4. Answer each EffectDial with at most one InputOpened and exactly one InputClosed, after its last InputWrote.
-//     Answer a dial that fails with InputClosed alone.
-//  5. Answer each EffectWrite with exactly one InputWrote, even if the connection was closed in between. N is the
-//     number of bytes that the transport accepted. A reply may come before the answer. InputClosed comes after it, or
-//     in its place if N is not known: then all bytes count as accepted.
-//  6. After EffectClose of a generation, answer the outstanding write soon, then feed InputClosed. Bytes that were
-//     received meanwhile may be fed in. The core drops them.
+//  3. Feed InputTick when the clock reaches Deadline. A late tick is allowed and an early one is harmless.
+//  4. Follow each EffectDial with at most one InputOpened and exactly one InputClosed, which is the last input of that
+//     generation. A failed dial gets InputClosed alone.
+//  5. Follow each EffectWrite with exactly one InputWrote, even if the connection was closed in the meantime. Replies
+//     may be fed before it. If the number of accepted bytes is unknown, InputClosed may replace it, and all bytes
+//     then count as accepted.
+//  6. After EffectClose, promptly report the result of any outstanding write and then feed InputClosed. Bytes received
+//     in the meantime may be fed; the core discards them.
 type Core interface {
-	// Step feeds one input and returns what to do. now below an earlier now counts as that one.
+	// Step handles one input and returns the effects to perform. If now is earlier than in a previous call, the
+	// previous value is used.
 	Step(now Time, in *Input) []Effect
-	// Deadline is the earliest instant at which the core wants an InputTick, or Never.
+	// Deadline returns the time at which the core next needs an InputTick, or Never.
 	Deadline() Time
 	// AcquireOf returns the pending acquire that owner identifies on the wire, or 0 if there is none. It lets a driver
 	// attribute the requests in a write to their callers without knowing how owners are formed.
 	AcquireOf(owner []byte) OpID
-	// CopyFrom makes this core equal to src, which has the same concrete type and options. It reuses the memory of the
-	// receiver.
+	// CopyFrom makes the receiver a deep copy of src, reusing its own memory. src must have the same concrete type and
+	// options.
 	CopyFrom(src Core)
-	// AppendState appends the canonical encoding of the state. Cores with equal encodings behave in the same way from
-	// then on. Times are relative to now. Past ones are 0.
+	// AppendState appends a canonical encoding of the state to dst. Cores with equal encodings behave identically from
+	// then on. Times are encoded relative to now, and past times as 0.
 	AppendState(now Time, dst []byte) []byte
-	// Reset returns the core to the state in which it was made, with these options, reusing memory.
+	// Reset returns the core to its initial state with options o, reusing its memory.
 	Reset(o Options)
 }

@@ -2,6 +2,7 @@ package demux
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,46 +12,47 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/probe"
+	"ticketing/model/rule"
 )
 
-// driver fulfils the duties of a driver with random inputs. Its peer may violate the protocol. The driver checks what
-// holds with any peer: each operation settles once, its outcome agrees with the bytes that were accepted, writes and
-// dials obey the contract, and the tables stay within their bounds.
+// driver drives a Machine with random inputs, including those of a peer that violates the protocol. It checks the
+// invariants that hold with any peer: each operation is settled once, its outcome agrees with the bytes accepted,
+// writes and dials obey the contract, and the tables stay within their limits.
 type driver struct {
-	t      *testing.T
-	m      *Machine
-	choose func(n int) int
-	now    Time
-	nextOp OpID
-	live   []OpID
-	ops    map[OpID]*driven
-	owners map[string]*driven // the acquires that have an owner
-	conns  []*link
-	lastG  Generation
-	tokens []uint64 // granted to callers
-	token  uint64   // the last one of the peer
-	shut   bool
-	ended  bool
+	t        *testing.T
+	m        *Machine
+	choose   func(n int) int
+	now      Time
+	nextOp   OpID
+	live     []OpID
+	ops      map[OpID]*opState
+	owners   map[string]*opState // acquires by owner
+	conns    []*link
+	lastGen  Generation
+	tokens   []uint64 // tokens granted to callers
+	token    uint64   // the last token that the peer issued
+	shutDown bool
+	ended    bool
 
-	// follow gets every input with its effects. nil: none
-	follow func(now Time, in *Input, effects []Effect)
+	// observe, if not nil, is called with every input and its effects.
+	observe func(now Time, in *Input, effects []Effect)
 }
 
-type driven struct {
+type opState struct {
 	acquire   bool
 	settled   bool
 	cancelled bool
-	accepted  bool // of an acquire: a byte of it was accepted
+	accepted  bool // a byte of the request was accepted (acquires only)
 }
 
 // link is the driver's side of a connection.
 type link struct {
-	gen     Generation
-	open    bool
-	closing bool
-	out     []byte // the outstanding write
-	writing bool
-	asked   []wire.Request // that the peer has read
+	gen      Generation
+	open     bool
+	closing  bool
+	out      []byte // the outstanding write
+	writing  bool
+	received []wire.Request // requests that the peer has read
 }
 
 func smallOptions() Options {
@@ -63,38 +65,39 @@ func smallOptions() Options {
 func newDriver(t *testing.T, o Options, choose func(n int) int) *driver {
 	m, err := New(o)
 	require.NoError(t, err)
-	return &driver{t: t, m: m, choose: choose, ops: map[OpID]*driven{}, owners: map[string]*driven{}}
+	return &driver{t: t, m: m, choose: choose, ops: map[OpID]*opState{}, owners: map[string]*opState{}}
 }
 
 func (d *driver) feed(in Input) {
 	effects := d.m.Step(d.now, &in)
-	if d.follow != nil {
-		d.follow(d.now, &in, effects)
+	if d.observe != nil {
+		d.observe(d.now, &in, effects)
 	}
 	for i := range effects {
 		d.perform(&effects[i])
 	}
 	m := d.m
 	require.Zero(d.t, m.Leaks())
-	require.LessOrEqual(d.t, m.used, m.o.MaxClosing)
+	require.LessOrEqual(d.t, m.used, m.opts.MaxClosing)
 	require.True(d.t, m.Deadline() > m.now, "a due timer did not fire")
 }
 
 func (d *driver) perform(e *Effect) {
 	switch e.Kind {
 	case EffectDial:
-		require.Equal(d.t, d.lastG+1, e.Gen)
+		require.Equal(d.t, d.lastGen+1, e.Gen)
 		for _, l := range d.conns {
-			require.True(d.t, l.closing, "a dial beside an open connection")
+			require.True(d.t, l.closing, "dial while a connection is open")
 		}
-		d.lastG = e.Gen
+		d.lastGen = e.Gen
 		d.conns = append(d.conns, &link{gen: e.Gen})
 	case EffectWrite:
 		l := d.link(e.Gen)
 		require.True(d.t, l.open && !l.closing && !l.writing)
-		require.LessOrEqual(d.t, len(e.Data), d.m.o.MaxWrite)
-		l.writing, l.out = true, e.Data
-		d.eachAcquire(l.out, func(_ int, op *driven) {
+		require.LessOrEqual(d.t, len(e.Data), d.m.opts.MaxWrite)
+		l.writing = true
+		l.out = e.Data
+		d.eachAcquire(l.out, func(_ int, op *opState) {
 			require.False(d.t, op.accepted || op.settled, "an owner is sent again, or after its outcome")
 		})
 	case EffectClose:
@@ -143,7 +146,7 @@ func (d *driver) complete(e *Effect) {
 		require.Zero(d.t, e.Tries)
 		require.False(d.t, op.accepted, "NotSent after a byte")
 		require.True(d.t, e.Cause != CauseCancelled || op.cancelled)
-		require.True(d.t, e.Cause != CauseClosed || d.shut)
+		require.True(d.t, e.Cause != CauseClosed || d.shutDown)
 	case Indeterminate:
 		require.Equal(d.t, op.acquire, e.Tries == 0)
 		require.Equal(d.t, op.acquire, op.accepted, "Indeterminate without a byte")
@@ -155,8 +158,8 @@ func (d *driver) complete(e *Effect) {
 	}
 }
 
-// eachAcquire visits the acquires in a write, with where their frames begin.
-func (d *driver) eachAcquire(data []byte, visit func(start int, op *driven)) {
+// eachAcquire calls visit with the offset and state of each acquire in a write.
+func (d *driver) eachAcquire(data []byte, visit func(start int, op *opState)) {
 	for at := 0; at < len(data); {
 		var r wire.Request
 		n, err := wire.ParseRequest(data[at:], &r)
@@ -179,8 +182,9 @@ func (d *driver) written(l *link, n int) {
 		require.NoError(d.t, err, "%q", rest)
 		require.NotZero(d.t, size, "half a frame in a write")
 		if at+size <= n {
-			r.Key, r.Owner = bytes.Clone(r.Key), bytes.Clone(r.Owner)
-			l.asked = append(l.asked, r)
+			r.Key = bytes.Clone(r.Key)
+			r.Owner = bytes.Clone(r.Owner)
+			l.received = append(l.received, r)
 		}
 		at += size
 		rest = rest[size:]
@@ -191,9 +195,9 @@ func (d *driver) step() {
 	d.now += Time(d.choose(3)) * Time(d.choose(40)) * millisecond
 	switch k := d.choose(16); k {
 	case 0, 1, 2:
-		d.askAcquire()
+		d.callAcquire()
 	case 3:
-		d.askRelease()
+		d.callRelease()
 	case 4:
 		if len(d.live) > 0 {
 			op := d.live[d.choose(len(d.live))]
@@ -206,7 +210,7 @@ func (d *driver) step() {
 		}
 		d.feed(Input{Kind: InputTick})
 	case 6:
-		d.askOdd()
+		d.rareInput()
 	default:
 		if len(d.conns) > 0 {
 			d.connStep(d.conns[d.choose(len(d.conns))], k)
@@ -214,12 +218,12 @@ func (d *driver) step() {
 	}
 }
 
-// askOdd does rare things: a shut-down, a clock that goes back, inputs that come too late.
-func (d *driver) askOdd() {
+// rareInput occasionally shuts down, steps the clock back, or feeds inputs for unknown operations and connections.
+func (d *driver) rareInput() {
 	switch d.choose(40) {
 	case 1:
 		d.nextOp++
-		d.shut = true
+		d.shutDown = true
 		d.feed(Input{Kind: InputClose, Op: d.nextOp})
 	case 2:
 		d.now--
@@ -228,21 +232,22 @@ func (d *driver) askOdd() {
 	case 3:
 		d.feed(Input{Kind: InputCancel, Op: d.nextOp + 1})
 	case 4:
-		d.feed(Input{Kind: InputWrote, Gen: d.lastG + 1, N: 1})
-		d.feed(Input{Kind: InputReceived, Gen: d.lastG + 1, Data: []byte("A k0 me-1 1 1\n")})
-		d.feed(Input{Kind: InputClosed, Gen: d.lastG + 1})
+		d.feed(Input{Kind: InputWrote, Gen: d.lastGen + 1, N: 1})
+		d.feed(Input{Kind: InputReceived, Gen: d.lastGen + 1, Data: []byte("A k0 me-1 1 1\n")})
+		d.feed(Input{Kind: InputClosed, Gen: d.lastGen + 1})
 	}
 }
 
-func (d *driver) askAcquire() {
+func (d *driver) callAcquire() {
 	d.nextOp++
-	op := &driven{acquire: true}
+	op := &opState{acquire: true}
 	d.ops[d.nextOp] = op
 	// The machine gives it the next owner, unless a table is full.
-	d.owners[d.m.o.Prefix+"-"+strconv.FormatUint(d.m.counter+1, 10)] = op
+	d.owners[d.m.opts.Prefix+"-"+strconv.FormatUint(d.m.counter+1, 10)] = op
 	d.live = append(d.live, d.nextOp)
 	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key()}
-	in.Wait, in.Lease = uint32(d.choose(3)*300), uint32(1+d.choose(2)*500)
+	in.Wait = uint32(d.choose(3) * 300)
+	in.Lease = uint32(1 + d.choose(2)*500)
 	if d.choose(3) == 1 {
 		in.Deadline = d.now + Time(d.choose(900))*millisecond
 	}
@@ -251,13 +256,13 @@ func (d *driver) askAcquire() {
 
 func (d *driver) key() string { return "k" + strconv.Itoa(d.choose(2)) }
 
-func (d *driver) askRelease() {
+func (d *driver) callRelease() {
 	token := uint64(1 + d.choose(9))
 	if len(d.tokens) > 0 && d.choose(4) > 0 {
 		token = d.tokens[d.choose(len(d.tokens))]
 	}
 	d.nextOp++
-	d.ops[d.nextOp] = &driven{}
+	d.ops[d.nextOp] = &opState{}
 	d.live = append(d.live, d.nextOp)
 	d.feed(Input{Kind: InputRelease, Op: d.nextOp, Key: d.key(), Token: token})
 }
@@ -268,9 +273,9 @@ func (d *driver) connStep(l *link, k int) {
 		l.open = true
 		d.feed(Input{Kind: InputOpened, Gen: l.gen})
 	case l.writing && (k < 11 || l.closing):
-		d.answerWrite(l)
+		d.finishWrite(l)
 	case k < 15 && l.open:
-		d.feed(Input{Kind: InputReceived, Gen: l.gen, Data: d.speak(l)})
+		d.feed(Input{Kind: InputReceived, Gen: l.gen, Data: d.peerBytes(l)})
 	case !l.writing && (l.closing || d.choose(3) == 1):
 		d.dropLink(l)
 		d.feed(Input{Kind: InputClosed, Gen: l.gen})
@@ -286,24 +291,26 @@ func (d *driver) dropLink(l *link) {
 	}
 }
 
-func (d *driver) answerWrite(l *link) {
+func (d *driver) finishWrite(l *link) {
 	in := Input{Kind: InputWrote, Gen: l.gen, N: len(l.out)}
 	switch d.choose(6) {
 	case 1:
 		in.N = d.choose(len(l.out) + 1)
 	case 2:
-		in.N, in.Failed = d.choose(len(l.out)+1), true
+		in.N = d.choose(len(l.out) + 1)
+		in.Failed = true
 	}
 	d.written(l, in.N)
-	d.eachAcquire(l.out, func(start int, op *driven) { op.accepted = op.accepted || start < in.N })
-	l.writing, l.out = false, nil
+	d.eachAcquire(l.out, func(start int, op *opState) { op.accepted = op.accepted || start < in.N })
+	l.writing = false
+	l.out = nil
 	d.feed(in)
 }
 
-// finish closes the machine. Nothing may be left then.
+// finish shuts the Machine down and checks that it becomes quiescent.
 func (d *driver) finish() {
-	if !d.shut {
-		d.shut = true
+	if !d.shutDown {
+		d.shutDown = true
 		d.nextOp++
 		d.feed(Input{Kind: InputClose, Op: d.nextOp})
 	}
@@ -313,7 +320,7 @@ func (d *driver) finish() {
 		}
 		switch l := d.conns[0]; {
 		case l.writing:
-			d.answerWrite(l)
+			d.finishWrite(l)
 		case l.closing:
 			d.dropLink(l)
 			d.feed(Input{Kind: InputClosed, Gen: l.gen})
@@ -339,36 +346,42 @@ func splitmix(seed uint64) func(n int) int {
 	}
 }
 
-// oddOptions are small bounds that differ from seed to seed.
-func oddOptions(seed uint64) Options {
+// variedOptions returns small limits that vary with the seed.
+func variedOptions(seed uint64) Options {
 	o := smallOptions()
-	o.Jitter, o.MaxLane, o.MaxHeld = seed%3, 1+int(seed%4), 1+int(seed/4%4)
+	o.Jitter = seed % 3
+	o.MaxLane = 1 + int(seed%4)
+	o.MaxHeld = 1 + int(seed/4%4)
 	o.Backoff.Auth = Backoff{10 * time.Millisecond, time.Second}
 	if seed%5 == 0 {
-		// A write that cannot hold all that is pending.
-		o.Prefix, o.Credential, o.MaxAcquires = long(MaxPrefix), long(wire.MaxCredential), 20
+		// Long names make the pending requests overflow a write.
+		o.Prefix = long(MaxPrefix)
+		o.Credential = long(wire.MaxCredential)
+		o.MaxAcquires = 20
 	}
 	return o
 }
 
-// The contract holds with random inputs, and they take every counted branch.
+// The invariants hold under random inputs, and those inputs hit every coverage probe.
 func TestRandomDriver(t *testing.T) {
 	var total probe.Counts
 	for seed := range uint64(1500) {
-		d := newDriver(t, oddOptions(seed), splitmix(seed))
+		d := newDriver(t, variedOptions(seed), splitmix(seed))
 		d.m.SetProbes(&total)
 		for i := 0; i < 400 && !d.ended; i++ {
 			d.step()
 		}
 		d.finish()
 	}
-	// These are too rare. TestShutDownWritesLane and others take them.
+	// Random inputs rarely hit these probes. The tests in shutdown_test.go cover them.
 	for _, c := range []probe.Probe{probeShutDownLaneWrite, probeShutDownGrace, probeShutDownUnread} {
 		total.Hit(c)
 	}
 	var missed []string
 	for name, hits := range total.Take() {
-		if hits == 0 && strings.Contains(name, "/") {
+		// The test binary also links the simulator's probes. The core's are those named after a rule.
+		isCore := slices.ContainsFunc(rule.All[:], func(r rule.Rule) bool { return strings.HasPrefix(name, r.ID+"/") })
+		if isCore && hits == 0 {
 			missed = append(missed, name)
 		}
 	}

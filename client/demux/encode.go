@@ -2,11 +2,11 @@ package demux
 
 import "encoding/binary"
 
-// encoder appends the canonical encoding of a state. Times are relative to now. Past ones are 0.
+// encoder builds the canonical encoding of a state. Times are encoded relative to now, and past times as 0.
 type encoder struct {
 	dst []byte
 	now Time
-	gen Generation // the newest one; the others are encoded by their distance to it
+	gen Generation // the newest generation, to which all others are relative
 }
 
 func (e *encoder) uint(v uint64) { e.dst = binary.AppendUvarint(e.dst, v) }
@@ -23,8 +23,8 @@ func (e *encoder) string(s string) {
 	e.dst = append(e.dst, s...)
 }
 
-// handed encodes a connection as the number of dials since its own, plus 1. Zero: none.
-func (e *encoder) handed(g Generation) {
+// generation encodes g as 1 + the number of later dials, or as 0 if g is zero.
+func (e *encoder) generation(g Generation) {
 	if g == 0 {
 		e.uint(0)
 		return
@@ -32,6 +32,7 @@ func (e *encoder) handed(g Generation) {
 	e.uint(uint64(e.gen-g) + 1)
 }
 
+// flags packs bits into a byte, least significant first.
 func flags(bits ...bool) (v byte) {
 	for i, b := range bits {
 		if b {
@@ -41,31 +42,34 @@ func flags(bits ...bool) (v byte) {
 	return v
 }
 
-// AppendState appends the canonical encoding of the state; see Core. The number of dials is a part of it only with
-// Jitter, whose delays depend on it.
+// AppendState implements [Core]. The absolute generation is encoded only if jitter is on, since nothing else depends on
+// it.
 func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	e := encoder{dst: dst, now: max(now, m.now), gen: m.gen}
-	e.dst = append(e.dst, flags(m.shut, m.o.Jitter != 0, m.held.len() > 0, len(m.lane.entries) > 0))
-	if m.o.Jitter != 0 && !m.shut {
+	e.dst = append(e.dst, flags(m.shuttingDown, m.opts.Jitter != 0, m.held.len() > 0, len(m.lane.entries) > 0))
+	if m.opts.Jitter != 0 && !m.shuttingDown {
 		e.uint(uint64(m.gen))
 	}
+
 	m.encodeRequests(&e)
 	m.encodeConns(&e)
 	if len(m.lane.entries) > 0 {
 		m.lane.encode(&e)
 	}
-	if m.shut {
+
+	if m.shuttingDown {
 		e.uint(uint64(m.closeOp))
 		if m.cur != 0 {
 			e.time(m.closeAt)
 		}
 		return e.dst
 	}
+
 	e.uint(m.counter)
 	e.dst = append(e.dst, byte(m.hint), byte(m.cursor))
-	e.dst = append(e.dst, m.losses[:]...)
-	e.time(m.gate)
-	e.uint(m.held.mark)
+	e.dst = append(e.dst, m.failures[:]...)
+	e.time(m.dialAfter)
+	e.uint(m.held.highWater)
 	if m.held.len() > 0 {
 		m.held.encode(&e)
 	}
@@ -87,12 +91,13 @@ func (p *pending) encode(e *encoder, slot int32) {
 	e.string(r.key)
 	e.uint(r.id)
 	if r.stage == writing {
-		e.handed(r.gen)
+		e.generation(r.gen)
 		e.uint(uint64(r.start))
 	}
-	if r.timer != 0 { // 0 once endCause is set
-		e.time(p.due[r.timer-1].at)
+	if r.timer != 0 { // an abandoned request has no timer
+		e.time(p.timers[r.timer-1].at)
 	}
+
 	if r.side == releases {
 		for at := r.firstCall; at != 0; at = p.calls.at(at).next {
 			e.uint(uint64(p.calls.at(at).op))
@@ -100,9 +105,10 @@ func (p *pending) encode(e *encoder, slot int32) {
 		}
 		return
 	}
+
 	e.uint(uint64(r.op))
 	if r.stage != sent && r.endCause == CauseNone {
-		// It may still be sent.
+		// These fields matter only while the acquire may still be sent.
 		e.time(r.waitEnd)
 		e.time(after(r.waitEnd, r.grace))
 		e.uint(uint64(r.grace))
@@ -110,7 +116,7 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 }
 
-// encodeConns writes the connections from the newest on.
+// encodeConns encodes the connections newest first, so that the result does not depend on their slots.
 func (m *Machine) encodeConns(e *encoder) {
 	e.uint(uint64(m.used))
 	last := m.gen + 1
@@ -128,26 +134,28 @@ func (m *Machine) encodeConns(e *encoder) {
 }
 
 func (c *conn) encode(e *encoder) {
-	e.handed(c.gen)
+	e.generation(c.gen)
 	if c.state == closing {
 		e.dst = append(e.dst, byte(closing)|flags(false, false, c.writing))
 		return
 	}
+
 	e.dst = append(e.dst, byte(c.state)|
-		flags(false, false, c.writing, c.hinted, c.proven, c.writing && c.hasLaneReleases, c.probe != 0))
+		flags(false, false, c.writing, c.hinted, c.proven, c.writing && c.hasLaneReleases, c.probationEnd != 0))
 	e.uint(uint64(c.addr))
 	if c.state == dialing {
-		e.time(c.until)
+		e.time(c.deadline)
 		return
 	}
+
 	if c.writing {
 		e.uint(uint64(c.length))
-		e.time(c.until)
+		e.time(c.deadline)
 	}
 	if !c.proven {
-		e.time(c.probe)
+		e.time(c.probationEnd)
 	}
-	e.bytes(c.carry)
+	e.bytes(c.partial)
 }
 
 func (l *lane) encode(e *encoder) {
@@ -155,8 +163,8 @@ func (l *lane) encode(e *encoder) {
 	for i := range l.entries {
 		o := &l.entries[i]
 		e.uint(o.token)
-		e.time(o.until)
-		e.handed(o.gen)
+		e.time(o.expiry)
+		e.generation(o.gen)
 		e.string(o.key)
 	}
 }
@@ -166,7 +174,7 @@ func (h *held) encode(e *encoder) {
 	for slot := h.order.head(heldSide); slot != 0; slot = h.order.next(slot) {
 		g := h.grants.at(slot)
 		e.uint(g.token)
-		e.time(g.until)
+		e.time(g.expiry)
 		e.string(g.key)
 	}
 }

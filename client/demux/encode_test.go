@@ -6,22 +6,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// visible are changes of a state that the encoding must show, because later steps depend on them. A change returns
-// false if it is not possible in that state.
-var visible = map[string]func(m *Machine) bool{
-	"counter": func(m *Machine) bool { m.counter++; return !m.shut },
-	"hint":    func(m *Machine) bool { m.hint = (m.hint + 1) % 3; return !m.shut },
-	"cursor":  func(m *Machine) bool { m.cursor = (m.cursor + 1) % 3; return !m.shut },
-	"losses":  func(m *Machine) bool { m.losses[classes[ReasonMoved]]++; return !m.shut },
-	"gate":    func(m *Machine) bool { return !m.shut && later(m, &m.gate) },
-	"mark":    func(m *Machine) bool { m.held.mark++; return !m.shut },
+// perturbations each change one value on which later steps depend, so each must change the encoding. A perturbation
+// returns false if it does not apply to the given state.
+var perturbations = map[string]func(m *Machine) bool{
+	"counter":         func(m *Machine) bool { m.counter++; return !m.shuttingDown },
+	"hint":            func(m *Machine) bool { m.hint = (m.hint + 1) % 3; return !m.shuttingDown },
+	"cursor":          func(m *Machine) bool { m.cursor = (m.cursor + 1) % 3; return !m.shuttingDown },
+	"failures":        func(m *Machine) bool { m.failures[backoffClass[ReasonMoved]]++; return !m.shuttingDown },
+	"dial after":      func(m *Machine) bool { return !m.shuttingDown && later(m, &m.dialAfter) },
+	"high-water mark": func(m *Machine) bool { m.held.highWater++; return !m.shuttingDown },
 	"held": func(m *Machine) bool {
-		return m.held.len() > 0 && later(m, &m.held.grants.at(m.held.order.head(heldSide)).until)
+		return m.held.len() > 0 && later(m, &m.held.grants.at(m.held.order.head(heldSide)).expiry)
 	},
-	"close":    func(m *Machine) bool { m.closeOp++; return m.shut },
-	"close at": func(m *Machine) bool { return m.shut && m.cur != 0 && later(m, &m.closeAt) },
+	"close":    func(m *Machine) bool { m.closeOp++; return m.shuttingDown },
+	"close at": func(m *Machine) bool { return m.shuttingDown && m.cur != 0 && later(m, &m.closeAt) },
 	"lane": func(m *Machine) bool {
-		return len(m.lane.entries) > 0 && later(m, &m.lane.entries[0].until)
+		return len(m.lane.entries) > 0 && later(m, &m.lane.entries[0].expiry)
 	},
 	"lane carried": func(m *Machine) bool {
 		if len(m.lane.entries) == 0 || m.lane.entries[0].gen == 0 {
@@ -34,28 +34,37 @@ var visible = map[string]func(m *Machine) bool{
 	"proven":        onOpen(func(c *conn) bool { c.proven = !c.proven; return true }),
 	"lane releases": onOpen(func(c *conn) bool { c.hasLaneReleases = !c.hasLaneReleases; return c.writing }),
 	"length":        onOpen(func(c *conn) bool { c.length++; return c.writing }),
-	"carry": onOpen(func(c *conn) bool {
-		if len(c.carry) == 0 {
+	"partial frame": onOpen(func(c *conn) bool {
+		if len(c.partial) == 0 {
 			return false
 		}
-		c.carry[0] ^= 1
+		c.partial[0] ^= 1
 		return true
 	}),
-	"until": func(m *Machine) bool {
+	"connection deadline": func(m *Machine) bool {
 		c := m.current()
-		return c != nil && (c.state == dialing || c.writing) && later(m, &c.until)
+		return c != nil && (c.state == dialing || c.writing) && later(m, &c.deadline)
 	},
-	"probe": func(m *Machine) bool {
+	"probation end": func(m *Machine) bool {
 		c := m.current()
-		return c != nil && c.state == open && !c.proven && later(m, &c.probe)
+		return c != nil && c.state == open && !c.proven && later(m, &c.probationEnd)
 	},
-	"timer":    func(m *Machine) bool { return len(m.pending.due) > 0 && later(m, &m.pending.due[0].at) },
-	"start":    onRequest(acquires, func(r *request) bool { r.start++; return r.stage == writing }),
-	"give up":  onRequest(acquires, func(r *request) bool { r.endCause++; return r.stage == writing }),
-	"wait end": onRequest(acquires, func(r *request) bool { r.waitEnd += 1 << 40; return unsent(r) }),
-	"grace":    onRequest(acquires, func(r *request) bool { r.grace++; return unsent(r) }),
-	"lease":    onRequest(acquires, func(r *request) bool { r.lease++; return unsent(r) }),
-	"tries":    onRequest(releases, func(r *request) bool { r.tries++; return r.tries <= maxTries }),
+	"timer":     func(m *Machine) bool { return len(m.pending.timers) > 0 && later(m, &m.pending.timers[0].at) },
+	"start":     onRequest(acquires, func(r *request) bool { r.start++; return r.stage == writing }),
+	"end cause": onRequest(acquires, func(r *request) bool { r.endCause++; return r.stage == writing }),
+	"wait end":  onRequest(acquires, func(r *request) bool { r.waitEnd += 1 << 40; return unsent(r) }),
+	"grace":     onRequest(acquires, func(r *request) bool { r.grace++; return unsent(r) }),
+	"lease":     onRequest(acquires, func(r *request) bool { r.lease++; return unsent(r) }),
+	"tries":     onRequest(releases, func(r *request) bool { r.tries++; return r.tries <= maxTries }),
+	"held slot": func(m *Machine) bool {
+		slot := m.pending.all.head(releases)
+		if slot == 0 {
+			return false
+		}
+		c := m.pending.calls.at(m.pending.reqs.at(slot).firstCall)
+		c.held = !c.held
+		return true
+	},
 	"caller": func(m *Machine) bool {
 		slot := m.pending.all.head(releases)
 		if slot == 0 || m.pending.reqs.at(slot).stage != writing {
@@ -86,15 +95,15 @@ func onRequest(s side, change func(r *request) bool) func(m *Machine) bool {
 }
 
 // States that differ in one relevant value have different encodings.
-func TestEncodingShowsAll(t *testing.T) {
+func TestEncodingDistinguishesStates(t *testing.T) {
 	seen := map[string]int{}
 	clone := new(Machine)
 	for seed := range uint64(60) {
-		d := newDriver(t, oddOptions(seed), splitmix(seed))
+		d := newDriver(t, variedOptions(seed), splitmix(seed))
 		for i := 0; i < 200 && !d.ended; i++ {
 			d.step()
 			state := d.m.AppendState(d.m.now, nil)
-			for name, change := range visible {
+			for name, change := range perturbations {
 				clone.CopyFrom(d.m)
 				require.Equal(t, state, clone.AppendState(d.m.now, nil))
 				if change(clone) {
@@ -104,7 +113,7 @@ func TestEncodingShowsAll(t *testing.T) {
 			}
 		}
 	}
-	for name := range visible {
+	for name := range perturbations {
 		require.NotZero(t, seen[name], name)
 	}
 }

@@ -1,43 +1,47 @@
 package demux
 
-// Entry is one thing that a core remembers. Cores that got the same inputs have the same entries. So the first step
-// after which they differ shows where one of them goes wrong, which may be long before it does something wrong.
+// Entry is one state variable of a core, in a form that does not depend on the implementation. Correct cores have equal
+// entries after equal inputs. The first step at which entries differ locates a bug, often long before the bug shows in
+// an effect.
 type Entry struct {
 	Kind  EntryKind
 	Op    OpID
 	Gen   Generation
 	Key   string
 	Token uint64
-	N     int64 // a number, an instant, the index of an address, or 1 for yes
+	N     int64 // a count, Time, address index or boolean (0 or 1), depending on Kind
 }
 
-// Kind says what an entry is about.
+// EntryKind identifies a state variable.
 type EntryKind uint8
 
-// The kinds of entries, those first that explain more. Beside each: its fields. A request has Op, or Key and Token.
+// The kinds of entries, ordered so that likely causes of a divergence precede their consequences. Each comment begins
+// with the fields of Entry that the kind sets. "Request" means Op and Key for an acquire, Key and Token for a release.
 const (
-	EntryClock        EntryKind = iota // N
-	EntryHeld                          // Key, Token, N: a caller has this grant until its lease ends at N
-	EntryHighWater                     // Token: no grant up to this one is released by the lane
-	EntryOrphan                        // Key, Token, Gen, N: the lane releases this grant until N. Gen 0: it is queued
-	EntryJoined                        // Op, Key, Token: this call waits for the release
-	EntryStage                         // a request, Gen, N: 0 queued, 1 writing, 2 sent
+	EntryClock        EntryKind = iota // N: the current time
+	EntryHeld                          // Key, Token, N: a held grant whose lease expires at N
+	EntryHighWater                     // Token: the lane releases no token up to and including this one
+	EntryOrphan                        // Key, Token, Gen, N: a lane entry that expires at N; Gen is 0 if queued
+	EntryJoined                        // Op, Key, Token: a call waiting for a release
+	EntryStage                         // request, Gen, N: 0 queued, 1 writing, 2 sent
 	EntryQueueHead                     // Op, Key: the first acquire that is queued
 	EntryConnState                     // Gen, N: 1 dialling, 2 open, 3 closing
-	EntryProven                        // Gen, N
+	EntryProven                        // Gen, N: whether the connection is proven
 	EntryPartialFrame                  // Gen, Key: the bytes of an incomplete frame
-	EntryHint                          // N: the address that is dialled next, because a node named it; -1: none
-	EntryNextAddr                      // N: the address that is dialled next without a hint
-	EntryFailures                      // N: since the last proof
-	EntryDialAfter                     // N
-	EntryProbationEnd                  // Gen, N
-	EntryDeadline                      // a request, or Gen, N: it is given up at N
+	EntryHint                          // N: address index of the leader hint, or -1
+	EntryNextAddr                      // N: address index of the next dial without a hint
+	EntryFailures                      // N: connections ended since one was last proven
+	EntryDialAfter                     // N: earliest time of the next dial
+	EntryProbationEnd                  // Gen, N: when probation ends
+	EntryDeadline                      // request or Gen, N: when the request, dial or write times out
 )
 
-// Entries yields the entries of the machine that can still matter. Instants that have passed are now.
+// Entries yields the state variables that can still affect m's behavior. Timers that have already elapsed are reported
+// as the current time.
 func (m *Machine) Entries(yield func(Entry)) {
-	ahead := func(t Time) int64 { return int64(max(t, m.now)) }
+	clamp := func(t Time) int64 { return int64(max(t, m.now)) }
 	yield(Entry{Kind: EntryClock, N: int64(m.now)})
+
 	for s := range numSides {
 		for slot := m.pending.all.head(s); slot != 0; slot = m.pending.all.next(slot) {
 			m.requestEntries(m.pending.reqs.at(slot), yield)
@@ -46,28 +50,31 @@ func (m *Machine) Entries(yield func(Entry)) {
 	if slot := m.pending.queue.head(acquires); slot != 0 {
 		yield(Entry{Kind: EntryQueueHead, Op: m.pending.reqs.at(slot).op, Key: m.pending.reqs.at(slot).key})
 	}
+
 	for _, o := range m.lane.entries {
-		yield(Entry{Kind: EntryOrphan, Key: o.key, Token: o.token, Gen: o.gen, N: ahead(o.until)})
+		yield(Entry{Kind: EntryOrphan, Key: o.key, Token: o.token, Gen: o.gen, N: clamp(o.expiry)})
 	}
 	for i := range m.conns {
-		m.conns[i].entries(i+1 == m.cur, ahead, yield)
+		m.conns[i].entries(i+1 == m.cur, clamp, yield)
 	}
-	if m.shut {
+	if m.shuttingDown {
 		return
 	}
+
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
 		g := m.held.grants.at(slot)
-		yield(Entry{Kind: EntryHeld, Key: g.key, Token: g.token, N: int64(g.until)})
+		yield(Entry{Kind: EntryHeld, Key: g.key, Token: g.token, N: int64(g.expiry)})
 	}
-	losses := int64(0)
-	for _, n := range m.losses {
-		losses += int64(n)
+
+	failures := int64(0)
+	for _, n := range m.failures {
+		failures += int64(n)
 	}
-	yield(Entry{Kind: EntryHighWater, Token: m.held.mark})
+	yield(Entry{Kind: EntryHighWater, Token: m.held.highWater})
 	yield(Entry{Kind: EntryHint, N: int64(m.hint) - 1})
 	yield(Entry{Kind: EntryNextAddr, N: int64(m.cursor)})
-	yield(Entry{Kind: EntryFailures, N: losses})
-	yield(Entry{Kind: EntryDialAfter, N: ahead(m.gate)})
+	yield(Entry{Kind: EntryFailures, N: failures})
+	yield(Entry{Kind: EntryDialAfter, N: clamp(m.dialAfter)})
 }
 
 func (m *Machine) requestEntries(r *request, yield func(Entry)) {
@@ -79,12 +86,13 @@ func (m *Machine) requestEntries(r *request, yield func(Entry)) {
 		}
 	}
 	yield(e)
-	if r.timer != 0 && m.pending.due[r.timer-1].at != Never {
-		yield(Entry{Kind: EntryDeadline, Op: r.op, Key: r.key, Token: e.Token, N: int64(m.pending.due[r.timer-1].at)})
+	if r.timer != 0 && m.pending.timers[r.timer-1].at != Never {
+		deadline := m.pending.timers[r.timer-1].at
+		yield(Entry{Kind: EntryDeadline, Op: r.op, Key: r.key, Token: e.Token, N: int64(deadline)})
 	}
 }
 
-func (c *conn) entries(current bool, ahead func(Time) int64, yield func(Entry)) {
+func (c *conn) entries(current bool, clamp func(Time) int64, yield func(Entry)) {
 	switch {
 	case c.state == vacant:
 		return
@@ -94,11 +102,11 @@ func (c *conn) entries(current bool, ahead func(Time) int64, yield func(Entry)) 
 	}
 	yield(Entry{Kind: EntryConnState, Gen: c.gen, N: int64(c.state)})
 	yield(Entry{Kind: EntryProven, Gen: c.gen, N: int64(flags(c.proven))})
-	yield(Entry{Kind: EntryPartialFrame, Gen: c.gen, Key: string(c.carry)})
+	yield(Entry{Kind: EntryPartialFrame, Gen: c.gen, Key: string(c.partial)})
 	if c.state == dialing || c.writing {
-		yield(Entry{Kind: EntryDeadline, Gen: c.gen, N: int64(c.until)})
+		yield(Entry{Kind: EntryDeadline, Gen: c.gen, N: int64(c.deadline)})
 	}
-	if !c.proven && c.probe != 0 {
-		yield(Entry{Kind: EntryProbationEnd, Gen: c.gen, N: ahead(c.probe)})
+	if !c.proven && c.probationEnd != 0 {
+		yield(Entry{Kind: EntryProbationEnd, Gen: c.gen, N: clamp(c.probationEnd)})
 	}
 }

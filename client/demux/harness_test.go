@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// harness feeds inputs to a machine one by one. A test has to name every effect.
+// harness feeds inputs to a Machine and queues the effects as text for the test to check.
 type harness struct {
 	t   *testing.T
 	m   *Machine
@@ -18,7 +18,7 @@ type harness struct {
 	got []string
 }
 
-// newHarness fills in the names that o does not have.
+// newHarness creates a Machine from o, filling in the required options.
 func newHarness(t *testing.T, o Options) *harness {
 	if o.Addrs == nil {
 		o.Addrs = []string{"n1:1", "n2:1", "n3:1"}
@@ -33,11 +33,11 @@ func newHarness(t *testing.T, o Options) *harness {
 func (h *harness) feed(in Input) {
 	h.t.Helper()
 	for _, e := range h.m.Step(h.now, &in) {
-		h.got = append(h.got, story(&e))
+		h.got = append(h.got, describe(&e))
 	}
 }
 
-func story(e *Effect) string {
+func describe(e *Effect) string {
 	switch e.Kind {
 	case EffectDial:
 		return fmt.Sprintf("dial %d addr %d", e.Gen, e.Addr)
@@ -74,9 +74,9 @@ func (h *harness) wantWrite(gen Generation, lines string) {
 	h.want(fmt.Sprintf("write %d %s", gen, lines))
 }
 
-func (h *harness) wantComplete(op OpID, how string) {
+func (h *harness) wantComplete(op OpID, res string) {
 	h.t.Helper()
-	h.want(fmt.Sprintf("%d %s", op, how))
+	h.want(fmt.Sprintf("%d %s", op, res))
 }
 
 // wantIdle checks that no effects are left.
@@ -111,11 +111,11 @@ func (h *harness) release(op OpID, key string, token uint64) {
 	h.feed(Input{Kind: InputRelease, Op: op, Key: key, Token: token})
 }
 
-func (h *harness) cancel(op OpID)      { h.t.Helper(); h.feed(Input{Kind: InputCancel, Op: op}) }
-func (h *harness) opened(g Generation) { h.t.Helper(); h.feed(Input{Kind: InputOpened, Gen: g}) }
-func (h *harness) closed(g Generation) { h.t.Helper(); h.feed(Input{Kind: InputClosed, Gen: g}) }
-func (h *harness) shut(op OpID)        { h.t.Helper(); h.feed(Input{Kind: InputClose, Op: op}) }
-func (h *harness) all(g Generation)    { h.t.Helper(); h.wrote(g, 1<<30) }
+func (h *harness) cancel(op OpID)        { h.t.Helper(); h.feed(Input{Kind: InputCancel, Op: op}) }
+func (h *harness) opened(g Generation)   { h.t.Helper(); h.feed(Input{Kind: InputOpened, Gen: g}) }
+func (h *harness) closed(g Generation)   { h.t.Helper(); h.feed(Input{Kind: InputClosed, Gen: g}) }
+func (h *harness) shutDown(op OpID)      { h.t.Helper(); h.feed(Input{Kind: InputClose, Op: op}) }
+func (h *harness) wroteAll(g Generation) { h.t.Helper(); h.wrote(g, 1<<30) }
 func (h *harness) wrote(g Generation, n int) {
 	h.t.Helper()
 	h.feed(Input{Kind: InputWrote, Gen: g, N: n})
@@ -126,14 +126,14 @@ func (h *harness) recv(g Generation, data string) {
 	h.feed(Input{Kind: InputReceived, Gen: g, Data: []byte(data)})
 }
 
-// connect opens a connection that is proven and idle: operation 1000, an acquire of key "c", ended as busy there.
+// connect leaves the Machine with an idle, proven connection. It uses up one owner, on an acquire that ends as Busy.
 func (h *harness) connect() {
 	h.t.Helper()
-	h.advanceTo(max(h.now, h.m.gate))
+	h.advanceTo(max(h.now, h.m.dialAfter))
 	h.acquire(1000, "c", 0)
 	g := h.m.gen
 	h.opened(g)
-	h.all(g)
+	h.wroteAll(g)
 	h.recv(g, fmt.Sprintf("B c me-%d\n", h.m.counter))
 	h.got = nil
 }

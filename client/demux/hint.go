@@ -1,21 +1,23 @@
 package demux
 
-// nextAddr picks the address of a dial (rule one-hint): the hint, which is good for one dial, or the next address in
-// turn.
+// nextAddr chooses the address to dial (rule one-hint). It consumes the leader hint if there is one, and otherwise
+// proceeds round-robin.
 func (m *Machine) nextAddr() (addr int32, hinted bool) {
 	if m.hint != 0 {
 		m.count(probeOneHintDialled)
-		addr, m.hint = m.hint-1, 0
+		addr = m.hint - 1
+		m.hint = 0
 		return addr, true
 	}
+
 	addr = m.cursor
-	m.cursor = (m.cursor + 1) % int32(len(m.o.Addrs))
+	m.cursor = (m.cursor + 1) % int32(len(m.opts.Addrs))
 	return addr, false
 }
 
-// allowed returns the index of a configured address that equals addr byte for byte, or -1.
-func (m *Machine) allowed(addr []byte) int32 {
-	for i, a := range m.o.Addrs {
+// addrIndex returns the index of the configured address that equals addr byte for byte, or -1.
+func (m *Machine) addrIndex(addr []byte) int32 {
+	for i, a := range m.opts.Addrs {
 		if a == string(addr) {
 			return int32(i)
 		}
@@ -23,9 +25,10 @@ func (m *Machine) allowed(addr []byte) int32 {
 	return -1
 }
 
-// moved handles M (rule moved). The close names an address that is not configured, so that the shell can warn.
+// moved handles M (rule moved). An address outside the allowlist is attached to the EffectClose, so that the I/O loop
+// can log a warning.
 func (m *Machine) moved(c *conn, addr []byte) {
-	switch i := m.allowed(addr); i {
+	switch i := m.addrIndex(addr); i {
 	case -1:
 		m.count(probeMovedOffList)
 	case c.addr:
@@ -34,16 +37,17 @@ func (m *Machine) moved(c *conn, addr []byte) {
 		m.count(probeMovedHint)
 		m.hint = i + 1
 	}
+
 	at := len(m.effects)
 	m.closeCurrent(ReasonMoved)
-	if m.allowed(addr) < 0 {
+	if m.addrIndex(addr) < 0 {
 		m.effects[at].Data = addr
 	}
 }
 
 // notice handles L (rule notice). It influences the next dial and leaves this connection alone.
 func (m *Machine) notice(c *conn, addr []byte) {
-	switch i := m.allowed(addr); i {
+	switch i := m.addrIndex(addr); i {
 	case -1:
 		m.count(probeNoticeOffList)
 	case c.addr:
@@ -56,12 +60,12 @@ func (m *Machine) notice(c *conn, addr []byte) {
 	}
 }
 
-// prove notes that a reply matched a request. Only this proves a session good (rule proven).
+// prove records that a reply on c matched a request, the only evidence that a connection works (rule proven).
 func (m *Machine) prove(c *conn) {
 	if c.proven {
 		return
 	}
 	c.proven = true
 	m.cursor = c.addr
-	m.losses = [numClasses]uint8{}
+	m.failures = [numClasses]uint8{}
 }

@@ -2,21 +2,22 @@ package demux
 
 import "math/bits"
 
-// index is a hash table from numbers to slots, with linear probing. A number is not zero. It may have several slots,
-// in no particular order.
+// index is a multimap from nonzero keys to slots: a hash table with linear probing. The slots of a key are unordered.
+//
+// With a built-in map, BenchmarkAcquireRelease takes 15 to 25% longer and BenchmarkCopyFrom four times as long.
 type index struct {
-	cells []cell // their number is a power of two, at least twice n
-	n     int
+	cells []cell // the length is a power of two, at least 2*n
+	n     int    // cells in use
 }
 
 type cell struct {
-	key  uint64 // zero: free
+	key  uint64 // zero marks a free cell
 	slot int32
 }
 
-const indexMin = 8
+const minCells = 8
 
-// first returns the position of a cell with key, or -1. next returns the one after it.
+// first returns the position of the first cell with key, or -1.
 func (x *index) first(key uint64) int {
 	if x.n == 0 {
 		return -1
@@ -24,6 +25,7 @@ func (x *index) first(key uint64) int {
 	return x.seek(key, x.home(key))
 }
 
+// next returns the position of the next cell with key after position at, or -1.
 func (x *index) next(key uint64, at int) int { return x.seek(key, (at+1)&(len(x.cells)-1)) }
 
 func (x *index) at(pos int) int32 { return x.cells[pos].slot }
@@ -37,7 +39,7 @@ func (x *index) seek(key uint64, i int) int {
 	return -1
 }
 
-// home is the position where the search for a key begins: the top bits of a multiplication.
+// home returns the position where probing for key begins, by Fibonacci hashing.
 func (x *index) home(key uint64) int {
 	return int(key * 0x9e3779b97f4a7c15 >> bits.LeadingZeros64(uint64(len(x.cells)-1)))
 }
@@ -55,12 +57,12 @@ func (x *index) put(key uint64, slot int32) {
 	for x.cells[i].key != 0 {
 		i = (i + 1) & (len(x.cells) - 1)
 	}
-	x.cells[i] = cell{key, slot}
+	x.cells[i] = cell{key: key, slot: slot}
 }
 
 func (x *index) grow() {
 	old := x.cells
-	x.cells = make([]cell, max(indexMin, 2*len(old)))
+	x.cells = make([]cell, max(minCells, 2*len(old)))
 	for _, c := range old {
 		if c.key != 0 {
 			x.put(c.key, c.slot)
@@ -68,12 +70,13 @@ func (x *index) grow() {
 	}
 }
 
-// remove removes a pair, which must be there. It moves up the cells behind it that would no longer be found.
+// remove deletes a pair, which must be present. It shifts later cells back so that no probe sequence has a gap.
 func (x *index) remove(key uint64, slot int32) {
 	i := x.first(key)
 	for x.cells[i].slot != slot {
 		i = x.next(key, i)
 	}
+
 	mask := len(x.cells) - 1
 	for j := (i + 1) & mask; x.cells[j].key != 0; j = (j + 1) & mask {
 		if home := x.home(x.cells[j].key); (j-home)&mask >= (j-i)&mask {
@@ -81,6 +84,7 @@ func (x *index) remove(key uint64, slot int32) {
 			i = j
 		}
 	}
+
 	x.cells[i] = cell{}
 	x.n--
 }

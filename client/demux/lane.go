@@ -2,19 +2,19 @@ package demux
 
 import "ticketing/client/wire"
 
-// lane holds the releases of orphans: grants that match no request (rules orphan, lane). It has capacity of its own,
-// and its entries survive the connection on which the grant came.
+// lane holds the releases of orphans, which are grants that match no request (rules orphan, lane). It has its own
+// capacity, and its entries outlive the connection on which the grant arrived.
 type lane struct {
 	entries []orphan // in order of arrival
-	queued  int      // entries on no connection
-	next    Time     // earliest end of a queued entry, or Never
+	queued  int      // number of entries waiting for a connection
+	next    Time     // earliest expiry of a queued entry, or Never
 }
 
 type orphan struct {
-	key   string
-	token uint64
-	until Time       // the end of its time: it is not sent any more (rule lane-end)
-	gen   Generation // the connection that its R was handed to; zero: queued
+	key    string
+	token  uint64
+	expiry Time       // the release is not sent from this time on (rule lane-end)
+	gen    Generation // the connection that carries the release; zero while queued
 }
 
 // add queues the release of an unmatched grant. A full lane drops it.
@@ -25,22 +25,24 @@ func (l *lane) add(m *Machine, reply *wire.Reply) {
 			return
 		}
 	}
-	if len(l.entries) >= m.o.MaxLane {
+	if len(l.entries) >= m.opts.MaxLane {
 		m.count(probeLaneFull)
 		return
 	}
-	span := Time(reply.Lease)*millisecond + Time(m.o.LaneSlack)
-	l.entries = append(l.entries, orphan{key: string(reply.Key), token: reply.Token, until: after(m.now, span)})
-	l.settleDue()
+
+	span := Time(reply.Lease)*millisecond + Time(m.opts.LaneSlack)
+	l.entries = append(l.entries, orphan{key: string(reply.Key), token: reply.Token, expiry: after(m.now, span)})
+	l.recount()
 }
 
-// settleDue brings queued and next up to date.
-func (l *lane) settleDue() {
-	l.queued, l.next = 0, Never
+// recount recomputes queued and next.
+func (l *lane) recount() {
+	l.queued = 0
+	l.next = Never
 	for i := range l.entries {
 		if l.entries[i].gen == 0 {
 			l.queued++
-			l.next = min(l.next, l.entries[i].until)
+			l.next = min(l.next, l.entries[i].expiry)
 		}
 	}
 }
@@ -54,16 +56,16 @@ func (l *lane) retain(keep func(o *orphan) bool) {
 		}
 	}
 	l.entries = kept
-	l.settleDue()
+	l.recount()
 }
 
-// expire drops queued entries whose time is over.
+// expire drops the queued entries that have expired.
 func (l *lane) expire(m *Machine) {
 	if l.next > m.now {
 		return
 	}
 	l.retain(func(o *orphan) bool {
-		if o.gen == 0 && o.until <= m.now {
+		if o.gen == 0 && o.expiry <= m.now {
 			m.count(probeLaneEndQueued)
 			return false
 		}
@@ -71,19 +73,19 @@ func (l *lane) expire(m *Machine) {
 	})
 }
 
-// endConnection queues again what the connection carried, unless its time is over.
+// endConnection requeues the unexpired entries that connection gen carried. During shutdown it drops all entries.
 func (l *lane) endConnection(m *Machine, gen Generation) {
 	if len(l.entries) == 0 {
 		return
 	}
 	l.retain(func(o *orphan) bool {
 		switch {
-		case m.shut:
+		case m.shuttingDown:
 			m.count(probeShutDownLaneDropped)
 			return false
 		case o.gen != gen:
 			return true
-		case o.until <= m.now:
+		case o.expiry <= m.now:
 			m.count(probeLaneEndCarried)
 			return false
 		}
@@ -93,13 +95,14 @@ func (l *lane) endConnection(m *Machine, gen Generation) {
 	})
 }
 
-// answer handles R or N for an entry on this connection. It reports whether there was one.
-func (l *lane) answer(m *Machine, gen Generation, reply *wire.Reply) bool {
+// acknowledge removes the entry that an R or N on connection gen refers to. It reports whether there was one.
+func (l *lane) acknowledge(m *Machine, gen Generation, reply *wire.Reply) bool {
 	for i := range l.entries {
 		o := &l.entries[i]
 		if o.token != reply.Token || o.gen != gen || o.key != string(reply.Key) {
 			continue
 		}
+
 		if reply.Op == wire.OpReleased {
 			m.count(probeLaneReleased)
 		} else {
@@ -118,9 +121,11 @@ func (m *Machine) flushLane(c *conn) bool {
 	if l.queued == 0 {
 		return true
 	}
-	defer l.settleDue()
+
+	defer l.recount()
 	for i := range l.entries {
-		o, start := &l.entries[i], len(c.buf)
+		o := &l.entries[i]
+		start := len(c.buf)
 		if o.gen != 0 {
 			continue
 		}
@@ -137,5 +142,6 @@ func (l *lane) reset() { l.entries, l.queued, l.next = l.entries[:0], 0, Never }
 
 func (l *lane) copyFrom(src *lane) {
 	l.entries = append(l.entries[:0], src.entries...)
-	l.queued, l.next = src.queued, src.next
+	l.queued = src.queued
+	l.next = src.next
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Leaks notices tables that contradict each other or exceed their bounds.
-func TestLeaksAreTold(t *testing.T) {
+// Leaks detects tables that contradict each other or exceed their limits.
+func TestLeaksDetectsCorruption(t *testing.T) {
 	busy := func() *Machine {
 		m, err := New(Options{Addrs: []string{"a:1"}, Credential: "x", Prefix: "p"})
 		require.NoError(t, err)
@@ -25,21 +25,21 @@ func TestLeaksAreTold(t *testing.T) {
 	}
 	require.Zero(t, busy().Leaks())
 	require.Zero(t, new(Machine).Leaks())
-	for name, lose := range map[string]func(m *Machine){
-		"requests":         func(m *Machine) { m.pending.reqs.free = nil },
-		"callers":          func(m *Machine) { m.pending.calls.add(call{}) },
-		"grants":           func(m *Machine) { m.held.grants.add(grant{}) },
-		"the way there":    func(m *Machine) { m.pending.byID.n++ },
-		"the way to an op": func(m *Machine) { m.pending.byOp.n-- },
-		"the way to held":  func(m *Machine) { m.held.byID.n++ },
-		"too many held":    func(m *Machine) { m.o.MaxHeld = m.held.len() - 1 },
-		"too many calls":   func(m *Machine) { m.o.MaxReleases = 1 },
-		"held places":      func(m *Machine) { m.pending.heldPlaces-- },
-		"too many waiting": func(m *Machine) { m.o.MaxAcquires = m.pending.all.len(acquires) - 1 },
-		"too full a lane":  func(m *Machine) { m.o.MaxLane = -1 },
+	for name, corrupt := range map[string]func(m *Machine){
+		"requests":          func(m *Machine) { m.pending.reqs.free = nil },
+		"callers":           func(m *Machine) { m.pending.calls.add(call{}) },
+		"grants":            func(m *Machine) { m.held.grants.add(grant{}) },
+		"request index":     func(m *Machine) { m.pending.byID.n++ },
+		"operation index":   func(m *Machine) { m.pending.byOp.n-- },
+		"grant index":       func(m *Machine) { m.held.byID.n++ },
+		"too many held":     func(m *Machine) { m.opts.MaxHeld = m.held.len() - 1 },
+		"too many calls":    func(m *Machine) { m.opts.MaxReleases = 1 },
+		"held slots":        func(m *Machine) { m.pending.heldSlots-- },
+		"too many acquires": func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
+		"too many orphans":  func(m *Machine) { m.opts.MaxLane = -1 },
 	} {
 		m := busy()
-		lose(m)
+		corrupt(m)
 		require.Positive(t, m.Leaks(), name)
 	}
 }

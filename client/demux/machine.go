@@ -8,38 +8,42 @@ import (
 	"ticketing/model/probe"
 )
 
-// Machine is the Core that ships. Make one with New.
+// Machine is the production [Core]. Create one with [New]. It is not safe for concurrent use.
 type Machine struct {
-	o       Options
-	now     Time
+	scalars
+	opts    Options
 	pending pending
-	counter uint64 // owners made so far (rule owners)
+	lane    lane
+	held    held
+	conns   []conn // MaxClosing slots
 
-	conns []conn     // MaxClosing slots
-	cur   int        // the slot that is dialing or open, plus 1; zero: none
-	used  int        // slots that are not vacant
-	gen   Generation // dials so far
-
-	lane   lane
-	held   held
-	hint   int32 // index into Options.Addrs, plus 1; zero: none (rule one-hint)
-	cursor int32 // index of the address that the next dial without a hint takes
-
-	gate   Time              // no dial before it (rule pacing)
-	losses [numClasses]uint8 // connections that ended since the last proof, by class, up to the cap of the back-off
-
-	shut    bool // InputClose came
-	closeOp OpID // completes as Closed; zero: completed, or none
-	closeAt Time // end of the close grace
-
-	effects []Effect
-	scratch []byte
+	effects []Effect // output of the current step
+	scratch []byte   // buffer behind owner and prefix
 	probes  *probe.Counts
+}
+
+// scalars is the part of a Machine's state that holds no references, and so can be copied or reset by assignment.
+type scalars struct {
+	now     Time
+	counter uint64 // number in the most recent owner (rule owners)
+
+	cur  int        // 1 + index in conns of the dialing or open connection, or 0
+	used int        // number of conns that are not vacant
+	gen  Generation // generation of the most recent dial
+
+	hint      int32             // 1 + index in Options.Addrs of the leader hint, or 0 (rule one-hint)
+	cursor    int32             // index of the address to dial next if there is no hint
+	dialAfter Time              // earliest time of the next dial (rule pacing)
+	failures  [numClasses]uint8 // connections ended since one was last proven, by backoff class
+
+	shuttingDown bool // InputClose has arrived
+	closeOp      OpID // the InputClose that is still to be completed, or 0
+	closeAt      Time // when CloseGrace runs out
 }
 
 var _ Core = (*Machine)(nil)
 
-// New returns a Machine, or an error that names the wrong option.
+// New returns an idle Machine, or an *OptionError if o is invalid.
 func New(o Options) (*Machine, error) {
 	o, err := o.WithDefaults()
 	if err != nil {
@@ -50,31 +54,32 @@ func New(o Options) (*Machine, error) {
 	return m, nil
 }
 
-// Reset makes m equal to New(o) and reuses its memory. It panics on options that New refuses.
+// Reset makes m equal to New(o), reusing its memory. It panics if o is invalid.
 func (m *Machine) Reset(o Options) {
 	o, err := o.WithDefaults()
 	if err != nil {
 		panic(err)
 	}
-	o.Addrs = ownAddrs(m.o.Addrs, o.Addrs)
-	m.o = o
-	m.now, m.counter, m.gen, m.gate = 0, o.First, Generation(o.First), 0
+	o.Addrs = cloneAddrs(m.opts.Addrs, o.Addrs)
+
+	m.opts = o
+	m.scalars = scalars{counter: o.First, gen: Generation(o.First)}
 	m.pending.reset()
 	m.pending.seq = o.First
+	m.lane.reset()
+	m.held.reset()
+
 	m.sizeConns(o.MaxClosing)
 	for i := range m.conns {
 		m.conns[i].reset()
 	}
-	m.cur, m.used, m.hint, m.cursor = 0, 0, 0, 0
-	m.lane.reset()
-	m.held.reset()
-	m.losses = [numClasses]uint8{}
-	m.shut, m.closeOp, m.closeAt = false, 0, 0
 }
 
-// Step feeds one input and returns what to do. The slice is valid until the next Step. Step panics on the mistakes of
-// a driver: an unknown kind, arguments that CheckAcquire or CheckRelease refuse, an OpID of zero or of an operation
-// that is not settled. It ignores inputs that the present state does not allow.
+// Step handles one input and returns the effects to perform, which are valid until the next Step. It ignores inputs
+// that the current state does not allow.
+//
+// Step panics if the driver violates its contract with an unknown input kind, arguments that CheckAcquire or
+// CheckRelease reject, or a new OpID that is zero or still in use.
 func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.effects = m.effects[:0]
 	m.advance(now)
@@ -82,7 +87,7 @@ func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.expire()
 	m.dial()
 	m.flush()
-	m.finish()
+	m.advanceShutdown()
 	return m.effects
 }
 
@@ -127,40 +132,40 @@ func (m *Machine) handleConnection(c *conn, in *Input) {
 	}
 }
 
-// expire fires every timer that is due, in the order of their instants. Of one instant, the connection's timer comes
-// first. The lane's timers do not influence the others.
+// expire fires all due timers in deadline order. On a tie the connection's timer fires first. The lane's timers are
+// independent of the others.
 func (m *Machine) expire() {
 	m.lane.expire(m)
 	for m.pending.earliest() <= m.now {
 		m.expireConnection(m.pending.earliest())
 		if m.pending.earliest() <= m.now {
-			m.overdue(m.pending.due[0].slot)
+			m.expireRequest(m.pending.timers[0].slot)
 		}
 	}
 	m.expireConnection(m.now)
 }
 
-// Deadline is the earliest instant at which the machine wants an InputTick, or Never.
+// Deadline returns the time at which m next needs an InputTick, or Never.
 func (m *Machine) Deadline() Time {
 	d := min(m.pending.earliest(), m.lane.next)
 	c := m.current()
 	switch {
 	case c == nil:
 		if m.wantsDial() {
-			d = min(d, m.gate)
+			d = min(d, m.dialAfter)
 		}
 	case c.state == dialing || c.writing:
-		d = min(d, c.until)
-	case m.pending.queue.len(acquires) > 0: // held back, see carriesMore
-		d = min(d, c.probe)
+		d = min(d, c.deadline)
+	case m.pending.queue.len(acquires) > 0: // held back by probation
+		d = min(d, c.probationEnd)
 	}
-	if m.shut && c != nil {
+	if m.shuttingDown && c != nil {
 		d = min(d, m.closeAt)
 	}
 	return d
 }
 
-// CheckAcquire returns nil if these are valid arguments of an acquire. wait and lease are milliseconds.
+// CheckAcquire returns an error unless its arguments are valid for an InputAcquire. wait and lease are in milliseconds.
 func CheckAcquire(key string, wait, lease uint32) error {
 	if err := cmp.Or(wire.CheckName(key), wire.CheckWait(wait), wire.CheckLease(lease)); err != nil {
 		return fmt.Errorf("demux: acquire: %w", err)
@@ -168,7 +173,7 @@ func CheckAcquire(key string, wait, lease uint32) error {
 	return nil
 }
 
-// CheckRelease returns nil if these are valid arguments of a release.
+// CheckRelease returns an error unless its arguments are valid for an InputRelease.
 func CheckRelease(key string, token uint64) error {
 	if err := cmp.Or(wire.CheckName(key), wire.CheckToken(token)); err != nil {
 		return fmt.Errorf("demux: release: %w", err)
@@ -176,7 +181,7 @@ func CheckRelease(key string, token uint64) error {
 	return nil
 }
 
-// mustBeValid panics: the driver has to check arguments first.
+// mustBeValid panics on an error, because validating arguments is the driver's job.
 func mustBeValid(err error) {
 	if err != nil {
 		panic(err)

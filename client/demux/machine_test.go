@@ -2,6 +2,7 @@ package demux
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -10,19 +11,20 @@ import (
 	"ticketing/client/wire"
 )
 
-func TestStepPanicsOnDriversMistakes(t *testing.T) {
+func TestStepPanicsOnContractViolations(t *testing.T) {
 	for name, in := range map[string]Input{
-		"kind":           {Kind: 99},
-		"no kind":        {},
-		"no OpID":        {Kind: InputAcquire, Key: "k", Lease: 1},
-		"live OpID":      {Kind: InputAcquire, Op: 1, Key: "k", Lease: 1},
-		"live OpID too":  {Kind: InputRelease, Op: 1, Key: "k", Token: 1},
-		"live OpID here": {Kind: InputClose, Op: 1},
-		"close without":  {Kind: InputClose},
-		"key":            {Kind: InputAcquire, Op: 2, Key: "a b", Lease: 1},
-		"lease":          {Kind: InputAcquire, Op: 2, Key: "k"},
-		"wait":           {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: wire.MaxWait + 1},
-		"token":          {Kind: InputRelease, Op: 2, Key: "k"},
+		"kind":                   {Kind: 99},
+		"no kind":                {},
+		"no OpID":                {Kind: InputAcquire, Key: "k", Lease: 1},
+		"acquire reuses an OpID": {Kind: InputAcquire, Op: 1, Key: "k", Lease: 1},
+		"release reuses an OpID": {Kind: InputRelease, Op: 1, Key: "k", Token: 1},
+		"close reuses an OpID":   {Kind: InputClose, Op: 1},
+		"close without an OpID":  {Kind: InputClose},
+		"key":                    {Kind: InputAcquire, Op: 2, Key: "a b", Lease: 1},
+		"lease":                  {Kind: InputAcquire, Op: 2, Key: "k"},
+		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: wire.MaxWait + 1},
+		"release key":            {Kind: InputRelease, Op: 2, Key: long(wire.MaxName + 1), Token: 1},
+		"token":                  {Kind: InputRelease, Op: 2, Key: "k"},
 	} {
 		h := newHarness(t, Options{})
 		h.acquire(1, "k", 1)
@@ -30,31 +32,7 @@ func TestStepPanicsOnDriversMistakes(t *testing.T) {
 	}
 }
 
-func TestOptions(t *testing.T) {
-	good := Options{Addrs: []string{"a"}, Credential: "hunter2", Prefix: "p"}
-	_, err := New(good)
-	require.NoError(t, err)
-	for name, spoil := range map[string]func(o *Options){
-		"Addrs has 0":      func(o *Options) { o.Addrs = nil },
-		"Addrs[1] repeats": func(o *Options) { o.Addrs = []string{"a", "a"} },
-		"Addrs[0]":         func(o *Options) { o.Addrs = []string{"a b"} },
-		"Credential":       func(o *Options) { o.Credential = "hunter2 hunter2" },
-		"Prefix":           func(o *Options) { o.Prefix = long(MaxPrefix + 1) },
-		"MaxWrite":         func(o *Options) { o.MaxWrite = 2047 },
-		"MaxLane":          func(o *Options) { o.MaxLane = -1 },
-		"Grace":            func(o *Options) { o.Grace = -1 },
-		"Backoff.Own":      func(o *Options) { o.Backoff.Own = Backoff{2, 1} },
-	} {
-		o := good
-		spoil(&o)
-		_, err := New(o)
-		require.ErrorContains(t, err, "demux: option "+name)
-		require.NotContains(t, err.Error(), "hunter2")
-		require.Panics(t, func() { new(Machine).Reset(o) })
-	}
-}
-
-// The credential shows in no dump of the options or of a machine (rule redact).
+// No formatting verb prints the credential (rule redact).
 func TestCredentialIsNotPrinted(t *testing.T) {
 	o := Options{Addrs: []string{"a"}, Credential: "hunter2", Prefix: "p"}
 	m, err := New(o)
@@ -63,10 +41,10 @@ func TestCredentialIsNotPrinted(t *testing.T) {
 		require.NotContains(t, fmt.Sprintf(verb, o), "hunter2")
 		require.NotContains(t, fmt.Sprintf(verb, m), "hunter2")
 	}
-	// Nor in hexadecimal digits.
+	// The credential must not appear hex-encoded either.
 	require.NotContains(t, fmt.Sprintf("%x", o), "68756e74657232")
 	require.NotContains(t, string(m.AppendState(0, nil)), "hunter2")
-	// Nor do the frames of inputs and effects.
+	// Inputs and effects must not print their frames.
 	in := Input{Kind: InputReceived, Gen: 1, Data: []byte("hunter2")}
 	out := Effect{Kind: EffectWrite, Gen: 1, Data: []byte("hunter2")}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%d", "%x", "%q", "%t"} {
@@ -79,8 +57,8 @@ func TestCredentialIsNotPrinted(t *testing.T) {
 	}
 }
 
-func TestResetIsNew(t *testing.T) {
-	d := newDriver(t, oddOptions(3), splitmix(3))
+func TestResetEqualsNew(t *testing.T) {
+	d := newDriver(t, variedOptions(3), splitmix(3))
 	for range 300 {
 		d.step()
 	}
@@ -90,7 +68,7 @@ func TestResetIsNew(t *testing.T) {
 	require.Equal(t, fresh.AppendState(0, nil), d.m.AppendState(0, nil))
 }
 
-// Each of two hints is good for one dial, and a third node is found (rules one-hint, pacing).
+// Two nodes that redirect to each other do not keep the client from reaching a third (rules one-hint, pacing).
 func TestThirdNodeIsFound(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.acquire(1, "k", 60000)
@@ -105,31 +83,31 @@ func TestThirdNodeIsFound(t *testing.T) {
 		h.recv(gen, fmt.Sprintf("M n%d:1\n", 2-c.addr))
 		h.wrote(gen, 0)
 		h.closed(gen)
-		h.advanceTo(h.m.gate)
+		h.advanceTo(h.m.dialAfter)
 		h.feed(Input{Kind: InputTick})
 	}
 	require.Equal(t, []int{0, 1, 1, 0, 2}, addrs)
 }
 
-// A back-off doubles up to its cap, and a proof resets it (rules pacing, proven).
+// The backoff doubles up to its cap, and a proven connection resets it (rules pacing, proven).
 func TestBackoffGrows(t *testing.T) {
 	h := newHarness(t, Options{Grace: time.Hour})
 	h.acquire(1, "k", 0)
 	var waits []Time
 	for gen := Generation(1); gen <= 9; gen++ {
 		h.closed(gen)
-		waits = append(waits, (h.m.gate-h.now)/millisecond)
-		h.advanceTo(h.m.gate)
+		waits = append(waits, (h.m.dialAfter-h.now)/millisecond)
+		h.advanceTo(h.m.dialAfter)
 	}
 	require.Equal(t, []Time{50, 100, 200, 400, 800, 1600, 3200, 5000, 5000}, waits)
 	h.opened(10)
-	h.all(10)
+	h.wroteAll(10)
 	h.recv(10, "T k me-1\n")
 	h.closed(10)
-	require.Equal(t, 50*millisecond, h.m.gate-h.now)
+	require.Equal(t, 50*millisecond, h.m.dialAfter-h.now)
 }
 
-func TestJitterIsWithinItsHalf(t *testing.T) {
+func TestJitterRange(t *testing.T) {
 	m, err := New(Options{Addrs: []string{"a"}, Credential: "c", Prefix: "p", Jitter: 7})
 	require.NoError(t, err)
 	seen := map[Time]bool{}
@@ -143,12 +121,105 @@ func TestJitterIsWithinItsHalf(t *testing.T) {
 	require.Greater(t, len(seen), 50)
 }
 
-// A deadline beyond the largest Time is the largest Time: it does not overflow.
-func TestEndOfTime(t *testing.T) {
+// A deadline beyond the maximum Time does not overflow.
+func TestDeadlineSaturates(t *testing.T) {
 	m, err := New(smallOptions())
 	require.NoError(t, err)
 	effects := m.Step(Never-5, &Input{Kind: InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1})
 	require.Len(t, effects, 1)
 	require.Equal(t, EffectDial, effects[0].Kind)
 	require.Equal(t, Never, m.Deadline())
+}
+
+// These names appear in logs and traces.
+func TestNames(t *testing.T) {
+	for outcome, want := range []string{
+		"none", "granted", "timed-out", "busy", "not-sent", "indeterminate", "released", "not-found", "closed",
+		"Outcome(9)",
+	} {
+		require.Equal(t, want, Outcome(outcome).String())
+	}
+	for cause, want := range []string{"none", "full", "cancelled", "deadline", "closed", "Cause(5)"} {
+		require.Equal(t, want, Cause(cause).String())
+	}
+	for reason, want := range [NumReasons + 1]string{
+		"none", "moved", "no-leader", "not-active", "auth-failed", "fatal", "unmatched", "cancel", "deadline", "torn",
+		"stall", "dial-timeout", "shut-down", "lost", "Reason(14)",
+	} {
+		require.Equal(t, want, Reason(reason).String())
+	}
+}
+
+// A Machine does not print the frames in its buffers (rule redact).
+func TestMachineFormat(t *testing.T) {
+	h := newHarness(t, Options{})
+	h.acquire(1, "k", 0)
+	h.opened(1)
+	h.recv(1, "E x secret")
+
+	const want = "demux.Machine{dials: 1, sizes: {Acquires:1 Releases:0 Lane:0 Held:0}, shutting down: false}"
+	for _, verb := range []string{"%v", "%#v", "%d"} {
+		require.Equal(t, want, fmt.Sprintf(verb, h.m))
+	}
+}
+
+// Sizes and the coverage probes follow a lock from its acquire to its release, and an orphan through the lane.
+func TestSizesAndProbes(t *testing.T) {
+	h := newHarness(t, Options{})
+	require.Zero(t, h.m.Sizes())
+	require.Equal(t, Never, h.m.Deadline())
+
+	h.acquire(1, "k", 100)
+	require.Equal(t, Sizes{Acquires: 1}, h.m.Sizes())
+
+	h.opened(1)
+	h.wroteAll(1)
+	require.Equal(t, Sizes{Acquires: 1}, h.m.Sizes(), "a sent acquire counts")
+
+	h.recv(1, "A k me-1 7 900\n")
+	require.Equal(t, Sizes{Held: 1}, h.m.Sizes())
+
+	h.release(2, "k", 7)
+	h.release(3, "k", 7)
+	require.Equal(t, Sizes{Releases: 2}, h.m.Sizes(), "joined calls count separately")
+
+	h.wroteAll(1)
+	h.recv(1, "A j me-9 8 900\n")
+	require.Equal(t, Sizes{Releases: 2, Lane: 1}, h.m.Sizes())
+
+	h.advanceTo(h.m.dialAfter)
+	h.opened(2)
+	require.Equal(t, Sizes{Releases: 2, Lane: 1}, h.m.Sizes(), "a lane entry in flight counts")
+
+	h.recv(2, "N j 8\nR k 7\n")
+	require.Zero(t, h.m.Sizes())
+
+	hits := h.m.probes.Take()
+	maps.DeleteFunc(hits, func(_ string, n uint64) bool { return n == 0 })
+	require.Equal(t, map[string]uint64{
+		"own-capacity/held-place":     1,
+		"one-release/joined":          1,
+		"unmatched/granted":           1,
+		"orphan/queued":               1,
+		"release-again/queued":        1,
+		"pacing/waits":                1,
+		"lane/not-found":              1,
+		"register-first/before-wrote": 1,
+	}, hits)
+}
+
+// A queue whose length overflows 16 bits is not mistaken for an empty one.
+func TestManyAcquires(t *testing.T) {
+	const many = 1 << 16
+	h := newHarness(t, Options{MaxAcquires: many})
+	for op := range OpID(many) {
+		h.acquire(op+1, "k", 1)
+	}
+
+	h.opened(1)
+	h.wrote(1, 0)
+	h.want("dial 1 addr 0", "write 1 H 1 c\nA k me-1 1 9\n", "close 1 torn")
+
+	h.shutDown(many + 1)
+	require.Equal(t, many, len(h.got), "shutdown settles every acquire")
 }

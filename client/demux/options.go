@@ -3,68 +3,85 @@ package demux
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"ticketing/client/wire"
 )
 
-// Options sets a core's addresses, identity and bounds. A zero field takes its default. A table grows as it fills, up
-// to its bound (rules own-capacity, lane, held-grant). Each time span is 1ns to 1h.
+// Options configures a core. Addrs, Credential and Prefix are required; any other zero field takes its default. Tables
+// grow on demand up to their limits (rules own-capacity, lane, held-grant). Durations range from 1ns to 1h.
 type Options struct {
-	// Addrs are the configured addresses, in the order in which they are dialled. They are the allowlist too (rule
-	// one-hint). 1 to MaxAddrs, each valid by wire.CheckAddr, all different.
+	// Addrs lists the servers in dialing order, and is also the allowlist for leader hints (rule one-hint). It holds 1
+	// to MaxAddrs distinct addresses that satisfy wire.CheckAddr.
 	Addrs []string
-	// Credential goes into H, the first line of every connection. Valid by wire.CheckCredential. No error, log or dump
-	// contains it (rule redact).
+	// Credential is sent in the first frame of every connection and must satisfy wire.CheckCredential. It never appears
+	// in an error, log or dump (rule redact).
 	Credential string
-	// Prefix opens every owner that this core makes (rule owners). It is random and fresh for each process: 1 to
-	// MaxPrefix bytes of '!'..'~'. No client's prefix may begin with that of another client: use one length.
+	// Prefix begins every owner that this core generates (rule owners): 1 to MaxPrefix bytes of '!'..'~', chosen at
+	// random for each process. No client's prefix may begin with another's, so give all the same length.
 	Prefix string
-	// Jitter is the seed of the jitter of the back-off. Zero: no jitter.
+	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
-	// First is how many acquires and dials the core counts from: at most MaxFirst. Simulated worlds set it, to run a
-	// client that is as old as it can get.
+	// First is the initial value of the owner and generation counters, at most MaxFirst. Simulations set it to test a
+	// client that has been running for a very long time.
 	First uint64
 
-	MaxAcquires int // pending acquires; 1 to MaxTable, default 1024
-	MaxReleases int // pending release calls without a place in MaxHeld; 1 to MaxTable, default 1024, as MaxAcquires
-	MaxLane     int // orphan releases; 1 to 4096, default 64: with an honest service the lane is almost empty
-	MaxHeld     int // grants remembered or being released; 1 to MaxTable, default 4096: some leases on a busy client
-	MaxClosing  int // connections from dial to InputClosed; 1 to 64, default 4: some may take long to close
-	MaxWrite    int // bytes in one write; 2048 to 2^24, default 65536: 2048 hold H and one frame of each kind
+	// MaxAcquires limits pending acquires: 1 to 2^20, default 1024.
+	MaxAcquires int
+	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20, default 1024.
+	MaxReleases int
+	// MaxLane limits pending orphan releases: 1 to 4096. The default is 64, as a correct server causes few orphans.
+	MaxLane int
+	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. The default of 4096 covers
+	// several lease periods of a busy client.
+	MaxHeld int
+	// MaxClosing limits connections between dial and InputClosed: 1 to 64. The default of 4 allows for slow closes.
+	MaxClosing int
+	// MaxWrite limits the bytes in one write: 2048 to 2^24, default 65536. The minimum fits one request of each type.
+	MaxWrite int
 
-	Grace       time.Duration // base of the grace (rule deadline); default 500ms: a round trip and a commit
-	DialTimeout time.Duration // of a dial (rule deadline); default 5s: the system resends a lost SYN twice
-	WriteStall  time.Duration // of a write (rule deadline); default 5s: after that the peer is probably dead
-	Probe       time.Duration // silence that ends the probation (rule probation); default 250ms: several round trips
-	CloseGrace  time.Duration // from Close to the last close (rule shut-down); default 1s: the last write of the lane
-	LaneSlack   time.Duration // a lane entry ends so long after its lease (rule lane-end); default 1s: clock drift
-	DialSpacing time.Duration // least time between two dials (rule pacing); default 5ms: at most 200 dials a second
+	// Grace is the time allowed for a reply on top of the wait (rule deadline). The default of 500ms covers a round
+	// trip and a commit.
+	Grace time.Duration
+	// DialTimeout limits a dial (rule deadline). The default of 5s lets TCP retransmit a lost SYN twice.
+	DialTimeout time.Duration
+	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
+	WriteStall time.Duration
+	// Probe is how long probation lasts without a reply (rule probation). The default of 250ms is several round trips.
+	Probe time.Duration
+	// CloseGrace limits how long shutdown waits for the lane to be written (rule shut-down). The default is 1s.
+	CloseGrace time.Duration
+	// LaneSlack is how long a lane entry outlives its lease (rule lane-end). The default of 1s allows for clock drift.
+	LaneSlack time.Duration
+	// DialSpacing is the minimum time between dials (rule pacing). The default of 5ms allows 200 dials per second.
+	DialSpacing time.Duration
 
+	// Backoff sets the delay between the end of a connection and the next dial.
 	Backoff Backoffs
 }
 
-// Backoff is the growth of one delay: Base, doubled with each connection that ended for this class since the last
-// proof, at most Cap. Base is 1ns to Cap, Cap at most 1h. If both are zero, the default holds.
+// Backoff is an exponential backoff. The delay starts at Base, doubles with each failure up to Cap, and is reset when a
+// connection is proven. It requires 1ns <= Base <= Cap <= 1h. The zero Backoff selects the default.
 type Backoff struct{ Base, Cap time.Duration }
 
 // Backoffs has one Backoff for each class of reasons (rules backoff, pacing).
 type Backoffs struct {
 	Moved     Backoff // M; default 10ms to 1s: the hint is usually right
-	NoLeader  Backoff // E no_leader; default 100ms to 2s: an election
-	NotActive Backoff // E not_active; default 250ms to 5s: a node that starts or drains
-	Auth      Backoff // E auth_failed; default 1s to 60s: a person has to act
-	Broken    Backoff // fatal, unmatched; default 100ms to 5s: a peer that does not follow the protocol
-	Lost      Backoff // dial failed or timed out, torn, stalled, ended by the peer; default 50ms to 5s
-	Own       Backoff // closed by a cancel or a deadline of ours; default 10ms to 1s
+	NoLeader  Backoff // E no_leader; default 100ms to 2s: an election is in progress
+	NotActive Backoff // E not_active; default 250ms to 5s: the node is starting or draining
+	Auth      Backoff // E auth_failed; default 1s to 60s: an operator has to intervene
+	Broken    Backoff // fatal or unmatched frame; default 100ms to 5s: the peer violates the protocol
+	Lost      Backoff // failed or timed-out dial or write, or a close by the peer; default 50ms to 5s
+	Own       Backoff // the client's own cancellation or deadline; default 10ms to 1s
 }
 
-// Bounds of the options.
+// Inclusive upper bounds on the fields of Options.
 const (
-	MaxAddrs  = 64      // a round through all of them must be short
-	MaxPrefix = 160     // bytes; an owner is the prefix, '-' and at most 20 digits: at most 181 of wire.MaxName
-	MaxTable  = 1 << 20 // entries; slots are numbered in 32 bits with room to spare
-	MaxFirst  = 1<<64 - 1<<32
+	MaxAddrs  = 64            // addresses; trying all of them in turn must not take long
+	MaxPrefix = 160           // bytes; with '-' and 20 digits added, an owner still fits wire.MaxName
+	maxTable  = 1 << 20       // entries; slot numbers fit 32 bits with room to spare
+	MaxFirst  = 1<<64 - 1<<32 // leaves the counters 2^32 values before they overflow
 )
 
 // An OptionError reports an invalid field of Options.
@@ -84,19 +101,19 @@ func optionErrorf(field, format string, args ...any) error {
 func (o Options) WithDefaults() (Options, error) {
 	const ms, s = time.Millisecond, time.Second
 	err := cmp.Or(
-		setSize("MaxAcquires", &o.MaxAcquires, 1024, 1, MaxTable),
-		setSize("MaxReleases", &o.MaxReleases, 1024, 1, MaxTable),
+		setSize("MaxAcquires", &o.MaxAcquires, 1024, 1, maxTable),
+		setSize("MaxReleases", &o.MaxReleases, 1024, 1, maxTable),
 		setSize("MaxLane", &o.MaxLane, 64, 1, 4096),
-		setSize("MaxHeld", &o.MaxHeld, 4096, 1, MaxTable),
+		setSize("MaxHeld", &o.MaxHeld, 4096, 1, maxTable),
 		setSize("MaxClosing", &o.MaxClosing, 4, 1, 64),
 		setSize("MaxWrite", &o.MaxWrite, 65536, 2048, 1<<24),
-		setSpan("Grace", &o.Grace, 500*ms),
-		setSpan("DialTimeout", &o.DialTimeout, 5*s),
-		setSpan("WriteStall", &o.WriteStall, 5*s),
-		setSpan("Probe", &o.Probe, 250*ms),
-		setSpan("CloseGrace", &o.CloseGrace, s),
-		setSpan("LaneSlack", &o.LaneSlack, s),
-		setSpan("DialSpacing", &o.DialSpacing, 5*ms),
+		setDuration("Grace", &o.Grace, 500*ms),
+		setDuration("DialTimeout", &o.DialTimeout, 5*s),
+		setDuration("WriteStall", &o.WriteStall, 5*s),
+		setDuration("Probe", &o.Probe, 250*ms),
+		setDuration("CloseGrace", &o.CloseGrace, s),
+		setDuration("LaneSlack", &o.LaneSlack, s),
+		setDuration("DialSpacing", &o.DialSpacing, 5*ms),
 		setBackoff("Moved", &o.Backoff.Moved, 10*ms, s),
 		setBackoff("NoLeader", &o.Backoff.NoLeader, 100*ms, 2*s),
 		setBackoff("NotActive", &o.Backoff.NotActive, 250*ms, 5*s),
@@ -110,23 +127,23 @@ func (o Options) WithDefaults() (Options, error) {
 	return o, cmp.Or(err, o.checkNames())
 }
 
-// setSize gives an option its default if it is zero, and checks its bounds. setSpan and setBackoff do the same.
-func setSize(name string, size *int, usual, least, most int) error {
-	if *size = cmp.Or(*size, usual); *size < least || *size > most {
-		return optionErrorf(name, "is %d, not in %d..%d", *size, least, most)
+// setSize replaces a zero option with fallback and checks its bounds, as do setDuration and setBackoff.
+func setSize(name string, size *int, fallback, low, high int) error {
+	if *size = cmp.Or(*size, fallback); *size < low || *size > high {
+		return optionErrorf(name, "is %d, not in %d..%d", *size, low, high)
 	}
 	return nil
 }
 
-func setSpan(name string, span *time.Duration, usual time.Duration) error {
-	if *span = cmp.Or(*span, usual); *span < 0 || *span > time.Hour {
-		return optionErrorf(name, "is %v, not in 1ns..1h", *span)
+func setDuration(name string, d *time.Duration, fallback time.Duration) error {
+	if *d = cmp.Or(*d, fallback); *d < 0 || *d > time.Hour {
+		return optionErrorf(name, "is %v, not in 1ns..1h", *d)
 	}
 	return nil
 }
 
-func setBackoff(name string, b *Backoff, base, most time.Duration) error {
-	if *b = cmp.Or(*b, Backoff{base, most}); b.Base <= 0 || b.Cap < b.Base || b.Cap > time.Hour {
+func setBackoff(name string, b *Backoff, base, high time.Duration) error {
+	if *b = cmp.Or(*b, Backoff{Base: base, Cap: high}); b.Base <= 0 || b.Cap < b.Base || b.Cap > time.Hour {
 		return optionErrorf("Backoff."+name, "is %v to %v, not in 1ns..1h and growing", b.Base, b.Cap)
 	}
 	return nil
@@ -140,12 +157,11 @@ func (o Options) checkNames() error {
 		if wire.CheckAddr(a) != nil {
 			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "is %q, not 1 to 255 ASCII characters without spaces", a)
 		}
-		for _, b := range o.Addrs[:i] {
-			if a == b {
-				return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "repeats %q", a)
-			}
+		if slices.Contains(o.Addrs[:i], a) {
+			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "repeats %q", a)
 		}
 	}
+
 	if err := wire.CheckCredential(o.Credential); err != nil {
 		// The error must not quote it (rule redact).
 		return optionErrorf("Credential", "is not 1 to 800 ASCII characters without spaces")

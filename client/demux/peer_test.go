@@ -6,11 +6,11 @@ import (
 	"ticketing/client/wire"
 )
 
-// speak makes the bytes that the peer sends: right and wrong answers, and other lines.
-func (d *driver) speak(l *link) []byte {
+// peerBytes generates one read from the peer: correct replies, forged replies and garbage.
+func (d *driver) peerBytes(l *link) []byte {
 	var out []byte
 	for range 1 + d.choose(3) {
-		out = d.speakOne(l, out)
+		out = d.appendPeerFrame(l, out)
 	}
 	if d.choose(8) == 1 {
 		out = out[:d.choose(len(out)+1)]
@@ -18,7 +18,7 @@ func (d *driver) speak(l *link) []byte {
 	return out
 }
 
-func (d *driver) speakOne(l *link, out []byte) []byte {
+func (d *driver) appendPeerFrame(l *link, out []byte) []byte {
 	switch d.choose(32) {
 	case 1:
 		return wire.AppendMoved(out, "n"+strconv.Itoa(1+d.choose(4))+":1")
@@ -36,10 +36,10 @@ func (d *driver) speakOne(l *link, out []byte) []byte {
 	case 6:
 		return wire.AppendReleased(out, d.key(), uint64(1+d.choose(12)))
 	}
-	return d.answer(l, out)
+	return d.appendReply(l, out)
 }
 
-// noise is random bytes, or almost a frame.
+// noise returns a line of random bytes, sometimes beginning like a valid frame.
 func (d *driver) noise() []byte {
 	var out []byte
 	for range d.choose(12) {
@@ -56,12 +56,12 @@ func (d *driver) noise() []byte {
 	return append(out, '\n')
 }
 
-// answer answers a request that the peer has read. Answers come in any order.
-func (d *driver) answer(l *link, out []byte) []byte {
-	if len(l.asked) == 0 {
+// appendReply appends a reply to a randomly chosen request that the peer has read.
+func (d *driver) appendReply(l *link, out []byte) []byte {
+	if len(l.received) == 0 {
 		return out
 	}
-	r := l.asked[d.choose(len(l.asked))]
+	r := l.received[d.choose(len(l.received))]
 	switch r.Op {
 	case wire.OpAcquire:
 		switch d.choose(4) {

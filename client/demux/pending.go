@@ -2,29 +2,29 @@ package demux
 
 // pending is the table of every request that is not settled.
 //
-// A request is in one of three states (rule sent-per-frame):
+// A request is in one of three stages (rule sent-per-frame):
 //
 //   - queued: it waits for a connection.
-//   - writing: it was handed over, and InputWrote has not come. It stays writing even if its connection ends.
+//   - writing: it is part of an outstanding write. It stays in this stage even if its connection ends.
 //   - sent: a byte was accepted on the current connection.
 type pending struct {
-	reqs  slab[request]
-	calls slab[call] // callers of the releases
-	seq   uint64     // arrivals so far
-	all   chain      // every request, in order of arrival
-	queue chain      // the queued ones, in order of arrival
-	byID  index      // owner counters and tokens, to slots
-	byOp  index      // OpIDs, to 2*slot of an acquire, 2*call+1 of a release call
-	due   []timer    // heap, see deadline.go
+	reqs   slab[request]
+	calls  slab[call] // the calls waiting for releases
+	seq    uint64     // sequence number of the latest request
+	all    chain      // all requests, in arrival order
+	queue  chain      // queued requests, in arrival order
+	byID   index      // maps request.id to slots in reqs
+	byOp   index      // maps an OpID to 2*slot in reqs for an acquire, or to 2*slot+1 in calls for a release
+	timers []timer    // min-heap of request deadlines
 
-	heldPlaces int // calls that have the place of a held grant (rule own-capacity)
+	heldSlots int // number of calls that count toward MaxHeld rather than MaxReleases (rule own-capacity)
 }
 
-// side is the op side of a request (rule match).
+// side distinguishes releases from acquires. A reply only matches requests on its own side (rule match).
 type side uint8
 
 const (
-	releases side = iota // they go before acquires
+	releases side = iota // first, because releases take priority
 	acquires
 	numSides
 )
@@ -40,20 +40,20 @@ const (
 type request struct {
 	key       string
 	id        uint64     // the owner counter of an acquire, the token of a release
-	seq       uint64     // arrival; zero while the slot is free
-	op        OpID       // of an acquire
-	gen       Generation // the connection that it was handed to; zero while queued
-	waitEnd   Time       // of an acquire: call + wait
-	grace     Time       // of an acquire
-	lease     uint32     // of an acquire
-	start     int32      // while writing: where its frame begins in the write
-	timer     int32      // index in the heap plus 1; zero: none
-	firstCall int32      // of a release: its callers, in order
+	seq       uint64     // arrival order; zero while the slot is free
+	op        OpID       // the caller's operation (acquires only)
+	gen       Generation // the connection that carries the request; zero while queued
+	waitEnd   Time       // call time + wait (acquires only)
+	grace     Time       // time allowed for the reply after the wait (acquires only)
+	lease     uint32     // requested lease in milliseconds (acquires only)
+	start     int32      // offset of the frame in the outstanding write
+	timer     int32      // 1 + index in pending.timers, or 0
+	firstCall int32      // head of the list of calls (releases only)
 	lastCall  int32
 	side      side
 	stage     stage
 	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
-	endCause  Cause // why it ends once its write is answered (rule sent-per-frame)
+	endCause  Cause // set if the request was abandoned during its write (rule sent-per-frame)
 }
 
 // call is one caller of a release (rule one-release).
@@ -61,8 +61,8 @@ type call struct {
 	op        OpID
 	req       int32
 	next      int32
-	held      bool // it has the place of a held grant (rule own-capacity)
-	cancelled bool // it ends once the write is answered
+	held      bool // the call took over the slot of a held grant (rule own-capacity)
+	cancelled bool // the call was cancelled during a write and is settled when the write finishes
 }
 
 func (p *pending) add(s side, key string, id uint64) int32 {
@@ -90,21 +90,24 @@ func (p *pending) drop(slot int32) {
 func (p *pending) bindCall(slot int32, op OpID, held bool) {
 	at := p.calls.add(call{op: op, req: slot, held: held})
 	if r := p.reqs.at(slot); r.firstCall == 0 {
-		r.firstCall, r.lastCall = at, at
+		r.firstCall = at
+		r.lastCall = at
 	} else {
 		p.calls.at(r.lastCall).next = at
 		r.lastCall = at
 	}
+
 	p.byOp.insert(uint64(op), 2*at+1)
 	if held {
-		p.heldPlaces++
+		p.heldSlots++
 	}
 }
 
-// unbindCall takes a caller off its release.
+// unbindCall removes a call from its release and frees it.
 func (p *pending) unbindCall(at int32) {
 	c := p.calls.at(at)
 	r := p.reqs.at(c.req)
+
 	prev := int32(0)
 	for i := r.firstCall; i != at; i = p.calls.at(i).next {
 		prev = i
@@ -117,16 +120,17 @@ func (p *pending) unbindCall(at int32) {
 	if r.lastCall == at {
 		r.lastCall = prev
 	}
+
 	p.byOp.remove(uint64(c.op), 2*at+1)
 	if c.held {
-		p.heldPlaces--
+		p.heldSlots--
 	}
 	p.calls.drop(at)
 }
 
 func (p *pending) live(op OpID) bool { return p.byOp.first(uint64(op)) >= 0 }
 
-// release finds the R of a key and token, in any state; zero: none.
+// release returns the slot of the pending release of key and token, or 0.
 func (p *pending) release(key string, token uint64) int32 {
 	for i := p.byID.first(token); i >= 0; i = p.byID.next(token, i) {
 		if r := p.reqs.at(p.byID.at(i)); r.side == releases && r.key == key {
@@ -136,7 +140,7 @@ func (p *pending) release(key string, token uint64) int32 {
 	return 0
 }
 
-// releasing says whether an R of this token is queued or in flight, for any key.
+// releasing reports whether a release of token is pending for any key.
 func (p *pending) releasing(token uint64) bool {
 	for i := p.byID.first(token); i >= 0; i = p.byID.next(token, i) {
 		if p.reqs.at(p.byID.at(i)).side == releases {
@@ -146,20 +150,23 @@ func (p *pending) releasing(token uint64) bool {
 	return false
 }
 
-// take moves the head of a queue onto a connection.
+// take dequeues a request whose frame begins at offset start of a write on connection gen.
 func (p *pending) take(slot int32, gen Generation, start int) {
 	r := p.reqs.at(slot)
 	p.queue.remove(r.side, slot)
-	r.stage, r.gen, r.start = writing, gen, int32(start)
+	r.stage = writing
+	r.gen = gen
+	r.start = int32(start)
 }
 
-// putBack makes a request queued again. The caller has to call requeue.
+// putBack marks a request as queued again. It must be followed by requeue.
 func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
-	r.stage, r.gen = queued, 0
+	r.stage = queued
+	r.gen = 0
 }
 
-// requeue builds the queues again in the order of arrival.
+// requeue rebuilds the queues in arrival order.
 func (p *pending) requeue() {
 	p.queue.ends = [numSides]ends{}
 	for s := range numSides {
@@ -174,7 +181,9 @@ func (p *pending) requeue() {
 func (p *pending) reset() {
 	p.reqs.reset()
 	p.calls.reset()
-	p.seq, p.due, p.heldPlaces = 0, p.due[:0], 0
+	p.seq = 0
+	p.timers = p.timers[:0]
+	p.heldSlots = 0
 	p.all.reset()
 	p.queue.reset()
 	p.byID.reset()
@@ -184,7 +193,9 @@ func (p *pending) reset() {
 func (p *pending) copyFrom(src *pending) {
 	p.reqs.copyFrom(&src.reqs)
 	p.calls.copyFrom(&src.calls)
-	p.seq, p.due, p.heldPlaces = src.seq, append(p.due[:0], src.due...), src.heldPlaces
+	p.seq = src.seq
+	p.timers = append(p.timers[:0], src.timers...)
+	p.heldSlots = src.heldSlots
 	p.all.copyFrom(&src.all)
 	p.queue.copyFrom(&src.queue)
 	p.byID.copyFrom(&src.byID)

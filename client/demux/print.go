@@ -2,19 +2,19 @@ package demux
 
 import "fmt"
 
-// Format shows the options without the credential, for every verb (rule redact).
+// Format implements [fmt.Formatter]. Every verb prints the options without the credential (rule redact).
 func (o Options) Format(f fmt.State, _ rune) {
 	type plain Options // without methods, so that Format does not call itself
 	o.Credential = "<redacted>"
 	fmt.Fprintf(f, "%+v", plain(o))
 }
 
-// Format shows a machine in one line, without the bytes of frames.
+// Format implements [fmt.Formatter]. Every verb prints a one-line summary without frame data (rule redact).
 func (m *Machine) Format(f fmt.State, _ rune) {
-	fmt.Fprintf(f, "demux.Machine{dials: %d, sizes: %+v, shut: %v}", m.gen, m.Sizes(), m.shut)
+	fmt.Fprintf(f, "demux.Machine{dials: %d, sizes: %+v, shutting down: %v}", m.gen, m.Sizes(), m.shuttingDown)
 }
 
-// Format shows an input without its data (rule redact).
+// Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes (rule redact).
 func (in Input) Format(f fmt.State, _ rune) {
 	type plain Input
 	n := len(in.Data)
@@ -22,7 +22,8 @@ func (in Input) Format(f fmt.State, _ rune) {
 	fmt.Fprintf(f, "%+v with %d bytes", plain(in), n)
 }
 
-// Format shows an effect without its data, which may contain the credential (rule redact).
+// Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes, which may contain the
+// credential (rule redact).
 func (e Effect) Format(f fmt.State, _ rune) {
 	type plain Effect
 	n := len(e.Data)

@@ -1,6 +1,9 @@
 package demux
 
-import "ticketing/model/probe"
+import (
+	"ticketing/client/wire"
+	"ticketing/model/probe"
+)
 
 // SetProbes makes m count its coverage probes in c. Nil, the default, turns counting off. Reset and CopyFrom keep the
 // setting.
@@ -26,18 +29,12 @@ var (
 	probeBackoffNotActive             = probe.New("backoff/not-active")
 	probeBackoffAuthFailed            = probe.New("backoff/auth-failed")
 	probeFatalError                   = probe.New("fatal/error")
-	probeFatalMalformed               = probe.New("fatal/malformed")
-	probeFatalOversized               = probe.New("fatal/oversized")
-	probeFatalUnknown                 = probe.New("fatal/unknown")
 	probeUnmatchedGranted             = probe.New("unmatched/granted")
 	probeUnmatchedAcquire             = probe.New("unmatched/acquire")
 	probeUnmatchedRelease             = probe.New("unmatched/release")
 	probeNoResendLateWrote            = probe.New("no-resend/late-wrote")
-	probeCancelQueued                 = probe.New("cancel/queued") // the first of three, in the order of the stages
-	probeCancelWriting                = probe.New("cancel/writing")
-	probeCancelSent                   = probe.New("cancel/sent")
 	probeCancelBetweenTries           = probe.New("cancel/between-tries")
-	probeOrphanLaned                  = probe.New("orphan/laned")
+	probeOrphanQueued                 = probe.New("orphan/queued")
 	probeLaneTwice                    = probe.New("lane/twice")
 	probeLaneFull                     = probe.New("lane/full")
 	probeLaneSurvived                 = probe.New("lane/survived")
@@ -53,9 +50,6 @@ var (
 	probeGenerationsLateWrote         = probe.New("generations/late-wrote")
 	probeGenerationsNoSlot            = probe.New("generations/no-slot")
 	probeUnsentMovesReturned          = probe.New("unsent-moves/returned")
-	probeDeadlineUnsent               = probe.New("deadline/unsent") // the first of three, in the order of the stages
-	probeDeadlineWriting              = probe.New("deadline/writing")
-	probeDeadlineSent                 = probe.New("deadline/sent")
 	probeDeadlineCapped               = probe.New("deadline/capped")
 	probeDeadlineDial                 = probe.New("deadline/dial")
 	probeDeadlineStall                = probe.New("deadline/stall")
@@ -92,4 +86,23 @@ var (
 	probeShutDownGrace                = probe.New("shut-down/grace")
 	probeShutDownUnread               = probe.New("shut-down/unread")
 	probeShutDownLateRequest          = probe.New("shut-down/late-request")
+)
+
+// Probes indexed by the stage of a request or the kind of an invalid frame.
+var (
+	cancelProbes = [...]probe.Probe{
+		queued:  probe.New("cancel/queued"),
+		writing: probe.New("cancel/writing"),
+		sent:    probe.New("cancel/sent"),
+	}
+	deadlineProbes = [...]probe.Probe{
+		queued:  probe.New("deadline/unsent"),
+		writing: probe.New("deadline/writing"),
+		sent:    probe.New("deadline/sent"),
+	}
+	fatalProbes = [...]probe.Probe{
+		wire.KindMalformed: probe.New("fatal/malformed"),
+		wire.KindOversized: probe.New("fatal/oversized"),
+		wire.KindUnknown:   probe.New("fatal/unknown"),
+	}
 )

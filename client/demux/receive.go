@@ -5,22 +5,23 @@ import (
 	"errors"
 
 	"ticketing/client/wire"
-	"ticketing/model/probe"
 )
 
 // received parses the bytes that arrived on a connection, frame by frame. It drops everything after a frame that
 // closes the connection (rule rest-dropped).
 func (m *Machine) received(c *conn, data []byte) {
-	if c.state == open && m.shut {
+	if c.state == open && m.shuttingDown {
 		m.count(probeShutDownUnread)
 		return
 	}
+
 	var reply wire.Reply
 	for len(data) > 0 {
 		if c.state != open {
 			m.count(probeRestDroppedAfterClose)
 			return
 		}
+
 		head, used := c.gather(data)
 		n, err := wire.ParseReply(head, &reply)
 		switch {
@@ -35,46 +36,48 @@ func (m *Machine) received(c *conn, data []byte) {
 				used = n
 			}
 		}
-		c.carry = c.carry[:0]
+
+		c.partial = c.partial[:0]
 		data = data[used:]
 	}
 }
 
-// gather returns the bytes to parse. Without a carry that is data, and used is 0. Else it is the carry, to which
-// gather adds the bytes of data that may complete its frame: used is their number.
+// gather returns the bytes to parse next. If no partial frame is buffered, it returns data and 0. Otherwise it extends
+// the partial frame from data, up to the end of the frame, and returns it with the number of bytes taken.
 func (c *conn) gather(data []byte) (head []byte, used int) {
-	if len(c.carry) == 0 {
+	if len(c.partial) == 0 {
 		return data, 0
 	}
+
 	used = bytes.IndexByte(data, '\n') + 1
 	if used == 0 {
 		used = len(data)
 	}
-	used = min(used, wire.MaxFrame-len(c.carry))
-	c.carry = append(c.carry, data[:used]...)
-	return c.carry, used
+	used = min(used, wire.MaxFrame-len(c.partial))
+	c.partial = append(c.partial, data[:used]...)
+	return c.partial, used
 }
 
-// keep stores the head of a frame, unless gather stored it.
+// keep buffers an incomplete frame, unless gather has already done so.
 func (c *conn) keep(data []byte) {
-	if len(c.carry) == 0 {
-		c.carry = append(c.carry, data...)
+	if len(c.partial) == 0 {
+		c.partial = append(c.partial, data...)
 	}
 }
 
 // fatal closes the connection because of a malformed, oversized or unknown frame (rule fatal).
 func (m *Machine) fatal(err error) {
 	bad, _ := errors.AsType[*wire.Error](err) // errors.As would allocate
-	m.count(probeFatalMalformed + probe.Probe(bad.Kind-wire.KindMalformed))
+	m.count(fatalProbes[bad.Kind])
 	m.closeCurrent(ReasonFatal)
 }
 
 func (m *Machine) reply(c *conn, r *wire.Reply) {
 	switch r.Op {
 	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
-		m.answerAcquire(c, r)
+		m.handleAcquireReply(c, r)
 	case wire.OpReleased, wire.OpNotFound:
-		m.answerRelease(c, r)
+		m.handleReleaseReply(c, r)
 	case wire.OpMoved:
 		m.moved(c, r.Addr)
 	case wire.OpNotice:
@@ -114,12 +117,14 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Reply) int32 {
 	return 0
 }
 
-// counterOf reads the counter at the end of an owner. It finds candidates. match compares the whole owner.
+// counterOf parses the trailing digits of an owner. The result is only a lookup key: callers must still compare the
+// whole owner.
 func counterOf(owner []byte) uint64 {
 	i := len(owner)
 	for i > 0 && '0' <= owner[i-1] && owner[i-1] <= '9' {
 		i--
 	}
+
 	var v uint64
 	for _, b := range owner[i:] {
 		v = v*10 + uint64(b-'0')
@@ -127,10 +132,10 @@ func counterOf(owner []byte) uint64 {
 	return v
 }
 
-// answerAcquire settles an acquire by A, T or B. T is a result like the others (rule values). B is reported at once
-// and not tried again (rule busy). A cancel that comes later changes nothing (rule grant-wins). The lease is reported
-// as it is in the reply, because the client cannot know when it began (rule lease-start).
-func (m *Machine) answerAcquire(c *conn, reply *wire.Reply) {
+// handleAcquireReply settles an acquire with A, T or B. T is an ordinary result (rule values), and B is reported
+// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). The lease is passed on unchanged,
+// because the client cannot know when it began (rule lease-start).
+func (m *Machine) handleAcquireReply(c *conn, reply *wire.Reply) {
 	slot := m.match(c, acquires, counterOf(reply.Owner), reply)
 	if slot == 0 {
 		m.unmatchedAcquire(reply)
@@ -138,25 +143,26 @@ func (m *Machine) answerAcquire(c *conn, reply *wire.Reply) {
 	}
 	m.prove(c)
 	m.countMatched(slot)
-	how := ending{}
+
+	res := result{}
 	switch reply.Op {
 	case wire.OpGranted:
-		how = ending{outcome: Granted, token: reply.Token, lease: reply.Lease}
+		res = result{outcome: Granted, token: reply.Token, lease: reply.Lease}
 		m.hold(m.pending.reqs.at(slot).key, reply.Token, reply.Lease)
 	case wire.OpTimedOut:
-		how.outcome = TimedOut
+		res.outcome = TimedOut
 	case wire.OpBusy:
-		how.outcome = Busy
+		res.outcome = Busy
 	}
-	m.settle(slot, how)
+	m.settle(slot, res)
 }
 
-// answerRelease settles a release by R or N, a caller's before the lane's. N is a result (rule values). After more
-// than one try it is marked, because an earlier try may have released the grant (rule resent-n).
-func (m *Machine) answerRelease(c *conn, reply *wire.Reply) {
+// handleReleaseReply settles a caller's release, or else a lane entry, with R or N. N is an ordinary result (rule
+// values). After a retry it is marked Resent, because an earlier try may have released the grant (rule resent-n).
+func (m *Machine) handleReleaseReply(c *conn, reply *wire.Reply) {
 	slot := m.match(c, releases, reply.Token, reply)
 	if slot == 0 {
-		if m.lane.answer(m, c.gen, reply) {
+		if m.lane.acknowledge(m, c.gen, reply) {
 			m.prove(c)
 			return
 		}
@@ -171,23 +177,24 @@ func (m *Machine) answerRelease(c *conn, reply *wire.Reply) {
 		// A matched reply proves that the request was sent (rule sent-per-frame).
 		r.tries++
 	}
+
 	if reply.Op == wire.OpReleased {
-		m.settle(slot, ending{outcome: Released})
+		m.settle(slot, result{outcome: Released})
 		return
 	}
 	if r.tries > 1 {
 		m.count(probeResentNMarked)
 	}
-	m.settle(slot, ending{outcome: NotFound})
+	m.settle(slot, result{outcome: NotFound})
 }
 
-// unmatchedAcquire closes the connection because of an A, T or B without a request. The token of an A may go to the
-// lane (rules unmatched, held-grant, wrong-key).
+// unmatchedAcquire closes the connection after an A, T or B that matches no request. A grant that is safe to release
+// enters the lane (rules unmatched, held-grant, wrong-key).
 func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)
 		if m.mayRelease(reply) {
-			m.count(probeOrphanLaned)
+			m.count(probeOrphanQueued)
 			m.lane.add(m, reply)
 		}
 	} else {
@@ -196,6 +203,7 @@ func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
 	m.closeCurrent(ReasonUnmatched)
 }
 
+// countMatched hits the coverage probes for a reply that matched the request in slot.
 func (m *Machine) countMatched(slot int32) {
 	r := m.pending.reqs.at(slot)
 	if older := m.pending.all.before(slot); older != 0 && m.pending.reqs.at(older).gen == r.gen {

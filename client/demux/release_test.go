@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A cancel of one of two callers, at each stage of their R (rule one-release).
+// One of two calls that share a release is cancelled, at each stage of the release (rule one-release).
 func TestJoinedCancel(t *testing.T) {
 	start := func() *harness {
 		h := newHarness(t, Options{})
@@ -19,12 +19,12 @@ func TestJoinedCancel(t *testing.T) {
 	h.release(2, "k", 5)
 	h.cancel(1)
 	h.wantComplete(1, "not-sent cancelled")
-	h.all(1)
+	h.wroteAll(1)
 	h.wantWrite(1, "R k 5\n")
 	h.release(3, "k", 5)
 	h.cancel(2)
-	h.wantIdle() // writing: remembered
-	h.all(1)
+	h.wantIdle() // deferred until the write finishes
+	h.wroteAll(1)
 	h.wantComplete(2, "indeterminate tries 1")
 	h.release(4, "k", 5)
 	h.cancel(3)
@@ -36,7 +36,7 @@ func TestJoinedCancel(t *testing.T) {
 }
 
 // A reply settles a release whose cancel waits for the write (rule grant-wins).
-func TestReplyBeatsRememberedCancel(t *testing.T) {
+func TestReplyBeatsDeferredCancel(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.release(1, "k", 5)
@@ -44,38 +44,38 @@ func TestReplyBeatsRememberedCancel(t *testing.T) {
 	h.cancel(1)
 	h.recv(1, "R k 5\n")
 	h.wantComplete(1, "released tries 1")
-	h.all(1)
+	h.wroteAll(1)
 	h.wantIdle()
 }
 
 // A release is tried three times, and not on a fourth connection (rule release-again).
-func TestTriesAreSpent(t *testing.T) {
+func TestReleaseRetryLimit(t *testing.T) {
 	h := newHarness(t, Options{Grace: time.Minute})
 	h.connect()
 	h.release(1, "k", 5)
 	h.wantWrite(1, "R k 5\n")
-	h.all(1)
+	h.wroteAll(1)
 	h.closed(1)
 	for gen := Generation(2); gen <= 3; gen++ {
-		h.advanceTo(max(h.now, h.m.gate))
+		h.advanceTo(max(h.now, h.m.dialAfter))
 		h.got = nil
 		h.opened(gen)
-		h.all(gen)
+		h.wroteAll(gen)
 		h.closed(gen)
 	}
 	h.want("write 3 H 1 c\nR k 5\n", "1 indeterminate tries 3")
 	h.wantIdle()
 }
 
-// The reply counts as a try, and NotFound after two is marked (rule resent-n).
+// A reply counts as a try, and NotFound on the second try is marked Resent (rule resent-n).
 func TestNotFoundIsMarkedResent(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.release(1, "k", 5)
-	h.all(1)
+	h.wroteAll(1)
 	h.closed(1)
 	h.got = nil
-	h.advanceTo(max(h.now, h.m.gate))
+	h.advanceTo(max(h.now, h.m.dialAfter))
 	h.opened(2)
 	h.want("dial 2 addr 0", "write 2 H 1 c\nR k 5\n")
 	h.recv(2, "N k 5\n")
@@ -88,9 +88,9 @@ func TestOneTokenTwoKeys(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.release(1, "k", 5)
-	h.all(1)
+	h.wroteAll(1)
 	h.release(2, "j", 5)
-	h.all(1)
+	h.wroteAll(1)
 	h.got = nil
 	h.recv(1, "R j 5\nN k 5\n")
 	h.want("2 released tries 1", "1 not-found tries 1")

@@ -1,75 +1,82 @@
 package demux
 
-import "ticketing/model/probe"
-
-// ending is how a request ends, for all its callers.
-type ending struct {
+// result is what the callers of a settled request are told.
+type result struct {
 	outcome Outcome
 	cause   Cause
 	token   uint64
 	lease   uint32
 }
 
-func (m *Machine) emit(kind EffectKind) *Effect {
-	m.effects = append(m.effects, Effect{Kind: kind})
-	return &m.effects[len(m.effects)-1]
-}
+func (m *Machine) emit(e Effect) { m.effects = append(m.effects, e) }
 
-// refuse settles an operation that never entered the table.
-func (m *Machine) refuse(op OpID, cause Cause) {
-	e := m.emit(EffectComplete)
-	e.Op, e.Outcome, e.Cause = op, NotSent, cause
+// reject settles an operation as NotSent without adding it to the table.
+func (m *Machine) reject(op OpID, cause Cause) {
+	m.emit(Effect{Kind: EffectComplete, Op: op, Outcome: NotSent, Cause: cause})
 }
 
 // settle completes a request for all its callers and frees it.
-func (m *Machine) settle(slot int32, how ending) {
+func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
 	if r.side == releases {
 		for r.firstCall != 0 {
-			m.settleCall(r.firstCall, how)
+			m.settleCall(r.firstCall, res)
 		}
 		m.pending.drop(slot)
 		return
 	}
-	e := m.emit(EffectComplete)
-	e.Op, e.Outcome, e.Cause, e.Token, e.Lease = r.op, how.outcome, how.cause, how.token, how.lease
+	m.emit(Effect{
+		Kind:    EffectComplete,
+		Op:      r.op,
+		Outcome: res.outcome,
+		Cause:   res.cause,
+		Token:   res.token,
+		Lease:   res.lease,
+	})
 	m.pending.byOp.remove(uint64(r.op), 2*slot)
 	m.pending.drop(slot)
 }
 
 // settleCall completes one caller of a release and removes it.
-func (m *Machine) settleCall(at int32, how ending) {
+func (m *Machine) settleCall(at int32, res result) {
 	c := m.pending.calls.at(at)
 	tries := m.pending.reqs.at(c.req).tries
-	e := m.emit(EffectComplete)
-	e.Op, e.Outcome, e.Cause, e.Tries = c.op, how.outcome, how.cause, tries
-	e.Resent = how.outcome == NotFound && tries > 1
+	m.emit(Effect{
+		Kind:    EffectComplete,
+		Op:      c.op,
+		Outcome: res.outcome,
+		Cause:   res.cause,
+		Tries:   tries,
+		Resent:  res.outcome == NotFound && tries > 1,
+	})
 	m.pending.unbindCall(at)
 }
 
-// byBytes is the ending of a request without a reply: NotSent if no byte of it was ever accepted, else
-// Indeterminate (rules not-sent, no-resend).
-func (m *Machine) byBytes(slot int32, cause Cause) ending {
+// resultWithoutReply returns NotSent if no byte of the request was ever accepted, and Indeterminate otherwise (rules
+// not-sent, no-resend).
+func (m *Machine) resultWithoutReply(slot int32, cause Cause) result {
 	if m.pending.reqs.at(slot).tries > 0 {
-		return ending{outcome: Indeterminate}
+		return result{outcome: Indeterminate}
 	}
-	return ending{outcome: NotSent, cause: cause}
+	return result{outcome: NotSent, cause: cause}
 }
 
-// settleCancelled settles the callers of a release that cancelled while it was writing. If no caller is left, it
+// settleCancelled settles the calls that were cancelled while their release was being written. If no calls remain, it
 // drops the release and returns true (rule one-release).
 func (m *Machine) settleCancelled(slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	if r.side != releases {
 		return false
 	}
+
 	for at := r.firstCall; at != 0; {
 		next := m.pending.calls.at(at).next
 		if m.pending.calls.at(at).cancelled {
-			m.settleCall(at, m.byBytes(slot, CauseCancelled))
+			m.settleCall(at, m.resultWithoutReply(slot, CauseCancelled))
 		}
 		at = next
 	}
+
 	if r.firstCall != 0 {
 		return false
 	}
@@ -77,25 +84,26 @@ func (m *Machine) settleCancelled(slot int32) bool {
 	return true
 }
 
-// abandon ends a request because of a cancel, a deadline or a Close (rules cancel, deadline). A queued one ends at
-// once. One that is writing ends when its write is answered. A sent one ends at once, and its connection closes.
+// abandon gives up on a request after a cancellation, deadline or shutdown (rules cancel, deadline). A request that is
+// being written is settled when the write finishes, any other immediately. Abandoning a sent request also closes its
+// connection.
 func (m *Machine) abandon(slot int32, cause Cause) {
 	r := m.pending.reqs.at(slot)
 	switch r.stage {
 	case queued:
-		m.settle(slot, m.byBytes(slot, cause))
+		m.settle(slot, m.resultWithoutReply(slot, cause))
 	case writing:
 		if r.endCause == CauseNone {
 			r.endCause = cause
 		}
 		m.pending.disarm(slot)
 	case sent:
-		m.settle(slot, ending{outcome: Indeterminate})
+		m.settle(slot, result{outcome: Indeterminate})
 		m.closeCurrent(reasonOf(cause))
 	}
 }
 
-// reasonOf is why a connection closes when a sent request is abandoned.
+// reasonOf returns the reason for closing a connection whose sent request was abandoned.
 func reasonOf(cause Cause) Reason {
 	if cause == CauseDeadline {
 		return ReasonDeadline
@@ -103,9 +111,9 @@ func reasonOf(cause Cause) Reason {
 	return ReasonCancel
 }
 
-// overdue handles the deadline of a request (rule deadline).
-func (m *Machine) overdue(slot int32) {
-	m.count(probeDeadlineUnsent + probe.Probe(m.pending.reqs.at(slot).stage))
+// expireRequest abandons a request whose deadline has passed (rule deadline).
+func (m *Machine) expireRequest(slot int32) {
+	m.count(deadlineProbes[m.pending.reqs.at(slot).stage])
 	m.abandon(slot, CauseDeadline)
 }
 
@@ -115,14 +123,16 @@ func (m *Machine) cancel(op OpID) {
 		m.count(probeGrantWinsLateCancel)
 		return
 	}
+
 	at := m.pending.byOp.at(i)
 	slot := at / 2
-	if at%2 == 1 {
+	if at%2 == 1 { // a release call; see pending.byOp
 		slot = m.pending.calls.at(at / 2).req
 		if m.cancelJoined(at/2, slot) {
 			return
 		}
 	}
-	m.count(probeCancelQueued + probe.Probe(m.pending.reqs.at(slot).stage))
+
+	m.count(cancelProbes[m.pending.reqs.at(slot).stage])
 	m.abandon(slot, CauseCancelled)
 }

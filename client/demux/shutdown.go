@@ -1,19 +1,22 @@
 package demux
 
-// shutDown handles InputClose (rule shut-down). Requests are settled, those that are writing when their write is
-// answered. The lane gets a last write on the current connection.
+// shutDown handles InputClose (rule shut-down). It abandons all requests and gives the lane a last chance to be written
+// on the current connection.
 func (m *Machine) shutDown(op OpID) {
-	if m.shut {
+	if m.shuttingDown {
 		return
 	}
+
 	m.mustBeNew(op)
-	m.shut, m.closeOp = true, op
-	m.closeAt = after(m.now, Time(m.o.CloseGrace))
+	m.shuttingDown = true
+	m.closeOp = op
+	m.closeAt = after(m.now, Time(m.opts.CloseGrace))
+
 	for s := range numSides {
 		for slot := m.pending.all.head(s); slot != 0; {
 			next := m.pending.all.next(slot)
 			if m.pending.reqs.at(slot).stage == sent {
-				m.settle(slot, ending{outcome: Indeterminate})
+				m.settle(slot, result{outcome: Indeterminate})
 			} else {
 				m.abandon(slot, CauseClosed)
 			}
@@ -21,38 +24,39 @@ func (m *Machine) shutDown(op OpID) {
 		}
 	}
 	m.held.reset()
+
 	switch c := m.current(); {
 	case c == nil:
 		m.lane.endConnection(m, 0)
 	case c.state == open && m.lane.queued > 0:
 		m.count(probeShutDownLaneWrite)
 	}
-	m.part()
+	m.closeIfLaneFlushed()
 }
 
-// finish closes the current connection after its last write, and completes InputClose when nothing is left.
-func (m *Machine) finish() {
-	if !m.shut {
+// advanceShutdown closes the current connection after its last write, and completes InputClose when nothing is left.
+func (m *Machine) advanceShutdown() {
+	if !m.shuttingDown {
 		return
 	}
-	m.part()
-	// A request that is left is writing, so that its connection is left too.
+	m.closeIfLaneFlushed()
+
+	// Checking the connections is enough: any remaining request is being written to one of them.
 	if m.closeOp == 0 || m.used > 0 {
 		return
 	}
-	e := m.emit(EffectComplete)
-	e.Op, e.Outcome = m.closeOp, Closed
+	m.emit(Effect{Kind: EffectComplete, Op: m.closeOp, Outcome: Closed})
 	m.closeOp = 0
 }
 
-// part closes the current connection unless lane entries are queued for it or being written.
-func (m *Machine) part() {
-	if c := m.current(); c != nil && !(c.state == open && m.farewells(c)) {
+// closeIfLaneFlushed closes the current connection unless it is open and still has lane entries to write.
+func (m *Machine) closeIfLaneFlushed() {
+	if c := m.current(); c != nil && !(c.state == open && m.laneUnflushed(c)) {
 		m.closeCurrent(ReasonShut)
 	}
 }
 
-// farewells says whether lane entries are queued, or in the write that is outstanding.
-func (m *Machine) farewells(c *conn) bool {
+// laneUnflushed reports whether lane entries are queued or part of c's outstanding write.
+func (m *Machine) laneUnflushed(c *conn) bool {
 	return m.lane.queued > 0 || (c.writing && c.hasLaneReleases)
 }

@@ -9,22 +9,22 @@ import (
 	"ticketing/client/wire"
 )
 
-// The outcome of each request depends on its bytes. Close waits for the outstanding write (rule shut-down).
-func TestShutDownSettlesByBytes(t *testing.T) {
+// Each outcome depends on whether the request was sent. Shutdown waits for the outstanding write (rule shut-down).
+func TestShutDownOutcomes(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.acquire(1, "k", 100)
-	h.all(1)
+	h.wroteAll(1)
 	h.acquire(2, "k", 100)
 	h.acquire(3, "k", 100)
 	h.got = nil
-	h.shut(9)
+	h.shutDown(9)
 	h.want("1 indeterminate", "3 not-sent closed", "close 1 shut-down")
 	h.acquire(4, "k", 100)
 	h.wantComplete(4, "not-sent closed")
 	h.release(5, "k", 1)
 	h.wantComplete(5, "not-sent closed")
-	h.shut(10)
+	h.shutDown(10)
 	h.recv(1, "A k me-3 1 1\n")
 	h.wantIdle()
 	h.wrote(1, 3)
@@ -39,7 +39,7 @@ func TestShutDownWhileDialing(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.acquire(1, "k", 100)
 	h.want("dial 1 addr 0")
-	h.shut(9)
+	h.shutDown(9)
 	h.want("1 not-sent closed", "close 1 shut-down")
 	h.closed(1)
 	h.wantComplete(9, "closed")
@@ -48,9 +48,9 @@ func TestShutDownWhileDialing(t *testing.T) {
 
 func TestShutDownOfAnIdleMachine(t *testing.T) {
 	h := newHarness(t, Options{})
-	h.shut(9)
+	h.shutDown(9)
 	h.wantComplete(9, "closed")
-	h.shut(9)
+	h.shutDown(9)
 	h.wantIdle()
 }
 
@@ -61,9 +61,9 @@ func fillLane(t *testing.T) *harness {
 	for gen := Generation(1); gen < 12; gen++ {
 		h.opened(gen)
 		h.recv(gen, string(wire.AppendGranted(nil, long(wire.MaxName), "me-77", uint64(gen), wire.MaxLease)))
-		h.all(gen)
+		h.wroteAll(gen)
 		h.closed(gen)
-		h.advanceTo(h.m.gate)
+		h.advanceTo(h.m.dialAfter)
 	}
 	h.opened(12)
 	h.got = nil
@@ -72,19 +72,19 @@ func fillLane(t *testing.T) *harness {
 	return h
 }
 
-// The connection closes after the last write of the lane is answered.
+// The connection closes once the whole lane has been written.
 func TestShutDownWritesLane(t *testing.T) {
 	h := fillLane(t)
 	gen := h.m.gen
-	h.shut(9)
+	h.shutDown(9)
 	h.wantIdle()
 	h.recv(gen, "M n2:1\n") // ignored
 	h.wantIdle()
-	h.all(gen)
+	h.wroteAll(gen)
 	require.Len(t, h.got, 1)
 	require.Contains(t, h.got[0], "write ")
 	h.got = nil
-	h.all(gen)
+	h.wroteAll(gen)
 	h.want("close 12 shut-down")
 	h.closed(gen)
 	h.wantComplete(9, "closed")
@@ -92,10 +92,10 @@ func TestShutDownWritesLane(t *testing.T) {
 	require.NotZero(t, h.m.probes.Hits(probeShutDownUnread))
 }
 
-// Close waits for an answer to the write for closeGrace at most.
+// Shutdown waits at most CloseGrace for the write to finish.
 func TestShutDownEndsWithinGrace(t *testing.T) {
 	h := fillLane(t)
-	h.shut(9)
+	h.shutDown(9)
 	at := h.now
 	h.advance(2 * time.Second)
 	h.want("close 12 shut-down")

@@ -1,6 +1,6 @@
 package demux
 
-// Sizes says how many entries the tables of a machine hold.
+// Sizes holds the number of entries in each table of a Machine.
 type Sizes struct {
 	Acquires int // acquires that are not settled; at most Options.MaxAcquires
 	Releases int // release calls that are not settled, joined ones included
@@ -8,7 +8,7 @@ type Sizes struct {
 	Held     int // grants remembered for rule held-grant; at most Options.MaxHeld
 }
 
-// Sizes returns the sizes of m.
+// Sizes returns the current sizes of m's tables.
 func (m *Machine) Sizes() Sizes {
 	return Sizes{
 		Acquires: m.pending.all.len(acquires),
@@ -18,21 +18,27 @@ func (m *Machine) Sizes() Sizes {
 	}
 }
 
-// Leaks counts the entries that one table has and another one lacks, and those beyond the bounds of the options. It is
-// always 0; tests check that.
+// Leaks checks m's internal consistency. It counts entries that are missing from a related table or exceed a limit in
+// Options. Any result other than 0 is a bug.
 func (m *Machine) Leaks() int {
-	p, h, n, o := &m.pending, &m.held, m.Sizes(), &m.o
-	requests, heldPlaces := n.Acquires+p.all.len(releases), 0
+	p := &m.pending
+	h := &m.held
+	n := m.Sizes()
+	o := &m.opts
+
+	requests := n.Acquires + p.all.len(releases)
+	heldSlots := 0
 	for i := range p.calls.slots {
 		if p.calls.slots[i].held {
-			heldPlaces++
+			heldSlots++
 		}
 	}
-	leaks := max(0, n.Acquires-o.MaxAcquires, n.Releases-heldPlaces-o.MaxReleases, n.Lane-o.MaxLane,
-		n.Held+heldPlaces-o.MaxHeld)
+
+	leaks := max(0, n.Acquires-o.MaxAcquires, n.Releases-heldSlots-o.MaxReleases, n.Lane-o.MaxLane,
+		n.Held+heldSlots-o.MaxHeld)
 	for _, pair := range [...][2]int{
 		{p.reqs.len(), requests}, {p.byID.n, requests}, {p.byOp.n, n.Acquires + n.Releases},
-		{h.grants.len(), n.Held}, {h.byID.n, n.Held}, {p.heldPlaces, heldPlaces},
+		{h.grants.len(), n.Held}, {h.byID.n, n.Held}, {p.heldSlots, heldSlots},
 	} {
 		leaks += max(pair[0]-pair[1], pair[1]-pair[0])
 	}

@@ -1,6 +1,7 @@
 package demux
 
-// slab keeps values in numbered slots. Slot 0 is no slot. The slot that was freed last is used first.
+// slab stores values in numbered slots, reusing the most recently freed slot first. Slot 0 means none. Because the
+// tables refer to values by slot rather than by pointer, copying a Machine only takes copying slices.
 type slab[T any] struct {
 	slots []T
 	free  []int32
@@ -8,10 +9,10 @@ type slab[T any] struct {
 
 func (s *slab[T]) at(slot int32) *T { return &s.slots[slot] }
 
-// len is the number of slots in use.
+// len returns the number of slots in use.
 func (s *slab[T]) len() int { return max(1, len(s.slots)) - 1 - len(s.free) }
 
-// add stores a value. Pointers from at are no longer valid.
+// add stores v and returns its slot. It invalidates the pointers returned by at.
 func (s *slab[T]) add(v T) int32 {
 	if last := len(s.free) - 1; last >= 0 {
 		slot := s.free[last]
@@ -19,6 +20,7 @@ func (s *slab[T]) add(v T) int32 {
 		s.slots[slot] = v
 		return slot
 	}
+
 	if len(s.slots) == 0 {
 		var none T
 		s.slots = append(s.slots, none)
@@ -37,5 +39,6 @@ func (s *slab[T]) drop(slot int32) {
 func (s *slab[T]) reset() { s.slots, s.free = s.slots[:0], s.free[:0] }
 
 func (s *slab[T]) copyFrom(src *slab[T]) {
-	s.slots, s.free = append(s.slots[:0], src.slots...), append(s.free[:0], src.free...)
+	s.slots = append(s.slots[:0], src.slots...)
+	s.free = append(s.free[:0], src.free...)
 }

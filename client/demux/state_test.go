@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// text shows an effect, with generations relative to the newest one.
+// text formats an effect, with its generation relative to newest.
 func text(e *Effect, newest Generation) string {
 	gen := "-"
 	if e.Gen != 0 {
@@ -26,8 +26,8 @@ func texts(effects []Effect, newest Generation) (out []string) {
 	return out
 }
 
-// A clone behaves as its original does, even if its machine was used before.
-func TestCloneRunsAlike(t *testing.T) {
+// A clone behaves like its original, even if it was copied into a used Machine.
+func TestCloneBehavesLikeOriginal(t *testing.T) {
 	used := newDriver(t, smallOptions(), splitmix(99))
 	for range 300 {
 		used.step()
@@ -35,8 +35,8 @@ func TestCloneRunsAlike(t *testing.T) {
 	clone := used.m
 	for seed := range uint64(150) {
 		choose := splitmix(seed + 1000)
-		d := newDriver(t, oddOptions(seed), choose)
-		d.follow = func(now Time, in *Input, effects []Effect) {
+		d := newDriver(t, variedOptions(seed), choose)
+		d.observe = func(now Time, in *Input, effects []Effect) {
 			want := texts(effects, 0)
 			require.Equal(t, want, texts(clone.Step(now, in), 0))
 			require.Equal(t, d.m.Deadline(), clone.Deadline())
@@ -53,10 +53,10 @@ func TestCloneRunsAlike(t *testing.T) {
 	}
 }
 
-// A clone and its original share no memory that changes.
-func TestCloneIsApart(t *testing.T) {
+// A clone and its original share no mutable memory.
+func TestCloneSharesNoMemory(t *testing.T) {
 	for seed := range uint64(50) {
-		d := newDriver(t, oddOptions(seed), splitmix(seed))
+		d := newDriver(t, variedOptions(seed), splitmix(seed))
 		for range 100 {
 			d.step()
 		}
@@ -75,18 +75,18 @@ func TestCloneIsApart(t *testing.T) {
 // The encoding depends neither on the origin of the clock nor on the layout of the tables.
 func TestEncodingIsCanonical(t *testing.T) {
 	const shift = 12345 * Time(time.Second)
-	twin := new(Machine)
+	shifted := new(Machine)
 	for seed := range uint64(100) {
-		d := newDriver(t, oddOptions(seed), splitmix(seed))
-		twin.Reset(oddOptions(seed))
-		d.follow = func(now Time, in *Input, effects []Effect) {
+		d := newDriver(t, variedOptions(seed), splitmix(seed))
+		shifted.Reset(variedOptions(seed))
+		d.observe = func(now Time, in *Input, effects []Effect) {
 			moved := *in
 			if moved.Deadline != 0 {
 				moved.Deadline += shift
 			}
 			want := texts(effects, 0)
-			require.Equal(t, want, texts(twin.Step(now+shift, &moved), 0))
-			require.Equal(t, d.m.AppendState(now, nil), twin.AppendState(now+shift, nil))
+			require.Equal(t, want, texts(shifted.Step(now+shift, &moved), 0))
+			require.Equal(t, d.m.AppendState(now, nil), shifted.AppendState(now+shift, nil))
 		}
 		for i := 0; i < 300 && !d.ended; i++ {
 			d.step()
@@ -95,19 +95,19 @@ func TestEncodingIsCanonical(t *testing.T) {
 }
 
 // States with equal encodings have the same effects for the same inputs, and lead to states with equal encodings.
-func TestEqualEncodingsBehaveAlike(t *testing.T) {
+func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	o := Options{Addrs: []string{"n1:1", "n2:1"}, Credential: "c", Prefix: "me",
 		MaxAcquires: 2, MaxReleases: 2, MaxLane: 1, MaxHeld: 1, MaxClosing: 2}
 	seen := map[string]string{}
 	merged := 0
-	probe := new(Machine)
+	scratch := new(Machine)
 	for seed := range uint64(400) {
 		d := newDriver(t, o, splitmix(seed))
 		d.nextOp = 10
 		for i := 0; i < 14 && !d.ended; i++ {
 			d.step()
 			state := string(d.m.AppendState(d.now, nil))
-			future := behaviour(probe, d.m, d.now)
+			future := behaviour(scratch, d.m, d.now)
 			if was, ok := seen[state]; ok {
 				merged++
 				require.Equal(t, was, future, "seed %d step %d", seed, i)
@@ -120,25 +120,25 @@ func TestEqualEncodingsBehaveAlike(t *testing.T) {
 }
 
 // behaviour lists the effects and the next state for each of a list of inputs.
-func behaviour(probe, m *Machine, now Time) string {
+func behaviour(scratch, m *Machine, now Time) string {
 	out := ""
 	try := func(at Time, in Input) {
-		probe.CopyFrom(m)
+		scratch.CopyFrom(m)
 		in.Gen += m.gen
-		effects := probe.Step(at, &in)
-		wake := min(probe.Deadline()-at, Never/2)
-		out += fmt.Sprintln(texts(effects, m.gen), wake, string(probe.AppendState(at, nil)))
+		effects := scratch.Step(at, &in)
+		wake := min(scratch.Deadline()-at, Never/2)
+		out += fmt.Sprintln(texts(effects, m.gen), wake, string(scratch.AppendState(at, nil)))
 	}
 	for _, at := range []Time{now, now + millisecond, min(m.Deadline(), Never/2)} {
-		for _, in := range probes {
+		for _, in := range sampleInputs {
 			try(at, in)
 		}
 	}
 	return out
 }
 
-// probes are inputs. Their generations are relative to the newest dial.
-var probes = []Input{
+// sampleInputs are tried in every state. Their generations are relative to the newest dial.
+var sampleInputs = []Input{
 	{Kind: InputTick},
 	{Kind: InputAcquire, Op: 1000, Key: "k0", Wait: 100, Lease: 5},
 	{Kind: InputRelease, Op: 1000, Key: "k0", Token: 1},
@@ -170,4 +170,17 @@ func TestSmallStateIsShort(t *testing.T) {
 		h.acquire(OpID(i+1), "k", 1000)
 	}
 	require.Less(t, len(h.m.AppendState(h.now, nil)), 150)
+}
+
+// Neither the caller of New nor a clone can change a Machine's addresses.
+func TestAddrsAreNotShared(t *testing.T) {
+	o := smallOptions()
+	m, err := New(o)
+	require.NoError(t, err)
+	clone := new(Machine)
+	clone.CopyFrom(m)
+
+	o.Addrs[0] = "other:1"
+	clone.Reset(o)
+	require.Equal(t, smallOptions().Addrs, m.opts.Addrs)
 }

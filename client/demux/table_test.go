@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An index has the same content as a list of pairs. There are few numbers, so that they collide.
+// An index behaves like a list of pairs. The key range is small, to force collisions.
 func TestIndexAgainstList(t *testing.T) {
 	choose := splitmix(1)
 	var x index
@@ -40,7 +40,7 @@ func TestIndexAgainstList(t *testing.T) {
 	require.Negative(t, x.first(0), "zero finds a free cell")
 }
 
-// The earliest timer of the heap is the earliest of all.
+// The top of the heap is the minimum that a linear scan finds.
 func TestEarliestAgainstScan(t *testing.T) {
 	choose := splitmix(2)
 	var p pending
@@ -75,7 +75,7 @@ func TestEarliestAgainstScan(t *testing.T) {
 	}
 }
 
-func TestTimersOfOneInstantGoByArrival(t *testing.T) {
+func TestTimerTieBreak(t *testing.T) {
 	var p pending
 	a := p.add(acquires, "k", 1)
 	b := p.add(acquires, "k", 2)
@@ -84,7 +84,7 @@ func TestTimersOfOneInstantGoByArrival(t *testing.T) {
 	p.arm(a, 5)
 	p.arm(c, 5)
 	for _, want := range []int32{c, a, b} {
-		require.Equal(t, want, p.due[0].slot)
+		require.Equal(t, want, p.timers[0].slot)
 		p.drop(want)
 	}
 	require.Equal(t, Never, p.earliest())
@@ -111,16 +111,16 @@ func TestRequeueRestoresArrival(t *testing.T) {
 	require.Equal(t, []int32{slots[0], slots[2], slots[3], slots[4]}, order)
 }
 
-// The answer to the write of a settled request does not touch the request that uses its slot now.
+// A write result for a settled request does not affect the request that has reused its slot.
 func TestReusedSlotIsNotTheOldFrame(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.acquire(1, "k", 100)
 	h.wantWrite(1, "A k me-2 100 9\n")
-	h.recv(1, "A k me-2 7 9\n") // before the write is answered
+	h.recv(1, "A k me-2 7 9\n") // before the write finishes
 	h.acquire(2, "k", 100)      // takes the slot
 	h.wantComplete(1, "granted token 7 lease 9")
-	h.all(1)
+	h.wroteAll(1)
 	h.wantWrite(1, "A k me-3 100 9\n")
 	h.wrote(1, 0)
 	h.want("close 1 torn")

@@ -12,8 +12,8 @@ import (
 	"ticketing/model/probe"
 )
 
-// partial is a connection with a release and two acquires in one write.
-func partial(t *testing.T) (h *harness, starts [3]int, size int) {
+// threeFrameWrite starts a write of one release and two acquires. It returns their offsets and the write's size.
+func threeFrameWrite(t *testing.T) (h *harness, starts [3]int, size int) {
 	h = newHarness(t, Options{})
 	h.connect()
 	h.acquire(9, "hold", 0)
@@ -21,7 +21,7 @@ func partial(t *testing.T) (h *harness, starts [3]int, size int) {
 	h.release(1, "k", 5)
 	h.acquire(2, "k", 100)
 	h.acquire(3, "j", 100)
-	h.all(1)
+	h.wroteAll(1)
 	const write = "R k 5\nA k me-3 100 9\nA j me-4 100 9\n"
 	h.wantWrite(1, write)
 	return h, [3]int{0, strings.Index(write, "A k"), strings.Index(write, "A j")}, len(write)
@@ -31,9 +31,9 @@ func partial(t *testing.T) (h *harness, starts [3]int, size int) {
 // others return to the queue in their order (rules sent-per-frame, torn-stream, unsent-moves).
 func TestEveryPartialWrite(t *testing.T) {
 	for _, failed := range []bool{false, true} {
-		_, _, size := partial(t)
+		_, _, size := threeFrameWrite(t)
 		for n := range size + 1 {
-			h, starts, _ := partial(t)
+			h, starts, _ := threeFrameWrite(t)
 			h.feed(Input{Kind: InputWrote, Gen: 1, N: n, Failed: failed})
 			if n == size && !failed {
 				h.wantIdle()
@@ -46,15 +46,15 @@ func TestEveryPartialWrite(t *testing.T) {
 				if n > starts[i+1] {
 					h.wantComplete(OpID(i+2), "indeterminate")
 				} else if !strings.Contains(rest, "A") {
-					rest += frame // one: the next connection is on probation
+					rest += frame // only one, because the next connection is on probation
 				}
 			}
 			h.closed(1)
-			h.advanceTo(h.m.gate)
+			h.advanceTo(h.m.dialAfter)
 			h.want("dial 2 addr 0")
 			h.opened(2)
 			if strings.Contains(rest, "%d") {
-				rest = fmt.Sprintf(rest, 100-Time(h.m.o.Backoff.Lost.Base)/millisecond)
+				rest = fmt.Sprintf(rest, 100-Time(h.m.opts.Backoff.Lost.Base)/millisecond)
 			}
 			h.wantWrite(2, rest)
 			h.recv(2, "R k 5\n")
@@ -67,34 +67,34 @@ func TestEveryPartialWrite(t *testing.T) {
 	}
 }
 
-// The same with a cancel of the middle frame while it is writing (rule cancel).
+// Like TestEveryPartialWrite, but the middle request is cancelled during the write (rule cancel).
 func TestEveryPartialWriteOfACancelledFrame(t *testing.T) {
-	_, starts, size := partial(t)
+	_, starts, size := threeFrameWrite(t)
 	for n := range size + 1 {
-		h, _, _ := partial(t)
+		h, _, _ := threeFrameWrite(t)
 		h.cancel(2)
 		h.wantIdle()
 		h.wrote(1, n)
-		how, why := "indeterminate", "cancel"
+		res, why := "indeterminate", "cancel"
 		if n <= starts[1] {
-			how = "not-sent cancelled"
+			res = "not-sent cancelled"
 		}
 		if n < size {
 			why = "torn"
 		}
-		h.wantComplete(2, how)
+		h.wantComplete(2, res)
 		h.want("close 1 " + why)
 	}
 }
 
-// One acquire until the silence is over (rule probation).
+// An unproven connection carries one acquire until the probe interval has passed (rule probation).
 func TestProbation(t *testing.T) {
 	h := newHarness(t, Options{Probe: 250 * time.Millisecond})
 	h.acquire(1, "k", 1000)
 	h.acquire(2, "k", 1000)
 	h.opened(1)
 	h.want("dial 1 addr 0", "write 1 H 1 c\nA k me-1 1000 9\n")
-	h.all(1)
+	h.wroteAll(1)
 	h.recv(1, "L n2:1\n")
 	h.wantIdle()
 	require.Equal(t, h.now+250*millisecond, h.m.Deadline())
@@ -103,15 +103,15 @@ func TestProbation(t *testing.T) {
 	h.wantIdle()
 }
 
-// The wire wait is what is left of the wait; the caller's own deadline shortens it (rule deadline).
+// The frame carries the remaining wait, capped by the caller's deadline (rule deadline).
 func TestDeadlines(t *testing.T) {
 	h := newHarness(t, Options{Grace: 100 * time.Millisecond})
 	h.connect()
 	call := h.now
 	h.feed(Input{Kind: InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 9, Deadline: call + 500*millisecond})
 	h.wantWrite(1, "A k me-2 399 9\n") // 500 - 101 of grace
-	require.Equal(t, call+Time(h.m.o.WriteStall), h.m.current().until)
-	h.all(1)
+	require.Equal(t, call+Time(h.m.opts.WriteStall), h.m.current().deadline)
+	h.wroteAll(1)
 	require.Equal(t, call+500*millisecond, h.m.Deadline())
 	h.advance(500 * time.Millisecond)
 	h.want("1 indeterminate", "close 1 deadline")
@@ -153,8 +153,8 @@ func TestLane(t *testing.T) {
 	require.Len(t, m.lane.entries, 3)
 	m.lane.retain(func(o *orphan) bool { return o.token != 2 })
 	require.Equal(t, []string{"one", "x"}, keys())
-	require.False(t, m.lane.answer(m, 0, &wire.Reply{Key: []byte("one"), Token: 3}))
-	require.True(t, m.lane.answer(m, 0, &wire.Reply{Key: []byte("x"), Token: 3}))
+	require.False(t, m.lane.acknowledge(m, 0, &wire.Reply{Key: []byte("one"), Token: 3}))
+	require.True(t, m.lane.acknowledge(m, 0, &wire.Reply{Key: []byte("x"), Token: 3}))
 	require.Equal(t, []string{"one"}, keys())
 	require.Equal(t, uint64(1), m.probes.Hits(probeLaneFull))
 	require.Equal(t, uint64(1), m.probes.Hits(probeLaneTwice))
@@ -172,18 +172,18 @@ func TestHeldGrant(t *testing.T) {
 		{"A k me-99 20 9\n", 1}, // that token, but another key
 		{"A r me-99 30 9\n", 0}, // being released
 		{"A k me-99 30 9\n", 0}, // likewise, whatever the key
-		{"A k me-99 10 9\n", 0}, // at the mark
+		{"A k me-99 10 9\n", 0}, // at the high-water mark
 		{"T k me-99\n", 0},
 	} {
 		h := newHarness(t, Options{MaxHeld: 1})
 		h.connect()
-		for i, token := range []int{10, 20} { // 10 is pushed out: the mark
+		for i, token := range []int{10, 20} { // evicting 10 raises the high-water mark
 			h.feed(Input{Kind: InputAcquire, Op: OpID(i + 1), Key: "h", Lease: 9000})
-			h.all(1)
+			h.wroteAll(1)
 			h.recv(1, fmt.Sprintf("A h me-%d %d 9000\n", i+2, token))
 		}
 		h.release(3, "r", 30)
-		h.all(1)
+		h.wroteAll(1)
 		h.got = nil
 		h.recv(1, c.frame)
 		h.want("close 1 unmatched")

@@ -1,16 +1,16 @@
-// Package demuxtest makes clients with a bug, for tests of the tools that find bugs.
+// Package demuxtest builds deliberately faulty client cores, for testing the tools that should detect them.
 package demuxtest
 
 import "ticketing/client/demux"
 
-// Step is Core.Step with a bug. core is the one that ships.
+// Step replaces the Step method of a core. It typically calls the correct core and alters the input or the effects.
 type Step func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect
 
-// New returns a function like demux.New, whose cores take these steps.
+// New returns a constructor like [demux.New] whose cores route every input through step.
 func New(step Step) func(demux.Options) (demux.Core, error) {
 	return func(o demux.Options) (demux.Core, error) {
-		ships, err := demux.New(o)
-		return &core{ships, step}, err
+		machine, err := demux.New(o)
+		return &core{Core: machine, step: step}, err
 	}
 }
 
@@ -23,7 +23,7 @@ func (c *core) Step(now demux.Time, in *demux.Input) []demux.Effect { return c.s
 
 func (c *core) CopyFrom(src demux.Core) { c.Core.CopyFrom(src.(*core).Core) }
 
-// BusyForTimedOut reports Busy where an acquire timed out.
+// BusyForTimedOut is a Step that reports Busy for acquires that timed out.
 func BusyForTimedOut(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 	effects := core.Step(now, in)
 	for i := range effects {

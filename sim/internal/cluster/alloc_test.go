@@ -36,7 +36,7 @@ func TestWarmWorldAllocatesNothing(t *testing.T) {
 				for w.Failure() == nil && w.Step() && w.Steps() < p.StepsMax {
 				}
 				runtime.ReadMemStats(&after)
-				orphans := probes.Take()["orphan/laned"]
+				orphans := probes.Take()["orphan/queued"]
 				if w.Failure() != nil {
 					return 0 // other tests report it
 				}

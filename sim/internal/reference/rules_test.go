@@ -31,6 +31,6 @@ func TestRuleIndex(t *testing.T) {
 			require.NoError(t, err)
 			require.Regexp(t, `\b`+r.ID+`\b`, string(code), "%s does not cite %s", file, r.ID)
 		}
-		require.FileExists(t, filepath.Join(root, "client", "demux", "testdata", "dialogues", r.ID))
+		require.FileExists(t, filepath.Join(root, "client", "demux", "testdata", "rules", r.ID))
 	}
 }

@@ -1,0 +1,145 @@
+package demux
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func requiredOptions() Options {
+	return Options{Addrs: []string{"n:1"}, Credential: "hunter2", Prefix: "p"}
+}
+
+// documentedDefaults returns requiredOptions with the defaults that the documentation promises.
+func documentedDefaults() Options {
+	const ms = time.Millisecond
+	o := requiredOptions()
+	o.MaxAcquires = 1024
+	o.MaxReleases = 1024
+	o.MaxLane = 64
+	o.MaxHeld = 4096
+	o.MaxClosing = 4
+	o.MaxWrite = 65536
+	o.Grace = 500 * ms
+	o.DialTimeout = 5 * time.Second
+	o.WriteStall = 5 * time.Second
+	o.Probe = 250 * ms
+	o.CloseGrace = time.Second
+	o.LaneSlack = time.Second
+	o.DialSpacing = 5 * ms
+	o.Backoff = Backoffs{
+		Moved:     Backoff{Base: 10 * ms, Cap: time.Second},
+		NoLeader:  Backoff{Base: 100 * ms, Cap: 2 * time.Second},
+		NotActive: Backoff{Base: 250 * ms, Cap: 5 * time.Second},
+		Auth:      Backoff{Base: time.Second, Cap: time.Minute},
+		Broken:    Backoff{Base: 100 * ms, Cap: 5 * time.Second},
+		Lost:      Backoff{Base: 50 * ms, Cap: 5 * time.Second},
+		Own:       Backoff{Base: 10 * ms, Cap: time.Second},
+	}
+	return o
+}
+
+func TestDefaults(t *testing.T) {
+	got, err := requiredOptions().WithDefaults()
+	require.NoError(t, err)
+	require.Equal(t, documentedDefaults(), got)
+}
+
+// checkOption sets field, which points into *o, to each value in turn. A valid value must be kept, with all other
+// options at their defaults. An invalid one must cause an error that names the option.
+func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, invalid []T) {
+	t.Helper()
+	for _, v := range valid {
+		*o = documentedDefaults()
+		*field = v
+		want := *o
+
+		*o = requiredOptions()
+		*field = v
+		got, err := o.WithDefaults()
+		require.NoError(t, err, "%s = %v", name, v)
+		require.Equal(t, want, got, "%s = %v", name, v)
+	}
+
+	for _, v := range invalid {
+		*o = requiredOptions()
+		*field = v
+		_, err := New(*o)
+		require.ErrorContains(t, err, "demux: option "+name+" ", "value %v", v)
+		require.NotContains(t, fmt.Sprintf("%v %#v", err, err), "hu", "the error quotes the credential")
+		require.Panics(t, func() { new(Machine).Reset(*o) })
+	}
+}
+
+func TestSizeOptions(t *testing.T) {
+	var o Options
+	check := func(name string, field *int, low, high int) {
+		below := cmp.Or(low-1, -1) // zero would select the default
+		checkOption(t, &o, name, field, []int{low, high}, []int{-1, below, high + 1})
+	}
+	check("MaxAcquires", &o.MaxAcquires, 1, 1<<20)
+	check("MaxReleases", &o.MaxReleases, 1, 1<<20)
+	check("MaxLane", &o.MaxLane, 1, 4096)
+	check("MaxHeld", &o.MaxHeld, 1, 1<<20)
+	check("MaxClosing", &o.MaxClosing, 1, 64)
+	check("MaxWrite", &o.MaxWrite, 2048, 1<<24)
+}
+
+func TestDurationOptions(t *testing.T) {
+	var o Options
+	for name, field := range map[string]*time.Duration{
+		"Grace":       &o.Grace,
+		"DialTimeout": &o.DialTimeout,
+		"WriteStall":  &o.WriteStall,
+		"Probe":       &o.Probe,
+		"CloseGrace":  &o.CloseGrace,
+		"LaneSlack":   &o.LaneSlack,
+		"DialSpacing": &o.DialSpacing,
+	} {
+		checkOption(t, &o, name, field, []time.Duration{1, time.Hour}, []time.Duration{-1, time.Hour + 1})
+	}
+}
+
+func TestBackoffOptions(t *testing.T) {
+	valid := []Backoff{{Base: 1, Cap: 1}, {Base: time.Hour, Cap: time.Hour}}
+	invalid := []Backoff{
+		{Cap: time.Hour}, {Base: 1}, {Base: 2, Cap: 1}, {Base: -1, Cap: 1}, {Base: 1, Cap: time.Hour + 1},
+	}
+
+	var o Options
+	for name, field := range map[string]*Backoff{
+		"Moved":     &o.Backoff.Moved,
+		"NoLeader":  &o.Backoff.NoLeader,
+		"NotActive": &o.Backoff.NotActive,
+		"Auth":      &o.Backoff.Auth,
+		"Broken":    &o.Backoff.Broken,
+		"Lost":      &o.Backoff.Lost,
+		"Own":       &o.Backoff.Own,
+	} {
+		checkOption(t, &o, "Backoff."+name, field, valid, invalid)
+	}
+}
+
+func TestAddrsOption(t *testing.T) {
+	var addrs []string
+	for i := range 65 {
+		addrs = append(addrs, strconv.Itoa(i))
+	}
+
+	var o Options
+	checkOption(t, &o, "Addrs", &o.Addrs, [][]string{addrs[:1], addrs[:64]}, [][]string{nil, addrs})
+	checkOption(t, &o, "Addrs[0]", &o.Addrs, [][]string{{long(255)}}, [][]string{{""}, {"a b"}, {long(256)}})
+	checkOption(t, &o, "Addrs[2]", &o.Addrs, nil, [][]string{{"a", "b", "a"}, {"a", "b", "b"}})
+}
+
+func TestIdentityOptions(t *testing.T) {
+	var o Options
+	checkOption(t, &o, "Credential", &o.Credential,
+		[]string{long(800)}, []string{"", "hunter2 ", "hunter2" + long(794)})
+	checkOption(t, &o, "Prefix", &o.Prefix, []string{long(160)}, []string{"", "a b", long(161)})
+	checkOption(t, &o, "First", &o.First, []uint64{MaxFirst}, []uint64{MaxFirst + 1, 1<<64 - 1})
+}

@@ -1,0 +1,28 @@
+package demux_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/rule"
+)
+
+const scriptDir = "testdata/rules"
+
+// Every script runs on the client in lockstep with the reference model, so it tests both.
+func TestRules(t *testing.T) {
+	datadriven.Walk(t, scriptDir, func(t *testing.T, file string) {
+		s := script{t: t}
+		datadriven.RunTest(t, file, func(_ *testing.T, d *datadriven.TestData) string { return s.block(d) })
+	})
+}
+
+// Each protocol rule has a script named after its ID.
+func TestEveryRuleHasAScript(t *testing.T) {
+	for _, r := range rule.All {
+		require.FileExists(t, filepath.Join(scriptDir, r.ID))
+	}
+}

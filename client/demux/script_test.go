@@ -1,0 +1,191 @@
+package demux_test
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/sim/simtest"
+)
+
+// script interprets a data-driven test: a text file of inputs and of all the effects that they cause. The files
+// double as the client's manual.
+//
+// A file consists of blocks in the format of package datadriven: inputs, a line of four dashes, and the expected
+// effects. The first line of a block sets the clock, and the others are inputs at that instant:
+//
+//	at <instant>    sets the clock
+//	timer           advances the clock to the client's Deadline, prints it, and ticks
+//
+//	new [addrs=a:1,b:1] [prefix=p] [<option>=<value>]...     once, first; options in lower case with dashes
+//	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>]
+//	release <op> [key=k] token=<token>
+//	cancel <op>
+//	close <op>
+//	opened <gen>
+//	recv <gen> <frame> [| <frame>]...   \xNN is a byte, a final \ leaves out the newline
+//	wrote <gen> all|none|frames=<n> [plus=<bytes>] [failed]
+//	closed <gen>
+//	tick
+//	deadline        prints the client's Deadline
+//
+// {x*9} expands to x repeated nine times. Instants are relative to the start of the script.
+//
+// The order of completions is unspecified, so for each input they are printed first, sorted by operation. Dials, writes
+// and closes follow in their original order. A block without effects prints "nothing".
+type script struct {
+	t      require.TestingT
+	core   demux.Core
+	step   simtest.StepFunc
+	addrs  []string
+	now    demux.Time
+	writes map[demux.Generation][]byte // the last write of each connection
+	lines  []string                    // output of the current block
+}
+
+// block runs one block and returns its effects, one per line.
+func (s *script) block(d *datadriven.TestData) string {
+	s.lines = nil
+	switch {
+	case d.Cmd == "timer" && len(d.CmdArgs) == 0:
+		require.NotEqual(s.t, demux.Never, s.core.Deadline(), "%s: the client has no timer", d.Pos)
+		s.now = max(s.now, s.core.Deadline())
+		s.print("at " + instant(s.now))
+		s.feed(&demux.Input{Kind: demux.InputTick})
+	case d.Cmd == "at" && len(d.CmdArgs) == 1:
+		at, err := time.ParseDuration(d.CmdArgs[0].Key)
+		require.NoError(s.t, err, d.Pos)
+		s.now = demux.Time(at)
+	default:
+		require.Fail(s.t, "a block begins with at <instant> or timer", d.Pos)
+	}
+	for _, line := range strings.Split(d.Input, "\n") {
+		if line != "" {
+			s.line(expand(line))
+		}
+	}
+	if len(s.lines) == 0 {
+		return "nothing\n"
+	}
+	return strings.Join(s.lines, "\n") + "\n"
+}
+
+func (s *script) line(line string) {
+	name, rest, _ := strings.Cut(line, " ")
+	a := arguments{t: s.t, line: line, left: strings.Fields(rest)}
+	switch name {
+	case "new":
+		s.begin(&a)
+	case "deadline":
+		s.print("deadline " + instant(s.core.Deadline()))
+	case "recv":
+		gen, frames, _ := strings.Cut(rest, " ")
+		a.left = []string{gen}
+		s.feed(&demux.Input{Kind: demux.InputReceived, Gen: demux.Generation(a.id()), Data: a.frames(frames)})
+	default:
+		s.feed(s.input(name, &a))
+	}
+	require.Empty(s.t, a.left, "unknown arguments: %s", line)
+}
+
+func (s *script) begin(a *arguments) {
+	o := a.options()
+	s.addrs = o.Addrs
+	s.writes = map[demux.Generation][]byte{}
+
+	var err error
+	s.core, err = demux.New(o)
+	require.NoError(s.t, err, a.line)
+	s.step, err = simtest.Lockstep(s.core, o)
+	require.NoError(s.t, err, a.line)
+}
+
+// feed takes a step and prints its effects.
+func (s *script) feed(in *demux.Input) {
+	effects, err := s.step(s.now, in)
+	require.NoError(s.t, err)
+
+	effects = slices.Clone(effects)
+	slices.SortStableFunc(effects, func(a, b demux.Effect) int {
+		doneA, doneB := a.Kind == demux.EffectComplete, b.Kind == demux.EffectComplete
+		switch {
+		case doneA && doneB:
+			return cmp.Compare(a.Op, b.Op)
+		case doneA:
+			return -1
+		case doneB:
+			return 1
+		}
+		return 0
+	})
+	for _, e := range effects {
+		if e.Kind == demux.EffectWrite {
+			s.writes[e.Gen] = slices.Clone(e.Data)
+		}
+		s.print(shorten(s.format(e)))
+	}
+}
+
+var helloFrame = regexp.MustCompile(`(?m)^H .*`)
+
+// format renders an effect as a line of expected output.
+func (s *script) format(e demux.Effect) string {
+	switch e.Kind {
+	case demux.EffectDial:
+		return fmt.Sprintf("dial %d %s", e.Gen, s.addrs[e.Addr])
+	case demux.EffectWrite:
+		frames := helloFrame.ReplaceAllString(strings.TrimSuffix(string(e.Data), "\n"), "H 1 <redacted>")
+		return fmt.Sprintf("write %d: %s", e.Gen, strings.ReplaceAll(frames, "\n", " | "))
+	case demux.EffectClose:
+		if e.Data != nil {
+			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)
+		}
+		return fmt.Sprintf("close %d %v", e.Gen, e.Reason)
+	}
+
+	line := fmt.Sprintf("complete %d %v", e.Op, e.Outcome)
+	if e.Cause != demux.CauseNone {
+		line += " " + e.Cause.String()
+	}
+	if e.Token != 0 || e.Lease != 0 {
+		line += fmt.Sprintf(" token=%d lease=%d", e.Token, e.Lease)
+	}
+	if e.Tries != 0 {
+		line += fmt.Sprintf(" tries=%d", e.Tries)
+	}
+	if e.Resent {
+		line += " resent"
+	}
+	return line
+}
+
+func (s *script) print(line string) { s.lines = append(s.lines, line) }
+
+func instant(t demux.Time) string {
+	if t == demux.Never {
+		return "never"
+	}
+	return time.Duration(t).String()
+}
+
+// shorten abbreviates long runs of one byte, as in {x*20}.
+func shorten(line string) string {
+	var b strings.Builder
+	for i := 0; i < len(line); {
+		n := len(line[i:]) - len(strings.TrimLeft(line[i:], line[i:i+1]))
+		if n >= 20 {
+			fmt.Fprintf(&b, "{%c*%d}", line[i], n)
+		} else {
+			b.WriteString(line[i : i+n])
+		}
+		i += n
+	}
+	return b.String()
+}
