@@ -19,8 +19,8 @@ func (c *listCmd) Run(t *tool) error {
 		fmt.Fprintln(t.out, strings.Join(scenarios(), "\n"))
 		return nil
 	}
-	for _, s := range explore.Scopes {
-		fmt.Fprintln(t.out, s.Name)
+	for _, s := range explore.Scopes() {
+		fmt.Fprintln(t.out, s)
 	}
 	return nil
 }

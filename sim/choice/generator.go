@@ -4,6 +4,9 @@ import "math/bits"
 
 // Generator is Blackman and Vigna's xoshiro256** 1.0. A copy produces the same sequence as the original. It must be
 // seeded with Reset before use.
+//
+// It stands in for math/rand/v2, which simulation packages may not import because its top-level functions are seeded
+// at random. Changing the algorithm changes the meaning of every seed.
 type Generator struct{ s [4]uint64 }
 
 // Reset seeds g with four outputs of SplitMix64, as the authors of xoshiro256** recommend.

@@ -2,63 +2,128 @@ package explore
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
 
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/replay"
 )
 
-// Livelock is the property that a path violates when it returns to one of its own states.
-const Livelock = "round"
+// Livelock is the property ID reported for a path that returns to one of its own states.
+const Livelock = "livelock"
 
-// MaxDepth bounds the steps of a path: the search keeps a world for each.
+// MaxDepth is the maximum number of steps in a path. The search keeps a full state for each.
 const MaxDepth = 1 << 14
 
-// Options bounds a search. A zero field takes its default.
+// Options configures a search.
 type Options struct {
-	StatesMax  int                   // distinct states; default 1 << 27: a table of 2 GB
-	DepthMax   int                   // steps of a path; default and most: MaxDepth
-	Stop       func(states int) bool // is called now and then with the states so far; true ends the search
-	NoSymmetry bool                  // visit symmetric states too
-	// Panicked returns the failure that a panic during a step means, or nil. Without a failure the panic goes on.
-	Panicked func(what any) *trace.Failure
+	// Core creates the client core to check. It is required.
+	Core func(demux.Options) (demux.Core, error)
+	// StatesMax stops the search once it has found more states than this. Each takes about 40 bytes of memory. The
+	// default is 50 million.
+	StatesMax int
+	// DepthMax limits the steps in a path. The default and maximum is MaxDepth.
+	DepthMax int
+	// Stop, if not nil, is called every few thousand steps with the number of states found so far. It interrupts the
+	// search by returning true.
+	Stop func(states int) bool
+
+	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
 
-// Limit is what ended a search early.
+// A Limit is the reason why a search was cut short.
 type Limit string
 
+// The limits.
 const (
-	LimitNone   Limit = "none"        // the search visited every state
-	LimitStates Limit = "states"      // Options.StatesMax
-	LimitDepth  Limit = "depth"       // Options.DepthMax: deeper states were not visited
-	LimitStop   Limit = "interrupted" // Options.Stop
+	LimitNone   Limit = "none"        // no limit was reached
+	LimitStates Limit = "states"      // there are more than Options.StatesMax states
+	LimitDepth  Limit = "depth"       // some path reached Options.DepthMax
+	LimitStop   Limit = "interrupted" // Options.Stop returned true
 )
 
-// Report is the result of a search.
+// A Report is the result of a search. The scope is verified if Violation is nil and Limit is LimitNone.
 type Report struct {
-	States    uint64     `json:"states"`              // distinct
-	Digest    uint64     `json:"digest,string"`       // of the set of states
-	Steps     uint64     `json:"steps"`               // taken
-	Ends      uint64     `json:"ends"`                // states without an enabled step
-	Symmetric uint64     `json:"symmetric"`           // states that were left out because a symmetric one is visited
-	Depth     int        `json:"depth"`               // steps of the longest path
-	Limit     Limit      `json:"limit"`               // what ended the search early
-	Violation *Violation `json:"violation,omitempty"` // nil: none
+	States    uint64     `json:"states"`              // distinct states reached
+	Digest    uint64     `json:"digest,string"`       // order-independent hash of those states
+	Steps     uint64     `json:"steps"`               // transitions taken
+	Terminal  uint64     `json:"terminal"`            // states without an enabled step
+	Symmetric uint64     `json:"symmetric"`           // transitions pruned by symmetry reduction
+	Depth     int        `json:"depth"`               // steps in the longest path
+	Limit     Limit      `json:"limit"`               // the limit that was reached, if any
+	Violation *Violation `json:"violation,omitempty"` // nil if none was found
 }
 
-// Violation is a failure and a path to it, whose last step is Failure.Step.
+// A Violation is a failure and its counterexample, a path of Failure.Step steps.
 type Violation struct {
 	trace.Failure
-	Draws    []choice.Draw `json:"-"`        // the answers that lead to it, from World.Reset on
-	Shortest bool          `json:"shortest"` // no path to a violation has fewer steps
+	Draws    []choice.Draw `json:"-"`        // the draws that lead to the failure
+	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
+
+	scope string
 }
 
-// Run visits every state of the world that p describes, until a violation or a limit. newWorld makes a world with the
-// cores and the audits to be checked.
-func Run(newWorld func() *cluster.Cluster, p *cluster.Params, o Options) Report {
-	o.StatesMax, o.DepthMax = cmp.Or(o.StatesMax, 1<<27), min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
-	s := &search{newWorld: newWorld, params: p, o: o, depthMax: o.DepthMax, stepsMax: 1<<64 - 1}
+// Verdict returns [sim.Assumption] if the server broke an assumption, and [sim.Violation] otherwise.
+func (v *Violation) Verdict() sim.Verdict {
+	if invariant.IsAssumption(v.Property) {
+		return sim.Assumption
+	}
+	return sim.Violation
+}
+
+// Replay runs the counterexample as an ordinary simulation and returns its replay file and result. r must run the core
+// that was checked. Replay returns an error if the simulation does not fail in the same way. That is expected for a
+// [Livelock], which only the model checker detects, and is an internal error otherwise.
+func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
+	file := &replay.File{Scenario: v.scope, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws}
+	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1})
+	if diverged != nil || !file.Expects(res) {
+		return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
+			v.Property, res.Verdict, res.Property)
+	}
+	return file, res, nil
+}
+
+// Scopes returns the names of the scopes that [Run] accepts.
+func Scopes() []string {
+	var names []string
+	for _, s := range scenario.Scopes {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// Run searches the named scope until it has visited every state, found a violation, or reached a limit. A panic in
+// this module's client packages counts as a violation; any other panic propagates. Run returns an error only for an
+// unknown scope, a nil Core or a negative limit.
+func Run(scope string, o Options) (Report, error) {
+	i := slices.Index(Scopes(), scope)
+	if i < 0 {
+		return Report{}, fmt.Errorf("explore: unknown scope %q", scope)
+	}
+	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 {
+		return Report{}, errors.New("explore: Core is nil or a limit is negative")
+	}
+
+	params := scenario.Scopes[i].Draw(&choice.Replay{})
+	newCluster := func() *cluster.Cluster { return cluster.NewLockstep(o.Core) }
+	return check(newCluster, &params, o), nil
+}
+
+// check is Run for arbitrary clusters and parameters.
+func check(newCluster func() *cluster.Cluster, p *cluster.Params, o Options) Report {
+	o.StatesMax = cmp.Or(o.StatesMax, 50_000_000)
+	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
+	s := &search{newCluster: newCluster, params: p, opts: o, stepsMax: math.MaxUint64}
+
 	s.run()
 	report := s.report
 	if report.Violation != nil {
@@ -67,13 +132,14 @@ func Run(newWorld func() *cluster.Cluster, p *cluster.Params, o Options) Report 
 	return report
 }
 
-// shortenSteps bounds each search for a shorter path, in steps.
+// shortenSteps is the step budget for each round of iterative deepening.
 const shortenSteps = 20_000_000
 
-// shorten replaces a violation by one with the shortest path: it searches all paths of one step, of two, and so on.
+// shorten uses iterative deepening to replace v with the shortest counterexample. If it reaches a limit first, it
+// leaves v unchanged.
 func (s *search) shorten(v *Violation) {
 	s.stepsMax = shortenSteps
-	for s.depthMax = 0; s.depthMax < int(v.Step); s.depthMax++ {
+	for s.opts.DepthMax = 0; s.opts.DepthMax < int(v.Step); s.opts.DepthMax++ {
 		s.run()
 		if s.report.Violation != nil {
 			*v = *s.report.Violation
@@ -85,15 +151,3 @@ func (s *search) shorten(v *Violation) {
 	}
 	v.Shortest = true
 }
-
-// Scope is a configuration that can be searched exhaustively.
-type Scope = scenario.Scenario
-
-// Scopes lists all scopes.
-var Scopes = scenario.Scopes
-
-// The arguments of Run for a search with all checks.
-var (
-	NewLockstep  = cluster.NewLockstep
-	PanicFailure = cluster.PanicFailure
-)

@@ -1,4 +1,4 @@
-package explore_test
+package explore
 
 import (
 	"testing"
@@ -8,30 +8,28 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
-	"ticketing/sim/explore"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
 
-func ships(o demux.Options) (demux.Core, error) { return demux.New(o) }
+func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func worlds() *cluster.Cluster { return cluster.NewLockstep(ships) }
+func newLockstep() *cluster.Cluster { return cluster.NewLockstep(newDemux) }
 
 var busyForTimedOut = demuxtest.New(demuxtest.BusyForTimedOut)
 
-func scope(t *testing.T, name string) *cluster.Params {
+func paramsOf(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
 	p := s.Draw(&choice.Replay{})
 	return &p
 }
 
-// small is a scope with fewer calls and faults, for searches of less than a second.
+// small returns a scope with fewer calls and faults, to keep tests fast.
 func small(t *testing.T, name string) *cluster.Params {
-	p := scope(t, name)
+	p := paramsOf(t, name)
 	p.Workload.CancelProb = 0
 	p.Server.Byzantine.Budget = min(p.Server.Byzantine.Budget, 1)
 	p.Nemesis.Budget = min(p.Nemesis.Budget, 1)
@@ -46,91 +44,87 @@ func small(t *testing.T, name string) *cluster.Params {
 	return p
 }
 
-// The search of every scope finds a planted bug by the shortest path, and a run with the same answers fails in the
-// same way.
-func TestPlantedBugIsFound(t *testing.T) {
-	for i := range scenario.Scopes {
-		name := scenario.Scopes[i].Name
+// Every scope finds a counterexample for a faulty core, and the simulator reproduces it.
+func TestEveryScopeKillsMutant(t *testing.T) {
+	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
-			newWorld := func() *cluster.Cluster { return cluster.NewLockstep(busyForTimedOut) }
-			r := explore.Run(newWorld, scope(t, name), explore.Options{StatesMax: 10_000})
+			r, err := Run(name, Options{Core: busyForTimedOut, StatesMax: 10_000})
+			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
 			require.Equal(t, sim.Divergence, r.Violation.Property)
 
-			var picks choice.Replay
-			picks.Reset(r.Violation.Draws)
-			res, err := sim.NewRunnerOf(busyForTimedOut).Run(0, sim.Config{Scenario: name, Source: &picks})
+			_, _, err = r.Violation.Replay(sim.NewRunner())
+			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
+			_, res, err := r.Violation.Replay(sim.NewRunnerOf(busyForTimedOut))
 			require.NoError(t, err)
-			require.Nil(t, picks.Divergence())
-			require.Zero(t, picks.Left())
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
 			if !r.Violation.Shortest {
-				return // the limit ended the search for a shorter path
+				return // the limit done the search for a shorter path
 			}
-			shallow := explore.Run(newWorld, scope(t, name), explore.Options{DepthMax: int(r.Violation.Step) - 1})
+
+			shallow, err := Run(name, Options{Core: busyForTimedOut, DepthMax: int(r.Violation.Step) - 1})
+			require.NoError(t, err)
 			require.Nil(t, shallow.Violation)
-			require.Equal(t, explore.LimitDepth, shallow.Limit)
+			require.Equal(t, LimitDepth, shallow.Limit)
 		})
 	}
 }
 
 // Searches with and without symmetric states find the same combinations of outcomes.
-func TestSymmetryLeavesNothingOut(t *testing.T) {
+func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 	for _, name := range []string{"leader-change", "late-grant", "replies", "redirect", "notices"} {
 		t.Run(name, func(t *testing.T) {
-			search := func(o explore.Options) (explore.Report, map[string]bool) {
+			search := func(o Options) (Report, map[string]bool) {
 				all := map[string]bool{}
-				r := explore.Run(func() *cluster.Cluster {
-					return cluster.New(ships, append(invariant.All(), &outcomes{all: all})...)
+				r := check(func() *cluster.Cluster {
+					return cluster.New(newDemux, append(invariant.All(), &outcomes{all: all})...)
 				}, small(t, name), o)
 				require.Nil(t, r.Violation)
-				require.Equal(t, explore.LimitNone, r.Limit)
+				require.Equal(t, LimitNone, r.Limit)
 				return r, all
 			}
-			reduced, some := search(explore.Options{})
-			whole, all := search(explore.Options{NoSymmetry: true})
-			require.LessOrEqual(t, reduced.States, whole.States)
+			reduced, some := search(Options{})
+			full, all := search(Options{noSymmetry: true})
+			require.LessOrEqual(t, reduced.States, full.States)
 			require.Equal(t, all, some)
 		})
 	}
 }
 
-// The state of the specification follows from that of a client that does the same: a search beside the specification
-// visits as many states as one of the client alone. It encodes both all the same, so that a client that forgets
-// something is found.
-func TestSpecificationAddsNoStates(t *testing.T) {
-	for i := range scenario.Scopes {
-		name := scenario.Scopes[i].Name
-		beside := explore.Run(worlds, small(t, name), explore.Options{})
-		client := func() *cluster.Cluster { return cluster.New(ships, invariant.All()...) }
-		alone := explore.Run(client, small(t, name), explore.Options{})
-		require.Equal(t, alone.States, beside.States, name)
+// The state of a correct core determines that of the reference model, so running both adds no states. Both are still
+// encoded, to catch a core that forgets something.
+func TestReferenceModelAddsNoStates(t *testing.T) {
+	for _, name := range Scopes() {
+		lockstep := check(newLockstep, small(t, name), Options{})
+		client := func() *cluster.Cluster { return cluster.New(newDemux, invariant.All()...) }
+		alone := check(client, small(t, name), Options{})
+		require.Equal(t, alone.States, lockstep.States, name)
 	}
 }
 
-// A search meets as many states as one that is breadth first and keeps whole encodings.
+// The search finds as many states as a naive breadth-first search that stores complete encodings.
 func TestSearchMissesNoState(t *testing.T) {
 	p := small(t, "replies")
 	p.Callers = 1
-	got := explore.Run(worlds, p, explore.Options{NoSymmetry: true})
+	got := check(newLockstep, p, Options{noSymmetry: true})
 
 	seen := map[string]bool{}
 	var queue []*cluster.Cluster
-	meet := func(w *cluster.Cluster) {
-		key := string(w.AppendState(nil))
+	enqueue := func(c *cluster.Cluster) {
+		key := string(c.AppendState(nil))
 		if !seen[key] {
 			seen[key] = true
-			c := worlds()
-			c.CopyFrom(w)
-			queue = append(queue, c)
+			clone := newLockstep()
+			clone.CopyFrom(c)
+			queue = append(queue, clone)
 		}
 	}
-	next := worlds()
+	next := newLockstep()
 	var first choice.Odometer
 	for first.Next() {
 		next.Reset(p, &first)
-		meet(next)
+		enqueue(next)
 	}
 	steps := uint64(0)
 	for ; len(queue) > 0; queue = queue[1:] {
@@ -140,7 +134,7 @@ func TestSearchMissesNoState(t *testing.T) {
 			next.SetSource(&o)
 			steps++
 			if next.Step() {
-				meet(next)
+				enqueue(next)
 			}
 		}
 	}
@@ -149,59 +143,68 @@ func TestSearchMissesNoState(t *testing.T) {
 	require.Greater(t, len(seen), 400)
 }
 
-func TestPanicIsAViolation(t *testing.T) {
-	panics := func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("planted") }
-	newWorld := func() *cluster.Cluster { return cluster.NewLockstep(demuxtest.New(panics)) }
-	known := func(what any) *trace.Failure {
-		return &trace.Failure{Property: "panic", Notes: []string{what.(string)}}
-	}
-	r := explore.Run(newWorld, small(t, "replies"), explore.Options{Panicked: known})
+func TestClientPanicIsAViolation(t *testing.T) {
+	nilInput := func(core demux.Core, now demux.Time, _ *demux.Input) []demux.Effect { return core.Step(now, nil) }
+	r, err := Run("replies", Options{Core: demuxtest.New(nilInput)})
+	require.NoError(t, err)
 	require.NotNil(t, r.Violation)
-	require.Equal(t, []string{"planted"}, r.Violation.Evidence)
+	require.Equal(t, sim.Panic, r.Violation.Property)
 	require.True(t, r.Violation.Shortest)
-	unknown := func(any) *trace.Failure { return nil }
-	require.PanicsWithValue(t, "planted", func() {
-		explore.Run(newWorld, small(t, "replies"), explore.Options{Panicked: unknown})
+}
+
+func TestOtherPanicPropagates(t *testing.T) {
+	require.PanicsWithValue(t, "not the client", func() {
+		check(newLockstep, small(t, "replies"), Options{Stop: func(int) bool { panic("not the client") }})
 	})
 }
 
-// restless is a client that always asks for a timer now.
-type restless struct{ demux.Core }
+func TestRunRejectsInvalidArguments(t *testing.T) {
+	_, err := Run("swarm", Options{Core: newDemux})
+	require.EqualError(t, err, `explore: unknown scope "swarm"`)
 
-func (r restless) Deadline() demux.Time    { return 0 }
-func (r restless) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(restless).Core) }
+	for _, o := range []Options{{}, {Core: newDemux, StatesMax: -1}, {Core: newDemux, DepthMax: -1}} {
+		_, err := Run("redirect", o)
+		require.Error(t, err)
+	}
+}
+
+// spinning is a core whose deadline is always due.
+type spinning struct{ demux.Core }
+
+func (r spinning) Deadline() demux.Time    { return 0 }
+func (r spinning) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(spinning).Core) }
 
 func TestCycleIsAViolation(t *testing.T) {
 	for _, name := range []string{"replies", "leader-change"} {
-		r := explore.Run(func() *cluster.Cluster {
+		r := check(func() *cluster.Cluster {
 			return cluster.New(func(o demux.Options) (demux.Core, error) {
 				core, err := demux.New(o)
-				return restless{core}, err
+				return spinning{Core: core}, err
 			})
-		}, small(t, name), explore.Options{})
+		}, small(t, name), Options{})
 		require.NotNil(t, r.Violation, name)
-		require.Equal(t, explore.Livelock, r.Violation.Property)
+		require.Equal(t, Livelock, r.Violation.Property)
 		require.True(t, r.Violation.Shortest)
 	}
 }
 
 func TestLimits(t *testing.T) {
 	p := small(t, "replies")
-	whole := explore.Run(worlds, p, explore.Options{})
-	require.Equal(t, explore.LimitNone, whole.Limit)
-	require.Equal(t, whole, explore.Run(worlds, p, explore.Options{}), "the same search has the same report")
+	full := check(newLockstep, p, Options{})
+	require.Equal(t, LimitNone, full.Limit)
+	require.Equal(t, full, check(newLockstep, p, Options{}), "the same search has the same report")
 
-	r := explore.Run(worlds, p, explore.Options{DepthMax: whole.Depth + 1})
-	require.Equal(t, explore.LimitNone, r.Limit, "no path is so long")
-	require.Equal(t, whole.States, r.States)
-	r = explore.Run(worlds, p, explore.Options{DepthMax: 5})
-	require.Equal(t, explore.LimitDepth, r.Limit)
+	r := check(newLockstep, p, Options{DepthMax: full.Depth + 1})
+	require.Equal(t, LimitNone, r.Limit, "no path is so long")
+	require.Equal(t, full.States, r.States)
+	r = check(newLockstep, p, Options{DepthMax: 5})
+	require.Equal(t, LimitDepth, r.Limit)
 	require.Equal(t, 5, r.Depth)
-	r = explore.Run(worlds, p, explore.Options{StatesMax: 1000})
-	require.Equal(t, explore.LimitStates, r.Limit)
+	r = check(newLockstep, p, Options{StatesMax: 1000})
+	require.Equal(t, LimitStates, r.Limit)
 	require.Equal(t, uint64(1001), r.States)
-	r = explore.Run(worlds, p, explore.Options{Stop: func(int) bool { return true }})
-	require.Equal(t, explore.LimitStop, r.Limit)
+	r = check(newLockstep, p, Options{Stop: func(int) bool { return true }})
+	require.Equal(t, LimitStop, r.Limit)
 }
 
 // BenchmarkStates visits 200,000 states of one scope.
@@ -211,7 +214,7 @@ func BenchmarkStates(b *testing.B) {
 	states := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {
-		states += explore.Run(worlds, &p, explore.Options{StatesMax: 200_000}).States
+		states += check(newLockstep, &p, Options{StatesMax: 200_000}).States
 	}
 	b.ReportMetric(float64(states)/b.Elapsed().Seconds(), "states/s")
 }

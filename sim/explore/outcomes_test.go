@@ -1,4 +1,4 @@
-package explore_test
+package explore
 
 import (
 	"slices"
@@ -9,12 +9,12 @@ import (
 	"ticketing/sim/clock"
 )
 
-// outcomes is an audit that collects the outcomes that the callers of a world can get together. It sorts the callers,
-// because a search leaves out worlds that only differ in their numbers.
+// outcomes is a monitor that collects the combinations of outcomes that callers can get. It ignores which caller got
+// which, because symmetry reduction does not preserve that.
 type outcomes struct {
-	all     map[string]bool // shared by the worlds of a search
-	callers int             // of each client
-	got     []string        // by caller
+	all     map[string]bool // shared by all clusters of a search
+	callers int             // callers per client
+	got     []string        // outcomes so far, indexed by caller
 }
 
 func (o *outcomes) Reset(p invariant.Config) {

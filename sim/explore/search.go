@@ -6,44 +6,49 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// search visits states depth first.
+// search is the state of a depth-first search.
 type search struct {
-	newWorld func() *cluster.Cluster
-	params   *cluster.Params
-	o        Options
-	depthMax int    // steps of a path
-	stepsMax uint64 // steps in all
+	newCluster func() *cluster.Cluster
+	params     *cluster.Params
+	opts       Options
+	stepsMax   uint64 // limit on the total number of steps
 
-	table   table
-	first   choice.Odometer // of the questions of World.Reset
-	path    []node          // path[0] is the world after Reset
-	depth   int             // steps of the path: path[depth] is its last state; -1: there is no path
-	cut     bool            // a path was longer than depthMax
-	encoded []byte
-	report  Report
+	visited   visitedSet
+	initial   choice.Odometer // enumerates the initial states
+	path      []node          // path[0] is an initial state; nodes beyond depth are kept for reuse
+	depth     int             // index of the current state in path, or -1 if there is none
+	truncated bool            // some path reached the depth limit
+	encoded   []byte          // scratch space for encoding a state
+	report    Report
 }
 
+// node is a state on the current path.
 type node struct {
-	world   *cluster.Cluster
-	choices choice.Odometer // of the next step
-	key     uint64
+	cluster *cluster.Cluster
+	choices choice.Odometer // enumerates the transitions from this state
+	key     uint64          // the state's fingerprint
 }
 
+// run searches from scratch and leaves the result in s.report.
 func (s *search) run() {
-	s.report, s.depth, s.cut = Report{Limit: LimitNone}, -1, false
-	s.table.reset(s.depthMax < MaxDepth)
-	s.first.Reset()
+	s.report = Report{Limit: LimitNone}
+	s.depth = -1
+	s.truncated = false
+	s.visited = newVisitedSet(s.opts.DepthMax < MaxDepth)
+	s.initial.Reset()
 	for i := range s.path {
-		s.path[i].choices.Reset() // the last search may have ended early
+		s.path[i].choices.Reset() // the last search may have done early
 	}
-	defer s.sum()
+
+	defer s.summarize()
 	defer s.handlePanic()
+
 	s.grow(0)
-	for w := s.path[0].world; s.first.Next(); {
-		w.Reset(s.params, &s.first)
-		s.arrive(w)
+	for c := s.path[0].cluster; s.initial.Next(); {
+		c.Reset(s.params, &s.initial)
+		s.arrive(c)
 		for s.depth >= 0 {
-			if s.ended() {
+			if s.done() {
 				return
 			}
 			s.advance()
@@ -51,14 +56,14 @@ func (s *search) run() {
 	}
 }
 
-// ended reports whether there is a violation or a limit is reached.
-func (s *search) ended() bool {
+// done reports whether there is a violation or a limit is reached.
+func (s *search) done() bool {
 	r := &s.report
 	switch {
 	case r.Violation != nil:
-	case s.table.used > s.o.StatesMax:
+	case len(s.visited.states) > s.opts.StatesMax:
 		r.Limit = LimitStates
-	case r.Steps&4095 == 4095 && (s.o.Stop != nil && s.o.Stop(s.table.used) || r.Steps >= s.stepsMax):
+	case r.Steps&4095 == 4095 && (s.opts.Stop != nil && s.opts.Stop(len(s.visited.states)) || r.Steps >= s.stepsMax):
 		r.Limit = LimitStop
 	default:
 		return false
@@ -66,75 +71,80 @@ func (s *search) ended() bool {
 	return true
 }
 
-func (s *search) sum() {
-	if s.cut && s.report.Limit == LimitNone {
+func (s *search) summarize() {
+	if s.truncated && s.report.Limit == LimitNone {
 		s.report.Limit = LimitDepth
 	}
-	s.report.States, s.report.Digest = uint64(s.table.used), s.table.digest()
+	s.report.States = uint64(len(s.visited.states))
+	s.report.Digest = s.visited.digest
 }
 
 // grow makes sure that the path has a node at this depth.
 func (s *search) grow(depth int) {
 	if depth == len(s.path) {
-		s.path = append(s.path, node{world: s.newWorld()})
+		s.path = append(s.path, node{cluster: s.newCluster()})
 	}
 }
 
-// advance takes the next step with the next answers in the last state of the path. If there are none left, it leaves
-// the state.
+// advance takes the next untried transition from the current state, or backtracks if there is none.
 func (s *search) advance() {
 	s.grow(s.depth + 1)
-	from, w := &s.path[s.depth], s.path[s.depth+1].world
+	from := &s.path[s.depth]
+	c := s.path[s.depth+1].cluster
 	if !from.choices.Next() {
-		s.table.leave(from.key)
+		s.visited.leave(from.key, s.depth)
 		s.depth--
 		return
 	}
-	w.CopyFrom(from.world)
-	w.SetSource(&from.choices)
+
+	c.CopyFrom(from.cluster)
+	c.SetSource(&from.choices)
 	s.report.Steps++
-	more := w.Step()
-	switch f := w.Failure(); {
+	more := c.Step()
+	switch f := c.Failure(); {
 	case f != nil:
 		s.violated(*f, s.depth+1)
 	case !more:
-		s.report.Ends++
+		s.report.Terminal++
 	default:
-		s.arrive(w)
+		s.arrive(c)
 	}
 }
 
-// arrive handles the state to which a step leads. If it is new, it becomes the last one of the path.
-func (s *search) arrive(w *cluster.Cluster) {
+// arrive pushes the state c onto the path, unless it is pruned, already searched, or at the depth limit.
+func (s *search) arrive(c *cluster.Cluster) {
 	depth := s.depth + 1
-	if !s.o.NoSymmetry && w.OutOfOrder() {
+	if !s.opts.noSymmetry && c.OutOfOrder() {
 		s.report.Symmetric++
 		return
 	}
-	s.encoded = w.AppendState(s.encoded[:0])
-	key := keyOf(s.encoded)
-	switch s.table.visit(key, depth) {
-	case known:
+
+	s.encoded = c.AppendState(s.encoded[:0])
+	key := fingerprint(s.encoded)
+	switch s.visited.visit(key, depth) {
+	case skip:
 		return
-	case onPath:
-		s.violated(trace.Failure{Property: Livelock, At: w.Now(), Notes: []string{"the path returns to this state"}}, depth)
+	case cycle:
+		f := trace.Failure{Property: Livelock, At: c.Now(), Notes: []string{"the path returns to this state"}}
+		s.violated(f, depth)
 		return
 	}
+
 	s.report.Depth = max(s.report.Depth, depth)
-	if depth == s.depthMax {
-		s.table.leave(key)
-		s.cut = true
+	if depth == s.opts.DepthMax {
+		s.visited.leave(key, depth)
+		s.truncated = true
 		return
 	}
 	s.depth = depth
 	s.path[depth].key = key
 }
 
-// violated notes a failure in the last of so many steps.
+// violated records f, with the given number of steps of the current path as its counterexample.
 func (s *search) violated(f trace.Failure, steps int) {
 	f.Step = int64(steps)
-	v := &Violation{Failure: f}
-	v.Draws = append(v.Draws, s.first.Draws()...)
+	v := &Violation{Failure: f, scope: s.params.Scenario}
+	v.Draws = append(v.Draws, s.initial.Draws()...)
 	for i := range steps {
 		v.Draws = append(v.Draws, s.path[i].choices.Draws()...)
 	}
@@ -142,19 +152,16 @@ func (s *search) violated(f trace.Failure, steps int) {
 	s.report.Depth = max(s.report.Depth, steps)
 }
 
-// handlePanic turns a panic into a violation if Options.Panicked knows its failure.
+// handlePanic turns a panic caused by the client into a violation. It must be deferred.
 func (s *search) handlePanic() {
-	if s.o.Panicked == nil {
+	recovered := recover()
+	if recovered == nil {
 		return
 	}
-	what := recover()
-	if what == nil {
-		return
-	}
-	f := s.o.Panicked(what)
+	f := cluster.PanicFailure(recovered)
 	if f == nil {
-		panic(what)
+		panic(recovered)
 	}
-	f.At = s.path[s.depth+1].world.Now()
+	f.At = s.path[s.depth+1].cluster.Now()
 	s.violated(*f, s.depth+1)
 }
