@@ -53,7 +53,8 @@ func (r *harness) drain() {
 	fresh := newHarness(r.t, r.n.opts, 0)
 	fresh.n.Heal(&fresh.q)
 	fresh.n.listening = listening
-	require.Equal(r.t, fresh.n.AppendState(0, nil), r.n.AppendState(r.q.Now(), nil), "closed connections still affect the encoding")
+	require.Equal(r.t, fresh.n.AppendState(0, nil), r.n.AppendState(r.q.Now(), nil),
+		"closed connections still affect the encoding")
 }
 
 // After Heal no fault occurs, and all writes complete and all pipes drain within a bounded time.

@@ -82,6 +82,6 @@ func (l *Local) Jump(now, by Time) {
 // The reading is omitted because processes use only differences between readings.
 func (l *Local) AppendState(now Time, dst []byte) []byte {
 	dst = binary.AppendVarint(dst, l.ppm)
-	phase := (now - l.origin) % million * (million + Time(l.ppm)) % million // elapsed fraction of the current nanosecond
+	phase := (now - l.origin) % million * (million + Time(l.ppm)) % million // sub-nanosecond part of the reading
 	return binary.AppendUvarint(dst, uint64(phase))
 }

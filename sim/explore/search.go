@@ -37,7 +37,7 @@ func (s *search) run() {
 	s.visited = newVisitedSet(s.opts.DepthMax < MaxDepth)
 	s.initial.Reset()
 	for i := range s.path {
-		s.path[i].choices.Reset() // the last search may have done early
+		s.path[i].choices.Reset() // the last search may have stopped early
 	}
 
 	defer s.summarize()
@@ -56,7 +56,7 @@ func (s *search) run() {
 	}
 }
 
-// done reports whether there is a violation or a limit is reached.
+// done reports whether the search found a violation or reached a limit. It polls Stop every 4,096 steps.
 func (s *search) done() bool {
 	r := &s.report
 	switch {
@@ -71,6 +71,7 @@ func (s *search) done() bool {
 	return true
 }
 
+// summarize completes the report.
 func (s *search) summarize() {
 	if s.truncated && s.report.Limit == LimitNone {
 		s.report.Limit = LimitDepth

@@ -179,9 +179,9 @@ func crowd(p *builder) {
 	}
 	s := &p.Server
 	s.LeaseCap = w.LeaseMax
-	for _, probability := range []*uint16{&w.CancelProb, &w.CancelReleaseProb, &s.DropReplyProb, &s.ExpireCredentialProb,
+	for _, prob := range []*uint16{&w.CancelProb, &w.CancelReleaseProb, &s.DropReplyProb, &s.ExpireCredentialProb,
 		&s.Byzantine.Probability} {
-		*probability /= 64
+		*prob /= 64
 	}
 	for f := range p.Net.Faults {
 		p.Net.Faults[f] /= 16
