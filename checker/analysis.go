@@ -53,7 +53,7 @@ type grant struct {
 	renewal       int32   // index into analysis.renewals, or none
 
 	// maybeReleased is the first release with an unknown effect. It can end the grant at any time from
-	// maybeReleasedAt, which is Never if there is no such release. The acquire stands in for an unrecorded lane release.
+	// maybeReleasedAt, which is Never if there is none. The acquire stands in for an unrecorded lane release.
 	maybeReleased   opIndex
 	maybeReleasedAt model.Stamp
 

@@ -88,7 +88,8 @@ func TestEvidenceQuotesRenewal(t *testing.T) {
 		acquire c2 k 5@2 6@3 wait 0 granted 2 lease 10
 		release c1 k 7@5 8@5 token 1 tries 1 indeterminate`}
 	evidence := strings.Join(Check(s.history(t)).Evidence, "\n")
-	require.Regexp(t, `^line 4: .*\nline 2: .*\nline 3: .*\nline 5: .*\ntoken 1 held .* because of its release$`, evidence)
+	require.Regexp(t, `^line 4: .*\nline 2: .*\nline 3: .*\nline 5: .*\ntoken 1 held .* because of its release$`,
+		evidence)
 }
 
 // Result.Grants excludes grants for which clock error could explain any overlap.

@@ -44,8 +44,8 @@
 //
 // # Unordered tokens
 //
-// If tokens are opaque or absent, the checker numbers the grants in the order in which their acquires returned. No other
-// order is possible unless a grant is movable, meaning that it may have ended before its acquire returned. That happens
+// If tokens are opaque or absent, the checker numbers the grants in the order in which their acquires returned. No
+// other order is possible unless a grant is movable: it may have ended before its acquire returned. That happens
 // if the acquire took longer than the lease, or if the lease is unknown and was not released.
 //
 // If a key fails in return order but passes without its movable grants, Porcupine searches for another order. The cost

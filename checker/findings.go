@@ -69,7 +69,7 @@ func (a *analysis) report(v violation) {
 	}
 	f.Evidence = append(f.Evidence, a.explain(v)...)
 	if a.noOrder != nil && a.noOrder[op.Key] {
-		f.Evidence = append(f.Evidence, "this orders the grants by their returns; no other order is linearizable either")
+		f.Evidence = append(f.Evidence, "the grants are shown in return order; no other order is linearizable either")
 	}
 
 	if all.index == nil {
