@@ -60,7 +60,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
 			if !r.Violation.Shortest {
-				return // the limit done the search for a shorter path
+				return // the limit stopped the search for a shorter path
 			}
 
 			shallow, err := Run(name, Options{Core: busyForTimedOut, DepthMax: int(r.Violation.Step) - 1})

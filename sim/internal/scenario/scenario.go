@@ -54,13 +54,13 @@ var All = [...]Scenario{
 	{Name: "grant-by-old-leader", Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader)},
 	// A new leader loses committed grants.
 	{Name: "grants-lost", Breaks: "a-lease", draw: violating(cluster.GrantsLost)},
-	// An acquire is granted after T or B.
+	// An acquire is granted after a timed-out or busy reply.
 	{Name: "grant-after-denial", Breaks: "a-final", draw: violating(cluster.GrantAfterDenial)},
-	// An acquire gets T before its wait is over.
+	// An acquire times out before its wait is over.
 	{Name: "denial-too-early", Breaks: "a-final", draw: violating(cluster.DenialTooEarly)},
-	// A release of a held grant gets N.
+	// A release of a held grant gets a not-found reply.
 	{Name: "held-grant-not-found", Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound)},
-	// An old leader sends T to a queued acquire.
+	// An old leader times out a queued acquire.
 	{Name: "denial-by-old-leader", Breaks: "a-final", draw: violating(cluster.DenialByOldLeader)},
 	// A truncated request is executed.
 	{Name: "unfinished-line", Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted)},
