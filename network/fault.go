@@ -68,7 +68,7 @@ var faultProbes = [NumFaults]probe.Probe{
 	FaultBlackHole:   probe.New("net.black-hole"),
 	FaultHalfOpen:    probe.New("net.half-open"),
 	FaultCloseReset:  probe.New("net.close-reset"),
-	FaultLeftOver:    probe.New("net.budgets-over"),
+	FaultLeftOver:    probe.New("net.left-over"),
 	FaultCrashLoss:   probe.New("net.crash-loss"),
 	FaultSilentCrash: probe.New("net.silent-crash"),
 	FaultLinger:      probe.New("net.linger"),
