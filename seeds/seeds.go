@@ -1,0 +1,36 @@
+// Package seeds is the regression corpus: recorded simulations that reach rare interleavings. The test of this package
+// replays all of them.
+//
+// Each *.replay file is in the format of package [replay]. Its comment says what the run shows and cites the rules of
+// client/PROTOCOL.md that apply. To add a run, record it and then write that comment:
+//
+//	go run ./cmd/ticketsim run SEED --record seeds/NAME.replay
+//
+// A file records the verdict that the test expects, so record a failing seed after its bug is fixed.
+package seeds
+
+import (
+	"embed"
+	"fmt"
+	"io/fs"
+
+	"ticketing/sim/replay"
+)
+
+//go:embed *.replay
+var corpus embed.FS
+
+// Names returns the sorted names of the files in the corpus, such as "calm.replay".
+func Names() []string {
+	names, _ := fs.Glob(corpus, "*") // The pattern is valid.
+	return names
+}
+
+// Load parses a file of the corpus. If name is not one of [Names], the error wraps [fs.ErrNotExist].
+func Load(name string) (*replay.File, error) {
+	text, err := corpus.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("seeds: %w", err)
+	}
+	return replay.Parse(text)
+}

@@ -1,0 +1,182 @@
+package replay
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/google/renameio/v2/maybe"
+
+	"ticketing/sim"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/scenario"
+)
+
+// MaxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes.
+const MaxSize = 16 << 20
+
+// Load reads and parses the named replay file. Its errors include the name.
+func Load(name string) (*File, error) {
+	r, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	text, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+
+	f, err := Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return f, nil
+}
+
+// Save creates or replaces the named file. The replacement is atomic, except on Windows.
+func (f *File) Save(name string) error { return maybe.WriteFile(name, f.Text(), 0o666) }
+
+// Parse parses the text of a replay file. Syntax errors include the line number.
+func Parse(text []byte) (*File, error) {
+	if len(text) > MaxSize {
+		return nil, fmt.Errorf("more than %d bytes", MaxSize)
+	}
+	if !bytes.HasSuffix(text, []byte("\n")) {
+		return nil, errors.New("truncated: no final newline")
+	}
+
+	var f File
+	var comment strings.Builder
+	rest := string(text)
+	number := 1
+	for ; ; number++ {
+		line, after, ok := strings.Cut(rest, "\n")
+		if !ok {
+			return nil, fmt.Errorf("line %d: truncated: no draws", number)
+		}
+		rest = after
+		if line == "draws" {
+			break
+		}
+
+		if body, ok := strings.CutPrefix(line, "#"); ok {
+			comment.WriteString(strings.TrimPrefix(body, " ") + "\n")
+		} else if err := f.parseField(line); err != nil {
+			return nil, fmt.Errorf("line %d: %.40q: %w", number, line, err)
+		}
+	}
+	f.Comment = comment.String()
+
+	if _, ok := scenario.Find(f.Scenario); !ok && f.Scenario != sim.FullClient {
+		return nil, fmt.Errorf("unknown scenario %.40q", f.Scenario)
+	}
+	if f.Verdict == 0 {
+		return nil, errors.New("no verdict")
+	}
+
+	// Blank lines stand in for the header, so that errors have the line numbers of the file.
+	var err error
+	f.Draws, err = choice.ParseText([]byte(strings.Repeat("\n", number) + rest))
+	return &f, err
+}
+
+func (f *File) parseField(line string) (err error) {
+	name, value, _ := strings.Cut(line, " ")
+	switch name {
+	case "scenario":
+		f.Scenario = value
+	case "seed":
+		f.Seed, err = strconv.ParseUint(value, 10, 64)
+	case "build":
+		err = f.Build.UnmarshalText([]byte(value))
+	case "verdict":
+		err = f.parseVerdict(value)
+	case "step":
+		f.Step, err = strconv.ParseInt(value, 10, 64)
+	case "shrunk":
+		f.Shrunk = true
+	default:
+		err = errors.New("unknown field")
+	}
+
+	if e, ok := errors.AsType[*strconv.NumError](err); ok {
+		return e.Err // A NumError quotes the whole input, which may be huge.
+	}
+	return err
+}
+
+// parseVerdict parses the value of the verdict line. It rejects control characters, which could reach a terminal.
+func (f *File) parseVerdict(value string) error {
+	verdict, rest, _ := strings.Cut(value, " ")
+	f.Property, f.Symptom, _ = strings.Cut(rest, ": ")
+	switch {
+	case strings.Trim(f.Property, "abcdefghijklmnopqrstuvwxyz0123456789-") != "", f.Property == "" && f.Symptom != "":
+		return errors.New("invalid property ID")
+	case strings.ContainsFunc(f.Symptom, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return errors.New("unprintable symptom")
+	}
+	return f.Verdict.UnmarshalText([]byte(verdict))
+}
+
+// Text returns f in the format that [Parse] reads.
+func (f *File) Text() []byte {
+	var b bytes.Buffer
+	for line := range strings.Lines(f.Comment) {
+		fmt.Fprintf(&b, "# %s\n", strings.TrimSuffix(line, "\n"))
+	}
+
+	fmt.Fprintf(&b, "scenario %s\nseed %d\n", f.Scenario, f.Seed)
+	if f.Build != 0 {
+		fmt.Fprintf(&b, "build %v\n", f.Build)
+	}
+
+	verdict := strings.TrimSpace(f.Verdict.String() + " " + f.Property)
+	if f.Symptom != "" {
+		verdict += ": " + f.Symptom
+	}
+	fmt.Fprintf(&b, "verdict %s\n", verdict)
+	if f.Step != 0 {
+		fmt.Fprintf(&b, "step %d\n", f.Step)
+	}
+	if f.Shrunk {
+		b.WriteString("shrunk\n")
+	}
+
+	b.WriteString("draws\n")
+	return choice.AppendText(b.Bytes(), f.Draws)
+}
+
+// separator replaces the newlines in the one-line form of a file.
+const separator = "; "
+
+// Line returns f as a single line, without Comment and Build. For a shrunk run, the line is short enough to be a
+// command-line argument.
+func (f *File) Line() string {
+	short := *f
+	short.Comment = ""
+	short.Build = 0
+	if strings.Contains(f.Symptom, separator) {
+		short.Symptom = "" // It would not parse, and it is optional.
+	}
+	// A replay supplies 0 for any scenario draw that is missing.
+	short.Draws = slices.DeleteFunc(slices.Clone(f.Draws), func(d choice.Draw) bool {
+		return d.Value == 0 && strings.HasPrefix(d.Name, choice.ScenarioPrefix)
+	})
+
+	return strings.ReplaceAll(strings.TrimSuffix(string(short.Text()), "\n"), "\n", separator)
+}
+
+// IsLine reports whether text looks like the output of [File.Line], as opposed to a file name.
+func IsLine(text string) bool { return strings.Contains(text, separator+"draws") }
+
+// ParseLine parses the output of [File.Line]. Its errors are those of [Parse].
+func ParseLine(line string) (*File, error) {
+	return Parse([]byte(strings.ReplaceAll(line, separator, "\n") + "\n"))
+}
