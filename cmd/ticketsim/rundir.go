@@ -62,7 +62,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 	}
 
 	summary := fmt.Sprintf("%d replay files: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
-		len(files), states[sweep.StillFails], states[sweep.FailsOtherwise], states[sweep.Passes],
+		len(files), states[sweep.StillFails], states[sweep.FailsDifferently], states[sweep.Passes],
 		states[sweep.Diverged], states[unreadable])
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)

@@ -5,16 +5,17 @@ import (
 	"strings"
 
 	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
-// plainArgument has the characters that mean nothing to a shell.
-const plainArgument = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+// shellSafe lists the characters that need no quoting.
+const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
 
-// Command is a command line of ticketsim, for a shell in the root of this module.
+// Command returns a POSIX shell command that runs ticketsim with args from the root of this module.
 func Command(args ...string) string {
 	line := "go run ./cmd/ticketsim"
 	for _, a := range args {
-		if a == "" || strings.Trim(a, plainArgument) != "" {
+		if a == "" || strings.Trim(a, shellSafe) != "" {
 			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
 		}
 		line += " " + a
@@ -22,11 +23,20 @@ func Command(args ...string) string {
 	return line
 }
 
-// SeedCommand is the command line that runs the world of a result again, on the same build.
+// SeedCommand returns the command that reproduces r from its seed. It is valid only for the build that produced r.
 func SeedCommand(r *sim.Result) string {
 	args := []string{"run", strconv.FormatUint(r.Seed, 10)}
 	if sim.Mixed(r.Seed) != r.Scenario {
 		args = append(args, "--scenario", r.Scenario)
 	}
 	return Command(args...)
+}
+
+// findingCommand returns a command that reproduces f. It prefers the seed while that is valid, because the reader may
+// not have the replay file.
+func findingCommand(f *sweep.Finding) string {
+	if f.Stale && f.ReplayFile != "" {
+		return Command("run", f.ReplayFile)
+	}
+	return SeedCommand(&f.Example)
 }

@@ -9,7 +9,7 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// junitSuite is a scenario in a JUnit file, which CI services show.
+// A junitSuite holds the results of one scenario.
 type junitSuite struct {
 	Name     string      `xml:"name,attr"`
 	Tests    int         `xml:"tests,attr"`
@@ -18,86 +18,89 @@ type junitSuite struct {
 	Cases    []junitCase `xml:"testcase"`
 }
 
-// junitCase is a property in a scenario.
+// A junitCase holds the result of one property in one scenario.
 type junitCase struct {
 	Scenario string        `xml:"classname,attr"`
 	Name     string        `xml:"name,attr"`
-	Failure  *junitProblem `xml:"failure"` // the client violates the property
-	Error    *junitProblem `xml:"error"`   // anything else that keeps the sweep from passing
+	Failure  *junitProblem `xml:"failure"` // violations by the client
+	Error    *junitProblem `xml:"error"`   // findings with any other verdict
 }
 
-// junitProblem says what went wrong. Many readers show the message only, and only one problem of a test case.
+// A junitProblem holds all failures or all errors of a test case, because many viewers show only the first element.
+// Some show only its message, so the message is the command that reproduces the first finding.
 type junitProblem struct {
-	Message string `xml:"message,attr"` // the command that repeats it
+	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
 }
 
-func (p *junitProblem) add(f *sweep.Finding) *junitProblem {
-	if p == nil {
-		p = &junitProblem{Message: f.Command}
-	}
-	p.Text += headline(f) + ":\n" + Describe(&f.Example) + f.Command + "\n\n"
-	return p
-}
-
-// WriteJUnit writes junit.xml: a test case for each scenario and property, and one for the sweeps as a whole.
+// WriteJUnit writes the report as JUnit XML, with a test suite per scenario and a test case per property. An
+// additional suite, "sweep", holds the overall verdict.
 func (r *Report) WriteJUnit(w io.Writer) error {
-	whole := junitSuite{Name: "sweep", Tests: 1, Cases: []junitCase{{Scenario: "sweep", Name: "passed"}}}
+	overall := junitSuite{Name: "sweep"}
+	passed := overall.testCase("passed")
 	if r.Failed != "" {
-		whole.Errors, whole.Cases[0].Error = 1, &junitProblem{Message: r.Failed}
+		passed.Error = &junitProblem{Message: r.Failed}
+		overall.Errors = 1
 	}
-	suites := []junitSuite{whole}
-	for _, scenario := range r.scenarios() {
-		suites = append(suites, r.junitSuite(scenario))
+
+	suites := []junitSuite{overall}
+	for _, scenario := range append(sim.Scenarios(), sim.FullClient) {
+		ran := slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
+			return t.Scenario == scenario || t.Scenario == sim.Mix && scenario != sim.FullClient
+		})
+		// A scenario that did not run can still fail through the replay file of an earlier night.
+		if s := r.junitSuite(scenario); scenario != sim.Mix && (ran || s.Failures+s.Errors > 0) {
+			suites = append(suites, s)
+		}
 	}
-	io.WriteString(w, xml.Header)
-	text := xml.NewEncoder(w)
-	text.Indent("", "\t")
-	return text.Encode(struct {
+
+	if _, err := io.WriteString(w, xml.Header); err != nil {
+		return err
+	}
+	enc := xml.NewEncoder(w)
+	enc.Indent("", "\t")
+	return enc.Encode(struct {
 		XMLName xml.Name     `xml:"testsuites"`
 		Suites  []junitSuite `xml:"testsuite"`
 	}{Suites: suites})
 }
 
-// scenarios are those of which worlds ran, or a case still fails.
-func (r *Report) scenarios() []string {
-	return slices.DeleteFunc(append(sim.Scenarios(), sim.FullClient), func(name string) bool {
-		mixed := name != sim.FullClient
-		ran := func(t *sweep.Total) bool { return t.Scenario == name || t.Scenario == sim.Mix && mixed }
-		fails := func(f sweep.Finding) bool { return f.State.Fails() && f.Scenarios[name] > 0 }
-		return name == sim.Mix || !slices.ContainsFunc(r.Totals, ran) && !slices.ContainsFunc(r.Findings, fails)
-	})
-}
-
 func (r *Report) junitSuite(scenario string) junitSuite {
 	s := junitSuite{Name: scenario}
 	for _, p := range sim.Properties() {
-		s.Cases = append(s.Cases, junitCase{Scenario: scenario, Name: p.ID})
+		s.testCase(p.ID)
 	}
-	for i := range r.Findings {
-		f := &r.Findings[i]
+
+	for _, f := range r.Findings {
 		if !f.State.Fails() || f.Scenarios[scenario] == 0 {
 			continue
 		}
-		at := slices.IndexFunc(s.Cases, func(c junitCase) bool { return c.Name == f.Example.Property })
-		if at < 0 { // a broken assumption, or a fault of the tool
-			at = len(s.Cases)
-			s.Cases = append(s.Cases, junitCase{Scenario: scenario, Name: f.Example.Property})
-		}
-		if c := &s.Cases[at]; f.Example.Verdict == sim.Violation {
-			c.Failure = c.Failure.add(f)
+		if c := s.testCase(f.Example.Property); f.Example.Verdict == sim.Violation {
+			c.Failure = c.Failure.add(&f, &s.Failures)
 		} else {
-			c.Error = c.Error.add(f)
-		}
-	}
-	s.Tests = len(s.Cases)
-	for _, c := range s.Cases {
-		if c.Failure != nil {
-			s.Failures++
-		}
-		if c.Error != nil {
-			s.Errors++
+			c.Error = c.Error.add(&f, &s.Errors)
 		}
 	}
 	return s
+}
+
+// testCase returns the named test case, adding it if necessary.
+func (s *junitSuite) testCase(name string) *junitCase {
+	i := slices.IndexFunc(s.Cases, func(c junitCase) bool { return c.Name == name })
+	if i < 0 {
+		i = len(s.Cases)
+		s.Cases = append(s.Cases, junitCase{Scenario: s.Name, Name: name})
+		s.Tests++
+	}
+	return &s.Cases[i]
+}
+
+// add appends a finding to p and returns p. If p is nil, add creates it and increments count.
+func (p *junitProblem) add(f *sweep.Finding, count *int) *junitProblem {
+	if p == nil {
+		p = &junitProblem{Message: f.Command}
+		*count++
+	}
+	p.Text += headline(f) + ":\n" + Describe(&f.Example) + f.Command + "\n\n"
+	return p
 }

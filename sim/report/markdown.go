@@ -5,17 +5,22 @@ import (
 	"io"
 	"strings"
 
+	"golang.org/x/exp/stats"
+
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
 
-// summaryMax is the size of summary.md. GitHub shows no larger summary than 1 MiB, and other steps may write some, too.
-const summaryMax = 900_000
+const (
+	summaryBytesMax = 900_000 // GitHub's limit of 1 MiB, less room for the summaries of other steps
+	blockRunesMax   = 20_000  // longer code blocks are truncated
+	baselineNights  = 14      // number of earlier nights with which the latest is compared
+)
 
-// WriteSummary writes summary.md, for the summary of a job on GitHub: the verdict, the shortest failure as a sequence
-// diagram, and all findings.
+// WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the throughput, the shortest
+// failure as a sequence diagram, and as many findings as fit into 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -23,82 +28,101 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	} else {
 		fmt.Fprintf(&b, "## Not passed: %s\n\n", escapeMarkdown(r.Failed))
 	}
-	b.WriteString("| scenario | worlds | failed | build |\n|---|--:|--:|---|\n")
+
+	b.WriteString("| scenario | runs | failed | build |\n|---|--:|--:|---|\n")
 	for _, t := range r.Totals {
-		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n", t.Scenario, FormatNumber(t.Seeds),
-			FormatNumber(t.Failed()), t.Build)
+		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n", t.Scenario, FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
 	}
-	if f, c := r.shortest(); f != nil {
-		b.WriteString("\n### The shortest failure\n\n")
-		r.writeShortest(&b, f, c)
+	b.WriteString(throughput(r.Nights))
+
+	if f, file := r.shortest(); f != nil {
+		b.WriteString("\n### The shortest failure\n\n" + r.counterexample(file) + commandBlock(f))
 	}
-	for i := range r.Findings {
-		var section strings.Builder
-		f := &r.Findings[i]
-		fmt.Fprintf(&section, "\n<details><summary>%s: %s</summary>\n\n", headline(f), escapeMarkdown(f.Signature))
-		fmt.Fprintf(&section, "Worlds by scenario: %s.\n\n", shares(f))
-		writeBlock(&section, Describe(&f.Example))
-		writeCommand(&section, f)
-		section.WriteString("\n</details>\n")
-		if b.Len()+section.Len() > summaryMax {
+
+	if len(r.Findings) > 0 {
+		b.WriteString("\n### All findings\n")
+	}
+	for i, f := range r.Findings {
+		section := fmt.Sprintf("\n<details><summary>%s: %s</summary>\n\nRuns by scenario: %s.\n\n%s%s\n</details>\n",
+			headline(&f), escapeMarkdown(f.Signature), runsByScenario(&f),
+			codeBlock(Describe(&f.Example)), commandBlock(&f))
+		if b.Len()+len(section) > summaryBytesMax {
 			fmt.Fprintf(&b, "\n%d more findings are in findings.json.\n", len(r.Findings)-i)
 			break
 		}
-		if i == 0 {
-			b.WriteString("\n### All findings\n")
-		}
-		b.WriteString(section.String())
+		b.WriteString(section)
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// shortest returns the failure with the shortest case.
-func (r *Report) shortest() (shortest *sweep.Finding, its *replay.File) {
-	for i := range r.Findings {
-		f := &r.Findings[i]
-		c, err := replay.Load(f.ReplayFile)
-		if err == nil && f.State.Fails() && (its == nil || c.Step < its.Step) {
-			shortest, its = f, c
+// throughput compares the number of runs in the latest night with the nights before it, if there are at least two.
+// A nightly job runs for a fixed time, so a drop points to a slower simulator or a lost shard.
+func throughput(nights []sweep.Night) string {
+	last := len(nights) - 1
+	if last < 2 {
+		return ""
+	}
+
+	var runs []float64
+	for _, n := range nights[max(0, last-baselineNights):last] {
+		runs = append(runs, float64(n.Runs))
+	}
+	q := stats.Quantiles(runs, 0.25, 0.5, 0.75)
+	return fmt.Sprintf("\nRuns in the latest night: %s. In the %d nights before it: median %s, quartiles %s to %s.\n",
+		FormatNumber(nights[last].Runs), len(runs),
+		FormatNumber(uint64(q[1])), FormatNumber(uint64(q[0])), FormatNumber(uint64(q[2])))
+}
+
+// shortest returns the current failure whose replay file has the fewest steps, or nil if none has a file.
+func (r *Report) shortest() (best *sweep.Finding, bestFile *replay.File) {
+	for _, f := range r.Findings {
+		file, err := replay.Load(f.ReplayFile)
+		if err == nil && f.State.Fails() && (best == nil || file.Step < bestFile.Step) {
+			best, bestFile = &f, file
 		}
 	}
-	return shortest, its
+	return best, bestFile
 }
 
-// writeShortest shows a case as a diagram. If it does not fail on this build as it did, its prose tells the story.
-func (r *Report) writeShortest(b *strings.Builder, f *sweep.Finding, c *replay.File) {
+// counterexample renders the run of a replay file with a sequence diagram. If this build does not reproduce the run,
+// it falls back on the file's comment.
+func (r *Report) counterexample(f *replay.File) string {
 	recorder := timeline.NewRecorder()
-	_, res, diverged := c.Replay(r.Session, recorder.Config(sim.Config{}))
-	if diverged != nil || !c.Expects(res) {
-		writeBlock(b, c.Comment)
-		writeCommand(b, f)
-		return
+	_, res, diverged := f.Replay(r.Session, recorder.Config(sim.Config{}))
+	if diverged != nil || !f.Expects(res) {
+		return codeBlock(f.Comment)
 	}
-	s := recorder.Timeline(&res)
-	fmt.Fprintf(b, "**%s**\n\n", escapeMarkdown(s.Run.Title))
-	if diagram := newDiagram(s); diagram != "" {
-		fmt.Fprintf(b, "```mermaid\n%s```\n\n", diagram)
+
+	t := recorder.Timeline(&res)
+	text := "**" + escapeMarkdown(t.Run.Title) + "**\n\n"
+	if diagram := sequenceDiagram(t); diagram != "" {
+		text += "```mermaid\n" + diagram + "```\n\n"
 	}
-	writeBlock(b, Describe(&res))
-	writeCommand(b, f)
+	return text + codeBlock(Describe(&res))
 }
 
-// writeBlock writes a text as it is. Each line is indented, so that none ends the block.
-func writeBlock(b *strings.Builder, text string) {
-	const most = 20_000
-	b.WriteString("    " + cut(strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    "), most) + "\n\n")
+// codeBlock returns text as an indented code block, which, unlike a fenced one, the text cannot close.
+func codeBlock(text string) string {
+	return "    " + truncate(strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    "), blockRunesMax) + "\n\n"
 }
 
-func writeCommand(b *strings.Builder, f *sweep.Finding) {
-	fmt.Fprintf(b, "In a clone of the repository, this repeats it:\n\n```sh\n%s\n```\n", f.Command)
+func commandBlock(f *sweep.Finding) string {
+	return "To reproduce it in a clone of the repository:\n\n```sh\n" + f.Command + "\n```\n"
 }
 
-// escapeMarkdown makes text of what could be markup.
+// escapeMarkdown returns text as one line without markup.
 func escapeMarkdown(text string) string {
+	return escape(strings.ReplaceAll(text, "\n", " "), "\\`*_[]<>|&~$", "&#%d;")
+}
+
+// escape replaces each rune of text that is in special by its code point, printed with format.
+func escape(text, special, format string) string {
 	var b strings.Builder
-	for _, c := range strings.ReplaceAll(text, "\n", " ") {
-		if strings.ContainsRune("\\`*_[]<>|&~$", c) {
-			fmt.Fprintf(&b, "&#%d;", c)
+	for _, c := range text {
+		if strings.ContainsRune(special, c) {
+			fmt.Fprintf(&b, format, c)
 		} else {
 			b.WriteRune(c)
 		}

@@ -2,134 +2,132 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"ticketing/model/trace"
 	"ticketing/sim/report/timeline"
 )
 
-// The size of a diagram that people can read.
+// Limits that keep a diagram readable.
 const (
-	diagramEvents  = 60
-	diagramColumns = 36 // of a line of text
+	diagramEventsMax = 60
+	labelColumnsMax  = 36
 )
 
-// diagram is a sequence diagram in the language of Mermaid, which GitHub draws.
+// A diagram is a Mermaid sequence diagram under construction.
 type diagram struct {
-	story *timeline.Timeline
-	who   []string // the participants, from left to right
-	lines strings.Builder
+	*timeline.Timeline
+	participants map[string]string // display names by ID; sorting the IDs orders the columns
+	lines        []string
 }
 
-// newDiagram draws the events that led to a failure. It returns "" if there are too many.
-func newDiagram(s *timeline.Timeline) string {
-	d := diagram{story: s}
-	drawn, message := 0, 0
-	for i := range s.Events {
-		e := &s.Events[i]
+// sequenceDiagram returns the events that led to a failure in Mermaid syntax, which GitHub renders. It returns "" if
+// there are no such events, or too many.
+func sequenceDiagram(t *timeline.Timeline) string {
+	d := diagram{Timeline: t, participants: map[string]string{}}
+	lastMessage := 0
+	for _, e := range t.Events {
 		if !e.Causal || e.N == 0 {
 			continue
 		}
-		if e.Message == 0 || e.Message != message { // else it is read at once, and the arrow says so
-			d.add(e)
-			drawn++
+		// If a message is read right after it is sent, one arrow shows both events.
+		if e.Message == 0 || e.Message != lastMessage {
+			d.addEvent(&e)
 		}
-		message = e.Message
+		lastMessage = e.Message
 	}
-	if drawn == 0 || drawn > diagramEvents {
+	if len(d.lines) == 0 || len(d.lines) > diagramEventsMax {
 		return ""
 	}
-	var text strings.Builder
-	text.WriteString("sequenceDiagram\n")
-	slices.SortFunc(d.who, func(a, b string) int { return strings.Compare(column(a), column(b)) })
-	for _, name := range d.who {
-		fmt.Fprintf(&text, "    participant %s as %s\n", d.participant(name), name)
+
+	ids := slices.Sorted(maps.Keys(d.participants))
+	header := []string{"sequenceDiagram"}
+	for _, id := range ids {
+		header = append(header, "participant "+id+" as "+d.participants[id])
 	}
-	text.WriteString(d.lines.String())
-	text.WriteString("    rect rgba(255, 0, 0, 0.2)\n")
-	first, last := d.participant(d.who[0]), d.participant(d.who[len(d.who)-1])
-	for _, f := range s.Evidence {
-		fmt.Fprintf(&text, "    Note over %s,%s: %s\n", first, last, mermaid(f.Text))
+
+	d.lines = append(d.lines, "rect rgba(255, 0, 0, 0.2)")
+	for _, e := range t.Evidence {
+		d.add("Note over "+ids[0]+","+ids[len(ids)-1], e.Text)
 	}
-	text.WriteString("    end\n")
-	return text.String()
+	d.lines = append(d.lines, "end\n")
+	return strings.Join(append(header, d.lines...), "\n    ")
 }
 
-// add draws an event: an arrow if something goes from one participant to another, else a note.
-func (d *diagram) add(e *timeline.Event) {
-	client, node, caller := "client "+e.Client, "node "+e.Node, "caller "+e.Caller+" of client "+e.Client
-	if e.Message > 0 && d.story.Messages[e.Message-1].Sent == e.N {
-		m := d.story.Messages[e.Message-1]
-		from, to, label := client, "node "+d.story.Connections[m.Connection-1].Node, m.Label
-		if m.From == "node" {
-			from, to = to, from
-		}
-		for _, more := range []string{m.Origin, string(m.Fate)} {
-			if more != "" && more != string(timeline.Read) {
-				label += " (" + more + ")"
-			}
-		}
-		arrow := "->>"
-		if m.Fate != timeline.Read {
-			arrow = "--x"
-		}
-		d.line(from, arrow, to, label)
-		return
-	}
-	switch e.Kind {
-	case "acquire-called", "release-called", "cancel-called":
-		d.line(caller, "->>", client, e.Text)
-	case "outcome-reached":
-		d.line(client, "-->>", caller, e.Text)
+// nodeKinds are the events that happen on a node although they name a client.
+var nodeKinds = []trace.Kind{
+	trace.RequestRead, trace.MalformedRead, trace.ReplyWritten,
+	trace.AcquireQueued, trace.AcquireDenied, trace.LockGranted, trace.LockFreed, trace.GrantNotFound,
+}
+
+// addEvent draws messages, calls and returns as arrows, and all other events as notes.
+func (d *diagram) addEvent(e *timeline.Event) {
+	is := func(k trace.Kind) bool { return e.Kind == k.String() }
+	switch {
+	case e.Message > 0 && d.Messages[e.Message-1].Sent == e.N:
+		d.addMessage(&d.Messages[e.Message-1])
+	case is(trace.AcquireCalled), is(trace.ReleaseCalled), is(trace.CancelCalled):
+		d.add(d.caller(e)+"->>"+d.client(e.Client), e.Text)
+	case is(trace.OutcomeReached):
+		d.add(d.client(e.Client)+"-->>"+d.caller(e), e.Text)
+	case e.Client == "", slices.ContainsFunc(nodeKinds, is):
+		d.add("Note over "+d.node(e.Node), e.Text)
 	default:
-		at := client
-		if e.Client == "" || strings.HasPrefix(e.Text, "node ") {
-			at = node
-		}
-		fmt.Fprintf(&d.lines, "    Note over %s: %s\n", d.participant(at), mermaid(e.Text))
+		d.add("Note over "+d.client(e.Client), e.Text)
 	}
 }
 
-func (d *diagram) line(from, arrow, to, text string) {
-	fmt.Fprintf(&d.lines, "    %s%s%s: %s\n", d.participant(from), arrow, d.participant(to), mermaid(text))
-}
-
-// participant adds a participant to the diagram, and returns its name without spaces.
-func (d *diagram) participant(name string) string {
-	if !slices.Contains(d.who, name) {
-		d.who = append(d.who, name)
+func (d *diagram) addMessage(m *timeline.Message) {
+	conn := d.Connections[m.Connection-1]
+	from, to := d.client(conn.Client), d.node(conn.Node)
+	if m.From == "node" {
+		from, to = to, from
 	}
-	return strings.ReplaceAll(name, " ", "_")
-}
 
-// column sorts participants: the callers of a client stand beside it, and the nodes come last.
-func column(name string) string {
-	if caller, client, ok := strings.Cut(name, " of "); ok {
-		return client + " " + caller
+	label := m.Label
+	if m.Origin != "" {
+		label += fmt.Sprintf(" (%s)", m.Origin)
 	}
-	return name + " ~"
+	arrow := "->>"
+	if m.Fate != timeline.Read {
+		label += fmt.Sprintf(" (%s)", m.Fate)
+		arrow = "--x"
+	}
+	d.add(from+arrow+to, label)
 }
 
-// mermaid breaks a text into lines, and hides from Mermaid what is syntax.
-func mermaid(text string) string {
-	var b strings.Builder
+// caller, client and node add a participant and return its ID. The IDs sort so that the callers of a client stand to
+// its left and the nodes come last.
+
+func (d *diagram) caller(e *timeline.Event) string {
+	return d.participant("c"+e.Client+"_caller"+e.Caller, "caller "+e.Caller+" of client "+e.Client)
+}
+
+func (d *diagram) client(name string) string {
+	return d.participant("c"+name+"_client", "client "+name)
+}
+
+func (d *diagram) node(name string) string { return d.participant("node"+name, "node "+name) }
+
+func (d *diagram) participant(id, name string) string {
+	d.participants[id] = name
+	return id
+}
+
+// add appends an arrow or a note, with its label escaped and wrapped.
+func (d *diagram) add(statement, label string) {
+	line := statement + ":"
 	width := 0
-	for i, word := range strings.Fields(text) {
-		switch width += len(word) + 1; {
-		case i == 0:
-		case width > diagramColumns:
-			b.WriteString("<br/>")
+	for i, word := range strings.Fields(label) {
+		separator := " "
+		width += len(word) + 1
+		if i > 0 && width > labelColumnsMax {
+			separator = "<br/>"
 			width = len(word)
-		default:
-			b.WriteByte(' ')
 		}
-		for _, c := range word {
-			if c < 0x80 && strings.ContainsRune("#;%<>&$", c) {
-				fmt.Fprintf(&b, "#%d;", c)
-			} else {
-				b.WriteRune(c)
-			}
-		}
+		line += separator + escape(word, "#;%<>&$", "#%d;")
 	}
-	return b.String()
+	d.lines = append(d.lines, line)
 }

@@ -1,15 +1,3 @@
-// Package report writes pages of HTML: one explains a failing run, and one sums up a night. A page is one file, which
-// loads nothing from any network.
-//
-// The data of a run are JSON lines in the format of package story. Scripts in the page turn them into text and
-// pictures:
-//
-//	lib.js      what both pages use
-//	story.js    what a run means: what lasts how long, and which lines are shown
-//	diagram.js  the diagram beside the lines
-//	strip.js    the strip above a long run
-//	run.js      the page of a run
-//	night.js    the page of a night
 package report
 
 import (
@@ -19,58 +7,61 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"io"
-	"strings"
+	"path"
 	"text/template"
 )
 
+// assets are inlined in the pages. Go supplies only data, which the scripts turn into text and graphics in the
+// browser. run.js and night.js are the entry points, and each script starts with a comment on its role.
+//
 //go:embed *.html *.css *.js
-var files embed.FS
+var assets embed.FS
 
-var frame = template.Must(template.ParseFS(files, "page.html"))
+var pageTemplate = template.Must(template.ParseFS(assets, "page.html"))
 
-// content is what the frame of a page is filled with.
-type content struct {
+// A page is the input of pageTemplate.
+type page struct {
 	Title  string
-	Body   string // HTML
+	Body   string
 	Style  string
 	Script string
-	Data   []data
+	Data   []dataBlock
 }
 
-// data is a block of text in a page, in the form of gzip and Base64. So no text can end its block, and a long run takes
-// a tenth of its size.
-type data struct{ ID, Text string }
+// A dataBlock is data for the scripts. Text is gzipped, which shrinks a long run to a tenth, and then base64-encoded,
+// so that no content can close the enclosing element.
+type dataBlock struct{ ID, Text string }
 
-func (c *content) add(id string, text []byte) {
+// add adds the output of render as a data block.
+func (p *page) add(id string, render func(io.Writer) error) error {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	z.Write(text) // a buffer takes everything
-	z.Close()
-	c.Data = append(c.Data, data{id, base64.StdEncoding.EncodeToString(b.Bytes())})
-}
-
-// addValue adds a value as a block of JSON.
-func (c *content) addValue(id string, value any) error {
-	text, err := json.Marshal(value)
-	c.add(id, text)
+	err := render(z)
+	z.Close() // Writing to a bytes.Buffer cannot fail.
+	p.Data = append(p.Data, dataBlock{ID: id, Text: base64.StdEncoding.EncodeToString(b.Bytes())})
 	return err
 }
 
-// write writes the page with the named files, which all are part of it.
-func (c *content) write(w io.Writer, names ...string) error {
+// addJSON adds the JSON encoding of v as a data block.
+func (p *page) addJSON(id string, v any) error {
+	return p.add(id, func(w io.Writer) error { return json.NewEncoder(w).Encode(v) })
+}
+
+// write writes the page with the named assets inlined, in order.
+func (p *page) write(w io.Writer, names ...string) error {
 	for _, name := range names {
-		text, err := files.ReadFile(name)
+		text, err := assets.ReadFile(name)
 		if err != nil {
 			return err
 		}
-		switch _, kind, _ := strings.Cut(name, "."); kind {
-		case "html":
-			c.Body += string(text)
-		case "css":
-			c.Style += string(text)
-		case "js":
-			c.Script += string(text)
+		switch path.Ext(name) {
+		case ".html":
+			p.Body += string(text)
+		case ".css":
+			p.Style += string(text)
+		case ".js":
+			p.Script += string(text)
 		}
 	}
-	return frame.Execute(w, c)
+	return pageTemplate.Execute(w, p)
 }

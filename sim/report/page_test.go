@@ -20,30 +20,30 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// silent is a client that forgets to close connections.
-type silent struct{ demux.Core }
+// leakyCore is a core that never closes a connection.
+type leakyCore struct{ demux.Core }
 
-func (s *silent) Step(now demux.Time, in *demux.Input) (left []demux.Effect) {
+func (s *leakyCore) Step(now demux.Time, in *demux.Input) (effects []demux.Effect) {
 	for _, e := range s.Core.Step(now, in) {
 		if e.Kind != demux.EffectClose {
-			left = append(left, e)
+			effects = append(effects, e)
 		}
 	}
-	return left
+	return effects
 }
 
-func (s *silent) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*silent).Core) }
+func (s *leakyCore) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*leakyCore).Core) }
 
-func newSilent() *sim.Runner {
+func newLeakyRunner() *sim.Runner {
 	return sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
-		return &silent{core}, err
+		return &leakyCore{Core: core}, err
 	})
 }
 
-// TestRun writes the page of a failing run. Package browser opens such pages.
-func TestRun(t *testing.T) {
-	s := sweep.NewSession(newSilent)
+// The page of a failing run is small, self-contained and free of the credential. Package browser tests its behavior.
+func TestRunPage(t *testing.T) {
+	s := sweep.NewSession(newLeakyRunner)
 	var whole *replay.File
 	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
 		var err error
@@ -52,25 +52,27 @@ func TestRun(t *testing.T) {
 	}
 	short, _, err := s.Shrink(context.Background(), whole)
 	require.NoError(t, err)
+
 	var text bytes.Buffer
 	require.NoError(t, report.Explain(s, short, whole).Write(&text))
 	require.Less(t, text.Len(), 300_000)
 	for _, address := range []string{"http://", "https://", "src="} {
 		require.NotContains(t, strings.ReplaceAll(text.String(), "http://www.w3.org/2000/svg", ""), address)
 	}
+
 	data := unpack(t, text.String())
 	require.Len(t, data, 4)
 	require.Contains(t, data["short"], `"verdict":"violation"`)
-	require.Contains(t, data["states"], "world after step 1 at ")
+	require.Contains(t, data["states"], "after step 1 at ")
 	for _, block := range data {
 		require.NotContains(t, block, cluster.Credential)
 	}
 }
 
-// block is a block of data in a page.
+// block matches a data block in a page.
 var block = regexp.MustCompile(`<script type="text/plain" id="([a-z]+)">([^<]*)</script>`)
 
-// unpack returns the data of a page, by ID.
+// unpack returns the decoded data blocks of a page by ID.
 func unpack(t *testing.T, text string) map[string]string {
 	data := map[string]string{}
 	for _, m := range block.FindAllStringSubmatch(text, -1) {

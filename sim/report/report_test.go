@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
@@ -17,7 +18,7 @@ import (
 
 const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31m'\"&;\u202e"
 
-// hostileReport has many findings whose facts look like markup and end every kind of block.
+// hostileReport returns a report whose texts contain markup and try to close every kind of block.
 func hostileReport(findings int) *Report {
 	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Scenario: sim.Mix}}}}
 	for i := range findings {
@@ -31,15 +32,15 @@ func hostileReport(findings int) *Report {
 	return r
 }
 
-func TestCommandOfAnEarlierBuild(t *testing.T) {
+func TestStaleFindingUsesReplayFile(t *testing.T) {
 	f := &sweep.Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Scenario: sim.Mixed(7)}}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Stale = true
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
 }
 
-// GitHub shows no summary of more than a MiB, and nothing in a fact is markup.
-func TestSummaryOfHostileFacts(t *testing.T) {
+// The summary stays below GitHub's limit of 1 MiB and renders no evidence as markup.
+func TestSummaryEscapesEvidence(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, hostileReport(200).WriteSummary(&b))
 	require.Less(t, b.Len(), 1<<20)
@@ -57,7 +58,7 @@ func TestSummaryOfHostileFacts(t *testing.T) {
 	require.Equal(t, strings.Count(b.String(), "\n<details>"), strings.Count(b.String(), "\n</details>"))
 }
 
-func TestOtherFormsOfHostileFacts(t *testing.T) {
+func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 	var b strings.Builder
 	r := hostileReport(2)
 	require.NoError(t, r.WriteJUnit(&b))
@@ -77,8 +78,7 @@ func TestOtherFormsOfHostileFacts(t *testing.T) {
 	require.True(t, json.Valid([]byte(b.String())))
 }
 
-// Nothing in a text is syntax of Mermaid.
-func TestDiagramOfHostileTexts(t *testing.T) {
+func TestDiagramEscapesLabels(t *testing.T) {
 	s := &timeline.Timeline{
 		Connections: []timeline.Connection{{Client: "0", Node: "1"}},
 		Messages:    []timeline.Message{{Connection: 1, From: "client", Label: hostile, Sent: 2, Fate: timeline.Lost}},
@@ -91,13 +91,40 @@ func TestDiagramOfHostileTexts(t *testing.T) {
 	}
 	const safe = `([^#;%<>&$\n]|#\d+;|<br/>)*`
 	require.Regexp(t, "^sequenceDiagram\n"+
-		"    participant caller_3_of_client_0 as caller 3 of client 0\n"+
-		"    participant client_0 as client 0\n"+
-		"    participant node_1 as node 1\n"+
-		"    caller_3_of_client_0->>client_0: "+safe+"\n"+
-		"    client_0--xnode_1: "+safe+"\n"+
-		"    Note over node_1: "+safe+"\n"+
-		"    rect rgba(.*)\n    Note over caller_3_of_client_0,node_1: end end\n    end\n$", newDiagram(s))
-	s.Events = slices.Repeat(s.Events, diagramEvents)
-	require.Empty(t, newDiagram(s))
+		"    participant c0_caller3 as caller 3 of client 0\n"+
+		"    participant c0_client as client 0\n"+
+		"    participant node1 as node 1\n"+
+		"    c0_caller3->>c0_client: "+safe+"\n"+
+		"    c0_client--xnode1: "+safe+"\n"+
+		"    Note over node1: "+safe+"\n"+
+		"    rect rgba(.*)\n    Note over c0_caller3,node1: end end\n    end\n$", sequenceDiagram(s))
+	s.Events = slices.Repeat(s.Events, diagramEventsMax)
+	require.Empty(t, sequenceDiagram(s))
+}
+
+// The kind of an event decides where its note goes; its text does not.
+func TestDiagramPlacesNotesByKind(t *testing.T) {
+	got := sequenceDiagram(&timeline.Timeline{Events: []timeline.Event{
+		{N: 1, Kind: trace.LockGranted.String(), Client: "0", Node: "1", Text: "a grant", Causal: true},
+		{N: 2, Kind: trace.DialStarted.String(), Client: "0", Node: "1", Text: "node 1 is dialed", Causal: true},
+	}})
+	require.Contains(t, got, "Note over node1: a grant\n")
+	require.Contains(t, got, "Note over c0_client: node 1 is dialed\n")
+}
+
+func TestThroughput(t *testing.T) {
+	nights := []sweep.Night{{Runs: 5000}, {Runs: 1000}, {Runs: 3000}, {Runs: 2000}, {Runs: 4000}, {Runs: 700}}
+	require.Equal(t,
+		"\nRuns in the latest night: 700. In the 5 nights before it: median 3,000, quartiles 2,000 to 4,000.\n",
+		throughput(nights))
+	require.Empty(t, throughput(nights[:2]))
+	require.Contains(t, throughput(slices.Repeat(nights, 5)), "the 14 nights")
+}
+
+func TestFormatNumber(t *testing.T) {
+	for _, text := range []string{"0", "999", "1,000", "100,000", "18,446,744,073,709,551,615"} {
+		n, err := sweep.ParseNumber(text)
+		require.NoError(t, err)
+		require.Equal(t, text, FormatNumber(n))
+	}
 }

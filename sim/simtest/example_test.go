@@ -1,20 +1,39 @@
 package simtest_test
 
 import (
-	"testing"
+	"fmt"
+	"log"
 
 	"ticketing/client/demux"
 	"ticketing/sim/simtest"
 )
 
-// newCore makes the core that is tested.
-func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
+// buggyCore reports an acquire that timed out as busy.
+type buggyCore struct{ demux.Core }
 
+func (c buggyCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := c.Core.Step(now, in)
+	for i := range effects {
+		if effects[i].Outcome == demux.TimedOut {
+			effects[i].Outcome = demux.Busy
+		}
+	}
+	return effects
+}
+
+// This example finds the bug in a core. A test would pass the same Options to [simtest.Run].
 func Example() {
-	// In a file of your tests:
-	//
-	//	func TestSeeds(t *testing.T) { … }
-	var t *testing.T
-
-	simtest.Run(t, simtest.Options{Core: newCore})
+	failures, err := simtest.Failures(simtest.Options{
+		Scenario: "calm",
+		Seeds:    20,
+		Core: func(o demux.Options) (demux.Core, error) {
+			core, err := demux.New(o)
+			return buggyCore{Core: core}, err
+		},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(failures[0].Verdict, "of rule", failures[0].Rule)
+	// Output: violation of rule match
 }

@@ -1,95 +1,123 @@
-// Package simtest runs simulated worlds inside go test. It is for those who change the core of the client, and for
-// those who bring a core of their own.
+// Package simtest runs a small sweep inside go test, on this module's client core or on one of your own:
 //
-// Each failing seed is a subtest. Its log says what is wrong, tells the shortest run that fails alike, and has the
-// command that repeats it. A page that shows the run is kept with
+//	func TestSeeds(t *testing.T) {
+//		simtest.Run(t, simtest.Options{Core: newCore})
+//	}
 //
-//	go test -artifacts
+// Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
+// that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
 package simtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"ticketing/sim"
-	"ticketing/sim/internal/cluster"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
-// Options say what runs. The zero Options run the core that ships.
+// Options configure a sweep. The zero value tests this module's core on a mix of all scenarios.
 type Options struct {
-	// Core makes a core of your own. It is judged by what callers see and by what really happened, but not by the
-	// specification: it may decide where the protocol leaves a choice. nil: the core that ships, which must do what the
-	// specification does, in each step.
-	Core     cluster.NewCore
-	Scenario string // see ticketsim sweep --help. "": a mix of all
-	First    uint64 // seed
-	Seeds    uint64 // how many. 0: 2,000, which take about a second, or 200 with go test -short
+	// Core creates the core under test. It is checked for linearizability and against the invariants, but not against
+	// the reference model, so it may have its own policy where the protocol leaves a choice. If Core is nil, this
+	// module's core runs, with all three checks.
+	Core sim.NewCore
+	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
+	Scenario string
+	// First is the first seed.
+	First uint64
+	// Seeds is the number of seeds. The default of 2,000 takes about a second; under go test -short, [Run] uses 200.
+	Seeds uint64
 }
 
 const (
-	seedsDefault = 2000
-	seedsShort   = 200
-	failuresMax  = 5                // kinds of failures after which Run ends
-	shrinkMax    = 10 * time.Second // for one failure
+	seedsDefault  = 2000
+	seedsShort    = 200
+	failuresMax   = 5
+	shrinkTimeout = 10 * time.Second // applies to each failure separately
 )
 
-// Run runs the seeds. Of each kind of failure, the first seed becomes a subtest, which fails.
-func Run(t *testing.T, o Options) {
-	t.Helper()
-	switch {
-	case o.Seeds == 0 && testing.Short():
-		o.Seeds = seedsShort
-	case o.Seeds == 0:
-		o.Seeds = seedsDefault
+func (o Options) newRunner() *sim.Runner {
+	if o.Core == nil {
+		return sim.NewRunner()
 	}
-	newRunner := sim.NewRunner
-	if o.Core != nil {
-		newRunner = func() *sim.Runner { return sim.NewRunnerWithoutReference(o.Core) }
-	}
-	s := sweep.NewSession(newRunner)
-	found := map[string]bool{}
-	for seed := o.First; seed-o.First < o.Seeds && len(found) < failuresMax; seed++ {
-		res, err := s.Run(seed, sim.Config{Scenario: o.Scenario})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if kind := res.Signature(); sweep.Fails(&res) && !found[kind] {
-			found[kind] = true
-			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { explain(t, s, res) })
-		}
-	}
+	return sim.NewRunnerWithoutReference(o.Core)
 }
 
-// explain makes a test fail with the reasons of a failing run.
-func explain(t *testing.T, s *sweep.Session, res sim.Result) {
+// Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
+func Run(t *testing.T, o Options) {
 	t.Helper()
-	command := fmt.Sprintf("go test -artifacts -run '^%s$'", strings.ReplaceAll(t.Name(), "/", "$/^"))
-	whole, _, err := replay.Record(s, res.Seed, sim.Config{Scenario: res.Scenario})
+	if o.Seeds == 0 && testing.Short() {
+		o.Seeds = seedsShort
+	}
+	failures, err := Failures(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cases := []*replay.File{whole}
-	ctx, cancel := context.WithTimeout(t.Context(), shrinkMax)
+
+	for _, res := range failures {
+		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, sweep.NewSession(o.newRunner), res) })
+	}
+}
+
+// Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
+// expects a core to fail. The only error is an unknown scenario.
+func Failures(o Options) (failures []sim.Result, err error) {
+	s := sweep.NewSession(o.newRunner)
+	seen := map[string]bool{}
+	for i := range cmp.Or(o.Seeds, seedsDefault) {
+		res, err := s.Run(o.First+i, sim.Config{Scenario: o.Scenario})
+		if err != nil {
+			return nil, err
+		}
+
+		if sweep.Fails(&res) && !seen[res.Signature()] {
+			seen[res.Signature()] = true
+			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
+			failures = append(failures, res)
+		}
+		if len(failures) == failuresMax {
+			break
+		}
+	}
+	return failures, nil
+}
+
+// explain shrinks a failing run, writes its page, and fails t with the counterexample.
+func explain(t *testing.T, s *sweep.Session, res sim.Result) {
+	t.Helper()
+	original, _, err := replay.Record(s, res.Seed, sim.Config{Scenario: res.Scenario})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	files := []*replay.File{original}
+	ctx, cancel := context.WithTimeout(t.Context(), shrinkTimeout)
 	defer cancel()
-	if short, _, err := s.Shrink(ctx, whole); err == nil && short.Step < whole.Step {
-		cases = []*replay.File{short, whole}
-		_, res, _ = short.Replay(s, sim.Config{})
+	if shrunk, _, err := s.Shrink(ctx, original); err == nil && shrunk.Step < original.Step {
+		files = []*replay.File{shrunk, original}
+		_, res, _ = shrunk.Replay(s, sim.Config{})
 	}
-	run := report.Explain(s, cases...)
-	for i := range run.Timelines {
-		run.Timelines[i].Run.Command = command
+	description := report.Describe(&res)
+
+	command := fmt.Sprintf("go test -artifacts -run '^%s$'", strings.ReplaceAll(t.Name(), "/", "$/^"))
+	page := report.Explain(s, files...)
+	for _, timeline := range page.Timelines {
+		timeline.Run.Command = command
 	}
-	file := filepath.Join(t.ArtifactDir(), "run.html")
-	if err := report.WriteFile(file, run.Write); err != nil {
-		t.Errorf("the page cannot be written: %v", err)
+	name := filepath.Join(t.ArtifactDir(), "run.html")
+	if err := report.WriteFile(name, page.Write); err != nil {
+		t.Errorf("writing the page: %v", err)
 	}
-	t.Errorf("%s\n%s%s\n%s\npage: %s", run.Timelines[0].Run.Title, report.Describe(&res), run.Timelines[0].Text(),
-		command, file)
+
+	shortest := page.Timelines[0]
+	t.Errorf("%s\n%s%s\n%s\npage: %s", shortest.Run.Title, description, shortest.Text(), command, name)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"runtime"
 	"testing"
-	"time"
 
 	"ticketing/client/demux"
 	"ticketing/sim"
@@ -14,9 +13,9 @@ import (
 	"ticketing/sim/sweep"
 )
 
-const benchSeeds = 1024 // of the default scenario, in each round
+const benchSeeds = 1024 // seeds per iteration
 
-// BenchmarkSweep runs seeds with everything that a sweep does, on one processor.
+// BenchmarkSweep measures a sweep with all its checks, on one worker.
 func BenchmarkSweep(b *testing.B) {
 	b.ReportAllocs()
 	steps := int64(0)
@@ -31,53 +30,26 @@ func BenchmarkSweep(b *testing.B) {
 	b.ReportMetric(float64(memory.Sys-memory.HeapReleased)/1e6, "MB")
 }
 
-// BenchmarkUnjudged runs the same worlds without judges.
-func BenchmarkUnjudged(b *testing.B) {
-	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
-	var answers choice.Seeded
+// BenchmarkUnchecked runs the same seeds without any checks.
+func BenchmarkUnchecked(b *testing.B) {
+	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	var src choice.Seeded
 	steps := int64(0)
 	b.ReportAllocs()
 	for b.Loop() {
 		for seed := range uint64(benchSeeds) {
-			answers.Reset(seed)
-			p := scenario.All[0].Draw(&answers)
-			w.Reset(&p, &answers)
-			for w.Steps() < p.StepsMax && w.Step() {
+			src.Reset(seed)
+			p := scenario.All[0].Draw(&src)
+			c.Reset(&p, &src)
+			for c.Steps() < p.StepsMax && c.Step() {
 			}
-			steps += w.Steps()
+			steps += c.Steps()
 		}
 	}
 	reportRates(b, steps)
 }
 
-// report reports the rates, and how many steps of a bare event loop take as long as one of these.
 func reportRates(b *testing.B, steps int64) {
-	perStep := b.Elapsed().Seconds() / float64(steps)
-	b.ReportMetric(1/perStep, "steps/s")
-	b.ReportMetric(float64(benchSeeds*b.N)/b.Elapsed().Seconds(), "worlds/s")
-	b.ReportMetric(perStep/bareStep(), "bare-steps")
-}
-
-// bareStep is how many seconds a step takes in a loop that does nothing with it: it takes the first step from a
-// heap of 64 and adds another.
-func bareStep() float64 {
-	const steps = 1 << 20
-	heap, random := make([]uint64, 64), choice.Generator{}
-	random.Reset(1)
-	begin := time.Now()
-	for range steps {
-		now := heap[0] + random.Uint64()>>44
-		i := 0
-		for child := 1; child < len(heap); child = 2*i + 1 {
-			if child+1 < len(heap) && heap[child+1] < heap[child] {
-				child++
-			}
-			if now <= heap[child] {
-				break
-			}
-			heap[i], i = heap[child], child
-		}
-		heap[i] = now
-	}
-	return time.Since(begin).Seconds() / steps
+	b.ReportMetric(float64(steps)/b.Elapsed().Seconds(), "steps/s")
+	b.ReportMetric(float64(benchSeeds*b.N)/b.Elapsed().Seconds(), "seeds/s")
 }

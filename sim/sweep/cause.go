@@ -11,79 +11,86 @@ import (
 	"ticketing/sim/report/timeline"
 )
 
-// The size of a search for a cause.
 const (
-	causeWorlds   = 64 // restarted from each step that is tried
-	causePrefixes = 16 // that are tried first; the largest rise between two of them is halved down to one step
+	branchRuns     = 64 // random continuations per estimate
+	causeIntervals = 16 // equal intervals into which FindCause divides a run before it bisects one
 )
 
-// FindCause looks for the step that causes a failure. It restarts the run after some of its steps, many times each,
-// with other random choices. The cause is the step after which most of these worlds fail alike, and before which few
-// do: the turn of the odds. If there is none, no step stands out. The search stops early when ctx ends.
-func (s *Session) FindCause(ctx context.Context, c *replay.File) (odds []timeline.Estimate) {
-	most := causePrefixes + 1 + bits.Len64(uint64(c.Step/causePrefixes))
-	try := func(step int64) timeline.Estimate {
-		s.progress(int64(len(odds)*causeWorlds), int64(most*causeWorlds))
-		return s.restart(c, step)
+// FindCause searches for the step that makes the failure in f likely. It estimates the probability of the failure
+// after evenly spaced steps, by replaying up to the step and continuing at random, and then bisects the interval in
+// which the probability rises most.
+//
+// The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
+// is done, FindCause returns the estimates so far.
+func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []timeline.Estimate) {
+	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))
+	insert := func(i int, step int64) {
+		s.progress(int64(len(estimates)*branchRuns), int64(estimatesMax*branchRuns))
+		estimates = slices.Insert(estimates, i, s.estimate(f, step))
 	}
-	for i := range int64(causePrefixes + 1) {
-		step := c.Step * i / causePrefixes
-		if ctx.Err() == nil && (i == 0 || step > odds[len(odds)-1].Step) {
-			odds = append(odds, try(step))
+
+	for i := range int64(causeIntervals + 1) {
+		step := f.Step * i / causeIntervals
+		if ctx.Err() == nil && (i == 0 || step > estimates[len(estimates)-1].Step) {
+			insert(len(estimates), step)
 		}
 	}
+
 	for {
-		cause := largestRise(odds)
-		if cause == 0 {
-			return odds
+		i := largestRise(estimates)
+		if i == 0 {
+			return estimates
 		}
-		if odds[cause].Step-odds[cause-1].Step == 1 || ctx.Err() != nil {
-			odds[cause].Turn = true
-			return odds
+		from, to := estimates[i-1].Step, estimates[i].Step
+		if to-from == 1 || ctx.Err() != nil {
+			estimates[i].Turn = true
+			return estimates
 		}
-		middle := (odds[cause].Step + odds[cause-1].Step) / 2
-		odds = slices.Insert(odds, cause, try(middle))
+		insert(i, (from+to)/2)
 	}
 }
 
-// restart runs worlds that begin like a case, up to a step, and go on at random.
-func (s *Session) restart(c *replay.File, step int64) timeline.Estimate {
-	o := timeline.Estimate{Step: step, Runs: causeWorlds}
-	known := c.Draws[:choice.ScenarioDraws(c.Draws)]
+// estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
+func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
+	e := timeline.Estimate{Step: step, Runs: branchRuns}
+	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
 	if step > 0 {
-		begun, res, _ := c.Replay(s, sim.Config{StepsMax: step})
-		known, o.At = begun.Draws, int64(res.At)
+		partial, res, _ := f.Replay(s, sim.Config{StepsMax: step})
+		prefix = partial.Draws
+		e.At = int64(res.At)
 	}
-	var answers choice.Branch
-	for i := range uint64(causeWorlds) {
-		answers.Reset(known, uint64(step)<<32|i)
-		res, err := s.Run(c.Seed, sim.Config{Scenario: c.Scenario, Source: &answers})
-		if err == nil && c.Expects(res) {
-			o.Failures++
+
+	var src choice.Branch
+	for i := range uint64(branchRuns) {
+		src.Reset(prefix, uint64(step)<<32|i)
+		res, err := s.Run(f.Seed, sim.Config{Scenario: f.Scenario, Source: &src})
+		if err == nil && f.Expects(res) {
+			e.Failures++
 		}
 		if Hangs(&res) {
-			break // the next one may not end either
+			break // Each further hang would leak another busy goroutine.
 		}
 	}
-	return o
+	return e
 }
 
-// largestRise is the index of the odds whose failures exceed those of the ones before by most. 0: no rise is more than
-// chance makes.
-func largestRise(odds []timeline.Estimate) int {
-	best, most := 0, 0
-	for i := 1; i < len(odds); i++ {
-		from, to := odds[i-1].Failures, odds[i].Failures
-		if to-from > most && exceedsChance(from, to) {
-			best, most = i, to-from
+// largestRise returns the index of the estimate with the largest significant rise over its predecessor, or 0 if there
+// is none.
+func largestRise(estimates []timeline.Estimate) (index int) {
+	largest := 0
+	for i := 1; i < len(estimates); i++ {
+		from, to := estimates[i-1].Failures, estimates[i].Failures
+		if to-from > largest && significant(from, to) {
+			index = i
+			largest = to - from
 		}
 	}
-	return best
+	return index
 }
 
-// exceedsChance reports whether two samples of causeWorlds worlds differ by three standard errors or more, if the
-// share of failures in both together is taken for the true one.
-func exceedsChance(from, to int) bool {
-	rise, sum := to-from, from+to
-	return rise > 0 && 2*causeWorlds*rise*rise >= 9*sum*(2*causeWorlds-sum)
+// significant reports whether two failure counts, each out of branchRuns, differ by at least three standard errors.
+// It is the pooled two-proportion z-test, squared so that it needs only integers.
+func significant(a, b int) bool {
+	diff, sum := a-b, a+b
+	return 2*branchRuns*diff*diff >= 9*sum*(2*branchRuns-sum)
 }

@@ -9,89 +9,96 @@ import (
 	"ticketing/sim/choice"
 )
 
-// ChunkSeeds is the number of seeds of a whole chunk. The first seed of a chunk is a multiple of it.
+// ChunkSeeds is the number of seeds in a full chunk. A full chunk starts at a multiple of ChunkSeeds.
 const ChunkSeeds = 4096
 
-// Chunk is the result of consecutive seeds that belong to one chunk. It encodes to one line of JSON.
-// A sweep that was stopped, or whose range cuts a chunk, leaves chunks with fewer seeds.
+// A Chunk is the result of consecutive seeds of one scenario on one build. It has fewer than [ChunkSeeds] seeds if
+// the sweep was interrupted or its range covers only a part of the chunk.
 type Chunk struct {
-	Build    sim.Hash `json:"build"` // sim.Fingerprint
+	Build    sim.Hash `json:"build"` // see [Build]
 	Scenario string   `json:"scenario"`
-	First    uint64   `json:"first"` // seed. The others follow it
+	First    uint64   `json:"first"` // lowest seed
 	Sum
 }
 
-// Sum is the result of a number of worlds of one scenario on one build. Sums add up to the same in any order.
+// A Sum aggregates the results of runs. The zero value is the empty sum.
 type Sum struct {
-	Seeds      uint64                 `json:"seeds"`
-	Verdicts   map[sim.Verdict]uint64 `json:"verdicts"` // worlds by verdict. Expected failures count as passed
+	Seeds      uint64                 `json:"seeds"`    // number of runs
+	Verdicts   map[sim.Verdict]uint64 `json:"verdicts"` // runs by verdict; expected failures count as passes
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
-	Hash       sim.Hash               `json:"hash"`     // of all events of all worlds
-	Probes     map[string]uint64      `json:"counters"` // how often each thing happened
-	Findings   []Finding              `json:"findings"` // sorted by kind
+	Hash       sim.Hash               `json:"hash"`     // digest of all traces, independent of their order
+	Probes     map[string]uint64      `json:"probes"`   // hits by coverage probe
+	Findings   []Finding              `json:"findings"` // sorted by signature
 }
 
-// Finding is one kind of failure.
+// A Finding groups the failing runs that have the same signature.
 type Finding struct {
-	Signature  string            `json:"kind"`           // what the failures have in common
-	Runs       uint64            `json:"worlds"`         // that fail like this
-	Scenarios  map[string]uint64 `json:"scenarios"`      // these worlds by scenario
-	Example    sim.Result        `json:"example"`        // the one with the fewest steps, of those the lowest seed
-	ReplayFile string            `json:"case,omitempty"` // file that records it
+	Signature  string            `json:"signature"`             // see [sim.Result.Signature]
+	Runs       uint64            `json:"runs"`                  // number of failing runs
+	Scenarios  map[string]uint64 `json:"scenarios"`             // failing runs by scenario
+	Example    sim.Result        `json:"example"`               // the shortest run; the lowest seed breaks ties
+	ReplayFile string            `json:"replay_file,omitempty"` // path of the recorded example, if there is one
 
-	// Only Results.Findings sets these.
+	// Only [Results.Findings] sets the next three fields.
 	State    State     `json:"state,omitempty"`
-	Evidence *Evidence `json:"evidence,omitempty"` // of a failure that the last night does not show
-	Stale    bool      `json:"-"`                  // the example is of an earlier build. In this one its seed may mean another world
+	Evidence *Evidence `json:"evidence,omitempty"` // nil unless State is Unseen or Fixed
+	Stale    bool      `json:"-"`                  // Example ran on an earlier build, so its seed is no longer valid
 
-	// Command repeats the failure wherever there is a clone of the repository. Only NewReport sets it.
+	// Command is a shell command that reproduces the failure in any clone of the repository. Package report sets it.
 	Command string `json:"command,omitempty"`
 }
 
-func (s *Sum) Add(o *Sum) {
-	s.Seeds += o.Seeds
-	s.Steps += o.Steps
-	s.Operations += o.Operations
-	s.Hash += o.Hash
-	s.Verdicts = addCounts(s.Verdicts, o.Verdicts)
-	s.Probes = addCounts(s.Probes, o.Probes)
-	for _, f := range o.Findings {
-		s.addFinding(f)
+// Add adds other to s. Addition is commutative and associative, so chunks can be merged in any order.
+func (s *Sum) Add(other *Sum) {
+	s.Seeds += other.Seeds
+	s.Steps += other.Steps
+	s.Operations += other.Operations
+	s.Hash += other.Hash
+	s.Verdicts = addCounts(s.Verdicts, other.Verdicts)
+	s.Probes = addCounts(s.Probes, other.Probes)
+	s.addFindings(other.Findings...)
+}
+
+func addCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
+	if dst == nil {
+		dst = make(map[K]uint64, len(src))
+	}
+	for k, n := range src {
+		dst[k] += n
+	}
+	return dst
+}
+
+// addFindings merges findings into s by signature.
+func (s *Sum) addFindings(findings ...Finding) {
+	for _, f := range findings {
+		i, found := slices.BinarySearchFunc(s.Findings, f, func(a, b Finding) int {
+			return cmp.Compare(a.Signature, b.Signature)
+		})
+		if !found {
+			f.Scenarios = maps.Clone(f.Scenarios)
+			s.Findings = slices.Insert(s.Findings, i, f)
+			continue
+		}
+
+		old := &s.Findings[i]
+		old.Runs += f.Runs
+		old.Scenarios = addCounts(old.Scenarios, f.Scenarios)
+		if cmp.Or(cmp.Compare(f.Example.Steps, old.Example.Steps), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
+			old.Example = f.Example
+			old.ReplayFile = f.ReplayFile
+		}
 	}
 }
 
-func addCounts[K comparable](to, from map[K]uint64) map[K]uint64 {
-	if to == nil {
-		to = make(map[K]uint64, len(from))
-	}
-	for k, n := range from {
-		to[k] += n
-	}
-	return to
-}
-
-func (s *Sum) addFinding(f Finding) {
-	compare := func(a Finding, kind string) int { return cmp.Compare(a.Signature, kind) }
-	i, known := slices.BinarySearchFunc(s.Findings, f.Signature, compare)
-	if !known {
-		f.Scenarios = maps.Clone(f.Scenarios)
-		s.Findings = slices.Insert(s.Findings, i, f)
-		return
-	}
-	have := &s.Findings[i]
-	have.Runs += f.Runs
-	have.Scenarios = addCounts(have.Scenarios, f.Scenarios)
-	if cmp.Or(cmp.Compare(f.Example.Steps, have.Example.Steps), cmp.Compare(f.Example.Seed, have.Example.Seed)) < 0 {
-		have.Example, have.ReplayFile = f.Example, f.ReplayFile
-	}
-}
-
-func (s *Sum) addWorld(r *sim.Result) {
+func (s *Sum) addResult(r *sim.Result) {
 	s.Seeds++
 	s.Steps += r.Steps
 	s.Operations += r.Ops
-	s.Hash += mix(r.Seed, r.Hash)
+	// Mixing in the seed changes the sum even if two seeds merely swap their traces.
+	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
+
 	if s.Verdicts == nil {
 		s.Verdicts = map[sim.Verdict]uint64{}
 	}
@@ -100,27 +107,31 @@ func (s *Sum) addWorld(r *sim.Result) {
 		return
 	}
 	s.Verdicts[r.Verdict]++
+
 	f := Finding{Signature: r.Signature(), Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, Example: *r}
-	f.Example.Evidence = slices.Clone(r.Evidence) // the runner uses its own facts again
-	s.addFinding(f)
+	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
+	f.Example.Failure = nil                       // It is not encoded, and a stored sum must equal a fresh one.
+	s.addFindings(f)
 }
 
-// Kinds is the number of kinds of failures. Worlds that are merely undecided are none.
-func (s *Sum) Signatures() int {
-	n := 0
-	for i := range s.Findings {
-		if s.Findings[i].Example.Verdict != sim.Unknown {
+// Failed returns the number of runs that did not pass.
+func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
+
+// Signatures returns the number of findings, not counting those with the verdict [sim.Unknown].
+func (s *Sum) Signatures() (n int) {
+	for _, f := range s.Findings {
+		if f.Example.Verdict != sim.Unknown {
 			n++
 		}
 	}
 	return n
 }
 
-// NotCovered returns the counters that are 0 although the scenario has shown them in fewer seeds: its worlds no
-// longer test what they are there to test.
+// NotCovered returns the sorted names of the coverage probes that had no hit, although the scenario is expected to
+// reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
 func (c *Chunk) NotCovered() (names []string) {
-	for name, n := range c.Probes {
-		if seeds := sim.Covered(c.Scenario, name); n == 0 && seeds > 0 && c.Seeds >= seeds {
+	for name, hits := range c.Probes {
+		if seeds := sim.Covered(c.Scenario, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
 			names = append(names, name)
 		}
 	}
@@ -128,15 +139,9 @@ func (c *Chunk) NotCovered() (names []string) {
 	return names
 }
 
-// Fails reports whether a result is a failure. A scenario may violate an assumption on purpose: that is none.
+// Fails reports whether r counts as a failure. Every verdict but [sim.Pass] does, except for the violation of an
+// assumption that the scenario breaks on purpose.
 func Fails(r *sim.Result) bool {
-	return r.Verdict != sim.Pass && !(r.Verdict == sim.Assumption && sim.Declares(r.Scenario, r.Property))
+	expected := r.Verdict == sim.Assumption && sim.Declares(r.Scenario, r.Property)
+	return r.Verdict != sim.Pass && !expected
 }
-
-// mix makes one number of a seed and the hash of its events. The sums of two sweeps are equal only if each world is.
-func mix(seed uint64, hash sim.Hash) sim.Hash {
-	return sim.Hash(choice.Mix(choice.Mix(seed+0x9e3779b97f4a7c15) ^ uint64(hash)))
-}
-
-// Failed is the number of worlds that did not pass.
-func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }

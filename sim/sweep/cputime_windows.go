@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// cpuTime is the CPU time that this process has used.
+// cpuTime returns the user and system time that this process has used, or 0 if it is not available.
 func cpuTime() time.Duration {
-	var created, ended, kernel, user syscall.Filetime
+	var created, exited, kernel, user syscall.Filetime
 	process, err := syscall.GetCurrentProcess()
 	if err == nil {
-		err = syscall.GetProcessTimes(process, &created, &ended, &kernel, &user)
+		err = syscall.GetProcessTimes(process, &created, &exited, &kernel, &user)
 	}
 	if err != nil {
 		return 0
 	}
-	// Nanoseconds counts from 1970, and these times from zero: the difference of both is the same.
+
+	// These values are durations, but Nanoseconds treats them as dates and shifts them to the Unix epoch. Undo that.
 	epoch := (&syscall.Filetime{}).Nanoseconds()
 	return time.Duration(kernel.Nanoseconds() - epoch + user.Nanoseconds() - epoch)
 }

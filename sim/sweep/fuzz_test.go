@@ -10,11 +10,12 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// answers answers from bytes, and 0 after the last one. Fewer or smaller bytes make a calmer run.
-type answers []byte
+// A byteSource draws from the input of the fuzzer, and draws 0 once that is used up. Fewer or smaller bytes thus
+// give a simpler run.
+type byteSource []byte
 
-// Choose uses one byte, or as many as n answers need.
-func (a *answers) Choose(_ choice.Label, n int) int {
+// Choose consumes as many bytes as it takes to encode n-1.
+func (a *byteSource) Choose(_ choice.Label, n int) int {
 	v := 0
 	for left := n - 1; left > 0 && len(*a) > 0; left >>= 8 {
 		v = v<<8 | int((*a)[0])
@@ -23,9 +24,9 @@ func (a *answers) Choose(_ choice.Label, n int) int {
 	return v % n
 }
 
-// FuzzWorld lets the coverage of the client choose the worlds. A failure prints a case: write it to a file, and look
-// at it with ticketsim run FILE --shrink.
-func FuzzWorld(f *testing.F) {
+// FuzzSimulation lets code coverage guide the draws. A failure prints a replay file: save it and inspect it with
+// "ticketsim run FILE --shrink".
+func FuzzSimulation(f *testing.F) {
 	s := sweep.NewSession(sim.NewRunner)
 	var random choice.Generator
 	for seed := range uint64(8) {
@@ -37,7 +38,7 @@ func FuzzWorld(f *testing.F) {
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		source := answers(data[:min(len(data), 1<<14)])
+		source := byteSource(data[:min(len(data), 1<<14)])
 		c, res, err := replay.Record(s, 0, sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000})
 		if err != nil || res.Verdict != sim.Pass && res.Verdict != sim.Unknown {
 			t.Fatalf("%v%s\n%s", err, report.Describe(&res), c.Text())

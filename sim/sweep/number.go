@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// numberText is a whole number: plain, as FormatNumber writes it, or with an exponent.
-var numberText = regexp.MustCompile(`^(\d+|\d{1,3}(,\d{3})+|\d+(\.\d+)?[eE]\d{1,2})$`)
+// numberSyntax matches the input of ParseNumber. It limits the exponent so that parsing stays cheap.
+var numberSyntax = regexp.MustCompile(`^(\d+|\d{1,3}(,\d{3})+|\d+(\.\d+)?[eE]\d{1,2})$`)
 
-// ParseNumber reads a number as people and FormatNumber write it: 10000, 10,000 or 1e4.
+// ParseNumber parses a whole number below 2^64 in any of the forms 10000, 10,000 and 1e4.
 func ParseNumber(text string) (uint64, error) {
-	if numberText.MatchString(text) { // so that no exponent makes a huge number
+	if numberSyntax.MatchString(text) {
 		n, ok := new(big.Rat).SetString(strings.ReplaceAll(text, ",", ""))
 		if ok && n.IsInt() && n.Num().IsUint64() {
 			return n.Num().Uint64(), nil

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNumbers(t *testing.T) {
+func TestParseNumber(t *testing.T) {
 	for text, want := range map[string]uint64{
 		"0": 0, "10000": 10_000, "10,000": 10_000, "1e6": 1_000_000, "1.5E3": 1500, "18446744073709551615": 1<<64 - 1,
 	} {
@@ -23,5 +23,5 @@ func TestNumbers(t *testing.T) {
 	}
 	var r Range
 	require.NoError(t, r.UnmarshalText([]byte("10,000..1e6")))
-	require.Equal(t, Range{10_000, 1_000_000}, r)
+	require.Equal(t, Range{From: 10_000, To: 1_000_000}, r)
 }

@@ -7,48 +7,63 @@ import (
 	"strings"
 )
 
-// Range is the seeds From..To-1. Its text is "From..To".
+// A Range is the half-open interval of seeds [From, To). To must not be less than From.
 type Range struct{ From, To uint64 }
 
-func (r Range) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+func (r Range) len() uint64 { return r.To - r.From }
 
+// head returns the first n seeds of r, or all of r if it has fewer.
+func (r Range) head(n uint64) Range { return Range{From: r.From, To: r.From + min(r.len(), n)} }
+
+// String formats r as "From..To".
 func (r Range) String() string { return fmt.Sprintf("%d..%d", r.From, r.To) }
 
+// MarshalText encodes r like [Range.String].
+func (r Range) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
+// UnmarshalText parses "From..To", with numbers as in [ParseNumber].
 func (r *Range) UnmarshalText(text []byte) error {
-	from, to, _ := strings.Cut(string(text), "..")
-	a, err := ParseNumber(from)
-	b, err2 := ParseNumber(to)
-	if err != nil || err2 != nil || a > b {
-		return fmt.Errorf("%q is not A..B, two numbers below 2^64, the second not smaller", text)
+	from, to, ok := parsePair(text, "..")
+	if !ok {
+		return fmt.Errorf("%q is not A..B with 0 <= A <= B < 2^64", text)
 	}
-	*r = Range{a, b}
+	r.From, r.To = from, to
 	return nil
 }
 
-// Ranges is a set of seeds. The ranges are sorted, and there are seeds between any two of them.
+// parsePair parses two numbers a <= b that are separated by sep.
+func parsePair(text []byte, sep string) (a, b uint64, ok bool) {
+	left, right, _ := strings.Cut(string(text), sep)
+	a, errA := ParseNumber(left)
+	b, errB := ParseNumber(right)
+	return a, b, errA == nil && errB == nil && a <= b
+}
+
+// Ranges is a set of seeds. Its ranges are sorted and neither overlap nor touch.
 type Ranges []Range
 
-func (r *Ranges) Add(x Range) {
-	have := *r
-	if x.From == x.To {
-		return
+// add adds the seeds in ranges to the set.
+func (r *Ranges) add(ranges ...Range) {
+	for _, x := range ranges {
+		if x.len() == 0 {
+			continue
+		}
+
+		// Merge x with set[i:j], the ranges that it overlaps or touches.
+		set := *r
+		i := sort.Search(len(set), func(i int) bool { return set[i].To >= x.From })
+		j := sort.Search(len(set), func(i int) bool { return set[i].From > x.To })
+		if i < j {
+			x.From = min(x.From, set[i].From)
+			x.To = max(x.To, set[j-1].To)
+		}
+		*r = slices.Replace(set, i, j, x)
 	}
-	i := sort.Search(len(have), func(i int) bool { return have[i].To >= x.From })
-	j := sort.Search(len(have), func(i int) bool { return have[i].From > x.To })
-	if i < j {
-		x = Range{min(x.From, have[i].From), max(x.To, have[j-1].To)}
-	}
-	*r = slices.Replace(have, i, j, x)
 }
 
-func (r *Ranges) addAll(all Ranges) {
-	for _, x := range all {
-		r.Add(x)
-	}
-}
-
-// Gap returns the first seeds of a range that the set lacks and that follow each other. If it has all, Gap is empty.
-func (r Ranges) Gap(x Range) Range {
+// gap returns the first stretch of x that is not in the set. If the set has all of x, it returns the empty range at
+// x.To.
+func (r Ranges) gap(x Range) Range {
 	i := sort.Search(len(r), func(i int) bool { return r[i].To > x.From })
 	if i < len(r) && r[i].From <= x.From {
 		x.From = min(x.To, r[i].To)
@@ -60,34 +75,35 @@ func (r Ranges) Gap(x Range) Range {
 	return x
 }
 
-// Seeds is the number of seeds in the set.
+// Seeds returns the number of seeds in the set.
 func (r Ranges) Seeds() (n uint64) {
 	for _, x := range r {
-		n += x.To - x.From
+		n += x.len()
 	}
 	return n
 }
 
 const shardsMax = 10_000
 
-// Shard is the share of one machine: each Count-th chunk, beginning with chunk Number-1. Its text is "Number/Count".
-// The zero Shard has all chunks.
+// A Shard is one machine's share of a sweep. Chunks are dealt round-robin to Count shards, numbered from 1. The zero
+// Shard has all chunks.
 type Shard struct{ Number, Count uint64 }
 
-func (s Shard) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
+// String formats s as "Number/Count".
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) }
 
+// MarshalText encodes s like [Shard.String].
+func (s Shard) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText parses "Number/Count", where 1 <= Number <= Count <= 10,000.
 func (s *Shard) UnmarshalText(text []byte) error {
-	number, count, _ := strings.Cut(string(text), "/")
-	i, err := ParseNumber(number)
-	n, err2 := ParseNumber(count)
-	if err != nil || err2 != nil || i < 1 || i > n || n > shardsMax {
-		return fmt.Errorf("%q is not I/N, shard I of N, from 1/N to N/N, with N up to %d", text, shardsMax)
+	number, count, ok := parsePair(text, "/")
+	if !ok || number < 1 || count > shardsMax {
+		return fmt.Errorf("%q is not I/N with 1 <= I <= N <= %d", text, shardsMax)
 	}
-	*s = Shard{i, n}
+	s.Number, s.Count = number, count
 	return nil
 }
 
-// has reports whether a chunk belongs to the shard.
+// has reports whether the chunk with the given index belongs to the shard.
 func (s Shard) has(chunk uint64) bool { return s.Count == 0 || chunk%s.Count == s.Number-1 }

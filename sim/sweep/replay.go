@@ -1,94 +1,93 @@
 package sweep
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/replay"
-	"ticketing/sim/report/timeline"
 )
 
-// ReplayState is what became of a case on this build.
+// ReplayState is the outcome of running a replay file on this build.
 type ReplayState string
 
+// The outcomes of a replay.
 const (
-	// StillFails: the run, or one that begins like it, fails in the recorded way.
+	// StillFails means that the run, or a random continuation from just before the failing step, has the recorded
+	// signature.
 	StillFails ReplayState = "still fails"
-	// FailsOtherwise: the run fails in another way than the recorded one.
-	FailsOtherwise ReplayState = "fails otherwise"
-	// Passes: nothing fails, and the run equals the recorded one up to the step that failed.
+	// FailsDifferently means that the run fails with a different signature.
+	FailsDifferently ReplayState = "fails differently"
+	// Passes means that the run follows the recording up to the step that used to fail, and passes.
 	Passes ReplayState = "passes"
-	// Diverged: the world asks other questions than the recorded ones. The case no longer applies.
+	// Diverged means that the simulation no longer makes the recorded draws, so that its passing proves nothing.
 	Diverged ReplayState = "diverged"
 )
 
-// Fails reports whether the run of the case fails.
-func (s ReplayState) Fails() bool { return s == StillFails || s == FailsOtherwise }
+// Fails reports whether the replayed run fails, with any signature.
+func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
-// mostTelling returns the state that says most of a failure, if several cases of it ran.
-func mostTelling(a, b ReplayState) ReplayState {
-	for _, s := range []ReplayState{StillFails, FailsOtherwise, Passes} {
-		if a == s || b == s {
-			return s
-		}
-	}
-	return cmp.Or(a, b)
+// overrides reports whether s takes precedence over other when shards have different replay files for one signature.
+func (s ReplayState) overrides(other ReplayState) bool {
+	order := []ReplayState{Diverged, Passes, FailsDifferently, StillFails}
+	return slices.Index(order, s) > slices.Index(order, other)
 }
 
-// Replayed is a run of a case, and the new state of the case.
+// Replayed is the result of [Session.Replay].
 type Replayed struct {
 	State  ReplayState  `json:"state"`
-	Why    string       `json:"why,omitempty"` // the state, where that is not plain
+	Why    string       `json:"why,omitempty"` // explains State where Result does not
 	Result sim.Result   `json:"result"`
-	File   *replay.File `json:"-"` // records this run
+	File   *replay.File `json:"-"` // a new recording of the run
 }
 
-func (s *Session) Replay(c *replay.File, config sim.Config) Replayed {
-	if c.Scenario == sim.FullClient && c.Build != Build(c.Scenario) {
-		return Replayed{State: Diverged, Why: "its seed means another world in this build", File: c,
-			Result: sim.Result{Seed: c.Seed, Scenario: c.Scenario}}
-	}
-	again, res, diverged := c.Replay(s, config)
-	r := Replayed{State: StillFails, Result: res, File: again}
-	switch {
-	case Fails(&res):
-		if !c.Expects(res) {
-			r.State = FailsOtherwise
+// Replay runs f and compares the result with the recorded one. It ignores c.Scenario and c.Source.
+func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
+	// A full-client file has a seed but no draws.
+	if f.Scenario == sim.FullClient && f.Build != Build(f.Scenario) {
+		return Replayed{
+			State:  Diverged,
+			Why:    "its seed is valid only for the build that recorded it",
+			Result: sim.Result{Seed: f.Seed, Scenario: f.Scenario},
+			File:   f,
 		}
-		return r
-	case diverged == nil && (c.Verdict == sim.Pass || c.Expects(res)):
-		r.State = Passes
-		return r
-	case c.Verdict == sim.Pass:
-		r.State, r.Why = Diverged, diverged.Error()
-		return r
-	case c.Scenario == sim.FullClient:
-		r.State = Passes
-		return r
 	}
-	// This run passes, but the failure may have moved.
-	before := max(0, c.Step-1)
-	if near := s.restart(c, before); near.Failures > 0 {
-		r.Why = fmt.Sprintf("not in this run, but in %d of %d that begin like it", near.Failures, near.Runs)
-		r.Result.Verdict, r.Result.Property = c.Verdict, c.Property
-		return r
-	}
-	r.State = Passes
-	var early *choice.Divergence
-	if _, _, diverged := c.Replay(s, sim.Config{StepsMax: before}); before > 0 && errors.As(diverged, &early) {
-		r.State, r.Why = Diverged, early.Error()
+
+	recorded, res, diverged := f.Replay(s, c)
+	r := Replayed{State: Passes, Result: res, File: recorded}
+	switch {
+	case Fails(&res) && f.Expects(res):
+		r.State = StillFails
+	case Fails(&res):
+		r.State = FailsDifferently
+	case diverged == nil && (f.Verdict == sim.Pass || f.Expects(res)):
+		// The run passes, as it did when it was recorded.
+	case f.Verdict == sim.Pass:
+		r.State = Diverged
+		r.Why = diverged.Error()
+	case f.Scenario != sim.FullClient:
+		s.confirmFix(f, &r)
 	}
 	return r
 }
 
-// BrokenRule is the rule of the protocol that the page of a failing world names, or "".
-func (s *Session) BrokenRule(r *sim.Result) string {
-	c, _, err := replay.Record(s, r.Seed, sim.Config{Scenario: r.Scenario})
-	if err != nil {
-		return ""
+// confirmFix examines a recorded failure that now passes. It corrects r if the failure has merely moved, or if the
+// run diverges before it reaches the step that used to fail.
+func (s *Session) confirmFix(f *replay.File, r *Replayed) {
+	lastGood := max(0, f.Step-1)
+	if e := s.estimate(f, lastGood); e.Failures > 0 {
+		r.State = StillFails
+		r.Why = fmt.Sprintf("not in this run, but in %d of %d runs with the same prefix", e.Failures, e.Runs)
+		r.Result.Verdict = f.Verdict
+		r.Result.Property = f.Property
+		return
 	}
-	return timeline.Of(s, c).Run.Rule
+
+	_, _, err := f.Replay(s, sim.Config{StepsMax: lastGood})
+	if d, ok := errors.AsType[*choice.Divergence](err); ok && lastGood > 0 {
+		r.State = Diverged
+		r.Why = d.Error()
+	}
 }

@@ -1,15 +1,9 @@
 package sweep
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"hash/fnv"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,26 +11,26 @@ import (
 	"ticketing/sim"
 )
 
-// Plan is what a sweep was asked to run.
+// A Plan records what a sweep was asked to run, so that a report can tell which seeds are missing.
 type Plan struct {
-	Build    sim.Hash `json:"build"`
+	Build    sim.Hash `json:"build"` // see [Build]
 	Scenario string   `json:"scenario"`
 	Seeds    Range    `json:"seeds"`
 	Shard    Shard    `json:"shard,omitzero"`
-	Timed    bool     `json:"timed,omitempty"` // the sweep may end before it has run all seeds
+	Timed    bool     `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
 
-	// Program is ProgramHash. A bug that few worlds show changes it, but not the fingerprint.
+	// Program is the [ProgramHash]. Unlike Build, it also changes with an edit that affects only rare seeds.
 	Program sim.Hash `json:"program,omitzero"`
 }
 
-// build is a program that swept. Programs with the same fingerprint can differ.
+// A build identifies the executable that ran a sweep. Results of different builds are never added up.
 type build struct{ fingerprint, program sim.Hash }
 
 func (b build) String() string { return fmt.Sprintf("%v of program %v", b.fingerprint, b.program) }
 
-func (p *Plan) build() build { return build{p.Build, p.Program} }
+func (p *Plan) build() build { return build{fingerprint: p.Build, program: p.Program} }
 
-// ProgramHash returns the checksum of the executable file of this process.
+// ProgramHash returns a checksum of the running executable, or an error if its file cannot be read.
 func ProgramHash() (sim.Hash, error) {
 	name, err := os.Executable()
 	if err != nil {
@@ -46,194 +40,116 @@ func ProgramHash() (sim.Hash, error) {
 	return sim.Hash(crc32.Checksum(program, castagnoli)), err
 }
 
-// Total is the sum of all stored chunks of one scenario on one build. Chunk.First is the lowest seed.
+// A Total is the sum of all stored chunks of one scenario on one build. Its seeds need not be consecutive.
 type Total struct {
 	Chunk
-	Repeated Ranges  `json:"repeated,omitempty"` // seeds with a second result. The first one counts
-	Missing  Ranges  `json:"missing,omitempty"`  // seeds that a sweep without time limit has not run
-	Absent   []Shard `json:"absent,omitempty"`   // shards that no sweep was asked to run, if that leaves seeds missing
+	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; only the first result counts
+	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
+	Absent   []Shard `json:"absent,omitempty"`   // shards of a timed or incomplete plan that never started
 
 	build build
 	done  Ranges // the seeds in the sum
 	plans []Plan
 }
 
-// Results is what directories hold.
+// Results is the content of one or more [Store] directories.
 type Results struct {
-	totals   []*Total
-	runs     []*run
-	build    build              // of the last plan
-	progress func(bytes uint64) // is called while they are read; may be nil
-	bytes    uint64             // that were read
-	began    int64              // Unix time of the last plan
-	current  *run               // of the last plan
+	totals  []*Total
+	sweeps  map[sweepID]*sweepRecord
+	current sweepID // the sweep of the most recently added plan
 }
 
-// entry is a line in a ChunkFile. It has a plan, a chunk or a case. What follows a plan belongs to its sweep.
-type entry struct {
-	Began int64 `json:"began,omitempty"` // Unix time of the plan
-	Plan  *Plan `json:"plan,omitempty"`
-
-	Ranges Ranges     `json:"ranges,omitempty"` // the seeds of a chunk that is the sum of several
-	Chunk  *Chunk     `json:"chunk,omitempty"`
-	Case   *triedCase `json:"case,omitempty"`
-}
-
-// triedCase says what became of a case that an earlier sweep recorded.
-type triedCase struct {
-	Kind  string      `json:"kind"` // of the failure
-	State ReplayState `json:"state"`
-}
-
-// A line of a ChunkFile begins with the checksum of what follows: {"crc32c":"01234567","chunk":{...}}.
-const (
-	lineStart = `{"crc32c":"%08x",`
-	startSize = len(`{"crc32c":"01234567",`)
-)
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// encode makes a line.
-func (e entry) encode() ([]byte, error) {
-	text, err := json.Marshal(e)
-	if err != nil {
-		return nil, err
-	}
-	rest := append(text[1:], '\n')
-	return append(fmt.Appendf(nil, lineStart, crc32.Checksum(rest, castagnoli)), rest...), nil
-}
-
-// decodeEntry reads a line. It returns false for one that is cut off or changed.
-func decodeEntry(line []byte) (e entry, ok bool) {
-	if len(line) <= startSize {
-		return e, false
-	}
-	want := fmt.Appendf(nil, lineStart, crc32.Checksum(line[startSize:], castagnoli))
-	return e, bytes.Equal(want, line[:startSize]) && json.Unmarshal(line, &e) == nil
-}
-
-// ReadResults reads the results in directories. Each must have been written last by the same build. progress is called
-// now and then with the number of bytes that were read; it may be nil.
+// ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
+// damaged, or if the latest sweeps in the directories ran on different builds. If progress is not nil, it is called
+// with the number of bytes read so far.
 func ReadResults(dirs []string, progress func(bytes uint64)) (*Results, error) {
-	r, first := &Results{progress: progress}, ""
+	var (
+		r        Results
+		firstDir string // the first directory with a plan
+		read     int64
+	)
 	for _, dir := range dirs {
-		before := r.build
-		if _, err := r.read(dir); err != nil {
+		previous := r.current.build
+		r.current.began = 0 // A sweep does not continue into the next log.
+		size, err := readLog(filepath.Join(dir, ChunkFile), func(e entry, end int64) {
+			r.add(dir, e)
+			if progress != nil {
+				progress(uint64(read + end))
+			}
+		})
+		if err != nil {
 			return nil, err
 		}
-		if first == "" && r.build != (build{}) {
-			first, before = dir, r.build
-		}
-		if r.build != before {
-			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", before, first, r.build, dir)
+		read += size
+
+		if previous == (build{}) {
+			firstDir = dir
+		} else if r.current.build != previous {
+			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", previous, firstDir, r.current.build, dir)
 		}
 	}
-	return r, nil
+	return &r, nil
 }
 
-// read adds the results in a directory. It returns the size of the file without a last line that is torn.
-func (r *Results) read(dir string) (size int64, err error) {
-	name := filepath.Join(dir, ChunkFile)
-	f, err := os.Open(name)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return 0, err
-	}
-	r.began, r.current = 0, nil
-	return readEntries(io.NewSectionReader(f, 0, info.Size()), name, func(line []byte, e entry) {
-		if r.bytes += uint64(len(line)); r.progress != nil {
-			r.progress(r.bytes)
-		}
-		r.add(dir, e)
-	})
-}
-
-// readEntries calls a function with each line of a ChunkFile. It returns the size of the lines without a last one that
-// is torn.
-func readEntries(f io.Reader, name string, each func(line []byte, e entry)) (size int64, err error) {
-	lines := bufio.NewReaderSize(f, 1<<16)
-	for number := 1; ; number++ {
-		line, err := lines.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return 0, err
-		}
-		e, ok := decodeEntry(line)
-		if !ok {
-			if _, err := lines.Peek(1); errors.Is(err, io.EOF) {
-				return size, nil // the process died while it wrote this line
-			}
-			return 0, fmt.Errorf("%s: line %d is damaged. Delete it: its seeds run again", name, number)
-		}
-		size += int64(len(line))
-		each(line, e)
-	}
-}
-
+// add applies an entry of the log in dir.
 func (r *Results) add(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
-		r.addPlan(e)
+		r.current = sweepID{build: e.Plan.build(), scenario: e.Plan.Scenario, began: e.Began}
+		r.record(e.Plan.Scenario)
+		if t := r.Total(e.Plan); !slices.Contains(t.plans, *e.Plan) {
+			t.plans = append(t.plans, *e.Plan)
+		}
 	case e.Chunk != nil:
-		r.addChunk(dir, e.Chunk, e.ranges())
-	case e.Case != nil && r.current != nil:
-		cases := r.current.cases
-		cases[e.Case.Kind] = mostTelling(cases[e.Case.Kind], e.Case.State)
+		r.addChunk(dir, e.Chunk, e.seeds())
+	case e.Replay != nil:
+		if s := r.sweeps[r.current]; s != nil {
+			s.replays = append(s.replays, *e.Replay)
+		}
 	}
 }
 
-func (r *Results) addPlan(e entry) {
-	r.build, r.began = e.Plan.build(), e.Began
-	r.current = r.run(r.build, e.Plan.Scenario)
-	if t := r.Total(e.Plan); !slices.Contains(t.plans, *e.Plan) {
-		t.plans = append(t.plans, *e.Plan)
-	}
-}
-
-// addChunk adds a chunk. One that is the sum of several counts as a whole or not at all.
-func (r *Results) addChunk(dir string, c *Chunk, ranges Ranges) {
-	t, x := r.totalOf(c), r.run(r.build, c.Scenario)
-	if slices.ContainsFunc(ranges, func(x Range) bool { return t.done.Gap(x) != x }) {
-		t.Repeated.addAll(ranges)
+// addChunk adds c to its total. A sum cannot be split, so c is dropped entirely if any of its seeds already counts.
+func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
+	t := r.totalOf(c)
+	s := r.record(c.Scenario)
+	if slices.ContainsFunc(seeds, func(x Range) bool { return t.done.gap(x) != x }) {
+		t.Repeated.add(seeds...)
 		return
 	}
-	t.done.addAll(ranges)
-	x.seeds.addAll(ranges)
+
+	t.done.add(seeds...)
 	t.First = t.done[0].From
+	s.seeds.add(seeds...)
+
 	sum := c.Sum
-	sum.Findings = slices.Clone(sum.Findings)
-	for i := range sum.Findings {
-		f := &sum.Findings[i]
-		f.ReplayFile = caseFile(dir, f)
-		x.worlds[f.Signature] += f.Runs
+	sum.Findings = nil
+	for _, f := range c.Findings {
+		// A signature has the same file name in every directory.
+		name := fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature)))
+		f.ReplayFile = filepath.Join(dir, name)
+		sum.Findings = append(sum.Findings, f)
+		s.failures[f.Signature] += f.Runs
 	}
 	t.Add(&sum)
 }
 
-// run returns the run of the last plan. If a line of the file was deleted, that may be a plan of something else.
-func (r *Results) run(b build, scenario string) *run {
-	for _, x := range slices.Backward(r.runs) {
-		if x.build == b && x.scenario == scenario && x.began == r.began {
-			return x
-		}
+// record returns the record of the current sweep, creating it if necessary. The scenario differs from that of the
+// current plan only if somebody has deleted a damaged plan from the log.
+func (r *Results) record(scenario string) *sweepRecord {
+	id := r.current
+	id.scenario = scenario
+	if r.sweeps == nil {
+		r.sweeps = map[sweepID]*sweepRecord{}
 	}
-	x := &run{build: b, scenario: scenario, began: r.began,
-		worlds: map[string]uint64{}, cases: map[string]ReplayState{}}
-	r.runs = append(r.runs, x)
-	return x
+	if r.sweeps[id] == nil {
+		r.sweeps[id] = &sweepRecord{sweepID: id, tally: tally{failures: map[string]uint64{}}}
+	}
+	return r.sweeps[id]
 }
 
-// caseFile is the file of the case for a finding. Findings of one kind have the same name in every directory.
-func caseFile(dir string, f *Finding) string {
-	kind := fnv.New32a()
-	io.WriteString(kind, f.Signature)
-	return filepath.Join(dir, fmt.Sprintf("%s-%08x.replay", f.Example.Property, kind.Sum32()))
-}
-
-// Total returns the sum of the chunks of a scenario on the build of a plan.
+// Total returns the total for the scenario and build of p, which is empty if nothing has run. Only [Results.Totals]
+// fills in Missing and Absent.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
 		if t.build == p.build() && t.Scenario == p.Scenario {
@@ -245,31 +161,17 @@ func (r *Results) Total(p *Plan) *Total {
 	return t
 }
 
-// totalOf is the Total that a chunk of the last plan belongs to.
+// totalOf returns the total to which a chunk of the current sweep belongs.
 func (r *Results) totalOf(c *Chunk) *Total {
-	return r.Total(&Plan{Build: c.Build, Scenario: c.Scenario, Program: r.build.program})
+	return r.Total(&Plan{Build: c.Build, Scenario: c.Scenario, Program: r.current.build.program})
 }
 
-// seen is the seeds of a scenario that any build has run.
-func (r *Results) seen(scenario string) (seeds Ranges) {
-	for _, t := range r.totals {
-		if t.Scenario == scenario {
-			seeds.addAll(t.done)
-		}
-	}
-	return seeds
-}
-
-// Totals returns a total for each scenario that the last build ran, sorted by scenario.
+// Totals returns a total for each scenario that the latest build ran, sorted by scenario.
 func (r *Results) Totals() (totals []*Total) {
 	for _, t := range r.totals {
-		if t.build == r.build {
+		if t.build == r.current.build {
 			t.findMissing()
-			for i := range t.Findings {
-				if _, err := os.Stat(t.Findings[i].ReplayFile); err != nil {
-					t.Findings[i].ReplayFile = ""
-				}
-			}
+			t.dropMissingReplayFiles()
 			totals = append(totals, t)
 		}
 	}
@@ -277,24 +179,45 @@ func (r *Results) Totals() (totals []*Total) {
 	return totals
 }
 
+// dropMissingReplayFiles clears the ReplayFile of each finding whose file does not exist.
+func (s *Sum) dropMissingReplayFiles() {
+	for i, f := range s.Findings {
+		if !exists(f.ReplayFile) {
+			s.Findings[i].ReplayFile = ""
+		}
+	}
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
+
+// findMissing sets t.Missing and t.Absent.
 func (t *Total) findMissing() {
 	t.Missing, t.Absent = nil, nil
-	present := map[Shard]bool{}
+	known := map[Shard]bool{}
 	for _, p := range t.plans {
-		present[p.Shard] = true
+		known[p.Shard] = true
 	}
+
 	for _, p := range t.plans {
-		complete := !p.Timed
-		for rest := p.Seeds; !p.Timed && rest.From < rest.To; {
-			gap := t.done.Gap(rest)
-			t.Missing.Add(gap)
-			complete = complete && gap.From == gap.To
-			rest.From = gap.To
+		if !p.Timed {
+			if t.done.gap(p.Seeds).len() == 0 {
+				continue
+			}
+			for rest := p.Seeds; rest.From < rest.To; {
+				gap := t.done.gap(rest)
+				t.Missing.add(gap)
+				rest.From = gap.To
+			}
 		}
-		for i := uint64(1); !complete && i <= p.Shard.Count; i++ {
-			if s := (Shard{i, p.Shard.Count}); !present[s] {
-				present[s] = true
-				t.Absent = append(t.Absent, s)
+
+		for i := range p.Shard.Count {
+			shard := Shard{Number: i + 1, Count: p.Shard.Count}
+			if !known[shard] {
+				known[shard] = true
+				t.Absent = append(t.Absent, shard)
 			}
 		}
 	}

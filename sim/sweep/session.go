@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"fmt"
+	"path"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -10,23 +11,30 @@ import (
 	"ticketing/sim/fullclient"
 )
 
-// The faults of the tool that a Session finds. Their verdict is sim.Disagreement.
+// The values of [sim.Result.Property] for the internal errors that a [Session] detects.
 const (
-	ToolPanic      = "tool-panic"   // something other than the client panicked
-	ToolHang       = "tool-endless" // something other than the client goes on for ever
-	Nondeterminism = "not-repeated" // two runs of one seed differ
+	SimulatorPanic = "simulator-panic" // code outside the client panicked
+	SimulatorHang  = "simulator-hang"  // code outside the client hung
+	Nondeterminism = "nondeterminism"  // two runs of one seed differed
 )
 
-// Session runs worlds on one sim.Runner. A panic and a step that does not end become results, so that their seeds
-// are not lost. It is not safe for concurrent use.
+// A Session wraps a [sim.Runner] and turns panics and hangs into results, so that their seeds are not lost. It also
+// replays, shrinks and analyzes failures. A Session is not safe for concurrent use.
 type Session struct {
-	// Progress is called now and then by Shrink and FindCause, which may end long before all is done. It may be nil.
+	// Progress, if not nil, is called periodically by Shrink, which counts steps, and by FindCause, which counts runs.
+	// The total is an upper bound.
 	Progress func(done, total uint64)
 
-	newRunner func() *sim.Runner
-	runner    *sim.Runner
-	full      *fullclient.Runner // of worlds of the whole client; nil before the first one
-	lost      bool               // a world did not end. It takes time from the others
+	newRunner  func() *sim.Runner
+	runner     *sim.Runner
+	fullClient *fullclient.Runner // created on first use
+	hung       bool               // a run has hung, and its goroutine is still using the CPU
+}
+
+// NewSession returns a Session. It calls newRunner once now, and again whenever a panic or a hang has made the runner
+// unusable.
+func NewSession(newRunner func() *sim.Runner) *Session {
+	return &Session{newRunner: newRunner, runner: newRunner()}
 }
 
 func (s *Session) progress(done, total int64) {
@@ -35,43 +43,57 @@ func (s *Session) progress(done, total int64) {
 	}
 }
 
-func NewSession(newRunner func() *sim.Runner) *Session {
-	return &Session{newRunner: newRunner, runner: newRunner()}
-}
-
+// Run is like [sim.Runner.Run], but also accepts the scenario [sim.FullClient]. It reports a step that exceeds
+// [StepCPU] or [StepMemory] as a hang; the goroutine of that step is leaked.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
-	var res sim.Result
-	var err error
-	world := &watched{}
-	c = world.config(c)
-	stack, ended := watch(&world.progress, func() { res, err = s.run(seed, c) })
-	if !ended {
-		s.runner, s.lost = s.newRunner(), true
-		return world.result(seed, scenarioOf(seed, c), stack), nil
+	var (
+		res sim.Result
+		err error
+		m   monitor
+	)
+	c = m.instrument(c)
+	stack, ok := watch(&m.progress, func() { res, err = s.run(seed, c) })
+	if !ok {
+		s.runner = s.newRunner()
+		s.hung = true
+		return m.hangResult(seed, c, stack), nil
 	}
 	return res, err
 }
 
-// run runs a world whose steps end.
+// run is Run without the watchdog.
 func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 	defer func() {
-		if what := recover(); what != nil {
+		if v := recover(); v != nil {
 			s.runner = s.newRunner()
-			res = sim.Result{Seed: seed, Scenario: scenarioOf(seed, c), Verdict: sim.InternalError,
-				Property: ToolPanic, Evidence: []string{fmt.Sprint(what), panicPlace(debug.Stack())}}
+			res = sim.Result{Seed: seed, Scenario: scenarioOf(seed, c)}
+			site := panicSite()
+			setFailure(&res, sim.InternalError, SimulatorPanic, fmt.Sprint(v), "at "+site)
+			res.Symptom, _, _ = strings.Cut(path.Base(site), ":") // Unlike the line, the file name survives edits.
 		}
 	}()
-	if c.Scenario == sim.FullClient {
-		if s.full == nil {
-			s.full = fullclient.NewRunner()
-		}
-		res, _ = s.full.Run(seed)
-		return res, nil
+
+	if c.Scenario != sim.FullClient {
+		return s.runner.Run(seed, c)
 	}
-	return s.runner.Run(seed, c)
+	if s.fullClient == nil {
+		s.fullClient = fullclient.NewRunner()
+	}
+	res, _ = s.fullClient.Run(seed)
+	return res, nil
 }
 
-// scenarioOf is the scenario of a world that has no result of its own.
+// setFailure replaces the verdict of res with a failure that this package has detected.
+func setFailure(res *sim.Result, v sim.Verdict, property string, evidence ...string) {
+	res.Verdict = v
+	res.Property = property
+	res.Evidence = evidence
+	res.Rule = ""
+	res.Symptom = ""
+	res.Failure = nil
+}
+
+// scenarioOf returns the scenario that a seed runs, resolving the mix.
 func scenarioOf(seed uint64, c sim.Config) string {
 	if c.Scenario == "" || c.Scenario == sim.Mix {
 		return sim.Mixed(seed)
@@ -79,42 +101,45 @@ func scenarioOf(seed uint64, c sim.Config) string {
 	return c.Scenario
 }
 
-// panicPlace is the innermost line of this module on the stack of a panic.
-func panicPlace(stack []byte) string {
-	_, below, _ := strings.Cut(string(stack), "panic(")
-	_, function, _ := strings.Cut(below, "\nticketing/")
-	_, place, _ := strings.Cut(function, "\n\t")
-	place, _, _ = strings.Cut(place, " ")
-	return "at " + place
+// panicSite returns the file and line of this module's innermost frame in the panic that is being recovered.
+func panicSite() string {
+	// The runner recovers and panics again, so the original panic is the last one in the stack trace.
+	parts := strings.Split(string(debug.Stack()), "\npanic(")
+	_, frames, _ := strings.Cut(parts[len(parts)-1], "\nticketing/")
+	_, site, _ := strings.Cut(frames, "\n\t")
+	site, _, _ = strings.Cut(site, "\n")
+	site, _, _ = strings.Cut(site, " +0x")
+	return site
 }
 
-// clonesPerRun is how often the world of a second run is replaced by a clone of itself.
-const clonesPerRun = 8
+const (
+	determinismEvery = 128 // a sweep checks the determinism of one seed in this many
+	clonesPerRun     = 8   // how often a determinism check replaces the cluster with a clone
+)
 
-// RunsTwice reports whether a sweep runs a seed twice. The first seeds are not among them: a second session costs as much
-// as they do.
-func RunsTwice(seed uint64) bool { return seed%repeatEvery == repeatEvery-1 }
+// RunsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed. It selects the last of every 128
+// seeds, so that a very short sweep does not pay for warming up a second runner.
+func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
 
-// CheckDeterminism runs a seed a second time and returns the first result if both are equal. Have the second run on a Session
-// of its own: then it also shows what one world leaves behind for the next.
+// CheckDeterminism runs the seed of first again, cloning the cluster along the way. It returns first if the two runs
+// agree, and an internal error otherwise. To also detect state that leaks from one run into the next, call it on a
+// different Session from the one that produced first.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	if Hangs(&first) {
 		return first
 	}
-	c := sim.Config{Scenario: first.Scenario, CloneEvery: first.Steps/clonesPerRun + 1}
-	second, err := s.Run(first.Seed, c)
-	equal := err == nil && first.Verdict == second.Verdict && first.Property == second.Property &&
-		first.Hash == second.Hash && first.Steps == second.Steps && slices.Equal(first.Evidence, second.Evidence)
-	switch {
-	case equal:
+
+	second, err := s.Run(first.Seed, sim.Config{Scenario: first.Scenario, CloneEvery: first.Steps/clonesPerRun + 1})
+	if err == nil && first.Signature() == second.Signature() && first.Hash == second.Hash &&
+		first.Steps == second.Steps && slices.Equal(first.Evidence, second.Evidence) {
 		return first
-	case second.Property == sim.Clone:
+	}
+	if second.Property == sim.Clone {
 		return second
 	}
-	first.Evidence = []string{
-		fmt.Sprintf("the first run ends with %s %s, hash %v", first.Verdict, first.Property, first.Hash),
-		fmt.Sprintf("the second run ends with %s %s, hash %v", second.Verdict, second.Property, second.Hash),
-	}
-	first.Verdict, first.Property = sim.InternalError, Nondeterminism
+
+	setFailure(&first, sim.InternalError, Nondeterminism,
+		fmt.Sprintf("first run: %s %s, hash %v", first.Verdict, first.Property, first.Hash),
+		fmt.Sprintf("second run: %s %s, hash %v", second.Verdict, second.Property, second.Hash))
 	return first
 }

@@ -16,7 +16,7 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// failing is a case of the wrong client.
+// failing records a run of more than 20 steps that fails on s.
 func failing(t *testing.T, s *sweep.Session) *replay.File {
 	for seed := range uint64(100) {
 		c, res, err := replay.Record(s, seed, sim.Config{Scenario: "capacity"})
@@ -30,7 +30,7 @@ func failing(t *testing.T, s *sweep.Session) *replay.File {
 }
 
 func TestFailureIsShrunkAndExplained(t *testing.T) {
-	s := sweep.NewSession(wrong)
+	s := sweep.NewSession(buggy)
 	long := failing(t, s)
 	short, _, err := s.Shrink(context.Background(), long)
 	require.NoError(t, err)
@@ -40,19 +40,19 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 	require.NotEmpty(t, long.Symptom)
 	require.Contains(t, timeline.Of(s, short).Text(), "  1. ")
 
-	odds := s.FindCause(context.Background(), short)
-	require.Equal(t, int64(0), odds[0].Step)
-	require.False(t, odds[0].Turn)
+	estimates := s.FindCause(context.Background(), short)
+	require.Equal(t, int64(0), estimates[0].Step)
+	require.False(t, estimates[0].Turn)
 
-	ended, cancel := context.WithCancel(context.Background())
+	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	same, minimal, err := s.Shrink(ended, long)
+	same, minimal, err := s.Shrink(canceled, long)
 	require.NoError(t, err)
 	require.False(t, minimal)
 	require.Equal(t, long.Step, same.Step)
 }
 
-func TestWhatPassesIsNotShrunk(t *testing.T) {
+func TestShrinkRejectsPassingRun(t *testing.T) {
 	s := sweep.NewSession(sim.NewRunner)
 	c, _, err := replay.Record(s, 1, sim.Config{})
 	require.NoError(t, err)
@@ -60,51 +60,51 @@ func TestWhatPassesIsNotShrunk(t *testing.T) {
 	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
 }
 
-func TestStatesOfACase(t *testing.T) {
-	right, wrong := sweep.NewSession(sim.NewRunner), sweep.NewSession(wrong)
-	bad := failing(t, wrong)
-	good, _, err := replay.Record(right, bad.Seed, sim.Config{Scenario: bad.Scenario})
+func TestReplayStates(t *testing.T) {
+	correct, buggy := sweep.NewSession(sim.NewRunner), sweep.NewSession(buggy)
+	bad := failing(t, buggy)
+	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Scenario: bad.Scenario})
 	require.NoError(t, err)
-	require.Equal(t, sweep.StillFails, wrong.Replay(bad, sim.Config{}).State)
-	require.Equal(t, sweep.Passes, right.Replay(bad, sim.Config{}).State)
-	require.Equal(t, sweep.Passes, right.Replay(good, sim.Config{}).State)
-	require.Equal(t, sweep.FailsOtherwise, wrong.Replay(good, sim.Config{}).State)
+	require.Equal(t, sweep.StillFails, buggy.Replay(bad, sim.Config{}).State)
+	require.Equal(t, sweep.Passes, correct.Replay(bad, sim.Config{}).State)
+	require.Equal(t, sweep.Passes, correct.Replay(good, sim.Config{}).State)
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, sim.Config{}).State)
 
 	for seed := uint64(0); ; seed++ {
-		c, res, err := replay.Record(right, seed, sim.Config{Scenario: "token-from-backup"})
+		c, res, err := replay.Record(correct, seed, sim.Config{Scenario: "token-from-backup"})
 		require.NoError(t, err)
 		if res.Verdict == sim.Assumption {
-			state := right.Replay(c, sim.Config{}).State
-			require.Equal(t, sweep.Passes, state, "the scenario is there to show it")
+			state := correct.Replay(c, sim.Config{}).State
+			require.Equal(t, sweep.Passes, state, "the scenario breaks this assumption on purpose")
 			break
 		}
 	}
 
 	other := *bad
 	other.Symptom = "another one"
-	require.Equal(t, sweep.FailsOtherwise, wrong.Replay(&other, sim.Config{}).State)
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, sim.Config{}).State)
 
-	other = *bad // as if the worlds of this build asked other questions
+	other = *bad // Drop a draw, as if the simulator had gained one since the recording.
 	other.Draws = append(bad.Draws[:len(bad.Draws)/2:len(bad.Draws)/2], bad.Draws[len(bad.Draws)/2+1:]...)
-	ran := right.Replay(&other, sim.Config{})
+	ran := correct.Replay(&other, sim.Config{})
 	require.Equal(t, sweep.Diverged, ran.State)
 	require.Contains(t, ran.Why, "the recording has")
 }
 
-func TestFaultsOfTheTool(t *testing.T) {
-	forgot := false
+func TestInternalErrors(t *testing.T) {
+	dropped := false
 	for want, step := range map[string]demuxtest.Step{
-		// One acquire in the life of the process is forgotten.
+		// Only the first run drops an acquire.
 		sweep.Nondeterminism: func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-			if in.Kind == demux.InputAcquire && !forgot {
-				forgot = true
+			if in.Kind == demux.InputAcquire && !dropped {
+				dropped = true
 				return nil
 			}
 			return core.Step(now, in)
 		},
-		sweep.ToolPanic: func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+		sweep.SimulatorPanic: func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			if in.Kind == demux.InputOpened {
-				panic("a bug of the tool")
+				panic("simulator bug")
 			}
 			return core.Step(now, in)
 		},
@@ -120,45 +120,47 @@ func TestFaultsOfTheTool(t *testing.T) {
 	}
 }
 
-// The seed of a world in which the simulator panics makes a case, whatever the scenario was called.
-func TestPanicOfTheToolMakesACase(t *testing.T) {
+// A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
+func TestSimulatorPanicIsReplayable(t *testing.T) {
 	s := sweep.NewSession(func() *sim.Runner {
-		return sim.NewRunnerOf(func(demux.Options) (demux.Core, error) { panic("a bug of the tool") })
+		return sim.NewRunnerOf(func(demux.Options) (demux.Core, error) { panic("simulator bug") })
 	})
 	for _, scenario := range []string{"", sim.Mix, "calm"} {
 		c, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
-		require.Equal(t, sweep.ToolPanic, res.Property)
+		require.Equal(t, sweep.SimulatorPanic, res.Property)
+		require.Equal(t, "session_test.go", res.Symptom)
+
 		again, err := replay.Parse(c.Text())
 		require.NoError(t, err)
 		require.Equal(t, sweep.StillFails, s.Replay(again, sim.Config{}).State)
 	}
 }
 
-func TestEndlessLoop(t *testing.T) {
+func TestHang(t *testing.T) {
 	defer func(cpu time.Duration, memory uint64) {
 		sweep.StepCPU, sweep.StepMemory = cpu, memory
 	}(sweep.StepCPU, sweep.StepMemory)
 	for name, c := range map[string]struct {
 		cpu    time.Duration
 		memory uint64
-		loop   func(hoard *[][]byte)
+		loop   func(leak *[][]byte)
 	}{
-		"time": {50 * time.Millisecond, 1 << 40, func(*[][]byte) {}},
-		"memory": {time.Hour, 32 << 20, func(hoard *[][]byte) {
-			*hoard = append(*hoard, make([]byte, 1<<18))
+		"time": {cpu: 50 * time.Millisecond, memory: 1 << 40, loop: func(*[][]byte) {}},
+		"memory": {cpu: time.Hour, memory: 32 << 20, loop: func(leak *[][]byte) {
+			*leak = append(*leak, make([]byte, 1<<18))
 			time.Sleep(time.Millisecond)
 		}},
 	} {
 		sweep.StepCPU, sweep.StepMemory = c.cpu, c.memory
-		var tested atomic.Bool // ends the loops
+		var release atomic.Bool // lets the hung goroutines finish
 		o := sweep.Options{Scenario: "cancel-storm", Seeds: sweep.Range{To: 4096}, Workers: 1}
 		o.NewRunner = func() *sim.Runner {
 			return sim.NewRunnerOf(demuxtest.New(
 				func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-					var hoard [][]byte
-					for in.Kind == demux.InputCancel && !tested.Load() {
-						c.loop(&hoard)
+					var leak [][]byte
+					for in.Kind == demux.InputCancel && !release.Load() {
+						c.loop(&leak)
 					}
 					return core.Step(now, in)
 				}))
@@ -176,7 +178,7 @@ func TestEndlessLoop(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, f.Example.Step, res.Step)
 		state := sweep.NewSession(sim.NewRunner).Replay(bad, sim.Config{}).State
-		require.Equal(t, sweep.Passes, state, "the client that ships")
-		tested.Store(true)
+		require.Equal(t, sweep.Passes, state, "the real client does not hang")
+		release.Store(true)
 	}
 }

@@ -11,45 +11,48 @@ import (
 	"ticketing/sim/replay"
 )
 
-// shrinkSteps bounds the steps of all runs of one Shrink. It is some fifteen seconds of one processor, and ends alike
-// everywhere.
+// shrinkSteps is the budget of one Shrink, about 15 seconds of CPU time. It counts simulation steps so that every
+// machine gets the same result.
 const shrinkSteps = 20_000_000
 
-// Shrink looks for the shortest run that violates the same property, with the same fact. It returns the best one that
-// it finds until ctx ends or its bound is reached; minimal reports whether no single change makes that one shorter.
-func (s *Session) Shrink(ctx context.Context, c *replay.File) (short *replay.File, minimal bool, err error) {
-	if c.Scenario == sim.FullClient {
-		return c, false, errors.New("a world of the whole client cannot be shrunk")
+// Shrink searches for the shortest run with the same signature as f. If ctx is done or the budget of 20 million steps
+// runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
+//
+// Shrink returns f and an error if f is not a reproducible violation, hangs, or has the scenario [sim.FullClient].
+func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
+	switch {
+	case f.Scenario == sim.FullClient:
+		return f, false, errors.New("a full-client run cannot be shrunk")
+	case f.Verdict == sim.Pass:
+		return f, false, errors.New("the run passes, so there is nothing to shrink")
+	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:
+		return f, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
+	case f.Property == sim.Hang:
+		return f, false, errors.New("a run that hangs cannot be shrunk")
 	}
-	switch c.Verdict {
-	case sim.Violation, sim.Assumption:
-		if c.Property == sim.Hang {
-			return c, false, errors.New("a run that does not end cannot be shrunk")
-		}
-	case sim.Pass:
-		return c, false, errors.New("the run passes, so there is nothing to shrink")
-	default:
-		return c, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", c.Verdict)
-	}
-	steps := int64(0)
-	fails := func(answers choice.Source, stepsMax int64) (bool, int64) {
-		// A run that ends by itself after stepsMax steps needs one more step to notice that.
-		res, err := s.Run(c.Seed, sim.Config{Scenario: c.Scenario, Source: answers, StepsMax: stepsMax + 1})
+
+	var steps int64
+	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
+		// A run of exactly stepsMax steps needs one more step to find that it has finished.
+		res, err := s.Run(f.Seed, sim.Config{Scenario: f.Scenario, Source: src, StepsMax: stepsMax + 1})
 		steps += res.Steps
 		s.progress(steps, shrinkSteps)
-		return err == nil && c.Expects(res), res.Steps
+		return err == nil && f.Expects(res), res.Steps
 	}
-	bounds := shrink.Options{Steps: shrinkSteps, Stop: func() bool { return ctx.Err() != nil || s.lost }}
-	small, err := shrink.Shrink(c.Draws, fails, bounds)
+	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
+		Steps: shrinkSteps,
+		Stop:  func() bool { return ctx.Err() != nil || s.hung },
+	})
 	if err != nil {
-		return c, false, err
+		return f, false, err
 	}
-	shorter := *c
-	shorter.Draws = small.Draws
-	// A client that carries something from one world to the next may fail only after other worlds.
-	short, res, diverged := shorter.Replay(NewSession(s.newRunner), sim.Config{})
-	if diverged != nil || !c.Expects(res) {
-		return c, false, errors.New("the failure depends on the worlds that ran before: it cannot be shrunk")
+
+	// Confirm on a new runner: a client that leaks state between runs may fail only after other runs.
+	candidate := *f
+	candidate.Draws = best.Draws
+	short, res, diverged := candidate.Replay(NewSession(s.newRunner), sim.Config{})
+	if diverged != nil || !f.Expects(res) {
+		return f, false, errors.New("the failure depends on earlier runs, so it cannot be shrunk")
 	}
-	return short, small.Minimal, nil
+	return short, best.Minimal, nil
 }

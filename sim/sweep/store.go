@@ -8,62 +8,67 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gofrs/flock"
+	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
 )
 
-// The files in the directory of a Store, beside the cases.
 const (
-	ChunkFile  = "chunks.jsonl" // a line for each plan and each chunk
-	lockFile   = "lock"         // is locked by the process that writes
-	holderFile = "holder"       // names that process
+	compactOnOpenBytes = 1 << 20  // OpenStore compacts a log larger than this
+	compactEveryBytes  = 16 << 20 // a Store compacts its log after appending this much
 )
 
-// Store is a directory that keeps the results of sweeps: a line for each chunk, and a case for each finding. A sweep
-// that dies loses the chunks that are not complete, and the next one goes on from there. One process at a time has a
-// Store.
+// A Store checkpoints sweeps in a directory, which holds a log (see [ChunkFile]) and a replay file for each finding.
+// A sweep that is killed loses only its unfinished chunks, and the next sweep resumes from there. The exception is
+// Windows, where the occasional rewrite that compacts the log is not atomic.
+//
+// To run a sweep with a Store:
+//
+//  1. Call [Store.Begin] for Options.Skip and [Store.Tonight] for Options.Known.
+//  2. Call [Run] with [Store.AddChunk] as Options.Chunk.
+//  3. Call [Store.AddReplayFiles] to shrink the findings, then [Store.Close].
+//
+// A Store is not safe for concurrent use.
 type Store struct {
 	Results
 	dir       string
 	newRunner func() *sim.Runner
 	comment   CommentFunc
 	lock      *flock.Flock
-	chunks    file
-	written   int   // bytes, since the file of chunks was condensed
-	failed    error // of the first write that failed. The file may end with a torn line then, and nothing may follow it
+
+	logName string
+	log     logFile
+	written int   // bytes appended since the last compaction
+	err     error // first write error; the log may now end in a torn line, so nothing more is appended
 }
 
-// file is what a Store needs of an os.File.
-type file interface {
+// A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent
+// use. report.Comment is the usual one.
+type CommentFunc func(*Session, *replay.File, *sim.Result) string
+
+// logFile is the part of [os.File] into which tests inject faults.
+type logFile interface {
 	io.WriteCloser
 	Sync() error
 }
 
-// OpenStore opens the directory of a Store, or makes it. If another process has it, the error names that process.
+// OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error names that
+// process. The Store uses newRunner to record and replay findings, and comment to annotate their files.
 func OpenStore(dir string, newRunner func() *sim.Runner, comment CommentFunc) (*Store, error) {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return nil, err
+	s := &Store{
+		dir:       dir,
+		newRunner: newRunner,
+		comment:   comment,
+		lock:      flock.New(filepath.Join(dir, "lock")),
+		logName:   filepath.Join(dir, ChunkFile),
 	}
-	s := &Store{dir: dir, newRunner: newRunner, comment: comment, lock: flock.New(filepath.Join(dir, lockFile))}
-	holder := filepath.Join(dir, holderFile)
-	locked, err := s.lock.TryLock()
-	if err != nil {
-		return nil, err
-	}
-	if !locked {
-		name, _ := os.ReadFile(holder)
-		return nil, fmt.Errorf("%s is in use by %s", dir, name)
-	}
-	host, _ := os.Hostname()
-	name := fmt.Sprintf("process %d on %s, since %s", os.Getpid(), host, time.Now().Format(time.DateTime))
-	if err = os.WriteFile(holder, []byte(name), 0o666); err == nil {
-		err = s.openChunks()
+	err := s.lockDir()
+	if err == nil {
+		err = s.load()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.lock.Close())
@@ -71,163 +76,174 @@ func OpenStore(dir string, newRunner func() *sim.Runner, comment CommentFunc) (*
 	return s, nil
 }
 
-// openChunks reads the file of chunks and cuts off a torn last line.
-func (s *Store) openChunks() error {
-	name := filepath.Join(s.dir, ChunkFile)
-	if info, err := os.Stat(name); err == nil && info.Size() > condenseAbove {
-		if err := condense(s.dir); err != nil {
+// lockDir locks the directory and leaves a note that tells other processes who holds the lock.
+func (s *Store) lockDir() error {
+	if err := os.MkdirAll(s.dir, 0o777); err != nil {
+		return err
+	}
+	locked, err := s.lock.TryLock()
+	if err != nil {
+		return err
+	}
+
+	note := filepath.Join(s.dir, "holder")
+	if !locked {
+		holder, _ := os.ReadFile(note)
+		return fmt.Errorf("%s is in use by %s", s.dir, holder)
+	}
+	host, _ := os.Hostname()
+	holder := fmt.Appendf(nil, "process %d on %s, since %s", os.Getpid(), host, time.Now().Format(time.DateTime))
+	return os.WriteFile(note, holder, 0o666)
+}
+
+// load opens and reads the log. It removes what a crash can leave behind: a torn last line and temporary files.
+func (s *Store) load() error {
+	if info, err := os.Stat(s.logName); err == nil && info.Size() > compactOnOpenBytes {
+		if err := compact(s.logName); err != nil {
 			return err
 		}
 	}
-	if err := s.openFile(); err != nil {
+	if err := s.openLog(); err != nil {
 		return err
 	}
-	size, err := s.read(s.dir)
+
+	size, err := readLog(s.logName, func(e entry, _ int64) { s.add(s.dir, e) })
 	if err == nil {
-		err = os.Truncate(name, size)
+		err = os.Truncate(s.logName, size)
 	}
 	if err != nil {
-		return errors.Join(err, s.chunks.Close())
+		return errors.Join(err, s.log.Close())
 	}
-	for _, pattern := range []string{".*.replay-*", "." + ChunkFile + "-*"} { // files that a dead process was writing
-		parts, _ := filepath.Glob(filepath.Join(s.dir, pattern))
-		for _, name := range parts {
+
+	for _, target := range []string{"*.replay", ChunkFile} {
+		temporary, _ := filepath.Glob(filepath.Join(s.dir, "."+target+"[0-9]*")) // renameio's naming scheme
+		for _, name := range temporary {
 			os.Remove(name)
 		}
 	}
+
+	// Make the directory entry of a new log durable, on systems that support it.
 	if d, err := os.Open(s.dir); err == nil {
-		_ = d.Sync() // for the name of a new file. Not every system can do that
+		_ = d.Sync()
 		d.Close()
 	}
 	return nil
 }
 
-func (s *Store) openFile() (err error) {
-	s.chunks, err = os.OpenFile(filepath.Join(s.dir, ChunkFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+func (s *Store) openLog() (err error) {
+	s.log, err = os.OpenFile(s.logName, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	return err
 }
 
-// Begin notes what a sweep is going to run, and what became of the cases of earlier ones. It returns the seeds that the
-// sweep leaves out: those that this build has run, or, if the sweep wants new seeds, those that any build has run.
+// Begin replays the findings of earlier sweeps and logs their outcomes along with p. It returns the seeds of the
+// scenario that the sweep should skip: those that this build has run or, if newSeeds is set, that any build has run.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
-	cases := s.tryCases()
-	// The nights need the order of the sweeps, even if the clock was set back or two begin in one second.
-	began := max(time.Now().Unix(), s.began+1)
-	if err := s.append(entry{Plan: &p, Began: began}); err != nil {
-		return nil, err
+	// Start times order the sweeps, so they must increase even if the clock does not.
+	entries := []entry{{Plan: &p, Began: max(time.Now().Unix(), s.current.began+1)}}
+	for _, f := range s.Findings() {
+		if file, err := replay.Load(f.ReplayFile); err == nil {
+			state := NewSession(s.newRunner).Replay(file, sim.Config{}).State
+			entries = append(entries, entry{Replay: &replayEntry{Signature: f.Signature, State: state}})
+		}
 	}
-	for i := range cases {
-		if err := s.append(entry{Case: &cases[i]}); err != nil {
+	for _, e := range entries {
+		if err := s.append(e); err != nil {
 			return nil, err
 		}
 	}
-	if newSeeds {
-		return s.seen(p.Scenario), nil
+
+	for _, t := range s.totals {
+		if t.Scenario == p.Scenario && (newSeeds || t.build == p.build()) {
+			skip.add(t.done...)
+		}
 	}
-	return s.Total(&p).done, nil
+	return skip, nil
 }
 
-// Tonight returns what a plan has found this night. The findings of earlier nights do not count for
-// Options.FindingsMax: while they are not fixed, they would end each night at once.
+// Tonight returns the findings of p's scenario in the current [Night]. Call it after Begin(p). Findings of earlier
+// nights are left out: if they counted toward Options.FindingsMax, they would stop every sweep until they were fixed.
 func (s *Store) Tonight(p Plan) []Finding {
 	nights := s.nights()
-	found := nights[len(nights)-1].sweeps[p.Scenario].worlds
+	failures := nights[len(nights)-1].scenarios[p.Scenario].failures
 	return slices.DeleteFunc(slices.Clone(s.Total(&p).Findings), func(f Finding) bool {
-		return found[f.Signature] == 0
+		return failures[f.Signature] == 0
 	})
 }
 
-func (s *Store) tryCases() (cases []triedCase) {
-	for _, f := range s.Findings() {
-		c, err := replay.Load(f.ReplayFile)
-		if err != nil {
-			continue // no case, no evidence
-		}
-		cases = append(cases, triedCase{f.Signature, NewSession(s.newRunner).Replay(c, sim.Config{}).State})
-	}
-	return cases
-}
-
-// AddChunk keeps a chunk, and a case for each kind of failure that has none. Total has the chunk once it is on the
-// disk.
+// AddChunk logs c and adds it to the results once it is durable. It also writes an unshrunk replay file for each
+// finding that has none.
 func (s *Store) AddChunk(c *Chunk) error {
 	if err := s.append(entry{Chunk: c}); err != nil {
 		return err
 	}
-	ended, cancel := context.WithCancel(context.Background())
-	cancel() // shrinking would delay the sweep
-	return s.AddReplayFiles(ended, s.totalOf(c).Findings, 1)
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel() // Skip shrinking, which would stall the sweep.
+	return s.AddReplayFiles(ctx, s.totalOf(c).Findings, 1)
 }
 
-// append writes a line and waits until it is on the disk.
+// append writes e to the log, syncs the log, and then applies e to the results.
 func (s *Store) append(e entry) error {
-	if s.failed != nil {
-		return s.failed
+	line := e.encode()
+	if s.err == nil {
+		_, s.err = s.log.Write(line)
 	}
-	line, err := e.encode()
-	if err == nil {
-		_, err = s.chunks.Write(line)
+	if s.err == nil {
+		s.err = s.log.Sync()
 	}
-	if err == nil {
-		err = s.chunks.Sync()
-	}
-	if err != nil {
-		s.failed = err
-		return err
+	if s.err != nil {
+		return s.err
 	}
 	s.add(s.dir, e)
-	if s.written += len(line); s.written < condenseEvery {
-		return nil
+
+	s.written += len(line)
+	if s.written >= compactEveryBytes {
+		s.written = 0
+		s.err = errors.Join(s.log.Close(), compact(s.logName), s.openLog())
 	}
-	s.written = 0
-	s.failed = errors.Join(s.chunks.Close(), condense(s.dir), s.openFile())
-	return s.failed
+	return s.err
 }
 
-// AddReplayFiles writes a shrunk case for each finding. Once ctx has ended, it writes those that are missing, as they ran.
+// AddReplayFiles shrinks the example of each finding and saves it as the finding's ReplayFile, on up to workers
+// goroutines. Once ctx is done, it stops shrinking and writes only the files that do not exist yet. If an example
+// does not reproduce, its ReplayFile is cleared.
 func (s *Store) AddReplayFiles(ctx context.Context, findings []Finding, workers int) error {
-	errs := make([]error, len(findings))
-	next := atomic.Int64{}
-	var group sync.WaitGroup
-	for range min(workers, len(findings)) {
-		group.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(findings)); i = next.Add(1) - 1 {
-				errs[i] = s.addCase(ctx, &findings[i])
-			}
-		})
+	var g errgroup.Group
+	g.SetLimit(max(1, workers))
+	for i := range findings {
+		g.Go(func() error { return s.addReplayFile(ctx, &findings[i]) })
 	}
-	group.Wait()
-	return errors.Join(errs...)
+	return g.Wait()
 }
 
-func (s *Store) addCase(ctx context.Context, f *Finding) error {
-	_, missing := os.Stat(f.ReplayFile)
-	if f.ReplayFile == "" || missing == nil && ctx.Err() != nil {
+func (s *Store) addReplayFile(ctx context.Context, f *Finding) error {
+	// An existing file may be shorter than the result of an interrupted shrink.
+	keepOld := func() bool { return ctx.Err() != nil && exists(f.ReplayFile) }
+	if f.ReplayFile == "" || keepOld() {
 		return nil
 	}
-	have, err := replay.Load(f.ReplayFile)
-	if err == nil && have.Shrunk && have.Build == Build(have.Scenario) && have.Seed == f.Example.Seed {
+	old, err := replay.Load(f.ReplayFile)
+	if err == nil && old.Shrunk && old.Build == Build(old.Scenario) && old.Seed == f.Example.Seed {
 		return nil
 	}
+
 	session := NewSession(s.newRunner)
-	c, res, err := replay.Record(session, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
+	file, res, err := replay.Record(session, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
 	if err != nil || res.Signature() != f.Signature {
-		f.ReplayFile = "" // a run that does not repeat makes no case
+		f.ReplayFile = ""
 		return err
 	}
-	if short, _, err := session.Shrink(ctx, c); err == nil {
-		c, res, _ = short.Replay(session, sim.Config{})
+	if short, _, err := session.Shrink(ctx, file); err == nil {
+		file, res, _ = short.Replay(session, sim.Config{})
 	}
-	if missing == nil && ctx.Err() != nil {
-		return nil // what there is may be shorter
+	if keepOld() {
+		return nil
 	}
-	c.Build, c.Shrunk = Build(c.Scenario), ctx.Err() == nil
-	c.Comment = s.comment(session, c, &res)
-	return c.Save(f.ReplayFile)
+
+	file.Build = Build(file.Scenario)
+	file.Shrunk = ctx.Err() == nil
+	file.Comment = s.comment(session, file, &res)
+	return file.Save(f.ReplayFile)
 }
 
-// Close closes the files and lets other processes have the directory.
-func (s *Store) Close() error { return errors.Join(s.chunks.Close(), s.lock.Close()) }
-
-// A CommentFunc returns the comment for a replay file. report.Comment is one.
-type CommentFunc func(*Session, *replay.File, *sim.Result) string
+// Close closes the log and unlocks the directory.
+func (s *Store) Close() error { return errors.Join(s.log.Close(), s.lock.Close()) }

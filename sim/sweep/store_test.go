@@ -14,13 +14,13 @@ import (
 )
 
 // testPlan asks for four chunks of ten seeds.
-var testPlan = Plan{Build: 7, Scenario: "swarm", Seeds: Range{0, 40}}
+var testPlan = Plan{Build: 7, Scenario: "swarm", Seeds: Range{From: 0, To: 40}}
 
-// keepMissing does what a sweep of testPlan does: it keeps the chunks that the directory lacks, up to the first error.
-func keepMissing(s *Store) error {
+// resume imitates a sweep of testPlan: it adds the chunks that the store lacks, and stops at the first error.
+func resume(s *Store) error {
 	skip, err := s.Begin(testPlan, false)
 	for first := uint64(0); first < 40 && err == nil; first += 10 {
-		if skip.Gap(Range{first, first + 10}) != (Range{first, first + 10}) {
+		if skip.gap(Range{From: first, To: first + 10}) != (Range{From: first, To: first + 10}) {
 			continue
 		}
 		sum := Sum{Seeds: 10, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10}, Hash: sim.Hash(first * first)}
@@ -35,26 +35,26 @@ func open(t *testing.T, dir string) *Store {
 	return s
 }
 
-// requireComplete goes on with a sweep. Then the directory has each chunk once.
+// requireComplete resumes the sweep in dir and checks that each chunk then counts exactly once.
 func requireComplete(t *testing.T, dir string) {
 	s := open(t, dir)
-	require.NoError(t, keepMissing(s))
+	require.NoError(t, resume(s))
 	require.NoError(t, s.Close())
 	results, err := ReadResults([]string{dir}, nil)
 	require.NoError(t, err)
 	totals := results.Totals()
 	require.Len(t, totals, 1)
-	require.Equal(t, Ranges{{0, 40}}, totals[0].done)
+	require.Equal(t, Ranges{{From: 0, To: 40}}, totals[0].done)
 	require.EqualValues(t, 40, totals[0].Seeds)
 	require.EqualValues(t, 100+400+900, totals[0].Hash)
 	require.Empty(t, totals[0].Missing)
 	require.Empty(t, totals[0].Repeated)
 }
 
-// failingFile fails at one of its calls and after it. A write that fails writes a part.
+// A failingFile fails after a number of calls. A failing write writes half of its data.
 type failingFile struct {
 	*os.File
-	calls int // that work
+	calls int // successful calls remaining
 }
 
 var errFull = errors.New("no space left")
@@ -79,20 +79,20 @@ func (f *failingFile) Sync() error {
 	return f.File.Sync()
 }
 
-func TestNothingCountsThatIsNotStored(t *testing.T) {
+func TestOnlyDurableChunksCount(t *testing.T) {
 	for calls := range 10 { // a write and a sync for the plan and each chunk
 		dir := t.TempDir()
 		s := open(t, dir)
-		s.chunks = &failingFile{s.chunks.(*os.File), calls}
-		require.ErrorIs(t, keepMissing(s), errFull)
-		require.ErrorIs(t, keepMissing(s), errFull, "nothing follows a torn line")
+		s.log = &failingFile{File: s.log.(*os.File), calls: calls}
+		require.ErrorIs(t, resume(s), errFull)
+		require.ErrorIs(t, resume(s), errFull, "nothing follows a torn line")
 		counted := s.Total(&testPlan).done
 		require.EqualValues(t, max(0, calls/2-1)*10, counted.Seeds())
 		require.NoError(t, s.Close())
 
 		s = open(t, dir)
 		for _, x := range counted {
-			require.Zero(t, Ranges{s.Total(&testPlan).done.Gap(x)}.Seeds())
+			require.Zero(t, Ranges{s.Total(&testPlan).done.gap(x)}.Seeds())
 		}
 		require.NoError(t, s.Close())
 		requireComplete(t, dir)
@@ -121,18 +121,18 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 	}
 }
 
-func TestCondensedResultsAreTheSame(t *testing.T) {
+func TestCompactionPreservesResults(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	for build := sim.Hash(1); build <= 3; build++ {
-		p := Plan{Build: build, Scenario: "swarm", Shard: Shard{1, 2}, Seeds: Range{0, 100}}
+		p := Plan{Build: build, Scenario: "swarm", Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100}}
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
 		for first := uint64(0); first < 100; first += 20 {
 			sum := Sum{Seeds: 10, Hash: sim.Hash(first), Probes: map[string]uint64{"a": first}}
-			sum.addWorld(&sim.Result{Seed: first, Verdict: sim.Violation, Steps: int64(100 - first)})
+			sum.addResult(&sim.Result{Seed: first, Verdict: sim.Violation, Steps: int64(100 - first)})
 			if build == 2 && first == 40 {
-				s.written = condenseEvery // as in a long night
+				s.written = compactEveryBytes // Force a compaction in the middle of a sweep.
 			}
 			require.NoError(t, s.AddChunk(&Chunk{Build: build, Scenario: "swarm", First: first, Sum: sum}))
 		}
@@ -141,14 +141,13 @@ func TestCondensedResultsAreTheSame(t *testing.T) {
 	read := func() *Results {
 		r, err := ReadResults([]string{dir}, nil)
 		require.NoError(t, err)
-		r.bytes = 0
 		return r
 	}
 	whole := read()
 	sum := func(build sim.Hash) Sum { return whole.Total(&Plan{Build: build, Scenario: "swarm"}).Sum }
 	require.Equal(t, sum(1), sum(2))
 	for range 2 {
-		require.NoError(t, condense(dir))
+		require.NoError(t, compact(filepath.Join(dir, ChunkFile)))
 		require.Equal(t, whole, read())
 	}
 	text, err := os.ReadFile(filepath.Join(dir, ChunkFile))
@@ -161,10 +160,11 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 	_, err := s.Begin(testPlan, true)
 	require.NoError(t, err)
 	sum := Sum{}
-	sum.addWorld(&sim.Result{Seed: 3, Scenario: "swarm", Verdict: sim.Violation})
+	sum.addResult(&sim.Result{Seed: 3, Scenario: "swarm", Verdict: sim.Violation})
 	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Scenario: testPlan.Scenario, First: 3, Sum: sum}))
 	require.Len(t, s.Tonight(testPlan), 1)
-	s.runs[0].began -= nightLength + 60
+
+	s.sweeps[s.current].began -= nightSeconds + 60
 	_, err = s.Begin(testPlan, true)
 	require.NoError(t, err)
 	require.Empty(t, s.Tonight(testPlan))
@@ -172,7 +172,7 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-func TestOneProcessHasADirectory(t *testing.T) {
+func TestStoreLocksDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	_, err := OpenStore(dir, sim.NewRunner, noComment)
@@ -182,8 +182,8 @@ func TestOneProcessHasADirectory(t *testing.T) {
 }
 
 func TestMerge(t *testing.T) {
-	// keep stores chunks of ten seeds.
-	keep := func(p Plan, firsts ...uint64) string {
+	// store returns a new directory with a chunk of ten seeds for each of firsts.
+	store := func(p Plan, firsts ...uint64) string {
 		dir := t.TempDir()
 		s := open(t, dir)
 		_, err := s.Begin(p, false)
@@ -202,27 +202,30 @@ func TestMerge(t *testing.T) {
 		return r.Totals()[0]
 	}
 	one, two := testPlan, testPlan
-	one.Shard, two.Shard = Shard{1, 2}, Shard{2, 2}
-	a, b := keep(one, 0, 20), keep(two, 10)
-	require.Equal(t, Ranges{{30, 40}}, read(a, b).Missing)
+	one.Shard, two.Shard = Shard{Number: 1, Count: 2}, Shard{Number: 2, Count: 2}
+	a, b := store(one, 0, 20), store(two, 10)
+	require.Equal(t, Ranges{{From: 30, To: 40}}, read(a, b).Missing)
 	require.Empty(t, read(a, b).Absent)
-	require.Equal(t, []Shard{{2, 2}}, read(a).Absent)
+	require.Equal(t, []Shard{{Number: 2, Count: 2}}, read(a).Absent)
 	twice := read(a, b, a)
-	require.Equal(t, Ranges{{0, 10}, {20, 30}}, twice.Repeated)
+	require.Equal(t, Ranges{{From: 0, To: 10}, {From: 20, To: 30}}, twice.Repeated)
 	require.EqualValues(t, 30, twice.Seeds)
 
-	one.Timed, one.Seeds.To = true, 1<<63
-	timed := read(keep(one, 0))
+	one.Timed = true
+	one.Seeds.To = 1 << 63
+	timed := read(store(one, 0))
 	require.Empty(t, timed.Missing)
-	require.Equal(t, []Shard{{2, 2}}, timed.Absent)
+	require.Equal(t, []Shard{{Number: 2, Count: 2}}, timed.Absent)
 
 	two.Build = 8
-	other := keep(two, 30)
+	other := store(two, 30)
 	_, err := ReadResults([]string{a, b, other}, nil)
 	const of = " of program 0000000000000000 in "
 	require.EqualError(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000008"+of+other)
-	two.Build, two.Program = 7, 1
-	_, err = ReadResults([]string{a, keep(two, 30)}, nil)
+
+	two.Build = 7
+	two.Program = 1
+	_, err = ReadResults([]string{a, store(two, 30)}, nil)
 	require.ErrorContains(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000007 of program ")
 	_, err = ReadResults([]string{a, t.TempDir()}, nil)
 	require.ErrorIs(t, err, os.ErrNotExist)
@@ -231,10 +234,10 @@ func TestMerge(t *testing.T) {
 func TestAnotherProgramRunsAllSeeds(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	require.NoError(t, keepMissing(s))
+	require.NoError(t, resume(s))
 	skip, err := s.Begin(testPlan, false)
 	require.NoError(t, err)
-	require.Equal(t, Ranges{{0, 40}}, skip)
+	require.Equal(t, Ranges{{From: 0, To: 40}}, skip)
 	next := testPlan
 	next.Program = 1
 	for _, next.Scenario = range []string{sim.Mix, testPlan.Scenario} {
@@ -252,7 +255,7 @@ func TestAnotherProgramRunsAllSeeds(t *testing.T) {
 
 func TestNewSeedsAreNewToEveryBuild(t *testing.T) {
 	s := open(t, t.TempDir())
-	require.NoError(t, keepMissing(s))
+	require.NoError(t, resume(s))
 	next := testPlan
 	next.Build = 8
 	skip, err := s.Begin(next, false)
@@ -260,8 +263,18 @@ func TestNewSeedsAreNewToEveryBuild(t *testing.T) {
 	require.Empty(t, skip)
 	skip, err = s.Begin(next, true)
 	require.NoError(t, err)
-	require.Equal(t, Ranges{{0, 40}}, skip)
+	require.Equal(t, Ranges{{From: 0, To: 40}}, skip)
 	require.NoError(t, s.Close())
 }
 
 func noComment(*Session, *replay.File, *sim.Result) string { return "" }
+
+func TestOpenStoreRemovesTemporaryFiles(t *testing.T) {
+	dir := t.TempDir()
+	for name, kept := range map[string]bool{".a.replay123": false, ".chunks.jsonl45": false, "a.replay": true} {
+		name = filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(name, nil, 0o666))
+		require.NoError(t, open(t, dir).Close())
+		require.Equal(t, kept, exists(name), name)
+	}
+}

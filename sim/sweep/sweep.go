@@ -1,7 +1,14 @@
-// Package sweep runs many seeds and adds up their results.
+// Package sweep runs many seeds in parallel and aggregates their results.
 //
-// The unit is the chunk: 4,096 consecutive seeds of one scenario on one build. The result of a sweep is the sum of its
-// chunks, in any order. So a sweep can stop anywhere, go on later, run on many machines, and be merged.
+// The unit of work is the [Chunk]: 4,096 consecutive seeds of one scenario on one build. The result of a sweep is the
+// sum of its chunks in any order, so a sweep can be stopped, resumed, sharded across machines and merged.
+//
+//   - [Run] runs a sweep and groups its failures by signature into findings.
+//   - A [Store] checkpoints the chunks in a directory and keeps a replay file for each finding.
+//   - [ReadResults] merges such directories and tracks each finding from night to night.
+//   - A [Session] runs, replays and shrinks a single simulation, and survives panics and hangs.
+//
+// Package [ticketing/sim/report] renders the results.
 package sweep
 
 import (
@@ -16,69 +23,72 @@ import (
 	"ticketing/sim/fullclient"
 )
 
-// How a sweep goes through its seeds.
+// The number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in progress, so the
+// slow full-client runs get smaller ones.
 const (
-	batchSeeds  = 128 // seeds that a worker takes at a time, all of one chunk
-	fullSeeds   = 8   // the same of the whole client: its worlds take longer, and an interrupted sweep ends the batch
-	repeatEvery = 128 // one seed in repeatEvery runs twice
-
-	// The greedy judge judges every history. Porcupine judges one in porcupineEvery, and each in which the greedy judge
-	// finds a violation. If it judged all, a sweep would take a fifth longer.
-	porcupineEvery = 16
+	batchSeeds           = 128
+	batchSeedsFullClient = 8
 )
 
-// Options say what a sweep runs.
+// Options configure a sweep. Scenario, Seeds, Workers and NewRunner are required.
 type Options struct {
-	Scenario    string
-	Seeds       Range
-	Skip        Ranges    // seeds that are left out: earlier sweeps ran them
-	Shard       Shard     // whose chunks run
-	ChunkSeeds  uint64    // seeds of a whole chunk. 0: ChunkSeeds
-	Workers     int       // worlds at a time
-	FindingsMax int       // kinds of failures after which the sweep ends; undecided worlds are none. 0: no bound
-	Known       []Finding // of earlier sweeps; they count for FindingsMax
-	NewRunner   func() *sim.Runner
-	// Chunk is called with each chunk once it is complete; may be nil. A chunk counts if Chunk returns no error. The
-	// first error ends the sweep.
-	Chunk    func(*Chunk) error
-	Progress func(seeds uint64, kinds int) // is called after each batch with the totals; may be nil
+	Scenario    string             // one of [sim.Scenarios], or [sim.FullClient]; Run panics on an unknown name
+	Seeds       Range              // seeds to run
+	Skip        Ranges             // seeds to leave out, usually because earlier sweeps ran them
+	Shard       Shard              // restricts the sweep to the chunks of one shard
+	ChunkSeeds  uint64             // size of a full chunk; 0 means [ChunkSeeds]
+	Workers     int                // number of concurrent simulations
+	FindingsMax int                // stop once [Sum.Signatures] reaches this number; 0 means no limit
+	Known       []Finding          // findings of earlier sweeps that count toward FindingsMax
+	NewRunner   func() *sim.Runner // creates the runners of each worker, for example [sim.NewRunner]
+
+	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
+	// error, the sweep stops, and neither that chunk nor a later one is added to the result. Calls do not overlap.
+	Chunk func(*Chunk) error
+
+	// Progress, if not nil, is called after each batch of seeds with the totals so far. Calls do not overlap.
+	Progress func(seeds uint64, signatures int)
 }
 
-// ErrHang is the error of a sweep with a world that does not end. Such a world goes on until the process ends, and
-// takes the time of others.
-var ErrHang = errors.New("a world does not end, so the sweep ended early")
+// The errors with which [Run] stops before it has run all seeds.
+var (
+	// ErrHang means that a run hung. Its goroutine cannot be killed and would compete with the workers for the CPU.
+	ErrHang = errors.New("a run hangs, so the sweep ended early")
+	// ErrFindingsMax means that the sweep reached Options.FindingsMax.
+	ErrFindingsMax = errors.New("the sweep reached its limit of findings and ended early")
+)
 
-// ErrFindingsMax is the error of a sweep that found Options.FindingsMax kinds of failures before it had run all seeds.
-var ErrFindingsMax = errors.New("the sweep found enough kinds of failures and ended early")
-
-// Run runs a sweep until its seeds are used up, it has found enough, or ctx ends. It returns the sum of the chunks that
-// count, and the first error of Chunk, or else ErrEndless or ErrFindingsMax. No two calls of Chunk overlap, and no two
-// calls of Progress.
+// Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. The sum is valid even
+// with an error, which is the first error of o.Chunk, [ErrHang] or [ErrFindingsMax]. Neither failing seeds nor
+// cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
-	s := &sweep{Options: o, next: o.Seeds.From}
-	s.total = Chunk{Build: Build(o.Scenario), Scenario: o.Scenario, First: o.Seeds.From}
-	for _, f := range o.Known {
-		s.ran.addFinding(f)
+	s := &scheduler{
+		Options:   o,
+		remaining: o.Seeds,
+		total:     Chunk{Build: Build(o.Scenario), Scenario: o.Scenario, First: o.Seeds.From},
 	}
+	s.seen.addFindings(o.Known...)
+
 	var workers sync.WaitGroup
-	for range s.Workers {
+	for range o.Workers {
 		workers.Go(func() { s.work(ctx) })
 	}
 	workers.Wait()
+
 	var early error
-	if ctx.Err() == nil && s.hasSeeds() {
-		early = s.foundEnough()
+	if ctx.Err() == nil && s.openTask() != nil {
+		early = s.stopReason()
 	}
-	for _, p := range s.open {
-		for i := range p.done {
-			s.count(&p.done[i])
+	for _, t := range s.tasks {
+		for i := range t.done {
+			s.commit(&t.done[i])
 		}
 	}
 	return &s.total, cmp.Or(s.err, early)
 }
 
-// Build identifies what this build does with the seeds of a scenario.
+// Build returns a fingerprint of how this build simulates a scenario. A seed is valid only for one fingerprint.
 func Build(scenario string) sim.Hash {
 	if scenario == sim.FullClient {
 		return fullclient.Build()
@@ -86,163 +96,149 @@ func Build(scenario string) sim.Hash {
 	return fingerprint()
 }
 
-// fingerprint is that of this build, or 0 if a client loops for ever in one of the worlds that make it. A sweep then
-// meets the loop as well, and reports it.
+// fingerprint caches sim.Fingerprint. It is 0 if the client hangs in one of the runs from which the fingerprint is
+// computed; a sweep will then hit that hang too, and report it.
 var fingerprint = sync.OnceValue(func() sim.Hash {
-	var result atomic.Uint64
-	if _, ended := watch(&atomic.Uint64{}, func() { result.Store(uint64(sim.Fingerprint())) }); !ended {
-		return 0
-	}
-	return sim.Hash(result.Load())
+	var hash, progress atomic.Uint64
+	watch(&progress, func() { hash.Store(uint64(sim.Fingerprint())) })
+	return sim.Hash(hash.Load())
 })
 
-type sweep struct {
+// A scheduler splits a sweep into tasks, hands batches of them to the workers, and joins the results into chunks.
+type scheduler struct {
 	Options
 
-	counting sync.Mutex // is held during a call of Chunk, which may wait for a disk. The other workers go on
+	// commitMu serializes the calls of Options.Chunk. It is separate from mu so that a slow disk blocks only the
+	// workers that have a chunk to commit.
+	commitMu sync.Mutex
 
-	mu    sync.Mutex
-	next  uint64  // seed that belongs to no part yet
-	open  []*part // that are not complete
-	ran   Sum     // seeds and findings of all batches, and the known findings
-	total Chunk   // the sum of the chunks that count
-	err   error   // the first one of Chunk
-
-	endless bool // a world does not end
+	mu        sync.Mutex
+	remaining Range   // seeds that are not yet part of a task
+	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
+	seen      Sum     // seed count and findings of all finished batches, plus Options.Known
+	total     Chunk   // sum of the committed chunks
+	hung      bool    // a run has hung
+	err       error   // first error of Options.Chunk; written under both mutexes
 }
 
-// part is the seeds of one chunk that run and follow each other: the whole chunk, unless it has seeds to skip.
-type part struct {
-	seeds Range
-	left  Range   // seeds that no worker has yet
-	done  []Chunk // sorted. There are seeds between any two of them
+// A task is a stretch of consecutive seeds within a chunk. It is the whole chunk unless some seeds are skipped.
+type task struct {
+	size       uint64
+	unassigned Range   // seeds that no worker has taken yet
+	done       []Chunk // results of the finished batches, sorted, with adjacent ones merged
 }
 
-// add adds the result of a batch.
-func (p *part) add(c Chunk) {
-	p.done = append(p.done, c)
-	slices.SortFunc(p.done, func(a, b Chunk) int { return cmp.Compare(a.First, b.First) })
-	for i := len(p.done) - 1; i > 0; i-- {
-		if before := &p.done[i-1]; before.First+before.Seeds == p.done[i].First {
-			before.Add(&p.done[i].Sum)
-			p.done = slices.Delete(p.done, i, i+1)
+// add adds the result of a batch to t.done.
+func (t *task) add(c Chunk) {
+	t.done = append(t.done, c)
+	slices.SortFunc(t.done, func(a, b Chunk) int { return cmp.Compare(a.First, b.First) })
+	for i := len(t.done) - 1; i > 0; i-- {
+		if prev := &t.done[i-1]; prev.First+prev.Seeds == t.done[i].First {
+			prev.Add(&t.done[i].Sum)
+			t.done = slices.Delete(t.done, i, i+1)
 		}
 	}
 }
 
-// work runs batches until there are none.
-func (s *sweep) work(ctx context.Context) {
+// work is the loop of a worker goroutine.
+func (s *scheduler) work(ctx context.Context) {
 	w := newWorker(&s.Options)
-	for {
-		p, batch := s.take(ctx)
-		if p == nil {
+	for ctx.Err() == nil {
+		t, batch := s.take()
+		if t == nil {
 			return
 		}
-		if s.add(p, batch, w.run(batch)) {
-			s.count(&p.done[0])
+		if s.finish(t, batch, w.run(batch)) {
+			s.commit(&t.done[0])
 		}
 	}
 }
 
-// take hands out the next batch; at the end, p is nil.
-func (s *sweep) take(ctx context.Context) (p *part, batch Range) {
+// take returns the next batch and its task. The task is nil when the sweep is over.
+func (s *scheduler) take() (t *task, batch Range) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if ctx.Err() != nil || s.err != nil || s.foundEnough() != nil {
+
+	t = s.openTask()
+	if t == nil || s.err != nil || s.stopReason() != nil {
 		return nil, Range{}
 	}
-	if len(s.open) > 0 {
-		p = s.open[len(s.open)-1]
-	}
-	if p == nil || p.left.From == p.left.To {
-		seeds := s.nextPart()
-		if seeds.From == seeds.To {
-			return nil, Range{}
-		}
-		p = &part{seeds: seeds, left: seeds}
-		s.open = append(s.open, p)
-	}
-	size := uint64(batchSeeds)
+
+	batch = t.unassigned.head(batchSeeds)
 	if s.Scenario == sim.FullClient {
-		size = fullSeeds
+		batch = batch.head(batchSeedsFullClient)
 	}
-	batch = Range{p.left.From, p.left.From + min(p.left.To-p.left.From, size)}
-	p.left.From = batch.To
-	return p, batch
+	t.unassigned.From = batch.To
+	return t, batch
 }
 
-// foundEnough returns why the sweep ends early, or nil.
-func (s *sweep) foundEnough() error {
+// stopReason returns the reason to stop the sweep early, or nil.
+func (s *scheduler) stopReason() error {
 	switch {
-	case s.endless:
+	case s.hung:
 		return ErrHang
-	case s.FindingsMax > 0 && s.ran.Signatures() >= s.FindingsMax:
+	case s.FindingsMax > 0 && s.seen.Signatures() >= s.FindingsMax:
 		return ErrFindingsMax
 	}
 	return nil
 }
 
-// hasSeeds reports whether there are seeds that no worker took. Call it once, after the last worker.
-func (s *sweep) hasSeeds() bool {
-	for _, p := range s.open {
-		if p.left.From < p.left.To {
-			return true
+// openTask returns a task with unassigned seeds, starting a new one if necessary. It returns nil if no seeds are left.
+func (s *scheduler) openTask() *task {
+	if n := len(s.tasks); n > 0 && s.tasks[n-1].unassigned.len() > 0 {
+		return s.tasks[n-1]
+	}
+
+	for s.remaining.From < s.remaining.To {
+		first := s.remaining.From
+		restOfChunk := s.remaining.head(s.ChunkSeeds - first%s.ChunkSeeds)
+		seeds := s.Skip.gap(restOfChunk)
+		s.remaining.From = seeds.To
+
+		if seeds.len() > 0 && s.Shard.has(first/s.ChunkSeeds) {
+			t := &task{size: seeds.len(), unassigned: seeds}
+			s.tasks = append(s.tasks, t)
+			return t
 		}
 	}
-	next := s.nextPart()
-	return next.From < next.To
+	return nil
 }
 
-// nextPart returns the seeds of the next part, none at the end.
-func (s *sweep) nextPart() Range {
-	for s.next < s.Seeds.To {
-		chunk := s.next / s.ChunkSeeds
-		// The rest of the chunk, or of the sweep. The difference cannot overflow.
-		rest := Range{s.next, s.next + min(s.Seeds.To-s.next, s.ChunkSeeds-s.next%s.ChunkSeeds)}
-		if s.Shard.has(chunk) {
-			rest = s.Skip.Gap(rest)
-		} else {
-			rest.From = rest.To
-		}
-		s.next = rest.To
-		if rest.From < rest.To {
-			return rest
-		}
-	}
-	return Range{}
-}
-
-// add adds the result of a batch. It reports whether that was the last one of its part.
-func (s *sweep) add(p *part, batch Range, sum Sum) (complete bool) {
+// finish records the result of a batch and reports whether its task is now complete.
+func (s *scheduler) finish(t *task, batch Range, sum Sum) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.add(Chunk{Build: s.total.Build, Scenario: s.Scenario, First: batch.From, Sum: sum})
-	s.ran.Seeds += sum.Seeds
-	s.endless = s.endless || sum.Seeds < batch.To-batch.From
-	for _, f := range sum.Findings {
-		s.ran.addFinding(f)
+
+	if sum.Seeds < batch.len() { // Only a hang cuts a batch short.
+		s.hung = true
 	}
+	s.seen.Seeds += sum.Seeds
+	s.seen.addFindings(sum.Findings...)
 	if s.Progress != nil {
-		s.Progress(s.ran.Seeds, s.ran.Signatures())
+		s.Progress(s.seen.Seeds, s.seen.Signatures())
 	}
-	if p.done[0].Seeds < p.seeds.To-p.seeds.From {
+
+	t.add(Chunk{Build: s.total.Build, Scenario: s.Scenario, First: batch.From, Sum: sum})
+	if t.done[0].Seeds < t.size {
 		return false
 	}
-	s.open = slices.DeleteFunc(s.open, func(o *part) bool { return o == p })
+	s.tasks = slices.DeleteFunc(s.tasks, func(other *task) bool { return other == t })
 	return true
 }
 
-// count reports a chunk and adds it to the total.
-func (s *sweep) count(c *Chunk) {
-	s.counting.Lock()
-	defer s.counting.Unlock()
-	err := s.err // only changes here
+// commit passes c to Options.Chunk and, if that succeeds, adds it to the total.
+func (s *scheduler) commit(c *Chunk) {
+	s.commitMu.Lock()
+	defer s.commitMu.Unlock()
+	err := s.err
 	if err == nil && s.Chunk != nil {
 		err = s.Chunk(c)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err = err; err == nil {
+	s.err = err
+	if err == nil {
 		s.total.Add(&c.Sum)
 	}
 }

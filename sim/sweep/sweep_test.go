@@ -12,11 +12,11 @@ import (
 	"ticketing/sim/sweep"
 )
 
-var newWrong = demuxtest.New(demuxtest.BusyForTimedOut)
+var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
 
-func wrong() *sim.Runner { return sim.NewRunnerOf(newWrong) }
+func buggy() *sim.Runner { return sim.NewRunnerOf(newBuggyCore) }
 
-// run sweeps the seeds from..to-1 and returns the total and the chunks.
+// run runs a sweep and returns its total and its chunks.
 func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 	o.Chunk = func(c *sweep.Chunk) error {
 		chunks = append(chunks, *c)
@@ -26,8 +26,8 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 	return total, chunks
 }
 
-func TestSumIsFreeOfOrder(t *testing.T) {
-	o := sweep.Options{Scenario: "capacity", Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, NewRunner: wrong}
+func TestSumIsIndependentOfOrder(t *testing.T) {
+	o := sweep.Options{Scenario: "capacity", Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, NewRunner: buggy}
 	one, chunks := run(o)
 	require.Equal(t, uint64(300), one.Seeds)
 	require.Len(t, chunks, 2)

@@ -6,34 +6,40 @@ import (
 	"ticketing/sim"
 )
 
-// worker runs the batches of one goroutine of a sweep.
+// The greedy linearizability checker sees every history. Porcupine sees those that the greedy checker rejects, and
+// one in porcupineEvery of the others. Giving it all of them would make a sweep 20% slower.
+const porcupineEvery = 16
+
+// A worker runs batches of seeds, one at a time.
 type worker struct {
 	*Options
-	first, second *Session // the second one repeats some worlds of the first
+	primary  *Session
+	verifier *Session // reruns seeds for the determinism check
 }
 
-func newWorker(o *Options) *worker {
-	return &worker{o, NewSession(o.NewRunner), NewSession(o.NewRunner)}
+func newWorker(o *Options) worker {
+	return worker{Options: o, primary: NewSession(o.NewRunner), verifier: NewSession(o.NewRunner)}
 }
 
-// run runs the worlds of a batch, up to the first one that does not end. It watches all of them together: a watch for
-// each would take a few percent of the time.
+// run runs a batch up to and including its first hang. One watchdog covers the whole batch, because one per seed
+// would cost a few percent.
 func (w *worker) run(batch Range) Sum {
-	var last *sim.Result // of a world that does not end
+	var hang *sim.Result
 	for {
 		var sum Sum
-		var seed atomic.Uint64 // that runs
-		b := *w
-		if _, ended := watch(&seed, func() { sum = b.sum(batch, &seed) }); ended {
-			if last != nil {
-				sum.addWorld(last)
+		var current atomic.Uint64
+		snapshot := *w // A hung goroutine must not see the sessions that replace its own.
+		if _, ok := watch(&current, func() { sum = snapshot.runSeeds(batch, &current) }); ok {
+			if hang != nil {
+				sum.addResult(hang)
 			}
 			return sum
 		}
-		*w = *newWorker(w.Options)
-		// The worlds before it run again, because their sum belongs to a goroutine that never ends.
-		batch.To = seed.Load()
-		last = w.confirm(batch.To)
+
+		// The partial sum is lost with the hung goroutine, so the seeds before the hang run again.
+		*w = newWorker(w.Options)
+		batch.To = current.Load()
+		hang = w.confirmHang(batch.To)
 	}
 }
 
@@ -41,28 +47,28 @@ func (w *worker) config(seed uint64) sim.Config {
 	return sim.Config{Scenario: w.Scenario, FastHistory: seed%porcupineEvery != 0}
 }
 
-func (w *worker) sum(batch Range, running *atomic.Uint64) (sum Sum) {
+// runSeeds runs a batch and publishes the running seed in current.
+func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 	for seed := batch.From; seed < batch.To; seed++ {
-		running.Store(seed)
-		res, err := w.first.run(seed, w.config(seed))
+		current.Store(seed)
+		res, err := w.primary.run(seed, w.config(seed))
 		if err != nil {
-			panic(err) // the scenario was checked before
+			panic(err) // Options.Scenario is unknown.
 		}
 		if RunsTwice(seed) {
-			res = w.second.CheckDeterminism(res)
+			res = w.verifier.CheckDeterminism(res)
 		}
-		sum.addWorld(&res)
+		sum.addResult(&res)
 	}
-	sum.Probes = w.first.runner.TakeProbes()
+	sum.Probes = w.primary.runner.TakeProbes()
 	return sum
 }
 
-// confirm runs a world that did not end once more, which tells the step.
-func (w *worker) confirm(seed uint64) *sim.Result {
+// confirmHang reruns a seed that hung, this time monitoring each step to find the one that hangs.
+func (w *worker) confirmHang(seed uint64) *sim.Result {
 	res, _ := NewSession(w.NewRunner).Run(seed, w.config(seed))
 	if !Hangs(&res) {
-		res.Verdict, res.Property = sim.InternalError, Nondeterminism
-		res.Evidence = []string{"the first run has a step that does not end", "the second run ends"}
+		setFailure(&res, sim.InternalError, Nondeterminism, "the first run hangs", "the second run finishes")
 	}
 	return &res
 }

@@ -1,0 +1,36 @@
+package report_test
+
+import (
+	"context"
+	"log"
+	"os"
+
+	"ticketing/sim"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+// This example sweeps 20 seeds and writes the summary for a CI job.
+func Example() {
+	total, err := sweep.Run(context.Background(), sweep.Options{
+		Scenario:  "calm",
+		Seeds:     sweep.Range{To: 20},
+		Workers:   1,
+		NewRunner: sim.NewRunner,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	total.Build = 0 // Keep the output below independent of the build.
+
+	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
+	if err := r.WriteSummary(os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// ## Passed
+	//
+	// | scenario | runs | failed | build |
+	// |---|--:|--:|---|
+	// | calm | 20 | 0 | 0000000000000000 |
+}

@@ -1,0 +1,121 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
+)
+
+// nightData is the input of night.js.
+type nightData struct {
+	Build      sim.Hash          `json:"build"`
+	Runs       uint64            `json:"runs"`
+	Failed     uint64            `json:"failed"`
+	Steps      int64             `json:"steps"`
+	Operations int64             `json:"operations"`
+	Findings   []findingRow      `json:"findings"`
+	Scenarios  []scenarioRow     `json:"scenarios"`
+	Probes     map[string]uint64 `json:"probes"`
+	Missing    []string          `json:"missing"` // coverage probes that should have been hit and were not
+	Nights     []sweep.Night     `json:"nights"`
+}
+
+type findingRow struct {
+	*sweep.Finding
+	Title string `json:"title"`
+	Rule  string `json:"rule"`  // text of the violated rule or property
+	Steps int64  `json:"steps"` // length of the shortest failing run
+}
+
+type scenarioRow struct {
+	Name   string `json:"name"`
+	Runs   uint64 `json:"runs"`
+	Failed uint64 `json:"failed"`
+}
+
+// runPagesMax is the number of findings whose run pages are embedded in a report.
+const runPagesMax = 20
+
+// WriteHTML writes the report as a self-contained HTML file. It shows findings, trends and coverage, and embeds a run
+// page for each of the first 20 findings.
+func (r *Report) WriteHTML(w io.Writer) error {
+	p := page{Title: "ticketsim: sweep report"}
+	data := nightData{Nights: r.Nights, Findings: []findingRow{}}
+
+	var sum sweep.Sum
+	for _, t := range r.Totals {
+		data.Build = t.Build
+		data.Missing = append(data.Missing, t.NotCovered()...)
+		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
+		sum.Add(&t.Sum)
+	}
+	data.Runs = sum.Seeds
+	data.Failed = sum.Failed()
+	data.Steps = sum.Steps
+	data.Operations = sum.Operations
+	data.Probes = sum.Probes
+
+	for i, f := range r.Findings {
+		property, _ := sim.FindProperty(f.Example.Property)
+		row := findingRow{
+			Finding: &f,
+			Title:   cmp.Or(property.Title, f.Signature),
+			Rule:    property.Statement,
+			Steps:   f.Example.Steps,
+		}
+		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax {
+			if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, file), &row); err != nil {
+				return err
+			}
+		}
+		data.Findings = append(data.Findings, row)
+	}
+
+	if err := p.addJSON("night", data); err != nil {
+		return err
+	}
+	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
+}
+
+// addRunPage embeds the run page of a finding, and updates the finding's row to match the shrunk run.
+func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
+	run := &r.Timelines[0].Run
+	row.Title = cmp.Or(run.Title, row.Title)
+	row.Rule = cmp.Or(run.RuleText, row.Rule)
+	row.Steps = run.Steps
+
+	run.Command = row.Command
+	r.History = "" // Twenty visualizations would make the report slow to load.
+	return p.add(id, r.Write)
+}
+
+// scenarioRows breaks a total down by scenario. A sweep does not count the passing runs of each scenario in the mix,
+// so their numbers are extrapolated from a sample of seeds.
+func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
+	if t.Scenario != sim.Mix {
+		return []scenarioRow{{Name: t.Scenario, Runs: t.Seeds, Failed: t.Failed()}}
+	}
+
+	const sampleSeeds = 1 << 16
+	sample := map[string]uint64{}
+	for i := range uint64(sampleSeeds) {
+		sample[sim.Mixed(t.First+i)]++
+	}
+
+	for _, name := range sim.Scenarios() {
+		if sample[name] == 0 {
+			continue
+		}
+		row := scenarioRow{Name: name}
+		for _, f := range t.Findings {
+			row.Failed += f.Scenarios[name]
+		}
+		row.Runs = max(sample[name]*t.Seeds/sampleSeeds, row.Failed)
+		rows = append(rows, row)
+	}
+	return rows
+}

@@ -1,0 +1,82 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"strings"
+
+	"ticketing/checker"
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
+)
+
+// Run is the content of the HTML page for a single run.
+type Run struct {
+	// Timelines holds either one run, or a shrunk run followed by its original.
+	Timelines []*timeline.Timeline
+	// States maps each step of the first run to a dump of the cluster after it. It is nil if the run is too long.
+	States map[int64]string
+	// History is Porcupine's HTML visualization of the last run. It is empty if there is nothing to show.
+	History string
+}
+
+// statesBytesMax limits the total size of Run.States. A shrunk run needs about 50,000 bytes.
+const statesBytesMax = 120_000
+
+// Explain replays files on s and collects the content of a page. Pass either one file, or a shrunk file followed by
+// its original.
+func Explain(s *sweep.Session, files ...*replay.File) *Run {
+	r := &Run{States: map[int64]string{}}
+	size := 0
+	saveState := func(c *sim.Cluster) {
+		if size <= statesBytesMax {
+			var b bytes.Buffer
+			c.Dump(&b)
+			r.States[c.Steps()] = b.String()
+			size += b.Len()
+		}
+	}
+
+	var recorder *timeline.Recorder
+	for _, f := range files {
+		recorder = timeline.NewRecorder()
+		res := s.Replay(f, recorder.Config(sim.Config{Step: saveState})).Result
+		r.Timelines = append(r.Timelines, recorder.Timeline(&res))
+		saveState = nil // Only the first run has states.
+	}
+	if size > statesBytesMax {
+		r.States = nil
+	}
+
+	var history strings.Builder
+	if err := checker.New().Visualize(&history, recorder.History()); err == nil {
+		r.History = history.String()
+	}
+	return r
+}
+
+// Write writes the page as a self-contained HTML file.
+func (r *Run) Write(w io.Writer) error {
+	run := &r.Timelines[0].Run
+	p := page{Title: "seed " + run.Seed + ": " + cmp.Or(run.Title, run.Verdict)}
+
+	err := errors.Join(
+		p.add("short", r.Timelines[0].WriteJSON),
+		p.addJSON("states", r.States),
+		p.add("history", func(w io.Writer) error {
+			_, err := io.WriteString(w, r.History)
+			return err
+		}),
+	)
+	if err == nil && len(r.Timelines) > 1 {
+		err = p.add("whole", r.Timelines[1].WriteJSON)
+	}
+	if err != nil {
+		return err
+	}
+	return p.write(w, "run.html", "page.css", "lib.js", "story.js", "diagram.js", "strip.js", "run.js")
+}

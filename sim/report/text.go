@@ -1,0 +1,121 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report/timeline"
+	"ticketing/sim/sweep"
+)
+
+// Describe returns several lines about a failure: the verdict, the violated property, the evidence, and the step and
+// virtual time at which it was detected.
+func Describe(r *sim.Result) string {
+	text := fmt.Sprintf("%v of %s", r.Verdict, r.Property)
+	if p, ok := sim.FindProperty(r.Property); ok {
+		text += ": " + p.Statement
+	}
+	for _, line := range r.Evidence {
+		text += "\n    " + line
+	}
+	return fmt.Sprintf("%s\n    in step %d, at %v\n", text, r.Step, time.Duration(r.At))
+}
+
+// Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
+func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
+	if sweep.Hangs(res) { // Recording a timeline would hang again.
+		return Describe(res)
+	}
+	return timeline.Of(s, f).Text() + Describe(res)
+}
+
+// Limits that keep the output of WriteFindings on one screen.
+const (
+	textFindingsMax = 6
+	textColumnsMax  = 110
+)
+
+// WriteFindings writes up to six findings as text, each with a command that reproduces it. If the first finding
+// currently fails, it is described in full. Write errors are ignored.
+func WriteFindings(w io.Writer, findings []sweep.Finding) {
+	separator := "\n"
+	for i, f := range findings {
+		fmt.Fprint(w, separator)
+		separator = ""
+
+		command := findingCommand(&f)
+		if filepath.IsLocal(f.ReplayFile) {
+			command = Command("run", f.ReplayFile)
+		}
+
+		switch {
+		case i == textFindingsMax:
+			fmt.Fprintf(w, "%d more findings: --json prints all\n", len(findings)-i)
+			return
+		case i == 0 && f.State.Fails():
+			fmt.Fprintf(w, "%s:\n%s    runs by scenario: %s\n%s\n",
+				headline(&f), Describe(&f.Example), runsByScenario(&f), command)
+			separator = "\n"
+		default:
+			fmt.Fprintf(w, "%s\n    %s\n", truncate(headline(&f)+": "+f.Signature, textColumnsMax), command)
+		}
+	}
+}
+
+// headline summarizes a finding in one line, such as "new: 12 runs fail like seed 7".
+func headline(f *sweep.Finding) string {
+	line := FormatNumber(f.Runs) + " runs fail"
+	if f.Runs == 1 {
+		line = "1 run fails"
+	}
+	if f.State != "" {
+		line = string(f.State) + ": " + line
+	}
+	line += fmt.Sprintf(" like seed %d", f.Example.Seed)
+
+	if e := f.Evidence; e != nil {
+		line += fmt.Sprintf("; clean seeds since then: %s of %s needed",
+			FormatNumber(min(e.Clean, e.Needed)), FormatNumber(e.Needed))
+		if e.Replay != "" {
+			line += "; its replay file " + string(e.Replay)
+		}
+	}
+	return line
+}
+
+// runsByScenario lists the failing runs of a finding in descending order, such as "swarm 9, calm 3".
+func runsByScenario(f *sweep.Finding) string {
+	items := slices.SortedFunc(maps.Keys(f.Scenarios), func(a, b string) int {
+		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))
+	})
+	for i, name := range items {
+		items[i] += " " + FormatNumber(f.Scenarios[name])
+	}
+	return strings.Join(items, ", ")
+}
+
+// truncate shortens text to at most n runes, marking the cut with an ellipsis.
+func truncate(text string, n int) string {
+	if runes := []rune(text); len(runes) > n {
+		return string(runes[:n-1]) + "…"
+	}
+	return text
+}
+
+// FormatNumber formats n with thousands separators, as in "10,000". [sweep.ParseNumber] reads it back.
+func FormatNumber(n uint64) string {
+	s := strconv.FormatUint(n, 10)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}

@@ -1,0 +1,36 @@
+package sweep_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"ticketing/sim"
+	"ticketing/sim/sweep"
+)
+
+// Two shards, which could run on different machines, add up to one sweep.
+func Example() {
+	var total sweep.Sum
+	for i := range uint64(2) {
+		shard := sweep.Shard{Number: i + 1, Count: 2}
+		result, err := sweep.Run(context.Background(), sweep.Options{
+			Scenario:   sim.Mix,
+			Seeds:      sweep.Range{To: 50},
+			Shard:      shard,
+			ChunkSeeds: 10,
+			Workers:    2,
+			NewRunner:  sim.NewRunner,
+		})
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("shard %v: %d seeds\n", shard, result.Seeds)
+		total.Add(&result.Sum)
+	}
+	fmt.Printf("%d seeds, %d failed\n", total.Seeds, total.Failed())
+	// Output:
+	// shard 1/2: 30 seeds
+	// shard 2/2: 20 seeds
+	// 50 seeds, 0 failed
+}

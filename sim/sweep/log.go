@@ -1,0 +1,132 @@
+package sweep
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+
+	"github.com/google/renameio/v2/maybe"
+)
+
+// ChunkFile is the name of the append-only log in the directory of a [Store]. Each line is a JSON object whose first
+// field is the checksum of the rest of the line:
+//
+//	{"crc32c":"01234567","chunk":{...}}
+const ChunkFile = "chunks.jsonl"
+
+// An entry is a line of the log. Exactly one of Plan, Chunk and Replay is set. Chunks and replays belong to the sweep
+// of the preceding plan.
+type entry struct {
+	Began int64 `json:"began,omitempty"` // Unix time at which the sweep of Plan started
+	Plan  *Plan `json:"plan,omitempty"`
+
+	Ranges Ranges `json:"ranges,omitempty"` // the seeds in Chunk, if compaction has merged several chunks
+	Chunk  *Chunk `json:"chunk,omitempty"`
+
+	Replay *replayEntry `json:"replay,omitempty"`
+}
+
+// A replayEntry is the outcome of replaying a finding of an earlier sweep.
+type replayEntry struct {
+	Signature string      `json:"signature"`
+	State     ReplayState `json:"state"`
+}
+
+// seeds returns the seeds in e.Chunk.
+func (e *entry) seeds() Ranges {
+	if e.Ranges != nil {
+		return e.Ranges
+	}
+	return Ranges{{From: e.Chunk.First, To: e.Chunk.First + e.Chunk.Seeds}}
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// withChecksum returns the log line that has rest after its checksum field.
+func withChecksum(rest []byte) []byte {
+	return fmt.Appendf(nil, `{"crc32c":"%08x",%s`, crc32.Checksum(rest, castagnoli), rest)
+}
+
+// encode returns e as a log line.
+func (e *entry) encode() []byte {
+	text, err := json.Marshal(e)
+	if err != nil {
+		panic(err) // Every value of an entry has a JSON encoding.
+	}
+	return withChecksum(append(text[1:], '\n'))
+}
+
+// decode reads a log line into e and reports whether the line is intact.
+func (e *entry) decode(line []byte) bool {
+	_, rest, _ := bytes.Cut(line, []byte(","))
+	return bytes.Equal(line, withChecksum(rest)) && json.Unmarshal(line, e) == nil
+}
+
+// readLog calls visit with each entry of a log and the offset at which the entry ends. It ignores a torn last line,
+// which a crash can leave behind, and returns the size of the log without that line.
+func readLog(name string, visit func(e entry, end int64)) (size int64, err error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
+
+	// A running sweep may be appending to the log, so read only what is there now.
+	r := bufio.NewReaderSize(io.LimitReader(f, info.Size()), 1<<16)
+	for number := 1; ; number++ {
+		line, err := r.ReadBytes('\n')
+		if err != nil && err != io.EOF {
+			return 0, err
+		}
+
+		var e entry
+		if !e.decode(line) {
+			if _, err := r.Peek(1); err == io.EOF {
+				return size, nil
+			}
+			return 0, fmt.Errorf("%s: line %d is damaged; delete it to run its seeds again", name, number)
+		}
+		size += int64(len(line))
+		visit(e, size)
+	}
+}
+
+// compact rewrites a log with the chunks of each sweep merged into one entry. Without compaction, a night of 20
+// million seeds would add 40 to 70 MB, which every later sweep and report would have to read.
+func compact(name string) error {
+	var entries []entry
+	_, err := readLog(name, func(e entry, _ int64) {
+		if len(entries) == 0 || !entries[len(entries)-1].merge(e) {
+			entries = append(entries, e)
+		}
+	})
+	if err != nil {
+		return err
+	}
+
+	var text []byte
+	for _, e := range entries {
+		text = append(text, e.encode()...)
+	}
+	return maybe.WriteFile(name, text, 0o666)
+}
+
+// merge adds next to e if both hold chunks of the same build and scenario. It reports whether it did.
+func (e *entry) merge(next entry) bool {
+	a, b := e.Chunk, next.Chunk
+	if a == nil || b == nil || a.Build != b.Build || a.Scenario != b.Scenario {
+		return false
+	}
+	e.Ranges = e.seeds()
+	e.Ranges.add(next.seeds()...)
+	a.Add(&b.Sum)
+	return true
+}

@@ -1,0 +1,239 @@
+package sweep
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"ticketing/sim"
+)
+
+// nightSeconds is the window within which all sweeps of a night start.
+const nightSeconds = 12 * 60 * 60
+
+// State is the status of a finding as of the latest [Night].
+type State string
+
+// The states of a finding. A failure occurs in a night if a seed hits it or its replay file still fails.
+const (
+	New     State = "new"     // occurred in the latest night, for the first time
+	Ongoing State = "ongoing" // occurred in the latest night and in an earlier one
+	Back    State = "back"    // occurred in the latest night, after it had been Fixed
+	Unseen  State = "unseen"  // did not occur in the latest night, but may just be rare
+	Fixed   State = "fixed"   // there is enough [Evidence] that the failure is gone
+)
+
+// Fails reports whether the failure occurred in the latest night. It is true for the empty State, which the findings
+// of a single sweep have.
+func (s State) Fails() bool { return s != Unseen && s != Fixed }
+
+// Evidence is the evidence that a failure is gone. A finding is [Fixed] once its replay file passes and Clean reaches
+// Needed.
+type Evidence struct {
+	// Replay is the outcome of replaying the finding. It is empty if there is no replay file.
+	Replay ReplayState `json:"replay,omitempty"`
+	// Clean counts the seeds that have run since the failure last occurred and that no sweep had run before.
+	Clean uint64 `json:"clean"`
+	// Needed is the number of seeds that would hit the failure with 95% probability at its former rate.
+	Needed uint64 `json:"needed"`
+}
+
+// A Night summarizes the sweeps of one build that started within twelve hours of the first of them. It thus includes
+// all shards of a nightly job, and any restarts. Nights are derived from the logs alone, so the directories of many
+// machines yield the same nights as one directory with all their sweeps.
+type Night struct {
+	Build    sim.Hash `json:"build"`
+	Began    int64    `json:"began"` // Unix time at which the first sweep started
+	Runs     uint64   `json:"runs"`
+	Failed   uint64   `json:"failed"`   // number of failing runs
+	Findings int      `json:"findings"` // number of distinct signatures
+}
+
+// A sweepID identifies a sweep. Shards that start in the same second share an ID.
+type sweepID struct {
+	build    build
+	scenario string
+	began    int64 // Unix time
+}
+
+// A tally counts the seeds and failures of one scenario.
+type tally struct {
+	seeds    Ranges
+	failures map[string]uint64 // failing runs by signature
+	fresh    uint64            // number of seeds that no earlier night ran; set only in a night
+}
+
+// A sweepRecord is what the logs say about one sweep.
+type sweepRecord struct {
+	sweepID
+	tally
+	replays []replayEntry
+}
+
+// A night is the sum of the sweepRecords that make up a [Night].
+type night struct {
+	build     build
+	began     int64
+	scenarios map[string]tally
+	failures  map[string]uint64      // failing runs by signature, over all scenarios
+	replays   map[string]ReplayState // outcomes of the replay files by signature
+}
+
+// nights groups the sweeps into nights, ordered by the start of their last sweep.
+func (r *Results) nights() (nights []*night) {
+	sweeps := slices.SortedFunc(maps.Values(r.sweeps), func(a, b *sweepRecord) int {
+		return cmp.Or(
+			cmp.Compare(a.began, b.began),
+			cmp.Compare(a.build.String(), b.build.String()),
+			cmp.Compare(a.scenario, b.scenario),
+		)
+	})
+	for _, s := range sweeps {
+		n := &night{build: s.build, began: s.began, scenarios: map[string]tally{}, replays: map[string]ReplayState{}}
+		i := slices.IndexFunc(nights, func(n *night) bool {
+			return n.build == s.build && s.began-n.began < nightSeconds
+		})
+		if i >= 0 {
+			n = nights[i]
+			nights = slices.Delete(nights, i, i+1)
+		}
+		n.add(s)
+		nights = append(nights, n)
+	}
+
+	seen := map[string]Ranges{}
+	for _, n := range nights {
+		for scenario, t := range n.scenarios {
+			all := seen[scenario]
+			before := all.Seeds()
+			all.add(t.seeds...)
+			seen[scenario] = all
+
+			t.fresh = all.Seeds() - before
+			n.scenarios[scenario] = t
+		}
+	}
+	return nights
+}
+
+func (n *night) add(s *sweepRecord) {
+	t := n.scenarios[s.scenario]
+	t.seeds.add(s.seeds...)
+	t.failures = addCounts(t.failures, s.failures)
+	n.scenarios[s.scenario] = t
+
+	n.failures = addCounts(n.failures, s.failures)
+	for _, e := range s.replays {
+		if e.State.overrides(n.replays[e.Signature]) {
+			n.replays[e.Signature] = e.State
+		}
+	}
+}
+
+// Nights returns a summary of each night, oldest first.
+func (r *Results) Nights() (nights []Night) {
+	for _, n := range r.nights() {
+		summary := Night{Build: n.build.fingerprint, Began: n.began, Findings: len(n.failures)}
+		for _, t := range n.scenarios {
+			summary.Runs += t.seeds.Seeds()
+		}
+		for _, runs := range n.failures {
+			summary.Failed += runs
+		}
+		nights = append(nights, summary)
+	}
+	return nights
+}
+
+// Findings returns one finding for every signature in the logs, sorted by signature. Its counts and its example come
+// from the latest build on which a seed hit it.
+func (r *Results) Findings() []Finding {
+	nights := r.nights()
+	lastNight := map[build]int{}
+	for i, n := range nights {
+		lastNight[n.build] = i
+	}
+	latestFirst := slices.SortedStableFunc(slices.Values(r.totals), func(a, b *Total) int {
+		return lastNight[b.build] - lastNight[a.build]
+	})
+
+	sum := Sum{Findings: []Finding{}}
+	latest := map[string]build{} // the latest build with each signature
+	for _, t := range latestFirst {
+		for _, f := range t.Findings {
+			if b, ok := latest[f.Signature]; ok && b != t.build {
+				continue
+			}
+			latest[f.Signature] = t.build
+			f.State, f.Evidence = stateOf(f.Signature, nights)
+			f.Stale = t.build != r.current.build
+			sum.addFindings(f)
+		}
+	}
+	sum.dropMissingReplayFiles()
+	return sum.Findings
+}
+
+// stateOf follows a signature through the nights and returns its state after the last one.
+func stateOf(signature string, nights []*night) (state State, evidence *Evidence) {
+	var first, last int // The failure rate is measured over nights[first:last+1].
+	for i, n := range nights {
+		hit := n.failures[signature] > 0
+		open := state != "" && state != Fixed
+
+		switch {
+		case hit || n.replays[signature] == StillFails:
+			if hit && !open {
+				first = i
+			}
+			last = i
+			evidence = nil
+
+			switch state {
+			case "":
+				state = New
+			case Fixed:
+				state = Back
+			default:
+				state = Ongoing
+			}
+
+		case open:
+			state = Unseen
+			evidence = findEvidence(signature, nights[first:last+1], nights[last+1:i+1])
+			if evidence.Replay == Passes && evidence.Clean >= evidence.Needed {
+				state = Fixed
+			}
+		}
+	}
+	return state, evidence
+}
+
+// findEvidence compares the nights up to the last occurrence of a failure with the nights after it. If they swept
+// several scenarios, it uses the scenario with the strongest evidence.
+func findEvidence(signature string, before, after []*night) *Evidence {
+	best := &Evidence{Replay: after[len(after)-1].replays[signature], Needed: math.MaxUint64}
+	for _, scenario := range append(sim.Scenarios(), sim.FullClient) {
+		var failures, seeds, clean uint64
+		for _, n := range before {
+			failures += n.scenarios[scenario].failures[signature]
+			seeds += n.scenarios[scenario].seeds.Seeds()
+		}
+		for _, n := range after {
+			clean += n.scenarios[scenario].fresh
+		}
+		if failures == 0 {
+			continue
+		}
+
+		// Find the smallest n with (1-rate)^n <= 0.05.
+		rate := float64(failures) / float64(seeds)
+		needed := max(1, math.Ceil(math.Log(0.05)/math.Log1p(-rate)))
+		if float64(clean)/needed >= float64(best.Clean)/float64(best.Needed) {
+			best.Clean = clean
+			best.Needed = uint64(needed)
+		}
+	}
+	return best
+}
