@@ -5,10 +5,10 @@ import (
 	"math/bits"
 )
 
-// Hash adds the event to the hash of all events before it. Equal runs have equal hashes, on every platform. Events that
-// repeat the frames of others do not count, for they are only emitted where a listener needs them.
+// Hash mixes the event into before, the hash of the preceding events. Equal runs have equal hashes on every platform.
 //
-// Fields go in pairs with numbers of their own, so that the products do not wait for each other.
+// It runs for almost every event, so it packs the fields into words and multiplies them in independent pairs, which the
+// processor can overlap. The constants are arbitrary odd numbers.
 func (e *Event) Hash(before uint64) uint64 {
 	flags := uint64(0)
 	for i, on := range [...]bool{e.Resent, e.Released, e.Failed, e.Unfinished, e.ToNode} {
@@ -16,12 +16,14 @@ func (e *Event) Hash(before uint64) uint64 {
 			flags |= 1 << i
 		}
 	}
+
 	what := uint64(e.Step)<<24 ^ uint64(e.Kind)<<16 ^ uint64(e.Frame)<<8 ^ flags
 	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Reason)<<40 ^ uint64(e.Tries)<<32 ^
 		uint64(uint32(e.Size))
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^ uint64(e.Incarnation)
 	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Pause) ^ uint64(e.Jump)
 	owner := e.Owner.N ^ uint64(uint16(e.Owner.Client))<<48
+
 	sum := fold(uint64(e.At)^0x9e3779b97f4a7c15, what^0xd6e8feb86659fd93)
 	sum ^= fold(ended^0xa0761d6478bd642f, where^0xe7037ed1a0b428db)
 	sum ^= fold(uint64(e.Wait)<<32^uint64(e.Lease)^0x8ebc6af09c88c6e3,

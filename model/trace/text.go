@@ -2,14 +2,13 @@ package trace
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
-	"regexp"
 	"strconv"
-	"strings"
 )
 
-// IsDetail reports whether the event says nothing new to a person who reads the others: timers, steps, whole writes and
-// reads, and H, which goes before the first request of every connection.
+// IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
+// and writes, and the hello frame that starts every connection.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, ReplyForged, RunEnded:
@@ -20,60 +19,174 @@ func (e *Event) IsDetail() bool {
 	return e.Frame == 'H'
 }
 
-// words are what the words in capitals stand for.
-var words = map[string]func(*Event) string{
-	"CALLER":    func(e *Event) string { return CallerText(e.Client, e.Op) },
-	"CLIENT":    func(e *Event) string { return fmt.Sprintf("client %d", e.Client) },
-	"CONN":      func(e *Event) string { return "connection " + NumberText(uint64(e.Conn)) },
-	"DATA":      func(e *Event) string { return BytesText(e.Data) },
-	"FAULT":     func(e *Event) string { return fmt.Sprintf("%s (%s)", FaultTexts[e.Fault], e.Fault) },
-	"FRAME":     (*Event).frameText,
-	"KEY":       func(e *Event) string { return KeyText(e.Key) },
-	"LEASE":     func(e *Event) string { return fmt.Sprint(e.Lease) },
-	"NODE":      func(e *Event) string { return fmt.Sprintf("node %d", e.Node) },
-	"OPERATION": func(e *Event) string { return OperationText(e.Client, e.Op) },
-	"OUTCOME":   (*Event).OutcomeText,
-	"OWNER":     func(e *Event) string { return e.OwnerText() },
-	"PART":      func(e *Event) string { return PartText(e.Op) },
-	"REASON":    func(e *Event) string { return e.Reason.String() },
-	"SIZE":      func(e *Event) string { return fmt.Sprint(max(e.Size, len(e.Data))) },
-	"SPAN":      func(e *Event) string { return Span(e.Pause + e.Jump) },
-	"TIMER":     func(e *Event) string { return Seconds(e.Timer) },
-	"TOKEN":     func(e *Event) string { return NumberText(e.Token) },
-	"WAIT":      func(e *Event) string { return fmt.Sprint(e.Wait) },
-}
-
-var capitals = regexp.MustCompile("[A-Z]{2,}")
-
-// String is one sentence that says what happened.
+// String describes the event in one sentence. The wording is meant for people and may change.
 func (e *Event) String() string {
-	text := kinds[e.Kind].text
 	switch {
-	case e.Deadline > 0:
-		text += ", deadline in " + Span(e.Deadline)
-	case e.Kind == FrameWritten:
-		text += e.forText()
-	case e.Kind == WriteEnded && e.Failed:
-		text = "the write of CLIENT on CONN fails after SIZE bytes"
-	case e.Kind == StepEnded && e.Timer == Never:
-		text = "CLIENT needs no timer"
-	case e.Unfinished:
-		text = "NODE executes FRAME on CONN of CLIENT, although the line has no end"
-	case e.Released:
-		text = "NODE frees lock KEY: token TOKEN was released"
-	case e.Kind == AcquireDenied && e.Frame == 'B':
-		text = "NODE denies lock KEY to owner OWNER: the service is busy"
+	case e.Kind <= OutcomeReached:
+		return e.callSentence()
+	case e.Kind <= StepEnded || e.Kind == GrantOrphaned:
+		return e.clientSentence()
 	case e.Kind == LeaderChanged && e.Node == None:
-		text = "there is no leader"
-	case e.Kind == FaultInjected && e.Client == None:
-		text = "fault: FAULT"
-	case e.ToNode:
-		text = "CONN loses the last bytes from CLIENT (SIZE), and all that follow"
-	case (e.Kind == ProcessPaused || e.Kind == ProcessResumed || e.Kind == ClockJumped) && e.Client == None:
-		text = strings.Replace(text, "CLIENT", "NODE", 1)
+		return "there is no leader"
+	case e.Kind <= NodeRestarted || e.Kind > RunEnded:
+		return fmt.Sprintf("node %d %s", e.Node, e.nodeAction())
 	}
-	return capitals.ReplaceAllStringFunc(text, func(word string) string { return words[word](e) })
+	return e.faultSentence()
 }
+
+func (e *Event) callSentence() string {
+	caller := CallerText(e.Client, e.Op)
+	switch e.Kind {
+	case AcquireCalled:
+		text := fmt.Sprintf("%s calls acquire: lock %s, wait %d ms, lease %d ms", caller, KeyText(e.Key), e.Wait, e.Lease)
+		if e.Deadline > 0 {
+			text += ", deadline in " + Span(e.Deadline)
+		}
+		return text
+	case ReleaseCalled:
+		return fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
+			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op))
+	case CancelCalled:
+		return caller + " cancels its " + PartText(e.Op)
+	case CloseCalled:
+		return caller + " is closed"
+	case CloseRepeated:
+		return caller + " is closed again"
+	case OutcomeReached:
+		return "the " + OperationText(e.Client, e.Op) + " ends: " + e.OutcomeText()
+	}
+	return ""
+}
+
+func (e *Event) clientSentence() string {
+	client := fmt.Sprint("client ", e.Client)
+	conn := e.connText()
+	switch e.Kind {
+	case DialStarted:
+		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
+	case FrameWritten:
+		return client + " writes " + e.frameText() + " on " + conn + e.forText()
+	case WriteStarted:
+		return fmt.Sprintf("%s starts a write of %d bytes on %s: %s", client, len(e.Data), conn, BytesText(e.Data))
+	case ConnClosed:
+		return fmt.Sprintf("%s closes %s (%v)", client, conn, e.Reason)
+	case ConnOpened:
+		return conn + " of " + client + " is open"
+	case FrameSent:
+		return client + " learns that a byte of " + e.frameText() + " was sent"
+	case FrameUnsent:
+		return client + " learns that no byte of " + e.frameText() + " was sent"
+	case WriteEnded:
+		verb := "ends"
+		if e.Failed {
+			verb = "fails"
+		}
+		return fmt.Sprintf("the write of %s on %s %s after %d bytes", client, conn, verb, e.Size)
+	case BytesReceived:
+		return client + " receives " + BytesText(e.Data) + " on " + conn
+	case ReplyRead:
+		return client + " reads " + e.frameText() + " on " + conn
+	case ConnEnded:
+		return conn + " of " + client + " has ended"
+	case TimerFired:
+		return "the timer of " + client + " fires"
+	case StepEnded:
+		if e.Timer == Never {
+			return client + " needs no timer"
+		}
+		return client + " sets its timer to " + Seconds(e.Timer) + " s on its clock"
+	default: // GrantOrphaned
+		return fmt.Sprintf("%s decides to release token %s of lock %s by itself: no caller has this grant",
+			client, NumberText(e.Token), KeyText(e.Key))
+	}
+}
+
+// nodeAction returns the sentence for an event of a node, without its subject.
+func (e *Event) nodeAction() string {
+	conn := fmt.Sprint(e.connText(), " of client ", e.Client)
+	key := KeyText(e.Key)
+	owner := cmp.Or(e.OwnerText(), "unknown")
+	token := NumberText(e.Token)
+
+	switch e.Kind {
+	case BytesArrived:
+		return fmt.Sprintf("receives %d bytes on %s", e.Size, conn)
+	case RequestRead:
+		if e.Unfinished {
+			return "executes " + e.frameText() + " on " + conn + ", although the line was cut off"
+		}
+		return "reads " + e.frameText() + " on " + conn
+	case MalformedRead:
+		return "reads a malformed line on " + conn + ": " + BytesText(e.Data)
+	case BytesWritten:
+		return fmt.Sprintf("starts a write of %d bytes on %s: %s", len(e.Data), conn, BytesText(e.Data))
+	case ReplyWritten:
+		return "writes " + e.frameText() + " on " + conn
+	case ReplyForged:
+		return "forges a reply: lock " + key + ", owner " + owner + ", token " + token
+	case AcquireQueued:
+		return "queues owner " + owner + " for lock " + key
+	case LockGranted:
+		return fmt.Sprintf("grants lock %s to owner %s: token %s, lease %d ms", key, owner, token, e.Lease)
+	case LockFreed:
+		if e.Released {
+			return "frees lock " + key + ": token " + token + " was released"
+		}
+		return "frees lock " + key + ": the lease of token " + token + " has expired"
+	case AcquireDenied:
+		why := "its wait has timed out"
+		if e.Frame == 'B' {
+			why = "the server is busy"
+		}
+		return "denies lock " + key + " to owner " + owner + ": " + why
+	case GrantNotFound:
+		return "finds no grant of lock " + key + " with token " + token
+	case LeaderChanged:
+		return "becomes the leader"
+	case NodeSteppedDown:
+		return "steps down"
+	case NodeCrashed:
+		return "crashes"
+	default: // NodeRestarted
+		return "restarts"
+	}
+}
+
+func (e *Event) faultSentence() string {
+	process := fmt.Sprint("client ", e.Client)
+	if e.Client == None {
+		process = fmt.Sprint("node ", e.Node)
+	}
+
+	switch e.Kind {
+	case ClientCrashed:
+		return process + " crashes and restarts"
+	case ProcessPaused:
+		return process + " pauses for " + Span(e.Pause)
+	case ProcessResumed:
+		return process + " resumes"
+	case ClockJumped:
+		return "the clock of " + process + " jumps by " + Span(e.Jump)
+	case FaultInjected:
+		where := ""
+		if e.Client != None {
+			where = " on " + e.connText() + " of " + process
+		}
+		return fmt.Sprintf("fault%s: %s (%s)", where, FaultTexts[e.Fault], e.Fault)
+	case BytesLost:
+		direction := "to"
+		if e.ToNode {
+			direction = "from"
+		}
+		return fmt.Sprintf("%s loses the last %d bytes %s %s, and all that follow", e.connText(), e.Size, direction, process)
+	case FaultsEnded:
+		return "the faults end: network and server are healthy from here on"
+	default: // RunEnded
+		return "the cluster is quiescent"
+	}
+}
+
+func (e *Event) connText() string { return "connection " + NumberText(uint64(e.Conn)) }
 
 // OutcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
 func (e *Event) OutcomeText() string {
@@ -88,7 +201,7 @@ func (e *Event) OutcomeText() string {
 	return e.Outcome.String()
 }
 
-// KeyText is the short name of a key. Keys of a world differ in their first letter.
+// KeyText returns a short name for a key index: "a" to "z", then "key26" and so on. None is "unknown".
 func KeyText(key int16) string {
 	if key == None {
 		return "unknown"
@@ -99,7 +212,7 @@ func KeyText(key int16) string {
 	return string(rune('a' + key))
 }
 
-// forText says for whom a request is.
+// forText returns a suffix that names the caller of a request.
 func (e *Event) forText() string {
 	switch {
 	case e.Frame != 'A' && e.Frame != 'R':
@@ -111,32 +224,34 @@ func (e *Event) forText() string {
 	return fmt.Sprintf(", for caller %d", caller)
 }
 
-// Label names the frame of an event in a few words.
+// Label summarizes the frame of the event, such as "granted a, token 7".
 func (e *Event) Label() string {
 	reply := e.Kind == ReplyRead || e.Kind == ReplyWritten
 	key := KeyText(e.Key)
 	if e.Key == None && len(e.Word) > 0 {
 		key = Shorten(string(e.Word))
 	}
-	switch {
-	case e.Frame == 'A' && !reply:
-		return "acquire " + key
-	case e.Frame == 'R' && !reply:
-		return "release " + key + ", token " + NumberText(e.Token)
-	}
+	grant := key + ", token " + NumberText(e.Token)
+
 	switch e.Frame {
 	case 'H':
 		return "hello"
 	case 'A':
-		return "granted " + key + ", token " + NumberText(e.Token)
+		if !reply {
+			return "acquire " + key
+		}
+		return "granted " + grant
 	case 'T':
 		return "timed out " + key
 	case 'B':
 		return "busy " + key
 	case 'R':
-		return "released " + key + ", token " + NumberText(e.Token)
+		if !reply {
+			return "release " + grant
+		}
+		return "released " + grant
 	case 'N':
-		return "not found " + key + ", token " + NumberText(e.Token)
+		return "not found " + grant
 	case 'M':
 		return "moved to " + addressText(string(e.Word))
 	case 'L':
@@ -147,7 +262,7 @@ func (e *Event) Label() string {
 	return "a malformed line"
 }
 
-// addressText names the node with an address, if a world has one.
+// addressText turns an address of the form "n2:1" into "node 2". Other addresses are only shortened.
 func addressText(addr string) string {
 	if len(addr) == len("n0:1") && addr[0] == 'n' && addr[2:] == ":1" {
 		return "node " + addr[1:2]
@@ -155,14 +270,15 @@ func addressText(addr string) string {
 	return Shorten(addr)
 }
 
-// NumberText is the name of a token or a connection. Long ones have their middle left out.
+// NumberText formats a token or connection ID, eliding the middle if it has more than 10 digits.
 func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
-// frameText is the label with the owner, and with what else matters where the frame comes from.
+// frameText returns the quoted label, extended by owner, wait and lease where they are informative.
 func (e *Event) frameText() string {
 	if e.Frame == 0 && len(e.Word) > 0 {
 		return "a malformed line: " + BytesText(e.Word)
 	}
+
 	text := e.Label()
 	if e.Frame == 'A' || e.Frame == 'T' || e.Frame == 'B' {
 		text += ", owner " + e.OwnerText()
@@ -176,23 +292,23 @@ func (e *Event) frameText() string {
 	return `"` + text + `"`
 }
 
-// Shorten leaves out the middle of a name that is too long.
+// Shorten elides the middle of a name that is longer than 24 bytes.
 func Shorten(name string) string { return shorten(name, 24, 10, 10) }
 
-// shorten keeps the first and the last bytes if there are more than most.
-func shorten(name string, most, first, last int) string {
-	if len(name) <= most {
+// shorten keeps only the first and last bytes of a name that is longer than limit.
+func shorten(name string, limit, first, last int) string {
+	if len(name) <= limit {
 		return name
 	}
 	return name[:first] + "…" + name[len(name)-last:]
 }
 
-// BytesText shows bytes that were sent, shortened and without the credential.
+// BytesText quotes up to 100 bytes of wire data. It shortens long words and redacts hello frames (rule redact).
 func BytesText(data []byte) string {
-	const most = 100
+	const limit = 100
 	var b []byte
 	for line := range bytes.Lines(data) {
-		if len(b) > most {
+		if len(b) > limit {
 			break
 		}
 		if bytes.HasPrefix(line, []byte("H ")) {
@@ -202,10 +318,11 @@ func BytesText(data []byte) string {
 			b = append(b, Shorten(string(word))...)
 		}
 	}
-	if len(b) <= most {
+
+	if len(b) <= limit {
 		return fmt.Sprintf("%q", b)
 	}
-	return fmt.Sprintf("%q… (%d bytes)", b[:most], len(data))
+	return fmt.Sprintf("%q… (%d bytes)", b[:limit], len(data))
 }
 
 // OwnerText returns the owner as it appears on the wire, shortened if it is long.

@@ -13,9 +13,9 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// TestWarmWorldAllocatesNothing runs the same seeds a second time through one world: its tables, its cores, its audits
-// and its recorder have the room that these runs need, so that no event allocates. Only an orphan does: its key.
-func TestWarmWorldAllocatesNothing(t *testing.T) {
+// TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
+// allocation is the key of each orphan.
+func TestWarmClusterAllocatesNothing(t *testing.T) {
 	w := cluster.New(cores["machine"], invariant.All()...)
 	var rec cluster.Recorder
 	w.Listen(&rec)

@@ -3,126 +3,131 @@ package cluster
 import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
-	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
 )
 
-// AssumptionFault is a way in which a service violates an assumption of the protocol on purpose (PROTOCOL.md, What
-// the client assumes of the service). The client is not at fault for the effects.
+// An AssumptionFault makes the server deliberately violate one of the assumptions in client/PROTOCOL.md. The checkers
+// must detect the violation and must not blame the client.
 type AssumptionFault uint8
 
-// The faults. Beside each: the assumption.
+// The faults, each with the ID of the assumption that it violates.
 const (
 	NoAssumptionFault  AssumptionFault = iota
-	TokenFromBackup                    // a-token: a new leader continues from a backup, below tokens that were granted
+	TokenFromBackup                    // a-token: a new leader restores a backup and reuses tokens
 	LeaseEndsEarly                     // a-lease: the leader's clock jumps ahead
-	LeaseNeverEnds                     // a-lease
-	GrantByOldLeader                   // a-lease: an old leader grants what its successor grants too
+	LeaseNeverEnds                     // a-lease: a lease never expires
+	GrantByOldLeader                   // a-lease: a deposed leader still grants locks (split brain)
 	GrantsLost                         // a-lease: a new leader does not know committed grants
 	GrantAfterDenial                   // a-final: an acquire is queued although it was answered T or B
-	DenialTooEarly                     // a-final: T before the wait is over
-	HeldGrantNotFound                  // a-final: N for a grant that is held, and stays so
-	DenialByOldLeader                  // a-final: an old leader answers T to acquires that its successor has queued
-	UnfinishedExecuted                 // a-line: a line that the end of a connection cut off is executed
+	DenialTooEarly                     // a-final: T is sent before the wait has elapsed
+	HeldGrantNotFound                  // a-final: the release of a held lock gets N and has no effect
+	DenialByOldLeader                  // a-final: a deposed leader sends T for acquires that remain queued
+	UnfinishedExecuted                 // a-line: a truncated request is executed
 )
 
-// violates decides whether the service violates its assumption here, if it has this fault.
+// violates draws whether fault f strikes now. It returns false unless f is the fault of this run.
 func (s *servers) violates(f AssumptionFault) bool {
 	p := &s.p.Server
-	return p.AssumptionFault == f && !s.healed && s.fault(choice.Server, "assumption.violate", p.ViolateProb)
+	return p.AssumptionFault == f && !s.healed && s.fault("assumption.violate", p.ViolateProb)
 }
 
-// restoreBackup sets the last token back to one that a backup may have.
+// restoreBackup may rewind the token counter (TokenFromBackup).
 func (s *servers) restoreBackup() {
-	if s.service.Token > s.p.Server.FirstToken && s.violates(TokenFromBackup) {
-		s.service.Token -= 1 + uint64(s.choose(choice.Server, "assumption.backup", s.recentTokens()))
+	if s.server.Token > s.p.Server.FirstToken && s.violates(TokenFromBackup) {
+		s.server.Token -= 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 	}
 }
 
-// recentTokens is how many of the last tokens a fault can go back to.
+// recentTokens returns how many of the latest tokens a fault may reuse, at most 8.
 func (s *servers) recentTokens() int {
 	step := s.p.Server.TokenStep
-	return int(min((s.service.Token-s.p.Server.FirstToken+step)/(1+step), 8))
+	return int(min((s.server.Token-s.p.Server.FirstToken+step)/(1+step), 8))
 }
 
-// loseGrants frees locks although their leases have not ended.
+// loseGrants may free locks before their leases expire (GrantsLost).
 func (s *servers) loseGrants(n int16) {
-	for key := range s.service.Locks {
-		if s.service.Locks[key].Held && s.violates(GrantsLost) {
-			s.service.Free(n, int32(key), false)
+	for key := range s.server.Locks {
+		if s.server.Locks[key].Held && s.violates(GrantsLost) {
+			s.server.Free(n, int32(key), false)
 		}
 	}
 }
 
-// jumpLeaderClock moves the clock of the leader ahead, far more than clocks drift.
+// jumpLeaderClock may advance the leader's clock by far more than the drift bound (LeaseEndsEarly).
 func (s *servers) jumpLeaderClock() {
-	n := s.service.Leader
+	n := s.server.Leader
 	if n < 0 || !s.violates(LeaseEndsEarly) {
 		return
 	}
-	by := clock.Time(1+s.choose(choice.Server, "assumption.clock-jump", 4)) * clock.Second
-	s.service.Nodes[n].Clock.Jump(s.queue.Now(), by)
+
+	by := clock.Time(1+s.choose("assumption.clock-jump", 4)) * clock.Second
+	s.server.Nodes[n].Clock.Jump(s.queue.Now(), by)
 	s.begin(trace.ClockJumped, n).Jump = by
 	s.emit()
 	s.armTimer()
 }
 
+// queueDenied may queue an acquire that has just been denied (GrantAfterDenial).
 func (s *servers) queueDenied(n int16, key int32, owner server.Owner, lease uint32, reply server.ReplyTo) {
-	if int(s.service.Locks[key].Queued) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
+	if int(s.server.Locks[key].Queued) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
 		return
 	}
-	until := s.service.Nodes[n].Clock.Local(s.queue.Now()) + clock.Time(s.p.Workload.WaitsMax)*clock.Millisecond
-	s.service.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: until})
+	until := s.server.Nodes[n].Clock.Local(s.queue.Now()) + clock.Time(s.p.Workload.WaitsMax)*clock.Millisecond
+	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: until})
 }
 
-// denyAsOldLeader makes old leaders, which do not know that n leads now, answer T to acquires that are queued.
+// denyAsOldLeader may make leaders that n has deposed send T for queued acquires (DenialByOldLeader).
 func (s *servers) denyAsOldLeader(n int16) {
 	if s.p.Server.AssumptionFault != DenialByOldLeader {
 		return
 	}
-	for i := range s.service.Waiters {
-		w := &s.service.Waiters[i]
-		v := &s.service.Sessions[w.Reply.Conn]
-		if v.Open && v.Incarnation == w.Reply.Incarnation && v.Node != n && s.service.Nodes[v.Node].Leads && !s.paused.node(v.Node) &&
-			s.violates(DenialByOldLeader) {
-			s.service.Deny(v.Node, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
+	for i := range s.server.Waiters {
+		w := &s.server.Waiters[i]
+		v := &s.server.Sessions[w.Reply.Conn]
+		connected := v.Open && v.Incarnation == w.Reply.Incarnation
+		deposed := v.Node != n && s.server.Nodes[v.Node].Leads
+		if connected && deposed && !s.paused.node(v.Node) && s.violates(DenialByOldLeader) {
+			s.server.Deny(v.Node, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
 		}
 	}
 }
 
-// grantAsOldLeader makes node n, which does not know that it no longer leads, grant the oldest acquire that it holds.
-// It reports whether it did.
+// grantAsOldLeader may make the deposed leader n grant its oldest proposal (GrantByOldLeader). It reports whether it
+// did.
 func (s *servers) grantAsOldLeader(n int16) bool {
-	p := s.service.Nodes[n].Proposals[0]
+	p := s.server.Nodes[n].Proposals[0]
 	if p.Op != wire.OpAcquire || p.Refuse || !s.violates(GrantByOldLeader) {
 		return false
 	}
-	s.service.TakeProposal(n)
-	s.service.Token++
+
+	s.server.TakeProposal(n)
+	s.server.Token++
 	lease := min(p.Lease, s.p.Server.LeaseCap)
 	s.committed(&server.Event{Kind: server.EventGranted, Node: n, Key: p.Key, Owner: p.Owner,
-		Token: s.service.Token, Lease: lease})
-	s.service.Reply(n, p.Reply, s.service.GrantedFrame(p.Key, p.Owner, s.service.Token, lease))
+		Token: s.server.Token, Lease: lease})
+	s.server.Reply(n, p.Reply, s.server.GrantedFrame(p.Key, p.Owner, s.server.Token, lease))
 	return true
 }
 
-// executeUnfinished executes the line that the end of connection c cut off, if it is a request so far.
+// executeUnfinished may execute a line that was cut off when connection c ended, if it parses as a request
+// (UnfinishedExecuted).
 func (s *servers) executeUnfinished(c int32, line []byte) {
-	v := &s.service.Sessions[c]
-	if s.p.Server.AssumptionFault != UnfinishedExecuted || !v.Hello || !s.service.Nodes[v.Node].Leads {
+	v := &s.server.Sessions[c]
+	if s.p.Server.AssumptionFault != UnfinishedExecuted || !v.Hello || !s.server.Nodes[v.Node].Leads {
 		return
 	}
+
 	var r wire.Request
-	ended := append(append(s.line[:0], line...), '\n')
-	s.line = ended
-	n, err := wire.ParseRequest(ended, &r)
-	if err != nil || n != len(ended) || r.Op == wire.OpHello || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
+	s.line = append(append(s.line[:0], line...), '\n')
+	n, err := wire.ParseRequest(s.line, &r)
+	if err != nil || n != len(s.line) || r.Op == wire.OpHello || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
 		return
 	}
+
 	e := s.beginRequest(c, &r)
 	e.Unfinished = true
 	s.emit()
-	s.service.Propose(c, &server.Proposal{Op: r.Op, Key: int32(e.Key), Owner: server.Owner(e.Owner), Token: r.Token,
+	s.server.Propose(c, &server.Proposal{Op: r.Op, Key: int32(e.Key), Owner: server.Owner(e.Owner), Token: r.Token,
 		Wait: r.Wait, Lease: r.Lease})
 }

@@ -16,12 +16,11 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// BenchmarkWorlds runs the same worlds in two ways: in the simulator, and as goroutines on the clock of
-// testing/synctest. Each iteration runs one world in each way. The metric "times" says how many times as fast the
-// simulator is.
-func BenchmarkWorlds(b *testing.B) {
+// BenchmarkAgainstSynctest runs each workload both in the simulator and as goroutines under testing/synctest. The
+// metric "speedup" is the ratio of their throughputs.
+func BenchmarkAgainstSynctest(b *testing.B) {
 	scenario, _ := scenario.Find("calm") // without faults
-	world := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 	var src choice.Seeded
 	var simulated, goroutines time.Duration
 	seed := uint64(0)
@@ -29,29 +28,29 @@ func BenchmarkWorlds(b *testing.B) {
 		src.Reset(seed % 100)
 		p := scenario.Draw(&src)
 		began := time.Now()
-		for world.Reset(&p, &src); world.Steps() < p.StepsMax && world.Step(); {
+		for w.Reset(&p, &src); w.Steps() < p.StepsMax && w.Step(); {
 		}
 		simulated += time.Since(began)
 		began = time.Now()
-		inTest(b, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { runWorld(t, &p, seed) }) })
+		inTest(b, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { runGoroutines(t, &p, seed) }) })
 		goroutines += time.Since(began)
 		seed++
 	}
 	b.ReportMetric(float64(seed)/simulated.Seconds(), "simulated/s")
 	b.ReportMetric(float64(seed)/goroutines.Seconds(), "synctest/s")
-	b.ReportMetric(goroutines.Seconds()/simulated.Seconds(), "times")
+	b.ReportMetric(goroutines.Seconds()/simulated.Seconds(), "speedup")
 }
 
-// inTest calls f with a test, which synctest needs.
+// inTest calls f with a *testing.T, which synctest requires.
 func inTest(b *testing.B, f func(t *testing.T)) {
 	all := func(_, _ string) (bool, error) { return true, nil }
-	if !testing.RunTests(all, []testing.InternalTest{{Name: "world", F: f}}) {
-		b.Fatal("the world failed")
+	if !testing.RunTests(all, []testing.InternalTest{{Name: "run", F: f}}) {
+		b.Fatal("the run failed")
 	}
 }
 
-// runWorld is a world of goroutines: as many nodes, clients and callers as in the simulated one, that do as much.
-func runWorld(t *testing.T, p *cluster.Params, seed uint64) {
+// runGoroutines runs the workload of p with real clients against package clienttest.
+func runGoroutines(t *testing.T, p *cluster.Params, seed uint64) {
 	s := clienttest.New(clienttest.Options{Nodes: p.Nodes})
 	defer s.Close()
 	s.Network.SetFaults(clienttest.Faults{Seed: seed, DelayMax: 5 * time.Millisecond})
@@ -70,7 +69,7 @@ func runWorld(t *testing.T, p *cluster.Params, seed uint64) {
 	running.Wait()
 }
 
-// call is one caller.
+// call runs the rounds of one caller.
 func call(t *testing.T, c *client.Client, p *cluster.Params, random *rand.Rand) {
 	within := func(w cluster.Window) time.Duration {
 		return time.Duration(w.Min) + time.Duration(random.Int64N(int64(w.Max-w.Min)+1))

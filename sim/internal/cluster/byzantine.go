@@ -7,154 +7,184 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
-	"ticketing/sim/choice"
 	"ticketing/sim/internal/reference"
 	"ticketing/sim/server"
 )
 
-// byzantine sends what no correct service sends: false replies, frames that are malformed, and grants that were not
-// asked for.
+// byzantine sends what no correct server sends: forged, malformed and unsolicited replies.
 type byzantine struct {
-	*env
+	component
 	servers *servers
 	clients *clients
-	left    int             // what is left of the budget of false replies, if there is one
-	honest  reference.Frame // the reply in question
-	forged  reference.Frame // what is sent in its place
-	frame   []byte          // of the honest reply
-	out     []byte          // what is sent
-	word    []byte          // the key or the owner of the false reply
-	line    []byte          // a false reply that is made of bytes
+	left    int // remaining ByzantineParams.Budget
+
+	// The reply being tampered with.
+	conn   int32
+	frame  []byte          // what a correct server would send
+	honest reference.Frame // frame, parsed
+	forged reference.Frame // starts as a copy of honest
+
+	// Scratch buffers for one field, one frame and one write.
+	word, line, out []byte
 }
 
-// byzantineReplies are the ways in which a reply can be false.
-var byzantineReplies = [...]struct {
-	fault   string
-	send    func(b *byzantine, c int32, frame []byte) // something in place of the frame
-	fits    func(b *byzantine, c int32) bool          // nil: it fits every reply
-	instead int                                       // the index of the way that is taken if it does not fit
+// Indices into tamperings.
+const (
+	tamperRepeat      = 1
+	tamperToken       = 4
+	tamperOp          = 5
+	tamperSharedGrant = 14
+	tamperNearMiss    = 16 // this entry and those after it require ByzantineParams.NearMisses
+)
+
+// tamperings lists the ways to tamper with a reply. Replay files record the indices.
+var tamperings = [...]struct {
+	fault    string
+	send     func(*byzantine)
+	applies  func(*byzantine) bool // nil means always
+	fallback int                   // the entry to use if this one does not apply
 }{
-	{"byzantine.drop", (*byzantine).drop, nil, 0},
-	{"byzantine.repeat", (*byzantine).repeat, nil, 0},
-	{"byzantine.owner", (*byzantine).otherOwner, (*byzantine).hasOwner, 4},
-	{"byzantine.key", (*byzantine).otherKey, nil, 0},
-	{"byzantine.token", (*byzantine).otherToken, (*byzantine).hasToken, 5},
-	{"byzantine.op", (*byzantine).otherOp, nil, 0},
-	{"byzantine.unknown-op", (*byzantine).unknownOp, nil, 0},
-	{"byzantine.malformed", (*byzantine).malformed, nil, 0},
-	{"byzantine.oversized", (*byzantine).oversized, nil, 0},
-	{"byzantine.truncated", (*byzantine).truncated, nil, 0},
-	{"byzantine.error", (*byzantine).errorFirst, nil, 0},
-	{"byzantine.notice", (*byzantine).noticeFirst, nil, 0},
-	{"byzantine.foreign-leader", (*byzantine).foreignLeader, nil, 0},
-	{"byzantine.odd-line", (*byzantine).oddLineFirst, nil, 0},
-	{"byzantine.shared-grant", (*byzantine).sharedGrant, (*byzantine).canShare, 1},
-	{"byzantine.repeated-grant", (*byzantine).repeatedGrant, (*byzantine).noOwner, 1},
-	{"byzantine.near-miss", (*byzantine).nearMiss, nil, 0},
-	{"byzantine.long-error", (*byzantine).longError, nil, 0},
+	{fault: "byzantine.drop", send: func(*byzantine) {}},
+	tamperRepeat: {fault: "byzantine.repeat", send: (*byzantine).repeat},
+	{fault: "byzantine.owner", send: (*byzantine).otherOwner, applies: (*byzantine).hasOwner, fallback: tamperToken},
+	{fault: "byzantine.key", send: (*byzantine).otherKey},
+	tamperToken: {
+		fault: "byzantine.token", send: (*byzantine).otherToken,
+		applies: (*byzantine).hasToken, fallback: tamperOp,
+	},
+	tamperOp: {fault: "byzantine.op", send: (*byzantine).otherOp},
+	{fault: "byzantine.unknown-op", send: (*byzantine).unknownOp},
+	{fault: "byzantine.malformed", send: (*byzantine).malformed},
+	{fault: "byzantine.oversized", send: (*byzantine).oversized},
+	{fault: "byzantine.truncated", send: (*byzantine).truncated},
+	{fault: "byzantine.error", send: (*byzantine).errorFirst},
+	{fault: "byzantine.notice", send: (*byzantine).noticeFirst},
+	{fault: "byzantine.foreign-leader", send: (*byzantine).foreignLeader},
+	{fault: "byzantine.odd-line", send: (*byzantine).oddLineFirst},
+	tamperSharedGrant: {
+		fault: "byzantine.shared-grant", send: (*byzantine).sharedGrant,
+		applies: (*byzantine).canShare, fallback: tamperRepeat,
+	},
+	{
+		fault: "byzantine.repeated-grant", send: (*byzantine).repeatedGrant,
+		applies: (*byzantine).answersRelease, fallback: tamperRepeat,
+	},
+	tamperNearMiss: {fault: "byzantine.near-miss", send: (*byzantine).nearMiss},
+	{fault: "byzantine.long-error", send: (*byzantine).longError},
 }
 
-func (b *byzantine) hasOwner(int32) bool { return len(b.honest.Owner) > 0 }
-func (b *byzantine) hasToken(int32) bool { return b.honest.Token != 0 }
-func (b *byzantine) noOwner(int32) bool  { return len(b.honest.Owner) == 0 } // a reply to a release
+func (b *byzantine) hasOwner() bool       { return len(b.honest.Owner) > 0 }
+func (b *byzantine) hasToken() bool       { return b.honest.Token != 0 }
+func (b *byzantine) answersRelease() bool { return !b.hasOwner() }
 
-func (b *byzantine) canShare(c int32) bool {
-	_, _, ok := b.otherAcquire(c)
+func (b *byzantine) canShare() bool {
+	_, _, ok := b.otherAcquire()
 	return ok && b.honest.Op == reference.OpGranted
 }
 
-// reply sends something in place of a frame, which is what a correct service would send.
-func (b *byzantine) reply(c int32, frame []byte) {
+// reply tampers with the honest reply on conn and sends the result.
+func (b *byzantine) reply(conn int32, honest []byte) {
+	p := &b.p.Server.Byzantine
 	if b.left > 0 {
-		if b.left--; b.left == 0 {
-			b.p.Server.Byzantine.Probability = 0
+		b.left--
+		if b.left == 0 {
+			p.Probability = 0
 		}
 	}
-	b.frame = append(b.frame[:0], frame...)
+
+	b.conn = conn
+	b.frame = append(b.frame[:0], honest...)
 	if !b.honest.ReadReply(b.frame) || b.honest.Length != len(b.frame) {
-		panic(ContractViolation("package wire writes a frame that is malformed"))
+		panic(ContractViolation("package wire encodes a malformed frame"))
 	}
 	b.forged = b.honest
-	if b.p.Server.Byzantine.GrantsOnly {
-		b.falseGrant(c)
+
+	if p.GrantsOnly && b.honest.Op != reference.OpGranted {
+		b.prepend(b.out)
 		return
 	}
-	kinds := len(byzantineReplies)
-	if !b.p.Server.Byzantine.NearMisses {
-		kinds -= nearMisses
+	t := &tamperings[b.chooseTampering(p)]
+	for t.applies != nil && !t.applies(b) {
+		t = &tamperings[t.fallback]
 	}
-	f := &byzantineReplies[b.choose(choice.Server, "byzantine.kind", kinds)]
-	if b.p.Server.Byzantine.NearMisses && b.choose(choice.Server, "byzantine.near-misses", 4) == 3 {
-		f = &byzantineReplies[len(byzantineReplies)-nearMisses] // it has many ways of its own
-	}
-	for f.fits != nil && !f.fits(b, c) {
-		f = &byzantineReplies[f.instead]
-	}
-	b.inject(c, f.fault)
-	f.send(b, c, b.frame)
+	b.inject(t.fault)
+	t.send(b)
 }
 
-// falseGrant gives a grant to two acquires if there are two, or changes its token. Other replies stay as they are.
-func (b *byzantine) falseGrant(c int32) {
+// chooseTampering returns an index into tamperings.
+func (b *byzantine) chooseTampering(p *ByzantineParams) int {
 	switch {
-	case b.honest.Op != reference.OpGranted:
-		b.write(c, append(b.out[:0], b.frame...))
-	case b.canShare(c):
-		b.inject(c, "byzantine.shared-grant")
-		b.sharedGrant(c, b.frame)
-	default:
-		b.inject(c, "byzantine.token")
-		b.otherToken(c, b.frame)
+	case p.GrantsOnly && b.canShare():
+		return tamperSharedGrant
+	case p.GrantsOnly:
+		return tamperToken
+	case !p.NearMisses:
+		return b.choose("byzantine.kind", tamperNearMiss)
 	}
+
+	i := b.choose("byzantine.kind", len(tamperings))
+	if b.choose("byzantine.near-misses", 4) == 3 {
+		return tamperNearMiss // favored because it has many variants
+	}
+	return i
 }
 
-func (b *byzantine) inject(c int32, name string) {
-	b.servers.beginOn(trace.FaultInjected, c).Fault = name
+// oneOf draws one of the options.
+func oneOf[T any](b *byzantine, name string, options ...T) T {
+	return options[b.choose(name, len(options))]
+}
+
+func (b *byzantine) inject(fault string) {
+	b.servers.beginOn(trace.FaultInjected, b.conn).Fault = fault
 	b.emit()
 }
 
-// taint says that what r names must not be judged.
-func (b *byzantine) taint(c int32, r *reference.Frame) {
-	e := b.servers.beginOn(trace.ReplyForged, c)
-	e.Key, e.Token = b.keyOf(r.Key), r.Token
-	if len(r.Owner) > 0 {
-		e.Owner = b.owners.handle(e.Client, r.Owner)
-		e.OwnerName = r.Owner
-	}
-	b.emit()
-}
-
-// write sends bytes of b.out on the node's end of c.
-func (b *byzantine) write(c int32, out []byte) {
-	if b.servers.service.Sessions[c].Open {
-		b.out = out[:0]
-		b.servers.Write(c, out)
+// taint tells the checkers that the tokens and owners in frames are affected by a forgery, so that they do not blame
+// the client for believing it.
+func (b *byzantine) taint(frames ...*reference.Frame) {
+	for _, r := range frames {
+		e := b.servers.beginOn(trace.ReplyForged, b.conn)
+		e.Key = b.keyOf(r.Key)
+		e.Token = r.Token
+		if len(r.Owner) > 0 {
+			e.Owner = b.owners.handle(e.Client, r.Owner)
+			e.OwnerName = r.Owner
+		}
+		b.emit()
 	}
 }
 
-// writeFalse sends the false reply, and then what follows. What the honest reply names is tainted too.
-func (b *byzantine) writeFalse(c int32, then []byte) {
-	b.taint(c, &b.honest)
-	b.taint(c, &b.forged)
-	b.write(c, append(appendReply(b.out[:0], &b.forged), then...))
+// write sends out if the session is still open. The caller builds out by appending to b.out, which is kept empty.
+func (b *byzantine) write(out []byte) {
+	b.out = out[:0]
+	if b.servers.server.Sessions[b.conn].Open {
+		b.servers.Write(b.conn, out)
+	}
 }
 
-func (b *byzantine) drop(int32, []byte) {}
+// prepend is like write, and sends the honest reply after out.
+func (b *byzantine) prepend(out []byte) { b.write(append(out, b.frame...)) }
 
-// repeat sends the reply twice. The second is as true as the first, except for R: it can match another release of the
-// same token that was made meanwhile, and that released nothing.
-func (b *byzantine) repeat(c int32, frame []byte) {
+// writeForged sends the forged reply followed by suffix, and taints both it and the honest reply.
+func (b *byzantine) writeForged(suffix []byte) {
+	b.taint(&b.honest, &b.forged)
+	b.write(append(b.appendForged(b.out), suffix...))
+}
+
+// repeat sends the reply twice. The duplicate is truthful unless it is an R, which can match a later release of the
+// same token that released nothing.
+func (b *byzantine) repeat() {
 	if b.honest.Op == reference.OpReleased {
-		b.taint(c, &b.honest)
+		b.taint(&b.honest)
 	}
-	b.write(c, append(append(b.out[:0], frame...), frame...))
+	b.prepend(append(b.out, b.frame...))
 }
 
-// otherOwner answers another acquire of the same client, or one that does not exist.
-func (b *byzantine) otherOwner(c int32, _ []byte) {
+// otherOwner sends the reply with the wrong owner.
+func (b *byzantine) otherOwner() {
 	b.word = b.appendOtherOwner(b.word[:0], b.honest.Owner)
 	b.forged.Owner = b.word
-	b.writeFalse(c, nil)
+	b.writeForged(nil)
 }
 
 // appendOtherOwner appends a mutation of owner. Most mutations change its end, where consecutive identifiers tend to
@@ -165,7 +195,7 @@ func (b *byzantine) appendOtherOwner(dst, owner []byte) []byte {
 		return append(append(append(dst, owner[:from]...), with...), owner[to:]...)
 	}
 
-	switch b.choose(choice.Server, "byzantine.owner", 13) {
+	switch b.choose("byzantine.owner", 13) {
 	case 0:
 		return appendWithByte(dst, owner, last, owner[last]+1)
 	case 1:
@@ -203,36 +233,39 @@ func appendWithByte(dst, word []byte, i int, c byte) []byte {
 	return append(append(append(dst, word[:i]...), c), word[i+1:]...)
 }
 
-func (b *byzantine) otherKey(c int32, _ []byte) {
-	b.word = append(b.word[:0], b.p.Keys[b.choose(choice.Server, "byzantine.key", len(b.p.Keys))]...)
+// otherKey sends the reply with the wrong key.
+func (b *byzantine) otherKey() {
+	b.word = append(b.word[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	if bytes.Equal(b.word, b.honest.Key) {
 		b.word = append(b.word, 'x')
 	}
 	b.forged.Key = b.word
-	b.writeFalse(c, nil)
+	b.writeForged(nil)
 }
 
-func (b *byzantine) otherToken(c int32, _ []byte) {
+// otherToken sends the reply with the wrong token.
+func (b *byzantine) otherToken() {
 	token := b.honest.Token
-	if b.choose(choice.Server, "byzantine.greatest-token", 4) == 3 {
+	if b.choose("byzantine.greatest-token", 4) == 3 {
 		b.forged.Token = math.MaxUint64
-		b.writeFalse(c, nil)
+		b.writeForged(nil)
 		return
 	}
-	switch b.choose(choice.Server, "byzantine.token", 3) {
+
+	switch b.choose("byzantine.token", 3) {
 	case 0:
 		b.forged.Token++
-		s := &b.servers.service
+		s := &b.servers.server
 		s.Token = max(s.Token, b.forged.Token) // this token must not be granted later (a-final)
 	case 1:
 		b.forged.Token = max(1, token-1)
 	default:
 		b.forged.Token = farToken(token)
 	}
-	b.writeFalse(c, nil)
+	b.writeForged(nil)
 }
 
-// farToken is far from token. It leaves room for all tokens that a world grants: they must not overflow.
+// farToken returns a distant token that still leaves room for all later grants of the run without overflow.
 func farToken(token uint64) uint64 {
 	if token < 1<<62 {
 		return token + 1<<62
@@ -240,12 +273,11 @@ func farToken(token uint64) uint64 {
 	return token / 2
 }
 
-// otherOp contradicts the reply: T or B in place of a grant, R in place of N, N in place of R, or a reply to a release.
-func (b *byzantine) otherOp(c int32, _ []byte) {
+// otherOp sends the reply with the wrong result: it swaps T with B and R with N, and turns a grant into T, B or R.
+func (b *byzantine) otherOp() {
 	switch b.honest.Op {
 	case reference.OpGranted:
-		ops := [...]reference.Op{reference.OpTimedOut, reference.OpBusy, reference.OpReleased}
-		b.forged.Op = ops[b.choose(choice.Server, "byzantine.op", len(ops))]
+		b.forged.Op = oneOf(b, "byzantine.op", reference.OpTimedOut, reference.OpBusy, reference.OpReleased)
 	case reference.OpTimedOut:
 		b.forged.Op = reference.OpBusy
 	case reference.OpBusy:
@@ -255,57 +287,61 @@ func (b *byzantine) otherOp(c int32, _ []byte) {
 	case reference.OpNotFound:
 		b.forged.Op = reference.OpReleased
 	}
-	b.writeFalse(c, nil)
+	b.writeForged(nil)
 }
 
-// sharedGrant gives a grant to another acquire on the same connection as well, with one token, even for another key.
-func (b *byzantine) sharedGrant(c int32, frame []byte) {
-	key, owner, _ := b.otherAcquire(c)
-	b.word = append(append(b.word[:0], key...), b.owners.name(owner.N)...)
-	b.forged.Key, b.forged.Owner = b.word[:len(key)], b.word[len(key):]
-	b.taint(c, &b.honest)
-	b.taint(c, &b.forged)
-	b.write(c, appendReply(append(b.out[:0], frame...), &b.forged))
+// sharedGrant sends the grant, and then grants the same token to another acquire on the connection, even one for
+// another key.
+func (b *byzantine) sharedGrant() {
+	key, owner, _ := b.otherAcquire()
+	b.word = append(b.word[:0], key...)
+	b.forged.Key = b.word
+	b.forged.Owner = owner
+	b.taint(&b.honest, &b.forged)
+	b.write(b.appendForged(append(b.out, b.frame...)))
 }
 
-// otherAcquire is an acquire on connection c that has no reply yet.
-func (b *byzantine) otherAcquire(c int32) (key string, owner trace.Owner, ok bool) {
-	s := &b.servers.service
-	here := server.ReplyTo{Conn: c, Incarnation: s.Sessions[c].Incarnation}
+// otherAcquire returns an acquire on the connection that is still waiting for its reply.
+func (b *byzantine) otherAcquire() (key string, owner []byte, ok bool) {
+	s := &b.servers.server
+	here := server.ReplyTo{Conn: b.conn, Incarnation: s.Sessions[b.conn].Incarnation}
 	for i := range s.Waiters {
 		if w := &s.Waiters[i]; w.Reply == here {
-			return b.p.Keys[w.Key], trace.Owner(w.Owner), true
+			return b.p.Keys[w.Key], b.owners.name(w.Owner.N), true
 		}
 	}
-	proposals := s.Nodes[s.Sessions[c].Node].Proposals
+
+	proposals := s.Nodes[s.Sessions[b.conn].Node].Proposals
 	for i := range proposals {
 		if p := &proposals[i]; p.Reply == here && p.Op == wire.OpAcquire {
-			return b.p.Keys[p.Key], trace.Owner(p.Owner), true
+			return b.p.Keys[p.Key], b.owners.name(p.Owner.N), true
 		}
 	}
-	return "", trace.Owner{}, false
+	return "", nil, false
 }
 
-// repeatedGrant sends the grant whose release is answered once more, for an owner that does not exist, and then the
-// reply.
-func (b *byzantine) repeatedGrant(c int32, frame []byte) {
-	b.word = b.unusedOwner(c, 8000)
-	b.forged.Op, b.forged.Owner, b.forged.Lease = reference.OpGranted, b.word, b.p.Workload.LeaseMax
-	b.writeFalse(c, frame)
+// repeatedGrant precedes the reply to a release with a new grant of the released token, to an unused owner.
+func (b *byzantine) repeatedGrant() {
+	b.forged.Op = reference.OpGranted
+	b.forged.Owner = b.unusedOwner(8000)
+	b.forged.Lease = b.p.Workload.LeaseMax
+	b.writeForged(b.frame)
 }
 
-// unusedOwner returns an owner that the client of connection c is likely to recognize as its own, but has not used: its
+// unusedOwner returns an owner that the client is likely to recognize as its own, but has not used: its
 // first owner followed by the digits of n. The result is stored in b.word.
-func (b *byzantine) unusedOwner(c int32, n uint64) []byte {
+func (b *byzantine) unusedOwner(n uint64) []byte {
 	b.word = b.word[:0]
-	if first := b.clients.all[b.clients.dialers[c].client].firstOwner; first != 0 {
+	if first := b.clients.all[b.clients.dialers[b.conn].client].firstOwner; first != 0 {
 		b.word = append(b.word, b.owners.name(first)...)
 	}
 	b.word = strconv.AppendUint(b.word, n, 10)
 	return b.word
 }
 
-func appendReply(dst []byte, r *reference.Frame) []byte {
+// appendForged appends the encoding of b.forged.
+func (b *byzantine) appendForged(dst []byte) []byte {
+	r := &b.forged
 	switch r.Op {
 	case reference.OpGranted:
 		return wire.AppendGranted(dst, r.Key, r.Owner, r.Token, max(1, r.Lease))

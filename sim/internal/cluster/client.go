@@ -5,44 +5,44 @@ import (
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/reference"
 	"ticketing/sim/server"
 	"ticketing/sim/state"
 )
 
-// clients are the client processes of a world. They do the job of the real shell: they connect each core to the
-// simulated network, and emit an event for each step.
+// clients runs the client processes. It stands in for the real I/O loop: it connects each core to the simulated network
+// and emits an event for every input and effect.
 type clients struct {
-	*env
+	component
 	newCore  NewCore
 	net      *network.Net
-	sessions *server.Server // a dial takes a session
-	callers  *workload      // they get the outcomes
+	sessions *server.Server // each dial reserves a session here
+	workload *workload      // receives the outcomes
 	all      []client
-	dialers  []dialer             // by connection
-	input    demux.Input          // the next input of a core
-	orphans  [MaxClients][]uint64 // for the trace: tokens that each client releases by itself
+	dialers  []dialer             // indexed by network connection
+	input    demux.Input          // the input under construction; see newInput
+	orphans  [MaxClients][]uint64 // tokens already reported by traceOrphans
 	frame    reference.Frame
 	probes   *probe.Counts
 }
 
-// dialer is the client's end of a connection. It stays known while the connection still moves bytes.
+// A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
+// in flight after the client has closed or crashed.
 type dialer struct {
-	client int16
-	life   uint8
-	gen    trace.ConnID
+	client      int16
+	incarnation uint8
+	gen         trace.ConnID
 }
 
 // client is one client process: the core, its clock, and its connections.
 type client struct {
 	core       demux.Core
 	clock      clock.Local
-	conns      []driverConn
-	seen       demux.Time       // the latest reading of the clock that the core got
+	conns      []clientConn
+	seen       demux.Time       // the highest clock reading passed to the core
 	wake       demux.Time       // the deadline of the core after its last step
-	refused    demux.Generation // a dial for which the network had no connection left: it ends at once
+	refused    demux.Generation // a dial that is about to fail because the network is out of connections
 	closing    bool             // Close was called
 	closed     bool             // Close has completed
 	firstOwner uint64           // hash of the first owner that this incarnation wrote, or 0
@@ -55,8 +55,9 @@ func (d *clients) reset() {
 	for i := range d.dialers {
 		d.dialers[i] = dialer{client: trace.None}
 	}
-	clear(d.lives[:])
+	clear(d.incarnations[:])
 	clear(d.orphans[:])
+
 	d.all = state.Resize(d.all, p.Clients)
 	for i := range d.all {
 		c := &d.all[i]
@@ -65,23 +66,28 @@ func (d *clients) reset() {
 		} else {
 			c.core.Reset(d.coreOptions(i))
 		}
+
 		offset := p.Uptime
-		if p.HealAt > 0 { // else a complete search would visit each world four times for each client
-			offset += clock.Time(d.choose(choice.Clocks, "clock.offset", 4)) * clock.Second
+		if p.HealAt > 0 { // in model checking, the draw would quadruple the states per client
+			offset += clock.Time(d.choose("clock.offset", 4)) * clock.Second
 		}
 		conns := state.Resize(c.conns, p.Core.MaxClosing+1)
 		for k := range conns {
 			conns[k].clear()
 		}
-		*c = client{core: c.core, conns: conns, wake: demux.Never,
-			clock: clock.NewLocal(offset, d.clockRate(p.ClientPPM))}
+		*c = client{
+			core:  c.core,
+			conns: conns,
+			wake:  demux.Never,
+			clock: clock.NewLocal(offset, d.clockRate(p.ClientPPM)),
+		}
 	}
 }
 
-// coreOptions are those of client i: the scenario's, with a prefix and a jitter of its own.
+// coreOptions returns the options of the scenario with a distinct identity and jitter seed for client i.
 func (d *clients) coreOptions(i int) demux.Options {
 	o := d.p.Core
-	o.Prefix = d.prefixes[i][d.lives[i]]
+	o.Prefix = d.prefixes[i][d.incarnations[i]]
 	if o.Jitter != 0 {
 		o.Jitter += uint64(i)
 	}
@@ -91,28 +97,29 @@ func (d *clients) coreOptions(i int) demux.Options {
 func (d *clients) makeCore(i int) demux.Core {
 	core, err := d.newCore(d.coreOptions(i))
 	if err != nil {
-		panic(ContractViolation("a core refuses valid options: " + err.Error()))
+		panic(ContractViolation("the core rejects valid options: " + err.Error()))
 	}
 	d.probes.Attach(core)
 	return core
 }
 
-// newInput clears the next input and sets its kind. The caller fills in the rest and calls step.
+// newInput starts an input, which the caller completes before calling step.
 func (d *clients) newInput(kind demux.InputKind) *demux.Input {
 	d.input = demux.Input{}
 	d.input.Kind = kind
 	return &d.input
 }
 
-// step gives the next input to the core of client c and performs the effects.
+// step feeds the current input to the core of client c and performs the effects.
 func (d *clients) step(c int) {
 	cl := &d.all[c]
 	now := d.local(c)
 	cl.seen = max(cl.seen, now)
 	effects := cl.core.Step(now, &d.input)
+
 	traced := d.log.trace == nil
 	for i := range effects {
-		if !traced && effects[i].Kind != demux.EffectComplete { // who got a grant comes first
+		if !traced && effects[i].Kind != demux.EffectComplete { // report orphans after outcomes and before I/O
 			traced = true
 			d.traceOrphans(c)
 		}
@@ -121,20 +128,22 @@ func (d *clients) step(c int) {
 	if !traced {
 		d.traceOrphans(c)
 	}
+
 	cl.wake = cl.core.Deadline()
 	d.begin(trace.StepEnded, c).Timer = clock.Time(cl.wake)
 	d.emit()
 	d.armTimer(c)
 }
 
-// begin is env.begin for what a client or one of its callers does.
+// begin starts an event of client c or one of its callers.
 func (d *clients) begin(kind trace.Kind, c int) *trace.Event {
 	e := d.env.begin(kind)
-	e.Client, e.Incarnation = int16(c), d.lives[c]
+	e.Client = int16(c)
+	e.Incarnation = d.incarnations[c]
 	return e
 }
 
-// local is what the clock of client c shows.
+// local reads the clock of client c.
 func (d *clients) local(c int) demux.Time { return demux.Time(d.all[c].clock.Local(d.queue.Now())) }
 
 func (d *clients) armTimer(c int) {
@@ -166,16 +175,17 @@ func (d *clients) perform(c int, e *demux.Effect) {
 	case demux.EffectClose:
 		d.close(c, e)
 	case demux.EffectComplete:
-		d.callers.completed(c, e)
+		d.workload.completed(c, e)
 	default:
-		panic(ContractViolation("a core asks for an effect that does not exist"))
+		panic(ContractViolation("the core returns an unknown effect"))
 	}
 }
 
-// crash ends a client process and starts a new one, which knows nothing.
+// crash replaces client c with a new incarnation that has no state.
 func (d *clients) crash(c int) {
 	d.begin(trace.ClientCrashed, c)
 	d.emit()
+
 	d.net.Crash(&d.queue, d.src, d.clientHost(c))
 	cl := &d.all[c]
 	for k := range cl.conns {
@@ -183,9 +193,12 @@ func (d *clients) crash(c int) {
 	}
 	d.queue.Clear(d.slot[clientTimer] + c)
 	d.queue.Clear(d.slot[refusedDial] + c)
-	cl.refused, cl.seen, cl.wake = 0, 0, demux.Never
+
+	cl.refused = 0
+	cl.seen = 0
+	cl.wake = demux.Never
 	cl.firstOwner = 0
-	d.lives[c]++
+	d.incarnations[c]++
 	cl.core.Reset(d.coreOptions(c))
 }
 
@@ -193,9 +206,12 @@ func (d *clients) copyFrom(src *clients) {
 	d.dialers = append(d.dialers[:0], src.dialers...)
 	d.all = state.Resize(d.all, len(src.all))
 	for i := range d.all {
-		to, from := &d.all[i], &src.all[i]
-		core, conns := to.core, state.Resize(to.conns, len(from.conns))
+		to := &d.all[i]
+		from := &src.all[i]
+		core := to.core
+		conns := state.Resize(to.conns, len(from.conns))
 		*to = *from
+
 		if core == nil {
 			core = d.makeCore(i)
 		}
@@ -203,11 +219,12 @@ func (d *clients) copyFrom(src *clients) {
 		for k := range conns {
 			conns[k].copyFrom(&from.conns[k])
 		}
-		to.core, to.conns = core, conns
+		to.core = core
+		to.conns = conns
 	}
 }
 
-func (d *clients) append(e *encoder) {
+func (d *clients) encode(e *encoder) {
 	for i := range d.dialers {
 		e.Uint(uint64(d.dialers[i].client + 1))
 	}
@@ -215,13 +232,13 @@ func (d *clients) append(e *encoder) {
 		c := &d.all[i]
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = c.core.AppendState(d.local(i), e.Dst)
-		e.Uint(uint64(max(0, c.seen-d.local(i))), uint64(d.lives[i]), uint64(c.refused), uint64(c.done))
+		e.Uint(uint64(max(0, c.seen-d.local(i))), uint64(d.incarnations[i]), uint64(c.refused), uint64(c.done))
 		if d.p.forgesOwners() {
 			e.Uint(c.firstOwner)
 		}
 		e.Bool(c.closing, c.closed)
 		for k := range c.conns {
-			c.conns[k].append(e)
+			c.conns[k].encode(e)
 		}
 	}
 }

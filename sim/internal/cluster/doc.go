@@ -1,59 +1,57 @@
-// Package cluster is a simulated lock service with its clients, callers and network, in which the client core that ships
-// runs unchanged. It runs one world and records it; it judges nothing.
+// Package cluster is the event loop of the simulator. It runs unmodified client cores against a simulated server and
+// network, and emits a trace. Checking the trace is left to its observers.
 //
-// A World has these parts:
+// A [Cluster] consists of:
 //
-//   - clients: each runs a core, with a clock of its own, and does the job of the real shell;
-//   - callers: they acquire and release locks through a client, and sometimes cancel;
-//   - servers: they run the lock service (package service) on several nodes, and elect its leader;
+//   - the workload: callers that acquire, hold and release locks, and sometimes cancel;
+//   - the clients: each runs a core on a clock of its own, standing in for the real I/O loop;
 //   - the network (package network), which delays, splits and loses bytes;
-//   - the nemesis, which pauses and crashes processes, resets connections and sets clocks;
-//   - byzantine replies: what no correct service sends.
+//   - the nodes of the lock server (package server), with leader election and optional Byzantine replies;
+//   - the nemesis, which pauses and crashes processes, resets and partitions connections, and makes clocks jump.
 //
-// # What worlds vary
+// # What varies
 //
-// Worlds vary in everything that their Params name. A scenario (package scenario) draws them. After HealAt the faults
-// stop, and the world must come to rest.
+// Package scenario draws the [Params] of each run. The faults stop at Params.HealAt, and the cluster must then become
+// quiescent.
 //
-//   - Sizes: 1 to 5 nodes, 1 to 3 clients, 1 to 12 keys, and few callers, so that most worlds take less than a
-//     millisecond and a short story remains of a failure. Now and then a client has 200 or 1,100 callers, as many keys,
-//     and tables of their default sizes.
-//   - Times: most things take milliseconds. In some worlds waits and leases last up to 2^31-1 ms, back-offs an hour,
-//     and partitions days. Some services refuse a client until the faults stop, so that its back-off reaches the cap.
-//   - Meetings: old connections can end, answer or open seconds late, while the next ones work. In some worlds
-//     everything takes one of few times, so that much happens in the same nanosecond. Meeting lists what has to meet.
-//   - Ages: in some worlds clocks, owners, dials, tokens and operations begin near the end of a width of 31, 32, 53, 63
-//     or 64 bits.
-//   - Names: most are short. Some are as long as they can be. In some worlds keys, prefixes and addresses differ in one
-//     byte only, and each node has many addresses.
-//   - Faults: each is on or off in a world, and happens rarely or often. Package network lists those of connections.
+//   - Sizes: 1 to 5 nodes, 1 to 3 clients, 1 to 12 keys and a few callers, so that most runs take less than a
+//     millisecond and counterexamples are short. Occasionally a client has 200 or 1,100 callers, as many keys, and
+//     tables of the default size.
+//   - Times: most delays are milliseconds. In some runs waits and leases last up to 2^31-1 ms, back-offs an hour, and
+//     partitions days. Some servers reject a client until the faults stop, so that its back-off reaches the cap.
+//   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
+//     use only a few distinct delays, so that many events coincide.
+//   - Counters: in some runs clocks, owners, dials, tokens and operation IDs start near a boundary of 31, 32, 53, 63 or
+//     64 bits.
+//   - Names: most are short, some have the maximum length. In some runs keys, client identities and addresses differ
+//     in a single byte, and each node has many addresses.
+//   - Faults: each is disabled, rare or frequent in a given run (swarm testing).
 //
-// Package checker counts what only some worlds show. A counter that stays 0 fails a sweep.
+// Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
 //
-// # What worlds never do
+// # What is not simulated
 //
-//   - Nodes run no consensus protocol, and a committed grant is never lost, except where a scenario says so. The client
-//     could not tell the difference. Package service is the service that the protocol assumes.
-//   - Clocks of nodes do not jump, and drift by 2 % at most: assumption a-lease.
-//   - Bytes are not changed or reordered on their way: TCP and TLS prevent that. A false reply comes from a node.
-//   - At most one process is paused, one node is down and one direction is blocked at a time. More of them hide each
-//     other, and a client meets the same events one after the other.
-//   - Callers release a grant with its own key and token only: package client has no other way. They give no wrong
-//     arguments: package checker checks that apart from the worlds, with the options, names, frames and states.
-//   - At most 1,100 requests wait at a time, and the table of held grants is full only at sizes below its default of
-//     4,096: such a world would take as long as 4,000 others.
-//   - No counter passes its greatest value. An owner of each nanosecond would take 584 years.
-//   - Sockets, goroutines and contexts do not exist here. Package client has tests of its own.
+//   - Consensus. A committed grant is never lost unless the scenario has an [AssumptionFault]. A client cannot observe
+//     how the nodes agree.
+//   - Node clocks that jump, or drift by more than 2% (assumption a-lease), with the same exception.
+//   - Bytes that are corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
+//   - More than one pause, one crashed node or one partition at a time. Simultaneous faults mask each other, and a
+//     client sees the same events when they come in sequence.
+//   - Invalid arguments, or releases with the key or token of another grant. Unit tests cover the former, and package
+//     client makes the latter impossible.
+//   - More than 1,100 pending requests, or a full table of held grants at its default size of 4,096. Such a run would
+//     cost as much as 4,000 others.
+//   - Overflow of a 64-bit counter. At one acquire per nanosecond it would take 584 years.
+//   - Sockets, goroutines and contexts. Package client has its own tests for them.
 //
-// # What holds in every world
+// # Determinism
 //
-// A world never reads a clock, starts no goroutine and depends on no map order. Every open decision is a choice of one
-// choice.Source, and the same answers give the same run on every machine. The service keeps the assumptions of the
-// protocol, except in the scenarios that violate one on purpose (AssumptionFault).
+// A cluster reads no clock, starts no goroutine and depends on no map order. Every decision is a draw from one
+// choice.Source, and equal draws produce equal runs on every machine.
 //
-// What happens is emitted as events (package event), in order. Listeners observe them: a Recorder makes the history of
-// what callers saw, and audits compare what the client did with what happened.
+// # What is assumed of a core
 //
-// A core that violates the duties of a core (it writes on a connection that is not open, or dials an address that is
-// not configured) ends the world: it panics with Misuse.
+// Owners are opaque: the server echoes the bytes that a client wrote, and demux.Core.AcquireOf says which call they
+// belong to. If a core breaks the contract of demux.Core, for example by writing to a closed connection, the cluster
+// panics with a [ContractViolation].
 package cluster

@@ -11,12 +11,16 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// Dump writes the state of every part for a person. It shows none of the bytes that were sent, and so no credential. It
-// changes nothing. An error of out is not reported.
+// Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence the
+// credential. It ignores write errors.
 func (w *Cluster) Dump(out io.Writer) {
 	print := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
-	e, n, s, now := &w.env, &w.nemesis, &w.servers.service, w.Now()
-	print("world after step %d at %s: scenario %s, healed=%v", e.log.step, trace.Seconds(now), e.p.Scenario, e.healed)
+	e := &w.env
+	n := &w.nemesis
+	s := &w.servers.server
+	now := w.Now()
+
+	print("cluster after step %d at %s: scenario %s, healed=%v", e.log.step, trace.Seconds(now), e.p.Scenario, e.healed)
 	for id := range e.queue.Len() {
 		if e.queue.Armed(id) {
 			earliest, latest := e.queue.Window(id)
@@ -24,8 +28,9 @@ func (w *Cluster) Dump(out io.Writer) {
 			print("  due at %s..%s: %s %d", trace.Seconds(earliest), trace.Seconds(latest), slotNames[kind], i)
 		}
 	}
-	print("nemesis left=%d down=%d blocked=%v paused=%d", n.left, n.down, n.blocked, n.pause.host)
-	print("service leader=%d last token=%d", s.Leader, s.Token)
+
+	print("nemesis left=%d down=%d partitioned=%v paused=%d", n.left, n.down, n.partitioned, n.pause.host)
+	print("server leader=%d last token=%d", s.Leader, s.Token)
 	for i := range s.Locks {
 		print("  lock %s %+v", trace.KeyText(int16(i)), s.Locks[i])
 	}
@@ -40,6 +45,7 @@ func (w *Cluster) Dump(out io.Writer) {
 			print("  session %d of client %d with node %d hello=%v", i, w.clients.dialers[i].client, v.Node, v.Hello)
 		}
 	}
+
 	w.net.Dump(out)
 	for i := range w.clients.all {
 		w.dumpClient(out, i)
@@ -51,35 +57,32 @@ func (w *Cluster) dumpClient(out io.Writer, i int) {
 	now := trace.Seconds(clock.Time(w.clients.local(i)))
 	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, c.closing, c.closed)
 	if pair, ok := c.core.(*reference.Lockstep); ok {
-		fmt.Fprintf(out, "  the tables of the specification: %s\n", pair.Tables())
+		fmt.Fprintf(out, "  the tables of the reference model: %s\n", pair.Tables())
 	}
 	if core, ok := c.core.(interface{ Entries(func(demux.Entry)) }); ok {
 		core.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", w.EntryText(i, &e)) })
 	}
+
 	for k := range c.conns {
 		if v := &c.conns[k]; v.gen != 0 {
 			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.gen, v.closed, v.writing)
 		}
 	}
 	for k := range w.env.p.Callers {
-		v := w.callers.of(i, k)
+		v := w.workload.of(i, k)
 		fmt.Fprintf(out, "  caller %d %v %+v\n", k, v.state, *v)
 	}
 }
 
-func (s callerState) String() string {
-	return [...]string{"thinking", "acquiring", "holding", "releasing", "closing", "closing again", "finished"}[s]
-}
-
 var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client", "turn of caller", "work of node",
-	"service timer", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
+	"server timer", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
 
 // InFlight calls yield for each direction of each connection that has bytes in flight.
-func (w *Cluster) InFlight(yield func(client int16, life uint8, conn trace.ConnID, toNode bool, bytes int)) {
+func (w *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {
 	for i, d := range w.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
 			if n := w.net.InFlight(network.Conn(i), side); n > 0 {
-				yield(d.client, d.life, d.gen, side == network.Dialer, n)
+				yield(d.client, d.incarnation, d.gen, side == network.Dialer, n)
 			}
 		}
 	}

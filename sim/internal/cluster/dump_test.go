@@ -13,8 +13,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// TestDump walks worlds of each scenario, each with a core of either kind: whatever their state, a dump shows every
-// part, changes nothing, and keeps the credential to itself.
+// TestDump checks that a dump shows every part of the cluster, leaves the state unchanged and omits the credential.
 func TestDump(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
@@ -38,8 +37,8 @@ func TestDump(t *testing.T) {
 				}
 			}
 			text := seen.String()
-			for _, part := range []string{"world after step 7 at ", "scenario calm", "timer of client 0",
-				"\nservice leader=", "\n  lock a {Held:true", "\n  queued {Key:", "\n  node 0 {Up:true", "\n  session ",
+			for _, part := range []string{"cluster after step 7 at ", "scenario calm", "timer of client 0",
+				"\nserver leader=", "\n  lock a {Held:true", "\n  queued {Key:", "\n  node 0 {Up:true", "\n  session ",
 				"\nnetwork ", "\n  connection ", " bytes on the way", "\nclient 0 clock=", "\n  connection 1 is open\n",
 				"\n  the acquire of caller 0 ", " of lock a is held, expiring ",
 				"\n  driver conn ", "\n  caller 0 holding"} {

@@ -8,22 +8,22 @@ import (
 	"ticketing/sim/clock"
 )
 
-// env is what all parts of a world share: its parameters, its time, its choices and its log.
+// env holds what all parts of a cluster share: parameters, virtual time, the source of draws, and the event log.
 type env struct {
-	p        Params
-	queue    clock.Queue
-	slot     slots
-	src      choice.Source
-	healed   bool              // the faults have stopped
-	lives    [MaxClients]uint8 // how often each client process was restarted
-	owners   ownerTable
-	prefixes *Prefixes
-	redacted []byte // buffer of redact
-	log      log
-	event    trace.Event // the next one
+	p            Params
+	queue        clock.Queue
+	slot         slots
+	src          choice.Source
+	healed       bool              // the faults have stopped
+	incarnations [MaxClients]uint8 // how many times each client has restarted
+	owners       ownerTable
+	prefixes     *Prefixes
+	redacted     []byte // backs the result of redact
+	log          log
+	event        trace.Event // the event under construction; see begin
 }
 
-// slotKind says what a slot of the queue is for.
+// A slotKind is the purpose of a slot in the event queue.
 type slotKind int
 
 const (
@@ -37,11 +37,11 @@ const (
 	nodeRestart
 	endOfPause
 	endOfFaults
-	networkSlot // all others
+	networkSlot // the network owns all remaining slots
 	numSlotKinds
 )
 
-// slots says where the slots of each kind begin.
+// slots holds the ID of the first slot of each kind.
 type slots [numSlotKinds]int
 
 func (s *slots) layout(p *Params) {
@@ -50,7 +50,7 @@ func (s *slots) layout(p *Params) {
 	}
 }
 
-// kindOf is what a slot is for, and its number among those of the kind.
+// kindOf returns the kind of a slot and its index within that kind.
 func (s *slots) kindOf(id int) (kind slotKind, i int) {
 	kind = networkSlot
 	for id < s[kind] {
@@ -59,17 +59,28 @@ func (s *slots) kindOf(id int) (kind slotKind, i int) {
 	return kind, id - s[kind]
 }
 
-func (e *env) choose(s choice.Stream, name string, n int) int {
-	return e.src.Choose(choice.Label{Stream: s, Name: name}, n)
+// A component is embedded in each part of a cluster. It gives access to the shared env, and makes draws on the
+// part's own stream.
+type component struct {
+	*env
+	stream choice.Stream
 }
 
-// chance decides whether something of these odds happens. At odds of zero it is not asked.
-func (e *env) chance(s choice.Stream, name string, odds uint16) bool {
-	return odds != 0 && e.src.Choose(choice.Label{Stream: s, Name: name, Probability: odds}, 2) == 1
+// on returns a component that draws on stream s.
+func (e *env) on(s choice.Stream) component { return component{env: e, stream: s} }
+
+// choose draws a number in [0, n).
+func (e component) choose(name string, n int) int {
+	return e.src.Choose(choice.Label{Stream: e.stream, Name: name}, n)
 }
 
-// pick chooses one of the numbers below n that fit. It returns -1 if none does.
-func (e *env) pick(s choice.Stream, name string, n int, fits func(i int) bool) int {
+// chance returns true with probability prob/choice.ProbOne. It makes no draw if prob is 0.
+func (e component) chance(name string, prob uint16) bool {
+	return prob != 0 && e.src.Choose(choice.Label{Stream: e.stream, Name: name, Probability: prob}, 2) == 1
+}
+
+// chooseWhere draws a number in [0, n) for which fits is true. It returns -1 if there is none.
+func (e component) chooseWhere(name string, n int, fits func(i int) bool) int {
 	count := 0
 	for i := range n {
 		if fits(i) {
@@ -79,7 +90,8 @@ func (e *env) pick(s choice.Stream, name string, n int, fits func(i int) bool) i
 	if count == 0 {
 		return -1
 	}
-	for i, k := 0, e.choose(s, name, count); ; i++ {
+
+	for i, k := 0, e.choose(name, count); ; i++ {
 		if fits(i) {
 			if k--; k < 0 {
 				return i
@@ -88,9 +100,9 @@ func (e *env) pick(s choice.Stream, name string, n int, fits func(i int) bool) i
 	}
 }
 
-// fault decides whether a fault of these odds happens, and emits it.
-func (e *env) fault(s choice.Stream, name string, odds uint16) bool {
-	if !e.chance(s, name, odds) {
+// fault is like chance, and emits FaultInjected if the result is true.
+func (e component) fault(name string, prob uint16) bool {
+	if !e.chance(name, prob) {
 		return false
 	}
 	e.begin(trace.FaultInjected).Fault = name
@@ -98,21 +110,21 @@ func (e *env) fault(s choice.Stream, name string, odds uint16) bool {
 	return true
 }
 
-// arm makes a slot due within a window that begins now.
+// arm schedules a slot within a window relative to now.
 func (e *env) arm(slot int, in Window) {
 	now := e.queue.Now()
 	e.queue.Set(slot, now+in.Min, now+in.Max)
 }
 
-// clockRate draws the drift of a clock, in parts per million, within the bound.
+// clockRate draws the drift of a clock, within ±bound parts per million.
 func (e *env) clockRate(bound int64) int64 {
 	if bound == 0 {
 		return 0
 	}
-	return [...]int64{0, bound, -bound, bound / 2, -bound / 2}[e.choose(choice.Clocks, "clock.rate", 5)]
+	return [...]int64{0, bound, -bound, bound / 2, -bound / 2}[e.on(choice.Clocks).choose("clock.rate", 5)]
 }
 
-// clientHost is the network host of a client. Nodes are the hosts before.
+// clientHost returns the network host of a client. Clients are numbered after the nodes.
 func (e *env) clientHost(client int) network.Host { return network.Host(e.p.Nodes + client) }
 
 // coreOp converts an operation ID of the trace to the ID that the core sees.

@@ -6,22 +6,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
 
-// TestEveryKindHappens reads the text of all events of many worlds: every kind happens, has a name and a text, and none
-// shows the credential (redact). Every fault says what it does.
+// TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the credential
+// (rule redact).
 func TestEveryKindHappens(t *testing.T) {
-	wrong := regexp.MustCompile(cluster.Credential + `|invalid\(|none|(node|client|connection|caller) -|:  `)
+	wrong := regexp.MustCompile(cluster.Credential + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
 	w := cluster.New(cores["machine"])
 	for i := range scenario.All {
 		for seed := range uint64(12) {
 			play(w, &scenario.All[i], 12+seed, func(e *trace.Event) {
 				kinds[e.Kind]++
-				require.NotEmpty(t, e.Kind.String())
+				require.NotEmpty(t, e.String())
+				require.NotContains(t, string(e.Data), cluster.Credential)
 				if text := e.String(); wrong.MatchString(text) {
 					require.Fail(t, text)
 				}
@@ -35,22 +37,22 @@ func TestEveryKindHappens(t *testing.T) {
 	}
 }
 
-// TestMessagesCanBeFollowed: a frame is known by its connection and its offset, from the side that writes it to the
-// side that reads it.
+// TestMessagesCanBeFollowed checks that connection and offset identify a frame at both its writer and its reader.
 func TestMessagesCanBeFollowed(t *testing.T) {
 	type message struct {
-		client int16
-		life   uint8
-		conn   uint64
-		offset uint64
+		client      int16
+		incarnation uint8
+		conn        uint64
+		offset      uint64
 	}
 	w := cluster.New(cores["machine"])
-	requests, replies := 0, 0
+	requests := 0
+	replies := 0
 	for seed := range uint64(300) {
 		written := map[message]trace.Event{}
 		sent := map[message]string{}
 		play(w, &scenario.All[0], seed, func(e *trace.Event) {
-			m := message{e.Client, e.Incarnation, uint64(e.Conn), e.Offset}
+			m := message{client: e.Client, incarnation: e.Incarnation, conn: uint64(e.Conn), offset: e.Offset}
 			switch e.Kind {
 			case trace.FrameWritten:
 				written[m] = *e
@@ -71,4 +73,17 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 	}
 	require.Greater(t, requests, 3000)
 	require.Greater(t, replies, 3000)
+}
+
+// TestEnumerationsMatchCore justifies the numeric conversions from package demux to package trace.
+func TestEnumerationsMatchCore(t *testing.T) {
+	for o := range demux.Closed + 1 {
+		require.Equal(t, o.String(), trace.Outcome(o).String())
+	}
+	for c := range demux.CauseClosed + 1 {
+		require.Equal(t, c.String(), trace.Cause(c).String())
+	}
+	for r := range demux.ReasonLost + 1 {
+		require.Equal(t, r.String(), trace.Reason(r).String())
+	}
 }

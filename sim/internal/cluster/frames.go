@@ -10,15 +10,15 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// The clients of a world read the frames on their connections only if a listener needs frame events. They read with the
-// reader of the specification, so that a mistake in client/wire shows.
+// This file turns bytes into frame events. It uses the parser of the reference model, so that a bug in client/wire
+// cannot hide itself.
 
-// letters are the first letters of the frames, by reference.Op.
+// letters maps a reference.Op or wire.Op to its letter on the wire.
 const letters = "\x00HARATBRNMLE"
 
-// emitFrames emits an event for each frame of the last write: that it was written, or, once so many bytes were
-// accepted, whether one of them was its own. accepted is -1 before.
-func (d *clients) emitFrames(c int, k *driverConn, accepted int) {
+// emitFrames emits an event for each frame of the write in flight. When the write starts, accepted is -1 and the events
+// are FrameWritten. When it ends, accepted is its byte count and they are FrameSent or FrameUnsent.
+func (d *clients) emitFrames(c int, k *clientConn, accepted int) {
 	for at := 0; at < len(k.write); {
 		e := d.begin(trace.FrameWritten, c)
 		switch {
@@ -27,21 +27,23 @@ func (d *clients) emitFrames(c int, k *driverConn, accepted int) {
 		case accepted >= 0:
 			e.Kind = trace.FrameUnsent
 		}
-		e.Conn, e.Offset = trace.ConnID(k.gen), k.sent+uint64(at)
+		e.Conn = trace.ConnID(k.gen)
+		e.Offset = k.sent + uint64(at)
 		e.Size = d.readRequest(e, k.write[at:])
 		at += e.Size
 		d.emit()
 	}
 }
 
-// readRequest reads the frame at the start of data into an event, and returns its length. If there is no frame, or an H
-// with another credential, all of data counts as one malformed frame.
+// readRequest parses the first frame of data into e and returns its length. If the frame is invalid, incomplete, or an
+// H with the wrong credential, all of data counts as one malformed frame.
 func (d *clients) readRequest(e *trace.Event, data []byte) int {
 	r := &d.frame
 	ok := r.ReadRequest(data)
 	if !ok || r.Length == 0 || r.Op == reference.OpHello && string(r.Word) != d.p.Core.Credential {
 		return len(data)
 	}
+
 	d.setFrame(e, r)
 	switch r.Op {
 	case reference.OpAcquire:
@@ -53,18 +55,22 @@ func (d *clients) readRequest(e *trace.Event, data []byte) int {
 		}
 		d.owners.describe(e, entry)
 	case reference.OpRelease:
-		e.Op = d.callers.releaseOp(int(e.Client), e.Key, r.Token)
+		e.Op = d.workload.releaseOp(int(e.Client), e.Key, r.Token)
 	}
 	return r.Length
 }
 
-// setFrame sets the fields of an event that has a frame. It keeps a name that the world does not know as it is.
+// setFrame copies the fields of r to v.
 func (e *env) setFrame(v *trace.Event, r *reference.Frame) {
-	v.Frame, v.Token, v.Wait, v.Lease, v.Size = letters[r.Op], r.Token, r.Wait, r.Lease, r.Length
-	if r.Op != reference.OpHello { // whose word is the credential
+	v.Frame = letters[r.Op]
+	v.Token = r.Token
+	v.Wait = r.Wait
+	v.Lease = r.Lease
+	v.Size = r.Length
+	if r.Op != reference.OpHello { // the word of H is the credential
 		v.Word = r.Word
 	}
-	if len(r.Owner) > 0 && r.Op != reference.OpAcquire {
+	if len(r.Owner) > 0 && r.Op != reference.OpAcquire { // readRequest interns the owner of a request
 		v.Owner = e.owners.handle(v.Client, r.Owner)
 		v.OwnerName = r.Owner
 	}
@@ -75,8 +81,8 @@ func (e *env) setFrame(v *trace.Event, r *reference.Frame) {
 	}
 }
 
-// readReplies emits each reply that is complete now. What follows a frame that ends the connection is no reply.
-func (d *clients) readReplies(c int, k *driverConn, data []byte) {
+// readReplies emits ReplyRead for each reply that data completes, up to the first that is fatal to the connection.
+func (d *clients) readReplies(c int, k *clientConn, data []byte) {
 	k.partial = append(k.partial, data...)
 	at := 0
 	r := &d.frame
@@ -85,8 +91,10 @@ func (d *clients) readReplies(c int, k *driverConn, data []byte) {
 		if ok && r.Length == 0 {
 			break
 		}
+
 		e := d.begin(trace.ReplyRead, c)
-		e.Conn, e.Offset = trace.ConnID(k.gen), k.read+uint64(at)
+		e.Conn = trace.ConnID(k.gen)
+		e.Offset = k.read + uint64(at)
 		if ok {
 			d.setFrame(e, r)
 		} else {
@@ -96,16 +104,18 @@ func (d *clients) readReplies(c int, k *driverConn, data []byte) {
 		at += r.Length
 		d.emit()
 	}
+
 	k.read += uint64(at)
 	k.partial = k.partial[:copy(k.partial, k.partial[at:])]
 }
 
-// traceReplies shows the trace each frame that a node writes. What is no frame counts as one.
+// traceReplies emits ReplyWritten for each frame or malformed line that a node writes.
 func (s *servers) traceReplies(c int32, data []byte) {
 	var r reference.Frame
 	for at := 0; at < len(data); {
 		e := s.beginOn(trace.ReplyWritten, c)
-		e.Offset, e.Size = s.written[c]+uint64(at), len(data)-at
+		e.Offset = s.written[c] + uint64(at)
+		e.Size = len(data) - at
 		if r.ReadReply(data[at:]) && r.Length > 0 {
 			s.setFrame(e, &r)
 		} else if end := bytes.IndexByte(data[at:], '\n'); end >= 0 {
@@ -116,13 +126,14 @@ func (s *servers) traceReplies(c int32, data []byte) {
 	}
 }
 
-// traceOrphans shows the trace which grants the client decided to release by itself in the last step of its core. A
-// core can keep that to itself.
+// traceOrphans emits GrantOrphaned for each orphan that the core of client c gained in its last step, if the core
+// exposes its state.
 func (d *clients) traceOrphans(c int) {
 	core, ok := d.all[c].core.(interface{ Entries(func(demux.Entry)) })
 	if !ok {
 		return
 	}
+
 	known := d.orphans[c]
 	d.orphans[c] = nil
 	core.Entries(func(o demux.Entry) {
@@ -132,7 +143,8 @@ func (d *clients) traceOrphans(c int) {
 		d.orphans[c] = append(d.orphans[c], o.Token)
 		if !slices.Contains(known, o.Token) {
 			e := d.begin(trace.GrantOrphaned, c)
-			e.Key, e.Token = d.keyOf([]byte(o.Key)), o.Token
+			e.Key = d.keyOf([]byte(o.Key))
+			e.Token = o.Token
 			d.emitDetail()
 		}
 	})

@@ -4,18 +4,18 @@ import (
 	"strings"
 
 	"ticketing/client/wire"
-	"ticketing/sim/choice"
 	"ticketing/sim/internal/reference"
 )
 
-// unknownOp sends a frame with an op that does not exist, and then the reply.
-func (b *byzantine) unknownOp(c int32, frame []byte) {
-	b.write(c, append(append(append(b.out[:0], 'Z'), frame[1:]...), frame...))
+// unknownOp precedes the reply with a copy that has an undefined op.
+func (b *byzantine) unknownOp() {
+	b.prepend(append(append(b.out, 'Z'), b.frame[1:]...))
 }
 
-func (b *byzantine) malformed(c int32, frame []byte) {
-	bad := append(b.out[:0], frame[:len(frame)-1]...)
-	switch b.choose(choice.Server, "byzantine.malformed", 4) {
+// malformed precedes the reply with a copy that has trailing bytes or a lower-case op.
+func (b *byzantine) malformed() {
+	bad := append(b.out, b.frame[:len(b.frame)-1]...)
+	switch b.choose("byzantine.malformed", 4) {
 	case 0:
 		bad = append(bad, '\r')
 	case 1:
@@ -25,79 +25,82 @@ func (b *byzantine) malformed(c int32, frame []byte) {
 	default:
 		bad[0] += 'a' - 'A'
 	}
-	b.write(c, append(append(bad, '\n'), frame...))
+	b.prepend(append(bad, '\n'))
 }
 
-// oversized sends a line that is one byte shorter than the limit, as long as it, or one byte longer, or as many bytes
-// without a newline.
-func (b *byzantine) oversized(c int32, frame []byte) {
-	way := b.choose(choice.Server, "byzantine.size", 5)
-	bad := pad(append(b.out[:0], "E long "...), reference.FrameMax-2+way%3)
-	if way > 2 {
-		b.write(c, append(bad, 'x'))
+// oversized sends a line whose length is within one byte of the frame limit. If the line is terminated, the reply
+// follows.
+func (b *byzantine) oversized() {
+	variant := b.choose("byzantine.size", 5)
+	bad := pad(append(b.out, "E long "...), reference.FrameMax-2+variant%3)
+	if variant > 2 {
+		b.write(append(bad, 'x'))
 		return
 	}
-	b.write(c, append(append(bad, '\n'), frame...))
+	b.prepend(append(bad, '\n'))
 }
 
 var padding = strings.Repeat("x", reference.FrameMax)
 
 func pad(line []byte, size int) []byte { return append(line, padding[:size-len(line)]...) }
 
-func (b *byzantine) truncated(c int32, frame []byte) {
-	b.write(c, append(b.out[:0], frame[:1+b.choose(choice.Server, "byzantine.truncated", len(frame)-1)]...))
-	b.servers.service.Close(c)
+// truncated sends a strict prefix of the reply and closes the connection.
+func (b *byzantine) truncated() {
+	b.write(append(b.out, b.frame[:1+b.choose("byzantine.truncated", len(b.frame)-1)]...))
+	b.servers.server.Close(b.conn)
 }
 
-// errorFirst sends an E with a code of the protocol, or with almost one, and then the reply.
-func (b *byzantine) errorFirst(c int32, frame []byte) {
-	codes := [...]string{"internal", "no_leader", "not_active", "auth_failed", "NO_LEADER"}
-	b.line = append(b.line[:0], codes[b.choose(choice.Server, "byzantine.code", len(codes))]...)
+// errorFirst precedes the reply with an E, whose code may be slightly misspelled.
+func (b *byzantine) errorFirst() {
+	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
+	b.line = append(b.line[:0], code...)
 	b.word = append(b.word[:0], b.line...)
-	if b.choose(choice.Server, "byzantine.near-code", 2) == 1 {
+	if b.choose("byzantine.near-code", 2) == 1 {
 		b.word = b.appendNear(b.word[:0], b.line)
 	}
-	b.write(c, append(wire.AppendError(b.out[:0], b.word, ""), frame...))
+	b.prepend(wire.AppendError(b.out, b.word, ""))
 }
 
-func (b *byzantine) noticeFirst(c int32, frame []byte) {
-	b.write(c, append(wire.AppendNotice(b.out[:0], b.anyAddr()), frame...))
+// noticeFirst precedes the reply with an L that names an arbitrary node.
+func (b *byzantine) noticeFirst() {
+	b.prepend(wire.AppendNotice(b.out, b.anyAddr()))
 }
 
-// anyAddr is the address of any node.
+// anyAddr draws the address of a node.
 func (b *byzantine) anyAddr() string {
-	return b.addrs()[b.choose(choice.Server, "nemesis.named-leader", b.p.Nodes)]
+	return oneOf(b, "nemesis.named-leader", b.addrs()...)
 }
 
-// foreignLeader names a leader that must not become a hint, in L or in M, and then sends the reply.
-func (b *byzantine) foreignLeader(c int32, frame []byte) {
-	node := int(b.servers.service.Sessions[c].Node)
-	own := b.addrs()[node] // an M or L that names its own connection is no hint
-	addrs := [...]string{"evil:1", "N0:1", "n0:01", "n0:1.", "[n0]:1", own}
-	addr := addrs[b.choose(choice.Server, "byzantine.foreign-leader", len(addrs))]
-	out := b.out[:0]
+// foreignLeader precedes the reply with an L or M whose address must not become the leader hint.
+func (b *byzantine) foreignLeader() {
+	node := int(b.servers.server.Sessions[b.conn].Node)
+	own := b.addrs()[node] // a node that names itself gives no usable hint
+	addr := oneOf(b, "byzantine.foreign-leader", "evil:1", "N0:1", "n0:01", "n0:1.", "[n0]:1", own)
+
+	out := b.out
 	switch {
-	case b.choose(choice.Server, "byzantine.op", 2) == 0:
+	case b.choose("byzantine.op", 2) == 0:
 		out = wire.AppendNotice(out, addr)
-	case b.p.Nodes > 1 && addr == own: // a hint that the M must not change
+	case b.p.Nodes > 1 && addr == own: // first plant a hint, which the M must not change
 		out = wire.AppendNotice(out, b.addrs()[(node+1)%b.p.Nodes])
 		fallthrough
 	default:
 		out = wire.AppendMoved(out, addr)
 	}
-	b.write(c, append(out, frame...))
+	b.prepend(out)
 }
 
-func (b *byzantine) oddLineFirst(c int32, frame []byte) {
-	odd := oddLines[b.choose(choice.Server, "byzantine.odd-line", len(oddLines))]
-	b.write(c, append(append(append(b.out[:0], odd...), '\n'), frame...))
+// oddLineFirst precedes the reply with one of oddLines.
+func (b *byzantine) oddLineFirst() {
+	odd := oneOf(b, "byzantine.odd-line", oddLines[:]...)
+	b.prepend(append(append(b.out, odd...), '\n'))
 }
 
-// oddLines are lines that are almost a frame, or just one. The connection must end on which they arrive, except after
-// L. They are written by hand, so that no codec decides what is a frame.
+// oddLines lists edge cases on both sides of the grammar. Each must make the client close the connection, except a
+// well-formed L. They are written by hand to be independent of any codec.
 var oddLines = [...]string{
-	// No frames: unknown or missing ops, missing, empty or additional fields, numbers out of bounds or in other
-	// spellings, words that are too long or have other bytes.
+	// Malformed: an unknown or missing op; a missing, empty or extra field; a number that is out of range or not
+	// canonical; a word that is too long or has a forbidden byte.
 	"", " ", "\r", "\x00", "~", "1", "@ a o", "[ a o", "AA a o 1 64", " T a o", "t a o", "l n0:1", "H 1 c", "Q",
 	"Z n0:1", "A", "A ", "A a", "A a o", "A a o 1", "A a o 1 ", "A a o  64", "A  o 1 64", "A  a o 1 64",
 	"A a  o 1 64", "A a o 1 64 ", "A a o 1 64 1", "A\ta o 1 64", "T", "T a", "T a ", "T a o 1", "B a", "B a o ",
@@ -111,7 +114,7 @@ var oddLines = [...]string{
 	"R a 18446744073709551616", "N a 00", "N a 1.0", "A " + word(201) + " o 1 64", "T a " + word(201),
 	"M " + word(256), "L " + word(256), "T a\x1f o", "T a\x7f o", "T a \x80", "T a o\x00", "T a o\r",
 	"M \xc3\xa9:1",
-	// Frames that no request matches, and frames that need no request.
+	// Well-formed: replies that match no request, and frames that need none.
 	"A ! ~ 18446744073709551615 2147483647", "A " + word(200) + " " + word(200) + " 1 1", "A 1 1 10 20",
 	"A a o 18446744073709551609 100", "T + -", "T a " + word(200), "B B B", "R a 18446744073709551615",
 	"N 0 9999999999999999999", "M ~!", "M " + word(255), "L !~", "L " + word(255), "L L", "E no_leader   ",

@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// TestOddLines: the specification reads the last 19 odd lines as frames, and none of the others.
+// TestOddLines checks that the reference parser accepts exactly the last 19 lines.
 func TestOddLines(t *testing.T) {
 	ops := map[reference.Op]int{}
 	for i, line := range oddLines {
@@ -20,6 +20,14 @@ func TestOddLines(t *testing.T) {
 			ops[f.Op]++
 		}
 	}
-	require.Equal(t, map[reference.Op]int{reference.OpGranted: 4, reference.OpTimedOut: 2, reference.OpBusy: 1, reference.OpReleased: 1,
-		reference.OpNotFound: 1, reference.OpMoved: 2, reference.OpNotice: 3, reference.OpError: 5}, ops)
+	require.Equal(t, map[reference.Op]int{
+		reference.OpGranted:  4,
+		reference.OpTimedOut: 2,
+		reference.OpBusy:     1,
+		reference.OpReleased: 1,
+		reference.OpNotFound: 1,
+		reference.OpMoved:    2,
+		reference.OpNotice:   3,
+		reference.OpError:    5,
+	}, ops)
 }

@@ -9,121 +9,124 @@ import (
 	"ticketing/sim/server"
 )
 
-// Bounds of a world. They keep its tables small and its identifiers in their fields.
+// Upper bounds on Params. They keep tables small and indices within the fields of an event.
 const (
 	MaxNodes   = trace.MaxNodes
 	MaxClients = trace.MaxClients
-	MaxCallers = 2048 // of each client: the low bits of a lease are the number of the caller
+	MaxCallers = 2048 // per client
 	MaxKeys    = 2048
 )
 
-// Window is a span of time within which something happens.
+// A Window is the inclusive range from which a delay is drawn.
 type Window struct{ Min, Max clock.Time }
 
-// Params is what one world is made of. A scenario draws it before the world starts. Odds are out of choice.OddsOne; at
-// zero a fault never happens.
+// Params configures one run. Probabilities are fractions of choice.ProbOne; the comment on each names the event.
 type Params struct {
-	Scenario string
+	Scenario string // name of the scenario that drew the parameters
 
 	Nodes   int
 	Clients int
-	Callers int // callers of each client
-	Ops     int // acquires of each caller
+	Callers int // callers per client
+	Ops     int // acquires per caller, at most 1,000
 	Keys    []string
-	Names   *Names // nil: ShortNames
-	Aliases bool   // each node has as many addresses as there are names for
+	Names   *Names // nil selects short names
+	Aliases bool   // use all of Names.Addrs, giving each node several addresses
 	OpShift int    // cores see operation IDs shifted left by this many bits, 0 to 47
 
-	Net  network.Options
-	Core demux.Options // Addrs, Credential and Prefix are the world's to fill in
+	Net  network.Options // the cluster sets Hosts
+	Core demux.Options   // the cluster sets Addrs, Credential and Prefix
 
-	// Clocks. A node's rate is within DriftPPM of the world's, a client's within ClientPPM.
-	DriftPPM  int64
-	ClientPPM int64
-	TimerLag  clock.Time // a timer fires up to this much late
-	Uptime    clock.Time // the clocks of clients show this or a little more when the world begins
-	Instants  int        // how many instants of a window something can happen at; 0: clock.DefaultSteps
+	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
+	ClientPPM int64      // maximum drift of a client's clock, in parts per million
+	TimerLag  clock.Time // maximum lateness of a client's timer
+	Uptime    clock.Time // minimum initial reading of a client's clock
+	Instants  int        // number of distinct delays per Window; 0 selects the default of package clock
 
 	Workload WorkloadParams
 	Server   ServerParams
 	Nemesis  NemesisParams
 
-	HealAt      clock.Time // the faults end; 0: by their budgets alone
-	QuiescentBy clock.Time // a world that still has work then has a client that never rests
-	StepsMax    int64      // a world that takes longer is inconclusive
+	HealAt      clock.Time // when the faults stop; if 0, only their budgets limit them
+	QuiescentBy clock.Time // work that remains at this time is a liveness violation
+	StepsMax    int64      // a run that takes more steps has the verdict unknown
 }
 
-// WorkloadParams is how callers behave.
+// WorkloadParams configures the callers.
 type WorkloadParams struct {
-	Think             Window // from one acquire to the next
-	Hold              Window
-	WaitsMax          uint32 // milliseconds; a caller's wait is 0, a part of it, or all
-	LeaseMin          uint32 // milliseconds
-	LeaseMax          uint32
-	CancelIn          Window // when what is to be cancelled is cancelled
+	Think    Window // delay before each acquire
+	Hold     Window // delay between grant and release
+	CancelIn Window // delay between a call and its cancellation or repetition
+	WaitsMax uint32 // maximum wait in milliseconds; an acquire uses all, an eighth or none of it
+	LeaseMin uint32 // milliseconds
+	LeaseMax uint32 // milliseconds
+
 	CancelProb        uint16 // an acquire is cancelled
 	LateCancelProb    uint16 // an acquire is cancelled after it was granted
 	CancelReleaseProb uint16 // a release is cancelled
-	DeadlineProb      uint16 // an acquire has a deadline of its own
-	DeadlineQuarters  int    // how many quarters of its wait that is from the call; negative: before it
+	DeadlineProb      uint16 // an acquire has a deadline
+	DeadlineQuarters  int    // time from the call to the deadline, in quarters of the wait; may be negative
 	ForgetProb        uint16 // a lock is never released
-	JoinProb          uint16 // a lock is released again while its release is under way
-	JoinsMax          int    // how often; 1 to JoinsMax
-	ReleaseAgainProb  uint16 // a lock is released again after its release
-	CloseProb         uint16 // a caller closes its client instead of an acquire
-	CloseAgainProb    uint16 // a client is closed again
+	JoinProb          uint16 // a lock is released again while its release is in flight
+	JoinsMax          int    // maximum number of such additional releases, 1 to trace.JoinsMax
+	ReleaseAgainProb  uint16 // a lock is released again after its release has returned
+	CloseProb         uint16 // a caller closes its client instead of acquiring
+	CloseAgainProb    uint16 // a client is closed twice
 }
 
-// ServerParams is how the service behaves.
+// ServerParams configures the lock server.
 type ServerParams struct {
-	server.Options              // the world fills in names, numbers of things, WaitRestart and DriftPPM
-	Work                 Window // from one commit of a node to the next
-	Election             Window // how long it takes
-	TimerLag             clock.Time
-	TokenGapMax          int    // up to this many tokens are left out
-	TokenStep            uint64 // and always this many
-	DropReplyProb        uint16 // a reply to a committed request is lost with its connection
-	RefuseCredentialProb uint16 // a good H is answered auth_failed
-	ExpireCredentialProb uint16 // a later request is answered auth_failed
-	CloseOnAcceptProb    uint16 // a connection is closed when it was accepted
-	IgnoreInputProb      uint16 // a node ignores what arrives on a connection
-	HideLeaderProb       uint16 // a follower answers not_active and does not name the leader
-	NoticeProb           uint16 // a follower sends L before M
-	GreetingProb         uint16 // a node sends L when it has accepted a connection
-	StaleProb            uint16 // a node does not learn of a new leader until it must
-	Byzantine            ByzantineParams
-	AssumptionFault      AssumptionFault // few scenarios have one
-	ViolateProb          uint16          // of violating the assumption where the service could
+	server.Options // the cluster sets the names, the table sizes, WaitRestart and DriftPPM
+
+	Work        Window     // delay between two commits of a node
+	Election    Window     // duration of an election
+	TimerLag    clock.Time // maximum lateness of the leader's timer
+	TokenGapMax int        // maximum number of tokens skipped at random before a grant
+	TokenStep   uint64     // number of tokens always skipped before a grant
+
+	DropReplyProb        uint16 // a node closes the connection instead of replying to a committed request
+	RefuseCredentialProb uint16 // a valid H gets auth_failed
+	ExpireCredentialProb uint16 // a request after H gets auth_failed
+	CloseOnAcceptProb    uint16 // a node closes a connection right after accepting it
+	IgnoreInputProb      uint16 // a node ignores all input on a connection
+	HideLeaderProb       uint16 // a follower replies not_active instead of naming the leader
+	NoticeProb           uint16 // a follower sends L before M, or after an election
+	GreetingProb         uint16 // a node sends L right after accepting a connection
+	StaleProb            uint16 // a follower misses the result of an election
+
+	Byzantine       ByzantineParams
+	AssumptionFault AssumptionFault
+	ViolateProb     uint16 // the server takes an opportunity to commit its AssumptionFault
 }
 
-// ByzantineParams is how often the service sends what no correct service sends.
+// ByzantineParams configures replies that no correct server sends.
 type ByzantineParams struct {
-	Probability      uint16 // a reply is false
-	Budget           int    // how many replies at most; 0: no bound
-	GrantsOnly       bool   // false replies are grants, with another token or for two acquires
-	NearMisses       bool   // some are almost right: a byte less, a byte more, or another one
-	AfterHelloProb   uint16 // an H is followed by an unsolicited grant
-	OwnGrantProb     uint16 // an unsolicited grant is one that a caller of the client got
-	ReleaseReplyProb uint16 // an unsolicited grant is a reply to a release instead
+	Probability      uint16 // a reply is tampered with
+	Budget           int    // maximum number of such replies; 0 means unlimited
+	GrantsOnly       bool   // tamper only with grants, by changing or sharing the token
+	NearMisses       bool   // also send frames with a byte added, removed or changed
+	AfterHelloProb   uint16 // an H triggers an unsolicited reply
+	OwnGrantProb     uint16 // an unsolicited grant repeats one that a caller of the client received
+	ReleaseReplyProb uint16 // an unsolicited reply is R or N rather than a grant
 }
 
-// NemesisParams is which faults of whole processes and connections happen.
+// NemesisParams configures faults of whole processes and connections. The probabilities apply to each turn.
 type NemesisParams struct {
-	Budget            int // how many times the nemesis acts, each time with one fault of each kind at most
-	Every             Window
-	Restart           Window // how long a node that crashed is down
-	Pause             Window // how long a process is paused
-	StepDownProb      uint16 // the leader loses the lead
+	Budget  int    // number of turns
+	Every   Window // delay between turns
+	Restart Window // downtime of a crashed node
+	Pause   Window // duration of a pause
+
+	StepDownProb      uint16 // the leader is deposed
 	CrashProb         uint16 // a node crashes
 	ResetProb         uint16 // a connection is reset
-	PartitionProb     uint16 // one direction between two hosts is blocked
-	NoticeProb        uint16 // a node sends L, with the leader or with another
-	UnsolicitedProb   uint16 // a node sends a grant that was not asked for
-	CloseClientProb   uint16 // a client is closed, whatever it has under way
-	PauseNodeProb     uint16 // a node is paused, most often the leader
+	PartitionProb     uint16 // a one-way partition starts or ends
+	NoticeProb        uint16 // a node sends L, naming an arbitrary node
+	UnsolicitedProb   uint16 // a node sends an unsolicited reply
+	CloseClientProb   uint16 // a client is closed, even with requests in flight
+	PauseNodeProb     uint16 // a node is paused, usually the leader
 	PauseClientProb   uint16 // a client is paused
 	ClockJumpProb     uint16 // the clock of a client jumps
-	RestartClientProb uint16 // a client process crashes and starts again
+	RestartClientProb uint16 // a client crashes and restarts
 }
 
 // invariantConfig returns the parameters that the invariants depend on.

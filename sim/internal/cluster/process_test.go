@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// play runs one world of a scenario to its end and shows each event.
+// play runs one seed of a scenario to its end and passes each event to watch.
 func play(w *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
 	var src choice.Seeded
 	src.Reset(seed)
@@ -23,23 +23,28 @@ func play(w *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*tra
 	}
 }
 
-// TestPausedProcessDoesNothing: a process that is paused does nothing before the end of the pause, and goes on then.
+// TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
 func TestPausedProcessDoesNothing(t *testing.T) {
 	w := cluster.New(cores["machine"])
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
 		for seed := range uint64(400) {
-			client, node, until := int16(trace.None), int16(trace.None), clock.Time(0)
+			client := int16(trace.None)
+			node := int16(trace.None)
+			until := clock.Time(0)
 			play(w, s, seed, func(e *trace.Event) {
 				switch {
 				case e.Kind == trace.ProcessPaused:
-					client, node, until = e.Client, e.Node, e.At+e.Pause
+					client = e.Client
+					node = e.Node
+					until = e.At + e.Pause
 					pauses++
 				case e.Kind == trace.ProcessResumed:
 					require.Equal(t, client, e.Client)
 					require.Equal(t, node, e.Node)
-					client, node = trace.None, trace.None
+					client = trace.None
+					node = trace.None
 				case e.At >= until:
 				case client != trace.None && e.Kind <= trace.StepEnded:
 					require.NotEqual(t, client, e.Client, "seed %d: %v", seed, e)
@@ -54,33 +59,33 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 	}
 }
 
-// TestCrashedClientStartsAnew: after a crash the owners of a client have another prefix, and its connections are
-// numbered from the first number on.
-func TestCrashedClientStartsAnew(t *testing.T) {
+// TestCrashedClientStartsFresh checks that a restarted client has a new identity and numbers its connections from the
+// start.
+func TestCrashedClientStartsFresh(t *testing.T) {
 	w := cluster.New(cores["machine"])
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
-		var lives [cluster.MaxClients]uint8
+		var incarnations [cluster.MaxClients]uint8
 		var fresh [cluster.MaxClients]bool
 		play(w, s, seed, func(e *trace.Event) {
 			switch {
 			case e.Kind == trace.ClientCrashed:
 				crashes++
-				lives[e.Client]++
+				incarnations[e.Client]++
 				fresh[e.Client] = true
 			case e.Kind == trace.DialStarted && fresh[e.Client]:
 				require.EqualValues(t, w.Params().Core.First+1, e.Conn)
 				fresh[e.Client] = false
 			case e.Kind == trace.FrameWritten && e.Frame == 'A':
-				require.Equal(t, lives[e.Client], e.OwnerName[2]-'a', "seed %d", seed)
+				require.Equal(t, incarnations[e.Client], e.OwnerName[2]-'a', "seed %d", seed)
 			}
 		})
 	}
 	require.Greater(t, crashes, 20)
 }
 
-// TestOnlySomeScenariosViolate: a service violates its assumption in the scenarios that say so, and in no other.
+// TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
 func TestOnlySomeScenariosViolate(t *testing.T) {
 	w := cluster.New(cores["machine"])
 	for i := range scenario.All {

@@ -8,53 +8,58 @@ import (
 	"ticketing/sim/clock"
 )
 
-// Recorder makes a history of what callers saw, as an observer of the callers and their sockets could. It is a
-// Listener.
+// A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the
+// callers and their sockets could see, and marks forged tokens as tainted. The zero value is ready to use.
 //
-// Calls of Release that share one R are one operation. If the grant of an Indeterminate acquire is read later, the
-// acquire becomes a grant that returned at that moment. Releases that the client sends for no caller are operations
-// too.
+// Release calls that share one request form one operation. If the grant for an Indeterminate acquire is read later, the
+// acquire is recorded as granted at that moment. Lane releases, which the client sends for orphans, are operations too.
 type Recorder struct {
-	h     model.History
-	seq   int64
-	open  []openOp
-	calls []openCall
-	// grants has the acquire of each owner that reached a connection.
-	grants []ownerOp
+	h      model.History
+	seq    int64
+	open   []openOp
+	calls  []openCall
+	owners []ownerOp // every acquire that was written
 }
 
-// openOp is an operation that is not over.
+// An openOp is an operation of the history that has not returned.
 type openOp struct {
 	client  int16
-	index   int32        // of the operation in the history
-	calls   int32        // that wait for its outcome; 0 for a release that the client sends for no caller
+	index   int32        // position in the history
+	calls   int32        // number of calls waiting for the outcome; 0 for a lane release
 	writing trace.ConnID // the connection on which its R is being written, or 0
 	conn    trace.ConnID // the last connection on which its R was written
-	offset  uint64       // where, in what the client sent on it
+	offset  uint64       // stream offset of the R on conn
 }
 
-// openCall is a call that has no outcome. Several can wait for one release.
+// An openCall is a call that has not returned. Several can share one release operation.
 type openCall struct {
 	client int16
 	index  int32
 	op     trace.OpID
 }
 
+// An ownerOp links an owner to the index of its acquire in the history.
 type ownerOp struct {
 	owner trace.Owner
 	index int32
 }
 
+// Reset starts an empty history, reusing the memory of the previous one.
 func (r *Recorder) Reset(p *Params) {
-	r.h.Ops, r.h.Taints, r.seq = r.h.Ops[:0], r.h.Taints[:0], 0
-	r.open, r.calls, r.grants = r.open[:0], r.calls[:0], r.grants[:0]
+	r.h.Ops = r.h.Ops[:0]
+	r.h.Taints = r.h.Taints[:0]
+	r.seq = 0
+	r.open = r.open[:0]
+	r.calls = r.calls[:0]
+	r.owners = r.owners[:0]
 	r.h.Keys = p.Keys
 	r.h.Header = model.Header{DriftPPM: uint32(p.DriftPPM), LaneRecorded: true}
 }
 
-// History is what was recorded of the present world. It is valid until the next Reset.
+// History returns the history recorded so far. It is valid until the next Reset.
 func (r *Recorder) History() *model.History { return &r.h }
 
+// Observe updates the history with e.
 func (r *Recorder) Observe(e *trace.Event) {
 	switch e.Kind {
 	case trace.AcquireCalled:
@@ -62,7 +67,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 	case trace.ReleaseCalled:
 		if o := r.release(e, func(o *openOp) bool { return o.calls > 0 }); o != nil {
 			o.calls++
-			r.calls = append(r.calls, openCall{e.Client, o.index, e.Op})
+			r.calls = append(r.calls, openCall{client: e.Client, index: o.index, op: e.Op})
 			return
 		}
 		r.call(e, model.Release)
@@ -87,7 +92,8 @@ func (r *Recorder) Observe(e *trace.Event) {
 	}
 }
 
-// Stamps is how many stamps were given so far: an event that gives some has their numbers.
+// Stamps returns the sequence number of the latest call or return. Reading it after each event links the history to the
+// trace.
 func (r *Recorder) Stamps() int { return int(r.seq) }
 
 func (r *Recorder) stamp(at clock.Time) model.Stamp {
@@ -95,8 +101,8 @@ func (r *Recorder) stamp(at clock.Time) model.Stamp {
 	return model.Stamp{Seq: r.seq, At: int64(at)}
 }
 
-// crashed ends the open operations of a client process that crashed: as Indeterminate, except for a release of which no
-// byte was accepted.
+// crashed ends the open operations of a crashed client. A release that was never sent becomes NotSent, and everything
+// else Indeterminate.
 func (r *Recorder) crashed(e *trace.Event) {
 	r.calls = slices.DeleteFunc(r.calls, func(c openCall) bool { return c.client == e.Client })
 	for i := len(r.open) - 1; i >= 0; i-- {
@@ -104,6 +110,7 @@ func (r *Recorder) crashed(e *trace.Event) {
 		if o.client != e.Client {
 			continue
 		}
+
 		op := &r.h.Ops[o.index]
 		if o.writing != 0 {
 			op.Tries++ // a byte may have been accepted
@@ -123,34 +130,42 @@ func (r *Recorder) crashed(e *trace.Event) {
 func (r *Recorder) call(e *trace.Event, kind model.Kind) {
 	index := int32(len(r.h.Ops))
 	r.open = append(r.open, openOp{client: e.Client, calls: 1, index: index})
-	r.calls = append(r.calls, openCall{e.Client, index, e.Op})
+	r.calls = append(r.calls, openCall{client: e.Client, index: index, op: e.Op})
 	r.h.Ops = append(r.h.Ops, model.Op{Kind: kind, Call: r.stamp(e.At), Client: int32(e.Client), Key: int32(e.Key),
 		Token: e.Token, Wait: e.Wait})
 }
 
 var outcomes = [...]model.Outcome{
-	trace.Granted: model.Granted, trace.TimedOut: model.TimedOut, trace.Busy: model.Busy, trace.NotSent: model.NotSent,
-	trace.Indeterminate: model.Indeterminate, trace.Released: model.Released, trace.NotFound: model.NotFound,
-	trace.Closed: 0,
+	trace.Granted:       model.Granted,
+	trace.TimedOut:      model.TimedOut,
+	trace.Busy:          model.Busy,
+	trace.NotSent:       model.NotSent,
+	trace.Indeterminate: model.Indeterminate,
+	trace.Released:      model.Released,
+	trace.NotFound:      model.NotFound,
+	trace.Closed:        0,
 }
 
 func (r *Recorder) complete(e *trace.Event) {
 	at := slices.IndexFunc(r.calls, func(c openCall) bool { return c.client == e.Client && c.op == e.Op })
 	if at < 0 {
-		return // a Close, or an outcome without a call, which an audit reports
+		return // a Close, or an outcome without a call, which an invariant reports
 	}
 	index := r.calls[at].index
 	r.calls = slices.Delete(r.calls, at, at+1)
+
 	op := &r.h.Ops[index]
-	// The callers of a shared release can get different outcomes. What one of them knows for certain counts.
+	// The callers of a shared release can get different outcomes. A definite outcome takes precedence.
 	certain := op.Outcome == model.Released || op.Outcome == model.NotFound
 	if out := outcomes[e.Outcome]; op.Outcome == 0 || out != model.NotSent && !certain {
 		op.Outcome = out
 	}
 	op.Return = r.stamp(e.At)
 	if e.Outcome == trace.Granted {
-		op.Token, op.Lease = e.Token, e.Lease
+		op.Token = e.Token
+		op.Lease = e.Lease
 	}
+
 	for i := range r.open {
 		if o := &r.open[i]; o.index == index {
 			if o.calls--; o.calls == 0 {
@@ -167,7 +182,7 @@ func (r *Recorder) drop(o *openOp) {
 	r.open = r.open[:last]
 }
 
-// tried notes how the write of an R ended.
+// tried records the end of the write that carried a release.
 func (r *Recorder) tried(e *trace.Event, sent bool, fits func(*openOp) bool) {
 	if o := r.release(e, func(o *openOp) bool { return o.writing == e.Conn && fits(o) }); o != nil {
 		o.writing = 0
@@ -177,7 +192,7 @@ func (r *Recorder) tried(e *trace.Event, sent bool, fits func(*openOp) bool) {
 	}
 }
 
-// release finds an open release of the event's client and token.
+// release returns an open release that has the client, key and token of e and satisfies fits, or nil.
 func (r *Recorder) release(e *trace.Event, fits func(*openOp) bool) *openOp {
 	for i := range r.open {
 		o := &r.open[i]
@@ -190,14 +205,14 @@ func (r *Recorder) release(e *trace.Event, fits func(*openOp) bool) *openOp {
 	return nil
 }
 
-// written notes which operation a frame belongs to. An R without one begins an operation of its own.
+// written links a request frame to its operation. An R that belongs to no operation starts a lane release.
 func (r *Recorder) written(e *trace.Event) {
 	switch {
 	case e.Key == trace.None:
 	case e.Frame == 'A':
 		for _, c := range r.calls {
 			if c.client == e.Client && c.op == e.Op {
-				r.grants = append(r.grants, ownerOp{owner: e.Owner, index: c.index})
+				r.owners = append(r.owners, ownerOp{owner: e.Owner, index: c.index})
 			}
 		}
 	case e.Frame == 'R':
@@ -211,55 +226,67 @@ func (r *Recorder) written(e *trace.Event) {
 				Key: int32(e.Key), Token: e.Token, Lane: true})
 			o = &r.open[len(r.open)-1]
 		}
-		o.writing, o.conn, o.offset = e.Conn, e.Conn, e.Offset
-		if other := r.release(e, func(o *openOp) bool { return o.calls > 0 && o.writing == e.Conn }); o.calls == 0 &&
-			other != nil {
-			o.offset, other.offset = other.offset, o.offset // the one for no caller comes first (order)
+		o.writing = e.Conn
+		o.conn = e.Conn
+		o.offset = e.Offset
+
+		other := r.release(e, func(o *openOp) bool { return o.calls > 0 && o.writing == e.Conn })
+		if o.calls == 0 && other != nil {
+			o.offset, other.offset = other.offset, o.offset // the lane release comes first (rule order)
 		}
 	}
 }
 
-// reply settles what callers do not see: releases for no caller, and grants that came too late.
+// reply records the results that no caller sees: those of lane releases, and late grants.
 func (r *Recorder) reply(e *trace.Event) {
 	switch e.Frame {
 	case 'R', 'N':
-		// A reply proves that the R was sent. It goes to callers first.
+		// A reply proves that the R was sent. A caller's release takes precedence over the lane's.
 		callers := func(o *openOp) bool { return o.calls > 0 && o.conn == e.Conn }
 		if r.release(e, callers) != nil {
 			r.tried(e, true, callers)
 			return
 		}
+
 		r.tried(e, true, func(*openOp) bool { return true })
 		o := r.release(e, func(o *openOp) bool { return o.conn == e.Conn && r.h.Ops[o.index].Tries > 0 })
 		if o == nil {
 			return
 		}
+
 		op := &r.h.Ops[o.index]
-		op.Outcome, op.Return = model.Released, r.stamp(e.At)
+		op.Outcome = model.Released
+		op.Return = r.stamp(e.At)
 		if e.Frame == 'N' {
 			op.Outcome = model.NotFound
 		}
 		r.drop(o)
 	case 'A':
-		for _, g := range r.grants {
+		for _, g := range r.owners {
 			op := &r.h.Ops[g.index]
 			if g.owner == e.Owner && op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
-				op.Outcome, op.Token, op.Lease, op.Return = model.Granted, e.Token, e.Lease, r.stamp(e.At)
+				op.Outcome = model.Granted
+				op.Token = e.Token
+				op.Lease = e.Lease
+				op.Return = r.stamp(e.At)
 			}
 		}
 	}
 }
 
-// end makes what is still open Indeterminate. A release for no caller of which no byte was accepted was not sent.
+// end closes the history. An open lane release that was never sent becomes NotSent, and other open operations
+// Indeterminate.
 func (r *Recorder) end(at clock.Time) {
 	for i := range r.open {
 		op := &r.h.Ops[r.open[i].index]
 		if r.open[i].calls == 0 && op.Tries == 0 {
-			op.Outcome, op.Return = model.NotSent, r.stamp(at)
+			op.Outcome = model.NotSent
+			op.Return = r.stamp(at)
 			continue
 		}
 		if op.Outcome == 0 || op.Outcome == model.NotSent {
-			op.Outcome, op.Return = model.Indeterminate, r.stamp(at)
+			op.Outcome = model.Indeterminate
+			op.Return = r.stamp(at)
 		}
 	}
 	r.open = r.open[:0]

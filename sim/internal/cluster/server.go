@@ -4,37 +4,44 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
 	"ticketing/sim/state"
 )
 
-// servers run the lock service: they connect its nodes to the simulated network, elect the leader, and make the
-// decisions that the protocol leaves open. They implement server.Driver.
+// servers drives the lock server: it connects the nodes to the simulated network, elects leaders, and draws the
+// decisions that the protocol leaves open. Its exported methods implement server.Driver.
 type servers struct {
-	*env
-	service   server.Server
+	component
+	server    server.Server
 	net       *network.Net
 	clients   *clients
 	byzantine *byzantine
 	paused    *pause
-	deaf      []bool   // by connection: the node ignores all input
-	written   []uint64 // by connection: bytes that the node has sent
-	line      []byte   // a buffer
+	deaf      []bool   // per connection, whether the node ignores its input
+	written   []uint64 // per connection, the number of bytes that the node has written
+	line      []byte   // scratch buffer
 }
 
 func (s *servers) reset() {
-	p, v := &s.p, &s.p.Server
+	p := &s.p
+	v := &s.p.Server
 	o := &v.Options
-	o.Addrs, o.Credential, o.Text = s.addrs(), p.Core.Credential, "sent by the simulated service"
-	o.Conns, o.Keys, o.WaitersMax = p.Net.Conns, len(p.Keys), len(p.Keys)*v.QueueMax
-	o.WaitRestart, o.DriftPPM = p.Workload.WaitsMax, p.DriftPPM
-	s.service.Reset(o)
-	for i := range s.service.Nodes {
-		s.service.Nodes[i].Clock = clock.NewLocal(0, s.clockRate(p.DriftPPM))
+	o.Addrs = s.addrs()
+	o.Credential = p.Core.Credential
+	o.Text = "sent by the simulated cluster"
+	o.Conns = p.Net.Conns
+	o.Keys = len(p.Keys)
+	o.WaitersMax = len(p.Keys) * v.QueueMax
+	o.WaitRestart = p.Workload.WaitsMax
+	o.DriftPPM = p.DriftPPM
+	s.server.Reset(o)
+
+	for i := range s.server.Nodes {
+		s.server.Nodes[i].Clock = clock.NewLocal(0, s.clockRate(p.DriftPPM))
 		s.net.SetListening(network.Host(i), true)
 	}
+
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
 	s.written = state.Resize(s.written, p.Net.Conns)
@@ -51,61 +58,62 @@ func (s *servers) handle(e *network.Event) {
 			s.emitDetail()
 		}
 		if !s.deaf[c] {
-			s.service.Receive(c, e.Data)
+			s.server.Receive(c, e.Data)
 		}
 	case network.EventClosed:
-		s.service.Closed(c)
+		s.server.Closed(c)
 	}
 }
 
 func (s *servers) accepted(c int32) {
-	s.service.Open(c)
-	s.deaf[c], s.written[c] = false, 0
+	s.server.Open(c)
+	s.deaf[c] = false
+	s.written[c] = 0
 	switch {
-	case s.fault(choice.Server, "service.close-on-accept", s.p.Server.CloseOnAcceptProb):
-		s.service.Close(c)
-	case s.fault(choice.Server, "service.ignore-input", s.p.Server.IgnoreInputProb):
+	case s.fault("service.close-on-accept", s.p.Server.CloseOnAcceptProb):
+		s.server.Close(c)
+	case s.fault("service.ignore-input", s.p.Server.IgnoreInputProb):
 		s.deaf[c] = true
 	}
 	s.noticeOnAccept(c)
 }
 
-// noticeOnAccept can make a node send L on a connection that it has just accepted.
+// noticeOnAccept sometimes sends L on a newly accepted connection.
 func (s *servers) noticeOnAccept(c int32) {
-	v := &s.service.Sessions[c]
-	leader := s.service.Nodes[v.Node].KnownLeader
+	v := &s.server.Sessions[c]
+	leader := s.server.Nodes[v.Node].KnownLeader
 	if leader >= 0 && v.Open && !s.paused.node(v.Node) &&
-		s.chance(choice.Server, "service.greeting", s.p.Server.GreetingProb) {
+		s.chance("service.greeting", s.p.Server.GreetingProb) {
 		s.line = wire.AppendNotice(s.line[:0], s.p.Core.Addrs[leader])
 		s.Write(c, s.line)
 	}
 }
 
-// work makes node n commit the oldest request that it holds, or step down if it does not lead.
+// work makes node n commit its oldest proposal, or step down if it has been deposed.
 func (s *servers) work(n int16) {
 	switch {
-	case s.service.Leader == n:
-		if p, denied := s.service.CommitNext(s.queue.Now(), n); denied {
+	case s.server.Leader == n:
+		if p, denied := s.server.CommitNext(s.queue.Now(), n); denied {
 			s.queueDenied(n, p.Key, p.Owner, p.Lease, p.Reply)
 		}
 		s.armTimer()
 	case !s.grantAsOldLeader(n):
-		s.service.CommitNext(s.queue.Now(), n)
+		s.server.CommitNext(s.queue.Now(), n)
 	}
 	s.armNode(n)
 }
 
 func (s *servers) armNode(n int16) {
-	if len(s.service.Nodes[n].Proposals) == 0 {
+	if len(s.server.Nodes[n].Proposals) == 0 {
 		s.queue.Clear(s.slot[nodeWork] + int(n))
 		return
 	}
 	s.arm(s.slot[nodeWork]+int(n), s.p.Server.Work)
 }
 
-// armTimer arms the leader's timer for the first lease or wait that ends.
+// armTimer schedules the leader's timer for the next expiry of a lease or wait.
 func (s *servers) armTimer() {
-	at := s.service.Deadline()
+	at := s.server.Deadline()
 	if at == clock.Never {
 		s.queue.Clear(s.slot[serviceTimer])
 		return
@@ -113,31 +121,32 @@ func (s *servers) armTimer() {
 	s.queue.Set(s.slot[serviceTimer], at, at+s.p.Server.TimerLag)
 }
 
-// expire ends one lease or one wait that is over. It is chosen which, so that all orders of one instant happen.
+// expire ends one expired lease or wait. It draws which one, so that simultaneous expiries occur in every order.
 func (s *servers) expire() {
 	now := s.queue.Now()
-	if n := s.service.Expired(now); n > 0 {
-		if v, wait := s.service.Expire(now, s.choose(choice.Server, "service.expire", n)); wait {
-			s.queueDenied(s.service.Leader, v.Key, v.Owner, v.Lease, v.Reply)
+	if n := s.server.Expired(now); n > 0 {
+		if v, wait := s.server.Expire(now, s.choose("service.expire", n)); wait {
+			s.queueDenied(s.server.Leader, v.Key, v.Owner, v.Lease, v.Reply)
 		}
 	}
 	s.armTimer()
 }
 
-// begin is env.begin for what node n does.
+// begin starts an event of node n.
 func (s *servers) begin(kind trace.Kind, n int16) *trace.Event {
 	e := s.env.begin(kind)
 	e.Node = n
 	return e
 }
 
-// beginOn begins an event of the node's end of connection c.
+// beginOn starts an event of the node that serves connection c.
 func (s *servers) beginOn(kind trace.Kind, c int32) *trace.Event {
-	e := s.begin(kind, s.service.Sessions[c].Node)
-	s.clients.dialers[c].name(e)
+	e := s.begin(kind, s.server.Sessions[c].Node)
+	s.clients.dialers[c].describe(e)
 	return e
 }
 
+// Resolve emits RequestRead and returns the handles of the request's key and owner.
 func (s *servers) Resolve(c int32, r *wire.Request) (key int32, owner server.Owner) {
 	e := s.beginRequest(c, r)
 	s.emit()
@@ -146,7 +155,11 @@ func (s *servers) Resolve(c int32, r *wire.Request) (key int32, owner server.Own
 
 func (s *servers) beginRequest(c int32, r *wire.Request) *trace.Event {
 	e := s.beginOn(trace.RequestRead, c)
-	e.Frame, e.Token, e.Wait, e.Lease, e.Offset = letters[r.Op], r.Token, r.Wait, r.Lease, s.service.Sessions[c].Read
+	e.Frame = letters[r.Op]
+	e.Token = r.Token
+	e.Wait = r.Wait
+	e.Lease = r.Lease
+	e.Offset = s.server.Sessions[c].Read
 	if r.Op != wire.OpHello {
 		e.Key = s.keyOf(r.Key)
 	}
@@ -156,45 +169,50 @@ func (s *servers) beginRequest(c int32, r *wire.Request) *trace.Event {
 	return e
 }
 
+// AppendKey appends the name of a key.
 func (s *servers) AppendKey(dst []byte, key int32) []byte { return append(dst, s.p.Keys[key]...) }
 
+// AppendOwner appends the bytes that the client wrote for an owner.
 func (s *servers) AppendOwner(dst []byte, o server.Owner) []byte {
 	return append(dst, s.owners.name(o.N)...)
 }
 
+// Decide draws a decision with its configured probability.
 func (s *servers) Decide(d server.Decision) bool {
 	p := &s.p.Server
 	switch d {
 	case server.RefuseCredential:
-		return s.fault(choice.Server, "service.refuse-credential", p.RefuseCredentialProb)
+		return s.fault("service.refuse-credential", p.RefuseCredentialProb)
 	case server.ExpireCredential:
-		return s.fault(choice.Server, "service.expire-credential", p.ExpireCredentialProb)
+		return s.fault("service.expire-credential", p.ExpireCredentialProb)
 	case server.HideLeader:
-		return s.fault(choice.Server, "service.hide-leader", p.HideLeaderProb)
+		return s.fault("service.hide-leader", p.HideLeaderProb)
 	case server.NoticeFirst:
-		return s.chance(choice.Server, "service.notice", p.NoticeProb)
+		return s.chance("service.notice", p.NoticeProb)
 	case server.KeepSession:
-		return s.choose(choice.Server, "service.keep-session", 2) != 0
+		return s.choose("service.keep-session", 2) != 0
 	case server.CloseSilently:
 		return true
 	case server.RejectOverload:
-		// This is a fault, and ends with the others: a client whose releases alone are more than a node holds would
-		// never make progress.
+		// Rejection must stop with the other faults. Otherwise a client with more releases than a node can hold
+		// would never make progress.
 		return !s.healed
 	case server.TimeOutEarly:
 		return s.violates(DenialTooEarly)
 	case server.DenyHeldGrant:
 		return s.violates(HeldGrantNotFound)
 	case server.MisrouteReply:
-		return !s.healed && s.fault(choice.Server, "byzantine.misrouted", p.Byzantine.Probability)
+		return !s.healed && s.fault("byzantine.misrouted", p.Byzantine.Probability)
 	}
 	return false
 }
 
+// TokenGap draws the number of tokens to skip.
 func (s *servers) TokenGap() uint64 {
-	return s.p.Server.TokenStep + uint64(s.choose(choice.Server, "service.token-gap", 1+s.p.Server.TokenGapMax))
+	return s.p.Server.TokenStep + uint64(s.choose("service.token-gap", 1+s.p.Server.TokenGapMax))
 }
 
+// LeaseTime returns lease, unless the fault LeaseNeverEnds strikes.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	if s.violates(LeaseNeverEnds) {
 		return clock.Never
@@ -202,17 +220,18 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	return lease
 }
 
+// Observe translates a server event for the trace and schedules the work that it causes.
 func (s *servers) Observe(e *server.Event) {
 	switch e.Kind {
 	case server.EventHello:
-		if !s.healed && s.chance(choice.Server, "byzantine.after-hello", s.p.Server.Byzantine.AfterHelloProb) {
+		if !s.healed && s.chance("byzantine.after-hello", s.p.Server.Byzantine.AfterHelloProb) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
 	case server.EventMalformed:
 		s.beginOn(trace.MalformedRead, e.Conn).Data = s.redact(e.Data)
 		s.emit()
 	case server.EventProposed:
-		if len(s.service.Nodes[e.Node].Proposals) == 1 {
+		if len(s.server.Nodes[e.Node].Proposals) == 1 {
 			s.armNode(e.Node)
 		}
 	case server.EventSteppedDown:
@@ -222,7 +241,7 @@ func (s *servers) Observe(e *server.Event) {
 	case server.EventUnfinished:
 		s.executeUnfinished(e.Conn, e.Data)
 	case server.EventClosed:
-		if s.p.Server.QueueDies && e.Node == s.service.Leader {
+		if s.p.Server.QueueDies && e.Node == s.server.Leader {
 			s.armTimer()
 		}
 	default:
@@ -230,21 +249,26 @@ func (s *servers) Observe(e *server.Event) {
 	}
 }
 
+// committed emits the event for a decision about a lock. It ignores other server events.
 func (s *servers) committed(e *server.Event) {
 	v := s.begin(trace.Nothing, e.Node)
-	v.Key, v.Token = int16(e.Key), e.Token
+	v.Key = int16(e.Key)
+	v.Token = e.Token
 	switch e.Kind {
 	case server.EventQueued:
 		v.Kind = trace.AcquireQueued
 		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventGranted:
-		v.Kind, v.Lease = trace.LockGranted, e.Lease
+		v.Kind = trace.LockGranted
+		v.Lease = e.Lease
 		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventDenied:
-		v.Kind, v.Frame = trace.AcquireDenied, letters[e.Op]
+		v.Kind = trace.AcquireDenied
+		v.Frame = letters[e.Op]
 		s.owners.describe(v, s.owners.find(e.Owner.N))
 	case server.EventFreed:
-		v.Kind, v.Released = trace.LockFreed, e.Released
+		v.Kind = trace.LockFreed
+		v.Released = e.Released
 	case server.EventNotFound:
 		v.Kind = trace.GrantNotFound
 	default:
@@ -253,26 +277,31 @@ func (s *servers) committed(e *server.Event) {
 	s.emit()
 }
 
+// Reply sends, drops or tampers with the reply to a committed request.
 func (s *servers) Reply(c int32, frame []byte) {
 	switch {
-	case s.fault(choice.Server, "service.drop-reply", s.p.Server.DropReplyProb):
-		s.service.Close(c)
-	case s.healed || !s.chance(choice.Server, "service.byzantine", s.p.Server.Byzantine.Probability):
+	case s.fault("service.drop-reply", s.p.Server.DropReplyProb):
+		s.server.Close(c)
+	case s.healed || !s.chance("service.byzantine", s.p.Server.Byzantine.Probability):
 		s.Write(c, frame)
 	default:
 		s.byzantine.reply(c, frame)
 	}
 }
 
+// Write sends bytes from the node's end of connection c.
 func (s *servers) Write(c int32, frame []byte) {
 	e := s.beginOn(trace.BytesWritten, c)
-	e.Data, e.Offset = frame, s.written[c]
+	e.Data = frame
+	e.Offset = s.written[c]
 	s.emit()
 	if s.log.trace != nil {
 		s.traceReplies(c, frame)
 	}
+
 	s.written[c] += uint64(len(frame))
 	s.net.Write(&s.queue, s.src, network.Conn(c), network.Acceptor, frame)
 }
 
+// Close closes the node's end of connection c.
 func (s *servers) Close(c int32) { s.net.Close(&s.queue, s.src, network.Conn(c), network.Acceptor) }

@@ -5,69 +5,82 @@ import (
 	"ticketing/sim/state"
 )
 
-// CopyFrom makes w equal to src, which runs cores and audits of the same types. It reuses the memory of w. Hash,
-// counts, trace and history are no part of the state: w keeps its own. The clone asks the same source as src until
-// SetSource.
+// CopyFrom makes w a clone of src, reusing the memory of w. Both must have the same types of cores and monitors. The
+// clone shares the source of src until SetSource. It keeps its own step count, hash, probes, listeners and trace
+// function.
 func (w *Cluster) CopyFrom(src *Cluster) {
-	e, from := &w.env, &src.env
-	e.p, e.slot, e.src, e.healed = from.p, from.slot, from.src, from.healed
-	e.prefixes, e.lives = from.prefixes, from.lives
+	e := &w.env
+	from := &src.env
+	e.p = from.p
+	e.slot = from.slot
+	e.src = from.src
+	e.healed = from.healed
+	e.prefixes = from.prefixes
+	e.incarnations = from.incarnations
 	e.owners.copyFrom(&from.owners)
 	e.queue.CopyFrom(&from.queue)
+
 	w.net.CopyFrom(&src.net)
-	w.servers.service.CopyFrom(&src.servers.service)
+	w.servers.server.CopyFrom(&src.servers.server)
 	w.servers.deaf = append(w.servers.deaf[:0], src.servers.deaf...)
 	w.servers.written = append(w.servers.written[:0], src.servers.written...)
 	w.clients.copyFrom(&src.clients)
-	w.callers.all = append(w.callers.all[:0], src.callers.all...)
+	w.workload.all = append(w.workload.all[:0], src.workload.all...)
 	w.nemesis.copyFrom(&src.nemesis)
 	w.byzantine.left = src.byzantine.left
-	for i, a := range e.log.audits {
-		a.CopyFrom(from.log.audits[i])
+	for i, m := range e.log.monitors {
+		m.CopyFrom(from.log.monitors[i])
 	}
 }
 
-// TakeLog makes w, which is a clone of from, go on with its hash, its listeners and its trace. from has none then.
+// TakeLog lets the clone w continue the run of from: it takes over the step count, hash, listeners and trace function.
 func (w *Cluster) TakeLog(from *Cluster) {
-	l, old := &w.env.log, &from.env.log
-	l.step, l.hash, l.listeners, l.trace = old.step, old.hash, old.listeners, old.trace
-	old.listeners, old.trace = nil, nil
-	l.subscribe()
-	old.subscribe()
+	l := &w.env.log
+	old := &from.env.log
+	l.step = old.step
+	l.hash = old.hash
+	l.listeners = old.listeners
+	l.trace = old.trace
+
+	old.listeners = nil
+	old.trace = nil
 }
 
-// AppendState appends the canonical encoding of the world: worlds of equal parameters and equal encodings behave alike
-// from here on, given the same answers.
+// AppendState appends the canonical encoding of the state to dst. Clusters with equal parameters and encodings behave
+// identically from then on, given equal draws.
 func (w *Cluster) AppendState(dst []byte) []byte {
-	e := encoder{state.Encoder{Dst: dst}, w.Now()}
+	e := encoder{Encoder: state.Encoder{Dst: dst}, now: w.Now()}
 	e.Bool(w.env.healed)
 	e.Dst = w.env.queue.AppendState(e.Dst)
 	e.Dst = w.net.AppendState(e.now, e.Dst)
-	e.Dst = w.servers.service.AppendState(e.now, e.Dst)
+	e.Dst = w.servers.server.AppendState(e.now, e.Dst)
 	for i, deaf := range w.servers.deaf {
-		e.Bool(deaf && w.servers.service.Sessions[i].Open)
+		e.Bool(deaf && w.servers.server.Sessions[i].Open)
 	}
-	w.nemesis.append(&e)
+
+	w.nemesis.encode(&e)
 	if w.env.p.Server.Byzantine.Budget > 0 {
 		e.Uint(uint64(w.byzantine.left))
 	}
-	w.clients.append(&e)
-	w.callers.append(&e)
-	for _, a := range w.env.log.audits {
-		e.Dst = a.AppendState(e.now, e.Dst)
+	w.clients.encode(&e)
+	w.workload.encode(&e)
+	for _, m := range w.env.log.monitors {
+		e.Dst = m.AppendState(e.now, e.Dst)
 	}
 	return e.Dst
 }
 
-// OutOfOrder reports whether a client or a caller has begun while one like it, with a lower number, has not. Those that
-// have not begun are alike: for every run that comes here there is one that does not, with the two exchanged. Client
-// options that make clients differ (Jitter, clocks that drift) break this symmetry.
+// OutOfOrder reports whether a client or caller has started before its predecessor. The model checker prunes such
+// states (symmetry reduction). Callers that have not started are interchangeable, because nothing in a request depends
+// on the caller's index, so every pruned run has an equivalent with the two swapped. The same holds for clients, unless
+// jitter or clock drift distinguishes them.
 func (w *Cluster) OutOfOrder() bool {
 	p := &w.env.p
 	begun := func(c, k int) bool {
-		v := w.callers.of(c, k)
+		v := w.workload.of(c, k)
 		return v.state != thinking || int(v.left) != p.Ops
 	}
+
 	for c := range p.Clients {
 		for k := range p.Callers {
 			if begun(c, k) && (k > 0 && !begun(c, k-1) || k == 0 && c > 0 && !begun(c-1, 0)) {

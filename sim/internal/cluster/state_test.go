@@ -13,8 +13,8 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// story collects the texts of the events of a world.
-func story(w *cluster.Cluster) *[]string {
+// collectTrace collects the sentences of all further events of w.
+func collectTrace(w *cluster.Cluster) *[]string {
 	var lines []string
 	w.SetTrace(func(f *trace.Event) {
 		lines = append(lines, f.String())
@@ -22,7 +22,7 @@ func story(w *cluster.Cluster) *[]string {
 	return &lines
 }
 
-func TestCloneRunsAlike(t *testing.T) {
+func TestCloneRunsIdentically(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
 			w := cluster.New(newCore, invariant.All()...)
@@ -41,7 +41,8 @@ func TestCloneRunsAlike(t *testing.T) {
 					same := src
 					clone.SetSource(&same)
 					require.Equal(t, w.AppendState(nil), clone.AppendState(nil))
-					want, got := story(w), story(clone)
+					want := collectTrace(w)
+					got := collectTrace(clone)
 					for w.Step() && w.Steps() < 5000 {
 						require.True(t, clone.Step())
 						require.Equal(t, w.AppendState(nil), clone.AppendState(nil), "%s seed %d", s.Name, seed)
@@ -54,33 +55,46 @@ func TestCloneRunsAlike(t *testing.T) {
 	}
 }
 
-// tiny is a world small enough to visit many of its states: two callers want one lock of one node.
+// tiny returns parameters with a small state space: two callers compete for one lock on one node.
 func tiny() *cluster.Params {
 	s, _ := scenario.Find("calm")
 	p := s.Draw(&choice.Replay{})
-	p.Nodes, p.Clients, p.Callers, p.Ops, p.Keys = 1, 1, 2, 1, []string{"a"}
-	p.Net.Conns, p.Instants = 3, 1
-	p.Net.DelayMin, p.Net.DelayMax = clock.Millisecond, 2*clock.Millisecond
+	p.Nodes = 1
+	p.Clients = 1
+	p.Callers = 2
+	p.Ops = 1
+	p.Keys = []string{"a"}
+	p.Net.Conns = 3
+	p.Instants = 1
+	p.Net.DelayMin = clock.Millisecond
+	p.Net.DelayMax = 2 * clock.Millisecond
 	p.Workload.CancelProb = choice.ProbOne / 2
 	return &p
 }
 
-// TestEqualEncodingsBehaveAlike walks a tiny world in all its ways. Whenever two paths meet in one encoding, each
-// answer to each question must lead both on to one encoding again.
-func TestEqualEncodingsBehaveAlike(t *testing.T) {
+// TestEqualEncodingsBehaveIdentically explores a small state space. Whenever two paths reach the same encoding, their
+// successors must have the same encodings too.
+func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) { testEqualEncodings(t, newCore, tiny(), 2500) })
-		t.Run(name+"/processes", func(t *testing.T) { testEqualEncodings(t, newCore, restless(), 1000) })
+		t.Run(name+"/processes", func(t *testing.T) { testEqualEncodings(t, newCore, tinyWithProcessFault(), 1000) })
 	}
 }
 
-// restless is tiny with one fault of a process: a pause, a clock jump, a crash, or a node that ignores its input.
-func restless() *cluster.Params {
+// tinyWithProcessFault extends tiny by pauses, clock jumps, client crashes and nodes that ignore their input.
+func tinyWithProcessFault() *cluster.Params {
 	p := tiny()
-	p.Nodes, p.Net.Conns = 2, 4
-	p.Nemesis = cluster.NemesisParams{Budget: 1, Every: cluster.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
-		Pause:         cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
-		PauseNodeProb: 1, PauseClientProb: 1, ClockJumpProb: 1, RestartClientProb: 1}
+	p.Nodes = 2
+	p.Net.Conns = 4
+	p.Nemesis = cluster.NemesisParams{
+		Budget:            1,
+		Every:             cluster.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
+		Pause:             cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
+		PauseNodeProb:     1,
+		PauseClientProb:   1,
+		ClockJumpProb:     1,
+		RestartClientProb: 1,
+	}
 	p.Server.Election = cluster.Window{Min: clock.Millisecond, Max: clock.Millisecond}
 	p.Server.IgnoreInputProb = 1
 	return p
@@ -121,12 +135,12 @@ func testEqualEncodings(t *testing.T, newCore cluster.NewCore, p *cluster.Params
 		require.Nil(t, w.Failure())
 		if known {
 			met++
-			require.Equal(t, after, now, "two worlds of one encoding part")
+			require.Equal(t, after, now, "two clusters with equal encodings diverge")
 			continue
 		}
 		seen[key] = now
 		queue = append(queue, found...)
 	}
-	require.Greater(t, met, 200, "paths must meet, or this shows nothing")
-	t.Logf("%d states, %d meetings", len(seen), met)
+	require.Greater(t, met, 200, "the test is vacuous unless paths converge")
+	t.Logf("%d states, %d revisits", len(seen), met)
 }

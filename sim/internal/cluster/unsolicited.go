@@ -1,35 +1,37 @@
 package cluster
 
 import (
-	"ticketing/sim/choice"
 	"ticketing/sim/internal/reference"
 )
 
-// sendUnsolicited sends a grant that was not asked for, to an owner with the prefix of the client.
-func (b *byzantine) sendUnsolicited(c int32) {
-	s := &b.servers.service
+// sendUnsolicited sends a reply that nobody requested, usually a grant that the client will take for its own orphan.
+func (b *byzantine) sendUnsolicited(conn int32) {
+	b.conn = conn
+	s := &b.servers.server
 	p := &b.p.Server.Byzantine
-	if s.Token > b.p.Server.FirstToken && b.chance(choice.Server, "byzantine.release-reply", p.ReleaseReplyProb) {
-		b.sendReleaseReply(c)
+	if s.Token > b.p.Server.FirstToken && b.chance("byzantine.release-reply", p.ReleaseReplyProb) {
+		b.sendReleaseReply()
 		return
 	}
-	b.inject(c, "byzantine.unsolicited-grant")
-	key := b.choose(choice.Server, "byzantine.key", len(b.p.Keys))
+
+	b.inject("byzantine.unsolicited-grant")
+	key := b.choose("byzantine.key", len(b.p.Keys))
 	b.frame = append(b.frame[:0], b.p.Keys[key]...)
-	// After a long lease its release stays on the lane, after a shorter one it can end while a write is under way.
-	leases := [...]uint32{b.p.Workload.LeaseMin, 60_000, 1000, 1000}
+	// A long lease keeps the orphan on the lane. A short one can expire while its release is being written.
 	b.forged = reference.Frame{Op: reference.OpGranted, Key: b.frame}
-	b.forged.Lease = leases[b.choose(choice.Server, "byzantine.lease", len(leases))]
-	n := 1 + uint64(b.choose(choice.Server, "byzantine.owner-number", 4))
+	b.forged.Lease = oneOf(b, "byzantine.lease", b.p.Workload.LeaseMin, 60_000, 1000, 1000)
+
+	// Each kind of token gets its own range of owners, so that they can be told apart in a trace.
+	n := 1 + uint64(b.choose("byzantine.owner-number", 4))
 	l := &s.Locks[key]
-	switch way := b.choose(choice.Server, "byzantine.token", 3); {
-	case b.chance(choice.Server, "byzantine.own-grant", p.OwnGrantProb) && b.ownGrant(c):
+	switch variant := b.choose("byzantine.token", 3); {
+	case b.chance("byzantine.own-grant", p.OwnGrantProb) && b.ownGrant():
 		n += 8000
-	case l.Held && way == 0:
-		b.forged.Token = l.Token // a lock in use: a release would free it while it is held
+	case l.Held && variant == 0:
+		b.forged.Token = l.Token // releasing this token would free a lock that is in use
 		n += 5000
-	case way == 2 && s.Token > b.p.Server.FirstToken:
-		// A token that was granted before: it may be held, forgotten, on its way, or on the lane.
+	case variant == 2 && s.Token > b.p.Server.FirstToken:
+		// An earlier token may be held, forgotten, in flight, or on the lane.
 		b.forged.Token = b.recentToken()
 		n += 7000
 	default:
@@ -37,42 +39,46 @@ func (b *byzantine) sendUnsolicited(c int32) {
 		b.forged.Token = s.Token
 		n += 6000
 	}
-	b.word = b.unusedOwner(c, n)
-	b.forged.Owner = b.word
-	b.taint(c, &b.forged)
-	b.write(c, appendReply(b.out[:0], &b.forged))
+
+	b.forged.Owner = b.unusedOwner(n)
+	b.taint(&b.forged)
+	b.write(b.appendForged(b.out))
 }
 
-// ownGrant names a grant that a caller of the client got last, if there is one. It may be held, forgotten or released.
-// One that two callers got comes first.
-func (b *byzantine) ownGrant(c int32) bool {
-	a, client := b.clients.callers, int(b.clients.dialers[c].client)
+// ownGrant sets the forged key and token to the latest grant of one of the client's callers, and reports whether there
+// is one. It prefers a grant that two callers received.
+func (b *byzantine) ownGrant() bool {
+	a := b.clients.workload
+	client := int(b.clients.dialers[b.conn].client)
 	v := a.sharedToken(client)
 	if v == nil {
 		hadGrant := func(k int) bool { return a.of(client, k).token != 0 }
-		k := b.pick(choice.Server, "byzantine.which-grant", b.p.Callers, hadGrant)
+		k := b.chooseWhere("byzantine.which-grant", b.p.Callers, hadGrant)
 		if k < 0 {
 			return false
 		}
 		v = a.of(client, k)
 	}
+
 	b.frame = append(b.frame[:0], b.p.Keys[v.key]...)
-	b.forged.Key, b.forged.Token = b.frame, v.token
+	b.forged.Key = b.frame
+	b.forged.Token = v.token
 	return true
 }
 
+// recentToken draws one of the latest tokens.
 func (b *byzantine) recentToken() uint64 {
-	back := uint64(b.choose(choice.Server, "byzantine.recent-token", b.servers.recentTokens()))
-	return b.servers.service.Token - back*(1+b.p.Server.TokenStep)
+	back := uint64(b.choose("byzantine.recent-token", b.servers.recentTokens()))
+	return b.servers.server.Token - back*(1+b.p.Server.TokenStep)
 }
 
-// sendReleaseReply answers a release that may be under way, over, or still to come.
-func (b *byzantine) sendReleaseReply(c int32) {
-	b.inject(c, "byzantine.release-reply")
-	ops := [...]reference.Op{reference.OpNotFound, reference.OpReleased}
-	b.forged = reference.Frame{Op: ops[b.choose(choice.Server, "byzantine.op", len(ops))]}
-	b.frame = append(b.frame[:0], b.p.Keys[b.choose(choice.Server, "byzantine.key", len(b.p.Keys))]...)
-	b.forged.Key, b.forged.Token = b.frame, b.recentToken()
-	b.taint(c, &b.forged)
-	b.write(c, appendReply(b.out[:0], &b.forged))
+// sendReleaseReply sends R or N for a recent token, whose release may be in flight, finished or yet to come.
+func (b *byzantine) sendReleaseReply() {
+	b.inject("byzantine.release-reply")
+	b.forged = reference.Frame{Op: oneOf(b, "byzantine.op", reference.OpNotFound, reference.OpReleased)}
+	b.frame = append(b.frame[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
+	b.forged.Key = b.frame
+	b.forged.Token = b.recentToken()
+	b.taint(&b.forged)
+	b.write(b.appendForged(b.out))
 }

@@ -14,68 +14,92 @@ import (
 	"ticketing/sim/clock"
 )
 
-// NewCore makes the client core that a world runs.
+// NewCore creates the client core under test.
 type NewCore func(demux.Options) (demux.Core, error)
 
-// Cluster is one simulated service with its clients, network and callers: plain data and pure steps.
+// A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.
 //
-//  1. Make one with New, once; it is reused.
-//  2. Reset it to the parameters that a scenario drew.
-//  3. Step it until it reports false.
-//  4. Read Failure, History and Hash.
+//  1. Create it once with [New].
+//  2. For each run, call Reset, then Step until it returns false.
+//  3. Read Failure and Hash.
 //
-// A world is cloned by CopyFrom and identified by AppendState. History, hash, counters and trace are no part of the
-// state: a clone starts without them.
+// For model checking, CopyFrom clones a cluster and AppendState encodes its state.
 type Cluster struct {
 	env       env
 	net       network.Net
 	servers   servers
 	clients   clients
-	callers   workload
+	workload  workload
 	nemesis   nemesis
 	byzantine byzantine
 }
 
-// New makes a world that runs the cores that newCore makes, watched by audits.
-func New(newCore NewCore, audits ...invariant.Monitor) *Cluster {
+// New returns a cluster that runs the cores created by newCore and reports its events to monitors.
+func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
 	w := &Cluster{}
 	e := &w.env
-	w.servers = servers{env: e, net: &w.net, byzantine: &w.byzantine, clients: &w.clients, paused: &w.nemesis.pause}
-	w.servers.service.Driver = &w.servers
-	w.clients = clients{env: e, newCore: newCore, net: &w.net, sessions: &w.servers.service, callers: &w.callers}
-	w.callers = workload{env: e, clients: &w.clients}
-	w.byzantine = byzantine{env: e, servers: &w.servers, clients: &w.clients}
-	w.nemesis = nemesis{env: e, net: &w.net, servers: &w.servers, clients: &w.clients, callers: &w.callers,
-		byzantine: &w.byzantine, pause: pause{env: e, net: &w.net, servers: &w.servers}}
-	e.log.audits = audits
-	e.log.subscribe()
+
+	w.servers = servers{
+		component: e.on(choice.Server),
+		net:       &w.net,
+		clients:   &w.clients,
+		byzantine: &w.byzantine,
+		paused:    &w.nemesis.pause,
+	}
+	w.servers.server.Driver = &w.servers
+	w.clients = clients{
+		component: e.on(choice.Clocks),
+		newCore:   newCore,
+		net:       &w.net,
+		sessions:  &w.servers.server,
+		workload:  &w.workload,
+	}
+	w.workload = workload{component: e.on(choice.Workload), clients: &w.clients}
+	w.byzantine = byzantine{component: e.on(choice.Server), servers: &w.servers, clients: &w.clients}
+	w.nemesis = nemesis{
+		component: e.on(choice.Server),
+		net:       &w.net,
+		servers:   &w.servers,
+		clients:   &w.clients,
+		workload:  &w.workload,
+		byzantine: &w.byzantine,
+		pause:     pause{component: e.on(choice.Clocks), net: &w.net, servers: &w.servers},
+	}
+
+	e.log.subscribe(monitors)
 	return w
 }
 
-// Reset makes the world new: p is what it is made of, and src answers its questions. It panics on parameters out of
-// bounds, and with Misuse if a core refuses its options.
+// Reset starts a run with a copy of p, drawing from src. It panics if p is out of bounds, and with a
+// [ContractViolation] if a core rejects its options.
 func (w *Cluster) Reset(p *Params, src choice.Source) {
 	p.check()
+
 	e := &w.env
-	e.p, e.src, e.healed = *p, src, false
+	e.p = *p
+	e.src = src
+	e.healed = false
 	e.owners.copyFrom(&ownerTable{})
 	e.useNames(cmp.Or(p.Names, shortNames))
+
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.slot.layout(p)
 	w.net.Reset(e.p.Net, e.slot[networkSlot])
 	e.queue.Reset(e.slot[networkSlot]+w.net.Slots(), p.Instants)
-	e.log.reset(&e.p) // a core can fail from here on
+
+	e.log.reset(&e.p) // before the cores, whose Reset may panic
 	w.nemesis.reset()
 	w.byzantine.left = p.Server.Byzantine.Budget
 	w.servers.reset()
 	w.clients.reset()
-	w.callers.reset()
-	w.servers.becomeLeader(int16(e.choose(choice.Server, "service.elect", p.Nodes)))
+	w.workload.reset()
+
+	w.servers.becomeLeader(int16(w.servers.choose("service.elect", p.Nodes)))
 	w.nemesis.armNext()
 	if p.HealAt > 0 {
 		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
 	}
-	w.callers.start()
+	w.workload.start()
 }
 
 func (p *Params) check() {
@@ -83,12 +107,12 @@ func (p *Params) check() {
 		p.Callers >= 1 && p.Callers <= MaxCallers && len(p.Keys) >= 1 && len(p.Keys) <= MaxKeys &&
 		p.Ops >= 0 && p.Ops <= 1000
 	if !ok {
-		panic(fmt.Sprintf("sim: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",
+		panic(fmt.Sprintf("cluster: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",
 			p.Nodes, p.Clients, p.Callers, len(p.Keys), p.Ops))
 	}
 }
 
-// Step takes what is due next. It reports false when nothing can happen any more.
+// Step executes the next scheduled action. If there is none, it emits RunEnded and returns false.
 func (w *Cluster) Step() bool {
 	e := &w.env
 	id, ok := e.queue.Take(e.src)
@@ -97,10 +121,12 @@ func (w *Cluster) Step() bool {
 		e.emit()
 		return false
 	}
+
 	e.log.step++
 	if w.nemesis.pause.postpone(id) {
 		return true
 	}
+
 	switch kind, i := e.slot.kindOf(id); kind {
 	case networkSlot:
 		w.deliver(w.net.Take(&e.queue, e.src, id))
@@ -109,7 +135,7 @@ func (w *Cluster) Step() bool {
 	case refusedDial:
 		w.clients.ended(i, w.clients.all[i].refused)
 	case callerTurn:
-		w.callers.act(i/e.p.Callers, i%e.p.Callers)
+		w.workload.act(&w.workload.all[i])
 	case nodeWork:
 		w.servers.work(int16(i))
 	case serviceTimer:
@@ -129,7 +155,7 @@ func (w *Cluster) Step() bool {
 	return true
 }
 
-// deliver passes what the network did to the side that it concerns.
+// deliver routes a network event to the node or the client.
 func (w *Cluster) deliver(e *network.Event) {
 	switch {
 	case e.Kind == network.EventNone:
@@ -140,31 +166,27 @@ func (w *Cluster) deliver(e *network.Event) {
 	}
 }
 
-// Listen adds a listener after the others, from the next Reset on.
+// Listen adds a listener. Call it before Reset.
 func (w *Cluster) Listen(l Listener) {
 	w.env.log.listeners = append(w.env.log.listeners, l)
-	w.env.log.subscribe()
 }
 
-// SetTrace makes every event go to trace as it happens, after audits and listeners; nil ends that.
+// SetTrace sets a function that receives every event, after the monitors and listeners. Nil turns tracing off.
 func (w *Cluster) SetTrace(trace func(*trace.Event)) {
 	w.env.log.trace = trace
-	w.env.log.subscribe()
 }
 
-// SetSource makes src answer from here on.
+// SetSource replaces the source of all further draws.
 func (w *Cluster) SetSource(src choice.Source) { w.env.src = src }
 
+// Now returns the virtual time.
 func (w *Cluster) Now() clock.Time { return w.env.queue.Now() }
 
-// Steps is how many steps were taken since Reset.
+// Steps returns the number of steps since Reset.
 func (w *Cluster) Steps() int64 { return w.env.log.step }
 
-// Hash is the hash of all events since Reset: equal for equal runs, on every platform.
+// Hash returns the hash of the events since Reset. Equal runs have equal hashes on every platform.
 func (w *Cluster) Hash() uint64 { return w.env.log.hash }
-
-// Net is the network, for its counts.
-func (w *Cluster) Net() *network.Net { return &w.net }
 
 // SetProbes makes the cluster, its network and its client cores count their coverage probes in c. Nil turns counting
 // off. Reset and CopyFrom keep the setting.
@@ -177,32 +199,37 @@ func (w *Cluster) SetProbes(c *probe.Counts) {
 	}
 }
 
+// Core returns the core of client c.
 func (w *Cluster) Core(c int) demux.Core { return w.clients.all[c].core }
 
+// Params returns the parameters of the run, as completed by Reset. The cluster zeroes some probabilities when their
+// faults stop. The caller must not modify them.
 func (w *Cluster) Params() *Params { return &w.env.p }
 
-// Failure is the first contradiction that an audit found, or nil.
+// Failure returns the first divergence from the reference model or, if there is none, a violated invariant. It returns
+// nil if there is neither.
 func (w *Cluster) Failure() *trace.Failure {
 	if f := w.divergence(); f != nil {
 		return f
 	}
-	for _, a := range w.env.log.audits {
-		if f := a.Failure(); f != nil {
+	for _, m := range w.env.log.monitors {
+		if f := m.Failure(); f != nil {
 			return f
 		}
 	}
 	return nil
 }
 
-// PendingWork says what a world still does that should be quiescent.
+// PendingWork describes, for people, what keeps the cluster from being quiescent.
 func (w *Cluster) PendingWork() []string {
 	p := &w.env.p
 	lines := []string{fmt.Sprintf("the faults ended at %s s, and at %s s there is still work", trace.Seconds(p.HealAt),
 		trace.Seconds(w.Now()))}
 	for i := range w.clients.all {
-		c, open := &w.clients.all[i], 0
+		c := &w.clients.all[i]
+		open := 0
 		for k := range p.Callers {
-			open += bits.OnesCount8(w.callers.of(i, k).open)
+			open += bits.OnesCount8(w.workload.of(i, k).open)
 		}
 		if open > 0 || c.closing && !c.closed {
 			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v", i, open, c.closed))

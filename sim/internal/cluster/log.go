@@ -1,0 +1,94 @@
+package cluster
+
+import (
+	"ticketing/checker/invariant"
+	"ticketing/model/trace"
+)
+
+// A Listener observes the events of a run, except StepEnded and the kinds that only serve reports. Unlike an
+// invariant.Monitor it is not part of the cluster's state.
+type Listener interface {
+	// Reset prepares the listener for a run with parameters p.
+	Reset(p *Params)
+	// Observe receives the next event, which is valid only during the call.
+	Observe(e *trace.Event)
+}
+
+// A ContractViolation is the value of the panic when a core breaks its contract so that the run cannot continue.
+type ContractViolation string
+
+// log hashes the events of a run and distributes them to their observers.
+type log struct {
+	step      int64
+	hash      uint64
+	monitors  []invariant.Monitor
+	listeners []Listener
+	trace     func(*trace.Event)
+	wanted    [trace.NumKinds][]invariant.Monitor // subscribers, indexed by kind
+}
+
+func (l *log) reset(p *Params) {
+	l.step = 0
+	l.hash = 0x9e3779b97f4a7c15
+	for _, m := range l.monitors {
+		m.Reset(p.invariantConfig())
+	}
+	for _, o := range l.listeners {
+		o.Reset(p)
+	}
+}
+
+// subscribe installs the monitors. It is called once.
+func (l *log) subscribe(monitors []invariant.Monitor) {
+	l.monitors = monitors
+	for k := range l.wanted {
+		for _, m := range monitors {
+			if m.Wants(trace.Kind(k)) {
+				l.wanted[k] = append(l.wanted[k], m)
+			}
+		}
+	}
+}
+
+// begin starts an event, which the caller completes and then emits. All events share one variable, which avoids
+// allocating and copying them.
+func (e *env) begin(kind trace.Kind) *trace.Event {
+	v := &e.event
+	*v = trace.Event{}
+	v.Kind = kind
+	v.Client = trace.None
+	v.Node = trace.None
+	v.Key = trace.None
+	v.Owner.Client = trace.None
+	return v
+}
+
+// emitDetail sends the current event to the trace function only, which must be set.
+func (e *env) emitDetail() {
+	e.event.At = e.queue.Now()
+	e.event.Step = e.log.step
+	e.log.trace(&e.event)
+}
+
+// emit sends the current event to all observers.
+func (e *env) emit() {
+	v := &e.event
+	l := &e.log
+	v.At = e.queue.Now()
+	v.Step = l.step
+	if !v.Kind.OfFrame() { // frames are already hashed as bytes
+		l.hash = v.Hash(l.hash)
+	}
+
+	for _, m := range l.wanted[v.Kind] {
+		m.Observe(v)
+	}
+	if v.Kind != trace.StepEnded { // no listener needs it, and it makes up a quarter of all events
+		for _, o := range l.listeners {
+			o.Observe(v)
+		}
+	}
+	if l.trace != nil {
+		l.trace(v)
+	}
+}
