@@ -68,8 +68,8 @@ func TestCounters(t *testing.T) {
 	require.NoError(t, err)
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
 	require.Equal(t, none, r.TakeProbes())
-	require.EqualValues(t, 10_000, Covered(Mix, "service.drop-reply"))
-	require.Zero(t, Covered("calm", "service.drop-reply"))
+	require.EqualValues(t, 10_000, Covered(Mix, "server.drop-reply"))
+	require.Zero(t, Covered("calm", "server.drop-reply"))
 	require.Zero(t, Covered(Mix, "lane/full"))
 	require.EqualValues(t, 10_000, Covered("byzantine", "lane/full"))
 }

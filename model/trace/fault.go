@@ -23,17 +23,17 @@ var FaultTexts = map[string]string{
 
 	"client.no-connection": "the network has no connection left",
 
-	"service.refuse-credential": "the server rejects a valid credential",
-	"service.expire-credential": "the credential has expired",
-	"service.hide-leader":       "a node does not name the leader",
-	"service.close-on-accept":   "a node closes a new connection at once",
-	"service.ignore-input":      "a node reads nothing on a new connection",
-	"service.drop-reply":        "a node closes the connection and does not reply",
-	"assumption.violate":        "the server breaks an assumption of the protocol on purpose",
+	"server.refuse-credential": "the server rejects a valid credential",
+	"server.expire-credential": "the credential has expired",
+	"server.hide-leader":       "a node does not name the leader",
+	"server.close-on-accept":   "a node closes a new connection at once",
+	"server.ignore-input":      "a node reads nothing on a new connection",
+	"server.drop-reply":        "a node closes the connection and does not reply",
+	"assumption.violate":       "the server breaks an assumption of the protocol on purpose",
 
 	"nemesis.step-down": "the leader is deposed",
 	"nemesis.reset":     "the connection is reset",
-	"nemesis.block":     "a one-way partition separates a client and a node",
+	"nemesis.partition": "a one-way partition separates a client and a node",
 
 	"byzantine.drop":              "the node does not send its reply",
 	"byzantine.repeat":            "the node sends its reply twice",

@@ -20,7 +20,8 @@ func (e *Event) Hash(before uint64) uint64 {
 	what := uint64(e.Step)<<24 ^ uint64(e.Kind)<<16 ^ uint64(e.Frame)<<8 ^ flags
 	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Reason)<<40 ^ uint64(e.Tries)<<32 ^
 		uint64(uint32(e.Size))
-	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^ uint64(e.Incarnation)
+	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
+		uint64(e.Incarnation)
 	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Pause) ^ uint64(e.Jump)
 	owner := e.Owner.N ^ uint64(uint16(e.Owner.Client))<<48
 

@@ -38,7 +38,8 @@ func (e *Event) callSentence() string {
 	caller := CallerText(e.Client, e.Op)
 	switch e.Kind {
 	case AcquireCalled:
-		text := fmt.Sprintf("%s calls acquire: lock %s, wait %d ms, lease %d ms", caller, KeyText(e.Key), e.Wait, e.Lease)
+		text := fmt.Sprintf("%s calls acquire: lock %s, wait %d ms, lease %d ms",
+			caller, KeyText(e.Key), e.Wait, e.Lease)
 		if e.Deadline > 0 {
 			text += ", deadline in " + Span(e.Deadline)
 		}
@@ -178,7 +179,8 @@ func (e *Event) faultSentence() string {
 		if e.ToNode {
 			direction = "from"
 		}
-		return fmt.Sprintf("%s loses the last %d bytes %s %s, and all that follow", e.connText(), e.Size, direction, process)
+		return fmt.Sprintf("%s loses the last %d bytes %s %s, and all that follow",
+			e.connText(), e.Size, direction, process)
 	case FaultsEnded:
 		return "the faults end: network and server are healthy from here on"
 	default: // RunEnded

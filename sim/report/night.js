@@ -11,7 +11,7 @@ const faults = {
   'clock-jump': 'clock jumps',
   'nemesis.step-down': 'leader steps down',
   'byzantine-reply': 'service sends a false reply',
-  'nemesis.block': 'node is cut off',
+  'nemesis.partition': 'node is cut off',
   'nemesis.reset': 'node resets its connections',
   'node-crash': 'node crashes',
   'net.reset': 'connection is reset',

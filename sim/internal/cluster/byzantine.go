@@ -246,7 +246,7 @@ func (b *byzantine) otherKey() {
 // otherToken sends the reply with the wrong token.
 func (b *byzantine) otherToken() {
 	token := b.honest.Token
-	if b.choose("byzantine.greatest-token", 4) == 3 {
+	if b.choose("byzantine.max-token", 4) == 3 {
 		b.forged.Token = math.MaxUint64
 		b.writeForged(nil)
 		return

@@ -49,27 +49,27 @@ type client struct {
 	done       int              // callers that have finished
 }
 
-func (d *clients) reset() {
-	p := &d.p
-	d.dialers = state.Resize(d.dialers, p.Net.Conns)
-	for i := range d.dialers {
-		d.dialers[i] = dialer{client: trace.None}
+func (cs *clients) reset() {
+	p := &cs.p
+	cs.dialers = state.Resize(cs.dialers, p.Net.Conns)
+	for i := range cs.dialers {
+		cs.dialers[i] = dialer{client: trace.None}
 	}
-	clear(d.incarnations[:])
-	clear(d.orphans[:])
+	clear(cs.incarnations[:])
+	clear(cs.orphans[:])
 
-	d.all = state.Resize(d.all, p.Clients)
-	for i := range d.all {
-		c := &d.all[i]
+	cs.all = state.Resize(cs.all, p.Clients)
+	for i := range cs.all {
+		c := &cs.all[i]
 		if c.core == nil {
-			c.core = d.makeCore(i)
+			c.core = cs.makeCore(i)
 		} else {
-			c.core.Reset(d.coreOptions(i))
+			c.core.Reset(cs.coreOptions(i))
 		}
 
 		offset := p.Uptime
 		if p.HealAt > 0 { // in model checking, the draw would quadruple the states per client
-			offset += clock.Time(d.choose("clock.offset", 4)) * clock.Second
+			offset += clock.Time(cs.choose("clock.offset", 4)) * clock.Second
 		}
 		conns := state.Resize(c.conns, p.Core.MaxClosing+1)
 		for k := range conns {
@@ -79,141 +79,141 @@ func (d *clients) reset() {
 			core:  c.core,
 			conns: conns,
 			wake:  demux.Never,
-			clock: clock.NewLocal(offset, d.clockRate(p.ClientPPM)),
+			clock: clock.NewLocal(offset, cs.clockRate(p.ClientPPM)),
 		}
 	}
 }
 
 // coreOptions returns the options of the scenario with a distinct identity and jitter seed for client i.
-func (d *clients) coreOptions(i int) demux.Options {
-	o := d.p.Core
-	o.Prefix = d.prefixes[i][d.incarnations[i]]
+func (cs *clients) coreOptions(i int) demux.Options {
+	o := cs.p.Core
+	o.Prefix = cs.prefixes[i][cs.incarnations[i]]
 	if o.Jitter != 0 {
 		o.Jitter += uint64(i)
 	}
 	return o
 }
 
-func (d *clients) makeCore(i int) demux.Core {
-	core, err := d.newCore(d.coreOptions(i))
+func (cs *clients) makeCore(i int) demux.Core {
+	core, err := cs.newCore(cs.coreOptions(i))
 	if err != nil {
 		panic(ContractViolation("the core rejects valid options: " + err.Error()))
 	}
-	d.probes.Attach(core)
+	cs.probes.Attach(core)
 	return core
 }
 
 // newInput starts an input, which the caller completes before calling step.
-func (d *clients) newInput(kind demux.InputKind) *demux.Input {
-	d.input = demux.Input{}
-	d.input.Kind = kind
-	return &d.input
+func (cs *clients) newInput(kind demux.InputKind) *demux.Input {
+	cs.input = demux.Input{}
+	cs.input.Kind = kind
+	return &cs.input
 }
 
 // step feeds the current input to the core of client c and performs the effects.
-func (d *clients) step(c int) {
-	cl := &d.all[c]
-	now := d.local(c)
+func (cs *clients) step(c int) {
+	cl := &cs.all[c]
+	now := cs.local(c)
 	cl.seen = max(cl.seen, now)
-	effects := cl.core.Step(now, &d.input)
+	effects := cl.core.Step(now, &cs.input)
 
-	traced := d.log.trace == nil
+	traced := cs.log.trace == nil
 	for i := range effects {
 		if !traced && effects[i].Kind != demux.EffectComplete { // report orphans after outcomes and before I/O
 			traced = true
-			d.traceOrphans(c)
+			cs.traceOrphans(c)
 		}
-		d.perform(c, &effects[i])
+		cs.perform(c, &effects[i])
 	}
 	if !traced {
-		d.traceOrphans(c)
+		cs.traceOrphans(c)
 	}
 
 	cl.wake = cl.core.Deadline()
-	d.begin(trace.StepEnded, c).Timer = clock.Time(cl.wake)
-	d.emit()
-	d.armTimer(c)
+	cs.begin(trace.StepEnded, c).Timer = clock.Time(cl.wake)
+	cs.emit()
+	cs.armTimer(c)
 }
 
 // begin starts an event of client c or one of its callers.
-func (d *clients) begin(kind trace.Kind, c int) *trace.Event {
-	e := d.env.begin(kind)
+func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
+	e := cs.env.begin(kind)
 	e.Client = int16(c)
-	e.Incarnation = d.incarnations[c]
+	e.Incarnation = cs.incarnations[c]
 	return e
 }
 
 // local reads the clock of client c.
-func (d *clients) local(c int) demux.Time { return demux.Time(d.all[c].clock.Local(d.queue.Now())) }
+func (cs *clients) local(c int) demux.Time { return demux.Time(cs.all[c].clock.Local(cs.queue.Now())) }
 
-func (d *clients) armTimer(c int) {
-	cl := &d.all[c]
+func (cs *clients) armTimer(c int) {
+	cl := &cs.all[c]
 	if cl.wake == demux.Never {
-		d.queue.Clear(d.slot[clientTimer] + c)
+		cs.queue.Clear(cs.slot[clientTimer] + c)
 		return
 	}
-	at := max(cl.clock.Global(clock.Time(cl.wake)), d.queue.Now())
-	d.queue.Set(d.slot[clientTimer]+c, at, at+d.p.TimerLag)
+	at := max(cl.clock.Global(clock.Time(cl.wake)), cs.queue.Now())
+	cs.queue.Set(cs.slot[clientTimer]+c, at, at+cs.p.TimerLag)
 }
 
-func (d *clients) tick(c int) {
-	if d.local(c)-d.all[c].wake >= demux.Time(clock.Second) {
-		d.probes.Hit(probeLateTimer)
+func (cs *clients) tick(c int) {
+	if cs.local(c)-cs.all[c].wake >= demux.Time(clock.Second) {
+		cs.probes.Hit(probeLateTimer)
 	}
-	d.begin(trace.TimerFired, c)
-	d.emit()
-	d.newInput(demux.InputTick)
-	d.step(c)
+	cs.begin(trace.TimerFired, c)
+	cs.emit()
+	cs.newInput(demux.InputTick)
+	cs.step(c)
 }
 
-func (d *clients) perform(c int, e *demux.Effect) {
+func (cs *clients) perform(c int, e *demux.Effect) {
 	switch e.Kind {
 	case demux.EffectDial:
-		d.dial(c, e)
+		cs.dial(c, e)
 	case demux.EffectWrite:
-		d.write(c, e)
+		cs.write(c, e)
 	case demux.EffectClose:
-		d.close(c, e)
+		cs.close(c, e)
 	case demux.EffectComplete:
-		d.workload.completed(c, e)
+		cs.workload.completed(c, e)
 	default:
 		panic(ContractViolation("the core returns an unknown effect"))
 	}
 }
 
 // crash replaces client c with a new incarnation that has no state.
-func (d *clients) crash(c int) {
-	d.begin(trace.ClientCrashed, c)
-	d.emit()
+func (cs *clients) crash(c int) {
+	cs.begin(trace.ClientCrashed, c)
+	cs.emit()
 
-	d.net.Crash(&d.queue, d.src, d.clientHost(c))
-	cl := &d.all[c]
+	cs.net.Crash(&cs.queue, cs.src, cs.clientHost(c))
+	cl := &cs.all[c]
 	for k := range cl.conns {
 		cl.conns[k].clear()
 	}
-	d.queue.Clear(d.slot[clientTimer] + c)
-	d.queue.Clear(d.slot[refusedDial] + c)
+	cs.queue.Clear(cs.slot[clientTimer] + c)
+	cs.queue.Clear(cs.slot[refusedDial] + c)
 
 	cl.refused = 0
 	cl.seen = 0
 	cl.wake = demux.Never
 	cl.firstOwner = 0
-	d.incarnations[c]++
-	cl.core.Reset(d.coreOptions(c))
+	cs.incarnations[c]++
+	cl.core.Reset(cs.coreOptions(c))
 }
 
-func (d *clients) copyFrom(src *clients) {
-	d.dialers = append(d.dialers[:0], src.dialers...)
-	d.all = state.Resize(d.all, len(src.all))
-	for i := range d.all {
-		to := &d.all[i]
+func (cs *clients) copyFrom(src *clients) {
+	cs.dialers = append(cs.dialers[:0], src.dialers...)
+	cs.all = state.Resize(cs.all, len(src.all))
+	for i := range cs.all {
+		to := &cs.all[i]
 		from := &src.all[i]
 		core := to.core
 		conns := state.Resize(to.conns, len(from.conns))
 		*to = *from
 
 		if core == nil {
-			core = d.makeCore(i)
+			core = cs.makeCore(i)
 		}
 		core.CopyFrom(from.core)
 		for k := range conns {
@@ -224,16 +224,16 @@ func (d *clients) copyFrom(src *clients) {
 	}
 }
 
-func (d *clients) encode(e *encoder) {
-	for i := range d.dialers {
-		e.Uint(uint64(d.dialers[i].client + 1))
+func (cs *clients) encode(e *encoder) {
+	for i := range cs.dialers {
+		e.Uint(uint64(cs.dialers[i].client + 1))
 	}
-	for i := range d.all {
-		c := &d.all[i]
+	for i := range cs.all {
+		c := &cs.all[i]
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
-		e.Dst = c.core.AppendState(d.local(i), e.Dst)
-		e.Uint(uint64(max(0, c.seen-d.local(i))), uint64(d.incarnations[i]), uint64(c.refused), uint64(c.done))
-		if d.p.forgesOwners() {
+		e.Dst = c.core.AppendState(cs.local(i), e.Dst)
+		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.refused), uint64(c.done))
+		if cs.p.forgesOwners() {
 			e.Uint(c.firstOwner)
 		}
 		e.Bool(c.closing, c.closed)

@@ -94,7 +94,7 @@ func (w *Cluster) Reset(p *Params, src choice.Source) {
 	w.clients.reset()
 	w.workload.reset()
 
-	w.servers.becomeLeader(int16(w.servers.choose("service.elect", p.Nodes)))
+	w.servers.becomeLeader(int16(w.servers.choose("server.elect", p.Nodes)))
 	w.nemesis.armNext()
 	if p.HealAt > 0 {
 		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
@@ -138,7 +138,7 @@ func (w *Cluster) Step() bool {
 		w.workload.act(&w.workload.all[i])
 	case nodeWork:
 		w.servers.work(int16(i))
-	case serviceTimer:
+	case leaderTimer:
 		w.servers.expire()
 	case election:
 		w.servers.elect()

@@ -75,7 +75,7 @@ func (w *Cluster) dumpClient(out io.Writer, i int) {
 }
 
 var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client", "turn of caller", "work of node",
-	"server timer", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
+	"timer of leader", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
 
 // InFlight calls yield for each direction of each connection that has bytes in flight.
 func (w *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {

@@ -31,7 +31,7 @@ const (
 	refusedDial
 	callerTurn
 	nodeWork
-	serviceTimer
+	leaderTimer
 	election
 	nemesisTurn
 	nodeRestart

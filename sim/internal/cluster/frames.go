@@ -18,9 +18,9 @@ const letters = "\x00HARATBRNMLE"
 
 // emitFrames emits an event for each frame of the write in flight. When the write starts, accepted is -1 and the events
 // are FrameWritten. When it ends, accepted is its byte count and they are FrameSent or FrameUnsent.
-func (d *clients) emitFrames(c int, k *clientConn, accepted int) {
+func (cs *clients) emitFrames(c int, k *clientConn, accepted int) {
 	for at := 0; at < len(k.write); {
-		e := d.begin(trace.FrameWritten, c)
+		e := cs.begin(trace.FrameWritten, c)
 		switch {
 		case accepted > at:
 			e.Kind = trace.FrameSent
@@ -29,33 +29,33 @@ func (d *clients) emitFrames(c int, k *clientConn, accepted int) {
 		}
 		e.Conn = trace.ConnID(k.gen)
 		e.Offset = k.sent + uint64(at)
-		e.Size = d.readRequest(e, k.write[at:])
+		e.Size = cs.readRequest(e, k.write[at:])
 		at += e.Size
-		d.emit()
+		cs.emit()
 	}
 }
 
 // readRequest parses the first frame of data into e and returns its length. If the frame is invalid, incomplete, or an
 // H with the wrong credential, all of data counts as one malformed frame.
-func (d *clients) readRequest(e *trace.Event, data []byte) int {
-	r := &d.frame
+func (cs *clients) readRequest(e *trace.Event, data []byte) int {
+	r := &cs.frame
 	ok := r.ReadRequest(data)
-	if !ok || r.Length == 0 || r.Op == reference.OpHello && string(r.Word) != d.p.Core.Credential {
+	if !ok || r.Length == 0 || r.Op == reference.OpHello && string(r.Word) != cs.p.Core.Credential {
 		return len(data)
 	}
 
-	d.setFrame(e, r)
+	cs.setFrame(e, r)
 	switch r.Op {
 	case reference.OpAcquire:
-		entry := d.owners.intern(e.Client, r.Owner)
+		entry := cs.owners.intern(e.Client, r.Owner)
 		if e.Kind == trace.FrameWritten {
-			cl := &d.all[e.Client]
+			cl := &cs.all[e.Client]
 			cl.firstOwner = cmp.Or(cl.firstOwner, entry.handle.N)
-			entry.op = d.traceOp(cl.core.AcquireOf(r.Owner))
+			entry.op = cs.traceOp(cl.core.AcquireOf(r.Owner))
 		}
-		d.owners.describe(e, entry)
+		cs.owners.describe(e, entry)
 	case reference.OpRelease:
-		e.Op = d.workload.releaseOp(int(e.Client), e.Key, r.Token)
+		e.Op = cs.workload.releaseOp(int(e.Client), e.Key, r.Token)
 	}
 	return r.Length
 }
@@ -82,27 +82,27 @@ func (e *env) setFrame(v *trace.Event, r *reference.Frame) {
 }
 
 // readReplies emits ReplyRead for each reply that data completes, up to the first that is fatal to the connection.
-func (d *clients) readReplies(c int, k *clientConn, data []byte) {
+func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 	k.partial = append(k.partial, data...)
 	at := 0
-	r := &d.frame
+	r := &cs.frame
 	for !k.final {
 		ok := r.ReadReply(k.partial[at:])
 		if ok && r.Length == 0 {
 			break
 		}
 
-		e := d.begin(trace.ReplyRead, c)
+		e := cs.begin(trace.ReplyRead, c)
 		e.Conn = trace.ConnID(k.gen)
 		e.Offset = k.read + uint64(at)
 		if ok {
-			d.setFrame(e, r)
+			cs.setFrame(e, r)
 		} else {
 			e.Word = k.partial[at:]
 		}
 		k.final = !ok || r.Op == reference.OpMoved || r.Op == reference.OpError
 		at += r.Length
-		d.emit()
+		cs.emit()
 	}
 
 	k.read += uint64(at)
@@ -128,24 +128,24 @@ func (s *servers) traceReplies(c int32, data []byte) {
 
 // traceOrphans emits GrantOrphaned for each orphan that the core of client c gained in its last step, if the core
 // exposes its state.
-func (d *clients) traceOrphans(c int) {
-	core, ok := d.all[c].core.(interface{ Entries(func(demux.Entry)) })
+func (cs *clients) traceOrphans(c int) {
+	core, ok := cs.all[c].core.(interface{ Entries(func(demux.Entry)) })
 	if !ok {
 		return
 	}
 
-	known := d.orphans[c]
-	d.orphans[c] = nil
+	known := cs.orphans[c]
+	cs.orphans[c] = nil
 	core.Entries(func(o demux.Entry) {
 		if o.Kind != demux.EntryOrphan {
 			return
 		}
-		d.orphans[c] = append(d.orphans[c], o.Token)
+		cs.orphans[c] = append(cs.orphans[c], o.Token)
 		if !slices.Contains(known, o.Token) {
-			e := d.begin(trace.GrantOrphaned, c)
-			e.Key = d.keyOf([]byte(o.Key))
+			e := cs.begin(trace.GrantOrphaned, c)
+			e.Key = cs.keyOf([]byte(o.Key))
 			e.Token = o.Token
-			d.emitDetail()
+			cs.emitDetail()
 		}
 	})
 }

@@ -21,7 +21,7 @@ func (s *servers) elect() {
 	if l := s.server.Leader; l >= 0 && !s.paused.node(l) {
 		return
 	}
-	if n := s.chooseWhere("service.elect", s.p.Nodes, s.running); n >= 0 {
+	if n := s.chooseWhere("server.elect", s.p.Nodes, s.running); n >= 0 {
 		s.becomeLeader(int16(n))
 	} else {
 		s.armElection()
@@ -45,11 +45,11 @@ func (s *servers) becomeLeader(n int16) {
 	for i := range s.server.Nodes {
 		d := &s.server.Nodes[i]
 		if int16(i) == n || d.Leads || s.paused.node(int16(i)) ||
-			s.chance("service.stale-leader", s.p.Server.StaleProb) {
+			s.chance("server.stale-leader", s.p.Server.StaleProb) {
 			continue
 		}
 		d.KnownLeader = n
-		if s.chance("service.notice", s.p.Server.NoticeProb) {
+		if s.chance("server.notice", s.p.Server.NoticeProb) {
 			s.sendNotices(int16(i), n)
 		}
 	}

@@ -51,7 +51,7 @@ func (n *nemesis) act() {
 		{choice.Server, "nemesis.step-down", p.StepDownProb, (*nemesis).stepDown},
 		{choice.Server, "nemesis.crash", p.CrashProb, (*nemesis).crash},
 		{choice.Server, "nemesis.reset", p.ResetProb, (*nemesis).resetConn},
-		{choice.Server, "nemesis.block", p.PartitionProb, (*nemesis).togglePartition},
+		{choice.Server, "nemesis.partition", p.PartitionProb, (*nemesis).togglePartition},
 		{choice.Server, "nemesis.notice", p.NoticeProb, (*nemesis).notify},
 		{choice.Server, "nemesis.unsolicited", p.UnsolicitedProb, (*nemesis).unsolicited},
 		{choice.Server, "nemesis.close-client", p.CloseClientProb, (*nemesis).closeClient},
@@ -127,7 +127,7 @@ func (n *nemesis) togglePartition() {
 		return
 	}
 
-	n.begin(trace.FaultInjected).Fault = "nemesis.block"
+	n.begin(trace.FaultInjected).Fault = "nemesis.partition"
 	n.emit()
 
 	node := network.Host(n.anyNode())

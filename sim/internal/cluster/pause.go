@@ -83,7 +83,7 @@ func (p *pause) hostOf(id int) int16 {
 		return int16(p.clientHost(i / p.p.Callers))
 	case nodeWork:
 		return int16(i)
-	case serviceTimer:
+	case leaderTimer:
 		return p.servers.server.Leader
 	}
 	return -1

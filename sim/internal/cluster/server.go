@@ -70,9 +70,9 @@ func (s *servers) accepted(c int32) {
 	s.deaf[c] = false
 	s.written[c] = 0
 	switch {
-	case s.fault("service.close-on-accept", s.p.Server.CloseOnAcceptProb):
+	case s.fault("server.close-on-accept", s.p.Server.CloseOnAcceptProb):
 		s.server.Close(c)
-	case s.fault("service.ignore-input", s.p.Server.IgnoreInputProb):
+	case s.fault("server.ignore-input", s.p.Server.IgnoreInputProb):
 		s.deaf[c] = true
 	}
 	s.noticeOnAccept(c)
@@ -83,7 +83,7 @@ func (s *servers) noticeOnAccept(c int32) {
 	v := &s.server.Sessions[c]
 	leader := s.server.Nodes[v.Node].KnownLeader
 	if leader >= 0 && v.Open && !s.paused.node(v.Node) &&
-		s.chance("service.greeting", s.p.Server.GreetingProb) {
+		s.chance("server.greeting", s.p.Server.GreetingProb) {
 		s.line = wire.AppendNotice(s.line[:0], s.p.Core.Addrs[leader])
 		s.Write(c, s.line)
 	}
@@ -115,17 +115,17 @@ func (s *servers) armNode(n int16) {
 func (s *servers) armTimer() {
 	at := s.server.Deadline()
 	if at == clock.Never {
-		s.queue.Clear(s.slot[serviceTimer])
+		s.queue.Clear(s.slot[leaderTimer])
 		return
 	}
-	s.queue.Set(s.slot[serviceTimer], at, at+s.p.Server.TimerLag)
+	s.queue.Set(s.slot[leaderTimer], at, at+s.p.Server.TimerLag)
 }
 
 // expire ends one expired lease or wait. It draws which one, so that simultaneous expiries occur in every order.
 func (s *servers) expire() {
 	now := s.queue.Now()
 	if n := s.server.Expired(now); n > 0 {
-		if v, wait := s.server.Expire(now, s.choose("service.expire", n)); wait {
+		if v, wait := s.server.Expire(now, s.choose("server.expire", n)); wait {
 			s.queueDenied(s.server.Leader, v.Key, v.Owner, v.Lease, v.Reply)
 		}
 	}
@@ -182,15 +182,15 @@ func (s *servers) Decide(d server.Decision) bool {
 	p := &s.p.Server
 	switch d {
 	case server.RefuseCredential:
-		return s.fault("service.refuse-credential", p.RefuseCredentialProb)
+		return s.fault("server.refuse-credential", p.RefuseCredentialProb)
 	case server.ExpireCredential:
-		return s.fault("service.expire-credential", p.ExpireCredentialProb)
+		return s.fault("server.expire-credential", p.ExpireCredentialProb)
 	case server.HideLeader:
-		return s.fault("service.hide-leader", p.HideLeaderProb)
+		return s.fault("server.hide-leader", p.HideLeaderProb)
 	case server.NoticeFirst:
-		return s.chance("service.notice", p.NoticeProb)
+		return s.chance("server.notice", p.NoticeProb)
 	case server.KeepSession:
-		return s.choose("service.keep-session", 2) != 0
+		return s.choose("server.keep-session", 2) != 0
 	case server.CloseSilently:
 		return true
 	case server.RejectOverload:
@@ -209,7 +209,7 @@ func (s *servers) Decide(d server.Decision) bool {
 
 // TokenGap draws the number of tokens to skip.
 func (s *servers) TokenGap() uint64 {
-	return s.p.Server.TokenStep + uint64(s.choose("service.token-gap", 1+s.p.Server.TokenGapMax))
+	return s.p.Server.TokenStep + uint64(s.choose("server.token-gap", 1+s.p.Server.TokenGapMax))
 }
 
 // LeaseTime returns lease, unless the fault LeaseNeverEnds strikes.
@@ -280,9 +280,9 @@ func (s *servers) committed(e *server.Event) {
 // Reply sends, drops or tampers with the reply to a committed request.
 func (s *servers) Reply(c int32, frame []byte) {
 	switch {
-	case s.fault("service.drop-reply", s.p.Server.DropReplyProb):
+	case s.fault("server.drop-reply", s.p.Server.DropReplyProb):
 		s.server.Close(c)
-	case s.healed || !s.chance("service.byzantine", s.p.Server.Byzantine.Probability):
+	case s.healed || !s.chance("server.byzantine", s.p.Server.Byzantine.Probability):
 		s.Write(c, frame)
 	default:
 		s.byzantine.reply(c, frame)

@@ -17,8 +17,8 @@ func (b *byzantine) sendUnsolicited(conn int32) {
 	b.inject("byzantine.unsolicited-grant")
 	key := b.choose("byzantine.key", len(b.p.Keys))
 	b.frame = append(b.frame[:0], b.p.Keys[key]...)
-	// A long lease keeps the orphan on the lane. A short one can expire while its release is being written.
 	b.forged = reference.Frame{Op: reference.OpGranted, Key: b.frame}
+	// A long lease keeps the orphan on the lane. A short one can expire while its release is being written.
 	b.forged.Lease = oneOf(b, "byzantine.lease", b.p.Workload.LeaseMin, 60_000, 1000, 1000)
 
 	// Each kind of token gets its own range of owners, so that they can be told apart in a trace.
@@ -48,16 +48,16 @@ func (b *byzantine) sendUnsolicited(conn int32) {
 // ownGrant sets the forged key and token to the latest grant of one of the client's callers, and reports whether there
 // is one. It prefers a grant that two callers received.
 func (b *byzantine) ownGrant() bool {
-	a := b.clients.workload
+	callers := b.clients.workload
 	client := int(b.clients.dialers[b.conn].client)
-	v := a.sharedToken(client)
+	v := callers.sharedToken(client)
 	if v == nil {
-		hadGrant := func(k int) bool { return a.of(client, k).token != 0 }
+		hadGrant := func(k int) bool { return callers.of(client, k).token != 0 }
 		k := b.chooseWhere("byzantine.which-grant", b.p.Callers, hadGrant)
 		if k < 0 {
 			return false
 		}
-		v = a.of(client, k)
+		v = callers.of(client, k)
 	}
 
 	b.frame = append(b.frame[:0], b.p.Keys[v.key]...)

@@ -47,101 +47,101 @@ type caller struct {
 }
 
 // releaseOp returns a pending release of token by a caller of client c, or 0.
-func (a *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
-	for k := range a.p.Callers {
-		if v := a.of(c, k); v.open>>trace.PartRelease != 0 && v.key == key && v.token == token {
+func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
+	for k := range w.p.Callers {
+		if v := w.of(c, k); v.open>>trace.PartRelease != 0 && v.key == key && v.token == token {
 			return trace.OpOf(k, bits.TrailingZeros8(v.open&^1))
 		}
 	}
 	return 0
 }
 
-func (a *workload) reset() {
-	a.all = state.Resize(a.all, a.p.Clients*a.p.Callers)
-	for i := range a.all {
-		a.all[i] = caller{client: i / a.p.Callers, index: i % a.p.Callers, state: thinking, left: int16(a.p.Ops)}
+func (w *workload) reset() {
+	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
+	for i := range w.all {
+		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Ops)}
 	}
 }
 
-func (a *workload) start() {
-	for i := range a.all {
-		a.schedule(&a.all[i], a.p.Workload.Think)
+func (w *workload) start() {
+	for i := range w.all {
+		w.schedule(&w.all[i], w.p.Workload.Think)
 	}
 }
 
 // of returns caller k of client c.
-func (a *workload) of(c, k int) *caller { return &a.all[c*a.p.Callers+k] }
+func (w *workload) of(c, k int) *caller { return &w.all[c*w.p.Callers+k] }
 
-func (a *workload) slotOf(v *caller) int { return a.slot[callerTurn] + v.client*a.p.Callers + v.index }
+func (w *workload) slotOf(v *caller) int { return w.slot[callerTurn] + v.client*w.p.Callers + v.index }
 
 // schedule gives v a turn within a window.
-func (a *workload) schedule(v *caller, in Window) { a.arm(a.slotOf(v), in) }
+func (w *workload) schedule(v *caller, in Window) { w.arm(w.slotOf(v), in) }
 
 // act takes the turn of v.
-func (a *workload) act(v *caller) {
+func (w *workload) act(v *caller) {
 	switch v.state {
 	case thinking:
-		if a.chance("caller.close", a.p.Workload.CloseProb) {
-			a.close(v.client)
+		if w.chance("caller.close", w.p.Workload.CloseProb) {
+			w.close(v.client)
 			return
 		}
-		a.acquire(v)
+		w.acquire(v)
 	case acquiring:
-		a.cancel(v, trace.PartAcquire)
+		w.cancel(v, trace.PartAcquire)
 	case holding:
-		if a.chance("caller.late-cancel", a.p.Workload.LateCancelProb) {
-			a.cancel(v, trace.PartAcquire) // must have no effect (rule grant-wins)
+		if w.chance("caller.late-cancel", w.p.Workload.LateCancelProb) {
+			w.cancel(v, trace.PartAcquire) // must have no effect (rule grant-wins)
 		}
-		a.endHold(v)
+		w.endHold(v)
 	case releasing:
-		a.joinOrCancel(v)
+		w.joinOrCancel(v)
 	case closing:
-		a.close(v.client)
+		w.close(v.client)
 	case closingAgain:
-		a.closeAgain(v)
+		w.closeAgain(v)
 	}
 }
 
-func (a *workload) acquire(v *caller) {
-	p := &a.p.Workload
+func (w *workload) acquire(v *caller) {
+	p := &w.p.Workload
 	v.left--
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
-	v.key = int16(a.choose("caller.key", len(a.p.Keys)))
-	wait, lease := a.terms()
+	v.key = int16(w.choose("caller.key", len(w.p.Keys)))
+	wait, lease := w.terms()
 
-	in := a.clients.newInput(demux.InputAcquire)
+	in := w.clients.newInput(demux.InputAcquire)
 	op := trace.OpOf(v.index, trace.PartAcquire)
-	in.Op = a.coreOp(op)
-	in.Key = a.p.Keys[v.key]
+	in.Op = w.coreOp(op)
+	in.Key = w.p.Keys[v.key]
 	in.Wait = wait
 	in.Lease = lease
 	timeout := demux.Time(0)
-	if a.chance("caller.deadline", p.DeadlineProb) {
+	if w.chance("caller.deadline", p.DeadlineProb) {
 		timeout = 1 + demux.Time(wait)*demux.Time(clock.Millisecond)/4*demux.Time(p.DeadlineQuarters)
-		in.Deadline = a.clients.local(v.client) + timeout
+		in.Deadline = w.clients.local(v.client) + timeout
 	}
-	if a.chance("caller.cancel", p.CancelProb) {
-		a.schedule(v, p.CancelIn)
+	if w.chance("caller.cancel", p.CancelProb) {
+		w.schedule(v, p.CancelIn)
 	}
 
-	e := a.clients.begin(trace.AcquireCalled, v.client)
+	e := w.clients.begin(trace.AcquireCalled, v.client)
 	e.Op = op
 	e.Key = v.key
 	e.Wait = wait
 	e.Lease = lease
 	e.Deadline = clock.Time(timeout)
-	a.emit()
-	a.clients.step(v.client)
+	w.emit()
+	w.clients.step(v.client)
 }
 
 // terms draws the wait and the lease of an acquire, in milliseconds.
-func (a *workload) terms() (wait, lease uint32) {
-	p := &a.p.Workload
+func (w *workload) terms() (wait, lease uint32) {
+	p := &w.p.Workload
 	wait = p.WaitsMax
 	lease = p.LeaseMin
 	if p.WaitsMax > 0 {
-		switch a.choose("caller.wait", 3) {
+		switch w.choose("caller.wait", 3) {
 		case 1:
 			wait /= 8
 		case 2:
@@ -149,75 +149,75 @@ func (a *workload) terms() (wait, lease uint32) {
 		}
 	}
 	if p.LeaseMax > p.LeaseMin {
-		lease += uint32(uint64(a.choose("caller.lease", 4)) * uint64(p.LeaseMax-p.LeaseMin) / 3)
+		lease += uint32(uint64(w.choose("caller.lease", 4)) * uint64(p.LeaseMax-p.LeaseMin) / 3)
 	}
 	return wait, lease
 }
 
-func (a *workload) cancel(v *caller, part int) {
+func (w *workload) cancel(v *caller, part int) {
 	op := trace.OpOf(v.index, part)
-	a.clients.begin(trace.CancelCalled, v.client).Op = op
-	a.emit()
+	w.clients.begin(trace.CancelCalled, v.client).Op = op
+	w.emit()
 
-	a.clients.newInput(demux.InputCancel).Op = a.coreOp(op)
-	a.clients.step(v.client)
+	w.clients.newInput(demux.InputCancel).Op = w.coreOp(op)
+	w.clients.step(v.client)
 }
 
 // endHold releases the lock, or abandons it to expire.
-func (a *workload) endHold(v *caller) {
-	p := &a.p.Workload
-	if a.chance("caller.forget", p.ForgetProb) {
-		a.next(v)
+func (w *workload) endHold(v *caller) {
+	p := &w.p.Workload
+	if w.chance("caller.forget", p.ForgetProb) {
+		w.next(v)
 		return
 	}
 
 	v.state = releasing
-	v.again = !v.repeated && a.chance("caller.release-again", p.ReleaseAgainProb)
+	v.again = !v.repeated && w.chance("caller.release-again", p.ReleaseAgainProb)
 	v.joins = 0
-	if a.chance("caller.join", p.JoinProb) {
-		v.joins = 1 + uint8(a.choose("caller.joins", p.JoinsMax))
+	if w.chance("caller.join", p.JoinProb) {
+		v.joins = 1 + uint8(w.choose("caller.joins", p.JoinsMax))
 	}
-	if v.joins > 0 || a.chance("caller.cancel-release", p.CancelReleaseProb) {
-		a.schedule(v, p.CancelIn)
+	if v.joins > 0 || w.chance("caller.cancel-release", p.CancelReleaseProb) {
+		w.schedule(v, p.CancelIn)
 	}
-	a.release(v, trace.PartRelease)
+	w.release(v, trace.PartRelease)
 }
 
-func (a *workload) release(v *caller, part int) {
+func (w *workload) release(v *caller, part int) {
 	v.open |= 1 << part
 	op := trace.OpOf(v.index, part)
-	e := a.clients.begin(trace.ReleaseCalled, v.client)
+	e := w.clients.begin(trace.ReleaseCalled, v.client)
 	e.Op = op
 	e.Key = v.key
 	e.Token = v.token
-	a.emit()
+	w.emit()
 
-	in := a.clients.newInput(demux.InputRelease)
-	in.Op = a.coreOp(op)
-	in.Key = a.p.Keys[v.key]
+	in := w.clients.newInput(demux.InputRelease)
+	in.Op = w.coreOp(op)
+	in.Key = w.p.Keys[v.key]
 	in.Token = v.token
-	a.clients.step(v.client)
+	w.clients.step(v.client)
 }
 
 // joinOrCancel starts another concurrent release, or cancels a pending one.
-func (a *workload) joinOrCancel(v *caller) {
-	p := &a.p.Workload
+func (w *workload) joinOrCancel(v *caller) {
+	p := &w.p.Workload
 	open := bits.OnesCount8(v.open >> trace.PartRelease)
-	if v.joins == 0 || open > 1 && a.chance("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins == 0 || open > 1 && w.chance("caller.cancel-release", p.CancelReleaseProb) {
 		if v.joins > 0 {
-			a.schedule(v, p.CancelIn)
+			w.schedule(v, p.CancelIn)
 		}
-		a.cancel(v, a.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease))
+		w.cancel(v, w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease))
 		return
 	}
 
 	v.joins--
-	if v.joins > 0 || a.chance("caller.cancel-release", p.CancelReleaseProb) {
-		a.schedule(v, p.CancelIn)
+	if v.joins > 0 || w.chance("caller.cancel-release", p.CancelReleaseProb) {
+		w.schedule(v, p.CancelIn)
 	}
 
 	// Use the lowest free part. One is free because a round has at most 1+JoinsMax concurrent releases.
-	a.release(v, trace.PartRelease+bits.TrailingZeros8(^(v.open>>trace.PartRelease)))
+	w.release(v, trace.PartRelease+bits.TrailingZeros8(^(v.open>>trace.PartRelease)))
 }
 
 func (v *caller) isOpenRelease(part int) bool {
@@ -237,111 +237,111 @@ func setOutcome(o *trace.Event, e *demux.Effect) {
 
 // completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
 // reports the error.
-func (a *workload) completed(c int, e *demux.Effect) {
-	op := a.traceOp(e.Op)
-	event := a.clients.begin(trace.OutcomeReached, c)
+func (w *workload) completed(c int, e *demux.Effect) {
+	op := w.traceOp(e.Op)
+	event := w.clients.begin(trace.OutcomeReached, c)
 	event.Op = op
 	setOutcome(event, e)
-	a.emit()
+	w.emit()
 
 	if op == trace.CloseOp {
-		a.clients.all[c].closed = true
+		w.clients.all[c].closed = true
 		return
 	}
 	k, part := trace.CallerOf(op)
-	if k >= a.p.Callers || a.of(c, k).open&(1<<part) == 0 {
+	if k >= w.p.Callers || w.of(c, k).open&(1<<part) == 0 {
 		return
 	}
 
-	v := a.of(c, k)
+	v := w.of(c, k)
 	v.open &^= 1 << part
 	switch {
 	case part == trace.PartAcquire && e.Outcome == demux.Granted:
 		v.state = holding
 		v.token = e.Token
-		a.probeGrant(v, e.Lease)
-		a.schedule(v, a.p.Workload.Hold)
+		w.probeGrant(v, e.Lease)
+		w.schedule(v, w.p.Workload.Hold)
 	case v.open != 0: // wait for the other releases
 	case part != trace.PartAcquire && v.again:
 		// Release on a later turn: the core is still in its step and cannot take an input.
 		v.again = false
 		v.repeated = true
 		v.state = holding
-		a.schedule(v, a.p.Workload.CancelIn)
+		w.schedule(v, w.p.Workload.CancelIn)
 	default:
-		a.next(v)
+		w.next(v)
 	}
 }
 
 // next schedules the next round of v, or finishes v.
-func (a *workload) next(v *caller) {
+func (w *workload) next(v *caller) {
 	v.joins = 0
 	v.repeated = false
-	cl := &a.clients.all[v.client]
+	cl := &w.clients.all[v.client]
 	if v.left > 0 && !cl.closing {
 		v.state = thinking
-		a.schedule(v, a.p.Workload.Think)
+		w.schedule(v, w.p.Workload.Think)
 		return
 	}
 
 	v.state = finished
-	a.queue.Clear(a.slotOf(v))
+	w.queue.Clear(w.slotOf(v))
 	cl.done++
-	if cl.done == a.p.Callers && !cl.closing {
+	if cl.done == w.p.Callers && !cl.closing {
 		v.state = closing
-		a.schedule(v, a.p.Workload.Think)
+		w.schedule(v, w.p.Workload.Think)
 	}
 }
 
 // crashed abandons the pending operations and held locks of client c. Its callers proceed to their next round.
-func (a *workload) crashed(c int) {
-	for k := range a.p.Callers {
-		if v := a.of(c, k); v.open != 0 || v.state == holding {
+func (w *workload) crashed(c int) {
+	for k := range w.p.Callers {
+		if v := w.of(c, k); v.open != 0 || v.state == holding {
 			v.open = 0
 			v.again = false
-			a.next(v)
+			w.next(v)
 		}
 	}
 }
 
 // close closes client c and stops its idle callers.
-func (a *workload) close(c int) {
-	a.clients.all[c].closing = true
-	for k := range a.p.Callers {
-		if v := a.of(c, k); v.state == thinking || v.state == holding || v.state == closing {
+func (w *workload) close(c int) {
+	w.clients.all[c].closing = true
+	for k := range w.p.Callers {
+		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == closing {
 			v.state = finished
-			a.queue.Clear(a.slotOf(v))
+			w.queue.Clear(w.slotOf(v))
 		}
 	}
-	a.callClose(c, trace.CloseCalled)
+	w.callClose(c, trace.CloseCalled)
 
-	v := a.of(c, 0)
-	if v.state == finished && a.chance("caller.close-again", a.p.Workload.CloseAgainProb) {
+	v := w.of(c, 0)
+	if v.state == finished && w.chance("caller.close-again", w.p.Workload.CloseAgainProb) {
 		v.state = closingAgain
-		a.schedule(v, a.p.Workload.CancelIn)
+		w.schedule(v, w.p.Workload.CancelIn)
 	}
 }
 
-func (a *workload) callClose(c int, kind trace.Kind) {
-	a.clients.begin(kind, c).Op = trace.CloseOp
-	a.emit()
+func (w *workload) callClose(c int, kind trace.Kind) {
+	w.clients.begin(kind, c).Op = trace.CloseOp
+	w.emit()
 
-	a.clients.newInput(demux.InputClose).Op = a.coreOp(trace.CloseOp)
-	a.clients.step(c)
+	w.clients.newInput(demux.InputClose).Op = w.coreOp(trace.CloseOp)
+	w.clients.step(c)
 }
 
 // closeAgain closes a client for the second time, which must have no effect, and then tries to use it.
-func (a *workload) closeAgain(v *caller) {
+func (w *workload) closeAgain(v *caller) {
 	v.state = finished
-	a.callClose(v.client, trace.CloseRepeated)
+	w.callClose(v.client, trace.CloseRepeated)
 	if v.left > 0 {
-		a.acquire(v)
+		w.acquire(v)
 	}
 }
 
-func (a *workload) encode(e *encoder) {
-	for i := range a.all {
-		v := &a.all[i]
+func (w *workload) encode(e *encoder) {
+	for i := range w.all {
+		v := &w.all[i]
 		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins))
 		e.Bool(v.again, v.repeated)
 		if v.state == holding || v.state == releasing {

@@ -46,7 +46,8 @@ var faultKinds = [trace.NumKinds]string{
 
 // stagedFaults lists the faults that can hit a request at any stage. Each has one probe for every stage.
 var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write", "net.write-error", "net.zero-window",
-	"net.trickle", "net.reset", "net.black-hole", "net.half-open", "net.close-reset", "net.left-over", "nemesis.block",
+	"net.trickle", "net.reset", "net.black-hole", "net.half-open", "net.close-reset", "net.left-over",
+	"nemesis.partition",
 	"nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump", "byzantine-reply",
 	"cancel", "close"}
 
