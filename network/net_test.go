@@ -261,7 +261,7 @@ func TestChunksJoin(t *testing.T) {
 }
 
 func TestLeftOver(t *testing.T) {
-	f := opened(t, Options{}, script{"net.budgets-over": {1}})
+	f := opened(t, Options{}, script{"net.left-over": {1}})
 	f.write(Dialer, "ask")
 	f.close(Dialer)
 	f.want("dialer: wrote 3", "dialer: closed")
