@@ -27,7 +27,8 @@ var testNights = []testNight{
 	// 5 of 3,000 seeds have failed.
 	{hour: 72, build: 2, replay: Passes, state: Unseen, evidence: &Evidence{Replay: Passes, Clean: 1000, Needed: 1796}},
 	{hour: 73, build: 3, replay: Passes, state: Fixed, evidence: &Evidence{Replay: Passes, Clean: 2000, Needed: 1796}},
-	{hour: 96, build: 3, replay: Diverged, state: Fixed, evidence: &Evidence{Replay: Passes, Clean: 2000, Needed: 1796}},
+	{hour: 96, build: 3, replay: Diverged, state: Fixed,
+		evidence: &Evidence{Replay: Passes, Clean: 2000, Needed: 1796}},
 	{hour: 120, build: 4, failures: 1000, state: Back},
 	{hour: 144, build: 4, failures: 1, state: Ongoing},
 	{hour: 168, build: 5, state: Unseen, evidence: &Evidence{Clean: 1000, Needed: 5}},
@@ -92,6 +93,6 @@ func TestStatesOverNights(t *testing.T) {
 		require.Equal(t, failed != n.build, got[0].Stale, "hour %d", n.hour)
 	}
 	f := one.Findings()[0]
-	require.Equal(t, map[string]uint64{"calm": 1}, f.Scenarios, "the counts come from the latest build with a failing run")
+	require.Equal(t, map[string]uint64{"calm": 1}, f.Scenarios, "counts of the latest failing build")
 	require.EqualValues(t, 11100, f.Example.Seed)
 }
