@@ -81,7 +81,7 @@ func (m *Machine) hold(key string, token uint64, lease uint32) {
 	}
 
 	if m.pending.heldSlots >= m.opts.MaxHeld {
-		m.count(probeHeldGrantNoPlace)
+		m.count(probeHeldGrantNoSlot)
 		h.highWater = max(h.highWater, token)
 		return
 	}

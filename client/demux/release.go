@@ -16,7 +16,7 @@ func (m *Machine) release(in *Input) {
 		m.reject(in.Op, CauseClosed)
 		return
 	case held:
-		m.count(probeOwnCapacityHeldPlace)
+		m.count(probeOwnCapacityHeldSlot)
 	case m.pending.calls.len()-m.pending.heldSlots >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
 		m.reject(in.Op, CauseFull)

@@ -128,3 +128,14 @@ func TestReusedSlotIsNotTheOldFrame(t *testing.T) {
 	h.wantComplete(2, "not-sent cancelled")
 	h.wantIdle()
 }
+
+// A key is found even at the end of a long probe sequence.
+func TestIndexCollisions(t *testing.T) {
+	x := index{cells: make([]cell, 256)}
+	for key := uint64(1); x.n < 100; key++ {
+		if x.home(key) == len(x.cells)-1 { // the last cell, so that the sequence also wraps around
+			x.insert(key, 1)
+			require.GreaterOrEqual(t, x.first(key), 0, "%d colliding keys", x.n)
+		}
+	}
+}

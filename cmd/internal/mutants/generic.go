@@ -36,7 +36,7 @@ type target struct {
 // arguments, or copy and encode states for model checking.
 var targets = []target{
 	{dir: "client/demux/", tests: []string{"./client/demux"}, excluded: []string{
-		"core.go", "probes.go", "dump.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
+		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},
 	{dir: "client/", prefix: "client/", skipSweep: true, tests: []string{"./sim/fullclient", "./client"}},
