@@ -39,7 +39,7 @@ func TestDump(t *testing.T) {
 			text := seen.String()
 			for _, part := range []string{"cluster after step 7 at ", "scenario calm", "timer of client 0",
 				"\nserver leader=", "\n  lock a {Held:true", "\n  queued {Key:", "\n  node 0 {Up:true", "\n  session ",
-				"\nnetwork ", "\n  connection ", " bytes on the way", "\nclient 0 clock=", "\n  connection 1 is open\n",
+				"\nnetwork ", "\n  connection ", " bytes in flight", "\nclient 0 clock=", "\n  connection 1 is open\n",
 				"\n  the acquire of caller 0 ", " of lock a is held, expiring ",
 				"\n  driver conn ", "\n  caller 0 holding"} {
 				require.True(t, strings.Contains(text, part), "no %q", part)

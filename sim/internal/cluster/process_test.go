@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -78,7 +79,8 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 				require.EqualValues(t, w.Params().Core.First+1, e.Conn)
 				fresh[e.Client] = false
 			case e.Kind == trace.FrameWritten && e.Frame == 'A':
-				require.Equal(t, incarnations[e.Client], e.OwnerName[2]-'a', "seed %d", seed)
+				identity := fmt.Sprintf("c%d%c", e.Client, 'a'+incarnations[e.Client])
+				require.Contains(t, string(e.OwnerName), identity, "seed %d", seed)
 			}
 		})
 	}
