@@ -91,7 +91,7 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	}
 	err = report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h) })
 	if errors.Is(err, checker.ErrNoGrants) {
-		err = exitWith(statusUndecided, "--html: %v", err)
+		err = exitWith(statusUnknown, "--html: %v", err)
 	}
 	return v, err
 }
@@ -134,9 +134,9 @@ func historyError(name string, v *checker.Result) error {
 	case checker.Violation:
 		return exitWith(statusViolation, "%s: %s is violated", name, v.Property)
 	case checker.InternalError:
-		return exitWith(statusTool, "%s: internal error: the linear pass and Porcupine disagree", name)
+		return exitWith(statusInternal, "%s: internal error: the linear pass and Porcupine disagree", name)
 	case checker.Unknown:
-		return exitWith(statusUndecided, "%s: %s", name, v.Evidence[0])
+		return exitWith(statusUnknown, "%s: %s", name, v.Evidence[0])
 	case checker.Invalid:
 		return exitWith(statusUsage, "%s: %s", name, v.Evidence[0])
 	}

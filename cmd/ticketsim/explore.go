@@ -21,7 +21,7 @@ type exploreCmd struct {
 	MaxStates int    `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
 	MaxDepth  int    `default:"16,384" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 	Record    string `placeholder:"FILE" help:"Save the counterexample as a new replay file."`
-	Counters  bool   `help:"Print search statistics."`
+	Stats     bool   `help:"Print search statistics."`
 	JSON      bool   `name:"json" help:"Print one JSON object for each scope."`
 }
 
@@ -95,13 +95,13 @@ func (c *exploreCmd) explore(t *tool, scope string) error {
 	if x.Violation != nil {
 		err = c.violation(t, &x)
 	} else if !x.Complete {
-		err = exitWith(statusUndecided, "%s: not all states were visited (%s)", x.Scope, x.reason())
+		err = exitWith(statusUnknown, "%s: not all states were visited (%s)", x.Scope, x.reason())
 	}
 
 	if c.JSON {
 		t.encode(&x)
 	} else {
-		x.print(t.out, c.Counters)
+		x.print(t.out, c.Stats)
 	}
 	t.out.Flush() // the next scope may take a while; tool.run reports write errors
 	return err
@@ -118,7 +118,7 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 	session := sweep.NewSession(t.newRunner)
 	file, res, err := v.Replay(session)
 	if err != nil {
-		return exitWith(statusTool, "%s: %v", x.Scope, err)
+		return exitWith(statusInternal, "%s: %v", x.Scope, err)
 	}
 
 	x.Counterexample = timeline.Of(session, file).Text() + report.Describe(&res)
@@ -140,7 +140,7 @@ func (x *exploration) reason() string {
 	return fmt.Sprintf("limit: %v", x.Limit)
 }
 
-func (x *exploration) print(w io.Writer, counters bool) {
+func (x *exploration) print(w io.Writer, stats bool) {
 	verdict := "complete"
 	switch {
 	case x.Violation != nil:
@@ -151,7 +151,7 @@ func (x *exploration) print(w io.Writer, counters bool) {
 
 	number := report.FormatNumber
 	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
-	if counters {
+	if stats {
 		fmt.Fprintf(w, "    %s steps, longest path %d steps, %s states/s\n",
 			number(x.Steps), x.Depth, number(rate(x.States, time.Duration(x.Seconds*1e9))))
 		fmt.Fprintf(w, "    %s steps pruned by symmetry reduction\n", number(x.Symmetric))

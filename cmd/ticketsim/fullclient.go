@@ -28,7 +28,7 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 		return err
 	}
 	if old != nil && old.Build != fullclient.Build() {
-		return exitWith(statusUndecided, "the replay file is from a different build, so its seed no longer applies")
+		return exitWith(statusUnknown, "the replay file is from a different build, so its seed no longer applies")
 	}
 
 	res, details := fullclient.NewRunner().Run(seed)

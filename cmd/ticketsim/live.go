@@ -162,7 +162,7 @@ func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
 	v := checkHistory(checker.New(), h)
 	p.end()
 	if v.Verdict == checker.Invalid {
-		return exitWith(statusTool, "live: the recorded history is malformed: %s", v.Evidence[0])
+		return exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
 	}
 
 	outcomes := map[string]int{}

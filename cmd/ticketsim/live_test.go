@@ -110,12 +110,12 @@ func TestLiveWithoutGrants(t *testing.T) {
 	server := clienttest.New(clienttest.Options{TCP: true})
 	t.Setenv("TICKETSIM_CREDENTIAL", "another-one")
 	s, output := runLive(server, "--callers", "40", "--for", "1s")
-	require.Equal(t, statusUndecided, s, output)
+	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "authentication failed")
 	require.NotContains(t, output, "another-one")
 	server.Close()
 	s, output = runLive(server, "--for", "100ms")
-	require.Equal(t, statusUndecided, s, output)
+	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "refused")
 }
 
@@ -134,7 +134,7 @@ func TestLiveOverTLS(t *testing.T) {
 	s, output := runLive(server, "--ca", ca, "--ops", "50")
 	require.Equal(t, statusPassed, s, output)
 	s, output = runLive(server, "--tls", "--for", "100ms")
-	require.Equal(t, statusUndecided, s, output)
+	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "certificate")
 }
 

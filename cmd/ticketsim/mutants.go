@@ -52,7 +52,7 @@ func (c *mutantsCmd) Run(t *tool) error {
 
 	err = cmp.Or(context.Cause(t.ctx), err)
 	if len(table.rows) == 0 {
-		return cmp.Or(err, exitWith(statusUndecided, "--only: no name matches %q", c.Only))
+		return cmp.Or(err, exitWith(statusUnknown, "--only: no name matches %q", c.Only))
 	}
 
 	table.print(t.out, c.All)

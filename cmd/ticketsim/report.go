@@ -15,7 +15,7 @@ import (
 
 // reportCmd merges the results of sweeps. If a directory has results from several builds, only the latest counts.
 type reportCmd struct {
-	Dirs   []string `arg:"" name:"dir" help:"Directories to search for results of sweep --out. The latest build counts."`
+	Dirs   []string `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
 	Out    string   `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
 	Probes bool     `help:"Print the hit count of every coverage probe."`
 	JSON   bool     `name:"json" help:"Print one JSON object per scenario."`
@@ -29,7 +29,7 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 	r := report.New(results, sweep.NewSession(t.newRunner))
 	if len(r.Totals) == 0 {
-		return exitWith(statusUndecided, "nothing ran")
+		return exitWith(statusUnknown, "nothing ran")
 	}
 
 	var ran []sweep.Finding
@@ -120,10 +120,10 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 // missingError returns an error if shards or seeds of a sweep are missing from the results.
 func missingError(t *sweep.Total) (err error) {
 	if len(t.Absent) > 0 {
-		err = exitWith(statusUndecided, "%s: no results for shard %s", t.Scenario, formatList(t.Absent))
+		err = exitWith(statusUnknown, "%s: no results for shard %s", t.Scenario, formatList(t.Absent))
 	}
 	if len(t.Missing) > 0 {
-		err = errors.Join(err, exitWith(statusUndecided, "%s: %s seeds are missing: %s",
+		err = errors.Join(err, exitWith(statusUnknown, "%s: %s seeds are missing: %s",
 			t.Scenario, report.FormatNumber(t.Missing.Seeds()), formatList(t.Missing)))
 	}
 	return err

@@ -156,7 +156,7 @@ func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
 		return nil, err
 	}
 	if again := s.CheckDeterminism(res); again.Property != res.Property {
-		return nil, exitWith(statusTool, "%s", report.Describe(&again))
+		return nil, exitWith(statusInternal, "%s", report.Describe(&again))
 	}
 	r.Command = report.SeedCommand(&res)
 	return file, nil

@@ -29,7 +29,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	if len(files) == 0 {
-		return exitWith(statusUndecided, "%s contains no *.replay files", c.Target)
+		return exitWith(statusUnknown, "%s contains no *.replay files", c.Target)
 	}
 
 	s := sweep.NewSession(t.newRunner)

@@ -32,7 +32,7 @@ func stateError(r *sweep.Replayed) error {
 	case r.State.Fails():
 		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
 	case r.State == sweep.Diverged:
-		return exitWith(statusUndecided, "the replay file no longer applies: %s", r.Why)
+		return exitWith(statusUnknown, "the replay file no longer applies: %s", r.Why)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ const (
 	statusPassed     status = 0   // everything requested ran and passed
 	statusViolation  status = 1   // a violation was found
 	statusUsage      status = 2   // bad argument or file
-	statusUndecided  status = 3   // a budget ran out, nothing was checked, or a replay file no longer applies
-	statusTool       status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
+	statusUnknown    status = 3   // a budget ran out, nothing was checked, or a replay file no longer applies
+	statusInternal   status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
 	statusSkip       status = 125 // only with run --bisect: this build cannot be tested
 	statusInterrupt  status = 130 // SIGINT; results so far are kept
 	statusTerminated status = 143 // SIGTERM or SIGHUP; results so far are kept
@@ -24,7 +24,7 @@ const (
 
 // severity lists the statuses, most severe first. If several apply, the most severe one wins.
 var severity = []status{
-	statusViolation, statusTool, statusUsage, statusInterrupt, statusTerminated, statusUndecided, statusPassed,
+	statusViolation, statusInternal, statusUsage, statusInterrupt, statusTerminated, statusUnknown, statusPassed,
 }
 
 // A statusError is an error with an exit status. Any other error that a command returns means statusUsage.

@@ -21,9 +21,9 @@ import (
 type sweepCmd struct {
 	Seeds       *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
 	For         *time.Duration `placeholder:"DURATION" help:"Stop after this time, for example 10m."`
-	Scenario    string         `placeholder:"NAME" default:"mix" help:"One of 'ticketsim list scenarios' (default mix)."`
+	Scenario    string         `placeholder:"NAME" default:"mix" help:"See 'ticketsim list scenarios' (default mix)."`
 	Jobs        int            `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
-	MaxFindings int            `placeholder:"N" default:"10" help:"Stop after N distinct failures (default ${default})."`
+	MaxFindings int            `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
 	Out         string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
 	Shard       *sweep.Shard   `placeholder:"I/N" help:"Run shard I of N (default: from JOB_COMPLETION_INDEX)."`
 	Probes      bool           `help:"Print the hit count of every coverage probe."`
@@ -162,10 +162,10 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 	var early error
 	switch {
 	case errors.Is(err, sweep.ErrFindingsMax):
-		early = exitWith(statusUndecided, "--max-findings %d ended the sweep early", c.MaxFindings)
+		early = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 		err = nil
 	case errors.Is(err, sweep.ErrHang):
-		early = exitWith(statusUndecided, "%v", err)
+		early = exitWith(statusUnknown, "%v", err)
 		err = nil
 	}
 

@@ -45,12 +45,12 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	}
 	if err == nil { // a failure matters more than coverage, and may be why a probe was missed
 		for _, name := range r.NotCovered() {
-			err = errors.Join(err, exitWith(statusTool, "probe %s was never hit in %s of %s",
+			err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
 				name, formatSeeds(r.Seeds), r.Scenario))
 		}
 	}
 	if r.Seeds == 0 {
-		err = errors.Join(err, exitWith(statusUndecided, "nothing ran"))
+		err = errors.Join(err, exitWith(statusUnknown, "nothing ran"))
 	}
 	return errors.Join(err, checkRegressions(r.found, r.Findings), context.Cause(ctx))
 }
@@ -75,9 +75,9 @@ func verdictError(v sim.Verdict, reason string) error {
 	case sim.Violation:
 		return exitWith(statusViolation, "%s", reason)
 	case sim.InternalError:
-		return exitWith(statusTool, "%s", reason)
+		return exitWith(statusInternal, "%s", reason)
 	}
-	return exitWith(statusUndecided, "%s", reason)
+	return exitWith(statusUnknown, "%s", reason)
 }
 
 // print writes the one-line summary of the sweep.

@@ -22,15 +22,15 @@ func TestSweepStatus(t *testing.T) {
 		reason string
 	}{
 		{t.Context(), sweep.Sum{Seeds: 2, Verdicts: verdicts{sim.Pass: 2}}, statusPassed, ""},
-		{t.Context(), sweep.Sum{}, statusUndecided, "nothing ran"},
+		{t.Context(), sweep.Sum{}, statusUnknown, "nothing ran"},
 		{interrupted, sweep.Sum{}, statusInterrupt, "interrupted; nothing ran"},
 		{interrupted, sweep.Sum{Seeds: 3, Verdicts: verdicts{sim.Violation: 1, sim.Unknown: 2}},
 			statusViolation,
 			"1 seed violated a property; interrupted; 2 seeds had an unknown result"},
 		{t.Context(), sweep.Sum{Seeds: 1, Verdicts: verdicts{sim.InternalError: 1}},
-			statusTool, "1 seed hit an internal error"},
+			statusInternal, "1 seed hit an internal error"},
 		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0, "match/release": 1}},
-			statusTool, "probe match/acquire was never hit in 10,000 seeds of mix"},
+			statusInternal, "probe match/acquire was never hit in 10,000 seeds of mix"},
 		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0},
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
 		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0}}, statusPassed, ""},
