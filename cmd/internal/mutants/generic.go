@@ -42,14 +42,8 @@ var targets = []target{
 	{dir: "client/", prefix: "client/", skipSweep: true, tests: []string{"./sim/fullclient", "./client"}},
 }
 
-// generic returns the generic mutants of the functions whose names match pattern, except for known survivors. Some of
-// the mutants do not compile.
-func (m module) generic(pattern string) (all []*Mutant, err error) {
-	known, err := m.survivors()
-	if err != nil {
-		return nil, err
-	}
-
+// generate returns the generic mutants of the functions whose names match pattern. Some of them do not compile.
+func (m module) generate(pattern string) (all []*Mutant, err error) {
 	for _, t := range targets {
 		files, err := filepath.Glob(filepath.Join(m.root, t.dir, "*.go"))
 		if err != nil {
@@ -67,7 +61,17 @@ func (m module) generic(pattern string) (all []*Mutant, err error) {
 			all = append(all, t.mutate(s, pattern)...)
 		}
 	}
-	return slices.DeleteFunc(all, func(m *Mutant) bool { return slices.Contains(known, m.Name) }), nil
+	return all, nil
+}
+
+// generic is like generate, but omits the known survivors.
+func (m module) generic(pattern string) ([]*Mutant, error) {
+	known, err := m.survivors()
+	if err != nil {
+		return nil, err
+	}
+	all, err := m.generate(pattern)
+	return slices.DeleteFunc(all, func(m *Mutant) bool { return slices.Contains(known, m.Name) }), err
 }
 
 // mutate returns the mutants of those functions in s whose names match pattern.

@@ -4,6 +4,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,6 +85,23 @@ func TestGenericPattern(t *testing.T) {
 			require.Equal(t, pattern != "*", mutant.skipSweep, mutant.Name)
 		}
 	}
+}
+
+// An entry of survivors.txt quotes source code, so it has to follow changes to that code.
+func TestSurvivorsExist(t *testing.T) {
+	m, err := openModule(t.Context())
+	require.NoError(t, err)
+	stale, err := m.survivors()
+	require.NoError(t, err)
+
+	for _, pattern := range []string{"*", "client/*"} {
+		all, err := m.generate(pattern)
+		require.NoError(t, err)
+		for _, mutant := range all {
+			stale = slices.DeleteFunc(stale, func(name string) bool { return name == mutant.Name })
+		}
+	}
+	require.Empty(t, strings.Join(stale, "\n"))
 }
 
 func TestCompare(t *testing.T) {
