@@ -25,8 +25,9 @@ const (
 
 // exceptions lists, by package, the forbidden imports that do not affect its results.
 var exceptions = map[string]patterns{
-	"checker": "context",      // Porcupine's API takes one
-	"sim":     "runtime sync", // reads the stack of a panic, and computes the build fingerprint once
+	"checker":              "context", // Porcupine's API takes one
+	"sim":                  "sync",    // computes the build fingerprint once
+	"sim/internal/cluster": "runtime", // reads the stack of a panic
 }
 
 // clockFree lists the names in package time that do not involve a clock.
