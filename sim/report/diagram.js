@@ -1,13 +1,14 @@
-// The diagram beside the lines: lanes from left to right, time from top to bottom.
+// The sequence diagram beside the event list. Lanes run from left to right, and time from top to bottom.
 
-const connectionOf = (story, message) => story.connections[story.messages[message - 1].connection - 1];
+const connectionOf = (timeline, message) => timeline.connections[timeline.messages[message - 1].connection - 1];
 
-// lanesOf are the lanes that have a part in the shown events.
-function lanesOf(story, rows) {
+// lanesOf returns the lanes that the visible events involve, in display order.
+function lanesOf(timeline, rows) {
   const lanes = new Set();
   for (const {event} of rows) {
     if (!event) continue;
-    const {at, from, to} = placeOf(event), connection = event.message && connectionOf(story, event.message);
+    const {at, from, to} = placeOf(event);
+    const connection = event.message && connectionOf(timeline, event.message);
     for (const lane of [at, from, to]) if (lane) lanes.add(lane);
     if (connection) lanes.add('client ' + connection.client).add('node ' + connection.node);
   }
@@ -16,8 +17,10 @@ function lanesOf(story, rows) {
 
 // placeLanes spreads the lanes over about half of the width. Messages need room between clients and nodes.
 function placeLanes(lanes, width) {
-  const narrow = width < 640, left = narrow ? 30 : 56, room = width * (narrow ? 0.46 : 0.48) - left;
-  const clients = lanes.filter(lane => lane.startsWith('c')).length; // and callers
+  const narrow = width < 640;
+  const left = narrow ? 30 : 56;
+  const room = width * (narrow ? 0.46 : 0.48) - left;
+  const clients = lanes.filter(lane => lane.startsWith('c')).length; // lanes of clients and callers
   const both = clients > 0 && clients < lanes.length;
   const middle = both ? Math.max(narrow ? 22 : 90, Math.min(190, room - lanes.length * 54)) : 0;
   const step = Math.max(15, Math.min(54, (room - middle) / lanes.length));
@@ -25,20 +28,22 @@ function placeLanes(lanes, width) {
   return {x, step, width: left + step * lanes.length + middle + 14, labels: middle > 80};
 }
 
-// lockClass is the class with the colour of a lock.
-const lockClass = (story, lock) => lock ? 'lock' + story.run.locks.findIndex(({name}) => name === lock) % 4 : '';
+// lockClass returns the CSS class that sets the color of a lock.
+const lockClass = (timeline, lock) => lock ? 'lock' + timeline.run.locks.findIndex(({name}) => name === lock) % 4 : '';
 
-// drawHeads names the lanes above the diagram: with a letter only, if there is little room.
-function drawHeads(story, lanes, places) {
+// drawHeads draws the lane headings, abbreviated if the lanes are narrow.
+function drawHeads(timeline, lanes, places) {
   return lanes.map(lane => {
-    const [kind, name] = lane.split(' '), full = places.step >= 40;
-    const style = `left:${places.x.get(lane)}px`, color = lockClass(story, kind === 'lock' && name);
+    const [kind, name] = lane.split(' ');
+    const full = places.step >= 40;
+    const style = `left:${places.x.get(lane)}px`;
+    const color = lockClass(timeline, kind === 'lock' && name);
     return html('span', {class: 'head ' + color, title: lane, style},
       full && html('small', kind), html('b', !full && {client: 'c', node: 'n'}[kind], name));
   });
 }
 
-// The fates of a message: how much of its line is drawn, what ends it, and a word for what is not as it should be.
+// How to draw each fate of a message: the fraction of the line, its tip, and a note if the fate is abnormal.
 const fates = {
   'read': {part: 1, end: 'arrow'},
   'late': {part: 1, end: 'open', word: 'too late'},
@@ -46,28 +51,32 @@ const fates = {
   'lost': {part: 0.6, end: 'cross', word: 'lost'},
   'cut': {part: 0.6, end: 'cross', word: 'cut short'},
   'unsent': {part: 0.2, end: 'cross', word: 'not sent'},
-  'under way': {part: 0.6, end: 'dots'},
+  'in flight': {part: 0.6, end: 'dots'},
 };
 
-// drawMessage draws a message from one point to another: a line in the shape of its fate, and a label along it.
+// drawMessage draws a labeled arrow between two points, styled by the fate of the message.
 function drawMessage({fate, origin, label}, x1, y1, x2, y2) {
-  const {part, end, word} = fates[fate], way = Math.sign(x2 - x1), from = x1 + 8 * way;
-  const x = from + (x2 - 9 * way - from) * part, y = y1 + (y2 - y1) * part;
-  const slope = Math.atan2((y2 - y1) * way, Math.abs(x2 - x1)) * 180 / Math.PI;
-  const tip = `translate(${x} ${y}) rotate(${way > 0 ? slope : slope + 180})`;
+  const {part, end, word} = fates[fate];
+  const direction = Math.sign(x2 - x1);
+  const from = x1 + 8 * direction;
+  const x = from + (x2 - 9 * direction - from) * part;
+  const y = y1 + (y2 - y1) * part;
+  const slope = Math.atan2((y2 - y1) * direction, Math.abs(x2 - x1)) * 180 / Math.PI;
+  const tip = `translate(${x} ${y}) rotate(${direction > 0 ? slope : slope + 180})`;
   const ends = {
     arrow: () => svg('path.tip', {d: 'M0 0l-10 -4.5v9z', transform: tip}),
     open: () => svg('path.open.tip', {d: 'M0 0l-9 -4.5v9z', transform: tip}),
     cross: () => svg('path.wire', {d: `M${x - 4} ${y - 4}l8 8m0 -8l-8 8`}),
     dots: () => svg('path.wire.dots', {d: `M${x} ${y}L${x1 + (x2 - x1) * 0.85} ${y1 + (y2 - y1) * 0.85}`}),
   };
+
   const path = `M${from} ${y1}` + (origin === 'forged' ? zigzag(from, y1, x, y) : '') + `L${x} ${y}`;
-  const along = `translate(${from + 7 * way} ${y1}) rotate(${Math.max(-34, Math.min(34, slope))})`;
+  const along = `translate(${from + 7 * direction} ${y1}) rotate(${Math.max(-34, Math.min(34, slope))})`;
   return [
     svg(end === 'open' ? 'path.wire.dashes' : 'path.wire', {d: path}),
     ends[end](),
-    label && svg('text', {transform: along, y: -5, 'text-anchor': way > 0 ? 'start' : 'end'}, label,
-      (origin ?? word) && svg('tspan.world', ' ' + (origin ?? word))),
+    label && svg('text', {transform: along, y: -5, 'text-anchor': direction > 0 ? 'start' : 'end'}, label,
+      (origin ?? word) && svg('tspan.anomaly', ' ' + (origin ?? word))),
   ];
 }
 
@@ -79,10 +88,12 @@ function zigzag(x1, y1, x2, y2) {
   }).join('');
 }
 
-// drawBand draws something that lasts, from one height to another.
-function drawBand(story, band, x, from, to, step) {
-  const width = Math.min(13, step * 0.6), left = x + band.slot * (width + 2) - width / 2;
-  const height = Math.max(2, to - from), color = lockClass(story, band.lock);
+// drawBand draws a band between two y coordinates. step is the distance between lanes.
+function drawBand(timeline, band, x, from, to, step) {
+  const width = Math.min(13, step * 0.6);
+  const left = x + band.slot * (width + 2) - width / 2;
+  const height = Math.max(2, to - from);
+  const color = lockClass(timeline, band.lock);
   if (band.kind === 'waits') return svg('path', {class: 'band waits ' + color, d: `M${x} ${from}V${to}`});
   const fits = band.label && width > 9 && height > 20 + band.label.length * 6;
   return svg('g', {class: `band ${band.kind} ${color}`},
@@ -91,13 +102,17 @@ function drawBand(story, band, x, from, to, step) {
     band.name && step > 40 && svg('text', {x: left - 5, y: from + 4, 'text-anchor': 'end'}, band.name));
 }
 
-// drawEvent draws the mark of an event, and the small arrow that leads to or from it.
+// drawEvent draws the dot or the badges of an event, and its arrow if it has one.
 function drawEvent(event, places, y, badges) {
-  const {at, from, to} = placeOf(event), x = places.x.get(at), shapes = [];
+  const {at, from, to} = placeOf(event);
+  const x = places.x.get(at);
+  const shapes = [];
   if (from && to) {
-    const start = places.x.get(from), way = Math.sign(places.x.get(to) - start), end = places.x.get(to) - 8 * way;
-    shapes.push(svg('path.wire', {d: `M${start + 5 * way} ${y}H${end - 4 * way}`}));
-    shapes.push(svg('path.tip', {d: `M${end} ${y}l${-7 * way} -3.5v7z`}));
+    const start = places.x.get(from);
+    const direction = Math.sign(places.x.get(to) - start);
+    const end = places.x.get(to) - 8 * direction;
+    shapes.push(svg('path.wire', {d: `M${start + 5 * direction} ${y}H${end - 4 * direction}`}));
+    shapes.push(svg('path.tip', {d: `M${end} ${y}l${-7 * direction} -3.5v7z`}));
   }
   if (badges.length === 0) shapes.push(svg('circle.dot', {cx: x, cy: y, r: 3}));
   badges.forEach((number, i) => shapes.push(
@@ -106,11 +121,12 @@ function drawEvent(event, places, y, badges) {
   return shapes;
 }
 
-// Diagram draws beside a list of rows. Only the parts near the window are drawn, so that long runs stay quick.
+// A Diagram is drawn beside a list of rows. It is split into parts that are drawn when they approach the viewport,
+// so that long runs stay responsive.
 class Diagram {
-  constructor(story, rows, places, list) {
-    Object.assign(this, {story, places, list, events: []});
-    this.heights = new Float64Array(story.events.length + 1); // by event; a hidden one is where its fold is
+  constructor(timeline, rows, places, list) {
+    Object.assign(this, {timeline, places, list, events: []});
+    this.heights = new Float64Array(timeline.events.length + 1); // event number -> y of its row or fold
     const dense = list.classList.contains('dense');
     for (const [i, row] of rows.entries()) {
       const y = (dense ? i * 26 : row.item.offsetTop) + 13;
@@ -118,70 +134,75 @@ class Diagram {
       for (const event of row.hidden ?? [row.event]) if (event) this.heights[event.n] = y;
     }
     this.bottom = list.offsetHeight;
-    this.bands = story.bands.filter(band => places.x.has(band.lane))
+    this.bands = timeline.bands.filter(band => places.x.has(band.lane))
       .map(band => ({band, from: this.height(band.from), to: this.height(band.to)}))
       .filter(({from, to}) => to > from);
     this.messages = this.shownMessages();
-    this.watcher = new IntersectionObserver(entries => {
+    this.observer = new IntersectionObserver(entries => {
       for (const entry of entries) if (entry.isIntersecting) this.draw(entry.target);
     }, {rootMargin: '1200px'});
     for (let top = 0; top < this.bottom; top += 2000) this.addPart(top, Math.min(2000, this.bottom - top));
   }
 
   addPart(top, height) {
-    const {width} = this.places, viewBox = `0 ${top} ${width} ${height}`;
+    const {width} = this.places;
+    const viewBox = `0 ${top} ${width} ${height}`;
     const part = svg('svg.diagram', {width, height, viewBox, style: `top:${top}px`, 'aria-hidden': 'true'});
     this.list.append(part);
-    if (top === 0) this.draw(part); // at once: it is all there is of a short run
-    else this.watcher.observe(part);
+    if (top === 0) this.draw(part); // draw it at once: a short run has no other part
+    else this.observer.observe(part);
   }
 
   height(n) { return n === Infinity ? this.bottom : this.heights[n]; }
 
-  // shownMessages are those of which a shown event is the sending or the reading.
+  // shownMessages returns the messages that a visible event sends or reads, with their coordinates.
   shownMessages() {
     const shown = new Set(this.events.map(({event}) => event.message));
-    return this.story.messages.filter(message => shown.has(message.id)).map(message => {
-      const {client, node} = connectionOf(this.story, message.id), ends = ['client ' + client, 'node ' + node];
+    return this.timeline.messages.filter(message => shown.has(message.id)).map(message => {
+      const {client, node} = connectionOf(this.timeline, message.id);
+      const ends = ['client ' + client, 'node ' + node];
       if (message.from === 'node') ends.reverse();
-      const [x1, x2] = ends.map(lane => this.places.x.get(lane)), y1 = this.height(message.sent);
+      const [x1, x2] = ends.map(lane => this.places.x.get(lane));
+      const y1 = this.height(message.sent);
       return {message, x1, x2, y1, y2: message.read ? Math.max(this.height(message.read), y1 + 4) : y1 + 14};
     });
   }
 
   draw(part) {
-    this.watcher.unobserve(part);
+    this.observer.unobserve(part);
     if (part.hasChildNodes()) return;
-    const {story, places: {x, step, labels}} = this, {y: top, height} = part.viewBox.baseVal, bottom = top + height;
+    const {timeline, places: {x, step, labels}} = this;
+    const {y: top, height} = part.viewBox.baseVal;
+    const bottom = top + height;
     const near = (from, to) => from < bottom + 40 && to > top - 40;
     const group = (kind, n, shapes) => {
-      part.append(svg('g', {class: story.badges.has(n) ? kind + ' marked' : kind}, shapes));
+      part.append(svg('g', {class: timeline.badges.has(n) ? kind + ' marked' : kind}, shapes));
     };
     for (const at of x.values()) part.append(svg('path.lane', {d: `M${at} ${top}V${bottom}`}));
     for (const {band, from, to} of this.bands) {
-      if (near(from, to)) part.append(drawBand(story, band, x.get(band.lane), from, to, step));
-      if (band.both) part.append(this.drawConflict(band, from));
+      if (near(from, to)) part.append(drawBand(timeline, band, x.get(band.lane), from, to, step));
+      if (band.overlapEnd) part.append(this.drawConflict(band, from));
     }
     for (const {message, x1, y1, x2, y2} of this.messages) {
       const label = labels && message.label.replace(', token ', ' #');
       if (near(y1, y2)) group('message', message.sent, drawMessage({...message, label}, x1, y1, x2, y2));
     }
     for (const {event, y} of this.events) {
-      const kind = event.led || story.led.length === 0 ? `event ${event.kind}` : 'event aside';
-      if (near(y, y)) group(kind, event.n, drawEvent(event, this.places, y, story.badges.get(event.n) ?? []));
+      const kind = event.causal || timeline.causal.length === 0 ? `event ${event.kind}` : 'event aside';
+      if (near(y, y)) group(kind, event.n, drawEvent(event, this.places, y, timeline.badges.get(event.n) ?? []));
     }
   }
 
   // drawConflict frames two grants of one lock that overlap.
   drawConflict(band, from) {
     const x = this.places.x.get(band.lane) - 10;
-    return svg('rect.conflict', {x, y: from - 3, width: 35, height: this.height(band.both) - from + 6});
+    return svg('rect.conflict', {x, y: from - 3, width: 35, height: this.height(band.overlapEnd) - from + 6});
   }
 
   drawAll() { for (const part of this.list.querySelectorAll('svg.diagram')) this.draw(part); }
 
   remove() {
-    this.watcher.disconnect();
+    this.observer.disconnect();
     for (const part of this.list.querySelectorAll('svg.diagram')) part.remove();
   }
 }

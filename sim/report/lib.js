@@ -1,12 +1,13 @@
-// What both pages use.
+// Helpers shared by the run page and the sweep report.
 
-// html and svg make an element: html('p.rule', {title: 'a rule'}, 'some text', child). The attributes may be left out.
-// Text always becomes a text node: nothing that a run or a peer says is ever read as HTML.
+// html and svg create an element, as in html('p.rule', {title: 'a rule'}, 'some text', child). The attributes are
+// optional. Strings always become text nodes, so data from a run is never interpreted as HTML.
 const html = (tag, ...rest) => build(name => document.createElement(name), tag, rest);
 const svg = (tag, ...rest) => build(name => document.createElementNS('http://www.w3.org/2000/svg', name), tag, rest);
 
 function build(make, tag, rest) {
-  const [name, ...classes] = tag.split('.'), element = make(name);
+  const [name, ...classes] = tag.split('.');
+  const element = make(name);
   const attributes = rest[0]?.constructor === Object ? rest.shift() : {};
   for (const [key, value] of Object.entries(attributes)) {
     if (key.startsWith('on')) element.addEventListener(key.slice(2), value);
@@ -16,19 +17,19 @@ function build(make, tag, rest) {
   return add(element, rest);
 }
 
-// add adds children: elements, texts, numbers, and lists of them. It leaves out what is empty.
+// add appends children: elements, strings, numbers, and nested arrays of them. It skips falsy values other than 0.
 function add(element, children) {
   element.append(...children.flat(Infinity).filter(child => child || child === 0));
   return element;
 }
 
-// fill replaces all that an element holds.
+// fill replaces the children of an element.
 function fill(element, ...children) {
   element.replaceChildren();
   return add(element, children);
 }
 
-// data reads a block of data in the page. Package page compresses it.
+// data returns the text of an embedded data block, which package report has gzipped and Base64-encoded.
 async function data(id) {
   const bytes = Uint8Array.from(atob(document.getElementById(id).textContent), byte => byte.charCodeAt(0));
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'))).text();
@@ -36,15 +37,15 @@ async function data(id) {
 
 const hasData = id => document.getElementById(id) !== null;
 
-// openPage opens a whole page that is part of the data.
+// openPage opens an HTML document in a new tab.
 const openPage = text => open(URL.createObjectURL(new Blob([text], {type: 'text/html'})));
 
 const grouped = n => Math.round(n).toLocaleString('en');
 const count = (n, noun) => `${grouped(n)} ${noun}${n === 1 ? '' : 's'}`;
 const seconds = ns => (ns / 1e9).toFixed(6) + ' s';
 
-// span is a length of time as a person says it.
-function span(ns) {
+// duration formats nanoseconds as seconds or milliseconds.
+function duration(ns) {
   return ns >= 1e9 ? (ns / 1e9).toPrecision(3) + ' s' : Math.round(ns / 1e6) + ' ms';
 }
 

@@ -1,104 +1,108 @@
-// The page of one failing run. It shows one run at a time: the shortest that fails alike, or the run as it was.
+// The run page. It shows one timeline at a time: the shrunk run or the original run.
 
-const stories = await Promise.all(['short', 'whole'].filter(hasData).map(async id => readStory(id, await data(id))));
-const states = JSON.parse(await data('states')) ?? {}; // of the first run, by step
-const picture = await data('history'); // a page that Porcupine drew
-const part = id => document.getElementById(id);
-const turning = 'From here on, most runs that begin like this one fail in the same way.';
+const timelines = await Promise.all(['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
+const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, for the first timeline
+const picture = await data('history'); // Porcupine's visualization, as an HTML document
+const byId = id => document.getElementById(id);
+const turningPointHelp = 'From here on, most random continuations of this run fail in the same way.';
 const bounded = ['own-capacity', 'lane-end', 'lane', 'held-grant']; // rules of tables that can be full
-const short = 40; // events of a run that needs no strip and no filters
-const tiny = 20; // events of a run that is shown whole, with grey lines for what did not lead to the failure
+const shortRun = 40; // a run with at most this many events gets no strip and no filters
+const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
-// page is what the page shows now.
+// page is the state of the user interface.
 const page = {
-  story: stories[0],
-  view: undefined, // one of viewsOf(story)
-  opened: new Set(), // events that were folded
-  current: 0, // event
+  timeline: timelines[0],
+  view: undefined, // one of viewsOf(timeline)
+  opened: new Set(), // numbers of the events that the user has unfolded
+  current: 0, // number of the current event
   rows: [],
   diagram: undefined,
 };
 
-const idOf = n => `${page.story.id}-${n}`;
+const idOf = n => `${page.timeline.id}-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
-const lastFact = story => Math.max(0, ...story.facts.map(fact => fact.event ?? 0)) || story.events.length;
+const lastEvidence = timeline => Math.max(0, ...timeline.evidence.map(item => item.event ?? 0)) || timeline.events.length;
 
-// viewsOf are the filters of a run, from what led to the failure to everything.
-function viewsOf(story) {
-  const views = [{name: `everything: ${count(story.events.length, 'event')}`, shows: () => true}];
-  if (story.events.length > short) {
-    const locks = story.run.locks.filter(lock => story.events.some(event => event.lock === lock.name));
+// viewsOf returns the filters of a timeline. The last one shows everything.
+function viewsOf(timeline) {
+  const views = [{name: `everything: ${count(timeline.events.length, 'event')}`, shows: () => true}];
+  if (timeline.events.length > shortRun) {
+    const locks = timeline.run.locks.filter(lock => timeline.events.some(event => event.lock === lock.name));
     views.unshift(
       ...locks.map(({name}) => ({name: 'lock ' + name, shows: event => event.lock === name})),
-      ...[...story.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
+      ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
   }
-  if (story.led.length > 0) {
-    views.unshift({name: `what led to it: ${count(story.led.length, 'event')}`, shows: event => event.led});
+  if (timeline.causal.length > 0) {
+    views.unshift({name: `what led to it: ${count(timeline.causal.length, 'event')}`, shows: event => event.causal});
   }
   return views;
 }
 
-// drawFacts sets off what a fact begins with: who did it, or who asks for it. The words that differ are bold.
-function drawFacts(story) {
-  const {facts, events} = story;
+// drawEvidence sets off what a fact begins with: who did it, or who asks for it. The words that differ are bold.
+function drawEvidence(timeline) {
+  const {evidence, events} = timeline;
   const beginning = /^(the (?:client|protocol) [^:]*:|from here on) (.*)$/s;
-  const parts = facts.map(({text}) => text.match(beginning)?.slice(1) ?? ['', text]);
+  const parts = evidence.map(({text}) => text.match(beginning)?.slice(1) ?? ['', text]);
   return parts.map(([who, what], i) => {
-    const n = facts[i].event, step = n && html('a', {href: '#' + idOf(n)}, `step ${events[n - 1].step}`);
+    const n = evidence[i].event;
+    const step = n && html('a', {href: '#' + idOf(n)}, `step ${events[n - 1].step}`);
     if (who === 'from here on') {
-      return html('p', badge(i + 1), html('div', html('b', 'from ', step, ' on'), html('span', contrast(story, what))));
+      return html('p', badge(i + 1), html('div', html('b', 'from ', step, ' on'), html('span', contrast(timeline, what))));
     }
     const other = parts.find(part => part !== parts[i] && part[0].endsWith(':'))?.[1];
     return html('p', n && badge(i + 1),
-      html('div', who && html('b', who.replace(':', '')), html('span', compare(story, what, other), ' ', step)));
+      html('div', who && html('b', who.replace(':', '')), html('span', compare(timeline, what, other), ' ', step)));
   });
 }
 
-// compare is a text with the words in bold that another one has not, if the two are alike.
-function compare(story, text, other) {
-  const words = tidy(story, text).split(/(?= )/), others = new Set(tidy(story, other || text).split(/(?= )/));
-  const alike = words.filter(word => others.has(word)).length >= words.length / 2;
-  return words.map(word => alike && !others.has(word) ? html('strong', word) : word);
+// compare returns the words of text, with those that other lacks in bold. If most words differ, none is bold.
+function compare(timeline, text, other) {
+  const words = tidy(timeline, text).split(/(?= )/);
+  const others = new Set(tidy(timeline, other || text).split(/(?= )/));
+  const similar = words.filter(word => others.has(word)).length >= words.length / 2;
+  return words.map(word => similar && !others.has(word) ? html('strong', word) : word);
 }
 
 // contrast puts what the client and the specification remember on a line each.
-function contrast(story, text) {
+function contrast(timeline, text) {
   const [one, two] = text.split('; ');
-  return [html('span', compare(story, one, two)), html('span', compare(story, two, one))];
+  return [html('span', compare(timeline, one, two)), html('span', compare(timeline, two, one))];
 }
 
-const badge = number => html('i.badge', {title: `fact ${number}`}, number);
+const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
 
 function drawHeader() {
-  const {run} = page.story;
+  const {run} = page.timeline;
   const broken = run.verdict === 'assumption' ? 'broken assumption ' : run.verdict + ' of ';
   fill(document.querySelector('header'),
     html('p.where',
       ['ticketsim', `seed ${run.seed}`, `scenario ${run.scenario}`].map(text => html('span', text)),
       run.property && html('span', broken, html('b', run.property))),
-    html('h1', brief(page.story, run.title ?? 'This run passes.')),
-    run.rule ? html('p.rule', 'Broken rule: ', html('b', run.rule), '. ', run.rule_text) :
-      run.demands && html('p.rule', html('b', 'The rule: '), run.demands),
-    html('div.facts',
-      drawFacts(page.story),
+    html('h1', brief(page.timeline, run.title ?? 'This run passes.')),
+    run.rule ? html('p.rule', 'Rule: ', html('b', run.rule), '. ', run.rule_text) :
+      run.statement && html('p.rule', html('b', 'Property: '), run.statement),
+    html('div.evidence',
+      drawEvidence(page.timeline),
       run.command && command(run.command)));
 }
 
 function drawViews() {
-  const other = stories.find(story => story !== page.story);
+  const other = timelines.find(timeline => timeline !== page.timeline);
   const choose = view => () => {
     page.view = view;
     page.opened.clear();
     drawViews();
     drawLines();
   };
+
   const change = () => {
     show(other);
     select(page.current);
   };
-  const name = other === stories[0] ? 'the shortest run that fails alike' : 'the run as it was';
-  fill(part('views'), html('span', 'Show'),
-    viewsOf(page.story).map(view =>
+
+  const name = other === timelines[0] ? 'the shrunk run' : 'the original run';
+  fill(byId('views'), html('span', 'Show'),
+    viewsOf(page.timeline).map(view =>
       button(view.name, choose(view), {'aria-pressed': String(view.name === page.view.name)})),
     html('span.others',
       picture && button('the history, drawn by Porcupine', () => openPage(picture)),
@@ -107,68 +111,76 @@ function drawViews() {
 
 // drawLines draws the list of events, and the diagram beside it.
 function drawLines() {
-  const {story, view, opened} = page, list = part('lines');
+  const {timeline, view, opened} = page;
+  const list = byId('lines');
   page.diagram?.remove();
-  page.rows = rowsOf(story, event => view.shows(event) || opened.has(event.n));
-  const lanes = lanesOf(story, page.rows), places = placeLanes(lanes, list.clientWidth);
-  const turn = story.odds.find(odds => odds.turn)?.step;
-  const items = page.rows.map(row => (row.item = drawRow(row, turn))), blocks = [];
+  page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
+  const lanes = lanesOf(timeline, page.rows);
+  const places = placeLanes(lanes, list.clientWidth);
+  const turn = timeline.estimates.find(estimate => estimate.turning_point)?.step;
+  const items = page.rows.map(row => (row.item = drawRow(row, turn)));
+  const blocks = [];
   for (let i = 0; i < items.length; i += 100) blocks.push(html('ol', items.slice(i, i + 100)));
   list.classList.toggle('dense', items.length > 1000);
   list.style.setProperty('--diagram', places.width + 'px');
   fill(list, blocks);
-  fill(part('lanes'), drawHeads(story, lanes, places));
-  page.diagram = new Diagram(story, page.rows, places, list);
+  fill(byId('lanes'), drawHeads(timeline, lanes, places));
+  page.diagram = new Diagram(timeline, page.rows, places, list);
   mark(page.current);
 }
 
 function drawRow(row, turn) {
-  if (row.pause) return html('li.pause', span(row.pause) + ' later');
+  if (row.pause) return html('li.pause', duration(row.pause) + ' later');
   if (row.hidden) return drawFold(row);
-  const {event, starts} = row, {story} = page, numbers = story.badges.get(event.n) ?? [];
+  const {event, starts} = row;
+  const {timeline} = page;
+  const numbers = timeline.badges.get(event.n) ?? [];
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
-    numbers.map(badge), html('span', brief(story, event.text, event.message, numbers.length > 0)),
-    ['asked', 'apart'].includes(event.kind) && html('small', tablesAfter(event)),
-    starts && event.step === turn && html('em', {title: turning}, 'decides'));
+    numbers.map(badge), html('span', brief(timeline, event.text, event.message, numbers.length > 0)),
+    ['want', 'state-diverged'].includes(event.kind) && html('small', tablesAfter(event)),
+    starts && event.step === turn && html('em', {title: turningPointHelp}, 'turning point'));
   item.classList.toggle('starts', starts);
-  item.classList.toggle('fact', numbers.length > 0);
-  item.classList.toggle('asked', event.kind === 'asked');
+  item.classList.toggle('cited', numbers.length > 0);
+  item.classList.toggle('want', event.kind === 'want');
   item.classList.toggle('fault', event.fault !== undefined);
-  item.classList.toggle('aside', !event.led && story.led.length > 0);
+  item.classList.toggle('aside', !event.causal && timeline.causal.length > 0);
   return item;
 }
 
 // tablesAfter says how full the tables of the specification of a client are after an event, if that matters: one of them
 // has one free place at most.
 function tablesAfter({step, client}) {
-  if (page.story !== stories[0] || !bounded.includes(page.story.run.rule)) return '';
+  if (page.timeline !== timelines[0] || !bounded.includes(page.timeline.run.rule)) return '';
   const [, tables] = states[step]?.match(RegExp(`^client ${client} .*\n  the tables of the specification: (.*)`, 'm')) ?? [];
   const full = [...tables?.matchAll(/(\d+) of (\d+)/g) ?? []].some(([, used, most]) => used > 0 && most - used <= 1);
   return full ? ` The tables of the specification then: ${tables}.` : '';
 }
 
-// drawFold draws a fold. A small one is only a mark in the margin.
+// drawFold draws the button that stands for hidden events. A small fold is only a mark in the margin.
 function drawFold(row) {
-  const name = count(row.hidden.length, 'more event') + (row.lasts >= 1e6 ? ', ' + span(row.lasts) : '');
-  const few = row.hidden.length < 3 && row.next && !(row.lasts >= 1e7);
+  const name = count(row.hidden.length, 'more event') + (row.elapsed >= 1e6 ? ', ' + duration(row.elapsed) : '');
+  const few = row.hidden.length < 3 && row.next && !(row.elapsed >= 1e7);
   return html(few ? 'li.fold.few' : 'li.fold',
     button(few ? '⋮' : name, () => unfold(row), {title: name, 'aria-label': name}));
 }
 
-// unfold shows the 12 nearest events of a fold. The line after them stays where it is in the window.
+// unfold reveals up to 12 events of a fold, and scrolls so that the row after the fold does not move.
 function unfold({hidden, next}) {
   const near = next ? hidden.slice(-12) : hidden.slice(0, 12);
-  const top = () => itemOf(next?.n)?.getBoundingClientRect().top ?? 0, before = top();
+  const top = () => itemOf(next?.n)?.getBoundingClientRect().top ?? 0;
+  const before = top();
   for (const event of near) page.opened.add(event.n);
   drawLines();
   scrollBy(0, top() - before);
   select(next ? near.at(-1).n : near[0].n);
 }
 
-// mark marks the current event and says more about it in the panel.
+// mark makes event n the current one and shows its step in the side panel.
 function mark(n) {
-  const {story} = page, event = story.events[n - 1], item = itemOf(n);
+  const {timeline} = page;
+  const event = timeline.events[n - 1];
+  const item = itemOf(n);
   const before = document.querySelector('[aria-current]');
   before?.removeAttribute('aria-current');
   before?.setAttribute('tabindex', -1);
@@ -176,42 +188,44 @@ function mark(n) {
   page.current = n;
   item?.setAttribute('aria-current', 'true');
   item?.setAttribute('tabindex', 0);
-  const state = story === stories[0] && states[event.step], name = 'The state of everything after it';
-  fill(part('step'),
+  const state = timeline === timelines[0] && states[event.step];
+  const name = 'Cluster state after this step';
+  fill(byId('step'),
     html('h2', `Step ${event.step}`, html('small', ' at ' + seconds(event.at_ns))),
-    html('ul', story.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))),
+    html('ul', timeline.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))),
     state ? html('details', html('summary', name), html('pre', state)) :
-      story.run.command && [html('p', name + ':'), command(`${story.run.command} --at ${event.step}`)]);
+      timeline.run.command && [html('p', name + ':'), command(`${timeline.run.command} --at ${event.step}`)]);
 }
 
-// select goes to an event. If it is folded, its surroundings are shown. The address names it soon after.
+// select focuses event n, unfolding its neighbors if it is hidden. The URL follows after a delay, because browsers
+// limit the rate of history updates.
 function select(n) {
-  const {story} = page;
-  if (!story.events[n - 1]) return;
+  const {timeline} = page;
+  if (!timeline.events[n - 1]) return;
   if (!itemOf(n)) {
-    for (const near of story.events.slice(Math.max(0, n - 4), n + 3)) page.opened.add(near.n);
+    for (const near of timeline.events.slice(Math.max(0, n - 4), n + 3)) page.opened.add(near.n);
     drawLines();
   }
   mark(n);
   itemOf(n).focus({preventScroll: true});
   itemOf(n).scrollIntoView({block: 'nearest'});
-  clearTimeout(page.address);
-  page.address = setTimeout(() => history.replaceState(null, '', '#' + idOf(n)), 200);
+  clearTimeout(page.hashTimer);
+  page.hashTimer = setTimeout(() => history.replaceState(null, '', '#' + idOf(n)), 200);
 }
 
-// causeOf and effectOf follow a message first, and then what led to what.
-const messageOf = event => page.story.messages[event.message - 1];
+// causeOf and effectOf follow the event's message if it has one, and otherwise its causal links.
+const messageOf = event => page.timeline.messages[event.message - 1];
 
 function causeOf(event) {
   const message = messageOf(event);
-  return message?.read === event.n ? message.sent : event.because?.at(-1);
+  return message?.read === event.n ? message.sent : event.causes?.at(-1);
 }
 
 function effectOf(event) {
   const message = messageOf(event);
   if (message?.sent === event.n && message.read) return message.read;
-  const effects = page.story.events.filter(other => other.because?.includes(event.n));
-  return (effects.find(other => other.led) ?? effects[0])?.n;
+  const effects = page.timeline.events.filter(other => other.causes?.includes(event.n));
+  return (effects.find(other => other.causal) ?? effects[0])?.n;
 }
 
 function pressKey(press) {
@@ -229,14 +243,12 @@ function pressKey(press) {
   select(keys[press.key]());
 }
 
-// show shows one of the runs.
-function show(story) {
-  page.story = story;
+// show switches the page to a timeline.
+function show(timeline) {
+  page.timeline = timeline;
   page.opened.clear();
-  page.view = viewsOf(story).at(story.events.length > tiny ? 0 : -1);
-  page.current = lastFact(story);
-  // If no event shows any fact, the run has nothing to do with the failure.
-  document.body.classList.toggle('alone', story.facts.length > 0 && story.badges.size === 0);
+  page.view = viewsOf(timeline).at(timeline.events.length > tinyRun ? 0 : -1);
+  page.current = lastEvidence(timeline);
   drawHeader();
   drawOverview();
   drawViews();
@@ -244,65 +256,67 @@ function show(story) {
 }
 
 function drawOverview() {
-  const {story} = page, strip = part('strip');
-  fill(strip, story.events.length > short && drawStrip(story, strip.clientWidth, select));
+  const {timeline} = page;
+  const strip = byId('strip');
+  fill(strip, timeline.events.length > shortRun && drawStrip(timeline, strip.clientWidth, select));
 }
 
-// follow goes to the event that the address names.
+// follow selects the event that the URL fragment names.
 function follow() {
-  const [, id, n] = location.hash.match(/^#(\w+)-(\d+)$/) ?? [], story = stories.find(story => story.id === id);
-  if (!story) return;
-  if (story !== page.story) show(story);
+  const [, id, n] = location.hash.match(/^#(\w+)-(\d+)$/) ?? [];
+  const timeline = timelines.find(timeline => timeline.id === id);
+  if (!timeline) return;
+  if (timeline !== page.timeline) show(timeline);
   select(+n);
 }
 
 function drawLegend() {
   const message = (fate, origin) => svg('svg', {width: 64, height: 16}, drawMessage({fate, origin}, -4, 8, 66, 8));
-  const band = kind => svg('svg', {width: 16, height: 16}, drawBand(stories[0], {kind, slot: 0}, 8, 1, 15, 30));
+  const band = kind => svg('svg', {width: 16, height: 16}, drawBand(timelines[0], {kind, slot: 0}, 8, 1, 15, 30));
   const shapes = [
     [message('read'), 'arrived'],
     [message('lost'), 'lost'],
     [message('late'), 'came too late'],
     [message('read', 'forged'), 'forged'],
-    [message('under way'), 'still under way'],
-    ...Object.entries({waits: 'waits', holds: 'holds', returns: 'gives back', leads: 'leads', open: 'connection',
+    [message('in flight'), 'still in flight'],
+    ...Object.entries({waits: 'waits', holds: 'holds', releases: 'releases', leads: 'leads', open: 'connection',
       dials: 'not open'})
       .map(([kind, name]) => [band(kind), name]),
   ];
-  const names = new Map(stories.flatMap(story => [...story.run.locks, ...story.run.legend ?? []])
-    .filter(({name, whole}) => name !== whole).map(({name, whole}) => [name, whole]));
+  const names = new Map(timelines.flatMap(timeline => [...timeline.run.locks, ...timeline.run.legend ?? []])
+    .filter(({name, full}) => name !== full).map(({name, full}) => [name, full]));
   const key = name => html('kbd', name);
-  fill(part('legend'),
+  fill(byId('legend'),
     html('div.shapes.lock0', shapes.map(([shape, name]) => html('span', shape, name))),
     html('p', key('↑'), key('↓'), ' step ', key('←'), key('→'), ' cause, effect'),
-    names.size > 0 && html('details', html('summary', 'Names in full'),
-      html('dl', [...names].map(([name, whole]) => [html('dt', name), html('dd', whole)]))));
+    names.size > 0 && html('details', html('summary', 'Full names'),
+      html('dl', [...names].map(([name, full]) => [html('dt', name), html('dd', full)]))));
 }
 
-// eventAt is the event of the line that a mouse points at.
+// eventAt returns the number of the event under the pointer, as a string, or undefined.
 const eventAt = mouse => mouse.target.closest('li.line')?.id.split('-')[1];
 
 addEventListener('keydown', pressKey);
 addEventListener('hashchange', follow);
 addEventListener('beforeprint', () => page.diagram.drawAll());
-part('lines').addEventListener('click', click => {
+byId('lines').addEventListener('click', click => {
   if (eventAt(click) && getSelection().isCollapsed) select(+eventAt(click));
 });
-part('lines').addEventListener('pointermove', move => {
-  const moved = move.movementX || move.movementY; // if only the page moved, the keys did that
+byId('lines').addEventListener('pointermove', move => {
+  const moved = move.movementX || move.movementY; // scrolling by keyboard fires this event too
   if (eventAt(move) && move.pointerType === 'mouse' && moved) mark(+eventAt(move));
 });
 
 drawLegend();
-show(stories[0]);
+show(timelines[0]);
 follow();
 document.fonts.ready.then(drawLines);
 
-// The diagram is drawn again when the lines have another width.
-let width = part('lines').clientWidth;
+// Redraw when the width changes.
+let width = byId('lines').clientWidth;
 new ResizeObserver(() => {
-  if (part('lines').clientWidth === width) return;
-  width = part('lines').clientWidth;
+  if (byId('lines').clientWidth === width) return;
+  width = byId('lines').clientWidth;
   drawOverview();
   drawLines();
-}).observe(part('lines'));
+}).observe(byId('lines'));

@@ -73,10 +73,10 @@ func (r *Run) Write(w io.Writer) error {
 		}),
 	)
 	if err == nil && len(r.Timelines) > 1 {
-		err = p.add("whole", r.Timelines[1].WriteJSON)
+		err = p.add("full", r.Timelines[1].WriteJSON)
 	}
 	if err != nil {
 		return err
 	}
-	return p.write(w, "run.html", "page.css", "lib.js", "story.js", "diagram.js", "strip.js", "run.js")
+	return p.write(w, "run.html", "page.css", "lib.js", "timeline.js", "diagram.js", "strip.js", "run.js")
 }

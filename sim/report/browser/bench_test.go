@@ -11,14 +11,14 @@ import (
 	"ticketing/sim/report/timeline"
 )
 
-// repeated is a story that goes on again and again until it has so many events.
-func repeated(s *timeline.Story, events int) *timeline.Story {
+// repeated repeats a timeline until it has at least the given number of events.
+func repeated(s *timeline.Timeline, events int) *timeline.Timeline {
 	long := *s
 	size := 0
 	for _, e := range s.Events {
 		size = max(size, e.N)
 	}
-	later := func(n *int, by int) {
+	shift := func(n *int, by int) {
 		if *n > 0 {
 			*n += by
 		}
@@ -27,33 +27,36 @@ func repeated(s *timeline.Story, events int) *timeline.Story {
 		for _, c := range s.Connections {
 			c.ID += k * len(s.Connections)
 			for _, n := range []*int{&c.Dialled, &c.Opened, &c.Closed, &c.Ended} {
-				later(n, k*size)
+				shift(n, k*size)
 			}
 			long.Connections = append(long.Connections, c)
 		}
 		for _, m := range s.Messages {
-			m.ID, m.Connection = m.ID+k*len(s.Messages), m.Connection+k*len(s.Connections)
-			later(&m.Sent, k*size)
-			later(&m.Read, k*size)
+			m.ID += k * len(s.Messages)
+			m.Connection += k * len(s.Connections)
+			shift(&m.Sent, k*size)
+			shift(&m.Read, k*size)
 			long.Messages = append(long.Messages, m)
 		}
 		for _, e := range s.Events {
-			e.Step, e.At, e.Led = e.Step+int64(k)*s.Run.Steps, e.At+int64(k)*s.Run.At, false
-			e.Because = nil
-			later(&e.N, k*size)
-			later(&e.Connection, k*len(s.Connections))
-			later(&e.Message, k*len(s.Messages))
+			e.Step += int64(k) * s.Run.Steps
+			e.At += int64(k) * s.Run.At
+			e.Causal = false
+			e.Causes = nil
+			shift(&e.N, k*size)
+			shift(&e.Connection, k*len(s.Connections))
+			shift(&e.Message, k*len(s.Messages))
 			long.Events = append(long.Events, e)
 		}
 	}
 	return &long
 }
 
-// BenchmarkTenThousandEvents draws all events of a long run, and then moves through them. It reports the time of the
-// processor that the page takes, for the clock also shows what else the machine does.
+// BenchmarkTenThousandEvents draws all events of a long run and scrolls through them. It reports the page's CPU
+// time, which unlike wall-clock time does not depend on the machine's load.
 func BenchmarkTenThousandEvents(b *testing.B) {
 	r := failure(b, "swarm")
-	r.Stories[1] = repeated(r.Stories[1], 10_000)
+	r.Timelines[1] = repeated(r.Timelines[1], 10_000)
 	text := render(b, r)
 	b.ReportMetric(float64(len(text))/1e6, "MB")
 	p := open(b, text, 1440, 900, "light")
@@ -63,7 +66,7 @@ func BenchmarkTenThousandEvents(b *testing.B) {
 	draw, move := 0.0, 0.0
 	for range b.N {
 		before := p.busy()
-		p.click("the run as it was")
+		p.click("the original run")
 		p.click("everything")
 		eval[bool](p, `new Promise(done => requestAnimationFrame(() => setTimeout(() => done(true))))`)
 		drawn := p.busy()
@@ -72,15 +75,16 @@ func BenchmarkTenThousandEvents(b *testing.B) {
 			const next = () => { scrollBy(0, 300); if (++n < 60) requestAnimationFrame(next); else done(true); };
 			next();
 		})`)
-		draw, move = draw+drawn-before, move+p.busy()-drawn
-		p.click("the shortest run")
+		draw += drawn - before
+		move += p.busy() - drawn
+		p.click("the shrunk run")
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(1000*draw/float64(b.N), "ms/drawing")
 	b.ReportMetric(1000*move/float64(b.N)/frames, "ms/frame")
 }
 
-// busy is for how long the page has kept a processor busy, in seconds.
+// busy returns the CPU time that the page has used, in seconds.
 func (t *tab) busy() float64 {
 	all, err := chromedp.Call(t, performance.GetMetrics, cdp.Empty{})
 	require.NoError(t, err)

@@ -1,8 +1,8 @@
-// Package browser opens the pages of package page in a headless browser. It is a module of its own, so that no other
-// module needs what drives the browser.
+// Package browser tests the HTML pages of package report in a headless browser. It is a separate module, so that
+// the main module does not depend on chromedp.
 //
 //	go test                      skips everything if no Chromium is installed
-//	SHOTS=DIR go test            also writes a picture of each page
+//	SHOTS=DIR go test            also writes a screenshot of each page
 //	go test -bench . -run '^$'   draws a run of 10,000 events
 package browser
 
@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// browser is the browser of all tests; nil: there is none.
+// browser is shared by all tests. It is nil if no browser is installed.
 var browser context.Context
 
 func TestMain(m *testing.M) {
@@ -45,7 +45,7 @@ func installed(name string) bool {
 	return err == nil
 }
 
-// tab is a tab of the browser with a page. At the end of its test, the page must have written nothing to the console.
+// A tab is a browser tab that shows a page. The test fails if the page writes to the console.
 type tab struct {
 	testing.TB
 	context.Context
@@ -81,32 +81,32 @@ func open(t testing.TB, text []byte, width, height int64, scheme string) *tab {
 	require.NoError(t, chromedp.Do(ctx, chromedp.EmulateViewport(width, height), chromedp.Navigate("file://"+file)))
 	_, err = chromedp.Run(ctx, chromedp.Poll[bool](`document.querySelector('h1') !== null`))
 	require.NoError(t, err)
-	return &tab{t, ctx}
+	return &tab{TB: t, Context: ctx}
 }
 
-// eval returns the value of an expression of JavaScript.
+// eval evaluates a JavaScript expression.
 func eval[T any](t *tab, expression string) T {
 	v, err := chromedp.Run(t, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	require.NoError(t, err)
 	return v
 }
 
-// press presses keys, as if one after the other.
+// press presses the keys in order.
 func (t *tab) press(keys ...string) {
 	for _, key := range keys {
 		require.NoError(t, chromedp.Do(t, chromedp.KeyEvent(key)))
 	}
 }
 
-// click clicks the button that begins with a text.
+// click clicks the first button whose label starts with text.
 func (t *tab) click(text string) {
 	found := eval[bool](t, fmt.Sprintf(`(b => (b?.click(), !!b))([...document.querySelectorAll('button')]
 		.find(b => b.textContent.startsWith(%q)))`, text))
 	require.True(t, found, "there is no button %q", text)
 }
 
-// shoot writes a picture of the page, if somebody wants to look at it.
-func (t *tab) shoot(name string) {
+// screenshot saves a screenshot in the directory $SHOTS, if that is set.
+func (t *tab) screenshot(name string) {
 	if dir := os.Getenv("SHOTS"); dir != "" {
 		png, err := chromedp.Run(t, chromedp.FullScreenshot(100))
 		require.NoError(t, err)
@@ -114,10 +114,10 @@ func (t *tab) shoot(name string) {
 	}
 }
 
-// faint lists texts that are hard to read: their contrast with what is behind them is below 4.5.
-const faint = `(() => {
+// lowContrast is a script that lists the texts whose contrast ratio is below 4.5, the minimum of WCAG level AA.
+const lowContrast = `(() => {
 	const pixel = new OffscreenCanvas(1, 1).getContext('2d', {willReadFrequently: true});
-	const rgb = color => { // whatever notation the color has
+	const rgb = color => { // the canvas converts any CSS color notation
 		pixel.clearRect(0, 0, 1, 1);
 		pixel.fillStyle = color;
 		pixel.fillRect(0, 0, 1, 1);
@@ -136,7 +136,7 @@ const faint = `(() => {
 	while (texts.nextNode()) {
 		const e = texts.currentNode.parentElement, style = getComputedStyle(e);
 		if (!texts.currentNode.data.trim() || !e.checkVisibility({checkOpacity: true})) continue;
-		if (e.closest('script, noscript, .band, text.badge')) continue; // the last two stand on a shape
+		if (e.closest('script, noscript, .band, text.badge')) continue; // the last two are drawn on SVG shapes
 		const [a, b] = [light(rgb(e.closest('svg') ? style.fill : style.color)), light(behind(e))];
 		const contrast = (Math.max(a, b) + .05) / (Math.min(a, b) + .05);
 		if (contrast < 4.5) found.push(contrast.toFixed(1) + ' ' + texts.currentNode.data.slice(0, 40));
@@ -146,6 +146,6 @@ const faint = `(() => {
 
 // requireReadable checks that the page fits its window and that all texts can be read.
 func (t *tab) requireReadable() {
-	require.Empty(t, eval[[]string](t, faint))
+	require.Empty(t, eval[[]string](t, lowContrast))
 	require.LessOrEqual(t, eval[int](t, `document.documentElement.scrollWidth`), eval[int](t, `innerWidth`))
 }

@@ -23,7 +23,7 @@ func TestNight(t *testing.T) {
 			name := fmt.Sprintf("night-%s-%d", scheme, width)
 			t.Run(name, func(t *testing.T) {
 				p := open(t, b.Bytes(), width, 900, scheme)
-				p.shoot(name)
+				p.screenshot(name)
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
 				require.Equal(t, 3, eval[int](p, `document.querySelectorAll('#nights tbody tr').length`))
@@ -32,7 +32,7 @@ func TestNight(t *testing.T) {
 	}
 }
 
-// night is the report of a sweep that fails, and of two nights before it.
+// night returns the report of a failing sweep, with a history of three nights.
 func night(t *testing.T) *report.Report {
 	chunk, err := sweep.Run(context.Background(), sweep.Options{Scenario: sim.Mix, Seeds: sweep.Range{To: 1000},
 		Workers: 1, NewRunner: newRunner})
@@ -42,8 +42,9 @@ func night(t *testing.T) *report.Report {
 		f := &chunk.Findings[i]
 		c, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
 		require.NoError(t, err)
-		f.Case, f.State = filepath.Join(t.TempDir(), "a.replay"), sweep.New
-		require.NoError(t, c.Save(f.Case))
+		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
+		f.State = sweep.New
+		require.NoError(t, c.Save(f.ReplayFile))
 	}
 	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: report.SortFindings(chunk.Findings),
 		Session: s, Nights: []sweep.Night{{Began: 1e9, Runs: 500},

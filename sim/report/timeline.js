@@ -1,0 +1,179 @@
+// The data model of the run page: it reads a timeline, and derives the lanes, bands and rows of the diagram.
+
+// readTimeline parses the JSON lines of a run. Package timeline documents the format.
+function readTimeline(id, text) {
+  const timeline = {id, events: [], messages: [], connections: [], evidence: [], estimates: [], steps: new Map()};
+  const lists = {
+    event: timeline.events,
+    message: timeline.messages,
+    connection: timeline.connections,
+    evidence: timeline.evidence,
+    estimate: timeline.estimates,
+  };
+
+  for (const line of text.split('\n')) {
+    if (line.trim() === '') continue;
+    const [[type, value]] = Object.entries(JSON.parse(line));
+    if (type === 'run') timeline.run = value;
+    lists[type]?.push(value);
+    if (type === 'event' || type === 'detail') {
+      if (!timeline.steps.has(value.step)) timeline.steps.set(value.step, []);
+      timeline.steps.get(value.step).push(value);
+    }
+  }
+
+  const turn = timeline.estimates.findIndex(estimate => estimate.turning_point);
+  const after = timeline.estimates[turn];
+  const decisive = turn > 0 && after.step < timeline.run.step &&
+    after.failures - timeline.estimates[turn - 1].failures >= after.runs / 2;
+  if (!decisive) timeline.estimates = []; // without a clear turning point they add nothing
+  timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
+  timeline.causal = timeline.events.filter(event => event.causal);
+  timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
+  timeline.evidence.forEach(({event}, i) => {
+    if (event) timeline.badges.set(event, [...timeline.badges.get(event) ?? [], i + 1]);
+  });
+  timeline.bands = bandsOf(timeline);
+  return timeline;
+}
+
+// brief is a text without what the diagram shows beside it, or what only an expert needs: the panel has the whole one.
+// A fact keeps all that can differ.
+function brief(timeline, text, isMessage, isFact) {
+  const short = text.replace(isFact ? /, owner [^",]*/g : /, owner [^"]*(?=")/g, '');
+  return tidy(timeline, isMessage ? short.replace(/ \([^()]*\)$/, '') : short); // without its fate
+}
+
+// tidy leaves out the number of a client that is the only one, and ends no line between a number and its unit.
+function tidy(timeline, text) {
+  const short = text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
+  return timeline.clients.size === 1 ? short.replace(/ of client \d+/g, '') : short;
+}
+
+const callerLane = event => `caller ${event.caller} of client ${event.client}`;
+const nodeKinds = /^(request|malformed|reply-(written|forged)|acquire-(queued|denied)|lock|grant-not|leader|node)/;
+
+// placeOf returns the lane of an event and, if the event has an arrow, the two lanes that the arrow connects.
+function placeOf(event) {
+  const client = event.client && 'client ' + event.client;
+  const node = event.node && 'node ' + event.node;
+  const caller = event.caller && callerLane(event);
+  const lock = event.lock && 'lock ' + event.lock;
+  switch (event.kind) {
+    case 'acquire-called': case 'release-called': case 'cancel-called': return {at: caller, from: caller, to: client};
+    case 'outcome-reached': return caller ? {at: caller, from: client, to: caller} : {at: client};
+    case 'lock-granted': case 'lock-freed': return {at: node, from: node, to: lock};
+  }
+  return {at: nodeKinds.test(event.kind) || !client ? node : client};
+}
+
+// laneOrder returns a sort key that follows the path of a request: callers, their client, nodes, locks.
+function laneOrder(lane) {
+  const [kind, name, , , client] = lane.split(' ');
+  if (kind === 'caller') return client * 1000 + +name;
+  return {client: name * 1000 + 999, node: 1e6 + +name, lock: 2e6 + lane.charCodeAt(5)}[kind];
+}
+
+// bandsOf returns the intervals of a run: callers that wait, hold or release, connections, leaderships, and the
+// server's grants. The bounds of a band are event numbers; its end is Infinity if it outlasts the run.
+function bandsOf(timeline) {
+  const all = [];
+  const open = new Map();
+  const start = (key, kind, lane, event, more) => {
+    const band = {kind, lane, from: event.n, to: Infinity, lock: event.lock, ...more};
+    end(key, event);
+    open.set(key, band);
+    all.push(band);
+  };
+
+  const end = (key, event) => {
+    const band = open.get(key);
+    if (band) band.to = Math.min(band.to, event.n);
+    open.delete(key);
+  };
+
+  const names = new Map((timeline.run.legend ?? []).map(({name, full}) => [full, name]));
+  const nameOf = token => names.get(token) ?? token;
+  const after = at => timeline.events.find(event => event.at_ns >= at)?.n ?? Infinity;
+  for (const event of timeline.events) {
+    const caller = callerLane(event);
+    const token = '#' + event.token;
+    switch (event.kind) {
+      case 'acquire-called': start('wait ' + caller, 'waits', caller, event); break;
+      case 'release-called':
+        end(caller + token, event);
+        start(event.operation + caller, 'releases', caller, event);
+        break;
+      case 'outcome-reached': {
+        const waiting = open.get('wait ' + caller);
+        end((event.operation === 'acquire' ? 'wait ' : event.operation) + caller, event);
+        if (event.outcome === 'granted') {
+          const to = after(event.at_ns + event.lease_ms * 1e6);
+          start(caller + token, 'holds', caller, event, {to, lock: waiting?.lock, label: 'holds'});
+        }
+        break;
+      }
+      case 'lock-granted':
+        start(event.lock + token, 'held', 'lock ' + event.lock, event, {label: '#' + nameOf(event.token)});
+        break;
+      case 'lock-freed': end(event.lock + token, event); break;
+      case 'leader-changed':
+        end('leader', event);
+        if (event.node) start('leader', 'leads', 'node ' + event.node, event, {label: 'leads'});
+        break;
+      case 'client-crashed':
+        for (const [key, band] of open) if (band.lane.endsWith('client ' + event.client)) end(key, event);
+    }
+  }
+
+  for (const c of timeline.connections) {
+    const lane = 'client ' + c.client;
+    const ended = c.ended || Infinity;
+    const closed = c.closed || ended;
+    all.push({kind: 'dials', lane, from: c.dialled, to: c.opened || closed, name: c.number});
+    if (c.opened) all.push({kind: 'open', lane, from: c.opened, to: closed});
+    if (closed < ended) all.push({kind: 'dials', lane, from: closed, to: ended});
+  }
+  return placeSideBySide(all.sort((a, b) => a.from - b.from));
+}
+
+// placeSideBySide assigns a slot to each band, so that overlapping bands of one lane are drawn side by side.
+function placeSideBySide(bands) {
+  const last = new Map(); // lane and slot -> end of the last band there
+  for (const band of bands) {
+    band.slot = 0;
+    if (!['holds', 'releases', 'held'].includes(band.kind)) continue;
+    while (last.get(band.lane + band.slot) > band.from) band.slot++;
+    if (band.slot > 0 && band.kind === 'held') { // the lock is granted twice
+      band.overlapEnd = Math.min(band.to, last.get(band.lane + (band.slot - 1)));
+    }
+    last.set(band.lane + band.slot, band.to);
+  }
+  return bands;
+}
+
+// rowsOf returns the rows of a view: visible events, folds that stand for hidden events, and pauses of 10 ms or
+// more.
+function rowsOf(timeline, shows) {
+  const rows = [];
+  let hidden = [];
+  let before;
+  const fold = next => {
+    const elapsed = (next ?? hidden.at(-1))?.at_ns - (before ?? hidden[0])?.at_ns;
+    if (hidden.length > 0) rows.push({hidden, elapsed, next});
+    else if (next && elapsed >= 1e7) rows.push({pause: elapsed});
+    hidden = [];
+  };
+
+  for (const event of timeline.events) {
+    if (!shows(event)) {
+      hidden.push(event);
+      continue;
+    }
+    fold(event);
+    rows.push({event, starts: event.step !== before?.step});
+    before = event;
+  }
+  fold();
+  return rows;
+}
