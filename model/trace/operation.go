@@ -43,7 +43,7 @@ func CallerText(client int16, op OpID) string {
 		return fmt.Sprintf("client %d", client)
 	}
 	caller, _ := CallerOf(op)
-	return fmt.Sprintf("caller %d of client %d", caller, client)
+	return fmt.Sprintf("caller %d%s", caller, ofClient(client))
 }
 
 // OperationText names op, such as "acquire of caller 2 of client 0".

@@ -34,6 +34,31 @@ func (e *Event) String() string {
 	return e.faultSentence()
 }
 
+// Brief is like String, but omits the owner, wait and lease of a frame. If the run has only one client, it also omits
+// which client a caller or a connection belongs to.
+func (e *Event) Brief(clients int) string {
+	brief := *e
+	switch e.Kind {
+	case FrameWritten, FrameSent, FrameUnsent, RequestRead, ReplyWritten, ReplyRead:
+		brief.OwnerName = nil
+	}
+	switch e.Kind {
+	case AcquireCalled, ReleaseCalled, CancelCalled, OutcomeReached, ConnOpened, ConnEnded, RequestRead, ReplyWritten:
+		if clients == 1 && e.Op != CloseOp {
+			brief.Client = None
+		}
+	}
+	return brief.String()
+}
+
+// ofClient returns the suffix that attributes something to a client, or "" if client is None.
+func ofClient(client int16) string {
+	if client == None {
+		return ""
+	}
+	return fmt.Sprint(" of client ", client)
+}
+
 func (e *Event) callSentence() string {
 	caller := CallerText(e.Client, e.Op)
 	switch e.Kind {
@@ -72,7 +97,7 @@ func (e *Event) clientSentence() string {
 	case ConnClosed:
 		return fmt.Sprintf("%s closes %s (%v)", client, conn, e.Reason)
 	case ConnOpened:
-		return conn + " of " + client + " is open"
+		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:
 		return client + " learns that a byte of " + e.frameText() + " was sent"
 	case FrameUnsent:
@@ -88,7 +113,7 @@ func (e *Event) clientSentence() string {
 	case ReplyRead:
 		return client + " reads " + e.frameText() + " on " + conn
 	case ConnEnded:
-		return conn + " of " + client + " has ended"
+		return conn + ofClient(e.Client) + " has ended"
 	case TimerFired:
 		return "the timer of " + client + " fires"
 	case StepEnded:
@@ -104,7 +129,7 @@ func (e *Event) clientSentence() string {
 
 // nodeAction returns the sentence for an event of a node, without its subject.
 func (e *Event) nodeAction() string {
-	conn := fmt.Sprint(e.connText(), " of client ", e.Client)
+	conn := e.connText() + ofClient(e.Client)
 	key := KeyText(e.Key)
 	owner := cmp.Or(e.OwnerText(), "unknown")
 	token := NumberText(e.Token)
@@ -227,13 +252,18 @@ func (e *Event) forText() string {
 }
 
 // Label summarizes the frame of the event, such as "granted a, token 7".
-func (e *Event) Label() string {
+func (e *Event) Label() string { return e.label(", token ") }
+
+// BriefLabel is like Label, but writes a token as "#7".
+func (e *Event) BriefLabel() string { return e.label(" #") }
+
+func (e *Event) label(tokenPrefix string) string {
 	reply := e.Kind == ReplyRead || e.Kind == ReplyWritten
 	key := KeyText(e.Key)
 	if e.Key == None && len(e.Word) > 0 {
 		key = Shorten(string(e.Word))
 	}
-	grant := key + ", token " + NumberText(e.Token)
+	grant := key + tokenPrefix + NumberText(e.Token)
 
 	switch e.Frame {
 	case 'H':
@@ -282,6 +312,9 @@ func (e *Event) frameText() string {
 	}
 
 	text := e.Label()
+	if len(e.OwnerName) == 0 {
+		return `"` + text + `"`
+	}
 	if e.Frame == 'A' || e.Frame == 'T' || e.Frame == 'B' {
 		text += ", owner " + e.OwnerText()
 	}

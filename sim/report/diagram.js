@@ -184,7 +184,7 @@ class Diagram {
       if (band.overlapEnd) part.append(this.drawConflict(band, from));
     }
     for (const {message, x1, y1, x2, y2} of this.messages) {
-      const label = labels && message.label.replace(', token ', ' #');
+      const label = labels && message.brief;
       if (near(y1, y2)) group('message', message.sent, drawMessage({...message, label}, x1, y1, x2, y2));
     }
     for (const {event, y} of this.events) {

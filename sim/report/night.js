@@ -11,7 +11,7 @@ const faults = {
   'clock-jump': 'clock jumps',
   'nemesis.step-down': 'leader steps down',
   'byzantine-reply': 'server forges a reply',
-  'nemesis.block': 'node is partitioned',
+  'nemesis.partition': 'node is partitioned',
   'nemesis.reset': 'node resets its connections',
   'node-crash': 'node crashes',
   'net.reset': 'connection is reset',

@@ -1,11 +1,12 @@
 // The run page. It shows one timeline at a time: the shrunk run or the original run.
 
-const timelines = await Promise.all(['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
+const timelines = await Promise.all(
+  ['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
 const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, for the first timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
 const byId = id => document.getElementById(id);
 const turningPointHelp = 'From here on, most random continuations of this run fail in the same way.';
-const bounded = ['own-capacity', 'lane-end', 'lane', 'held-grant']; // rules of tables that can be full
+const capacityRules = ['own-capacity', 'lane-end', 'lane', 'held-grant']; // rules about bounded tables
 const shortRun = 40; // a run with at most this many events gets no strip and no filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
@@ -21,7 +22,7 @@ const page = {
 
 const idOf = n => `${page.timeline.id}-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
-const lastEvidence = timeline => Math.max(0, ...timeline.evidence.map(item => item.event ?? 0)) || timeline.events.length;
+const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
 // viewsOf returns the filters of a timeline. The last one shows everything.
 function viewsOf(timeline) {
@@ -38,47 +39,39 @@ function viewsOf(timeline) {
   return views;
 }
 
-// drawEvidence sets off what a fact begins with: who did it, or who asks for it. The words that differ are bold.
-function drawEvidence(timeline) {
-  const {evidence, events} = timeline;
-  const beginning = /^(the (?:client|protocol) [^:]*:|from here on) (.*)$/s;
-  const parts = evidence.map(({text}) => text.match(beginning)?.slice(1) ?? ['', text]);
-  return parts.map(([who, what], i) => {
-    const n = evidence[i].event;
-    const step = n && html('a', {href: '#' + idOf(n)}, `step ${events[n - 1].step}`);
-    if (who === 'from here on') {
-      return html('p', badge(i + 1), html('div', html('b', 'from ', step, ' on'), html('span', contrast(timeline, what))));
+// drawEvidence draws each piece of evidence with a link to its step. It contrasts the two sides of a divergence.
+function drawEvidence({evidence, events}) {
+  return evidence.map(({label, text, want, event}, i) => {
+    const step = event && html('a', {href: '#' + idOf(event)}, `step ${events[event - 1].step}`);
+    if (want) {
+      const states = [html('span', compare(text, want)), html('span', compare(want, text))];
+      return html('p', badge(i + 1), html('div', html('b', 'from ', step, ' on'), states));
     }
-    const other = parts.find(part => part !== parts[i] && part[0].endsWith(':'))?.[1];
-    return html('p', n && badge(i + 1),
-      html('div', who && html('b', who.replace(':', '')), html('span', compare(timeline, what, other), ' ', step)));
+
+    const otherSide = label && evidence.find(other => other.label && other.label !== label);
+    return html('p', event && badge(i + 1),
+      html('div', label && html('b', label), html('span', compare(text, otherSide?.text), ' ', step)));
   });
 }
 
 // compare returns the words of text, with those that other lacks in bold. If most words differ, none is bold.
-function compare(timeline, text, other) {
-  const words = tidy(timeline, text).split(/(?= )/);
-  const others = new Set(tidy(timeline, other || text).split(/(?= )/));
+function compare(text, other) {
+  const words = keepUnits(text).split(/(?= )/);
+  const others = new Set(keepUnits(other || text).split(/(?= )/));
   const similar = words.filter(word => others.has(word)).length >= words.length / 2;
   return words.map(word => similar && !others.has(word) ? html('strong', word) : word);
-}
-
-// contrast puts what the client and the specification remember on a line each.
-function contrast(timeline, text) {
-  const [one, two] = text.split('; ');
-  return [html('span', compare(timeline, one, two)), html('span', compare(timeline, two, one))];
 }
 
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
 
 function drawHeader() {
   const {run} = page.timeline;
-  const broken = run.verdict === 'assumption' ? 'broken assumption ' : run.verdict + ' of ';
+  const verdict = {assumption: 'broken assumption: '}[run.verdict] ?? run.verdict + ': ';
   fill(document.querySelector('header'),
     html('p.where',
       ['ticketsim', `seed ${run.seed}`, `scenario ${run.scenario}`].map(text => html('span', text)),
-      run.property && html('span', broken, html('b', run.property))),
-    html('h1', brief(page.timeline, run.title ?? 'This run passes.')),
+      run.property && html('span', verdict, html('b', run.property))),
+    html('h1', keepUnits(run.title ?? 'This run passes.')),
     run.rule ? html('p.rule', 'Rule: ', html('b', run.rule), '. ', run.rule_text) :
       run.statement && html('p.rule', html('b', 'Property: '), run.statement),
     html('div.evidence',
@@ -135,10 +128,13 @@ function drawRow(row, turn) {
   const {event, starts} = row;
   const {timeline} = page;
   const numbers = timeline.badges.get(event.n) ?? [];
+  const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // in evidence, any detail can matter
+  const showTables = event.tables && event.kind !== 'got' && capacityRules.includes(timeline.run.rule);
+
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
-    numbers.map(badge), html('span', brief(timeline, event.text, event.message, numbers.length > 0)),
-    ['want', 'state-diverged'].includes(event.kind) && html('small', tablesAfter(event)),
+    numbers.map(badge), html('span', keepUnits(text)),
+    showTables && html('small', ` Tables of the reference model: ${event.tables}.`),
     starts && event.step === turn && html('em', {title: turningPointHelp}, 'turning point'));
   item.classList.toggle('starts', starts);
   item.classList.toggle('cited', numbers.length > 0);
@@ -146,15 +142,6 @@ function drawRow(row, turn) {
   item.classList.toggle('fault', event.fault !== undefined);
   item.classList.toggle('aside', !event.causal && timeline.causal.length > 0);
   return item;
-}
-
-// tablesAfter says how full the tables of the specification of a client are after an event, if that matters: one of them
-// has one free place at most.
-function tablesAfter({step, client}) {
-  if (page.timeline !== timelines[0] || !bounded.includes(page.timeline.run.rule)) return '';
-  const [, tables] = states[step]?.match(RegExp(`^client ${client} .*\n  the tables of the specification: (.*)`, 'm')) ?? [];
-  const full = [...tables?.matchAll(/(\d+) of (\d+)/g) ?? []].some(([, used, most]) => used > 0 && most - used <= 1);
-  return full ? ` The tables of the specification then: ${tables}.` : '';
 }
 
 // drawFold draws the button that stands for hidden events. A small fold is only a mark in the margin.

@@ -23,7 +23,8 @@ function drawStrip(timeline, width, select) {
   if (timeline.estimates.length > 1) row('failure rate', 24, drawEstimates(timeline, x, y, width));
   row('leader', 10, bars(timeline.bands.filter(band => band.kind === 'leads')));
   for (const {name} of timeline.run.locks.slice(0, 6)) {
-    row(name, 10, bars(timeline.bands.filter(band => band.kind === 'held' && band.lock === name)), lockClass(timeline, name));
+    const grants = timeline.bands.filter(band => band.kind === 'held' && band.lock === name);
+    row(name, 10, bars(grants), lockClass(timeline, name));
   }
 
   const faults = timeline.events.filter(event => event.fault);

@@ -27,6 +27,7 @@ function readTimeline(id, text) {
   const decisive = turn > 0 && after.step < timeline.run.step &&
     after.failures - timeline.estimates[turn - 1].failures >= after.runs / 2;
   if (!decisive) timeline.estimates = []; // without a clear turning point they add nothing
+
   timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
   timeline.causal = timeline.events.filter(event => event.causal);
   timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
@@ -37,18 +38,8 @@ function readTimeline(id, text) {
   return timeline;
 }
 
-// brief is a text without what the diagram shows beside it, or what only an expert needs: the panel has the whole one.
-// A fact keeps all that can differ.
-function brief(timeline, text, isMessage, isFact) {
-  const short = text.replace(isFact ? /, owner [^",]*/g : /, owner [^"]*(?=")/g, '');
-  return tidy(timeline, isMessage ? short.replace(/ \([^()]*\)$/, '') : short); // without its fate
-}
-
-// tidy leaves out the number of a client that is the only one, and ends no line between a number and its unit.
-function tidy(timeline, text) {
-  const short = text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
-  return timeline.clients.size === 1 ? short.replace(/ of client \d+/g, '') : short;
-}
+// keepUnits prevents line breaks between a number and its unit.
+const keepUnits = text => text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
 
 const callerLane = event => `caller ${event.caller} of client ${event.client}`;
 const nodeKinds = /^(request|malformed|reply-(written|forged)|acquire-(queued|denied)|lock|grant-not|leader|node)/;

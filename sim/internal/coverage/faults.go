@@ -47,9 +47,8 @@ var faultKinds = [trace.NumKinds]string{
 // stagedFaults lists the faults that can hit a request at any stage. Each has one probe for every stage.
 var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write", "net.write-error", "net.zero-window",
 	"net.trickle", "net.reset", "net.black-hole", "net.half-open", "net.close-reset", "net.left-over",
-	"nemesis.partition",
-	"nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump", "byzantine-reply",
-	"cancel", "close"}
+	"nemesis.partition", "nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump",
+	"byzantine-reply", "cancel", "close"}
 
 // Both maps are keyed by the name of a fault. The probes in stageProbes start with that of stageUnsent.
 var faultProbes, stageProbes = registerFaults()

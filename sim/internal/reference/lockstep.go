@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/client/demux"
 	"ticketing/model/probe"
@@ -109,13 +110,32 @@ func equal(a, b *demux.Effect) bool {
 
 // Tables describes, for people, how full the tables of the reference model are.
 func (l *Lockstep) Tables() string {
-	c := l.model
+	var parts []string
+	for _, t := range l.model.tables() {
+		parts = append(parts, fmt.Sprintf("%s %d of %d", t.name, t.used, t.capacity))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// NearlyFull reports whether a table of the reference model is in use and has at most one free slot.
+func (l *Lockstep) NearlyFull() bool {
+	return slices.ContainsFunc(l.model.tables(), func(t table) bool { return t.used > 0 && t.used >= t.capacity-1 })
+}
+
+// A table is the occupancy of one bounded table.
+type table struct {
+	name           string
+	used, capacity int
+}
+
+func (c *Core) tables() []table {
 	releasing := c.heldSlots()
-	return fmt.Sprintf("acquires %d of %d, held grants %d of %d, other releases %d of %d, orphans %d of %d",
-		len(c.acquires), c.opts.MaxAcquires,
-		len(c.held)+releasing, c.opts.MaxHeld,
-		len(c.calls)-releasing, c.opts.MaxReleases,
-		len(c.orphans), c.opts.MaxLane)
+	return []table{
+		{name: "acquires", used: len(c.acquires), capacity: c.opts.MaxAcquires},
+		{name: "held grants", used: len(c.held) + releasing, capacity: c.opts.MaxHeld},
+		{name: "other releases", used: len(c.calls) - releasing, capacity: c.opts.MaxReleases},
+		{name: "orphans", used: len(c.orphans), capacity: c.opts.MaxLane},
+	}
 }
 
 // Deadline returns the client's deadline.

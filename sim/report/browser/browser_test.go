@@ -146,6 +146,7 @@ const lowContrast = `(() => {
 
 // requireReadable checks that the page fits its window and that all texts can be read.
 func (t *tab) requireReadable() {
+	require.NotRegexp(t, `undefined|NaN`, eval[string](t, `document.body.innerText`), "a script reads a missing field")
 	require.Empty(t, eval[[]string](t, lowContrast))
 	require.LessOrEqual(t, eval[int](t, `document.documentElement.scrollWidth`), eval[int](t, `innerWidth`))
 }

@@ -15,6 +15,10 @@ import (
 	"ticketing/sim/sweep"
 )
 
+// unknownFaults is a script that lists the rows of the heat map that have no hits, as happens if a probe is renamed.
+const unknownFaults = `[...document.querySelectorAll('.heat tbody tr')]
+	.filter(row => !row.querySelector('td:not([title="0"])')).map(row => row.firstChild.title)`
+
 func TestNight(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, night(t).WriteHTML(&b))
@@ -26,6 +30,7 @@ func TestNight(t *testing.T) {
 				p.screenshot(name)
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
+				require.Empty(t, eval[[]string](p, unknownFaults))
 				require.Equal(t, 3, eval[int](p, `document.querySelectorAll('#nights tbody tr').length`))
 			})
 		}

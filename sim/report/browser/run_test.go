@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -146,11 +147,14 @@ func TestEvidenceHighlightsDifference(t *testing.T) {
 	require.NoError(t, err)
 	r := report.Explain(s, c)
 	r.Timelines[0].Evidence = []timeline.Evidence{
-		{Text: `the client did: client 0 writes "acquire a, owner c0a-1, wait 7 ms"`, Event: 1},
-		{Text: `the protocol asks for: client 0 writes "acquire a, owner c0a-1, wait 8 ms"`},
+		{Text: "the hint is node 1", Want: "the hint is node 2", Event: 1},
+		{Label: trace.GotLabel, Text: `client 0 writes "acquire a, owner c0a-1, wait 7 ms"`, Event: 1},
+		{Label: trace.WantLabel, Text: `client 0 writes "acquire a, owner c0a-1, wait 8 ms"`},
 	}
 	p := open(t, render(t, r), 1440, 900, "light")
 	require.Regexp(t, `wait 7.ms.*wait 8.ms`, eval[string](p, `document.querySelector('.evidence').textContent`))
+	bold := eval[[]string](p, `[...document.querySelectorAll('.evidence strong')].map(e => e.textContent.trim()[0])`)
+	require.Equal(t, []string{"1", "2", "7", "8"}, bold)
 }
 
 // TestKeyboardOnly switches timelines and moves between events without a mouse.
@@ -178,12 +182,13 @@ func TestHostileStringsStayText(t *testing.T) {
 		s.Run.Command = hostile
 		s.Run.RuleText = hostile
 		s.Run.Seed = hostile
-		s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Whole: hostile + "2"})
+		s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
 		for i := range s.Events {
 			s.Events[i].Text += hostile
+			s.Events[i].Brief += hostile
 		}
 		for i := range s.Messages {
-			s.Messages[i].Label += hostile
+			s.Messages[i].Brief += hostile
 		}
 		for i := range s.Evidence {
 			s.Evidence[i].Text += hostile

@@ -8,6 +8,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/reference"
 )
 
 // stateDivergence is the first difference between the states of a client and its reference model. A sweep compares
@@ -21,6 +22,11 @@ type stateDivergence struct {
 // compareStates adds an event for each client whose state has just begun to differ from its reference model's.
 func (r *Recorder) compareStates(c *cluster.Cluster) {
 	for client := range int16(r.params.Clients) {
+		r.tables[client] = ""
+		if l, ok := c.Core(int(client)).(*reference.Lockstep); ok && l.NearlyFull() {
+			r.tables[client] = l.Tables()
+		}
+
 		if r.diverged[client].evidence.Event > 0 {
 			continue
 		}
@@ -209,6 +215,7 @@ func (r *Recorder) add(kind, text string, client int16, causes []int) int {
 		At:     last.At,
 		Kind:   kind,
 		Text:   text,
+		Tables: r.tables[client],
 		Client: hostName(client),
 		Causes: normalize(causes),
 	})

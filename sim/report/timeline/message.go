@@ -37,7 +37,15 @@ func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 	s := c.stream(e.Kind != trace.ReplyWritten && e.Kind != trace.ReplyRead)
 	switch e.Kind {
 	case trace.FrameWritten, trace.ReplyWritten:
-		m := Message{ID: len(t.Messages) + 1, Connection: c.ID, From: "client", Label: e.Label(), Sent: n, Fate: InFlight}
+		m := Message{
+			ID:         len(t.Messages) + 1,
+			Connection: c.ID,
+			From:       "client",
+			Label:      e.Label(),
+			Brief:      e.BriefLabel(),
+			Sent:       n,
+			Fate:       InFlight,
+		}
 		switch {
 		case e.Kind == trace.ReplyWritten:
 			m.From = "node"

@@ -27,6 +27,7 @@ type Recorder struct {
 	positions []int // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
 	diverged  [trace.MaxClients]stateDivergence
+	tables    [trace.MaxClients]string // each client's current value of Event.Tables
 
 	conns   map[connKey]int // indices into timeline.Connections
 	busy    []int           // indices of the connections that have bytes in flight
@@ -115,6 +116,10 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	}
 	if t.Run.Rule != "" {
 		t.Run.RuleText = rule.Find(t.Run.Rule).Text
+	}
+	for n := 1; n <= r.index.count; n++ {
+		e := r.event(n)
+		e.Brief = e.raw.Brief(r.params.Clients)
 	}
 	r.finishMessages()
 	r.markCausal()

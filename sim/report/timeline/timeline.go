@@ -107,6 +107,11 @@ type Event struct {
 	Kind string `json:"kind"` // the name of a trace.Kind, or one of the kinds above
 	Text string `json:"text"` // a self-contained sentence
 
+	// Brief is a shorter Text for use beside a diagram. It is empty for details and for the kinds above.
+	Brief string `json:"brief,omitempty"`
+	// Tables says how full the reference model's tables are. It is set for the kinds above if one is nearly full.
+	Tables string `json:"tables,omitempty"`
+
 	Client     string `json:"client,omitempty"`
 	Caller     string `json:"caller,omitempty"`
 	Node       string `json:"node,omitempty"`
@@ -134,6 +139,7 @@ type Message struct {
 	Connection int    `json:"connection"`
 	From       string `json:"from"`           // "client" or "node"
 	Label      string `json:"label"`          // the frame in a few words
+	Brief      string `json:"brief"`          // a shorter Label that fits on an arrow
 	Sent       int    `json:"sent"`           // number of the event that wrote it
 	Read       int    `json:"read,omitempty"` // number of the event that read it
 	Fate       Fate   `json:"fate"`
