@@ -32,5 +32,5 @@ func ExampleRunner() {
 			break
 		}
 	}
-	// Output: divergence, rule values: got busy, want timed-out
+	// Output: reference-model, rule values: got busy, want timed-out
 }

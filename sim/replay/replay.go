@@ -9,7 +9,7 @@
 //	scenario swarm
 //	seed 4711
 //	build 0123456789abcdef
-//	verdict violation divergence: rule match
+//	verdict violation reference-model: rule match
 //	step 42
 //	shrunk
 //	draws

@@ -14,7 +14,7 @@ import (
 
 // The IDs of the properties whose violations this package reports.
 const (
-	PropertyDivergence = "divergence"
+	PropertyDivergence = "reference-model"
 	PropertyPanic      = "panic"
 	PropertyContract   = "contract"
 )

@@ -26,7 +26,7 @@ func Example() {
 		break
 	}
 	// Output:
-	// divergence under rule values
+	// reference-model under rule values
 	// the client does
 	// the reference model does
 }

@@ -6,7 +6,7 @@
 //
 // Each line is an object with a single field, which names the type of the line:
 //
-//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"divergence",…}}
+//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"reference-model",…}}
 //	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
 //	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
 //	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
