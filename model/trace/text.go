@@ -107,7 +107,7 @@ func (e *Event) clientSentence() string {
 		if e.Failed {
 			verb = "fails"
 		}
-		return fmt.Sprintf("the write of %s on %s %s after %d bytes", client, conn, verb, e.Size)
+		return fmt.Sprintf("the write of %s on %s %s after %s", client, conn, verb, sizeText(e.Size))
 	case BytesReceived:
 		return client + " receives " + BytesText(e.Data) + " on " + conn
 	case ReplyRead:
@@ -204,8 +204,8 @@ func (e *Event) faultSentence() string {
 		if e.ToNode {
 			direction = "from"
 		}
-		return fmt.Sprintf("%s loses the last %d bytes %s %s, and all that follow",
-			e.connText(), e.Size, direction, process)
+		return fmt.Sprintf("%s loses the last %s %s %s, and all that follow",
+			e.connText(), sizeText(e.Size), direction, process)
 	case FaultsEnded:
 		return "the faults end: network and server are healthy from here on"
 	default: // RunEnded
@@ -325,6 +325,13 @@ func (e *Event) frameText() string {
 		text += fmt.Sprintf(", lease %d ms", e.Lease)
 	}
 	return `"` + text + `"`
+}
+
+func sizeText(n int) string {
+	if n == 1 {
+		return "1 byte"
+	}
+	return fmt.Sprintf("%d bytes", n)
 }
 
 // Shorten elides the middle of a name that is longer than 24 bytes.

@@ -43,6 +43,10 @@ func (w *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
 	}
 	if d.Duplicate {
 		diff.Got, diff.Want = "queued twice", "queued once"
+	} else if diff.Got == diff.Want && d.Got != nil && d.Want != nil && d.Got.N != d.Want.N {
+		// Rounding hides the difference.
+		diff.Got += fmt.Sprintf(" (exact value %d)", d.Got.N)
+		diff.Want += fmt.Sprintf(" (exact value %d)", d.Want.N)
 	}
 
 	diff.Headline = cmp.Or(w.consequence(client, d), fmt.Sprintf("%s is %s instead of %s", v.name, diff.Got, diff.Want))
@@ -59,6 +63,7 @@ func (w *Cluster) consequence(client int, d *reference.StateDiff) string {
 	token := tokenText(e.Token)
 	missing, extra := d.Got == nil, d.Want == nil && !d.Duplicate
 	both := d.Got != nil && d.Want != nil
+	expiryDiffers := both && e.Token == d.Want.Token && e.Key == d.Want.Key && e.N != d.Want.N
 
 	switch kind := e.Kind; {
 	case kind == demux.EntryClock && both:
@@ -67,8 +72,16 @@ func (w *Cluster) consequence(client int, d *reference.StateDiff) string {
 		return "the client forgets that a caller holds " + token
 	case kind == demux.EntryHeld && extra:
 		return "the client believes that a caller holds " + token
+	case kind == demux.EntryHeld && expiryDiffers:
+		return "the client expects the lease of " + token + " to expire " + offsetText(e.N, d.Want.N)
+	case kind == demux.EntryHighWater && both && e.Token == 0:
+		return "the client forgets that callers may hold tokens up to " + tokenText(d.Want.Token)
 	case kind == demux.EntryHighWater && both:
 		return fmt.Sprintf("the client may release orphans above %s instead of above %s", token, tokenText(d.Want.Token))
+	case kind == demux.EntryOrphan && expiryDiffers:
+		return "the orphan release of " + token + " expires " + offsetText(e.N, d.Want.N)
+	case kind == demux.EntryOrphan && missing && e.Gen != 0:
+		return "the client has no record of an orphan release of " + token + " in flight"
 	case kind == demux.EntryOrphan && missing:
 		return "the client does not release " + token + ", which no caller holds"
 	case kind == demux.EntryOrphan && extra:
@@ -167,6 +180,18 @@ func (w *Cluster) timeText(client int, at int64) string {
 		return "in " + trace.Span(trace.Time(ahead))
 	}
 	return "now"
+}
+
+// offsetText says by how much the instant got misses the instant want.
+func offsetText(got, want int64) string {
+	offset, direction := trace.Time(got-want), " too late"
+	if got < want {
+		offset, direction = -offset, " too early"
+	}
+	if offset < trace.Microsecond {
+		return fmt.Sprintf("%d ns%s", offset, direction)
+	}
+	return trace.Span(offset) + direction
 }
 
 func tokenText(token uint64) string { return "token " + trace.NumberText(token) }

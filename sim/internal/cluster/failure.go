@@ -62,6 +62,9 @@ func (w *Cluster) divergenceFailure(client int, l *reference.Lockstep) *trace.Fa
 		f.State = &w.describeDiff(client, d.State).StateDiff
 	case !f.EffectsDiffer():
 		got, want := w.timeText(client, int64(d.GotDeadline)), w.timeText(client, int64(d.WantDeadline))
+		if got == want {
+			got += " (" + offsetText(int64(d.GotDeadline), int64(d.WantDeadline)) + ")"
+		}
 		f.State = &trace.StateDiff{
 			Variable: "the next wake-up",
 			Got:      got,

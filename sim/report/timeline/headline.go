@@ -18,6 +18,9 @@ type divergence struct {
 // headline says in one sentence how the client's effects differ from the reference model's.
 func (d *divergence) headline() string {
 	got, want := first(d.got), first(d.want)
+	if !sameEffect(&got, &want) && hasEffect(d.want, got) && hasEffect(d.got, want) {
+		return fmt.Sprintf("%s before %s, instead of after", actionText(got), actionText(want))
+	}
 	if got.Kind == trace.OutcomeReached {
 		return d.wrongOutcome(got, want)
 	}
@@ -39,6 +42,8 @@ func (d *divergence) headline() string {
 		return fmt.Sprintf("the client dials node %d too early", got.Node)
 	case want.Kind == trace.DialStarted:
 		return fmt.Sprintf("the client does not dial node %d, although a request waits", want.Node)
+	case got.Kind == trace.FrameWritten && got.Frame == 0:
+		return "the client sends a malformed line"
 	case d.resent:
 		return fmt.Sprintf("the client sends %q twice", got.Label())
 	case got.Kind == trace.FrameWritten:
@@ -68,11 +73,13 @@ func (d *divergence) wrongOutcome(got, want trace.Event) string {
 
 	switch want = d.want[i]; {
 	case got.Outcome == trace.NotSent && want.Outcome == trace.Indeterminate:
-		return call + " ends as not-sent, although a part of it was sent"
+		return call + " ends as not-sent, although it may have been sent"
 	case got.Outcome == trace.Indeterminate && want.Outcome == trace.NotSent:
 		return call + " ends as indeterminate, although no byte was sent"
 	case sameEffect(&got, &want):
 		return reordered
+	case got.Outcome == want.Outcome && got.Token == want.Token && got.Lease != want.Lease:
+		return fmt.Sprintf("%s reports a lease of %d ms instead of %d ms", call, got.Lease, want.Lease)
 	case got.Outcome == want.Outcome && got.Tries != want.Tries:
 		return fmt.Sprintf("%s reports %d tries instead of %d", call, got.Tries, want.Tries)
 	}
@@ -97,7 +104,9 @@ func wrongDetails(got, want trace.Event) string {
 		return fmt.Sprintf("the client does not know that %s is the address of a node", trace.Shorten(string(got.Word)))
 	case got.Frame != want.Frame || got.Key != want.Key || got.Token != want.Token:
 		return fmt.Sprintf("the client sends %q instead of %q", got.Label(), want.Label())
-	case got.Owner != want.Owner:
+	case got.OwnerText() != want.OwnerText():
+		return fmt.Sprintf("the client sends %q with owner %s instead of %s", got.Label(), got.OwnerText(), want.OwnerText())
+	case got.Owner != want.Owner: // the shortened names hide the difference
 		return fmt.Sprintf("the client sends %q with another owner than the reference model", got.Label())
 	case got.Wait != want.Wait:
 		return fmt.Sprintf("the client sends %q with wait %d ms instead of %d ms", got.Label(), got.Wait, want.Wait)
@@ -133,6 +142,19 @@ func sameEffect(a, b *trace.Event) bool {
 		return a.Frame == b.Frame && a.Key == b.Key && a.Owner == b.Owner
 	}
 	return a.Op == b.Op && a.Outcome == b.Outcome && a.Cause == b.Cause && a.Tries == b.Tries && a.Resent == b.Resent
+}
+
+// hasEffect reports whether e is among the effects.
+func hasEffect(effects []trace.Event, e trace.Event) bool {
+	return slices.ContainsFunc(effects, func(other trace.Event) bool { return sameEffect(&other, &e) })
+}
+
+// actionText describes an effect as a clause. For an outcome, it says only that the call ends.
+func actionText(e trace.Event) string {
+	if e.Kind == trace.OutcomeReached {
+		return callText(e) + " ends"
+	}
+	return e.String()
 }
 
 func callText(e trace.Event) string { return "the " + trace.OperationText(e.Client, e.Op) }
