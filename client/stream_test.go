@@ -137,7 +137,7 @@ func TestNoDeadlines(t *testing.T) {
 
 // A TLS key update makes the client's TLS layer write long after the last request. No stale deadline may break that.
 func TestKeyUpdates(t *testing.T) {
-	web := httptest.NewTLSServer(nil) // for its certificate
+	web := httptest.NewTLSServer(nil) // only its certificate is used
 	web.Close()
 	trusted := x509.NewCertPool()
 	trusted.AddCert(web.Certificate())

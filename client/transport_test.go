@@ -324,7 +324,7 @@ func TestBadNodes(t *testing.T) {
 
 // A node gets the credential only if its certificate is trusted.
 func TestTLS(t *testing.T) {
-	web := httptest.NewTLSServer(nil) // for its certificate
+	web := httptest.NewTLSServer(nil) // only its certificate is used
 	web.Close()
 	trusted := x509.NewCertPool()
 	trusted.AddCert(web.Certificate())

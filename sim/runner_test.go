@@ -49,9 +49,9 @@ func TestHooksChangeNothing(t *testing.T) {
 	require.NoError(t, err)
 	var dump bytes.Buffer
 	steps, events := int64(0), 0
-	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }, Step: func(w *cluster.Cluster) {
+	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }, Step: func(c *cluster.Cluster) {
 		if steps++; steps == 5 {
-			w.Dump(&dump)
+			c.Dump(&dump)
 		}
 	}})
 	require.NoError(t, err)

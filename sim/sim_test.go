@@ -48,41 +48,41 @@ func TestScenariosPass(t *testing.T) {
 // faulty is the real core with a bug that violates a property.
 type faulty struct {
 	demux.Core
-	property string
-	inWorld  bool
-	copied   bool
+	property  string
+	inCluster bool
+	copied    bool
 }
 
-func (w *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	if w.property == sim.Panic {
+func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	if f.property == sim.Panic {
 		in = &demux.Input{} // an invalid input makes the core panic
 	}
-	effects := w.Core.Step(now, in)
+	effects := f.Core.Step(now, in)
 	for i := range effects {
-		if w.property == sim.ContractViolation && effects[i].Kind == demux.EffectWrite {
+		if f.property == sim.ContractViolation && effects[i].Kind == demux.EffectWrite {
 			effects[i].Gen++
 		}
 	}
 	return effects
 }
 
-func (w *faulty) Leaks() int {
-	if w.property == sim.SlotLeak {
+func (f *faulty) Leaks() int {
+	if f.property == sim.SlotLeak {
 		return 1
 	}
 	return 0
 }
 
-func (w *faulty) CopyFrom(from demux.Core) {
-	w.Core.CopyFrom(from.(*faulty).Core)
-	w.copied = w.inWorld
+func (f *faulty) CopyFrom(from demux.Core) {
+	f.Core.CopyFrom(from.(*faulty).Core)
+	f.copied = f.inCluster
 }
 
-func (w *faulty) AppendState(now demux.Time, dst []byte) []byte {
-	if w.property == sim.Clone && w.copied {
+func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
+	if f.property == sim.Clone && f.copied {
 		dst = append(dst, 1)
 	}
-	return w.Core.AppendState(now, dst)
+	return f.Core.AppendState(now, dst)
 }
 
 func TestFaultyClientsAreDetected(t *testing.T) {
@@ -92,7 +92,7 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 	} {
 		r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
-			return &faulty{Core: core, property: property, inWorld: o.MaxHeld != 4096}, err
+			return &faulty{Core: core, property: property, inCluster: o.MaxHeld != 4096}, err
 		})
 		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})
 		require.NoError(t, err)

@@ -14,9 +14,9 @@ import (
 func TestClientStateMatchesReferenceModel(t *testing.T) {
 	r := NewRunner()
 	for seed := range uint64(400) {
-		_, err := r.Run(seed, Config{Step: func(w *cluster.Cluster) {
-			for i := range w.Params().Clients {
-				require.Nil(t, w.Core(i).(*reference.Lockstep).StateDiff(), "seed %d, step %d", seed, w.Steps())
+		_, err := r.Run(seed, Config{Step: func(c *cluster.Cluster) {
+			for i := range c.Params().Clients {
+				require.Nil(t, c.Core(i).(*reference.Lockstep).StateDiff(), "seed %d, step %d", seed, c.Steps())
 			}
 		}})
 		require.NoError(t, err)

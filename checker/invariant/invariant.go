@@ -3,12 +3,12 @@
 //
 // It checks that
 //
-//   - the server keeps the protocol's assumptions (a violation is never the client's fault);
+//   - the server satisfies the protocol's assumptions (a violation is never the client's fault);
 //   - every outcome that a caller gets agrees with the bytes, replies and commits;
 //   - a client finds the leader once the faults have stopped;
 //   - a closed client sets no timer.
 //
-// The invariants are independent of the reference model, so they can catch a mistake that it shares with the client.
+// The invariants are independent of the reference model, so they can catch a bug that both model and client have.
 package invariant
 
 import (

@@ -92,7 +92,8 @@ func (m *outcomeMonitor) Observe(e *trace.Event) {
 	case trace.RunEnded:
 		for i := range m.clients {
 			for _, k := range m.clients[i].calls {
-				m.fail(e, NeverSettled, trace.AcquireCalled, "the %s has no outcome", trace.OperationText(int16(i), k.op))
+				m.fail(e, NeverSettled, trace.AcquireCalled, "the %s has no outcome",
+					trace.OperationText(int16(i), k.op))
 			}
 		}
 	case trace.OutcomeReached:

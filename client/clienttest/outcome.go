@@ -24,7 +24,8 @@ func AcquireOutcome(err error) model.Outcome {
 }
 
 // ReleaseOutcome converts the results of Grant.Release to an outcome in a history. The client does not report how often
-// it sent the release, so tries is 0, 1, or 2 for "possibly more than once". The checker needs no more detail.
+// it sent the release, so tries is an estimate: 0 (never), 1 (once) or 2 (possibly more than once).
+// The checker needs no more detail.
 func ReleaseOutcome(ending client.Ending, err error) (outcome model.Outcome, tries uint8) {
 	switch {
 	case ending == client.Released:

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNothingIsAllocatedOnceWarm(t *testing.T) {
-	b := newBusy(1000)
+	b := newLoadedMachine(1000)
 	for range 2000 {
 		b.round()
 	}
@@ -23,9 +23,9 @@ func TestNothingIsAllocatedOnceWarm(t *testing.T) {
 	}))
 }
 
-// Reconnecting does not allocate. The one allocation per cycle is the key of an orphan.
-func TestNothingIsAllocatedByReconnecting(t *testing.T) {
-	b := newBusy(10)
+// Reconnecting itself does not allocate. The one allocation per cycle is the key of an orphan.
+func TestReconnectAllocatesOnlyOrphanKey(t *testing.T) {
+	b := newLoadedMachine(10)
 	gen := Generation(1)
 	cycle := func() {
 		b.acquire()

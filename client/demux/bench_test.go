@@ -8,8 +8,8 @@ import (
 	"ticketing/model/probe"
 )
 
-// busy is a Machine with many acquires in flight on a proven connection.
-type busy struct {
+// loadedMachine is a Machine with many acquires in flight on a proven connection.
+type loadedMachine struct {
 	m     *Machine
 	now   Time
 	in    Input
@@ -18,13 +18,13 @@ type busy struct {
 	token uint64
 }
 
-func newBusy(n int) *busy {
+func newLoadedMachine(n int) *loadedMachine {
 	m, err := New(Options{Addrs: []string{"n1:1"}, Credential: "c", Prefix: "0123456789abcdef", MaxAcquires: n + 8})
 	m.SetProbes(new(probe.Counts))
 	if err != nil {
 		panic(err)
 	}
-	b := &busy{m: m, now: 1}
+	b := &loadedMachine{m: m, now: 1}
 	b.acquire()
 	b.feed(Input{Kind: InputOpened, Gen: 1})
 	b.wrote()
@@ -36,26 +36,26 @@ func newBusy(n int) *busy {
 	return b
 }
 
-func (b *busy) feed(in Input) {
+func (b *loadedMachine) feed(in Input) {
 	b.in = in
 	b.now += 1000
 	b.m.Step(b.now, &b.in)
 }
 
-func (b *busy) acquire() {
+func (b *loadedMachine) acquire() {
 	b.op++
 	b.feed(Input{Kind: InputAcquire, Op: b.op, Key: "some-key", Wait: 1 << 30, Lease: 30000})
 }
 
-func (b *busy) wrote() { b.feed(Input{Kind: InputWrote, Gen: 1, N: 1 << 20}) }
+func (b *loadedMachine) wrote() { b.feed(Input{Kind: InputWrote, Gen: 1, N: 1 << 20}) }
 
-func (b *busy) grant() {
+func (b *loadedMachine) grant() {
 	b.token++
 	b.reply = wire.AppendGranted(b.reply[:0], "some-key", b.m.owner(b.m.counter), b.token, 30000)
 	b.feed(Input{Kind: InputReceived, Gen: 1, Data: b.reply})
 }
 
-func (b *busy) release() {
+func (b *loadedMachine) release() {
 	b.op++
 	b.feed(Input{Kind: InputRelease, Op: b.op, Key: "some-key", Token: b.token})
 	b.wrote()
@@ -64,7 +64,7 @@ func (b *busy) release() {
 }
 
 // round acquires and releases one more lock, which takes six steps.
-func (b *busy) round() {
+func (b *loadedMachine) round() {
 	b.acquire()
 	b.wrote()
 	b.grant()
@@ -74,7 +74,7 @@ func (b *busy) round() {
 func BenchmarkAcquireRelease(b *testing.B) {
 	for _, n := range []int{1, 1000, 100000} {
 		b.Run(fmt.Sprint(n, "-pending"), func(b *testing.B) {
-			m := newBusy(n)
+			m := newLoadedMachine(n)
 			b.ReportAllocs()
 			for b.Loop() {
 				m.round()
@@ -86,7 +86,7 @@ func BenchmarkAcquireRelease(b *testing.B) {
 func BenchmarkCopyFrom(b *testing.B) {
 	for _, n := range []int{3, 1000} {
 		b.Run(fmt.Sprint(n, "-pending"), func(b *testing.B) {
-			m, clone := newBusy(n), new(Machine)
+			m, clone := newLoadedMachine(n), new(Machine)
 			b.ReportAllocs()
 			for b.Loop() {
 				clone.CopyFrom(m.m)
@@ -96,7 +96,7 @@ func BenchmarkCopyFrom(b *testing.B) {
 }
 
 func BenchmarkAppendState(b *testing.B) {
-	m := newBusy(3)
+	m := newLoadedMachine(3)
 	var dst []byte
 	b.ReportAllocs()
 	for b.Loop() {

@@ -81,8 +81,8 @@ func (m *Machine) requestEntries(r *request, yield func(Entry)) {
 	e := Entry{Kind: EntryStage, Op: r.op, Gen: r.gen, Key: r.key, N: int64(r.stage)}
 	if r.side == releases {
 		e.Token = r.id
-		for at := r.firstCall; at != 0; at = m.pending.calls.at(at).next {
-			yield(Entry{Kind: EntryJoined, Op: m.pending.calls.at(at).op, Key: r.key, Token: r.id})
+		for callSlot := r.firstCall; callSlot != 0; callSlot = m.pending.calls.at(callSlot).next {
+			yield(Entry{Kind: EntryJoined, Op: m.pending.calls.at(callSlot).op, Key: r.key, Token: r.id})
 		}
 	}
 	yield(e)

@@ -138,7 +138,11 @@ func (m *Machine) flushLane(c *conn) bool {
 	return true
 }
 
-func (l *lane) reset() { l.entries, l.queued, l.next = l.entries[:0], 0, Never }
+func (l *lane) reset() {
+	l.entries = l.entries[:0]
+	l.queued = 0
+	l.next = Never
+}
 
 func (l *lane) copyFrom(src *lane) {
 	l.entries = append(l.entries[:0], src.entries...)

@@ -88,28 +88,28 @@ func (p *pending) drop(slot int32) {
 
 // bindCall adds a caller to a release.
 func (p *pending) bindCall(slot int32, op OpID, held bool) {
-	at := p.calls.add(call{op: op, req: slot, held: held})
+	callSlot := p.calls.add(call{op: op, req: slot, held: held})
 	if r := p.reqs.at(slot); r.firstCall == 0 {
-		r.firstCall = at
-		r.lastCall = at
+		r.firstCall = callSlot
+		r.lastCall = callSlot
 	} else {
-		p.calls.at(r.lastCall).next = at
-		r.lastCall = at
+		p.calls.at(r.lastCall).next = callSlot
+		r.lastCall = callSlot
 	}
 
-	p.byOp.insert(uint64(op), 2*at+1)
+	p.byOp.insert(uint64(op), 2*callSlot+1)
 	if held {
 		p.heldSlots++
 	}
 }
 
 // unbindCall removes a call from its release and frees it.
-func (p *pending) unbindCall(at int32) {
-	c := p.calls.at(at)
+func (p *pending) unbindCall(callSlot int32) {
+	c := p.calls.at(callSlot)
 	r := p.reqs.at(c.req)
 
 	prev := int32(0)
-	for i := r.firstCall; i != at; i = p.calls.at(i).next {
+	for i := r.firstCall; i != callSlot; i = p.calls.at(i).next {
 		prev = i
 	}
 	if prev == 0 {
@@ -117,15 +117,15 @@ func (p *pending) unbindCall(at int32) {
 	} else {
 		p.calls.at(prev).next = c.next
 	}
-	if r.lastCall == at {
+	if r.lastCall == callSlot {
 		r.lastCall = prev
 	}
 
-	p.byOp.remove(uint64(c.op), 2*at+1)
+	p.byOp.remove(uint64(c.op), 2*callSlot+1)
 	if c.held {
 		p.heldSlots--
 	}
-	p.calls.drop(at)
+	p.calls.drop(callSlot)
 }
 
 func (p *pending) live(op OpID) bool { return p.byOp.first(uint64(op)) >= 0 }

@@ -1,6 +1,6 @@
 package demux
 
-// maxTries bounds the connections on which a release is sent (rule release-again).
+// maxTries is the maximum number of connections on which a release is sent (rule release-again).
 const maxTries = 3
 
 // release queues a caller's release, or rejects it immediately. Either way the grant no longer counts as held (rule
@@ -46,16 +46,16 @@ func (m *Machine) retryRelease(slot int32) bool {
 	return true
 }
 
-// cancelJoined cancels call at of the release in slot, leaving the release itself pending. It returns false if the
-// whole release must be abandoned instead, because this is its only call and it is not being written.
-func (m *Machine) cancelJoined(at, slot int32) bool {
+// cancelJoined cancels one of the calls that share the release in slot, and leaves the release pending. It returns
+// false if the release has no other call and is not being written. The whole release must then be abandoned.
+func (m *Machine) cancelJoined(callSlot, slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	if r.stage == writing {
 		// The release continues if it still has callers when the write finishes.
 		m.count(cancelProbes[writing])
 		// An earlier deadline or shutdown takes precedence.
 		if r.endCause == CauseNone {
-			m.pending.calls.at(at).cancelled = true
+			m.pending.calls.at(callSlot).cancelled = true
 		}
 		return true
 	}
@@ -68,6 +68,6 @@ func (m *Machine) cancelJoined(at, slot int32) bool {
 	}
 
 	m.count(probeOneReleaseCancelAlone)
-	m.settleCall(at, m.resultWithoutReply(slot, CauseCancelled))
+	m.settleCall(callSlot, m.resultWithoutReply(slot, CauseCancelled))
 	return true
 }

@@ -24,7 +24,7 @@ import (
 //	at <instant>    sets the clock
 //	timer           advances the clock to the client's Deadline, prints it, and ticks
 //
-//	new [addrs=a:1,b:1] [prefix=p] [<option>=<value>]...     once, first; options in lower case with dashes
+//	new [addrs=a:1,b:1] [prefix=p] [<option>=<value>]...     must be first; option names are in kebab-case
 //	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>]
 //	release <op> [key=k] token=<token>
 //	cancel <op>

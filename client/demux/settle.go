@@ -38,8 +38,8 @@ func (m *Machine) settle(slot int32, res result) {
 }
 
 // settleCall completes one caller of a release and removes it.
-func (m *Machine) settleCall(at int32, res result) {
-	c := m.pending.calls.at(at)
+func (m *Machine) settleCall(callSlot int32, res result) {
+	c := m.pending.calls.at(callSlot)
 	tries := m.pending.reqs.at(c.req).tries
 	m.emit(Effect{
 		Kind:    EffectComplete,
@@ -49,7 +49,7 @@ func (m *Machine) settleCall(at int32, res result) {
 		Tries:   tries,
 		Resent:  res.outcome == NotFound && tries > 1,
 	})
-	m.pending.unbindCall(at)
+	m.pending.unbindCall(callSlot)
 }
 
 // resultWithoutReply returns NotSent if no byte of the request was ever accepted, and Indeterminate otherwise (rules
@@ -69,12 +69,12 @@ func (m *Machine) settleCancelled(slot int32) bool {
 		return false
 	}
 
-	for at := r.firstCall; at != 0; {
-		next := m.pending.calls.at(at).next
-		if m.pending.calls.at(at).cancelled {
-			m.settleCall(at, m.resultWithoutReply(slot, CauseCancelled))
+	for callSlot := r.firstCall; callSlot != 0; {
+		next := m.pending.calls.at(callSlot).next
+		if m.pending.calls.at(callSlot).cancelled {
+			m.settleCall(callSlot, m.resultWithoutReply(slot, CauseCancelled))
 		}
-		at = next
+		callSlot = next
 	}
 
 	if r.firstCall != 0 {
@@ -124,11 +124,11 @@ func (m *Machine) cancel(op OpID) {
 		return
 	}
 
-	at := m.pending.byOp.at(i)
-	slot := at / 2
-	if at%2 == 1 { // a release call; see pending.byOp
-		slot = m.pending.calls.at(at / 2).req
-		if m.cancelJoined(at/2, slot) {
+	ref := m.pending.byOp.at(i)
+	slot := ref / 2
+	if ref%2 == 1 { // a release call; see pending.byOp
+		slot = m.pending.calls.at(ref / 2).req
+		if m.cancelJoined(ref/2, slot) {
 			return
 		}
 	}

@@ -121,7 +121,7 @@ func TestLiveWithoutGrants(t *testing.T) {
 
 func TestLiveOverTLS(t *testing.T) {
 	t.Setenv("TICKETSIM_CREDENTIAL", "credential")
-	web := httptest.NewTLSServer(nil) // for its certificate
+	web := httptest.NewTLSServer(nil) // only its certificate is used
 	defer web.Close()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})

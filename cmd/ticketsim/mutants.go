@@ -76,8 +76,8 @@ type mutantTable struct {
 	count map[mutants.Outcome]int
 }
 
-// print writes the totals and one row per mutant, the hardest to kill first. A row has the median and the maximum cost
-// of the sweep over all seed ranges.
+// print writes the totals and one row per mutant, the hardest to kill first. A row shows the seeds and CPU time that a
+// kill took, as the median and the maximum over the seed ranges.
 func (t *mutantTable) print(w io.Writer, all bool) {
 	fmt.Fprintf(w, "%d mutants: %d killed by a sweep, %d killed by go test, %d survived, %d could not be run\n",
 		len(t.rows), t.count[mutants.KilledBySweep], t.count[mutants.KilledByTest], t.count[mutants.Survived],

@@ -83,7 +83,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 
 	c.replay(s, file, r)
-	err = stateError(&r.Replayed)
+	err = replayError(&r.Replayed)
 	switch {
 	case c.Why && r.Result.Property == sim.Hang:
 		err = errors.Join(err, errors.New("--why: the cause is the step that hangs"))

@@ -47,7 +47,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		recorded, err := replay.Load(file)
 		if err == nil {
 			r.Replayed = s.Replay(recorded, sim.Config{})
-			err = stateError(&r.Replayed)
+			err = replayError(&r.Replayed)
 		} else {
 			r.Why = err.Error()
 		}

@@ -26,8 +26,8 @@ type runReport struct {
 	minimal       bool              // the shrinker finished within its budget
 }
 
-// stateError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
-func stateError(r *sweep.Replayed) error {
+// replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
+func replayError(r *sweep.Replayed) error {
 	switch {
 	case r.State.Fails():
 		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
@@ -122,7 +122,7 @@ func (r *runReport) printCause(w io.Writer) {
 	if len(estimates) == 0 {
 		return
 	}
-	cause := slices.IndexFunc(estimates, func(o timeline.Estimate) bool { return o.Turn })
+	cause := slices.IndexFunc(estimates, func(o timeline.Estimate) bool { return o.TurningPoint })
 	if cause < 0 {
 		fmt.Fprintln(w, "no step stands out as the cause")
 		return

@@ -23,7 +23,7 @@ type sweepReport struct {
 	took  time.Duration
 }
 
-// verdictPhrases describe the failing verdicts. Each follows a number of seeds.
+// verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
 var verdictPhrases = map[sim.Verdict]string{
 	sim.Violation:     "violated a property",
 	sim.Assumption:    "violated an assumption",
@@ -55,12 +55,12 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	return errors.Join(err, checkRegressions(r.found, r.Findings), context.Cause(ctx))
 }
 
-// checkRegressions returns an error for each finding in found whose replay file still fails. It skips the findings in
-// ran, which the seeds of the sweep have already reported.
-func checkRegressions(found, ran []sweep.Finding) (err error) {
+// checkRegressions returns an error for each finding in found whose replay file still fails. It skips those that the
+// sweep's seeds have already reported.
+func checkRegressions(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
 		same := func(o sweep.Finding) bool { return o.Signature == f.Signature }
-		if f.State.Fails() && !slices.ContainsFunc(ran, same) {
+		if f.State.Fails() && !slices.ContainsFunc(reported, same) {
 			err = errors.Join(err, verdictError(f.Example.Verdict, f.ReplayFile+" still fails"))
 		}
 	}

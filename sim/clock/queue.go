@@ -11,9 +11,9 @@ import (
 // MaxSlots is the maximum number of slots in a [Queue].
 const MaxSlots = 4096
 
-// DefaultSteps is the default number of instants in a window that [Queue.Take] chooses from: few enough to enumerate,
-// yet enough to interleave overlapping windows.
-const DefaultSteps = 8
+// DefaultInstants is the default number of instants per window that [Queue.Take] chooses from: few enough to
+// enumerate, yet enough to interleave overlapping windows.
+const DefaultInstants = 8
 
 var (
 	labelNext    = choice.Label{Stream: choice.Schedule, Name: "clock.next"}
@@ -41,15 +41,15 @@ type entry struct {
 }
 
 // Reset gives q n idle slots, numbered from 0, and sets the time to 0. Take will choose among the given number of
-// evenly spaced instants per window: 0 means DefaultSteps, and 1 makes every event happen as early as possible. Reset
-// panics if an argument is negative or n > MaxSlots.
+// evenly spaced instants per window: 0 means DefaultInstants, and 1 makes every event happen as early as possible.
+// Reset panics if an argument is negative or n > MaxSlots.
 func (q *Queue) Reset(n, instants int) {
 	if min(n, instants) < 0 || n > MaxSlots {
 		panic("clock: number of slots or instants is out of range")
 	}
 
 	q.now = 0
-	q.instants = cmp.Or(instants, DefaultSteps)
+	q.instants = cmp.Or(instants, DefaultInstants)
 	q.armed = q.armed[:0]
 	q.position = state.Resize(q.position, n)
 	clear(q.position)
@@ -109,9 +109,9 @@ func (q *Queue) Window(id int) (earliest, latest Time) {
 // Take chooses the next slot, advances the time to an instant in its window, and makes the slot idle. It reports false
 // if no slot is armed.
 //
-// Time cannot pass the end of any window, so a slot is enabled only if its window opens by the earliest such end. The
-// draw "clock.next" selects an enabled slot: 0 is the one that opens first, with ties going to the lowest id, and the
-// others follow in order of id. The draw "clock.instant" selects the time.
+// Time cannot pass the end of any window, so a slot is enabled only if its window opens before any other has closed.
+// The draw "clock.next" selects an enabled slot: 0 is the one that opens first, with ties going to the lowest id, and
+// the others follow in order of id. The draw "clock.instant" selects the time.
 func (q *Queue) Take(src choice.Source) (id int, ok bool) {
 	deadline, opens := q.bounds()
 	if deadline == Never {

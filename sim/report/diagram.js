@@ -10,7 +10,7 @@ function lanesOf(timeline, rows) {
     const {at, from, to} = placeOf(event);
     const connection = event.message && connectionOf(timeline, event.message);
     for (const lane of [at, from, to]) if (lane) lanes.add(lane);
-    if (connection) lanes.add('client ' + connection.client).add('node ' + connection.node);
+    if (connection) lanes.add(laneOf('client', connection.client)).add(laneOf('node', connection.node));
   }
   return [...lanes].sort((a, b) => laneOrder(a) - laneOrder(b));
 }
@@ -20,7 +20,7 @@ function placeLanes(lanes, width) {
   const narrow = width < 640;
   const left = narrow ? 30 : 56;
   const room = width * (narrow ? 0.46 : 0.48) - left;
-  const clients = lanes.filter(lane => lane.startsWith('c')).length; // lanes of clients and callers
+  const clients = lanes.filter(({kind}) => kind === 'client' || kind === 'caller').length;
   const both = clients > 0 && clients < lanes.length;
   const middle = both ? Math.max(narrow ? 22 : 90, Math.min(190, room - lanes.length * 54)) : 0;
   const step = Math.max(15, Math.min(54, (room - middle) / lanes.length));
@@ -34,11 +34,11 @@ const lockClass = (timeline, lock) => lock ? 'lock' + timeline.run.locks.findInd
 // drawHeads draws the lane headings, abbreviated if the lanes are narrow.
 function drawHeads(timeline, lanes, places) {
   return lanes.map(lane => {
-    const [kind, name] = lane.split(' ');
+    const {kind, name, title} = lane;
     const full = places.step >= 40;
     const style = `left:${places.x.get(lane)}px`;
     const color = lockClass(timeline, kind === 'lock' && name);
-    return html('span', {class: 'head ' + color, title: lane, style},
+    return html('span', {class: 'head ' + color, title, style},
       full && html('small', kind), html('b', !full && {client: 'c', node: 'n'}[kind], name));
   });
 }
@@ -160,7 +160,7 @@ class Diagram {
     const shown = new Set(this.events.map(({event}) => event.message));
     return this.timeline.messages.filter(message => shown.has(message.id)).map(message => {
       const {client, node} = connectionOf(this.timeline, message.id);
-      const ends = ['client ' + client, 'node ' + node];
+      const ends = [laneOf('client', client), laneOf('node', node)];
       if (message.from === 'node') ends.reverse();
       const [x1, x2] = ends.map(lane => this.places.x.get(lane));
       const y1 = this.height(message.sent);

@@ -41,15 +41,25 @@ function readTimeline(id, text) {
 // keepUnits prevents line breaks between a number and its unit.
 const keepUnits = text => text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
 
-const callerLane = event => `caller ${event.caller} of client ${event.client}`;
+const lanesByTitle = new Map();
+
+// laneOf returns the lane of a client, node, lock or caller; only a caller's lane has a client. Equal arguments return
+// the same object, so lanes can be map keys.
+function laneOf(kind, name, client) {
+  const title = kind === 'caller' ? `caller ${name} of client ${client}` : `${kind} ${name}`;
+  if (!lanesByTitle.has(title)) lanesByTitle.set(title, {kind, name: String(name), client, title});
+  return lanesByTitle.get(title);
+}
+
+const callerLane = event => laneOf('caller', event.caller, event.client);
 const nodeKinds = /^(request|malformed|reply-(written|forged)|acquire-(queued|denied)|lock|grant-not|leader|node)/;
 
 // placeOf returns the lane of an event and, if the event has an arrow, the two lanes that the arrow connects.
 function placeOf(event) {
-  const client = event.client && 'client ' + event.client;
-  const node = event.node && 'node ' + event.node;
+  const client = event.client && laneOf('client', event.client);
+  const node = event.node && laneOf('node', event.node);
   const caller = event.caller && callerLane(event);
-  const lock = event.lock && 'lock ' + event.lock;
+  const lock = event.lock && laneOf('lock', event.lock);
   switch (event.kind) {
     case 'acquire-called': case 'release-called': case 'cancel-called': return {at: caller, from: caller, to: client};
     case 'outcome-reached': return caller ? {at: caller, from: client, to: caller} : {at: client};
@@ -59,10 +69,9 @@ function placeOf(event) {
 }
 
 // laneOrder returns a sort key that follows the path of a request: callers, their client, nodes, locks.
-function laneOrder(lane) {
-  const [kind, name, , , client] = lane.split(' ');
+function laneOrder({kind, name, client}) {
   if (kind === 'caller') return client * 1000 + +name;
-  return {client: name * 1000 + 999, node: 1e6 + +name, lock: 2e6 + lane.charCodeAt(5)}[kind];
+  return {client: name * 1000 + 999, node: 1e6 + +name, lock: 2e6 + name.charCodeAt(0)}[kind];
 }
 
 // bandsOf returns the intervals of a run: callers that wait, hold or release, connections, leaderships, and the
@@ -90,35 +99,35 @@ function bandsOf(timeline) {
     const caller = callerLane(event);
     const token = '#' + event.token;
     switch (event.kind) {
-      case 'acquire-called': start('wait ' + caller, 'waits', caller, event); break;
+      case 'acquire-called': start('wait ' + caller.title, 'waits', caller, event); break;
       case 'release-called':
-        end(caller + token, event);
-        start(event.operation + caller, 'releases', caller, event);
+        end(caller.title + token, event);
+        start(event.operation + caller.title, 'releases', caller, event);
         break;
       case 'outcome-reached': {
-        const waiting = open.get('wait ' + caller);
-        end((event.operation === 'acquire' ? 'wait ' : event.operation) + caller, event);
+        const waiting = open.get('wait ' + caller.title);
+        end((event.operation === 'acquire' ? 'wait ' : event.operation) + caller.title, event);
         if (event.outcome === 'granted') {
           const to = after(event.at_ns + event.lease_ms * 1e6);
-          start(caller + token, 'holds', caller, event, {to, lock: waiting?.lock, label: 'holds'});
+          start(caller.title + token, 'holds', caller, event, {to, lock: waiting?.lock, label: 'holds'});
         }
         break;
       }
       case 'lock-granted':
-        start(event.lock + token, 'held', 'lock ' + event.lock, event, {label: '#' + nameOf(event.token)});
+        start(event.lock + token, 'held', laneOf('lock', event.lock), event, {label: '#' + nameOf(event.token)});
         break;
       case 'lock-freed': end(event.lock + token, event); break;
       case 'leader-changed':
         end('leader', event);
-        if (event.node) start('leader', 'leads', 'node ' + event.node, event, {label: 'leads'});
+        if (event.node) start('leader', 'leads', laneOf('node', event.node), event, {label: 'leads'});
         break;
       case 'client-crashed':
-        for (const [key, band] of open) if (band.lane.endsWith('client ' + event.client)) end(key, event);
+        for (const [key, band] of open) if (band.lane.client === event.client) end(key, event);
     }
   }
 
   for (const c of timeline.connections) {
-    const lane = 'client ' + c.client;
+    const lane = laneOf('client', c.client);
     const ended = c.ended || Infinity;
     const closed = c.closed || ended;
     all.push({kind: 'dials', lane, from: c.dialled, to: c.opened || closed, name: c.number});
@@ -134,11 +143,11 @@ function placeSideBySide(bands) {
   for (const band of bands) {
     band.slot = 0;
     if (!['holds', 'releases', 'held'].includes(band.kind)) continue;
-    while (last.get(band.lane + band.slot) > band.from) band.slot++;
+    while (last.get(band.lane.title + band.slot) > band.from) band.slot++;
     if (band.slot > 0 && band.kind === 'held') { // the lock is granted twice
-      band.overlapEnd = Math.min(band.to, last.get(band.lane + (band.slot - 1)));
+      band.overlapEnd = Math.min(band.to, last.get(band.lane.title + (band.slot - 1)));
     }
-    last.set(band.lane + band.slot, band.to);
+    last.set(band.lane.title + band.slot, band.to);
   }
   return bands;
 }

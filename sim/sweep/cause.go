@@ -43,7 +43,7 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []ti
 		}
 		from, to := estimates[i-1].Step, estimates[i].Step
 		if to-from == 1 || ctx.Err() != nil {
-			estimates[i].Turn = true
+			estimates[i].TurningPoint = true
 			return estimates
 		}
 		insert(i, (from+to)/2)

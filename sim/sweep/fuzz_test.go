@@ -39,9 +39,9 @@ func FuzzSimulation(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		source := byteSource(data[:min(len(data), 1<<14)])
-		c, res, err := replay.Record(s, 0, sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000})
+		file, res, err := replay.Record(s, 0, sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000})
 		if err != nil || res.Verdict != sim.Pass && res.Verdict != sim.Unknown {
-			t.Fatalf("%v%s\n%s", err, report.Describe(&res), c.Text())
+			t.Fatalf("%v%s\n%s", err, report.Describe(&res), file.Text())
 		}
 	})
 }

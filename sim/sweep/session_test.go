@@ -19,10 +19,10 @@ import (
 // failing records a run of more than 20 steps that fails on s.
 func failing(t *testing.T, s *sweep.Session) *replay.File {
 	for seed := range uint64(100) {
-		c, res, err := replay.Record(s, seed, sim.Config{Scenario: "capacity"})
+		file, res, err := replay.Record(s, seed, sim.Config{Scenario: "capacity"})
 		require.NoError(t, err)
 		if res.Verdict == sim.Violation && res.Step > 20 {
-			return c
+			return file
 		}
 	}
 	t.Fatal("no seed fails")
@@ -42,7 +42,7 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 
 	estimates := s.FindCause(context.Background(), short)
 	require.Equal(t, int64(0), estimates[0].Step)
-	require.False(t, estimates[0].Turn)
+	require.False(t, estimates[0].TurningPoint)
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -54,9 +54,9 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
 	s := sweep.NewSession(sim.NewRunner)
-	c, _, err := replay.Record(s, 1, sim.Config{})
+	file, _, err := replay.Record(s, 1, sim.Config{})
 	require.NoError(t, err)
-	_, _, err = s.Shrink(context.Background(), c)
+	_, _, err = s.Shrink(context.Background(), file)
 	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
 }
 
@@ -71,10 +71,10 @@ func TestReplayStates(t *testing.T) {
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, sim.Config{}).State)
 
 	for seed := uint64(0); ; seed++ {
-		c, res, err := replay.Record(correct, seed, sim.Config{Scenario: "token-from-backup"})
+		file, res, err := replay.Record(correct, seed, sim.Config{Scenario: "token-from-backup"})
 		require.NoError(t, err)
 		if res.Verdict == sim.Assumption {
-			state := correct.Replay(c, sim.Config{}).State
+			state := correct.Replay(file, sim.Config{}).State
 			require.Equal(t, sweep.Passes, state, "the scenario breaks this assumption on purpose")
 			break
 		}
@@ -126,12 +126,12 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 		return sim.NewRunnerOf(func(demux.Options) (demux.Core, error) { panic("simulator bug") })
 	})
 	for _, scenario := range []string{"", sim.Mix, "calm"} {
-		c, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
+		file, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
 		require.Equal(t, sweep.SimulatorPanic, res.Property)
 		require.Equal(t, "session_test.go", res.Symptom)
 
-		again, err := replay.Parse(c.Text())
+		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)
 		require.Equal(t, sweep.StillFails, s.Replay(again, sim.Config{}).State)
 	}

@@ -78,7 +78,7 @@ func (m module) generic(pattern string) ([]*Mutant, error) {
 func (t target) mutate(s *source, pattern string) (all []*Mutant) {
 	for _, f := range s.funcs {
 		ok, _ := path.Match(pattern, t.prefix+f.name())
-		if ok && f.callable() && !slices.Contains(t.excluded, f.decl.Name.Name) {
+		if ok && f.canForward() && !slices.Contains(t.excluded, f.decl.Name.Name) {
 			all = append(all, s.mutate(f)...)
 		}
 	}

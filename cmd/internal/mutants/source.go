@@ -114,7 +114,7 @@ func (s *source) skeleton() string {
 var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 
 // applyPatch applies a patch to temporary copies of the files that it names, and stores the result in mutant. The patch
-// still applies if lines have moved, or if all but the nearest line of context have changed.
+// still applies if lines have moved, or if the context has changed beyond the lines next to each edit.
 func (m module) applyPatch(mutant *Mutant, patch string) error {
 	originals := fstest.MapFS{}
 	for _, match := range patchedFile.FindAllStringSubmatch(patch, -1) {
@@ -167,7 +167,7 @@ func (m module) applyPatch(mutant *Mutant, patch string) error {
 }
 
 // compare returns the function bodies that differ in another version of the file. It reports false if anything else
-// differs, or if a changed function is not callable.
+// differs, or if a changed function cannot forward its calls.
 func (s *source) compare(changed string) (all []change, ok bool) {
 	other, err := parse(s.path, changed)
 	if err != nil || s.skeleton() != other.skeleton() {
@@ -180,7 +180,7 @@ func (s *source) compare(changed string) (all []change, ok bool) {
 		if body == s.text[f.body:f.end] {
 			continue
 		}
-		if !f.callable() {
+		if !f.canForward() {
 			return nil, false
 		}
 		all = append(all, change{function: f, body: body})
@@ -221,8 +221,8 @@ func (s *source) render() string {
 	return b.String() + s.text[last:] + variants.String()
 }
 
-// callable reports whether f can forward a call to a variant, which requires a named receiver and named parameters.
-func (f *function) callable() bool {
+// canForward reports whether f can forward a call to a variant, which requires a named receiver and named parameters.
+func (f *function) canForward() bool {
 	for _, list := range []*ast.FieldList{f.decl.Recv, f.decl.Type.Params} {
 		if n := names(list); len(n) != list.NumFields() || slices.Contains(n, "_") {
 			return false

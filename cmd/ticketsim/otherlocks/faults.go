@@ -93,19 +93,19 @@ type relay struct {
 
 func newRelay() (*relay, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	free, freeErr := net.Listen("tcp", "127.0.0.1:0")
+	free, freeErr := net.Listen("tcp", "127.0.0.1:0") // finds an unused port for the server
 	if err := cmp.Or(err, freeErr); err != nil {
 		return nil, err
 	}
 	defer free.Close()
 	r := &relay{Listener: l, server: free.Addr().String(), network: clienttest.NewNetwork(clienttest.DialTCP)}
 	go func() {
-		for near, err := r.Accept(); err == nil; near, err = r.Accept() {
-			if far, err := r.network.Dial(context.Background(), r.server); err != nil {
-				near.Close()
+		for callerConn, err := r.Accept(); err == nil; callerConn, err = r.Accept() {
+			if serverConn, err := r.network.Dial(context.Background(), r.server); err != nil {
+				callerConn.Close()
 			} else {
-				go r.forward(far, near)
-				go r.forward(near, far)
+				go r.forward(serverConn, callerConn)
+				go r.forward(callerConn, serverConn)
 			}
 		}
 	}()

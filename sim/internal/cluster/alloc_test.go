@@ -16,11 +16,11 @@ import (
 // TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
 // allocation is the key of each orphan.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
-	w := cluster.New(cores["machine"], invariant.All()...)
+	c := cluster.New(cores["machine"], invariant.All()...)
 	var rec cluster.Recorder
-	w.Listen(&rec)
+	c.Listen(&rec)
 	var probes probe.Counts
-	w.SetProbes(&probes)
+	c.SetProbes(&probes)
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		t.Run(s.Name, func(t *testing.T) {
@@ -30,14 +30,14 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				src.Reset(seed)
 				p := s.Draw(&src)
 				p.Nemesis.RestartClientProb = 0
-				w.Reset(&p, &src)
+				c.Reset(&p, &src)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				for w.Failure() == nil && w.Step() && w.Steps() < p.StepsMax {
+				for c.Failure() == nil && c.Step() && c.Steps() < p.StepsMax {
 				}
 				runtime.ReadMemStats(&after)
 				orphans := probes.Take()["orphan/queued"]
-				if w.Failure() != nil {
+				if c.Failure() != nil {
 					return 0 // other tests report it
 				}
 				mallocs = after.Mallocs - before.Mallocs
@@ -51,7 +51,7 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				for again := 0; n > 0 && again < 3; again++ {
 					n = run(seed) // the runtime allocates too, but not at the same places
 				}
-				require.Zero(t, n, "seed %d, %d events", seed, w.Steps())
+				require.Zero(t, n, "seed %d, %d events", seed, c.Steps())
 			}
 		})
 	}

@@ -20,7 +20,7 @@ import (
 // metric "speedup" is the ratio of their throughputs.
 func BenchmarkAgainstSynctest(b *testing.B) {
 	scenario, _ := scenario.Find("calm") // without faults
-	w := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 	var src choice.Seeded
 	var simulated, goroutines time.Duration
 	seed := uint64(0)
@@ -28,7 +28,7 @@ func BenchmarkAgainstSynctest(b *testing.B) {
 		src.Reset(seed % 100)
 		p := scenario.Draw(&src)
 		began := time.Now()
-		for w.Reset(&p, &src); w.Steps() < p.StepsMax && w.Step(); {
+		for c.Reset(&p, &src); c.Steps() < p.StepsMax && c.Step(); {
 		}
 		simulated += time.Since(began)
 		began = time.Now()

@@ -36,46 +36,46 @@ type Cluster struct {
 
 // New returns a cluster that runs the cores created by newCore and reports its events to monitors.
 func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
-	w := &Cluster{}
-	e := &w.env
+	c := &Cluster{}
+	e := &c.env
 
-	w.servers = servers{
+	c.servers = servers{
 		component: e.on(choice.Server),
-		net:       &w.net,
-		clients:   &w.clients,
-		byzantine: &w.byzantine,
-		paused:    &w.nemesis.pause,
+		net:       &c.net,
+		clients:   &c.clients,
+		byzantine: &c.byzantine,
+		paused:    &c.nemesis.pause,
 	}
-	w.servers.server.Driver = &w.servers
-	w.clients = clients{
+	c.servers.server.Driver = &c.servers
+	c.clients = clients{
 		component: e.on(choice.Clocks),
 		newCore:   newCore,
-		net:       &w.net,
-		sessions:  &w.servers.server,
-		workload:  &w.workload,
+		net:       &c.net,
+		sessions:  &c.servers.server,
+		workload:  &c.workload,
 	}
-	w.workload = workload{component: e.on(choice.Workload), clients: &w.clients}
-	w.byzantine = byzantine{component: e.on(choice.Server), servers: &w.servers, clients: &w.clients}
-	w.nemesis = nemesis{
+	c.workload = workload{component: e.on(choice.Workload), clients: &c.clients}
+	c.byzantine = byzantine{component: e.on(choice.Server), servers: &c.servers, clients: &c.clients}
+	c.nemesis = nemesis{
 		component: e.on(choice.Server),
-		net:       &w.net,
-		servers:   &w.servers,
-		clients:   &w.clients,
-		workload:  &w.workload,
-		byzantine: &w.byzantine,
-		pause:     pause{component: e.on(choice.Clocks), net: &w.net, servers: &w.servers},
+		net:       &c.net,
+		servers:   &c.servers,
+		clients:   &c.clients,
+		workload:  &c.workload,
+		byzantine: &c.byzantine,
+		pause:     pause{component: e.on(choice.Clocks), net: &c.net, servers: &c.servers},
 	}
 
 	e.log.subscribe(monitors)
-	return w
+	return c
 }
 
 // Reset starts a run with a copy of p, drawing from src. It panics if p is out of bounds, and with a
 // [ContractViolation] if a core rejects its options.
-func (w *Cluster) Reset(p *Params, src choice.Source) {
+func (c *Cluster) Reset(p *Params, src choice.Source) {
 	p.check()
 
-	e := &w.env
+	e := &c.env
 	e.p = *p
 	e.src = src
 	e.healed = false
@@ -84,22 +84,22 @@ func (w *Cluster) Reset(p *Params, src choice.Source) {
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.slot.layout(p)
-	w.net.Reset(e.p.Net, e.slot[networkSlot])
-	e.queue.Reset(e.slot[networkSlot]+w.net.Slots(), p.Instants)
+	c.net.Reset(e.p.Net, e.slot[networkSlot])
+	e.queue.Reset(e.slot[networkSlot]+c.net.Slots(), p.Instants)
 
 	e.log.reset(&e.p) // before the cores, whose Reset may panic
-	w.nemesis.reset()
-	w.byzantine.left = p.Server.Byzantine.Budget
-	w.servers.reset()
-	w.clients.reset()
-	w.workload.reset()
+	c.nemesis.reset()
+	c.byzantine.left = p.Server.Byzantine.Budget
+	c.servers.reset()
+	c.clients.reset()
+	c.workload.reset()
 
-	w.servers.becomeLeader(int16(w.servers.choose("server.elect", p.Nodes)))
-	w.nemesis.armNext()
+	c.servers.becomeLeader(int16(c.servers.choose("server.elect", p.Nodes)))
+	c.nemesis.armNext()
 	if p.HealAt > 0 {
 		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
 	}
-	w.workload.start()
+	c.workload.start()
 }
 
 func (p *Params) check() {
@@ -113,8 +113,8 @@ func (p *Params) check() {
 }
 
 // Step executes the next scheduled action. If there is none, it emits RunEnded and returns false.
-func (w *Cluster) Step() bool {
-	e := &w.env
+func (c *Cluster) Step() bool {
+	e := &c.env
 	id, ok := e.queue.Take(e.src)
 	if !ok {
 		e.begin(trace.RunEnded)
@@ -123,96 +123,96 @@ func (w *Cluster) Step() bool {
 	}
 
 	e.log.step++
-	if w.nemesis.pause.postpone(id) {
+	if c.nemesis.pause.postpone(id) {
 		return true
 	}
 
 	switch kind, i := e.slot.kindOf(id); kind {
 	case networkSlot:
-		w.deliver(w.net.Take(&e.queue, e.src, id))
+		c.deliver(c.net.Take(&e.queue, e.src, id))
 	case clientTimer:
-		w.clients.tick(i)
+		c.clients.tick(i)
 	case refusedDial:
-		w.clients.ended(i, w.clients.all[i].refused)
+		c.clients.ended(i, c.clients.all[i].refused)
 	case callerTurn:
-		w.workload.act(&w.workload.all[i])
+		c.workload.act(&c.workload.all[i])
 	case nodeWork:
-		w.servers.work(int16(i))
+		c.servers.work(int16(i))
 	case leaderTimer:
-		w.servers.expire()
+		c.servers.expire()
 	case election:
-		w.servers.elect()
+		c.servers.elect()
 	case nemesisTurn:
-		w.nemesis.act()
+		c.nemesis.act()
 	case nodeRestart:
-		w.nemesis.restartNode()
+		c.nemesis.restartNode()
 	case endOfPause:
-		w.nemesis.pause.end()
+		c.nemesis.pause.end()
 	case endOfFaults:
-		w.nemesis.heal()
+		c.nemesis.heal()
 	}
-	w.clients.emitFaults()
+	c.clients.emitFaults()
 	return true
 }
 
 // deliver routes a network event to the node or the client.
-func (w *Cluster) deliver(e *network.Event) {
+func (c *Cluster) deliver(e *network.Event) {
 	switch {
 	case e.Kind == network.EventNone:
 	case e.Side == network.Acceptor:
-		w.servers.handle(e)
+		c.servers.handle(e)
 	default:
-		w.clients.handle(int(w.clients.dialers[e.Conn].client), e)
+		c.clients.handle(int(c.clients.dialers[e.Conn].client), e)
 	}
 }
 
 // Listen adds a listener. Call it before Reset.
-func (w *Cluster) Listen(l Listener) {
-	w.env.log.listeners = append(w.env.log.listeners, l)
+func (c *Cluster) Listen(l Listener) {
+	c.env.log.listeners = append(c.env.log.listeners, l)
 }
 
 // SetTrace sets a function that receives every event, after the monitors and listeners. Nil turns tracing off.
-func (w *Cluster) SetTrace(trace func(*trace.Event)) {
-	w.env.log.trace = trace
+func (c *Cluster) SetTrace(trace func(*trace.Event)) {
+	c.env.log.trace = trace
 }
 
 // SetSource replaces the source of all further draws.
-func (w *Cluster) SetSource(src choice.Source) { w.env.src = src }
+func (c *Cluster) SetSource(src choice.Source) { c.env.src = src }
 
 // Now returns the virtual time.
-func (w *Cluster) Now() clock.Time { return w.env.queue.Now() }
+func (c *Cluster) Now() clock.Time { return c.env.queue.Now() }
 
 // Steps returns the number of steps since Reset.
-func (w *Cluster) Steps() int64 { return w.env.log.step }
+func (c *Cluster) Steps() int64 { return c.env.log.step }
 
 // Hash returns the hash of the events since Reset. Equal runs have equal hashes on every platform.
-func (w *Cluster) Hash() uint64 { return w.env.log.hash }
+func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 
-// SetProbes makes the cluster, its network and its client cores count their coverage probes in c. Nil turns counting
-// off. Reset and CopyFrom keep the setting.
-func (w *Cluster) SetProbes(c *probe.Counts) {
-	w.net.SetProbes(c)
-	w.clients.probes = c
-	all := w.clients.all[:cap(w.clients.all)] // Reset reuses the cores beyond the length
+// SetProbes makes the cluster, its network and its client cores count their coverage probes in counts. Nil turns
+// counting off. Reset and CopyFrom keep the setting.
+func (c *Cluster) SetProbes(counts *probe.Counts) {
+	c.net.SetProbes(counts)
+	c.clients.probes = counts
+	all := c.clients.all[:cap(c.clients.all)] // Reset reuses the cores beyond the length
 	for i := range all {
-		c.Attach(all[i].core)
+		counts.Attach(all[i].core)
 	}
 }
 
-// Core returns the core of client c.
-func (w *Cluster) Core(c int) demux.Core { return w.clients.all[c].core }
+// Core returns the core of a client.
+func (c *Cluster) Core(client int) demux.Core { return c.clients.all[client].core }
 
 // Params returns the parameters of the run, as completed by Reset. The cluster zeroes some probabilities when their
 // faults stop. The caller must not modify them.
-func (w *Cluster) Params() *Params { return &w.env.p }
+func (c *Cluster) Params() *Params { return &c.env.p }
 
 // Failure returns the first divergence from the reference model or, if there is none, a violated invariant. It returns
 // nil if there is neither.
-func (w *Cluster) Failure() *trace.Failure {
-	if f := w.divergence(); f != nil {
+func (c *Cluster) Failure() *trace.Failure {
+	if f := c.divergence(); f != nil {
 		return f
 	}
-	for _, m := range w.env.log.monitors {
+	for _, m := range c.env.log.monitors {
 		if f := m.Failure(); f != nil {
 			return f
 		}
@@ -221,18 +221,19 @@ func (w *Cluster) Failure() *trace.Failure {
 }
 
 // PendingWork describes, for people, what keeps the cluster from being quiescent.
-func (w *Cluster) PendingWork() []string {
-	p := &w.env.p
+func (c *Cluster) PendingWork() []string {
+	p := &c.env.p
 	lines := []string{fmt.Sprintf("the faults ended at %s s, and at %s s there is still work", trace.Seconds(p.HealAt),
-		trace.Seconds(w.Now()))}
-	for i := range w.clients.all {
-		c := &w.clients.all[i]
+		trace.Seconds(c.Now()))}
+	for i := range c.clients.all {
+		client := &c.clients.all[i]
 		open := 0
 		for k := range p.Callers {
-			open += bits.OnesCount8(w.workload.of(i, k).open)
+			open += bits.OnesCount8(c.workload.of(i, k).open)
 		}
-		if open > 0 || c.closing && !c.closed {
-			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v", i, open, c.closed))
+		if open > 0 || client.closing && !client.closed {
+			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v",
+				i, open, client.closed))
 		}
 	}
 	return lines

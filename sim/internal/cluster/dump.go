@@ -13,12 +13,12 @@ import (
 
 // Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence the
 // credential. It ignores write errors.
-func (w *Cluster) Dump(out io.Writer) {
+func (c *Cluster) Dump(out io.Writer) {
 	print := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
-	e := &w.env
-	n := &w.nemesis
-	s := &w.servers.server
-	now := w.Now()
+	e := &c.env
+	n := &c.nemesis
+	s := &c.servers.server
+	now := c.Now()
 
 	print("cluster after step %d at %s: scenario %s, healed=%v", e.log.step, trace.Seconds(now), e.p.Scenario, e.healed)
 	for id := range e.queue.Len() {
@@ -42,34 +42,34 @@ func (w *Cluster) Dump(out io.Writer) {
 	}
 	for i := range s.Sessions {
 		if v := &s.Sessions[i]; v.Open {
-			print("  session %d of client %d with node %d hello=%v", i, w.clients.dialers[i].client, v.Node, v.Hello)
+			print("  session %d of client %d with node %d hello=%v", i, c.clients.dialers[i].client, v.Node, v.Hello)
 		}
 	}
 
-	w.net.Dump(out)
-	for i := range w.clients.all {
-		w.dumpClient(out, i)
+	c.net.Dump(out)
+	for i := range c.clients.all {
+		c.dumpClient(out, i)
 	}
 }
 
-func (w *Cluster) dumpClient(out io.Writer, i int) {
-	c := &w.clients.all[i]
-	now := trace.Seconds(clock.Time(w.clients.local(i)))
-	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, c.closing, c.closed)
-	if pair, ok := c.core.(*reference.Lockstep); ok {
-		fmt.Fprintf(out, "  the tables of the reference model: %s\n", pair.Tables())
+func (c *Cluster) dumpClient(out io.Writer, i int) {
+	client := &c.clients.all[i]
+	now := trace.Seconds(clock.Time(c.clients.local(i)))
+	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, client.closing, client.closed)
+	if lockstep, ok := client.core.(*reference.Lockstep); ok {
+		fmt.Fprintf(out, "  the tables of the reference model: %s\n", lockstep.Tables())
 	}
-	if core, ok := c.core.(interface{ Entries(func(demux.Entry)) }); ok {
-		core.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", w.EntryText(i, &e)) })
+	if core, ok := client.core.(interface{ Entries(func(demux.Entry)) }); ok {
+		core.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", c.EntryText(i, &e)) })
 	}
 
-	for k := range c.conns {
-		if v := &c.conns[k]; v.gen != 0 {
+	for k := range client.conns {
+		if v := &client.conns[k]; v.gen != 0 {
 			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.gen, v.closed, v.writing)
 		}
 	}
-	for k := range w.env.p.Callers {
-		v := w.workload.of(i, k)
+	for k := range c.env.p.Callers {
+		v := c.workload.of(i, k)
 		fmt.Fprintf(out, "  caller %d %v %+v\n", k, v.state, *v)
 	}
 }
@@ -78,10 +78,10 @@ var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client"
 	"timer of leader", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
 
 // InFlight calls yield for each direction of each connection that has bytes in flight.
-func (w *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {
-	for i, d := range w.clients.dialers {
+func (c *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {
+	for i, d := range c.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
-			if n := w.net.InFlight(network.Conn(i), side); n > 0 {
+			if n := c.net.InFlight(network.Conn(i), side); n > 0 {
 				yield(d.client, d.incarnation, d.gen, side == network.Dialer, n)
 			}
 		}

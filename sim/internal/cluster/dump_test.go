@@ -17,7 +17,7 @@ import (
 func TestDump(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
-			w := cluster.New(newCore, invariant.All()...)
+			c := cluster.New(newCore, invariant.All()...)
 			var seen bytes.Buffer
 			for i := range scenario.All {
 				s := &scenario.All[i]
@@ -25,14 +25,14 @@ func TestDump(t *testing.T) {
 					var src choice.Seeded
 					src.Reset(seed)
 					p := s.Draw(&src)
-					w.Reset(&p, &src)
-					for w.Step() {
-						if w.Steps()%7 != 0 {
+					c.Reset(&p, &src)
+					for c.Step() {
+						if c.Steps()%7 != 0 {
 							continue
 						}
-						before := w.AppendState(nil)
-						w.Dump(&seen)
-						require.Equal(t, before, w.AppendState(nil))
+						before := c.AppendState(nil)
+						c.Dump(&seen)
+						require.Equal(t, before, c.AppendState(nil))
 					}
 				}
 			}

@@ -18,24 +18,24 @@ type StateDiff struct {
 
 // StateDiff returns the most significant difference between the states of a client and its reference model. It returns
 // nil if they are equal, or if the client runs without the model.
-func (w *Cluster) StateDiff(client int) *StateDiff {
-	if l, ok := w.Core(client).(*reference.Lockstep); ok {
+func (c *Cluster) StateDiff(client int) *StateDiff {
+	if l, ok := c.Core(client).(*reference.Lockstep); ok {
 		if d := l.StateDiff(); d != nil {
-			return w.describeDiff(client, d)
+			return c.describeDiff(client, d)
 		}
 	}
 	return nil
 }
 
-func (w *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
+func (c *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
 	entry := *cmp.Or(d.Got, d.Want)
-	v := w.describeEntry(client, &entry)
+	v := c.describeEntry(client, &entry)
 	diff := trace.StateDiff{Variable: v.name, Got: v.absent, Want: v.absent}
 	if d.Got != nil {
 		diff.Got = v.value
 	}
 	if d.Want != nil {
-		if want := w.describeEntry(client, d.Want); want.name == v.name {
+		if want := c.describeEntry(client, d.Want); want.name == v.name {
 			diff.Want = want.value
 		} else {
 			diff.Want += ", and " + want.String()
@@ -49,16 +49,17 @@ func (w *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
 		diff.Want += fmt.Sprintf(" (exact value %d)", d.Want.N)
 	}
 
-	diff.Headline = cmp.Or(w.consequence(client, d), fmt.Sprintf("%s is %s instead of %s", v.name, diff.Got, diff.Want))
+	diff.Headline = cmp.Or(c.consequence(client, d), fmt.Sprintf("%s is %s instead of %s", v.name, diff.Got, diff.Want))
 	if d.Grace > 0 {
-		diff.Want += fmt.Sprintf(" (wait %s + grace %s)", trace.Span(trace.Time(d.Wait)), trace.Span(trace.Time(d.Grace)))
+		diff.Want += fmt.Sprintf(" (wait %s + grace %s)",
+			trace.Span(trace.Time(d.Wait)), trace.Span(trace.Time(d.Grace)))
 	}
-	entry.Op = demux.OpID(w.env.traceOp(entry.Op))
+	entry.Op = demux.OpID(c.env.traceOp(entry.Op))
 	return &StateDiff{StateDiff: diff, Rule: d.Rule, Entry: entry}
 }
 
 // consequence says what a difference means for the client's behavior. It returns "" if the two values say it best.
-func (w *Cluster) consequence(client int, d *reference.StateDiff) string {
+func (c *Cluster) consequence(client int, d *reference.StateDiff) string {
 	e := cmp.Or(d.Got, d.Want)
 	token := tokenText(e.Token)
 	missing, extra := d.Got == nil, d.Want == nil && !d.Duplicate
@@ -77,7 +78,8 @@ func (w *Cluster) consequence(client int, d *reference.StateDiff) string {
 	case kind == demux.EntryHighWater && both && e.Token == 0:
 		return "the client forgets that callers may hold tokens up to " + tokenText(d.Want.Token)
 	case kind == demux.EntryHighWater && both:
-		return fmt.Sprintf("the client may release orphans above %s instead of above %s", token, tokenText(d.Want.Token))
+		return fmt.Sprintf("the client may release orphans above %s instead of above %s",
+			token, tokenText(d.Want.Token))
 	case kind == demux.EntryOrphan && expiryDiffers:
 		return "the orphan release of " + token + " expires " + offsetText(e.N, d.Want.N)
 	case kind == demux.EntryOrphan && missing && e.Gen != 0:
@@ -89,7 +91,7 @@ func (w *Cluster) consequence(client int, d *reference.StateDiff) string {
 	case kind == demux.EntryOrphan && both && e.Token != d.Want.Token:
 		return fmt.Sprintf("the client releases %s as an orphan instead of %s", token, tokenText(d.Want.Token))
 	case kind == demux.EntryJoined && missing:
-		return "the client forgets that " + w.requestText(client, e) + " waits for its outcome"
+		return "the client forgets that " + c.requestText(client, e) + " waits for its outcome"
 	case kind == demux.EntryStage && extra && e.Op == 0:
 		return "the client has an extra release request for " + token
 	case kind == demux.EntryHint && both && d.Got.N < 0:
@@ -109,15 +111,15 @@ type variable struct {
 func (v variable) String() string { return v.name + " is " + v.value }
 
 // EntryText describes a state variable of a client in one sentence.
-func (w *Cluster) EntryText(client int, e *demux.Entry) string {
-	return w.describeEntry(client, e).String()
+func (c *Cluster) EntryText(client int, e *demux.Entry) string {
+	return c.describeEntry(client, e).String()
 }
 
-func (w *Cluster) describeEntry(client int, e *demux.Entry) variable {
+func (c *Cluster) describeEntry(client int, e *demux.Entry) variable {
 	conn := "connection " + trace.NumberText(uint64(e.Gen))
-	grant := tokenText(e.Token) + " of lock " + trace.KeyText(w.env.keyOf([]byte(e.Key)))
-	request := w.requestText(client, e)
-	when := w.timeText(client, e.N)
+	grant := tokenText(e.Token) + " of lock " + trace.KeyText(c.env.keyOf([]byte(e.Key)))
+	request := c.requestText(client, e)
+	when := c.timeText(client, e.N)
 	written := "queued for sending"
 	if e.Gen != 0 {
 		written = "written on " + conn
@@ -161,10 +163,10 @@ func (w *Cluster) describeEntry(client int, e *demux.Entry) variable {
 }
 
 // requestText names the request that an entry belongs to.
-func (w *Cluster) requestText(client int, e *demux.Entry) string {
+func (c *Cluster) requestText(client int, e *demux.Entry) string {
 	switch {
 	case e.Op != 0:
-		return "the " + trace.OperationText(int16(client), w.env.traceOp(e.Op))
+		return "the " + trace.OperationText(int16(client), c.env.traceOp(e.Op))
 	case e.Token != 0:
 		return "the release of " + tokenText(e.Token)
 	}
@@ -172,8 +174,8 @@ func (w *Cluster) requestText(client int, e *demux.Entry) string {
 }
 
 // timeText describes an instant on a client's clock relative to the present.
-func (w *Cluster) timeText(client int, at int64) string {
-	switch ahead := demux.Time(at) - w.clients.local(client); {
+func (c *Cluster) timeText(client int, at int64) string {
+	switch ahead := demux.Time(at) - c.clients.local(client); {
 	case demux.Time(at) == demux.Never:
 		return "never"
 	case ahead > 0:

@@ -45,7 +45,19 @@ const (
 type slots [numSlotKinds]int
 
 func (s *slots) layout(p *Params) {
-	for kind, n := range [...]int{p.Clients, p.Clients, p.Clients * p.Callers, p.Nodes, 1, 1, 1, 1, 1, 1} {
+	counts := [...]int{
+		clientTimer: p.Clients,
+		refusedDial: p.Clients,
+		callerTurn:  p.Clients * p.Callers,
+		nodeWork:    p.Nodes,
+		leaderTimer: 1,
+		election:    1,
+		nemesisTurn: 1,
+		nodeRestart: 1,
+		endOfPause:  1,
+		endOfFaults: 1,
+	}
+	for kind, n := range counts {
 		s[kind+1] = s[kind] + n
 	}
 }
@@ -70,17 +82,17 @@ type component struct {
 func (e *env) on(s choice.Stream) component { return component{env: e, stream: s} }
 
 // choose draws a number in [0, n).
-func (e component) choose(name string, n int) int {
-	return e.src.Choose(choice.Label{Stream: e.stream, Name: name}, n)
+func (c component) choose(name string, n int) int {
+	return c.src.Choose(choice.Label{Stream: c.stream, Name: name}, n)
 }
 
 // chance returns true with probability prob/choice.ProbOne. It makes no draw if prob is 0.
-func (e component) chance(name string, prob uint16) bool {
-	return prob != 0 && e.src.Choose(choice.Label{Stream: e.stream, Name: name, Probability: prob}, 2) == 1
+func (c component) chance(name string, prob uint16) bool {
+	return prob != 0 && c.src.Choose(choice.Label{Stream: c.stream, Name: name, Probability: prob}, 2) == 1
 }
 
 // chooseWhere draws a number in [0, n) for which fits is true. It returns -1 if there is none.
-func (e component) chooseWhere(name string, n int, fits func(i int) bool) int {
+func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 	count := 0
 	for i := range n {
 		if fits(i) {
@@ -91,7 +103,7 @@ func (e component) chooseWhere(name string, n int, fits func(i int) bool) int {
 		return -1
 	}
 
-	for i, k := 0, e.choose(name, count); ; i++ {
+	for i, k := 0, c.choose(name, count); ; i++ {
 		if fits(i) {
 			if k--; k < 0 {
 				return i
@@ -101,12 +113,12 @@ func (e component) chooseWhere(name string, n int, fits func(i int) bool) int {
 }
 
 // fault is like chance, and emits FaultInjected if the result is true.
-func (e component) fault(name string, prob uint16) bool {
-	if !e.chance(name, prob) {
+func (c component) fault(name string, prob uint16) bool {
+	if !c.chance(name, prob) {
 		return false
 	}
-	e.begin(trace.FaultInjected).Fault = name
-	e.emit()
+	c.begin(trace.FaultInjected).Fault = name
+	c.emit()
 	return true
 }
 

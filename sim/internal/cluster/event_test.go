@@ -17,10 +17,10 @@ import (
 func TestEveryKindHappens(t *testing.T) {
 	wrong := regexp.MustCompile(cluster.Credential + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
-	w := cluster.New(cores["machine"])
+	c := cluster.New(cores["machine"])
 	for i := range scenario.All {
 		for seed := range uint64(12) {
-			play(w, &scenario.All[i], 12+seed, func(e *trace.Event) {
+			play(c, &scenario.All[i], 12+seed, func(e *trace.Event) {
 				kinds[e.Kind]++
 				require.NotEmpty(t, e.String())
 				require.NotContains(t, string(e.Data), cluster.Credential)
@@ -45,13 +45,13 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 		conn        uint64
 		offset      uint64
 	}
-	w := cluster.New(cores["machine"])
+	c := cluster.New(cores["machine"])
 	requests := 0
 	replies := 0
 	for seed := range uint64(300) {
 		written := map[message]trace.Event{}
 		sent := map[message]string{}
-		play(w, &scenario.All[0], seed, func(e *trace.Event) {
+		play(c, &scenario.All[0], seed, func(e *trace.Event) {
 			m := message{client: e.Client, incarnation: e.Incarnation, conn: uint64(e.Conn), offset: e.Offset}
 			switch e.Kind {
 			case trace.FrameWritten:

@@ -35,33 +35,33 @@ func NewLockstep(newCore NewCore) *Cluster {
 }
 
 // divergence returns the first divergence of a client from its reference model, or nil.
-func (w *Cluster) divergence() *trace.Failure {
-	for client := range w.Params().Clients {
-		if l, ok := w.Core(client).(*reference.Lockstep); ok && l.Divergence() != nil {
-			return w.divergenceFailure(client, l)
+func (c *Cluster) divergence() *trace.Failure {
+	for client := range c.Params().Clients {
+		if l, ok := c.Core(client).(*reference.Lockstep); ok && l.Divergence() != nil {
+			return c.divergenceFailure(client, l)
 		}
 	}
 	return nil
 }
 
 // divergenceFailure translates a divergence from the core's types into those of the trace.
-func (w *Cluster) divergenceFailure(client int, l *reference.Lockstep) *trace.Failure {
+func (c *Cluster) divergenceFailure(client int, l *reference.Lockstep) *trace.Failure {
 	d := l.Divergence()
 	f := &trace.Failure{
 		Property: PropertyDivergence,
 		Rule:     d.Rule,
-		At:       w.Now(),
-		Step:     w.Steps(),
-		Event:    w.inputEvent(client, &d.Input),
-		Got:      w.effectEvents(client, d.Extra),
-		Want:     w.effectEvents(client, d.Missing),
+		At:       c.Now(),
+		Step:     c.Steps(),
+		Event:    c.inputEvent(client, &d.Input),
+		Got:      c.effectEvents(client, d.Extra),
+		Want:     c.effectEvents(client, d.Missing),
 	}
 
 	switch {
 	case d.State != nil:
-		f.State = &w.describeDiff(client, d.State).StateDiff
+		f.State = &c.describeDiff(client, d.State).StateDiff
 	case !f.EffectsDiffer():
-		got, want := w.timeText(client, int64(d.GotDeadline)), w.timeText(client, int64(d.WantDeadline))
+		got, want := c.timeText(client, int64(d.GotDeadline)), c.timeText(client, int64(d.WantDeadline))
 		if got == want {
 			got += " (" + offsetText(int64(d.GotDeadline), int64(d.WantDeadline)) + ")"
 		}
@@ -73,10 +73,10 @@ func (w *Cluster) divergenceFailure(client int, l *reference.Lockstep) *trace.Fa
 		}
 		if d.WantDeadline != demux.Never {
 			reason := l.WaitsFor(d.WantDeadline)
-			f.State.Want += ", because " + w.EntryText(client, &reason)
+			f.State.Want += ", because " + c.EntryText(client, &reason)
 		}
 	case len(f.Got) > 0 && d.WantDeadline > 0:
-		f.Notes = []string{"the reference model dials " + w.timeText(client, int64(d.WantDeadline))}
+		f.Notes = []string{"the reference model dials " + c.timeText(client, int64(d.WantDeadline))}
 	}
 	return f
 }
@@ -95,11 +95,11 @@ var inputKinds = [...]trace.Kind{
 }
 
 // inputEvent returns the event that describes an input of a client.
-func (w *Cluster) inputEvent(client int, in *demux.Input) trace.Event {
-	e := w.clients.begin(inputKinds[in.Kind], client)
+func (c *Cluster) inputEvent(client int, in *demux.Input) trace.Event {
+	e := c.clients.begin(inputKinds[in.Kind], client)
 	e.Conn = trace.ConnID(in.Gen)
-	e.Op = w.env.traceOp(in.Op)
-	e.Key = w.env.keyOf([]byte(in.Key))
+	e.Op = c.env.traceOp(in.Op)
+	e.Key = c.env.keyOf([]byte(in.Key))
 	e.Token = in.Token
 	e.Wait = in.Wait
 	e.Lease = in.Lease
@@ -110,11 +110,11 @@ func (w *Cluster) inputEvent(client int, in *demux.Input) trace.Event {
 }
 
 // effectEvents returns the events that describe effects of a client, with one event for each frame of a write.
-func (w *Cluster) effectEvents(client int, effects []demux.Effect) []trace.Event {
+func (c *Cluster) effectEvents(client int, effects []demux.Effect) []trace.Event {
 	var events []trace.Event
 	for _, effect := range effects {
 		begin := func(kind trace.Kind) *trace.Event {
-			events = append(events, *w.clients.begin(kind, client))
+			events = append(events, *c.clients.begin(kind, client))
 			e := &events[len(events)-1]
 			e.Conn = trace.ConnID(effect.Gen)
 			return e
@@ -130,11 +130,11 @@ func (w *Cluster) effectEvents(client int, effects []demux.Effect) []trace.Event
 		case demux.EffectComplete:
 			e := begin(trace.OutcomeReached)
 			setOutcome(e, &effect)
-			e.Op = w.env.traceOp(effect.Op)
+			e.Op = c.env.traceOp(effect.Op)
 		case demux.EffectWrite:
 			for data := effect.Data; len(data) > 0; {
 				e := begin(trace.FrameWritten)
-				data = data[w.clients.readRequest(e, data):]
+				data = data[c.clients.readRequest(e, data):]
 				*e = e.Clone()
 				if e.IsDetail() && len(data) > 0 {
 					events = events[:len(events)-1] // a hello matters only if it is the whole difference

@@ -81,7 +81,7 @@ func (b *byzantine) foreignLeader() {
 	switch {
 	case b.choose("byzantine.op", 2) == 0:
 		out = wire.AppendNotice(out, addr)
-	case b.p.Nodes > 1 && addr == own: // first plant a hint, which the M must not change
+	case b.p.Nodes > 1 && addr == own: // first set a hint, which the M must not change
 		out = wire.AppendNotice(out, b.addrs()[(node+1)%b.p.Nodes])
 		fallthrough
 	default:

@@ -25,19 +25,19 @@ func TestOtherCorrectCoresPass(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			calm, _ := scenario.Find("calm")
-			w := cluster.New(newCore, invariant.All()...)
+			c := cluster.New(newCore, invariant.All()...)
 			var recorder cluster.Recorder
-			w.Listen(&recorder)
+			c.Listen(&recorder)
 
 			grants := 0
 			for seed := range uint64(500) {
-				play(w, calm, seed, func(e *trace.Event) {
+				play(c, calm, seed, func(e *trace.Event) {
 					require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)
 					if e.Outcome == trace.Granted {
 						grants++
 					}
 				})
-				require.Nil(t, w.Failure(), "seed %d", seed)
+				require.Nil(t, c.Failure(), "seed %d", seed)
 				require.Equal(t, checker.Pass, checker.Check(recorder.History()).Verdict, "seed %d", seed)
 			}
 			require.Greater(t, grants, 1000)

@@ -14,19 +14,19 @@ import (
 )
 
 // play runs one seed of a scenario to its end and passes each event to watch.
-func play(w *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
+func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
 	var src choice.Seeded
 	src.Reset(seed)
 	p := s.Draw(&src)
-	w.SetTrace(watch)
-	w.Reset(&p, &src)
-	for w.Step() {
+	c.SetTrace(watch)
+	c.Reset(&p, &src)
+	for c.Step() {
 	}
 }
 
 // TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
 func TestPausedProcessDoesNothing(t *testing.T) {
-	w := cluster.New(cores["machine"])
+	c := cluster.New(cores["machine"])
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
@@ -34,7 +34,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 			client := int16(trace.None)
 			node := int16(trace.None)
 			until := clock.Time(0)
-			play(w, s, seed, func(e *trace.Event) {
+			play(c, s, seed, func(e *trace.Event) {
 				switch {
 				case e.Kind == trace.ProcessPaused:
 					client = e.Client
@@ -63,20 +63,20 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 // TestCrashedClientStartsFresh checks that a restarted client has a new identity and numbers its connections from the
 // start.
 func TestCrashedClientStartsFresh(t *testing.T) {
-	w := cluster.New(cores["machine"])
+	c := cluster.New(cores["machine"])
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
 		var incarnations [cluster.MaxClients]uint8
 		var fresh [cluster.MaxClients]bool
-		play(w, s, seed, func(e *trace.Event) {
+		play(c, s, seed, func(e *trace.Event) {
 			switch {
 			case e.Kind == trace.ClientCrashed:
 				crashes++
 				incarnations[e.Client]++
 				fresh[e.Client] = true
 			case e.Kind == trace.DialStarted && fresh[e.Client]:
-				require.EqualValues(t, w.Params().Core.First+1, e.Conn)
+				require.EqualValues(t, c.Params().Core.First+1, e.Conn)
 				fresh[e.Client] = false
 			case e.Kind == trace.FrameWritten && e.Frame == 'A':
 				identity := fmt.Sprintf("c%d%c", e.Client, 'a'+incarnations[e.Client])
@@ -89,12 +89,12 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
 func TestOnlySomeScenariosViolate(t *testing.T) {
-	w := cluster.New(cores["machine"])
+	c := cluster.New(cores["machine"])
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0
 		for seed := range uint64(100) {
-			play(w, s, seed, func(e *trace.Event) {
+			play(c, s, seed, func(e *trace.Event) {
 				if e.Fault == "assumption.violate" {
 					violated++
 				}

@@ -8,8 +8,8 @@ import (
 // CopyFrom makes w a clone of src, reusing the memory of w. Both must have the same types of cores and monitors. The
 // clone shares the source of src until SetSource. It keeps its own step count, hash, probes, listeners and trace
 // function.
-func (w *Cluster) CopyFrom(src *Cluster) {
-	e := &w.env
+func (c *Cluster) CopyFrom(src *Cluster) {
+	e := &c.env
 	from := &src.env
 	e.p = from.p
 	e.slot = from.slot
@@ -20,22 +20,22 @@ func (w *Cluster) CopyFrom(src *Cluster) {
 	e.owners.copyFrom(&from.owners)
 	e.queue.CopyFrom(&from.queue)
 
-	w.net.CopyFrom(&src.net)
-	w.servers.server.CopyFrom(&src.servers.server)
-	w.servers.deaf = append(w.servers.deaf[:0], src.servers.deaf...)
-	w.servers.written = append(w.servers.written[:0], src.servers.written...)
-	w.clients.copyFrom(&src.clients)
-	w.workload.all = append(w.workload.all[:0], src.workload.all...)
-	w.nemesis.copyFrom(&src.nemesis)
-	w.byzantine.left = src.byzantine.left
+	c.net.CopyFrom(&src.net)
+	c.servers.server.CopyFrom(&src.servers.server)
+	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
+	c.servers.written = append(c.servers.written[:0], src.servers.written...)
+	c.clients.copyFrom(&src.clients)
+	c.workload.all = append(c.workload.all[:0], src.workload.all...)
+	c.nemesis.copyFrom(&src.nemesis)
+	c.byzantine.left = src.byzantine.left
 	for i, m := range e.log.monitors {
 		m.CopyFrom(from.log.monitors[i])
 	}
 }
 
 // TakeLog lets the clone w continue the run of from: it takes over the step count, hash, listeners and trace function.
-func (w *Cluster) TakeLog(from *Cluster) {
-	l := &w.env.log
+func (c *Cluster) TakeLog(from *Cluster) {
+	l := &c.env.log
 	old := &from.env.log
 	l.step = old.step
 	l.hash = old.hash
@@ -48,23 +48,23 @@ func (w *Cluster) TakeLog(from *Cluster) {
 
 // AppendState appends the canonical encoding of the state to dst. Clusters with equal parameters and encodings behave
 // identically from then on, given equal draws.
-func (w *Cluster) AppendState(dst []byte) []byte {
-	e := encoder{Encoder: state.Encoder{Dst: dst}, now: w.Now()}
-	e.Bool(w.env.healed)
-	e.Dst = w.env.queue.AppendState(e.Dst)
-	e.Dst = w.net.AppendState(e.now, e.Dst)
-	e.Dst = w.servers.server.AppendState(e.now, e.Dst)
-	for i, deaf := range w.servers.deaf {
-		e.Bool(deaf && w.servers.server.Sessions[i].Open)
+func (c *Cluster) AppendState(dst []byte) []byte {
+	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
+	e.Bool(c.env.healed)
+	e.Dst = c.env.queue.AppendState(e.Dst)
+	e.Dst = c.net.AppendState(e.now, e.Dst)
+	e.Dst = c.servers.server.AppendState(e.now, e.Dst)
+	for i, deaf := range c.servers.deaf {
+		e.Bool(deaf && c.servers.server.Sessions[i].Open)
 	}
 
-	w.nemesis.encode(&e)
-	if w.env.p.Server.Byzantine.Budget > 0 {
-		e.Uint(uint64(w.byzantine.left))
+	c.nemesis.encode(&e)
+	if c.env.p.Server.Byzantine.Budget > 0 {
+		e.Uint(uint64(c.byzantine.left))
 	}
-	w.clients.encode(&e)
-	w.workload.encode(&e)
-	for _, m := range w.env.log.monitors {
+	c.clients.encode(&e)
+	c.workload.encode(&e)
+	for _, m := range c.env.log.monitors {
 		e.Dst = m.AppendState(e.now, e.Dst)
 	}
 	return e.Dst
@@ -74,16 +74,16 @@ func (w *Cluster) AppendState(dst []byte) []byte {
 // states (symmetry reduction). Callers that have not started are interchangeable, because nothing in a request depends
 // on the caller's index, so every pruned run has an equivalent with the two swapped. The same holds for clients, unless
 // jitter or clock drift distinguishes them.
-func (w *Cluster) OutOfOrder() bool {
-	p := &w.env.p
-	begun := func(c, k int) bool {
-		v := w.workload.of(c, k)
+func (c *Cluster) OutOfOrder() bool {
+	p := &c.env.p
+	begun := func(client, k int) bool {
+		v := c.workload.of(client, k)
 		return v.state != thinking || int(v.left) != p.Ops
 	}
 
-	for c := range p.Clients {
+	for client := range p.Clients {
 		for k := range p.Callers {
-			if begun(c, k) && (k > 0 && !begun(c, k-1) || k == 0 && c > 0 && !begun(c-1, 0)) {
+			if begun(client, k) && (k > 0 && !begun(client, k-1) || k == 0 && client > 0 && !begun(client-1, 0)) {
 				return true
 			}
 		}

@@ -14,9 +14,9 @@ import (
 )
 
 // collectTrace collects the sentences of all further events of w.
-func collectTrace(w *cluster.Cluster) *[]string {
+func collectTrace(c *cluster.Cluster) *[]string {
 	var lines []string
-	w.SetTrace(func(f *trace.Event) {
+	c.SetTrace(func(f *trace.Event) {
 		lines = append(lines, f.String())
 	})
 	return &lines
@@ -25,27 +25,27 @@ func collectTrace(w *cluster.Cluster) *[]string {
 func TestCloneRunsIdentically(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
-			w := cluster.New(newCore, invariant.All()...)
+			c := cluster.New(newCore, invariant.All()...)
 			clone := cluster.New(newCore, invariant.All()...)
 			for i, s := range scenario.All {
 				for seed := range uint64(12) {
 					var src choice.Seeded
 					src.Reset(seed)
 					p := s.Draw(&src)
-					w.SetTrace(nil)
-					w.Reset(&p, &src)
+					c.SetTrace(nil)
+					c.Reset(&p, &src)
 					for range 7 * (int(seed) + i) {
-						w.Step()
+						c.Step()
 					}
-					clone.CopyFrom(w)
+					clone.CopyFrom(c)
 					same := src
 					clone.SetSource(&same)
-					require.Equal(t, w.AppendState(nil), clone.AppendState(nil))
-					want := collectTrace(w)
+					require.Equal(t, c.AppendState(nil), clone.AppendState(nil))
+					want := collectTrace(c)
 					got := collectTrace(clone)
-					for w.Step() && w.Steps() < 5000 {
+					for c.Step() && c.Steps() < 5000 {
 						require.True(t, clone.Step())
-						require.Equal(t, w.AppendState(nil), clone.AppendState(nil), "%s seed %d", s.Name, seed)
+						require.Equal(t, c.AppendState(nil), clone.AppendState(nil), "%s seed %d", s.Name, seed)
 					}
 					clone.Step()
 					require.Equal(t, *want, *got)

@@ -19,7 +19,7 @@ func TestFaultsAreCounted(t *testing.T) {
 	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
 	var counts probe.Counts
 	Attach(c, &counts)
-	names := counts.Take()
+	zeroHits := counts.Take()
 	happened := map[string]uint64{}
 	c.SetTrace(func(e *trace.Event) {
 		if e.Fault != "" {
@@ -38,11 +38,11 @@ func TestFaultsAreCounted(t *testing.T) {
 	}
 	got := counts.Take()
 	for name, n := range happened {
-		if _, staged := names["stage/"+name+"/sent"]; !staged && !strings.HasPrefix(name, "net.") {
+		if _, staged := zeroHits["stage/"+name+"/sent"]; !staged && !strings.HasPrefix(name, "net.") {
 			require.Equal(t, n, got[name], name)
 		}
 	}
 	require.Positive(t, got["stage/net.reset/queued"])
 	require.Positive(t, got["stage/node-crash/sent"])
-	require.Equal(t, names, counts.Take())
+	require.Equal(t, zeroHits, counts.Take())
 }

@@ -88,8 +88,8 @@ func (c *Core) ended(n *conn, reason demux.Reason) {
 	c.endSent(n)
 
 	for i := range c.orphans {
-		if l := &c.orphans[i]; l.on(n) {
-			l.backToQueue() // rule lane-end
+		if o := &c.orphans[i]; o.on(n) {
+			o.backToQueue() // rule lane-end
 		}
 	}
 	c.expireOrphans()

@@ -34,7 +34,7 @@ func (c *Core) acquireQueued() bool {
 }
 
 func (c *Core) orphanQueued() bool {
-	return slices.ContainsFunc(c.orphans, func(l orphan) bool { return l.stage == unsent })
+	return slices.ContainsFunc(c.orphans, func(o orphan) bool { return o.stage == unsent })
 }
 
 // dial connects to the leader hint if there is one, and otherwise to the next address in round-robin order (rule

@@ -36,8 +36,8 @@ func (c *Core) Entries(yield func(demux.Entry)) {
 		put(demux.EntryQueueHead, demux.Entry{Op: c.acquires[i].op, Key: c.acquires[i].key}, 0)
 	}
 
-	for _, l := range c.orphans {
-		put(demux.EntryOrphan, demux.Entry{Key: l.key, Token: l.token, Gen: l.gen}, notPast(l.deadline))
+	for _, o := range c.orphans {
+		put(demux.EntryOrphan, demux.Entry{Key: o.key, Token: o.token, Gen: o.gen}, notPast(o.deadline))
 	}
 	for _, n := range c.conns {
 		n.entries(notPast, put)

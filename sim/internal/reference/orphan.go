@@ -7,7 +7,7 @@ import (
 	"ticketing/client/demux"
 )
 
-// An orphan is a grant that arrived for no caller, so the client must release it (rule orphan). The table of orphans is
+// An orphan is a grant that no caller waits for, so the client must release it (rule orphan). The table of orphans is
 // called the lane (rule lane).
 type orphan struct {
 	progress // never reaches stage sent: the lane ignores the completion of writes
@@ -22,11 +22,12 @@ type grant struct {
 	leaseEnd demux.Time // end of the lease on the client's clock
 }
 
-// hold records a grant in the table of held grants, whose capacity it shares with their pending releases (rule
-// own-capacity). If the table is full, the oldest grant is evicted; if releases fill it, the new grant is left out. The
-// high-water mark protects the grants that are not in the table (rule held-grant).
+// hold adds a grant to the table of held grants. Held grants and their pending releases share MaxHeld slots (rule
+// own-capacity). If no slot is free, the oldest grant is evicted. If releases occupy every slot, the new grant is not
+// recorded. A grant that is evicted or not recorded raises the high-water mark, so that it is never released as an
+// orphan (rule held-grant).
 func (c *Core) hold(key string, token uint64, lease uint32) {
-	c.unhold(key, token)
+	c.removeHeld(key, token)
 
 	room := c.opts.MaxHeld - c.heldSlots()
 	for len(c.held) > 0 && (c.held[0].leaseEnd <= c.now || len(c.held) == room) {
@@ -41,8 +42,8 @@ func (c *Core) hold(key string, token uint64, lease uint32) {
 	c.held = append(c.held, grant{key: key, token: token, leaseEnd: after(c.now, milliseconds(lease))})
 }
 
-// unhold removes a grant from the table without raising the high-water mark, and reports whether it was there.
-func (c *Core) unhold(key string, token uint64) bool {
+// removeHeld removes a grant from the table without raising the high-water mark, and reports whether it was there.
+func (c *Core) removeHeld(key string, token uint64) bool {
 	for i, g := range c.held {
 		if g.token == token && g.key == key {
 			c.held = slices.Delete(c.held, i, i+1)
@@ -70,13 +71,13 @@ func (c *Core) orphaned(f *Frame) {
 }
 
 func (c *Core) inLane(token uint64) bool {
-	return slices.ContainsFunc(c.orphans, func(l orphan) bool { return l.token == token })
+	return slices.ContainsFunc(c.orphans, func(o orphan) bool { return o.token == token })
 }
 
-// replyToOrphan removes the orphan whose release an R or N frame answers, and reports whether there is one.
+// replyToOrphan handles an R or N frame. It removes the matching orphan, and reports whether there was one.
 func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
 	for i := range c.orphans {
-		if l := &c.orphans[i]; l.on(n) && l.token == f.Token && l.key == string(f.Key) {
+		if o := &c.orphans[i]; o.on(n) && o.token == f.Token && o.key == string(f.Key) {
 			c.orphans = slices.Delete(c.orphans, i, i+1)
 			return true
 		}
@@ -86,5 +87,5 @@ func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
 
 // expireOrphans removes the queued orphans whose lease has expired (rule lane-end).
 func (c *Core) expireOrphans() {
-	c.orphans = slices.DeleteFunc(c.orphans, func(l orphan) bool { return l.stage == unsent && l.deadline <= c.now })
+	c.orphans = slices.DeleteFunc(c.orphans, func(o orphan) bool { return o.stage == unsent && o.deadline <= c.now })
 }

@@ -26,7 +26,7 @@ func (k *call) waitsFor(r *release) bool { return k.op != 0 && k.token == r.toke
 
 // release queues a release, joins the call to a pending one, or refuses it at once.
 func (c *Core) release(in *demux.Input) {
-	held := c.unhold(in.Key, in.Token) // the caller is done with the token, whatever the outcome (rule one-release)
+	held := c.removeHeld(in.Key, in.Token) // the caller is done with the token, whatever the outcome (rule one-release)
 	switch {
 	case c.closing:
 		c.complete("shut-down", in.Op, demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseClosed})

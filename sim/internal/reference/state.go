@@ -69,8 +69,8 @@ func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
 	}
 
 	for i := range c.orphans {
-		l := &c.orphans[i]
-		s.put(l.key, l.token, l.deadline, l.gen)
+		o := &c.orphans[i]
+		s.put(o.key, o.token, o.deadline, o.gen)
 	}
 	for i := range c.conns {
 		c.conns[i].put(&s)

@@ -50,8 +50,8 @@ func (c *Core) nextTimer() timer {
 	}
 
 	for i := range c.orphans {
-		if l := &c.orphans[i]; l.stage == unsent && l.deadline < next.at {
-			next = timer{at: l.deadline, rule: "lane-end"}
+		if o := &c.orphans[i]; o.stage == unsent && o.deadline < next.at {
+			next = timer{at: o.deadline, rule: "lane-end"}
 		}
 	}
 	return next

@@ -92,7 +92,7 @@ func (c *Core) write() {
 // addReleases adds the queued releases of the lane, and then those of callers.
 func (c *Core) addReleases(b *batch) {
 	for i := range c.orphans {
-		if l := &c.orphans[i]; l.stage == unsent && b.add("orphan", &l.progress, "R", l.key, l.token) {
+		if o := &c.orphans[i]; o.stage == unsent && b.add("orphan", &o.progress, "R", o.key, o.token) {
 			b.conn.writingLane = true
 		}
 	}

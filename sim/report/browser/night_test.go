@@ -45,11 +45,11 @@ func night(t *testing.T) *report.Report {
 	s := sweep.NewSession(newRunner)
 	for i := range chunk.Findings {
 		f := &chunk.Findings[i]
-		c, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
+		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
 		require.NoError(t, err)
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		f.State = sweep.New
-		require.NoError(t, c.Save(f.ReplayFile))
+		require.NoError(t, file.Save(f.ReplayFile))
 	}
 	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: report.SortFindings(chunk.Findings),
 		Session: s, Nights: []sweep.Night{{Began: 1e9, Runs: 500},

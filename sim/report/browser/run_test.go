@@ -23,8 +23,8 @@ import (
 // buggy is a client that reports NotSent instead of Indeterminate.
 type buggy struct{ demux.Core }
 
-func (w *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	effects := w.Core.Step(now, in)
+func (b *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := b.Core.Step(now, in)
 	for i := range effects {
 		if effects[i].Outcome == demux.Indeterminate {
 			effects[i].Outcome = demux.NotSent
@@ -34,7 +34,7 @@ func (w *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func (w *buggy) CopyFrom(from demux.Core) { w.Core.CopyFrom(from.(*buggy).Core) }
+func (b *buggy) CopyFrom(from demux.Core) { b.Core.CopyFrom(from.(*buggy).Core) }
 
 func newRunner() *sim.Runner {
 	return sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
@@ -47,18 +47,18 @@ func newRunner() *sim.Runner {
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(newRunner)
 	for seed := range uint64(1000) {
-		c, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
+		file, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
 		if res.Verdict != sim.Violation || res.Steps < 100 {
 			continue
 		}
-		short, _, err := s.Shrink(context.Background(), c)
+		short, _, err := s.Shrink(context.Background(), file)
 		require.NoError(t, err)
-		r := report.Explain(s, short, c)
+		r := report.Explain(s, short, file)
 		for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
 			r.Timelines[i].Run.Command = command
 		}
-		r.Timelines[len(r.Timelines)-1].Estimates = s.FindCause(context.Background(), c)
+		r.Timelines[len(r.Timelines)-1].Estimates = s.FindCause(context.Background(), file)
 		return r
 	}
 	t.Fatal("no seed fails")
@@ -71,8 +71,8 @@ func render(t testing.TB, r *report.Run) []byte {
 	return b.Bytes()
 }
 
-// lines is a script that counts the visible events.
-const lines = `document.querySelectorAll('li.line').length`
+// countEventsJS is a script that counts the visible events.
+const countEventsJS = `document.querySelectorAll('li.line').length`
 
 func TestRun(t *testing.T) {
 	text := render(t, failure(t, "byzantine"))
@@ -97,14 +97,14 @@ func TestFilterStepAndLink(t *testing.T) {
 	p := open(t, render(t, r), 1440, 900, "light")
 	p.click("the original run")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.000 s")
-	causal := eval[int](p, lines)
+	causal := eval[int](p, countEventsJS)
 	require.Less(t, causal, 100)
 	p.click("client 0")
-	require.Greater(t, eval[int](p, lines), causal)
+	require.Greater(t, eval[int](p, countEventsJS), causal)
 	p.click("lock a")
-	require.NotZero(t, eval[int](p, lines))
+	require.NotZero(t, eval[int](p, countEventsJS))
 	p.click("everything")
-	all := eval[int](p, lines)
+	all := eval[int](p, countEventsJS)
 	require.Greater(t, all, 100)
 
 	p.press(kb.ArrowUp, kb.ArrowUp, kb.ArrowDown)
@@ -114,11 +114,11 @@ func TestFilterStepAndLink(t *testing.T) {
 	require.NoError(t, err, "the URL names the current event")
 
 	p.click("what led to it")
-	require.Equal(t, causal, eval[int](p, lines))
+	require.Equal(t, causal, eval[int](p, countEventsJS))
 	folds := `document.querySelectorAll('.fold').length`
 	require.NotZero(t, eval[int](p, folds))
 	eval[bool](p, `document.querySelector('.fold button').click() ?? true`)
-	require.Greater(t, eval[int](p, lines), causal, "a fold shows its events")
+	require.Greater(t, eval[int](p, countEventsJS), causal, "a fold shows its events")
 
 	// Follow a link to an event of the other timeline.
 	eval[bool](p, `location.hash = '#short-1', true`)
@@ -129,9 +129,9 @@ func TestFilterStepAndLink(t *testing.T) {
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
 	s := sweep.NewSession(sim.NewRunner)
-	c, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
+	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
-	p := open(t, render(t, report.Explain(s, c)), 1440, 900, "light")
+	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
 	p.click("the history")
 	ctx, end := chromedp.NewContext(p, chromedp.WithTargetID(<-opened))
@@ -143,9 +143,9 @@ func TestHistory(t *testing.T) {
 // If got and want are similar, the words that differ are bold.
 func TestEvidenceHighlightsDifference(t *testing.T) {
 	s := sweep.NewSession(sim.NewRunner)
-	c, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
+	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
-	r := report.Explain(s, c)
+	r := report.Explain(s, file)
 	r.Timelines[0].Evidence = []timeline.Evidence{
 		{Text: "the hint is node 1", Want: "the hint is node 2", Event: 1},
 		{Label: trace.GotLabel, Text: `client 0 writes "acquire a, owner c0a-1, wait 7 ms"`, Event: 1},

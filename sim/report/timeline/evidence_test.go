@@ -38,11 +38,13 @@ func TestEvidence(t *testing.T) {
 		property, rules    string
 		got, against, text string
 	}{
-		{demux.Granted, demux.Busy, false, sim.Divergence, "match register-first grant-wins no-fifo sent-per-frame", "outcome-reached", KindWant,
+		{demux.Granted, demux.Busy, false, sim.Divergence, "match register-first grant-wins no-fifo sent-per-frame",
+			"outcome-reached", KindWant,
 			"the acquire of caller"},
 		{demux.Granted, demux.Busy, true, invariant.ReplyIgnored, "match", "outcome-reached", "reply-read",
 			"its reply was read: granted"},
-		{demux.Indeterminate, demux.NotSent, true, invariant.NotSentAfterByte, "not-sent", "outcome-reached", "frame-sent",
+		{demux.Indeterminate, demux.NotSent, true, invariant.NotSentAfterByte, "not-sent",
+			"outcome-reached", "frame-sent",
 			"a byte of it was accepted"},
 		{demux.Indeterminate, demux.TimedOut, true, invariant.NoSuchReply, "match", "outcome-reached",
 			"frame-written reply-read",

@@ -105,7 +105,8 @@ func wrongDetails(got, want trace.Event) string {
 	case got.Frame != want.Frame || got.Key != want.Key || got.Token != want.Token:
 		return fmt.Sprintf("the client sends %q instead of %q", got.Label(), want.Label())
 	case got.OwnerText() != want.OwnerText():
-		return fmt.Sprintf("the client sends %q with owner %s instead of %s", got.Label(), got.OwnerText(), want.OwnerText())
+		return fmt.Sprintf("the client sends %q with owner %s instead of %s",
+			got.Label(), got.OwnerText(), want.OwnerText())
 	case got.Owner != want.Owner: // the shortened names hide the difference
 		return fmt.Sprintf("the client sends %q with another owner than the reference model", got.Label())
 	case got.Wait != want.Wait:

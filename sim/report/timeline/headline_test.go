@@ -42,7 +42,8 @@ func TestHeadline(t *testing.T) {
 		{effects{dials(1)}, effects{dials(2)}, "the client dials node 1 instead of node 2"},
 		{effects{dials(1)}, nil, "the client dials node 1 too early"},
 		{nil, effects{closes(trace.ReasonTorn)}, "the client keeps connection 1 open instead of closing it (torn)"},
-		{effects{writes('A', 9)}, effects{writes('A', 8)}, `the client sends "acquire a" with wait 9 ms instead of 8 ms`},
+		{effects{writes('A', 9)}, effects{writes('A', 8)},
+			`the client sends "acquire a" with wait 9 ms instead of 8 ms`},
 		{effects{writes('H', 0)}, effects{writes('A', 0)}, `the client sends "hello" instead of "acquire a"`},
 		{nil, effects{writes('A', 0)}, `the client does not send "acquire a"`},
 	} {

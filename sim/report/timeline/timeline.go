@@ -173,9 +173,9 @@ type Evidence struct {
 // An Estimate measures how likely the failure has become after a step. Of Runs runs that replay the draws up to that
 // step and continue at random, Failures fail with the same signature.
 type Estimate struct {
-	Step     int64 `json:"step"`
-	At       int64 `json:"at_ns"`
-	Failures int   `json:"failures"`
-	Runs     int   `json:"runs"`
-	Turn     bool  `json:"turning_point,omitempty"` // whether this step raises the probability most
+	Step         int64 `json:"step"`
+	At           int64 `json:"at_ns"`
+	Failures     int   `json:"failures"`
+	Runs         int   `json:"runs"`
+	TurningPoint bool  `json:"turning_point,omitempty"` // whether this step raises the probability most
 }
