@@ -19,11 +19,10 @@ type (
 const none = -1
 
 // An analysis is the working state for one history. It condenses the operations into grants, sorted by token and
-// linked into one chain per key. Both the linear pass and Porcupine work on those chains.
+// linked into one chain per key. The linear pass works on those chains.
 type analysis struct {
-	original  *model.History // the caller's history
-	h         *model.History // the same, or a copy with numbered grants if its tokens are unordered
-	validator history.Validator
+	original *model.History // the caller's history
+	h        *model.History // the same, or a copy with numbered grants if its tokens are unordered
 
 	grants   []grant
 	renewals []renewal
@@ -35,9 +34,10 @@ type analysis struct {
 	failed   []bool // for each key, whether the linear pass rejected it in isolation
 
 	// These fields are used only with unordered tokens.
-	detached []bool    // for each acquire, whether its grant gets a synthetic key, so that it conflicts with no other
-	noOrder  []bool    // for each key, whether Porcupine proved that no order of its grants works
-	notHeld  []opIndex // successful releases and renewals by processes that had never acquired the lock
+	detached  []bool    // for each acquire, whether its grant gets a synthetic key, so that it conflicts with no other
+	noOrder   []bool    // for each key, whether Porcupine proved that no order of its grants works
+	undecided []bool    // for each key, whether the budget ran out during the search for an order
+	notHeld   []opIndex // successful releases and renewals by processes that had never acquired the lock
 }
 
 // A grant is one period of holding a lock: an acquire, and a summary of the releases and renewals of its token.
@@ -90,17 +90,15 @@ func findToken(refs []tokenRef, op *model.Op) (int, bool) {
 	return slices.BinarySearchFunc(refs, tokenRef{token: op.Token, key: op.Key}, compareTokens)
 }
 
-// load starts the analysis of h. It returns an error if h is malformed.
-func (a *analysis) load(h *model.History) error {
-	if err := a.validator.Validate(h); err != nil {
-		return err
-	}
-
-	a.original = h
+// load starts the analysis of h, which is the validated history original or a prefix of it. It returns an error if a
+// release does not fit any acquire.
+func (a *analysis) load(original, h *model.History) error {
+	a.original = original
 	a.h = h
 	a.detached = nil
 	a.noOrder = nil
 	a.notHeld = nil
+	a.undecided = nil
 	if a.unordered() {
 		a.h, a.notHeld = numberGrants(h)
 	}
@@ -122,7 +120,7 @@ func (a *analysis) buildGrants() error {
 
 	for i := range a.h.Ops {
 		op := &a.h.Ops[i]
-		if op.Kind == model.Acquire || a.isTainted(op) {
+		if op.Kind == model.Acquire || op.Token == 0 || a.isTainted(op) {
 			continue
 		}
 		if err := a.attach(opIndex(i), op); err != nil {
@@ -183,7 +181,7 @@ func (a *analysis) linkGrants() {
 			maybeReleasedAt: model.Never,
 		}
 		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate && !a.h.Header.LaneRecorded {
-			g.maybeReleasedAt = a.earliest(op.Return) // the client may have released this late grant unobserved
+			g.maybeReleasedAt = a.h.Header.Earliest(op.Return) // the client may have released this late grant unobserved
 		}
 
 		if g.previous != none {
@@ -251,26 +249,11 @@ func (a *analysis) attachRenewal(g *grant, i opIndex) {
 	r.lease = max(r.lease, lease)
 }
 
-// earliest returns the earliest true instant that s can stand for. With uncertain clocks it discards the position,
-// which was derived from those same clocks.
-func (a *analysis) earliest(s model.Stamp) model.Stamp {
-	if u := a.h.Header.UncertaintyNanos; u > 0 {
-		return model.Stamp{Seq: model.Always.Seq, At: s.At - u}
-	}
-	return s
-}
-
 // called returns the earliest instant at which operation i can take effect.
-func (a *analysis) called(i opIndex) model.Stamp { return a.earliest(a.h.Ops[i].Call) }
+func (a *analysis) called(i opIndex) model.Stamp { return a.h.Header.Earliest(a.h.Ops[i].Call) }
 
 // returned returns the latest instant at which operation i can take effect.
-func (a *analysis) returned(i opIndex) model.Stamp {
-	s := a.h.Ops[i].Return
-	if u := a.h.Header.UncertaintyNanos; u > 0 {
-		return model.Stamp{Seq: model.Never.Seq, At: s.At + u}
-	}
-	return s
-}
+func (a *analysis) returned(i opIndex) model.Stamp { return a.h.Header.Latest(a.h.Ops[i].Return) }
 
 // lease returns the minimum duration of g's lease, in nanoseconds.
 func (a *analysis) lease(g *grant) int64 {

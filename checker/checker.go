@@ -2,9 +2,11 @@ package checker
 
 import (
 	"fmt"
-	"slices"
+
+	"github.com/anishathalye/porcupine"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // Verdict is the outcome of checking a history.
@@ -41,12 +43,12 @@ type Result struct {
 	// Grants is the number of grants that could have exposed a violation. It excludes tainted grants and those too
 	// short to measure with the declared clock error. If it is 0, a Pass is vacuous.
 	Grants int `json:"grants"`
-	// Violations lists all violations, grouped by property and key.
+	// Violations lists all violations, grouped by property and key, earliest first.
 	Violations []Finding `json:"violations,omitempty"`
 }
 
-// DefaultBudget is the initial value of Checker.Budget. Exhausting it takes up to about 10 s and 1 GB, and is possible
-// only with unordered tokens.
+// DefaultBudget is the initial value of Checker.Budget. A history with ordered tokens typically needs one or two steps
+// per operation.
 const DefaultBudget = 1_000_000_000
 
 // Check decides whether h is linearizable, using the default budget. It does not modify h.
@@ -58,8 +60,9 @@ type Checker struct {
 	// Budget limits the model steps that Porcupine may take per history. Unlike a timeout, it is deterministic.
 	Budget int64
 
-	analysis analysis
-	search   *search
+	validator history.Validator
+	analysis  analysis
+	search    *search
 }
 
 // New returns a Checker with the default budget.
@@ -69,68 +72,79 @@ func New() *Checker {
 	return c
 }
 
-// Check decides whether h is linearizable, with both the linear pass and Porcupine. It does not modify h.
-func (c *Checker) Check(h *model.History) Result { return c.check(h, true) }
-
-// CheckFast is like Check, but runs Porcupine only to confirm a violation. Once the buffers have grown, it does not
-// allocate for a linearizable history with ordered tokens.
-func (c *Checker) CheckFast(h *model.History) Result { return c.check(h, false) }
-
-func (c *Checker) check(h *model.History, alwaysCrossCheck bool) Result {
-	a := &c.analysis
-	if err := a.load(h); err != nil {
+// Check decides whether h is linearizable. It does not modify h.
+func (c *Checker) Check(h *model.History) Result {
+	if err := c.start(h); err != nil {
 		return Result{Verdict: Invalid, Evidence: []string{err.Error()}, Ops: len(h.Ops)}
 	}
-	c.search.budget = c.Budget
-
-	// Check each key on its own.
-	a.checkKeys()
-	undecidedKey := none
-	if a.unordered() && len(a.findings.list) > 0 {
-		undecidedKey = c.search.reorder()
-		a.checkKeys()
-	}
+	a := &c.analysis
+	c.runLinearPass()
 	r := Result{Verdict: Pass, Ops: len(h.Ops), Grants: a.countCheckable()}
-	agreed := true
-	if alwaysCrossCheck || len(a.findings.list) > 0 {
-		agreed = c.search.crossCheck()
-	}
 
-	// Check what the model of a single key does not cover.
-	if len(h.Keys) > 1 && h.Header.Tokens == model.TokensGlobal {
-		a.checkAcrossKeys()
-	}
-	for _, op := range a.notHeld {
-		a.report(violation{property: NotHolder, op: op, other: none, holder: none})
-	}
-	r.setViolations(a.findings.list)
-
-	switch {
-	case !agreed && c.search.budget > 0:
-		r.Verdict = InternalError
-		r.Evidence = append(slices.Clip(r.Evidence), c.describeMismatch())
-	case r.Verdict == Violation:
-		// A violation stands even if Porcupine had no budget left to confirm it.
-	case undecidedKey != none:
-		r.Verdict = Unknown
-		r.Evidence = []string{fmt.Sprintf("Porcupine ran out of its budget of %d steps before "+
-			"it found a linearization of key %s: raise the budget", c.Budget, h.Keys[undecidedKey])}
-	case !agreed:
-		r.Verdict = Unknown
-		r.Evidence = []string{
-			fmt.Sprintf("Porcupine ran out of its budget of %d steps: raise the budget", c.Budget),
-			"the linear pass found no violation in the whole history",
-			"Porcupine found none before " + c.describeSegment(),
+	// Porcupine decides each key. The linear pass must agree, or it could not explain the verdict.
+	for key, entries := range c.search.keys() {
+		result := porcupine.Unknown
+		if a.undecided == nil || !a.undecided[key] {
+			result = c.search.checkKey(entries)
 		}
+
+		switch {
+		case result == porcupine.Unknown && r.Verdict == Pass:
+			r.Verdict = Unknown
+			r.Evidence = []string{c.whyUnknown(h.Keys[key])}
+		case result != porcupine.Unknown && (result == porcupine.Illegal) != a.failed[key]:
+			r.Verdict = InternalError
+			r.Evidence = []string{fmt.Sprintf("Porcupine's result for key %s is %s, but the linear pass disagrees",
+				h.Keys[key], result)}
+			return r
+		}
+	}
+
+	// A violation stands even if Porcupine had no budget left to confirm it.
+	a.checkAcrossKeys()
+	if len(a.findings.list) > 0 {
+		r.setViolations(c.earliestFirst(h, a.findings.list))
 	}
 	return r
 }
 
-// setViolations turns r into a Violation, unless findings is empty.
-func (r *Result) setViolations(findings []Finding) {
-	if len(findings) == 0 {
-		return
+// start validates h, loads it, and resets the budget.
+func (c *Checker) start(h *model.History) error {
+	if err := c.validator.Validate(h); err != nil {
+		return err
 	}
+	c.search.budget = c.Budget
+	return c.analysis.load(h, h)
+}
+
+// runLinearPass schedules the grants of the loaded history and collects the violations of each key.
+func (c *Checker) runLinearPass() {
+	a := &c.analysis
+	a.checkKeys()
+	if a.unordered() {
+		a.excuseAmbiguousTimeouts()
+		if len(a.findings.list) > 0 {
+			c.search.reorder()
+			a.checkKeys()
+		}
+	}
+	for _, op := range a.notHeld {
+		a.report(violation{property: NotHolder, op: op, other: none, holder: none})
+		a.failed[a.h.Ops[op].Key] = true
+	}
+	a.checkTimeouts()
+}
+
+// whyUnknown names the limit that kept Porcupine from deciding a key.
+func (c *Checker) whyUnknown(key string) string {
+	if c.search.budget < 0 {
+		return fmt.Sprintf("Porcupine ran out of its budget of %d steps on key %s: raise the budget", c.Budget, key)
+	}
+	return fmt.Sprintf("the grants of key %s have too many possible orders to search: record ordered tokens", key)
+}
+
+// setViolations turns r into a Violation with the given findings.
+func (r *Result) setViolations(findings []Finding) {
 	r.Verdict = Violation
 	r.Violations = findings
 
@@ -140,19 +154,4 @@ func (r *Result) setViolations(findings []Finding) {
 	r.At = first.At
 	r.Witness = first.Witness
 	r.Evidence = first.Evidence
-}
-
-// describeMismatch says how the linear pass and Porcupine disagree.
-func (c *Checker) describeMismatch() string {
-	if a := &c.analysis; a.failed[a.grants[c.search.segment].key] {
-		return "the linear pass finds a violation, but Porcupine finds none up to " + c.describeSegment()
-	}
-	return "the linear pass finds no violation, but Porcupine finds one in " + c.describeSegment()
-}
-
-// describeSegment identifies the segment at which Porcupine stopped.
-func (c *Checker) describeSegment() string {
-	a := &c.analysis
-	return fmt.Sprintf("the segment of up to %d grants that starts at %s",
-		c.search.segmentGrants, a.describe(a.grants[c.search.segment].acquire))
 }

@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -25,7 +24,7 @@ func TestEvidence(t *testing.T) {
 			"for at least 10000000 ns, and nothing released it before",
 	}
 	want.Violations = []Finding{
-		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness}}
+		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness, position: 4}}
 	require.Equal(t, want, Check(s.history(t)))
 }
 
@@ -48,7 +47,7 @@ func TestCounts(t *testing.T) {
 		got = append(got, fmt.Sprint(f.Property, f.Key, f.Count))
 		require.Len(t, f.Witness, 2-min(1, strings.Count(f.Property, "not-found")), f)
 	}
-	want := []string{"overlapk2", "not-found-while-heldk1", "overlapl1", "token-uniqueo1", "token-orderm1"}
+	want := []string{"overlapk2", "not-found-while-heldk1", "overlapl1", "token-uniqueo1", "token-ordero1"}
 	require.Equal(t, want, got)
 }
 
@@ -139,8 +138,6 @@ func TestBudgetExhausted(t *testing.T) {
 	r := c.Check(h)
 	require.Equal(t, Unknown, r.Verdict)
 	require.Contains(t, r.Evidence[0], "Porcupine ran out of its budget of 1 steps")
-	require.Contains(t, r.Evidence[2], "32 grants that starts at operation 1: acquire ")
-	require.Equal(t, Pass, c.CheckFast(h).Verdict)
 	addOverlap(h)
 	require.Equal(t, Violation, c.Check(h).Verdict, "the linear pass needs no steps")
 }
@@ -149,7 +146,7 @@ func TestInternalError(t *testing.T) {
 	s := testCase{text: overlapText}
 	for h, allowed := range map[*model.History]bool{s.history(t): true, longHistory(9, 1): false} {
 		c := New()
-		c.search.adapter.StepContext = func(_ context.Context, state, _, _ any) (bool, any) { return allowed, state }
+		c.search.model.Step = func(state, _, _ any) (bool, any) { return allowed, state }
 		r := c.Check(h)
 		require.Equal(t, InternalError, r.Verdict)
 		require.Contains(t, fmt.Sprint(r.Evidence), "the linear pass ")

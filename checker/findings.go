@@ -20,13 +20,15 @@ type Finding struct {
 	Key string `json:"key,omitempty"`
 	// Count is the number of violations.
 	Count int `json:"count"`
-	// At is when Witness[0] returned, in nanoseconds on the recorder's clock.
+	// At is when the violation became evident, in nanoseconds on the recorder's clock.
 	At int64 `json:"at_ns"`
 	// Witness holds indices into History.Ops: the operation that cannot be linearized, followed by the operation
 	// that contradicts it, if a single one does.
 	Witness []int `json:"-"`
 	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
 	Evidence []string `json:"evidence,omitempty"`
+
+	position int64 // position in the history of the return of Witness[0]
 }
 
 // A violation is the result of one check of the linear pass.
@@ -49,8 +51,15 @@ type findingID struct{ property, key string }
 
 // report records v, with an explanation if it is the first of its group.
 func (a *analysis) report(v violation) {
+	// Of two operations that contradict each other, blame the one that returned last: the history was linearizable
+	// until then.
+	blamed, other := v.op, v.other
+	if other != none && a.h.Ops[blamed].Return.Before(a.h.Ops[other].Return) {
+		blamed, other = other, blamed
+	}
+
 	all := &a.findings
-	op := &a.h.Ops[v.op]
+	op := &a.h.Ops[blamed]
 	id := findingID{property: v.property, key: a.h.Keys[op.Key]}
 	if _, ok := all.index[id]; !ok && len(all.list) >= findingsMax {
 		id.key = ""
@@ -60,8 +69,8 @@ func (a *analysis) report(v violation) {
 		return
 	}
 
-	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At}
-	for _, i := range []opIndex{v.op, v.other} {
+	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At, position: op.Return.Seq}
+	for _, i := range []opIndex{blamed, other} {
 		if i != none {
 			f.Witness = append(f.Witness, int(i))
 			f.Evidence = append(f.Evidence, a.describe(i))
@@ -81,6 +90,9 @@ func (a *analysis) report(v violation) {
 
 // explain returns the reason for v. The last line is the conclusion, and any earlier lines support it.
 func (a *analysis) explain(v violation) []string {
+	if v.property == TimedOutWhileFree {
+		return []string{"the lock was free from the call of this acquire to its return, so it had to be granted"}
+	}
 	if v.holder == none {
 		return []string{"its process had not acquired the lock"}
 	}

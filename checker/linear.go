@@ -36,6 +36,10 @@ func (a *analysis) checkKeys() {
 // checkAcrossKeys repeats the linear pass with one more constraint: no grant starts before a grant with a lower token
 // on any key. It skips the keys that checkKeys rejected, so every new violation is due to that constraint.
 func (a *analysis) checkAcrossKeys() {
+	if len(a.h.Keys) == 1 || a.h.Header.Tokens != model.TokensGlobal {
+		return
+	}
+
 	lower := grantIndex(none)
 	for i := range grantIndex(len(a.grants)) {
 		g := &a.grants[i]

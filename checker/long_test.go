@@ -108,7 +108,6 @@ func TestLongHistories(t *testing.T) {
 		h := longHistory(20_000, keys)
 		r := c.Check(h)
 		require.Equal(t, Pass, r.Verdict, "%v", r)
-		require.Zero(t, testing.AllocsPerRun(10, func() { c.CheckFast(h) })) // on average: the runtime allocates, too
 		addOverlap(h)
 		r = c.Check(h)
 		require.Equal(t, []any{Violation, Overlap}, []any{r.Verdict, r.Property}, "%v", r)
@@ -134,5 +133,4 @@ func BenchmarkCheck(b *testing.B) {
 		return Check(h)
 	})
 	run("memory", func() Result { return Check(h) })
-	run("fast", func() Result { return New().CheckFast(h) })
 }

@@ -34,6 +34,7 @@ const (
 	finds                            // finds that its token holds the lock no more
 	freesOrFinds                     // finds the same, and may have freed the lock before
 	extends                          // lets the lease of its token end later
+	waits                            // finds the lock held
 )
 
 // oracleEvent is the call or the return of an operation. From its call on an operation may take effect; by its return
@@ -95,6 +96,8 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 		p.effect, returns = takesUnseen, false
 	case op.Kind == model.Release && op.Outcome == model.Indeterminate:
 		p.effect, returns = frees, false
+	case op.Outcome == model.TimedOut && h.Header.CheckTimeouts:
+		p.effect = waits
 	case op.Outcome == model.Released:
 		p.effect, returns = frees, !(o.byProcess && inDoubt(h, op))
 	case op.Outcome == model.Renewed || op.Kind == model.Renew && op.Outcome == model.Indeterminate:
@@ -199,6 +202,8 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 			next.last[order] = int8(i + 1)
 		}
 		return next, true
+	case waits:
+		return next, holder != 0
 	case extends:
 		next.until[op.key] = max(s.until[op.key], leaseEnd(s.now, op.lease))
 		return next, holds

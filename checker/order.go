@@ -2,7 +2,6 @@ package checker
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"sort"
 
@@ -11,13 +10,16 @@ import (
 	"ticketing/model"
 )
 
-// stateBytes approximates the memory that Porcupine needs to cache a state, excluding its one bit per step.
-// findOrder charges one step per byte, so that the budget bounds memory as well as time.
-const stateBytes = 256
+const (
+	// stateBytes approximates the memory that Porcupine needs to cache a state, excluding its one bit per grant.
+	stateBytes = 256
+	// orderMemoryMax bounds the memory of one search for an order, in bytes.
+	orderMemoryMax = 500 << 20
+)
 
 // reorder searches for a linearizable order of the grants of each key that failed in return order, and rebuilds the
-// grants in the orders that it finds. It returns a key on which the budget ran out, or none.
-func (s *search) reorder() (undecidedKey int) {
+// grants in the orders that it finds.
+func (s *search) reorder() {
 	chains := make([][]grantIndex, len(s.h.Keys))
 	for i, g := range s.grants {
 		if s.failed[g.key] {
@@ -25,7 +27,7 @@ func (s *search) reorder() (undecidedKey int) {
 		}
 	}
 
-	undecidedKey = none
+	s.undecided = make([]bool, len(s.h.Keys))
 	s.noOrder = make([]bool, len(s.h.Keys))
 	s.detached = make([]bool, len(s.h.Ops))
 	newTokens := map[uint64]uint64{}
@@ -39,11 +41,11 @@ func (s *search) reorder() (undecidedKey int) {
 			}
 		case s.reorderKey(chain, newTokens):
 			// The key is linearizable.
-		case s.budget > 0:
+		case s.budget >= 0 && !s.outOfMemory:
 			s.noOrder[key] = true
 		default:
 			// An order may still exist, so no conflict between these grants may be reported.
-			undecidedKey = key
+			s.undecided[key] = true
 			for _, i := range chain {
 				s.detached[s.grants[i].acquire] = true
 			}
@@ -57,7 +59,6 @@ func (s *search) reorder() (undecidedKey int) {
 	if err := s.buildGrants(); err != nil {
 		panic(err) // permuting tokens cannot make a history malformed
 	}
-	return undecidedKey
 }
 
 // earliestEnd returns the earliest instant at which grant i can end in any order.
@@ -146,54 +147,52 @@ func (a *analysis) splitRegions(chain []grantIndex) (regions []region) {
 	return regions
 }
 
-// findOrder runs Porcupine on a region. It returns the tokens in a linearizable order, or nil if there is no such order
-// or the budget ran out.
-func (s *search) findOrder(r region) (tokens []uint64) {
-	s.loadRegion(r.grants)
-	s.last = &model.Lock{Now: r.freeAt}
-	s.stepsLeft = math.MaxInt
-	s.stateCost = int64(stateBytes + len(s.steps)/8)
-	s.parent = map[*model.Lock]*model.Lock{}
-	defer func() { s.parent = nil }()
+// A placement is a grant at the end of a partial order.
+type placement struct {
+	token    uint64
+	end      model.Stamp
+	previous *placement
+}
 
-	budget := s.budget
-	found := porcupine.CheckOperations(s.adapter, s.operations)
-	if s.budget > 0 {
-		s.budget = budget - int64(math.MaxInt-s.stepsLeft) // refund the memory, and charge only the steps
+// findOrder returns the tokens of a region in an order that the linear pass accepts, or nil if there is none or the
+// budget ran out. Porcupine serves as a backtracking search over whole grants here. The lock model then verifies the
+// order that it found.
+func (s *search) findOrder(r region) (tokens []uint64) {
+	// The call and return times are ranks: a grant that returned before another can end must precede it.
+	operations := make([]porcupine.Operation, len(r.grants))
+	for rank, i := range r.grants {
+		end := s.earliestEnd(i)
+		predecessors := sort.Search(rank, func(n int) bool {
+			return !s.returned(s.grants[r.grants[n]].acquire).Before(end)
+		})
+		operations[rank] = porcupine.Operation{Input: i, Call: int64(2 * predecessors), Return: int64(2*rank + 1)}
 	}
+
+	last := &placement{end: r.freeAt}
+	memory := 0
+	found := porcupine.CheckOperations(porcupine.Model{
+		Init: func() any { return last },
+		Step: func(state, input, _ any) (bool, any) {
+			previous, i := state.(*placement), input.(grantIndex)
+			if s.budget--; s.budget < 0 || memory > orderMemoryMax || !s.fitsInOrder([]grantIndex{i}, previous.end) {
+				return false, nil
+			}
+			memory += stateBytes + len(operations)/8
+			last = &placement{token: s.grants[i].token, end: s.grants[i].end, previous: previous}
+			return true, last
+		},
+		// Porcupine asks whether a new state x repeats an explored state y with the same grants. If y frees the lock no
+		// later than x, then x cannot succeed where y failed.
+		Equal: func(x, y any) bool { return !x.(*placement).end.Before(y.(*placement).end) },
+	}, operations)
 	if !found {
+		s.outOfMemory = memory > orderMemoryMax
 		return nil
 	}
 
-	for state := s.last; s.parent[state] != nil; state = s.parent[state] {
-		if state.Held && !s.parent[state].Held {
-			tokens = append(tokens, state.Token)
-		}
+	for p := last; p.previous != nil; p = p.previous {
+		tokens = append(tokens, p.token)
 	}
 	slices.Reverse(tokens)
 	return tokens
-}
-
-// loadRegion fills s.operations with the steps of grants that may be linearized in any order. Their call and return
-// times are ranks that prune the search: a grant that returned before another can end must precede it.
-func (s *search) loadRegion(grants []grantIndex) {
-	s.clear()
-	s.operations = s.operations[:0]
-	for rank, i := range grants {
-		end := s.earliestEnd(i)
-		predecessors := sort.Search(rank, func(n int) bool {
-			return !s.returned(s.grants[grants[n]].acquire).Before(end)
-		})
-
-		first := len(s.steps)
-		g := s.grants[i]
-		g.next = i // any grant may have a successor, so each needs an End step
-		s.addGrant(&g)
-		s.steps[first].Previous = model.AnyToken
-
-		for _, step := range s.steps[first:] {
-			s.operations = append(s.operations,
-				porcupine.Operation{Input: &step, Call: int64(2 * predecessors), Return: int64(2*rank + 1)})
-		}
-	}
 }

@@ -1,178 +1,142 @@
 package checker
 
 import (
-	"context"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
 	"ticketing/model"
 )
 
-// segmentGrants is the number of grants per Porcupine run. Memory grows quadratically with it, and with fewer grants
-// the cost of starting a run dominates.
-const segmentGrants = 32
+// segmentOps is the number of operations of one key that Porcupine gets at a time. Its memory grows with the square of
+// that number. Nearly all simulated histories fit into one segment per key.
+const segmentOps = 64
 
-// A search runs Porcupine on the grants of an analysis, with model.Lock as the model. It splits each chain into
-// segments and carries the final state of one segment over to the next.
-//
-// Ordered tokens allow only one order, which Porcupine tries first, so a segment needs just one attempt per step.
+// A search runs Porcupine on the lock model, restricted by the reductions.
 type search struct {
 	*analysis
-	adapter       porcupine.Model
-	segmentGrants int   // maximum size of a segment; tests lower it
-	budget        int64 // model steps remaining for this history
+	model       porcupine.Model
+	segmentOps  int
+	budget      int64        // steps remaining for the current history; negative once a step was denied
+	outOfMemory bool         // whether the latest failed search for an order reached orderMemoryMax
+	last        *searchState // the result of the latest successful step
 
-	segment    grantIndex // first grant of the current segment
-	count      int        // number of grants in the segment
-	stepsLeft  int        // model steps remaining for the segment
-	steps      []model.Step
+	// These buffers are reused.
+	entries    []entry
 	operations []porcupine.Operation
-	last       *model.Lock // state after the last accepted step
+	states     []searchState
+}
 
-	// These fields are used only during findOrder.
-	parent    map[*model.Lock]*model.Lock // predecessor of each state
-	stateCost int64                       // budget charged for the memory of each state
+// searchState is the state of the lock model, plus the number of updates that led to it.
+type searchState struct {
+	lock model.State
+	turn int32
 }
 
 func newSearch(a *analysis) *search {
-	s := &search{analysis: a, segmentGrants: segmentGrants}
-	s.adapter = porcupine.Model{
-		Init:        func() any { return s.last },
-		StepContext: s.step,
-		// Porcupine compares only states reached by the same set of steps. If b is no later than a, it permits
-		// everything that a does, so a need not be explored.
-		Equal: func(a, b any) bool {
-			x, y := a.(*model.Lock), b.(*model.Lock)
-			return !x.Now.Before(y.Now) && !x.Until.Before(y.Until)
-		},
+	s := &search{analysis: a, segmentOps: segmentOps}
+	s.model = porcupine.Model{
+		Init:  func() any { return s.last },
+		Step:  s.step,
+		Equal: func(x, y any) bool { return *x.(*searchState) == *y.(*searchState) },
 	}
 	return s
 }
 
-// step adapts model.Lock to Porcupine. Once the budget is spent it rejects every step, which ends the search.
-func (s *search) step(_ context.Context, state, input, _ any) (bool, any) {
-	if s.stepsLeft == 0 || s.budget <= 0 {
-		return false, state
+// step is the lock model's step, except that it also rejects the orders that the reductions exclude. Once the budget is
+// exhausted it rejects everything, which ends the search.
+func (s *search) step(state, input, output any) (bool, any) {
+	next, e := *state.(*searchState), input.(*entry)
+	if e.isUpdate() {
+		if e.turn != next.turn {
+			return false, nil
+		}
+		next.turn++
 	}
-	s.stepsLeft--
-	s.budget--
+	if s.budget--; s.budget < 0 {
+		return false, nil
+	}
 
-	lock := *state.(*model.Lock)
-	step := input.(*model.Step)
-	if step.Effect == model.Grant && step.Previous == 0 {
-		lock = model.Lock{Now: model.Always} // the chain of another key starts here
+	var ok bool
+	ok, next.lock = e.apply(&s.h.Header, next.lock, output.(model.Outcome))
+	if !ok || e.deadline.Before(next.lock.Now) {
+		return false, nil
 	}
-	next, ok := lock.Step(step)
-	if !ok {
-		return false, state
-	}
-	s.last = new(next)
-	if s.parent != nil {
-		s.parent[s.last] = state.(*model.Lock)
-		s.budget -= s.stateCost
-	}
+	s.states = append(s.states, next)
+	s.last = &s.states[len(s.states)-1]
 	return true, s.last
 }
 
-// crossCheck reports whether Porcupine confirms the linear pass's verdict on every key. If it disagrees or runs out of
-// budget, s.segment is where it stopped.
-func (s *search) crossCheck() bool {
-	// Keys that passed share segments, because starting Porcupine costs more than checking a short chain.
-	s.last = &model.Lock{}
-	s.clear()
-	for i, g := range s.grants {
-		if g.previous == none && !s.failed[g.key] && !s.addChain(grantIndex(i)) {
-			return false
+// apply steps the lock model by e.
+//
+// With uncertain clocks, the call point of an Indeterminate release can precede its own grant. It has no effect there,
+// so it is applied again directly after the grant, which is the first instant at which it can have one.
+func (e *entry) apply(h *model.Header, lock model.State, outcome model.Outcome) (bool, model.State) {
+	ok, lock := lock.Step(h, e.op, outcome)
+	if r := e.unknownRelease; ok && r != nil && !lock.Now.Before(h.Earliest(r.Call)) {
+		return lock.Step(h, r, model.Indeterminate)
+	}
+	return ok, lock
+}
+
+// checkKey decides whether the operations of one key are linearizable. Each segment starts from the state in which
+// Porcupine's linearization of the previous segment ended.
+func (s *search) checkKey(entries []entry) porcupine.CheckResult {
+	if len(entries) > s.segmentOps {
+		s.sortBySchedule(entries)
+	}
+
+	state := searchState{lock: model.InitialState()}
+	remaining := len(entries)
+	for segment := range slices.Chunk(entries, s.segmentOps) {
+		if remaining -= len(segment); remaining > 0 {
+			pinEnd(segment)
+		}
+		s.states = append(s.states[:0], state)
+		s.last = &s.states[0]
+
+		switch {
+		case porcupine.CheckOperations(s.model, s.operationsOf(segment)):
+			state = *s.last
+		case s.budget < 0:
+			return porcupine.Unknown
+		default:
+			return porcupine.Illegal
 		}
 	}
-	if !s.checkSegment() {
-		return false
-	}
-
-	// Each key that failed must be rejected on its own.
-	for i, g := range s.grants {
-		s.clear()
-		if g.previous == none && s.failed[g.key] && s.addChain(grantIndex(i)) && s.checkSegment() {
-			return false
-		}
-	}
-	return true
+	return porcupine.Ok
 }
 
-// addChain adds grant i and its successors. It returns false as soon as a segment is rejected.
-func (s *search) addChain(i grantIndex) bool {
-	for ; i != none; i = s.grants[i].next {
-		if !s.add(i) {
-			return false
-		}
-	}
-	return true
-}
-
-func (s *search) clear() {
-	s.steps = s.steps[:0]
-	s.count = 0
-}
-
-// add appends grant i to the segment. If the segment is full, add checks it first and returns false if it is rejected.
-func (s *search) add(i grantIndex) bool {
-	if s.count == s.segmentGrants {
-		if !s.checkSegment() {
-			return false
-		}
-		s.clear()
-	}
-	if s.count == 0 {
-		s.segment = i
-	}
-	s.count++
-	s.addGrant(&s.grants[i])
-	return true
-}
-
-// checkSegment reports whether Porcupine accepts the current segment.
-func (s *search) checkSegment() bool {
-	s.makeOperations()
-	return porcupine.CheckOperations(s.adapter, s.operations)
-}
-
-// makeOperations wraps the steps for Porcupine. They are all concurrent, because model.Lock enforces their time
-// bounds itself. Porcupine tries them in call order.
-func (s *search) makeOperations() {
-	s.stepsLeft = len(s.steps)
+// operationsOf returns Porcupine's input for a segment. It is valid until the next call.
+func (s *search) operationsOf(segment []entry) []porcupine.Operation {
 	s.operations = s.operations[:0]
-	for n := range s.steps {
-		s.operations = append(s.operations, porcupine.Operation{
-			Input: &s.steps[n], Call: int64(n), Return: int64(len(s.steps) + n)})
+	for i := range segment {
+		e := &segment[i]
+		from, to := e.window(&s.h.Header)
+		s.operations = append(s.operations, porcupine.Operation{Input: e, Output: e.outcome, Call: from.Seq, Return: to.Seq})
 	}
+	if s.h.Header.UncertaintyNanos > 0 {
+		s.renumber(segment)
+	}
+	return s.operations
 }
 
-// addGrant appends the steps of g. It omits the End step if g may hold the lock forever.
-func (s *search) addGrant(g *grant) {
-	start := model.Step{Effect: model.Grant, From: s.called(g.acquire), To: s.returned(g.acquire), Token: g.token,
-		Lease: s.lease(g)}
-	if g.previous != none {
-		start.Previous = s.grants[g.previous].token
+// renumber gives s.operations new positions, for windows that clock uncertainty has widened. Nanoseconds would not do:
+// Porcupine treats equal times as concurrent, and would try every order of the points that share one.
+func (s *search) renumber(segment []entry) {
+	type endpoint struct {
+		at       model.Stamp
+		position *int64
 	}
-	end := model.Step{Effect: model.End, From: g.maybeReleasedAt, To: model.Never, Token: g.token}
-	if g.released != none {
-		start.Lease = model.Unending
-		end.From, end.To = s.called(g.released), s.returned(g.released)
-	}
-	if g.notFound != none {
-		end.To = end.To.Earlier(s.returned(g.notFound))
+	endpoints := make([]endpoint, 0, 2*len(segment))
+	for i := range segment {
+		from, to := segment[i].window(&s.h.Header)
+		o := &s.operations[i]
+		endpoints = append(endpoints, endpoint{at: from, position: &o.Call}, endpoint{at: to, position: &o.Return})
 	}
 
-	s.steps = append(s.steps, start)
-	if g.renewal != none {
-		r := &s.renewals[g.renewal]
-		s.steps = append(s.steps,
-			model.Step{Effect: model.Extend, From: r.last, To: model.Never, Until: r.until, Token: g.token})
-	}
-	if g.next != none || end.To != model.Never {
-		s.steps = append(s.steps, end)
-	}
-	if g.releasedAgain != none {
-		s.steps = append(s.steps, end) // the model rejects a second End
+	slices.SortStableFunc(endpoints, func(x, y endpoint) int { return x.at.Compare(y.at) })
+	for n, p := range endpoints {
+		*p.position = int64(n)
 	}
 }

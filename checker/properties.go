@@ -18,6 +18,7 @@ const (
 	NotFoundWhileHeld    = "not-found-while-held"
 	NotFoundThenReleased = "not-found-then-released"
 	NotHolder            = "not-holder"
+	TimedOutWhileFree    = "timed-out-while-free"
 )
 
 // Properties lists the conditions that a linearizable history meets. Every violation names one of them.
@@ -68,5 +69,11 @@ var Properties = []Property{
 		ID:        NotHolder,
 		Statement: "Only the holder of a lock can release it or renew its lease.",
 		Title:     "A caller released or renewed a lock that it did not hold.",
+	},
+	{
+		ID:        TimedOutWhileFree,
+		Statement: "An acquire returns TimedOut only if its key may have been held while it waited.",
+		Rules:     []string{"a-timeout", "busy", "ends-sent"},
+		Title:     "An acquire timed out although the lock was free.",
 	},
 }

@@ -2,6 +2,7 @@ package checker
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
@@ -28,7 +30,7 @@ func TestRandomHistories(t *testing.T) {
 			t.Parallel()
 			r := randomHistory{rng: rand.New(rand.NewPCG(*historiesSeed, part))}
 			// Short segments exercise segment boundaries, which small histories would not reach.
-			checkers := []*Checker{New(), shortSegments(1), shortSegments(2)}
+			checkers := []*Checker{New(), shortSegments(1), shortSegments(3)}
 			var oracle oracle
 			seen := map[any]int{}
 			for range *histories / 4 {
@@ -46,7 +48,10 @@ func TestRandomHistories(t *testing.T) {
 					}
 					seen[got.Property]++
 				}
-				require.Equal(t, want, checkers[0].CheckFast(scaled).Verdict, text(&r.h))
+				requireSameUnreduced(t, &r.h)
+				if want == Pass {
+					seen[checkTimeouts(t, checkers, &oracle, r.h, *scaled)]++
+				}
 				seen[acrossKeys]++
 				seen[r.h.Header]++
 				for _, op := range r.h.Ops {
@@ -64,9 +69,46 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
+// checkTimeouts turns on the rule for TimedOut in a history that is linearizable without it, and returns the violated
+// property, if any. The rule may miss a violation, but must never report one that the oracle does not.
+func checkTimeouts(t *testing.T, checkers []*Checker, o *oracle, h, scaled model.History) string {
+	if !slices.ContainsFunc(h.Ops, func(op model.Op) bool { return op.Outcome == model.TimedOut }) {
+		return ""
+	}
+	h.Header.CheckTimeouts = true
+	scaled.Header.CheckTimeouts = true
+	want, _ := o.check(&h)
+
+	var got Result
+	for _, c := range checkers {
+		if got = c.Check(&scaled); got.Verdict != Pass && got.Verdict != want {
+			require.Failf(t, "false alarm", "%v\n%s", got, text(&h))
+		}
+	}
+	if h.Header.Tokens != model.TokensUnordered {
+		requireSameUnreduced(t, &h)
+	}
+	return got.Property
+}
+
+// requireSameUnreduced checks that the reductions do not change Porcupine's verdict on the keys of h.
+func requireSameUnreduced(t *testing.T, h *model.History) {
+	byKey := *h
+	byKey.Header.Tokens = cmp.Or(h.Header.Tokens, model.TokensByKey)
+	reduced := Check(&byKey).Verdict
+	unreduced := verdict(porcupine.CheckOperations(model.Lock(h.Header), h.Operations()))
+
+	// If tokens are unordered, the model cannot tell a future token from a past one. With uncertain clocks it may then
+	// accept a NotFound before its grant, which the return point rules out.
+	lenient := h.Header.Tokens == model.TokensUnordered && h.Header.UncertaintyNanos > 0 && unreduced == Pass
+	if reduced != unreduced && !lenient {
+		require.Failf(t, "", "reduced: %v, unreduced: %v\n%s", reduced, unreduced, text(h))
+	}
+}
+
 func shortSegments(n int) *Checker {
 	c := New()
-	c.search.segmentGrants = n
+	c.search.segmentOps = n
 	return c
 }
 
@@ -184,7 +226,7 @@ func (r *randomHistory) draw() {
 // wellFormed reports whether h is valid and each of its releases follows the acquire of its token.
 func wellFormed(h *model.History) bool {
 	a := analysis{h: h}
-	return a.validator.Validate(h) == nil && a.buildGrants() == nil
+	return new(history.Validator).Validate(h) == nil && a.buildGrants() == nil
 }
 
 func (r *randomHistory) stamp() model.Stamp {

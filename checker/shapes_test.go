@@ -2,7 +2,6 @@ package checker
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -167,10 +166,7 @@ func TestShapes(t *testing.T) {
 	for _, s := range shapes {
 		c := New()
 		for _, n := range []int{30, 3000} {
-			c.Budget = int64(4*n) + 2*segmentGrants*segmentGrants
-			if strings.HasPrefix(s.name, "no tokens") {
-				c.Budget += 20 * stateBytes // charged during a search, and refunded after it
-			}
+			c.Budget = int64(8 * n)
 			r := c.Check(s.history(n))
 			require.Equal(t, s.want, r.Property, "%s: %v", s.name, r)
 			require.Equal(t, verdict(s.want == ""), r.Verdict, "%s: %v", s.name, r)

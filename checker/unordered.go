@@ -15,6 +15,7 @@ func numberGrants(h *model.History) (numbered *model.History, notHeld []opIndex)
 	numbered = new(*h)
 	numbered.Header.Tokens = model.TokensByKey
 	numbered.Ops = slices.Clone(h.Ops)
+	numbered.Taints = nil
 
 	// Visit the operations holder by holder, each in call order.
 	order := make([]opIndex, len(h.Ops))
@@ -50,6 +51,10 @@ func numberGrants(h *model.History) (numbered *model.History, notHeld []opIndex)
 			// The history has no grant for op. If op names a token, the grant may predate the recording.
 			if succeeded && !ambiguous && op.Token == 0 {
 				notHeld = append(notHeld, i)
+				continue
+			}
+			if op.Token != 0 && op.Outcome != model.Indeterminate {
+				numbered.Taints = append(numbered.Taints, model.Taint{Key: op.Key}) // that grant can explain timeouts
 			}
 			// Substitute an operation that the analysis ignores, so that indices stay the same.
 			*op = model.Op{Kind: model.Acquire, Outcome: model.NotSent, Key: op.Key, Call: op.Call, Return: op.Return}

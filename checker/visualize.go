@@ -2,106 +2,119 @@ package checker
 
 import (
 	"cmp"
-	"errors"
+	_ "embed"
 	"fmt"
+	"html/template"
 	"io"
-	"math"
 	"slices"
+	"strings"
 
 	"github.com/anishathalye/porcupine"
 
 	"ticketing/model"
-	"ticketing/model/history"
 )
 
-// ErrNoGrants is returned by Visualize for a history without grants.
-var ErrNoGrants = errors.New("nothing to draw: the history has no grant")
+// chartOps is the maximum number of operations in a chart. The chart uses the model without reductions, whose cost is
+// exponential in this number.
+const chartOps = 12
 
-// Visualize checks h and writes Porcupine's visualization as a self-contained HTML page. The page shows the longest
-// partial linearization of up to 32 grants of one key: those around the first violation, or else the last ones.
-// It returns [ErrNoGrants] if there is nothing to show, and another error if h is malformed or w fails.
-func (c *Checker) Visualize(w io.Writer, h *model.History) error {
-	r := c.CheckFast(h)
-	s := c.search
-	switch {
-	case r.Verdict == Invalid:
-		return errors.New(r.Evidence[0])
-	case len(s.grants) == 0:
-		return ErrNoGrants
-	}
+//go:embed page.html
+var pageText string
 
-	first := s.firstShown(r.Witness)
-	start := model.Lock{Now: model.Always}
-	if p := s.grants[first].previous; p != none {
-		start = model.Lock{Now: s.grants[p].end, Token: s.grants[p].token}
-	}
+var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
-	s.clear()
-	for i := first; i != none && s.count < s.segmentGrants; i = s.grants[i].next {
-		s.add(i)
-	}
-	s.makeOperations()
-	s.setTimes()
-	setRows(s.operations)
-	s.budget = c.Budget
-	s.stepsLeft = math.MaxInt // with real call times, Porcupine may have to backtrack
-
-	m := s.adapter
-	m.Init = func() any { return &start }
-	m.DescribeOperation = func(input, _ any) string {
-		names := [...]string{model.Grant: "granted", model.End: "ended", model.Extend: "renewed"}
-		return fmt.Sprintf("%s #%d", names[input.(*model.Step).Effect], input.(*model.Step).Token)
-	}
-	m.DescribeState = func(state any) string {
-		if l := state.(*model.Lock); l.Held {
-			return fmt.Sprintf("held by #%d", l.Token)
-		}
-		return "free"
-	}
-
-	_, info := porcupine.CheckOperationsVerbose(m, s.operations, 0)
-	info.AddAnnotations(s.annotations(&r))
-	return porcupine.Visualize(m, info, w)
+// page is the data of page.html.
+type page struct {
+	Result
+	Heading       string
+	Statement     string
+	Contradiction []string // the operations of the witness
+	Reasons       []string
+	Chart         string // Porcupine's own page; empty if there are no operations
+	Shown, Total  int    // number of operations in the chart, and on its key
 }
 
-// firstShown returns the grant half a segment before that of the witness, or before the last grant if there is none.
-func (s *search) firstShown(witness []int) grantIndex {
-	first := grantIndex(len(s.grants) - 1)
-	if len(witness) > 0 {
-		if i, ok := findToken(s.index, &s.h.Ops[witness[0]]); ok {
-			first = grantIndex(i)
+// Visualize writes a self-contained HTML page for r, the result of checking h. It has the verdict, the key and the
+// contradicting operations, above Porcupine's visualization of the operations that lead up to the violation. Without a
+// violation it shows the last operations of one key. It returns an error if h is malformed or w fails.
+func (c *Checker) Visualize(w io.Writer, h *model.History, r Result) error {
+	if err := c.start(h); err != nil {
+		return err
+	}
+	c.runLinearPass()
+
+	p := page{
+		Result:        r,
+		Heading:       "The history could not be checked.",
+		Contradiction: r.Evidence[:len(r.Witness)],
+		Reasons:       r.Evidence[len(r.Witness):],
+	}
+	if i := slices.IndexFunc(Properties, func(p Property) bool { return p.ID == r.Property }); i >= 0 {
+		p.Heading = Properties[i].Title
+		p.Statement = Properties[i].Statement
+	} else if r.Verdict == Pass {
+		p.Heading = "The history is linearizable."
+	}
+
+	for key, entries := range c.search.keys() {
+		if len(r.Witness) == 0 || key == h.Ops[r.Witness[0]].Key {
+			p.Key = h.Keys[key]
+			if err := c.analysis.drawChart(&p, entries); err != nil {
+				return err
+			}
+			break
 		}
 	}
-	for n := 1; n < s.segmentGrants/2 && s.grants[first].previous != none; n++ {
-		first = s.grants[first].previous
-	}
-	return first
+	return pageTemplate.Execute(w, p)
 }
 
-// axis maps t to the time axis of the chart: its position, or its time if uncertain clocks make positions meaningless.
-func (s *search) axis(t model.Stamp) int64 {
-	if s.h.Header.UncertaintyNanos > 0 {
-		return t.At
+// drawChart adds Porcupine's visualization of some of a key's entries to p.
+func (a *analysis) drawChart(p *page, entries []entry) error {
+	header := &a.h.Header
+	a.sortBySchedule(entries)
+	end := len(entries)
+	for n, e := range entries {
+		if slices.ContainsFunc(p.Witness, func(i int) bool { return e.op == &a.h.Ops[i] }) {
+			end = min(n+2, len(entries)) // one more operation, for context
+		}
 	}
-	return t.Seq
-}
+	start := max(0, end-chartOps)
 
-// setTimes gives each operation the interval in which its step can take effect.
-func (s *search) setTimes() {
-	end := int64(0)
-	for n := range s.steps {
-		if to := s.steps[n].To; to != model.Never {
-			end = max(end, s.axis(to)+1)
-		}
+	state := model.InitialState()
+	for _, e := range entries[:start] {
+		_, state = e.apply(header, state, e.outcome)
 	}
-	for n := range s.steps {
-		o, step := &s.operations[n], &s.steps[n]
-		o.Call, o.Return = s.axis(step.From), min(s.axis(step.To), end)
-		if step.Effect == model.End && s.steps[n-1].Lease != model.Unending {
-			o.Call = s.operations[n-1].Call // the lease can end at any time
-		}
-		o.Call = min(o.Call, o.Return) // a step that cannot meet its deadline is drawn at that deadline
+	var operations []porcupine.Operation
+	for _, e := range entries[start:end] {
+		operations = append(operations, header.Operation(e.op, e.outcome))
 	}
+	setRows(operations)
+
+	lock := model.Lock(*header)
+	lock.Init = func() any { return state }
+	describe := lock.DescribeOperation
+	lock.DescribeOperation = func(input, output any) string {
+		return fmt.Sprintf("c%d %s", input.(*model.Op).Client, describe(input, output))
+	}
+	_, info := porcupine.CheckOperationsVerbose(lock, operations, 0)
+	for n, i := range p.Witness {
+		o := header.Operation(&a.h.Ops[i], a.h.Ops[i].Outcome)
+		info.AddAnnotations([]porcupine.Annotation{{
+			Tag:             fmt.Sprint("contradiction ", n+1),
+			Start:           o.Call,
+			End:             o.Return,
+			Description:     lock.DescribeOperation(o.Input, o.Output),
+			TextColor:       "#ffffff",
+			BackgroundColor: "#c02607",
+		}})
+	}
+
+	var chart strings.Builder
+	err := porcupine.Visualize(lock, info, &chart)
+	p.Chart = chart.String()
+	p.Shown = len(operations)
+	p.Total = len(entries)
+	return err
 }
 
 // setRows puts each operation in the first free row. One row per client would not do, because a client's calls overlap.
@@ -117,20 +130,4 @@ func setRows(operations []porcupine.Operation) {
 		}
 		busy[o.ClientId] = o.Return
 	}
-}
-
-// annotations highlights the witness operations.
-func (s *search) annotations(r *Result) (all []porcupine.Annotation) {
-	for n, i := range r.Witness {
-		all = append(all, porcupine.Annotation{
-			Tag:             "contradiction",
-			Start:           s.axis(s.h.Ops[i].Call),
-			End:             s.axis(s.h.Ops[i].Return),
-			Description:     fmt.Sprint("witness ", n+1),
-			Details:         history.Describe(s.h, i) + ": " + r.Evidence[len(r.Evidence)-1],
-			TextColor:       "#ffffff",
-			BackgroundColor: "#c02607",
-		})
-	}
-	return all
 }

@@ -9,25 +9,34 @@ import (
 	"ticketing/model"
 )
 
-// TestVisualize draws a history in which two callers hold a lock at once.
-func TestVisualize(t *testing.T) {
-	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq, At: seq} }
-	acquire := func(call int64, token uint64) model.Op {
-		return model.Op{Kind: model.Acquire, Outcome: model.Granted, Call: at(call), Return: at(call + 1), Token: token,
-			Lease: 1000}
-	}
-	h := &model.History{Keys: []string{"a"}, Ops: []model.Op{acquire(1, 1), acquire(3, 2)}}
+func visualize(t *testing.T, h *model.History) string {
 	var page strings.Builder
-	require.NoError(t, New().Visualize(&page, h))
-	for _, text := range []string{"granted #1", "granted #2", "held by #1", "witness 1", "witness 2"} {
-		require.Contains(t, page.String(), text)
+	require.NoError(t, New().Visualize(&page, h, Check(h)))
+	return page.String()
+}
+
+// The verdict, the key and the contradicting operations come before the chart.
+func TestVisualize(t *testing.T) {
+	s := testCase{text: overlapText}
+	head, chart, _ := strings.Cut(visualize(t, s.history(t)), "<iframe")
+	for _, text := range []string{"<h1>Two callers held", ">violation<", "key <code>k<", "line 2: ", "line 3: "} {
+		require.Contains(t, head, text)
 	}
-	for _, s := range testCases { // with every kind of lease and token
-		if h := s.history(t); len(h.Ops) > 0 && s.text != "" {
-			if err := New().Visualize(&page, h); err != nil {
-				require.ErrorIs(t, err, ErrNoGrants, s.name)
-			}
-		}
+	for _, text := range []string{"c1 acquire → granted #7", "c2 acquire → granted #8", "held by #7", "contradiction 2"} {
+		require.Contains(t, chart, text)
 	}
-	require.ErrorIs(t, New().Visualize(&page, &model.History{Keys: []string{"a"}}), ErrNoGrants)
+}
+
+func TestVisualizeAnyHistory(t *testing.T) {
+	for _, s := range testCases {
+		require.Contains(t, visualize(t, s.history(t)), ">"+string(verdict(s.want == ""))+"<", s.name)
+	}
+	for _, s := range shapes {
+		require.Contains(t, visualize(t, s.history(300)), "<iframe", s.name)
+	}
+}
+
+func TestVisualizeEscapesKeys(t *testing.T) {
+	s := testCase{text: strings.ReplaceAll(overlapText, " k ", " <img> ")}
+	require.NotContains(t, visualize(t, s.history(t)), "<img>")
 }

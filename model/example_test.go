@@ -3,25 +3,27 @@ package model_test
 import (
 	"fmt"
 
+	"github.com/anishathalye/porcupine"
+
 	"ticketing/model"
 )
 
-// A lock can be granted again only after the previous grant has ended.
-func ExampleLock() {
-	var lock model.Lock
-	for _, step := range []model.Step{
-		{Effect: model.Grant, Token: 1, To: model.Never},
-		{Effect: model.Grant, Token: 2, Previous: 1, To: model.Never},
-		{Effect: model.End, Token: 1, To: model.Never},
-		{Effect: model.Grant, Token: 2, Previous: 1, To: model.Never},
-	} {
-		var ok bool
-		lock, ok = lock.Step(&step)
-		fmt.Printf("accepted=%v held=%v token=%d\n", ok, lock.Held, lock.Token)
+// A lock is granted again long before its lease expires. That is linearizable only if the release in between may have
+// taken effect.
+func Example() {
+	at := func(ms int64) model.Stamp { return model.Stamp{Seq: ms, At: ms * 1e6} }
+
+	for _, outcome := range []model.Outcome{model.Released, model.Indeterminate, model.NotSent} {
+		h := model.History{Keys: []string{"printer"}, Ops: []model.Op{
+			{Kind: model.Acquire, Outcome: model.Granted, Token: 1, Lease: 1000, Call: at(1), Return: at(2)},
+			{Kind: model.Release, Outcome: outcome, Token: 1, Call: at(3), Return: at(4)},
+			{Kind: model.Acquire, Outcome: model.Granted, Token: 2, Lease: 1000, Call: at(5), Return: at(6)},
+		}}
+		ok := porcupine.CheckOperations(model.Lock(h.Header), h.Operations())
+		fmt.Printf("release %v: linearizable = %v\n", outcome, ok)
 	}
 	// Output:
-	// accepted=true held=true token=1
-	// accepted=false held=true token=1
-	// accepted=true held=false token=1
-	// accepted=true held=true token=2
+	// release released: linearizable = true
+	// release indeterminate: linearizable = true
+	// release not-sent: linearizable = false
 }

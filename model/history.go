@@ -27,6 +27,9 @@ type Header struct {
 	LaneRecorded bool
 	// Tokens is TokensGlobal, TokensByKey or TokensUnordered.
 	Tokens string
+	// CheckTimeouts states that an acquire times out only while its key is held (assumption a-timeout), and that the
+	// history has every acquire of its keys. If it is false, TimedOut is always linearizable.
+	CheckTimeouts bool
 }
 
 // Values of Header.Tokens, which says how the service orders its tokens.
@@ -48,10 +51,11 @@ func (h *Header) LeaseFloor(leaseMillis uint32) int64 {
 	return int64(leaseMillis) * (1e6 - int64(h.DriftPPM)) // a millisecond is 1e6 ns, so no division is needed
 }
 
-// A Taint marks a token as forged on one key. The checker ignores operations with that token and key.
+// A Taint records that the server forged a reply on one key. Operations with that key and token count as Indeterminate,
+// and so do all timeouts on the key.
 type Taint struct {
-	Token uint64
-	Key   int32 // index into History.Keys
+	Token uint64 // 0 if the reply had no token
+	Key   int32  // index into History.Keys
 }
 
 // A Source is the file from which a history was read.

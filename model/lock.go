@@ -1,72 +1,119 @@
 package model
 
-import "math"
+import (
+	"fmt"
 
-// Lock is the sequential model of one key. The zero Lock has never been granted.
-//
-// Each grant ends before the next one begins, and fencing tokens increase. A lease has a minimum duration but no
-// maximum, so a lock may still be held after its lease has run out.
-type Lock struct {
-	Now   Stamp  // linearization point of the last step
-	Until Stamp  // earliest expiry of the lease; zero unless Held
-	Token uint64 // token of the latest grant
-	Held  bool
-}
-
-// Effect is what a step does to a lock.
-type Effect uint8
-
-// The effects. The comments refer to the fields of Step.
-const (
-	Grant  Effect = iota + 1 // gives the free lock to Token
-	End                      // frees the lock that Token holds, by a release or by lease expiry
-	Extend                   // postpones the expiry of Token's lease to at least Until
+	"github.com/anishathalye/porcupine"
 )
 
-// AnyToken, as Step.Previous, lets a grant follow any other.
-const AnyToken = math.MaxUint64
-
-// A Step is a transition of a Lock.
-type Step struct {
-	From, To Stamp  // inclusive bounds of the linearization point; a lease may expire before From
-	Lease    int64  // Grant only: minimum duration of the lease in nanoseconds, or Unending
-	Token    uint64 // the grant that the step applies to
-	Previous uint64 // Grant only: the preceding token on this key, 0 if there is none, or AnyToken
-	Until    Stamp  // Extend only: the new earliest expiry
-	Effect   Effect
+// Lock returns the sequential model of a leased lock with fencing tokens, for histories with header h. The input of an
+// operation is its *[Op], the output its [Outcome], and the state a [State]. [History.Operations] returns a history in
+// that form. Keys are independent, so Porcupine checks each on its own.
+func Lock(h Header) porcupine.Model {
+	return porcupine.Model{
+		Partition: partitionByKey,
+		Init:      func() any { return InitialState() },
+		Step: func(state, input, output any) (bool, any) {
+			return state.(State).Step(&h, input.(*Op), output.(Outcome))
+		},
+		DescribeOperation: describeOperation,
+	}
 }
 
-// Step returns the state after s, or l and false if the model rejects s. It picks the earliest possible linearization
-// point, which permits every continuation that a later one would. It panics on an unknown effect.
-func (l Lock) Step(s *Step) (Lock, bool) {
-	next := Lock{Token: s.Token}
-	switch s.Effect {
-	case Grant:
-		if l.Held || s.Previous != AnyToken && (s.Previous != l.Token || s.Token <= l.Token) {
-			return l, false
+// State is what can be known about one lock after a sequence of operations.
+//
+// Two things happen without any caller seeing them: a lease expires, and an Indeterminate operation takes effect. The
+// model never decides whether they did. It records that they are possible, and a later operation may rely on that.
+type State struct {
+	Now     Stamp  // the earliest instant at which the last operation can have taken effect
+	Token   uint64 // fencing token of the latest grant that a caller saw
+	Expiry  Stamp  // the grant's lease may expire at any time from this instant on
+	EndedBy Stamp  // a reply proved that the grant had ended by this instant; Never if none has
+
+	MaybeReleased bool // a release of Token is Indeterminate
+	MaybeGranted  bool // an acquire is Indeterminate, so there may be a grant that no caller saw
+}
+
+// InitialState returns the state of a lock that has never been granted.
+func InitialState() State { return State{Now: Always, Expiry: Always, EndedBy: Always} }
+
+// Step reports whether op can take effect next with the given outcome, and returns the resulting state.
+//
+// Leases make the model depend on time. Step linearizes op at the earliest possible instant, which loses nothing:
+// whatever can follow a later instant can also follow an earlier one.
+func (s State) Step(h *Header, op *Op, outcome Outcome) (bool, State) {
+	called, returned := h.Earliest(op.Call), h.Latest(op.Return)
+	unordered := h.Tokens == TokensUnordered
+	s.Now = s.Now.Later(called)
+	ok := true
+
+	switch outcome {
+	case Granted:
+		// Tokens increase, and the previous grant must have ended.
+		ok = op.Token > s.Token || unordered
+		s.Now = s.earliestEnd()
+		s.Token = op.Token
+		s.Expiry = s.Now.After(h.LeaseFloor(op.Lease))
+		s.EndedBy = Never
+		s.MaybeReleased = false
+
+	case Renewed:
+		ok = s.mayHold(op.Token)
+		s.Expiry = s.Expiry.Later(s.Now.After(h.LeaseFloor(op.Lease)))
+
+	case Released:
+		ok = s.mayHold(op.Token)
+		s.EndedBy = returned
+
+	case NotFound:
+		// The token has been granted, and that grant has ended.
+		ok = op.Token <= s.Token || unordered
+		if op.Token == s.Token {
+			s.Now = s.earliestEnd()
+			s.EndedBy = s.EndedBy.Earlier(returned)
 		}
-		next.Held = true
-		next.Now = l.Now.Later(s.From)
-		next.Until = next.Now.After(s.Lease)
-	case End:
-		if !l.Held || s.Token != l.Token {
-			return l, false
+
+	case TimedOut:
+		// The lock may have been held at some time since the call (assumption a-timeout).
+		ok = called.Before(s.EndedBy) || s.MaybeGranted || !h.CheckTimeouts
+
+	case Busy, NotSent:
+		// Nothing happened.
+
+	case Indeterminate:
+		// Unknown: the operation takes effect now, later, or never. An unknown renewal needs no record, because a lease
+		// may outlast its length anyway.
+		switch {
+		case op.Kind == Acquire:
+			s.MaybeGranted = true
+		case op.Kind == Release && s.mayHold(op.Token):
+			s.MaybeReleased = true
 		}
-		next.Now = l.Until
-		if s.From.Before(l.Until) {
-			next.Now = l.Now.Later(s.From)
-		}
-	case Extend:
-		if !l.Held || s.Token != l.Token {
-			return l, false
-		}
-		next = Lock{Now: l.Now.Later(s.From), Until: l.Until.Later(s.Until), Token: l.Token, Held: true}
-	default:
-		panic("model: step with an unknown effect")
 	}
 
-	if s.To.Before(next.Now) {
-		return l, false
+	return ok && !returned.Before(s.Now), s
+}
+
+// mayHold reports whether token may still hold the lock.
+func (s State) mayHold(token uint64) bool { return token == s.Token && s.EndedBy == Never }
+
+// earliestEnd returns the first instant, from now on, by which the latest grant can have ended.
+func (s State) earliestEnd() Stamp {
+	if s.EndedBy != Never || s.MaybeReleased {
+		return s.Now
 	}
-	return next, true
+	return s.Now.Later(s.Expiry)
+}
+
+// String says who holds the lock. Porcupine's visualization shows it.
+func (s State) String() string {
+	switch {
+	case s.EndedBy != Never:
+		return "free"
+	case s.MaybeReleased:
+		return fmt.Sprintf("held by #%d, or released", s.Token)
+	case s.Expiry == Never:
+		return fmt.Sprintf("held by #%d", s.Token)
+	}
+	return fmt.Sprintf("held by #%d until %d ns or later", s.Token, s.Expiry.At)
 }

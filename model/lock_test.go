@@ -1,60 +1,87 @@
 package model_test
 
 import (
-	"math"
 	"testing"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
 )
 
-func at(nanos int64) model.Stamp { return model.Stamp{Seq: math.MinInt64, At: nanos} }
+func granted(token uint64, leaseMillis uint32) model.Op {
+	return model.Op{Kind: model.Acquire, Outcome: model.Granted, Token: token, Lease: leaseMillis}
+}
 
-// TestLock takes one step from a lock that is free, or held by token 5 until 30.
-func TestLock(t *testing.T) {
-	free := model.Lock{Now: at(10), Token: 5}
-	held := model.Lock{Now: at(10), Until: at(30), Token: 5, Held: true}
-	later := func(nanos int64) model.Lock { return model.Lock{Now: at(nanos), Token: 5} }
-	granted := model.Lock{Now: at(10), Until: at(17), Token: 6, Held: true}
-	impossible := model.Lock{}
-	for _, c := range []struct {
-		name     string
-		lock     model.Lock
-		effect   model.Effect
-		token    uint64
-		from, to int64
-		want     model.Lock
-	}{
-		{"grant of a free lock", free, model.Grant, 6, 0, 10, granted},
-		{"grant of a held lock", held, model.Grant, 6, 0, 99, impossible},
-		{"grant of the same token", free, model.Grant, 5, 0, 99, impossible},
-		{"grant of a lower token", free, model.Grant, 4, 0, 99, impossible},
-		{"grant that returned before", free, model.Grant, 6, 0, 9, impossible},
+func acquire(o model.Outcome) model.Op { return model.Op{Kind: model.Acquire, Outcome: o} }
 
-		{"end by a release", held, model.End, 5, 12, 12, later(12)},
-		{"end by a release that was called before the grant", held, model.End, 5, 9, 12, later(10)},
-		{"end of the lease, before a release", held, model.End, 5, 99, 30, later(30)},
-		{"end within the lease", held, model.End, 5, 99, 29, impossible},
-		{"end that was over before the grant", held, model.End, 5, 9, 9, impossible},
-		{"end of a free lock", free, model.End, 5, 12, 12, impossible},
-		{"end of an earlier token", held, model.End, 4, 12, 12, impossible},
-	} {
-		step := model.Step{Effect: c.effect, Token: c.token, From: at(c.from), To: at(c.to), Previous: 5, Lease: 7}
-		got, ok := c.lock.Step(&step)
-		require.Equal(t, c.want != impossible, ok, c.name)
-		if ok {
-			require.Equal(t, c.want, got, c.name)
-		} else {
-			require.Equal(t, c.lock, got, c.name)
-		}
+func release(token uint64, o model.Outcome) model.Op {
+	return model.Op{Kind: model.Release, Outcome: o, Token: token}
+}
+
+// linearizable checks operations that run one after another. Each takes 1 ms, and 1 ms passes between them.
+func linearizable(ops ...model.Op) bool {
+	at := func(ms int) model.Stamp { return model.Stamp{Seq: int64(ms), At: int64(ms) * 1e6} }
+	for i := range ops {
+		ops[i].Call, ops[i].Return = at(2*i), at(2*i+1)
 	}
-	_, ok := free.Step(&model.Step{Effect: model.Grant, Token: 7, Previous: 6, To: model.Never})
-	require.False(t, ok, "a grant that follows another one")
-	unending := model.Step{Effect: model.Grant, Token: 6, Previous: 5, To: model.Never, Lease: model.Unending}
-	lock, _ := free.Step(&unending)
-	require.Equal(t, model.Never, lock.Until)
-	require.Panics(t, func() { free.Step(&model.Step{To: model.Never}) })
+	h := model.History{Header: model.Header{CheckTimeouts: true}, Ops: ops}
+	return porcupine.CheckOperations(model.Lock(h.Header), h.Operations())
+}
+
+var first, second = granted(1, 100), granted(2, 100)
+
+func TestMutualExclusion(t *testing.T) {
+	require.False(t, linearizable(first, second))
+	require.True(t, linearizable(first, release(1, model.Released), second))
+
+	onOtherKey := second
+	onOtherKey.Key = 1
+	require.True(t, linearizable(first, onOtherKey))
+}
+
+func TestTokensIncrease(t *testing.T) {
+	require.False(t, linearizable(second, release(2, model.Released), first))
+	require.False(t, linearizable(first, release(1, model.Released), first))
+}
+
+func TestLeases(t *testing.T) {
+	require.False(t, linearizable(granted(1, 4), second))
+	require.True(t, linearizable(granted(1, 3), second))
+	require.False(t, linearizable(granted(1, 4), release(1, model.NotFound)))
+	require.True(t, linearizable(granted(1, 3), release(1, model.NotFound)))
+	require.True(t, linearizable(granted(1, 1), acquire(model.Busy), release(1, model.Released)), "a lease may last longer")
+
+	renewed := model.Op{Kind: model.Renew, Outcome: model.Renewed, Token: 1, Lease: 100}
+	require.False(t, linearizable(granted(1, 1), renewed, second))
+}
+
+func TestOnlyTheHolderReleases(t *testing.T) {
+	require.False(t, linearizable(first, release(1, model.Released), release(1, model.Released)))
+	require.False(t, linearizable(granted(1, 1), second, release(1, model.Released)))
+	require.False(t, linearizable(granted(1, 1), second, release(1, model.Indeterminate), granted(3, 1)))
+}
+
+func TestTimedOutNeedsAHolder(t *testing.T) {
+	require.False(t, linearizable(acquire(model.TimedOut)))
+	require.False(t, linearizable(acquire(model.NotSent), acquire(model.TimedOut)))
+	require.False(t, linearizable(first, release(1, model.Released), acquire(model.TimedOut)))
+	require.True(t, linearizable(first, acquire(model.TimedOut)))
+}
+
+func TestIndeterminateMayHaveSucceeded(t *testing.T) {
+	require.True(t, linearizable(first, release(1, model.Indeterminate), second))
+	require.True(t, linearizable(acquire(model.Indeterminate), acquire(model.TimedOut)))
+}
+
+func TestIndeterminateMayHaveFailed(t *testing.T) {
+	require.True(t, linearizable(first, release(1, model.Indeterminate), release(1, model.Released)))
+	require.True(t, linearizable(acquire(model.Indeterminate), first))
+}
+
+func TestIndeterminateMayTakeEffectAfterItsReturn(t *testing.T) {
+	require.True(t, linearizable(first, release(1, model.Indeterminate), acquire(model.TimedOut), second))
+	require.False(t, linearizable(first, second, release(1, model.Indeterminate)), "but not before its call")
 }
 
 func TestLeaseFloor(t *testing.T) {

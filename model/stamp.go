@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 )
@@ -22,6 +23,11 @@ const Unending = math.MaxInt64
 
 // Before reports whether s precedes t. Stamps with equal times are ordered by position.
 func (s Stamp) Before(t Stamp) bool { return s.At < t.At || s.At == t.At && s.Seq < t.Seq }
+
+// Compare returns -1 if s precedes t, +1 if t precedes s, and 0 if they are equal.
+func (s Stamp) Compare(t Stamp) int {
+	return cmp.Or(cmp.Compare(s.At, t.At), cmp.Compare(s.Seq, t.Seq))
+}
 
 // Earlier returns the earlier of s and t.
 func (s Stamp) Earlier(t Stamp) Stamp {

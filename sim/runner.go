@@ -103,8 +103,6 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		res.Evidence = []string{"the simulation reached its step limit"}
 	case !quiescent:
 		res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
-	case c.FastHistory:
-		res.setChecked(h, r.checker.CheckFast(h))
 	default:
 		res.setChecked(h, r.checker.Check(h))
 	}

@@ -29,8 +29,6 @@ type Config struct {
 	Source choice.Source
 	// StepsMax lowers the scenario's step limit, if it is positive. A run that reaches the limit is [Unknown].
 	StepsMax int64
-	// FastHistory runs Porcupine only if the checker's linear pass finds a violation.
-	FastHistory bool
 	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
 	// not change; this tests the copying that model checking relies on.
 	CloneEvery int64

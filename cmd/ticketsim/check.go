@@ -89,11 +89,7 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	err = report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h) })
-	if errors.Is(err, checker.ErrNoGrants) {
-		err = exitWith(statusUnknown, "--html: %v", err)
-	}
-	return v, err
+	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v) })
 }
 
 func invalid(err error) checker.Result {

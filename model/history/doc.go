@@ -14,7 +14,9 @@
 //     lease. Its return is the moment at which the reply was read.
 //   - The client releases such a late grant on its own. Mark that release "lane", or put "lane unrecorded" in the
 //     header if the recorder cannot see it.
-//   - If a token is known to be forged, add a taint line for it.
+//   - If a reply is known to be forged, add a taint line with its token, or with 0 if it has none.
+//   - If the history has every acquire of its keys, and the service times an acquire out only while the key is held,
+//     end the header with "timeouts checked" (in JSON, "timeouts":"checked").
 //
 // # Other lock services
 //

@@ -134,7 +134,6 @@ func TestReadErrors(t *testing.T) {
 		{json + "}\r\n", "line 2: ends with CRLF"},
 		{text + "busy\x00\n", "line 2: byte 33 is NUL"},
 		{textHeader + "acquire c1 k 1@0\n", `line 2: the line ends before "return"`},
-		{textHeader + "taint k 0\n", `line 2: "taint" is "0", want a positive token`},
 		{textHeader + "acquire c1 k [ 2@0 wait 0 busy\n", `line 2: "call" is "["`},
 		{text + "granted 18446744073709551616 lease 3\n", `line 2: "token" is "18446744073709551616", want a number`},
 		{text + "granted 7 lease\n", `line 2: the line ends before "lease"`},

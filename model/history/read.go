@@ -105,20 +105,20 @@ func (r *reader) add(text string, line int32) error {
 	switch {
 	case err != nil:
 		return err
-	case rec.hasOp() && rec.taint != 0:
+	case rec.hasOp() && rec.taint != nil:
 		return errors.New("an operation and a taint in one line")
 	case rec.hasOp():
 		rec.op.Key = key
 		rec.op.Line = line
 		return r.addOp(&rec)
-	case rec.taint != 0:
-		r.history.Taints = append(r.history.Taints, model.Taint{Token: rec.taint, Key: key})
+	case rec.taint != nil:
+		r.history.Taints = append(r.history.Taints, model.Taint{Token: *rec.taint, Key: key})
 	}
 	return nil
 }
 
 func (r *reader) addHeader(rec *record) error {
-	if rec.version == 0 || rec.hasOp() || rec.taint != 0 || rec.key != "" {
+	if rec.version == 0 || rec.hasOp() || rec.taint != nil || rec.key != "" {
 		return errNoHeader
 	}
 	r.history = &model.History{Header: rec.header}

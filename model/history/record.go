@@ -16,7 +16,7 @@ type record struct {
 	key     string
 	op      model.Op
 	token   string // left unparsed, because its meaning depends on the header
-	taint   uint64
+	taint   *uint64
 }
 
 // blankOp is an operation in which no field has been set. The zero Op will not do, because 0@0 is a valid stamp.
@@ -74,11 +74,15 @@ func (r *record) set(name, value string) error {
 		want = "recorded or unrecorded"
 	case "tokens":
 		r.header.Tokens = value
+	case "timeouts":
+		r.header.CheckTimeouts = value == "checked"
+		ok = r.header.CheckTimeouts || value == "unchecked"
+		want = "checked or unchecked"
 	case "key":
 		r.key = value
 	case "taint":
-		ok = parseNumber(&r.taint, value) && r.taint != 0
-		want = "a positive token"
+		r.taint = new(uint64)
+		ok = parseNumber(r.taint, value)
 	case "op":
 		ok = parseEnum(&r.op.Kind, model.Renew, value)
 		want = "acquire, release or renew"

@@ -6,10 +6,10 @@ import (
 )
 
 // textForms is the grammar of the text format. It maps the first word of a line to the fields that follow it.
-// "=word" is a literal word, and the line may end at "?".
+// "=word" is a literal word, and the line may end at "?". The header may continue with optional settings.
 var textForms = map[string][]string{
 	"ticketing-history": {"ticketing-history", "=drift", "drift_ppm", "=uncertainty", "uncertainty_nanos", "=lane",
-		"lane_recorded", "?", "=tokens", "tokens"},
+		"lane_recorded"},
 	"key":     {"key"},
 	"taint":   {"key", "taint"},
 	"acquire": {"client", "key", "call", "return", "=wait", "wait", "outcome", "?", "token", "=lease", "lease"},
@@ -52,6 +52,17 @@ func (r *record) parseText(text string) error {
 		} else if word != name[1:] {
 			return fmt.Errorf("%.40q, want %q", word, name[1:])
 		}
+	}
+	for first == "ticketing-history" && rest != "" {
+		name, after, _ := strings.Cut(rest, " ")
+		value, after, _ := strings.Cut(after, " ")
+		if value == "" || name != "tokens" && name != "timeouts" {
+			break
+		}
+		if err := r.set(name, value); err != nil {
+			return err
+		}
+		rest = after
 	}
 	if rest != "" {
 		return fmt.Errorf("%.40q, want the end of the line", rest)

@@ -59,7 +59,7 @@ func (v *Validator) Validate(h *model.History) error {
 		}
 	}
 	for _, t := range h.Taints {
-		if t.Token == 0 || t.Key < 0 || int(t.Key) >= len(h.Keys) {
+		if t.Key < 0 || int(t.Key) >= len(h.Keys) {
 			return fmt.Errorf("taint of token %d on key %d of %d", t.Token, t.Key, len(h.Keys))
 		}
 	}

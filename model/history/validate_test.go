@@ -51,7 +51,6 @@ func TestValidate(t *testing.T) {
 		{"operation 0: a wait of 5 ms and a lease of 214", func(h *model.History) { h.Ops[0].Lease = 1 << 31 }},
 		{"operation 1: the kind renew cannot end as released", func(h *model.History) { h.Ops[1].Kind = model.Renew }},
 		{"a taint, but tokens are unordered", func(h *model.History) { h.Header.Tokens = model.TokensUnordered }},
-		{"taint of token 0", func(h *model.History) { h.Taints[0].Token = 0 }},
 		{"taint of token 18446744073709551615 on key 3", func(h *model.History) { h.Taints[1].Key = 3 }},
 	} {
 		h := example(t)

@@ -22,6 +22,9 @@ func WriteText(w io.Writer, h *model.History) error {
 	if h.Header.Tokens != model.TokensGlobal {
 		fmt.Fprint(out, " tokens ", h.Header.Tokens)
 	}
+	if h.Header.CheckTimeouts {
+		fmt.Fprint(out, " timeouts checked")
+	}
 	fmt.Fprintln(out)
 
 	for _, key := range h.Keys {
@@ -60,6 +63,7 @@ type jsonLine struct {
 	UncertaintyNanos any    `json:"uncertainty_nanos,omitempty"`
 	LaneRecorded     any    `json:"lane_recorded,omitempty"`
 	Tokens           string `json:"tokens,omitempty"`
+	Timeouts         string `json:"timeouts,omitempty"`
 
 	Key     string `json:"key,omitempty"`
 	Op      string `json:"op,omitempty"`
@@ -72,20 +76,24 @@ type jsonLine struct {
 	Wait    uint32 `json:"wait,omitempty"`
 	Token   any    `json:"token,omitempty"`
 	Lease   any    `json:"lease,omitempty"`
-	Taint   uint64 `json:"taint,omitempty"`
+	Taint   any    `json:"taint,omitempty"`
 }
 
 // WriteJSON writes h, which must be valid, as JSON lines. It returns the first error from w.
 func WriteJSON(w io.Writer, h *model.History) error {
 	out := bufio.NewWriter(w) // keeps the first error for Flush
 	encode := json.NewEncoder(out).Encode
-	encode(jsonLine{
+	header := jsonLine{
 		Version:          version,
 		DriftPPM:         h.Header.DriftPPM,
 		UncertaintyNanos: h.Header.UncertaintyNanos,
 		LaneRecorded:     h.Header.LaneRecorded,
 		Tokens:           h.Header.Tokens,
-	})
+	}
+	if h.Header.CheckTimeouts {
+		header.Timeouts = "checked"
+	}
+	encode(header)
 
 	for _, key := range h.Keys {
 		encode(jsonLine{Key: key})

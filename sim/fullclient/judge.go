@@ -39,7 +39,7 @@ func judge(r *world.Report) sim.Result {
 	if v == nil {
 		v = judgeCommits(r, sent)
 	}
-	if h := checker.New().CheckFast(&r.History); v == nil && h.Verdict != checker.Pass {
+	if h := checker.Check(&r.History); v == nil && h.Verdict != checker.Pass {
 		v = &violation{property: h.Property, at: h.At, facts: h.Evidence}
 	}
 	if v != nil {

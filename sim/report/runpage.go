@@ -53,7 +53,8 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	}
 
 	var history strings.Builder
-	if err := checker.New().Visualize(&history, recorder.History()); err == nil {
+h := recorder.History()
+if len(h.Ops) > 0 && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
 	return r

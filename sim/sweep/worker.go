@@ -6,10 +6,6 @@ import (
 	"ticketing/sim"
 )
 
-// The greedy linearizability checker sees every history. Porcupine sees those that the greedy checker rejects, and
-// one in porcupineEvery of the others. Giving it all of them would make a sweep 20% slower.
-const porcupineEvery = 16
-
 // A worker runs batches of seeds, one at a time.
 type worker struct {
 	*Options
@@ -43,15 +39,11 @@ func (w *worker) run(batch Range) Sum {
 	}
 }
 
-func (w *worker) config(seed uint64) sim.Config {
-	return sim.Config{Scenario: w.Scenario, FastHistory: seed%porcupineEvery != 0}
-}
-
 // runSeeds runs a batch and publishes the running seed in current.
 func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 	for seed := batch.From; seed < batch.To; seed++ {
 		current.Store(seed)
-		res, err := w.primary.run(seed, w.config(seed))
+		res, err := w.primary.run(seed, sim.Config{Scenario: w.Scenario})
 		if err != nil {
 			panic(err) // Options.Scenario is unknown.
 		}
@@ -66,7 +58,7 @@ func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 
 // confirmHang reruns a seed that hung, this time monitoring each step to find the one that hangs.
 func (w *worker) confirmHang(seed uint64) *sim.Result {
-	res, _ := NewSession(w.NewRunner).Run(seed, w.config(seed))
+	res, _ := NewSession(w.NewRunner).Run(seed, sim.Config{Scenario: w.Scenario})
 	if !Hangs(&res) {
 		setFailure(&res, sim.InternalError, Nondeterminism, "the first run hangs", "the second run finishes")
 	}

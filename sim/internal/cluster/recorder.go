@@ -53,7 +53,7 @@ func (r *Recorder) Reset(p *Params) {
 	r.calls = r.calls[:0]
 	r.owners = r.owners[:0]
 	r.h.Keys = p.Keys
-	r.h.Header = model.Header{DriftPPM: uint32(p.DriftPPM), LaneRecorded: true}
+	r.h.Header = model.Header{DriftPPM: uint32(p.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
 
 // History returns the history recorded so far. It is valid until the next Reset.
@@ -82,7 +82,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 	case trace.ReplyRead:
 		r.reply(e)
 	case trace.ReplyForged:
-		if e.Token != 0 && e.Key != trace.None {
+		if e.Key != trace.None {
 			r.h.Taints = append(r.h.Taints, model.Taint{Token: e.Token, Key: int32(e.Key)})
 		}
 	case trace.ClientCrashed:

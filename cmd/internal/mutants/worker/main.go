@@ -27,7 +27,7 @@ func main() {
 	rerun := sweep.NewSession(sim.NewRunner)
 	for i := range *count {
 		seed := *first + uint64(i)
-		r, err := session.Run(seed, sim.Config{Scenario: *scenario, FastHistory: true})
+		r, err := session.Run(seed, sim.Config{Scenario: *scenario})
 		if err != nil {
 			log.Fatal(err)
 		}

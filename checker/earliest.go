@@ -1,0 +1,95 @@
+package checker
+
+import (
+	"cmp"
+	"slices"
+
+	"ticketing/model"
+)
+
+// earliestFirst reorders the findings of h by time. The first one explains the shortest prefix of h that is not
+// linearizable.
+//
+// The linear pass alone cannot provide that, because it works in token order. If a restarted server hands out an old
+// token again, the pass blames the innocent grant that followed the first use of that token.
+func (c *Checker) earliestFirst(h *model.History, findings []Finding) []Finding {
+	first := c.shortestFailingPrefix(h, earliestOf(findings))
+	slices.SortStableFunc(findings, compareFindings)
+	for i, f := range findings {
+		if f.Property == first.Property && f.Key == first.Key {
+			first.Count = f.Count
+			findings = slices.Delete(findings, i, i+1)
+			break
+		}
+	}
+	for i := range findings {
+		findings[i].At = max(findings[i].At, first.At)
+	}
+	return slices.Insert(findings, 0, first)
+}
+
+func compareFindings(x, y Finding) int { return cmp.Compare(x.position, y.position) }
+
+func earliestOf(findings []Finding) Finding { return slices.MinFunc(findings, compareFindings) }
+
+// shortestFailingPrefix returns a finding for the shortest prefix of h that is not linearizable. best is a finding for
+// all of h. Linearizability is prefix-closed, so a binary search over the returns finds that prefix. The position of
+// best is usually the answer, so the search tries it and its predecessor first.
+func (c *Checker) shortestFailingPrefix(h *model.History, best Finding) Finding {
+	returns := make([]model.Stamp, 0, len(h.Ops))
+	for i := range h.Ops {
+		if r := h.Ops[i].Return; r != model.Never {
+			returns = append(returns, r)
+		}
+	}
+	slices.SortFunc(returns, model.Stamp.Compare)
+
+	guess := slices.IndexFunc(returns, func(s model.Stamp) bool { return s.Seq == best.position })
+	passes, fails := -1, len(returns)-1
+	prefix := *h
+	prefix.Ops = make([]model.Op, len(h.Ops))
+	for fails-passes > 1 {
+		n := (passes + fails) / 2
+		if near := min(guess, fails-1); near >= guess-1 && near > passes {
+			n = near
+		}
+
+		truncate(prefix.Ops, h, returns[n])
+		if findings := c.findingsOfPrefix(h, &prefix); len(findings) > 0 {
+			fails = n
+			best = earliestOf(findings)
+		} else {
+			passes = n
+		}
+	}
+
+	best.At = returns[fails].At
+	return best
+}
+
+// findingsOfPrefix runs the linear pass on a prefix of h.
+func (c *Checker) findingsOfPrefix(h, prefix *model.History) []Finding {
+	if err := c.analysis.load(h, prefix); err != nil {
+		panic(err) // truncate keeps a history well-formed
+	}
+	c.runLinearPass()
+	c.analysis.checkAcrossKeys()
+	return c.analysis.findings.list
+}
+
+// truncate fills ops with the operations of h as they were known at instant end. Those that had not returned become
+// Indeterminate. They all stay in the history, so that indices remain valid; one that is called after end cannot
+// affect anything before it.
+func truncate(ops []model.Op, h *model.History, end model.Stamp) {
+	for i, op := range h.Ops {
+		if end.Before(op.Return) {
+			op.Outcome = model.Indeterminate
+			if op.Kind == model.Acquire {
+				op.Token = 0
+			} else {
+				op.Lane = true // like a lane release, it may refer to a grant that the history lacks
+			}
+		}
+		ops[i] = op
+	}
+}

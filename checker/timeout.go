@@ -1,0 +1,76 @@
+package checker
+
+import (
+	"cmp"
+	"slices"
+
+	"ticketing/model"
+)
+
+// checkTimeouts reports each acquire that timed out although its key was certainly free from its call to its return. It
+// needs the schedule of checkKeys, and skips the keys that checkKeys rejected.
+func (a *analysis) checkTimeouts() {
+	if !a.h.Header.CheckTimeouts {
+		return
+	}
+
+	// From unknownFrom[key] on, the key may be held by a grant that no caller saw.
+	unknownFrom := slices.Repeat([]model.Stamp{model.Never}, len(a.h.Keys))
+	for _, t := range a.h.Taints {
+		unknownFrom[t.Key] = model.Always
+	}
+	var timeouts []opIndex
+	for i := range opIndex(len(a.h.Ops)) {
+		switch op := &a.h.Ops[i]; {
+		case op.Outcome == model.TimedOut && !a.failed[op.Key]:
+			timeouts = append(timeouts, i)
+		case op.Outcome == model.Indeterminate && op.Kind == model.Acquire && op.Token == 0:
+			unknownFrom[op.Key] = unknownFrom[op.Key].Earlier(a.called(i))
+		}
+	}
+
+	// Walk backwards in time. latest[key] is the last grant that can have started before the timeout returned.
+	slices.SortFunc(timeouts, func(i, j opIndex) int { return cmp.Compare(a.h.Ops[j].Return.Seq, a.h.Ops[i].Return.Seq) })
+	latest := slices.Clone(a.tails)
+	var violations []violation
+	for _, i := range timeouts {
+		key := a.h.Ops[i].Key
+		for latest[key] != none && a.returned(i).Before(a.grants[latest[key]].start) {
+			latest[key] = a.grants[latest[key]].previous
+		}
+
+		v := violation{property: TimedOutWhileFree, op: i, other: none, holder: latest[key]}
+		if v.holder != none {
+			v.other = a.provenEnded(&a.grants[v.holder], a.called(i))
+		}
+		if (v.holder == none || v.other != none) && a.returned(i).Before(unknownFrom[key]) {
+			violations = append(violations, v)
+			a.failed[key] = true
+		}
+	}
+	for _, v := range slices.Backward(violations) {
+		a.report(v)
+	}
+}
+
+// provenEnded returns an operation which proves that g had ended before the given instant, or none.
+func (a *analysis) provenEnded(g *grant, before model.Stamp) opIndex {
+	for _, i := range []opIndex{g.released, g.notFound} {
+		if i != none && a.returned(i).Before(before) {
+			return i
+		}
+	}
+	return none
+}
+
+// excuseAmbiguousTimeouts exempts the timeouts of every key that has a movable grant. Whether they are linearizable
+// depends on the order of the grants, and the checker examines only one of the possible orders.
+func (a *analysis) excuseAmbiguousTimeouts() {
+	excused := make([]bool, len(a.h.Keys))
+	for i, g := range a.grants {
+		if !excused[g.key] && a.isMovable(grantIndex(i)) {
+			excused[g.key] = true
+			a.h.Taints = append(a.h.Taints, model.Taint{Key: g.key})
+		}
+	}
+}

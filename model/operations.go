@@ -1,0 +1,143 @@
+package model
+
+import (
+	"fmt"
+	"iter"
+	"math"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// Operations returns the history as input for Porcupine and the model [Lock]. The result points into h.Ops.
+//
+// The history must be valid (see package history), and each grant must have a token. Checking the result takes time
+// exponential in the number of concurrent operations. Package checker handles any valid history, of any size.
+func (h *History) Operations() []porcupine.Operation {
+	var operations []porcupine.Operation
+	for op, outcome := range h.Outcomes() {
+		operations = append(operations, h.Header.Operation(op, outcome))
+	}
+	return operations
+}
+
+// Operation returns op as a Porcupine operation. Its times are positions in the history or, if clocks are uncertain,
+// nanoseconds widened by the uncertainty.
+func (h *Header) Operation(op *Op, outcome Outcome) porcupine.Operation {
+	o := porcupine.Operation{ClientId: int(op.Client), Input: op, Output: outcome, Call: op.Call.Seq, Return: op.Return.Seq}
+	if h.UncertaintyNanos > 0 {
+		o.Call = h.Earliest(op.Call).At
+		o.Return = h.Latest(op.Return).At
+	}
+	return o
+}
+
+// Outcomes yields every operation with the outcome that the model should check. That is the recorded outcome, except
+// where the history knows more or less than the caller did:
+//
+//   - A reply that may be forged (see [Taint]) proves nothing, so it is Indeterminate.
+//   - So is a lane release of a grant that the recorder did not see.
+//   - An Indeterminate acquire whose grant arrived late is Granted.
+//
+// It also yields an Indeterminate release for each request that the history implies but does not list: the first try
+// of a resent release that returned NotFound, and the lane release of a late grant if those are not recorded.
+func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
+	return func(yield func(*Op, Outcome) bool) {
+		untrusted := h.untrusted()
+		for i := range h.Ops {
+			op := &h.Ops[i]
+			outcome := op.Outcome
+			impliedRelease := Never
+
+			switch {
+			case (op.Token != 0 || outcome == TimedOut) && untrusted[Taint{Token: op.Token, Key: op.Key}]:
+				outcome = Indeterminate
+			case outcome == NotFound && op.Tries > 1:
+				impliedRelease = op.Call
+			case outcome == Indeterminate && op.Kind == Acquire && op.Token != 0:
+				outcome = Granted
+				if !h.Header.LaneRecorded {
+					impliedRelease = op.Return
+				}
+			}
+
+			if !yield(op, outcome) || impliedRelease != Never && !yield(unansweredRelease(op, impliedRelease), Indeterminate) {
+				return
+			}
+		}
+	}
+}
+
+// untrusted returns the set of tokens whose replies prove nothing. Token 0 stands for the timeouts of a key.
+func (h *History) untrusted() map[Taint]bool {
+	set := map[Taint]bool{}
+	for i := range h.Ops {
+		if op := &h.Ops[i]; op.Lane {
+			set[Taint{Token: op.Token, Key: op.Key}] = true
+		}
+	}
+	for i := range h.Ops {
+		if op := &h.Ops[i]; op.Kind == Acquire {
+			delete(set, Taint{Token: op.Token, Key: op.Key})
+		}
+	}
+	for _, t := range h.Taints {
+		set[t] = true
+		set[Taint{Key: t.Key}] = true
+	}
+	return set
+}
+
+// unansweredRelease returns a release of op's token that never returns.
+func unansweredRelease(op *Op, call Stamp) *Op {
+	return &Op{
+		Kind:    Release,
+		Outcome: Indeterminate,
+		Client:  op.Client,
+		Key:     op.Key,
+		Token:   op.Token,
+		Call:    call,
+		Return:  Never,
+	}
+}
+
+// Earliest returns the earliest true instant that s can stand for. If clocks are uncertain it discards the position,
+// which was derived from those same clocks.
+func (h *Header) Earliest(s Stamp) Stamp {
+	if h.UncertaintyNanos == 0 {
+		return s
+	}
+	return Stamp{Seq: math.MinInt64, At: s.At - h.UncertaintyNanos}
+}
+
+// Latest returns the latest true instant that s can stand for. It is the counterpart of [Header.Earliest].
+func (h *Header) Latest(s Stamp) Stamp {
+	if h.UncertaintyNanos == 0 || s == Never {
+		return s
+	}
+	return Stamp{Seq: math.MaxInt64, At: s.At + h.UncertaintyNanos}
+}
+
+func partitionByKey(history []porcupine.Operation) [][]porcupine.Operation {
+	var partitions [][]porcupine.Operation
+	index := map[int32]int{}
+	for _, o := range history {
+		key := o.Input.(*Op).Key
+		if _, ok := index[key]; !ok {
+			index[key] = len(partitions)
+			partitions = append(partitions, nil)
+		}
+		partitions[index[key]] = append(partitions[index[key]], o)
+	}
+	return partitions
+}
+
+func describeOperation(input, output any) string {
+	switch op := input.(*Op); {
+	case op.Token == 0:
+		return fmt.Sprintf("%v → %v", op.Kind, output)
+	case op.Kind == Acquire:
+		return fmt.Sprintf("%v → %v #%d", op.Kind, output, op.Token)
+	default:
+		return fmt.Sprintf("%v #%d → %v", op.Kind, op.Token, output)
+	}
+}
