@@ -142,6 +142,7 @@ func (m *Machine) closed(c *conn) {
 // ends-sent). Releases and lane entries are requeued (rules release-again, lane). Requests being written wait for the
 // write's result. Held grants are unaffected (rule close-proves-nothing).
 func (m *Machine) endConnection(c *conn, reason Reason) {
+	m.countEnded(c, reason)
 	m.cur = 0
 	c.state = closing
 
@@ -168,6 +169,7 @@ func (m *Machine) endSent(slot int32) bool {
 	if m.pending.reqs.at(slot).side == releases {
 		return m.retryRelease(slot)
 	}
+	m.count(probeEndsSentAcquire)
 	m.settle(slot, result{outcome: Indeterminate})
 	return false
 }

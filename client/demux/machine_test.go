@@ -197,6 +197,7 @@ func TestSizesAndProbes(t *testing.T) {
 	hits := h.m.probes.Take()
 	maps.DeleteFunc(hits, func(_ string, n uint64) bool { return n == 0 })
 	require.Equal(t, map[string]uint64{
+		"match/reply":                 2,
 		"own-capacity/held-slot":      1,
 		"one-release/joined":          1,
 		"unmatched/granted":           1,

@@ -13,12 +13,15 @@ func (m *Machine) count(p probe.Probe) { m.probes.Hit(p) }
 
 // The coverage probes. Each name is the ID of a rule, a slash, and a branch that only some runs take.
 var (
+	probeMatchReply                   = probe.New("match/reply")
 	probeMatchOtherSide               = probe.New("match/other-side")
 	probeMatchOtherConnection         = probe.New("match/other-connection")
 	probeMatchOtherOwner              = probe.New("match/other-owner")
 	probeMatchOtherKey                = probe.New("match/other-key")
 	probeNoFifoOvertook               = probe.New("no-fifo/overtook")
 	probeRegisterFirstBeforeWrote     = probe.New("register-first/before-wrote")
+	probeValuesResult                 = probe.New("values/result")
+	probeBusyReply                    = probe.New("busy/reply")
 	probeMovedHint                    = probe.New("moved/hint")
 	probeMovedOffList                 = probe.New("moved/off-list")
 	probeMovedSelf                    = probe.New("moved/self")
@@ -32,7 +35,10 @@ var (
 	probeUnmatchedGranted             = probe.New("unmatched/granted")
 	probeUnmatchedAcquire             = probe.New("unmatched/acquire")
 	probeUnmatchedRelease             = probe.New("unmatched/release")
+	probeEndsSentAcquire              = probe.New("ends-sent/acquire")
+	probeNoResendIndeterminate        = probe.New("no-resend/indeterminate")
 	probeNoResendLateWrote            = probe.New("no-resend/late-wrote")
+	probeNotSentSettled               = probe.New("not-sent/settled")
 	probeCancelBetweenTries           = probe.New("cancel/between-tries")
 	probeOrphanQueued                 = probe.New("orphan/queued")
 	probeLaneTwice                    = probe.New("lane/twice")
@@ -40,12 +46,14 @@ var (
 	probeLaneSurvived                 = probe.New("lane/survived")
 	probeLaneReleased                 = probe.New("lane/released")
 	probeLaneNotFound                 = probe.New("lane/not-found")
+	probeCloseProvesNothingHeld       = probe.New("close-proves-nothing/held")
 	probeSentPerFrameAnsweredFirst    = probe.New("sent-per-frame/answered-first")
 	probeSentPerFrameRememberedSent   = probe.New("sent-per-frame/remembered-sent")
 	probeSentPerFrameRememberedUnsent = probe.New("sent-per-frame/remembered-unsent")
 	probeTornStreamFailed             = probe.New("torn-stream/failed")
 	probeRestDroppedAfterClose        = probe.New("rest-dropped/after-close")
 	probeRestDroppedMidFrame          = probe.New("rest-dropped/mid-frame")
+	probeGenerationsLost              = probe.New("generations/lost")
 	probeGenerationsStale             = probe.New("generations/stale")
 	probeGenerationsLateWrote         = probe.New("generations/late-wrote")
 	probeGenerationsNoSlot            = probe.New("generations/no-slot")
@@ -106,3 +114,33 @@ var (
 		wire.KindUnknown:   probe.New("fatal/unknown"),
 	}
 )
+
+// countSettled hits the coverage probes for a request that ends with the given outcome.
+func (m *Machine) countSettled(s side, outcome Outcome) {
+	switch {
+	case outcome == TimedOut, outcome == NotFound:
+		m.count(probeValuesResult)
+	case outcome == Busy:
+		m.count(probeBusyReply)
+	case outcome == NotSent:
+		m.count(probeNotSentSettled)
+	case outcome == Indeterminate && s == acquires:
+		m.count(probeNoResendIndeterminate)
+	}
+}
+
+// countEnded hits the coverage probes for a connection that is about to end.
+func (m *Machine) countEnded(c *conn, reason Reason) {
+	if m.probes == nil || c.state != open {
+		return
+	}
+	if reason == ReasonLost {
+		m.count(probeGenerationsLost)
+	}
+	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
+		if m.held.grants.at(slot).expiry > m.now {
+			m.count(probeCloseProvesNothingHeld)
+			return
+		}
+	}
+}

@@ -205,6 +205,7 @@ func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
 
 // countMatched hits the coverage probes for a reply that matched the request in slot.
 func (m *Machine) countMatched(slot int32) {
+	m.count(probeMatchReply)
 	r := m.pending.reqs.at(slot)
 	if older := m.pending.all.before(slot); older != 0 && m.pending.reqs.at(older).gen == r.gen {
 		m.count(probeNoFifoOvertook)

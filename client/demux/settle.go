@@ -18,6 +18,7 @@ func (m *Machine) reject(op OpID, cause Cause) {
 // settle completes a request for all its callers and frees it.
 func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
+	m.countSettled(r.side, res.outcome)
 	if r.side == releases {
 		for r.firstCall != 0 {
 			m.settleCall(r.firstCall, res)

@@ -56,9 +56,9 @@ type WorkloadParams struct {
 	Think    Window // delay before each acquire
 	Hold     Window // delay between grant and release
 	CancelIn Window // delay between a call and its cancellation or repetition
-	WaitsMax uint32 // maximum wait in milliseconds; an acquire uses all, an eighth or none of it
-	LeaseMin uint32 // milliseconds
-	LeaseMax uint32 // milliseconds
+	WaitsMax uint32 `unit:"ms"` // maximum wait; an acquire uses all, an eighth or none of it
+	LeaseMin uint32 `unit:"ms"`
+	LeaseMax uint32 `unit:"ms"`
 
 	CancelProb        uint16 // an acquire is cancelled
 	LateCancelProb    uint16 // an acquire is cancelled after it was granted

@@ -92,6 +92,14 @@ func (r *Recorder) Observe(e *trace.Event) {
 	}
 }
 
+// Stop completes the history of a run that was cut short, as if every client had crashed at the given time. It does
+// nothing if the run has ended.
+func (r *Recorder) Stop(at clock.Time) {
+	for len(r.open) > 0 {
+		r.crashed(&trace.Event{Client: r.open[0].client, At: at})
+	}
+}
+
 // Stamps returns the sequence number of the latest call or return. Reading it after each event links the history to the
 // trace.
 func (r *Recorder) Stamps() int { return int(r.seq) }
