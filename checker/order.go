@@ -158,7 +158,7 @@ type placement struct {
 // budget ran out. Porcupine serves as a backtracking search over whole grants here. The lock model then verifies the
 // order that it found.
 func (s *search) findOrder(r region) (tokens []uint64) {
-	// The call and return times are ranks: a grant that returned before another can end must precede it.
+	// The call and return times are ranks. They say that A precedes B if B cannot have ended when A returns.
 	operations := make([]porcupine.Operation, len(r.grants))
 	for rank, i := range r.grants {
 		end := s.earliestEnd(i)

@@ -35,8 +35,8 @@ func inventing(token uint64) func(*demux.Effect) {
 }
 
 var changes = []change{
-	{"busy instead of granted", demux.Granted, to(demux.Busy), true, false},
-	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, false},
+	{"busy instead of granted", demux.Granted, to(demux.Busy), true, true},
+	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, true},
 	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), true, false},
 	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true, true},
 	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true, true},
