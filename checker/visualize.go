@@ -111,6 +111,10 @@ func (a *analysis) drawChart(p *page, entries []entry) error {
 
 	var chart strings.Builder
 	err := porcupine.Visualize(lock, info, &chart)
+	if len(p.Witness) > 0 {
+		// The violation is at the right end of the chart.
+		chart.WriteString("<script>onload = () => scrollTo(document.documentElement.scrollWidth, 0)</script>")
+	}
 	p.Chart = chart.String()
 	p.Shown = len(operations)
 	p.Total = len(entries)
