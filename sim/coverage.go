@@ -7,7 +7,7 @@ import (
 )
 
 // TakeProbes returns the hits of every coverage probe since the last call, by name, including the probes with none.
-func (r *Runner) TakeProbes() map[string]uint64 { return r.probes.Take() }
+func (r *Runner) TakeProbes() map[string]uint64 { return r.allProbes.Take() }
 
 // Covered returns the number of seeds of a scenario within which a coverage probe must be hit. If it is not, the
 // simulations no longer test what the probe stands for. Covered returns 0 if another scenario covers the probe.

@@ -26,7 +26,7 @@ type Result struct {
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
 	Evidence []string `json:"evidence,omitempty"`
-	// Failure is the failure that stopped the run. It is nil if the run went on to the linearizability check.
+	// Failure is the failure that stopped the run. It is nil if the verdict has another reason.
 	Failure *trace.Failure `json:"-"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
@@ -34,6 +34,9 @@ type Result struct {
 	Hash  Hash       `json:"hash"`       // hash of the trace
 	Steps int64      `json:"steps"`      // number of steps taken
 	Ops   int64      `json:"operations"` // number of operations in the history
+
+	// Summary says what the run tested.
+	Summary Summary `json:"summary,omitzero"`
 }
 
 // Signature returns the verdict, property and symptom as one line. Sweeps group failures by it.
@@ -69,8 +72,28 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Evidence = append(r.Evidence, f.Evidence()...)
 }
 
+// addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first
+// failure stands, unless it would hide that the check itself is broken.
+func (r *Result) addChecked(h *model.History, checked *checker.Result) {
+	broken := checked.Verdict == checker.Invalid || checked.Verdict == checker.InternalError
+	switch {
+	case r.Verdict == 0:
+		r.setChecked(h, checked)
+	case broken && (r.Verdict == Violation || r.Verdict == InternalError):
+		// The run fails anyway, and a client that reports impossible outcomes can make its history invalid.
+		r.Evidence = append(r.Evidence, fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
+	case broken:
+		first := "the run had stopped with " + r.Signature()
+		r.Failure = nil
+		r.Rule = ""
+		r.Symptom = ""
+		r.setChecked(h, checked)
+		r.Evidence = append(r.Evidence, first)
+	}
+}
+
 // setChecked records the linearizability checker's verdict on history h.
-func (r *Result) setChecked(h *model.History, checked checker.Result) {
+func (r *Result) setChecked(h *model.History, checked *checker.Result) {
 	switch checked.Verdict {
 	case checker.Pass:
 		r.Verdict = Pass

@@ -32,7 +32,8 @@ type Runner struct {
 	history    cluster.Recorder
 	checker    *checker.Checker
 	source     choice.Seeded
-	probes     probe.Counts
+	probes     probe.Counts // hits of the current run
+	allProbes  probe.Counts // hits of the finished runs since TakeProbes
 }
 
 // NewRunner returns a Runner for this module's client core.
@@ -77,14 +78,23 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}
+	if c.Start != nil {
+		c.Start(params)
+	}
 	if c.Event != nil {
 		r.cluster.SetTrace(c.Event)
 		defer func() { r.cluster.SetTrace(nil) }()
 	}
 
+	r.probes = probe.Counts{}
 	failure, quiescent := r.simulate(&params, &c)
+	r.allProbes.Add(&r.probes)
 
+	// Porcupine checks every history, even that of a run that was cut short.
+	r.history.Stop(r.cluster.Now())
 	h := r.history.History()
+	checked := r.checker.Check(h)
+
 	res := Result{
 		Seed:     seed,
 		Scenario: name,
@@ -103,9 +113,9 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		res.Evidence = []string{"the simulation reached its step limit"}
 	case !quiescent:
 		res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
-	default:
-		res.setChecked(h, r.checker.Check(h))
 	}
+	res.addChecked(h, &checked)
+	res.Summarize(r.cluster.Now(), h, &checked, &r.probes)
 	return res, nil
 }
 

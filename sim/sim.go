@@ -33,6 +33,8 @@ type Config struct {
 	// not change; this tests the copying that model checking relies on.
 	CloneEvery int64
 
+	// Start, if not nil, is called before the run with the parameters that were drawn.
+	Start func(Params)
 	// Event, if not nil, is called with every event. The event is valid only during the call.
 	Event func(*trace.Event)
 	// Step, if not nil, is called after every step. It must not change the cluster.

@@ -14,11 +14,11 @@ import (
 type Faults struct {
 	Seed       uint64        // seeds the random choice of faults
 	DelayMax   time.Duration // maximum extra latency of a read or write
-	Split      int           // a read returns only part of the available data
-	Reset      int           // the connection is reset
-	ShortWrite int           // a write fails after sending part of its data
-	HalfOpen   int           // one direction silently drops all further data
-	WrongCount int           // a write fails and reports an arbitrary byte count
+	Split      int           `unit:"/1000"` // a read returns only part of the available data
+	Reset      int           `unit:"/1000"` // the connection is reset
+	ShortWrite int           `unit:"/1000"` // a write fails after sending part of its data
+	HalfOpen   int           `unit:"/1000"` // one direction silently drops all further data
+	WrongCount int           `unit:"/1000"` // a write fails and reports an arbitrary byte count
 
 	// These faults are not random: they apply to every connection.
 	CloseDelay  time.Duration // how long Close takes, and hence how long a blocked Read or Write stays blocked

@@ -21,8 +21,11 @@ func (t *tool) loadFullClient() error {
 
 // runFullClient runs one seed of the full-client scenario. If the seed comes from a replay file, old is that file.
 func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
-	if (*c != runCmd{Target: c.Target, Scenario: c.Scenario, Trace: c.Trace, JSON: c.JSON, Record: c.Record}) {
-		return fmt.Errorf("%s: only --trace, --json and --record are supported", sim.FullClient)
+	supported := runCmd{
+		Target: c.Target, Scenario: c.Scenario, Trace: c.Trace, JSON: c.JSON, Record: c.Record, History: c.History,
+	}
+	if *c != supported {
+		return fmt.Errorf("%s: only --trace, --json, --record and --history are supported", sim.FullClient)
 	}
 	if err := t.loadFullClient(); err != nil {
 		return err
@@ -47,14 +50,22 @@ func (c *runCmd) runFullClient(t *tool, seed uint64, old *replay.File) error {
 			return fmt.Errorf("--record: %w", err)
 		}
 	}
+	if err := c.writeHistory(&details.History); err != nil {
+		return err
+	}
 
+	params := sim.ListParameters(details.Params)
 	if c.JSON {
-		t.encode(&res)
+		t.encode(struct {
+			*sim.Result
+			Parameters []sim.Parameter `json:"parameters"`
+		}{Result: &res, Parameters: params})
 	} else {
 		if c.Trace || res.Verdict != sim.Pass {
 			fullclient.WriteStory(t.out, details, c.Trace)
 		}
 		fmt.Fprintf(t.out, "%v: %d steps, %d operations, hash %v\n", res.Verdict, res.Steps, res.Ops, res.Hash)
+		printTested(t.out, &res, params)
 	}
 
 	if res.Verdict != sim.Pass {

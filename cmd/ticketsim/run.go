@@ -6,8 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
+	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -23,6 +26,7 @@ type runCmd struct {
 	Shrink   bool   `help:"Shrink the failure and print the minimal counterexample."`
 	Why      bool   `help:"Find the step that makes the failure likely."`
 	Record   string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	History  string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
 	Bisect   bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
 	HTML     string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
 	JSON     bool   `name:"json" help:"Print JSON lines (go doc ./sim/report/timeline), or one object per file."`
@@ -100,12 +104,24 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
 		err = errors.Join(err, r.record(c.Record))
 	}
+	err = errors.Join(err, c.writeHistory(r.history))
 
 	if c.JSON {
 		return errors.Join(err, r.writeJSON(t.out))
 	}
 	r.print(t.out)
 	return err
+}
+
+// writeHistory implements --history.
+func (c *runCmd) writeHistory(h *model.History) error {
+	if c.History == "" {
+		return nil
+	}
+	if err := report.WriteFile(c.History, func(w io.Writer) error { return history.WriteText(w, h) }); err != nil {
+		return fmt.Errorf("--history: %w", err)
+	}
+	return nil
 }
 
 // shrink calls s.Shrink and shows its progress.
@@ -177,6 +193,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	recorder := timeline.NewRecorder()
 	r.Replayed = s.Replay(file, recorder.Config(config))
 	r.timeline = recorder.Timeline(&r.Result)
+	r.history = recorder.History()
 	r.dump = dump.String()
 
 	switch {

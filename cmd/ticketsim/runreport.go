@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/model"
 	"ticketing/sim"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
@@ -20,6 +21,7 @@ type runReport struct {
 	Command string   `json:"command"` // command line that reproduces the run
 
 	timeline      *timeline.Timeline
+	history       *model.History
 	shown         []*timeline.Event // events to print
 	dump          string            // cluster state requested by --at
 	originalSteps int64             // length of the run before shrinking; 0 without --shrink
@@ -69,6 +71,9 @@ func (r *runReport) print(w io.Writer) {
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	}
+	if r.File == "" && r.originalSteps == 0 {
+		printTested(w, &r.Result, r.timeline.Run.Parameters)
+	}
 
 	if r.originalSteps > 0 {
 		caveat := ""
@@ -96,6 +101,14 @@ func (r *runReport) verdict() string {
 		return fmt.Sprintf("%s: %s", r.File, r.State)
 	}
 	return fmt.Sprintf("%s: %s (%s)", r.File, r.State, r.Why)
+}
+
+// printTested writes what the run of a seed tested, and the parameters that the seed drew.
+func printTested(w io.Writer, res *sim.Result, params []sim.Parameter) {
+	if res.Summary != (sim.Summary{}) { // a run that hangs has none
+		fmt.Fprint(w, report.SummaryText(&res.Summary))
+	}
+	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
 }
 
 func printEvents(w io.Writer, events []*timeline.Event) {

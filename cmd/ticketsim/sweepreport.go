@@ -80,7 +80,7 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
-// print writes the one-line summary of the sweep.
+// print writes the verdict of the sweep and, unless findings need the room, what it tested.
 func (r *sweepReport) print(w io.Writer) {
 	verdict := "passed"
 	if r.Seeds == 0 {
@@ -104,6 +104,9 @@ func (r *sweepReport) print(w io.Writer) {
 	}
 
 	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, verdict, speed, r.Hash)
+	if r.Seeds > 0 && r.Failed() == 0 {
+		fmt.Fprint(w, report.SummaryText(&r.Summary))
+	}
 }
 
 func printProbes(w io.Writer, hits map[string]uint64) {

@@ -5,7 +5,10 @@
 // checkers all count with this package.
 package probe
 
-import "slices"
+import (
+	"path"
+	"slices"
+)
 
 // maxProbes bounds the probes of a program.
 const maxProbes = 512
@@ -29,6 +32,20 @@ func New(name string) Probe {
 	return Probe(len(names) - 1)
 }
 
+// Match returns the probes whose names match a pattern of [path.Match]. It panics if there are none, so that renaming
+// a probe cannot silently turn a count into zero.
+func Match(pattern string) (probes []Probe) {
+	for p, name := range names {
+		if ok, _ := path.Match(pattern, name); ok {
+			probes = append(probes, Probe(p))
+		}
+	}
+	if probes == nil {
+		panic("probe: no name matches " + pattern)
+	}
+	return probes
+}
+
 // String returns the name under which p was registered.
 func (p Probe) String() string { return names[p] }
 
@@ -46,6 +63,13 @@ func (c *Counts) Hit(p Probe) {
 
 // Hits returns the number of hits of p.
 func (c *Counts) Hits(p Probe) uint64 { return c.hits[p] }
+
+// Add adds the hits of other to c.
+func (c *Counts) Add(other *Counts) {
+	for p, n := range other.hits[:len(names)] {
+		c.hits[p] += n
+	}
+}
 
 // Take returns the hits of every registered probe by name, including those with none, and resets c.
 func (c *Counts) Take() map[string]uint64 {

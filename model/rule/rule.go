@@ -7,6 +7,10 @@ type Rule struct {
 	Text string // what the rule requires, in one or two sentences
 }
 
+// NumBasic is the number of basic rules, with which All begins. They say how a client pairs replies with requests; the
+// other rules settle the details.
+const NumBasic = 17
+
 // All lists the rules of the protocol. Callers must not modify it.
 var All = [...]Rule{
 	{"match", "A reply settles the request on its connection with the same type, key, and owner or token."},

@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"strings"
 
+	"cmp"
+
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/model/probe"
 	"ticketing/sim"
 	"ticketing/sim/clock"
 	"ticketing/sim/fullclient/world"
+	"ticketing/sim/internal/coverage"
 	"ticketing/sim/internal/reference"
 )
 
@@ -29,18 +33,28 @@ func violated(property string, at model.Stamp, format string, args ...any) *viol
 
 func judge(r *world.Report) sim.Result {
 	res := sim.Result{Verdict: sim.Pass, Ops: int64(len(r.History.Ops))}
+	var hits probe.Counts
+	for range r.LeaderChanges {
+		hits.Hit(coverage.LeaderChange)
+	}
+	for range r.LeaseExpiries {
+		hits.Hit(coverage.LeaseExpiry)
+	}
+
 	v, sent := judgeWorld(r), map[string]bool{}
 	for i := range r.Clients {
 		res.Steps += int64(len(r.Clients[i].Steps))
 		if v == nil {
-			v = replay(r, i, sent)
+			v = replay(r, i, sent, &hits)
 		}
 	}
 	if v == nil {
 		v = judgeCommits(r, sent)
 	}
-	if h := checker.Check(&r.History); v == nil && h.Verdict != checker.Pass {
-		v = &violation{property: h.Property, at: h.At, facts: h.Evidence}
+	h := checker.Check(&r.History)
+	res.Summarize(r.Length, &r.History, &h, &hits)
+	if v == nil && h.Verdict != checker.Pass {
+		v = &violation{property: cmp.Or(h.Property, h.Verdict.String()), at: h.At, facts: h.Evidence}
 	}
 	if v != nil {
 		res.Verdict, res.Property, res.Evidence = sim.Violation, v.property, v.facts
@@ -78,7 +92,7 @@ type conn struct {
 }
 
 // replay judges the steps of a client: by the specification, by the duties of a driver, and by time. It adds to sent.
-func replay(r *world.Report, i int, sent map[string]bool) *violation {
+func replay(r *world.Report, i int, sent map[string]bool, hits *probe.Counts) *violation {
 	c := &replayed{Client: &r.Clients[i], sent: sent,
 		conns: map[demux.Generation]*conn{}, acquires: map[demux.OpID]bool{},
 		written: map[uint64]bool{}, grants: map[uint64]uint32{}, outcomes: map[string]int{}}
@@ -86,6 +100,7 @@ func replay(r *world.Report, i int, sent map[string]bool) *violation {
 	if err != nil {
 		panic(err)
 	}
+	core.SetProbes(hits)
 	specified, err := reference.New(c.Core)
 	if err != nil {
 		panic(err)

@@ -2,8 +2,9 @@ package report_test
 
 import (
 	"context"
+	"fmt"
 	"log"
-	"os"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/report"
@@ -24,9 +25,12 @@ func Example() {
 	total.Build = 0 // Keep the output below independent of the build.
 
 	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
-	if err := r.WriteSummary(os.Stdout); err != nil {
+	var markdown strings.Builder
+	if err := r.WriteSummary(&markdown); err != nil {
 		log.Fatal(err)
 	}
+	firstSection, _, _ := strings.Cut(markdown.String(), "###")
+	fmt.Print(firstSection)
 	// Output:
 	// ## Passed
 	//

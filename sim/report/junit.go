@@ -16,6 +16,7 @@ type junitSuite struct {
 	Failures int         `xml:"failures,attr"`
 	Errors   int         `xml:"errors,attr"`
 	Cases    []junitCase `xml:"testcase"`
+	Output   string      `xml:"system-out,omitempty"`
 }
 
 // A junitCase holds the result of one property in one scenario.
@@ -34,13 +35,16 @@ type junitProblem struct {
 }
 
 // WriteJUnit writes the report as JUnit XML, with a test suite per scenario and a test case per property. An
-// additional suite, "sweep", holds the overall verdict.
+// additional suite, "sweep", holds the overall verdict and, as its output, what was tested.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	passed := overall.testCase("passed")
 	if r.Failed != "" {
 		passed.Error = &junitProblem{Message: r.Failed}
 		overall.Errors = 1
+	}
+	for _, t := range r.Totals {
+		overall.Output += t.Scenario + ":\n" + SummaryText(&t.Summary)
 	}
 
 	suites := []junitSuite{overall}

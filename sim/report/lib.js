@@ -60,3 +60,7 @@ function command(line) {
   };
   return html('div.command', html('code', line), button('copy', copy));
 }
+
+// drawSummary draws labeled lists: what was tested, or the parameters of a run.
+const drawSummary = rows =>
+  html('dl.summary', rows.map(({label, items}) => [html('dt', label), html('dd', items.join(', '))]));

@@ -20,7 +20,7 @@ const (
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the throughput, the shortest
-// failure as a sequence diagram, and as many findings as fit into 900 kB.
+// failure as a sequence diagram, what was tested, and as many findings as fit into 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -37,6 +37,10 @@ func (r *Report) WriteSummary(w io.Writer) error {
 
 	if f, file := r.shortest(); f != nil {
 		b.WriteString("\n### The shortest failure\n\n" + r.counterexample(file) + commandBlock(f))
+	}
+
+	for _, t := range r.Totals {
+		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", t.Scenario, rowsMarkdown(summaryRows(&t.Summary)))
 	}
 
 	if len(r.Findings) > 0 {

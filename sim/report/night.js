@@ -124,6 +124,7 @@ function drawNights() {
 fill(document.getElementById('night-page'),
   drawHeadline(),
   html('ol.findings', night.findings.map(drawFinding)),
+  html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
   drawNights(),
   html('div.halves', drawScenarios(), drawFaults()),
   drawRules());

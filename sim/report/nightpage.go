@@ -17,6 +17,7 @@ type nightData struct {
 	Failed     uint64            `json:"failed"`
 	Steps      int64             `json:"steps"`
 	Operations int64             `json:"operations"`
+	Summary    []row             `json:"summary"`
 	Findings   []findingRow      `json:"findings"`
 	Scenarios  []scenarioRow     `json:"scenarios"`
 	Probes     map[string]uint64 `json:"probes"`
@@ -57,6 +58,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	data.Failed = sum.Failed()
 	data.Steps = sum.Steps
 	data.Operations = sum.Operations
+	data.Summary = summaryRows(&sum.Summary)
 	data.Probes = sum.Probes
 
 	for i, f := range r.Findings {

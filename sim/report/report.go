@@ -81,6 +81,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Seeds    uint64                 `json:"seeds"`
 		Verdicts map[sim.Verdict]uint64 `json:"verdicts"`
 		Hash     sim.Hash               `json:"hash"`
+		Summary  sim.Summary            `json:"summary"`
 		Missing  sweep.Ranges           `json:"missing,omitempty"`
 		Absent   []sweep.Shard          `json:"absent,omitempty"`
 	}
@@ -97,6 +98,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 			Seeds:    t.Seeds,
 			Verdicts: t.Verdicts,
 			Hash:     t.Hash,
+			Summary:  t.Summary,
 			Missing:  t.Missing,
 			Absent:   t.Absent,
 		})

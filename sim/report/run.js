@@ -3,6 +3,7 @@
 const timelines = await Promise.all(
   ['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
 const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, for the first timeline
+const summaries = JSON.parse(await data('summaries')); // one for each timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
 const byId = id => document.getElementById(id);
 const turningPointHelp = 'From here on, most random continuations of this run fail in the same way.';
@@ -76,7 +77,9 @@ function drawHeader() {
       run.statement && html('p.rule', html('b', 'Property: '), run.statement),
     html('div.evidence',
       drawEvidence(page.timeline),
-      run.command && command(run.command)));
+      run.command && command(run.command)),
+    html('details.tested', html('summary', 'What this run tested, and its parameters'),
+      drawSummary(summaries[timelines.indexOf(page.timeline)])));
 }
 
 function drawViews() {

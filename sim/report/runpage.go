@@ -53,8 +53,8 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	}
 
 	var history strings.Builder
-h := recorder.History()
-if len(h.Ops) > 0 && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
+	h := recorder.History()
+	if len(h.Ops) > 0 && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
 	return r
@@ -65,7 +65,13 @@ func (r *Run) Write(w io.Writer) error {
 	run := &r.Timelines[0].Run
 	p := page{Title: "seed " + run.Seed + ": " + cmp.Or(run.Title, run.Verdict)}
 
+	var summaries [][]row
+	for _, t := range r.Timelines {
+		summaries = append(summaries, append(summaryRows(&t.Run.Summary), parameterRows(t.Run.Parameters)...))
+	}
+
 	err := errors.Join(
+		p.addJSON("summaries", summaries),
 		p.add("short", r.Timelines[0].WriteJSON),
 		p.addJSON("states", r.States),
 		p.add("history", func(w io.Writer) error {

@@ -26,7 +26,7 @@ type Options struct {
 	QueueMax     int // limit on queued acquires per key; further ones get B
 	WaitersMax   int // limit on queued acquires in total; further ones get B
 
-	LeaseCap      uint32 // longer leases are capped to this many milliseconds
+	LeaseCap      uint32 `unit:"ms"` // longer leases are capped to this length
 	QueueDies     bool   // a queued acquire is dropped when its connection closes
 	QueueLost     bool   // a new leader starts with an empty queue
 	LeaseRestarts bool   // a new leader restarts the leases in full

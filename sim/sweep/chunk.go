@@ -28,6 +28,7 @@ type Sum struct {
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
 	Hash       sim.Hash               `json:"hash"`     // digest of all traces, independent of their order
+	Summary    sim.Summary            `json:"summary"`  // what the runs tested
 	Probes     map[string]uint64      `json:"probes"`   // hits by coverage probe
 	Findings   []Finding              `json:"findings"` // sorted by signature
 }
@@ -54,6 +55,7 @@ func (s *Sum) Add(other *Sum) {
 	s.Seeds += other.Seeds
 	s.Steps += other.Steps
 	s.Operations += other.Operations
+	s.Summary.Add(&other.Summary)
 	s.Hash += other.Hash
 	s.Verdicts = addCounts(s.Verdicts, other.Verdicts)
 	s.Probes = addCounts(s.Probes, other.Probes)
@@ -96,6 +98,7 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Seeds++
 	s.Steps += r.Steps
 	s.Operations += r.Ops
+	s.Summary.Add(&r.Summary)
 	// Mixing in the seed changes the sum even if two seeds merely swap their traces.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
@@ -111,6 +114,7 @@ func (s *Sum) addResult(r *sim.Result) {
 	f := Finding{Signature: r.Signature(), Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, Example: *r}
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
 	f.Example.Failure = nil                       // It is not encoded, and a stored sum must equal a fresh one.
+	f.Example.Summary = sim.Summary{}             // It would only bloat the log.
 	s.addFindings(f)
 }
 

@@ -1,6 +1,9 @@
 package world
 
 import (
+	"time"
+
+	"ticketing/client/clienttest"
 	"ticketing/client/demux"
 	"ticketing/model"
 )
@@ -11,6 +14,22 @@ type Report struct {
 	History model.History // what callers saw
 	Commits []Commit
 	Events  []Event // what the world did to its clients, and what it saw that must never happen
+
+	Params        Params
+	Length        time.Duration // simulated time until all clients were closed
+	LeaderChanges int
+	LeaseExpiries int
+}
+
+// Params holds the main parameters that the seed drew.
+type Params struct {
+	Nodes    int
+	Clients  int
+	Callers  int // total over all clients
+	TLS      bool
+	CallsFor time.Duration // no call starts later
+	DelayMax time.Duration // maximum extra duration of a dial, read, write or close
+	Net      clienttest.Faults
 }
 
 // Client is what one client did.

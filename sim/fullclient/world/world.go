@@ -49,7 +49,8 @@ func Run(seed uint64, withTLS bool) *Report {
 	w.secure = r.IntN(32) == 0 && withTLS
 	w.slow = []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 100 * time.Millisecond}[r.IntN(4)]
 	w.start(r.IntN(3) + 1)
-	w.network.SetFaults(w.faults())
+	params := Params{Nodes: len(w.service.Addrs), TLS: w.secure, CallsFor: w.end, DelayMax: w.slow, Net: w.faults()}
+	w.network.SetFaults(params.Net)
 
 	var running sync.WaitGroup
 	leaders := rand.New(rand.NewPCG(seed, 1))
@@ -58,9 +59,11 @@ func Run(seed uint64, withTLS bool) *Report {
 	for i := range 1 + r.IntN(3) {
 		m := w.newMember(i)
 		clients = append(clients, m)
+		params.Clients++
 		for range 1 + r.IntN(4) {
 			c := &caller{member: m, random: rand.New(rand.NewPCG(seed, r.Uint64()))}
 			running.Go(c.run)
+			params.Callers++
 		}
 		if r.IntN(4) == 0 {
 			at, patience := ms(r, 0, int(w.end/time.Millisecond)), ms(r, 0, 100)
@@ -74,6 +77,8 @@ func Run(seed uint64, withTLS bool) *Report {
 	for _, m := range clients {
 		m.close(time.Hour)
 	}
+	w.report.Params = params
+	w.report.Length = time.Since(w.began)
 	w.checkRest(clients)
 	w.service.Close()
 	w.report.History.Keys = keys
@@ -116,6 +121,15 @@ func (w *world) faults() clienttest.Faults {
 // changeLeaders lets leaders fall, the service be full, and connections break.
 func (w *world) changeLeaders(r *rand.Rand) {
 	nodes := len(w.service.Addrs)
+	latest := 0
+	elect := func(node int) {
+		if node != latest {
+			w.report.LeaderChanges++
+		}
+		latest = node
+		w.service.SetLeader(node)
+	}
+
 	for pause := 1 << (4 + r.IntN(7)); time.Since(w.began) < w.end; {
 		time.Sleep(ms(r, 1, pause))
 		switch what := r.IntN(10); what {
@@ -139,12 +153,12 @@ func (w *world) changeLeaders(r *rand.Rand) {
 		default:
 			leader := r.IntN(nodes)
 			w.note("node %d leads", leader)
-			w.service.SetLeader(leader)
+			elect(leader)
 		}
 	}
 	w.service.SetFull(false)
 	w.network.HoldReplies(false)
-	w.service.SetLeader(r.IntN(nodes))
+	elect(r.IntN(nodes))
 }
 
 // checkRest checks that nothing is left of clients that are closed.
@@ -181,6 +195,10 @@ func (w *world) observe(e *server.Event, key, owner string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.report.Commits = append(w.report.Commits, c)
+	case e.Kind == server.EventFreed:
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.report.LeaseExpiries++
 	case e.Kind == server.EventMalformed:
 		w.problem("client-driver", "a node got %.100q", e.Data)
 	}

@@ -15,6 +15,7 @@ type faultListener struct {
 	counts  *probe.Counts
 	callers int     // callers per client
 	stages  []stage // the stage of each caller's request
+	leader  int16   // the latest leader, or trace.None before the first
 }
 
 // A stage says how far a caller's request has progressed.
@@ -50,6 +51,14 @@ var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write"
 	"nemesis.partition", "nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump",
 	"byzantine-reply", "cancel", "close"}
 
+// The probes of faults that are not injected directly. The full-client scenario counts them too.
+var (
+	// LeaderChange counts the elections that a node other than the previous leader wins.
+	LeaderChange = probe.New("leader-change")
+	// LeaseExpiry counts the grants that end without a release.
+	LeaseExpiry = probe.New("lease-expiry")
+)
+
 // Both maps are keyed by the name of a fault. The probes in stageProbes start with that of stageUnsent.
 var faultProbes, stageProbes = registerFaults()
 
@@ -57,6 +66,11 @@ func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
 	faults := map[string]probe.Probe{}
 	for _, name := range slices.Sorted(maps.Keys(trace.FaultTexts)) {
 		if !strings.HasPrefix(name, "net.") { // the network counts its own faults
+			faults[name] = probe.New(name)
+		}
+	}
+	for _, name := range faultKinds {
+		if name != "" {
 			faults[name] = probe.New(name)
 		}
 	}
@@ -72,6 +86,7 @@ func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
 
 func (l *faultListener) Reset(p *cluster.Params) {
 	n := p.Clients * p.Callers
+	l.leader = trace.None
 	l.callers = p.Callers
 	l.stages = slices.Grow(l.stages[:0], n)[:n]
 	clear(l.stages)
@@ -85,6 +100,12 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 
 	switch e.Kind {
+	case trace.LeaderChanged:
+		l.elected(e.Node)
+	case trace.LockFreed:
+		if !e.Released {
+			l.counts.Hit(LeaseExpiry)
+		}
 	case trace.ClientCrashed:
 		clear(l.stages[int(e.Client)*l.callers:][:l.callers])
 	case trace.AcquireCalled:
@@ -104,6 +125,16 @@ func (l *faultListener) Observe(e *trace.Event) {
 	case trace.LockGranted:
 		l.move(e, stageUnsent, stageQueued, stageGranted)
 	}
+}
+
+func (l *faultListener) elected(node int16) {
+	if node == trace.None {
+		return
+	}
+	if l.leader != trace.None && l.leader != node {
+		l.counts.Hit(LeaderChange)
+	}
+	l.leader = node
 }
 
 // fault counts a fault that affects one client, or all clients if client is trace.None.

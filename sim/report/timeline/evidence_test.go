@@ -88,14 +88,15 @@ func TestEvidence(t *testing.T) {
 // The evidence against a history is the returns of the conflicting operations.
 func TestHistoryEvidence(t *testing.T) {
 	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	config := r.Config(sim.Config{})
+	config.Start(sim.Params{Keys: []string{"a"}})
+	emit := config.Event
 	for client, token := range []uint64{7, 8} {
 		e := trace.Event{Kind: trace.AcquireCalled, Client: int16(client), Op: 1, Node: trace.None}
 		emit(&e)
 		e.Kind, e.Outcome, e.Token, e.Lease = trace.OutcomeReached, trace.Granted, token, 1000
 		emit(&e)
 	}
-	r.params.Keys = []string{"a"}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: checker.Overlap})
 	require.Equal(t, []Evidence{
 		{Text: "the acquire of caller 0 of client 0 ends: granted, token 7, lease 1000 ms", Event: 2},

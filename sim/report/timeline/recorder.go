@@ -23,8 +23,10 @@ func Of(runner replay.Runner, f *replay.File) *Timeline {
 // once.
 type Recorder struct {
 	timeline  Timeline
+	drawn     cluster.Params // the parameters before the cluster completed them
 	params    cluster.Params
-	positions []int // positions[n-1] is the index of event n in timeline.Events
+	now       trace.Time // time of the latest event
+	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
 	diverged  [trace.MaxClients]stateDivergence
 	tables    [trace.MaxClients]string // each client's current value of Event.Tables
@@ -47,21 +49,27 @@ type connKey struct {
 
 // NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
-	r := &Recorder{
+	return &Recorder{
 		index:   causeIndex{stepStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
 		conns:   map[connKey]int{},
 		keys:    map[int16]bool{},
 		replied: map[int]bool{},
 	}
-	r.history.Reset(&cluster.Params{})
-	return r
 }
 
 // Config returns base with callbacks that record the run. The callbacks of base are still called.
 func (r *Recorder) Config(base sim.Config) sim.Config {
 	config := base
+	config.Start = func(p sim.Params) {
+		r.drawn = p
+		r.history.Reset(&p)
+		if base.Start != nil {
+			base.Start(p)
+		}
+	}
 	config.Event = func(e *trace.Event) {
 		r.observe(e.Clone())
+		r.now = e.At
 		r.history.Observe(e)
 		for len(r.stamps) < r.history.Stamps() {
 			r.stamps = append(r.stamps, r.index.count)
@@ -104,6 +112,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Callers:   r.params.Callers,
 		Locks:     []Name{},
 		Legend:    t.Run.Legend,
+
+		Summary:    res.Summary,
+		Parameters: sim.ListParameters(r.drawn),
 	}
 	for i, key := range r.params.Keys {
 		if r.keys[int16(i)] {
@@ -126,12 +137,10 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	return t
 }
 
-// History returns the calls and returns of the recorded run.
+// History returns the calls and returns of the recorded run, which must be over.
 func (r *Recorder) History() *model.History {
-	h := r.history.History()
-	h.Keys = r.params.Keys
-	h.Header.DriftPPM = uint32(r.params.DriftPPM)
-	return h
+	r.history.Stop(r.now)
+	return r.history.History()
 }
 
 // observe appends an event of the trace to the timeline.

@@ -23,7 +23,10 @@
 // has the full ones.
 package timeline
 
-import "ticketing/model/trace"
+import (
+	"ticketing/model/trace"
+	"ticketing/sim"
+)
 
 // Version is the version of the JSON format. It changes when a field is renamed or changes its meaning.
 const Version = 2
@@ -65,6 +68,9 @@ type Run struct {
 	Callers int    `json:"callers"`          // callers per client
 	Locks   []Name `json:"locks"`            // the keys that occur in the run
 	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
+
+	Summary    sim.Summary     `json:"summary"`    // what the run tested
+	Parameters []sim.Parameter `json:"parameters"` // what the seed drew
 }
 
 // Name pairs an abbreviation with the full name.

@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"encoding/json"
+
+	"ticketing/checker"
+	"ticketing/model"
+	"ticketing/model/probe"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// A Summary says what one or more runs tested. The zero value is the summary of no runs.
+//
+// In JSON it is an object with a member for each [Section], which maps names to counts and omits zeros.
+type Summary struct {
+	counts [maxCounters]uint64 // indexed like counters
+}
+
+// A Section is a group of counts in a [Summary].
+type Section string
+
+// The sections.
+const (
+	// SimulatedTime has one count, in milliseconds. It has room for 500 million years.
+	SimulatedTime Section = "simulated_time"
+	// Operations counts the operations in the histories by outcome.
+	Operations Section = "operations"
+	// Faults counts faults by kind, whether they were injected or arose from the schedule and from other faults.
+	Faults Section = "faults"
+	// Histories counts histories by the verdict of the linearizability check.
+	Histories Section = "histories"
+	// Rules counts, for each basic rule of the protocol, the runs in which a client had to apply it. Only a core with
+	// coverage probes contributes.
+	Rules Section = "rules"
+)
+
+// A Count is one number of a [Summary].
+type Count struct {
+	Name string
+	N    uint64
+}
+
+// A counter defines a Count.
+type counter struct {
+	section Section
+	name    string
+	probes  []probe.Probe
+}
+
+const maxCounters = 56
+
+// counters is in the order of presentation. It changes only during package initialization.
+var counters []counter
+
+// newCounter registers a counter of the probes that match the patterns, and returns its index.
+func newCounter(section Section, name string, patterns ...string) int {
+	c := counter{section: section, name: name}
+	for _, pattern := range patterns {
+		c.probes = append(c.probes, probe.Match(pattern)...)
+	}
+	counters = append(counters, c)
+	return len(counters) - 1
+}
+
+var (
+	countMillis = newCounter(SimulatedTime, "ms")
+
+	countVerdict = map[checker.Verdict]int{}
+	countOutcome [model.NotFound + 1]int
+
+	// countExpected counts the violations in runs whose server broke an assumption on purpose.
+	countExpected int
+	// countVacuous counts the histories that pass but have no grant that could have exposed a violation.
+	countVacuous int
+)
+
+func init() {
+	countVerdict[checker.Pass] = newCounter(Histories, "linearizable")
+	countVacuous = newCounter(Histories, "vacuous")
+	countExpected = newCounter(Histories, "expected-violation")
+	for _, v := range []checker.Verdict{checker.Violation, checker.Unknown, checker.Invalid, checker.InternalError} {
+		countVerdict[v] = newCounter(Histories, v.String())
+	}
+
+	for outcome := model.Granted; outcome <= model.NotFound; outcome++ {
+		countOutcome[outcome] = newCounter(Operations, outcome.String())
+	}
+
+	// A reply is reordered if it overtakes the reply to an older request of the same kind on its connection.
+	newCounter(Faults, "reordered-reply", "no-fifo/overtook")
+	// A drop is an injected loss of data in flight, or of a reply. Bytes sent to a closed socket do not count.
+	newCounter(Faults, "drop", "net.black-hole", "net.reset", "server.drop-reply", "byzantine.drop")
+	newCounter(Faults, "leader-change", "leader-change")
+	newCounter(Faults, "lease-expiry", "lease-expiry")
+	newCounter(Faults, "partition", "nemesis.partition")
+	newCounter(Faults, "lost-connection", "generations/lost")
+	newCounter(Faults, "failed-write", "torn-stream/failed")
+	newCounter(Faults, "stall", "net.stall", "net.stall-wrote", "net.zero-window")
+	newCounter(Faults, "crash", "node-crash", "client-crash")
+	newCounter(Faults, "pause", "pause")
+	newCounter(Faults, "clock-jump", "clock-jump")
+	newCounter(Faults, "byzantine-fault", "byzantine.*")
+	newCounter(Faults, "cancelled-request", "cancel/queued", "cancel/writing", "cancel/sent")
+
+	for _, r := range rule.All[:rule.NumBasic] {
+		newCounter(Rules, r.ID, r.ID+"/*")
+	}
+}
+
+// Summarize sets r.Summary for a run of the given length, from its history, the verdict on that history, and the
+// coverage probes that the run hit. A [Runner] does this itself.
+func (r *Result) Summarize(length trace.Time, h *model.History, checked *checker.Result, hits *probe.Counts) {
+	r.Summary = Summary{}
+	counts := &r.Summary.counts
+	counts[countMillis] = uint64(length.Milliseconds())
+	for i := range h.Ops {
+		if outcome := h.Ops[i].Outcome; outcome != 0 { // a faulty core can return without an outcome
+			counts[countOutcome[outcome]]++
+		}
+	}
+
+	switch {
+	case checked.Verdict == checker.Pass && checked.Grants == 0:
+		counts[countVacuous]++
+	case checked.Verdict == checker.Violation && Declares(r.Scenario, r.Property):
+		counts[countExpected]++
+	default:
+		counts[countVerdict[checked.Verdict]]++
+	}
+
+	for i, c := range counters {
+		for _, p := range c.probes {
+			counts[i] += hits.Hits(p)
+		}
+		if c.section == Rules {
+			counts[i] = min(counts[i], 1)
+		}
+	}
+}
+
+// Add adds other to s. Addition is commutative and associative.
+func (s *Summary) Add(other *Summary) {
+	for i, n := range &other.counts {
+		s.counts[i] += n
+	}
+}
+
+// Counts returns the counts of a section, including zeros, and their total.
+func (s *Summary) Counts(section Section) (counts []Count, total uint64) {
+	for i, c := range counters {
+		if c.section == section {
+			counts = append(counts, Count{Name: c.name, N: s.counts[i]})
+			total += s.counts[i]
+		}
+	}
+	return counts, total
+}
+
+// MarshalJSON encodes s as described at [Summary].
+func (s Summary) MarshalJSON() ([]byte, error) {
+	sections := map[Section]map[string]uint64{}
+	for i, c := range counters {
+		if sections[c.section] == nil {
+			sections[c.section] = map[string]uint64{}
+		}
+		if s.counts[i] > 0 {
+			sections[c.section][c.name] = s.counts[i]
+		}
+	}
+	return json.Marshal(sections)
+}
+
+// UnmarshalJSON decodes the output of MarshalJSON. It ignores counts that only other builds have.
+func (s *Summary) UnmarshalJSON(data []byte) error {
+	var sections map[Section]map[string]uint64
+	err := json.Unmarshal(data, &sections)
+	for i, c := range counters {
+		s.counts[i] = sections[c.section][c.name]
+	}
+	return err
+}
