@@ -82,7 +82,9 @@ func (c *Checker) findingsOfPrefix(h, prefix *model.History) []Finding {
 // affect anything before it.
 func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 	for i, op := range h.Ops {
-		if end.Before(op.Return) {
+		// An explanation must not cite a later release that was never sent.
+		irrelevant := op.Outcome == model.NotSent && h.Header.Latest(end).Before(h.Header.Earliest(op.Call))
+		if end.Before(op.Return) && !irrelevant {
 			op.Outcome = model.Indeterminate
 			if op.Kind == model.Acquire {
 				op.Token = 0
