@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"ticketing/checker"
@@ -19,12 +21,26 @@ import (
 
 // checkCmd checks history files for linearizability.
 type checkCmd struct {
-	Files  []string `arg:"" name:"file" help:"Histories in the formats of 'go doc ./model/history'; - is stdin."`
+	Files  []string `arg:"" name:"file" help:"Histories (go doc ./model/history, ./model/jepsen); - is stdin."`
 	JSON   bool     `name:"json" help:"Print one JSON object per file."`
 	HTML   string   `name:"html" placeholder:"PAGE" help:"Write a visualization of the first violation to this file."`
-	From   string   `enum:"ticketing,jepsen" default:"ticketing" help:"File format; jepsen is the EDN of Jepsen."`
+	From   string   `enum:"auto,ticketing,jepsen" default:"auto" help:"File format: auto, ticketing or jepsen."`
 	Budget int64    `default:"1,000,000,000" help:"Maximum number of Porcupine steps per history."`
+
+	CheckTimeouts bool `help:"Require that an acquire times out only while its key may be held."`
+	Reentrant     bool `help:"Jepsen: a holder may acquire its lock again."`
+	OneLock       bool `help:"Jepsen: all events are on one lock, whatever their :value."`
 }
+
+// A fileResult is the result of checking one file.
+type fileResult struct {
+	File string `json:"file"` // empty for a live run that saved no history
+	checker.Result
+	Notes []string `json:"notes,omitempty"` // what was ignored or assumed in reading the file
+}
+
+// detectBytes is how much of a file is examined to detect its format.
+const detectBytes = 64 << 10
 
 // Run checks every file, even if an earlier one fails.
 func (c *checkCmd) Run(t *tool) error {
@@ -39,7 +55,7 @@ func (c *checkCmd) Run(t *tool) error {
 	chk.Budget = c.Budget
 	var all error
 	for i, name := range c.Files {
-		var v checker.Result
+		var v fileResult
 		var err error
 		done := make(chan struct{})
 		p := t.begin(work{unit: "bytes"})
@@ -58,58 +74,81 @@ func (c *checkCmd) Run(t *tool) error {
 		}
 
 		if c.JSON || v.Verdict != checker.Invalid {
-			c.print(t, name, &v)
+			c.print(t, &v)
 		}
-		all = errors.Join(all, historyError(name, &v), err)
+		all = errors.Join(all, historyError(name, &v.Result), err)
 	}
 	return all
 }
 
 // checkFile reads and checks one history. An unreadable file is an Invalid result; the error concerns only --html.
-func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p *progress) (checker.Result, error) {
+func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p *progress) (fileResult, error) {
 	if name != "-" {
 		f, err := os.Open(name)
 		if path, ok := errors.AsType[*fs.PathError](err); ok {
-			return invalid(path.Err), nil // the caller prints the file name
+			return invalid(name, path.Err), nil // the caller prints the file name
 		}
 		defer f.Close()
 		in = f
 	}
 
-	read := history.Read
-	if c.From == "jepsen" {
-		read = jepsen.Read
-	}
-	h, err := readHistory(read, in, p)
-	if err != nil {
-		return invalid(err), nil
-	}
-
-	v := checkHistory(chk, h)
-	if c.HTML == "" || v.Verdict == checker.Invalid {
-		return v, nil
-	}
-	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v) })
-}
-
-func invalid(err error) checker.Result {
-	return checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}
-}
-
-// readHistory reads a history and reports progress. If in is a file, explanations will quote its lines.
-func readHistory(read func(io.Reader) (*model.History, error), in io.Reader, p *progress) (*model.History, error) {
 	tracked := &trackedReader{Reader: in, progress: p}
-	f, ok := in.(*os.File)
-	if ok {
+	var source model.Source
+	if f, ok := in.(*os.File); ok {
+		source = history.NewSource(f)
 		if info, err := f.Stat(); err == nil {
 			tracked.size = uint64(info.Size())
 		}
 	}
-	h, err := read(tracked)
-	if ok && err == nil {
-		h.Source = history.NewSource(f)
+	h, notes, err := c.read(tracked, source)
+	if err != nil {
+		return invalid(name, err), nil
 	}
-	return h, err
+
+	v := fileResult{File: name, Result: checkHistory(chk, h), Notes: notes}
+	if c.HTML == "" || v.Verdict == checker.Invalid {
+		return v, nil
+	}
+	shown := v.Result
+	shown.Evidence = slices.Concat(v.Evidence, notes)
+	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, shown) })
+}
+
+func invalid(name string, err error) fileResult {
+	return fileResult{File: name, Result: checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}}
+}
+
+// read reads a history in any format. Explanations will quote source, unless it is nil.
+func (c *checkCmd) read(in io.Reader, source model.Source) (h *model.History, notes []string, err error) {
+	buffered := bufio.NewReaderSize(in, detectBytes)
+	start, err := buffered.Peek(detectBytes)
+	if err != nil && err != io.EOF {
+		return nil, nil, err
+	}
+
+	if c.From == "jepsen" || c.From == "auto" && jepsen.Detect(start) {
+		f, err := jepsen.Read(buffered, jepsen.Options{Reentrant: c.Reentrant, OneLock: c.OneLock})
+		if err != nil {
+			return nil, nil, err
+		}
+		if f.Quotable {
+			f.History.Source = source
+		}
+		if c.CheckTimeouts {
+			f.Notes = append(f.Notes, "--check-timeouts does not apply to Jepsen files")
+		}
+		return f.History, f.Notes, nil
+	}
+
+	if h, err = history.Read(buffered); err != nil {
+		return nil, nil, err
+	}
+	h.Source = source
+	h.Header.CheckTimeouts = h.Header.CheckTimeouts || c.CheckTimeouts
+	if c.Reentrant || c.OneLock {
+		notes = append(notes, "--reentrant and --one-lock apply only to Jepsen files")
+	}
+	return h, notes, nil
 }
 
 // checkHistory checks h, and downgrades a vacuous Pass to Unknown.
@@ -117,11 +156,44 @@ func checkHistory(chk *checker.Checker, h *model.History) checker.Result {
 	v := chk.Check(h)
 	if v.Verdict == checker.Pass && v.Grants == 0 {
 		v.Verdict = checker.Unknown
-		v.Evidence = []string{fmt.Sprintf("nothing to check: there is no grant, "+
-			"all are tainted, or a drift of %d ppm and an uncertainty of %d ns could explain any overlap",
-			h.Header.DriftPPM, h.Header.UncertaintyNanos)}
+		v.Evidence = []string{"nothing to check: " + whyVacuous(chk, h)}
 	}
 	return v
+}
+
+// whyVacuous says why no grant of h could have exposed a violation.
+func whyVacuous(chk *checker.Checker, h *model.History) string {
+	var grants, trusted int
+	for op, outcome := range h.Outcomes() {
+		if op.Kind == model.Acquire && op.Lease != 0 {
+			grants++
+		}
+		if outcome == model.Granted {
+			trusted++
+		}
+	}
+	but := fmt.Sprintf("there are %d grants, but ", grants)
+	if grants == 1 {
+		but = "there is 1 grant, but "
+	}
+	checkableIfExact := func(driftPPM uint32) bool {
+		exact := *h
+		exact.Header.DriftPPM = driftPPM
+		exact.Header.UncertaintyNanos = 0
+		return chk.Check(&exact).Grants > 0
+	}
+
+	switch {
+	case grants == 0:
+		return "there is no grant"
+	case trusted == 0:
+		return but + "every token is tainted"
+	case checkableIfExact(h.Header.DriftPPM):
+		return but + fmt.Sprintf("an uncertainty of %d ns hides any overlap", h.Header.UncertaintyNanos)
+	case checkableIfExact(0):
+		return but + fmt.Sprintf("a drift of %d ppm lets every lease expire at once", h.Header.DriftPPM)
+	}
+	return but + "no known lease or successful release shows that a lock was held for any time"
 }
 
 // historyError returns an error with the exit status for v, or nil for a Pass.
@@ -140,26 +212,39 @@ func historyError(name string, v *checker.Result) error {
 }
 
 // print writes and flushes a verdict, because the next file may take long. Write errors are reported on exit.
-func (c *checkCmd) print(t *tool, name string, v *checker.Result) {
+func (c *checkCmd) print(t *tool, v *fileResult) {
 	if c.JSON {
-		t.encode(struct {
-			File string `json:"file"`
-			*checker.Result
-		}{name, v})
+		t.encode(v)
 	} else {
-		var flags []string
-		if c.From == "jepsen" {
-			flags = []string{"--from", c.From}
-		}
-		printVerdict(t.out, name, v, flags...)
+		printVerdict(t.out, v, c.flags()...)
 	}
 	t.out.Flush()
 }
 
-// printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags. The name is
-// empty for a live run that saved no history.
-func printVerdict(w io.Writer, name string, v *checker.Result, flags ...string) {
-	fmt.Fprintf(w, "%s: %v; %d operations, %d grants\n", cmp.Or(name, "live"), v.Verdict, v.Ops, v.Grants)
+// flags returns the given flags that affect how a file is interpreted.
+func (c *checkCmd) flags() (flags []string) {
+	if c.From != "auto" {
+		flags = append(flags, "--from", c.From)
+	}
+	if c.CheckTimeouts {
+		flags = append(flags, "--check-timeouts")
+	}
+	if c.Reentrant {
+		flags = append(flags, "--reentrant")
+	}
+	if c.OneLock {
+		flags = append(flags, "--one-lock")
+	}
+	return flags
+}
+
+// printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags.
+func printVerdict(w io.Writer, v *fileResult, flags ...string) {
+	grants := fmt.Sprintf("%d grants", v.Grants)
+	if v.Grants == 0 {
+		grants = "no checkable grant"
+	}
+	fmt.Fprintf(w, "%s: %v; %d operations, %s\n", cmp.Or(v.File, "live"), v.Verdict, v.Ops, grants)
 	for _, f := range v.Violations {
 		where := "key " + f.Key
 		if f.Key == "" {
@@ -175,8 +260,11 @@ func printVerdict(w io.Writer, name string, v *checker.Result, flags ...string) 
 	if v.Verdict != checker.Violation {
 		printEvidence(w, v.Evidence)
 	}
-	if v.Verdict != checker.Pass && name != "" {
-		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", name}, flags...)...))
+	for _, note := range v.Notes {
+		fmt.Fprintf(w, "  note: %s\n", note)
+	}
+	if v.Verdict != checker.Pass && v.File != "" {
+		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", v.File}, flags...)...))
 	}
 }
 

@@ -34,6 +34,7 @@ type liveCmd struct {
 	Keys           int           `default:"4" help:"Number of keys to contend for."`
 	Seed           uint64        `help:"Seed for the workload and the faults."`
 	DriftPPM       uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
+	CheckTimeouts  bool          `help:"Require that an acquire times out only while its key may be held."`
 	Proxy          bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
 	Out            string        `placeholder:"FILE" help:"Write the history to this new file."`
 	JSON           bool          `name:"json" help:"Print one JSON object."`
@@ -79,7 +80,8 @@ func (c *liveCmd) Run(t *tool) error {
 		return err
 	}
 
-	h := &model.History{Header: model.Header{DriftPPM: c.DriftPPM}, Keys: r.keys, Ops: r.ops}
+	header := model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
+	h := &model.History{Header: header, Keys: r.keys, Ops: r.ops}
 	if out != nil {
 		err = errors.Join(history.WriteText(out, h), out.Close())
 	}
@@ -159,7 +161,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 // check checks h, and prints the verdict and the number of operations by outcome.
 func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
 	p := t.begin(work{unit: "checking the history"})
-	v := checkHistory(checker.New(), h)
+	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
 	if v.Verdict == checker.Invalid {
 		return exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
@@ -171,12 +173,11 @@ func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
 	}
 	if c.JSON {
 		t.encode(struct {
-			File string `json:"file"`
-			*checker.Result
+			fileResult
 			Outcomes map[string]int `json:"outcomes"`
-		}{c.Out, &v, outcomes})
+		}{v, outcomes})
 	} else {
-		printVerdict(t.out, c.Out, &v)
+		printVerdict(t.out, &v)
 		var list []string
 		for _, name := range slices.Sorted(maps.Keys(outcomes)) {
 			list = append(list, fmt.Sprintf("%d %s", outcomes[name], name))
@@ -184,7 +185,7 @@ func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
 		fmt.Fprintf(t.out, "    %s\n", strings.Join(list, ", "))
 	}
 
-	err := historyError("live", &v)
+	err := historyError("live", &v.Result)
 	if v.Grants == 0 {
 		err = fmt.Errorf("%w; the last acquire: %v", err, r.lastErr)
 	}

@@ -45,7 +45,7 @@ func TestLive(t *testing.T) {
 		status status
 		want   string
 	}{
-		{correct, "--out " + file, statusPassed, file + ": pass"},
+		{correct, "--check-timeouts --out " + file, statusPassed, file + ": pass"},
 		{correct, "--out " + file, statusUsage, "--out: "},
 		{correct, "--proxy --seed 7 --json", statusPassed, `"verdict":"pass"`},
 		{double, "--ops 500", statusViolation, "live: violation; "},
@@ -57,6 +57,9 @@ func TestLive(t *testing.T) {
 	}
 	var output bytes.Buffer
 	require.Equal(t, statusPassed, testTool(&output, &output).run([]string{"check", file}), output.String())
+	saved, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Contains(t, string(saved), " timeouts checked\n")
 	writeJepsen(t, file)
 	args := []string{"check", "--from", "jepsen", file + ".edn"}
 	require.Equal(t, statusPassed, testTool(&output, &output).run(args), output.String())

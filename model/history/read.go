@@ -62,7 +62,7 @@ func Read(in io.Reader) (*model.History, error) {
 func readLine(in *bufio.Reader) (string, error) {
 	b, err := in.ReadSlice('\n')
 	switch {
-	case err == bufio.ErrBufferFull:
+	case err == bufio.ErrBufferFull || len(b) > LineMax: // the caller may have supplied a larger buffer
 		return "", fmt.Errorf("longer than %d bytes", LineMax)
 	case err == io.EOF && len(b) > 0:
 		return "", errors.New("the file ends within the line")

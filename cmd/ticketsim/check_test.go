@@ -1,0 +1,170 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker"
+	"ticketing/model"
+	"ticketing/model/history"
+)
+
+func TestCheckFiles(t *testing.T) {
+	page := filepath.Join(t.TempDir(), "page.html")
+	for _, c := range []struct {
+		args   string
+		status status
+		want   string
+	}{
+		{"crash-hides.edn", statusViolation, "not-holder on key lock once, at 10µs"},
+		{"cut.edn", statusUsage, "the file is truncated"},
+		{"fence-falls.edn", statusViolation, "token 9 was granted before the lower token 4"},
+		{"inf.edn", statusViolation, "note: ignored fields: :timeout (2)"},
+		{"lock-unlock.edn", statusUsage, "cannot check the events :lock (4)"},
+		{"not-holder.edn", statusViolation, "not-holder"},
+		{"overlap.json", statusViolation, "line 1: acquire c1 lock"},
+		{"reentrant.edn", statusViolation, "without the reentrant option"},
+		{"reentrant.edn --reentrant", statusPassed, "fences checked: 2"},
+		{"regex.edn --json", statusPassed, `"notes":["ignored events: :nemesis (1)"]`},
+		{"scalar-key.edn", statusPassed, "taken as a lock name"},
+		{"scalar-key.edn --one-lock", statusViolation, " --one-lock\n"},
+		{"successor.edn", statusPassed, "the lock of a crashed process"},
+
+		{"line-number.txt", statusUsage, "line 103: "},
+		{"many-releases-22.txt", statusPassed, "22 operations"},
+		{"many-releases-36.txt", statusPassed, "36 operations"},
+		{"maximum-drift.txt", statusViolation, "token-order"},
+		{"nul.jsonl", statusUsage, "is NUL"},
+		{"tainted.txt", statusUnknown, "every token is tainted"},
+		{"timeout.txt", statusPassed, "pass"},
+		{"timeout.txt --check-timeouts", statusViolation, "timed-out-while-free"},
+		{"unknown-lease.txt", statusUnknown, "no known lease"},
+		{"zero-grants.txt", statusUnknown, "there is 1 grant, but an uncertainty of 1000000000 ns"},
+	} {
+		t.Run(c.args, func(t *testing.T) {
+			args := strings.Fields("testdata/histories/" + c.args)
+			text, err := os.ReadFile(args[0])
+			require.NoError(t, err)
+
+			for _, name := range []string{args[0], "-"} {
+				var output bytes.Buffer
+				tool := testTool(&output, &output)
+				tool.stdin = bytes.NewBuffer(text)
+				s := tool.run(append([]string{"check", name, "--html", page}, args[1:]...))
+				require.Equal(t, c.status, s, output.String())
+				require.Contains(t, output.String(), c.want)
+			}
+		})
+	}
+}
+
+// readCheckDraw requires that a file is refused, or gets a verdict and a page.
+func readCheckDraw(t *testing.T, text []byte, flags uint8) {
+	c := checkCmd{From: "auto", CheckTimeouts: flags&1 != 0, Reentrant: flags&2 != 0, OneLock: flags&4 != 0}
+	h, _, err := c.read(bytes.NewReader(text), history.NewSource(bytes.NewReader(text)))
+	if err != nil {
+		return
+	}
+
+	chk := checker.New()
+	chk.Budget = 1 << (15 - flags>>4)
+	v := checkHistory(chk, h)
+	require.NotEqual(t, checker.InternalError, v.Verdict, "%v, flags %#x\n%s", v.Evidence, flags, text)
+	if v.Verdict != checker.Invalid {
+		require.NoError(t, chk.Visualize(io.Discard, h, v))
+	}
+}
+
+func FuzzCheckFile(f *testing.F) {
+	for _, dir := range []string{"testdata/histories", "../../model/history/testdata"} {
+		names, err := filepath.Glob(dir + "/*.*")
+		require.NoError(f, err)
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			require.NoError(f, err)
+			f.Add(text, uint8(0))
+			f.Add(text, uint8(3))
+		}
+	}
+	f.Fuzz(readCheckDraw)
+}
+
+// FuzzCheckOperations writes well-formed files, which mutations of text rarely produce.
+func FuzzCheckOperations(f *testing.F) {
+	for seed := range uint64(20) {
+		f.Add(seed, uint8(seed))
+	}
+	f.Fuzz(func(t *testing.T, seed uint64, flags uint8) {
+		var text bytes.Buffer
+		require.NoError(t, history.WriteText(&text, arbitraryHistory(rand.New(rand.NewPCG(seed, uint64(flags))))))
+		readCheckDraw(t, text.Bytes(), flags)
+	})
+}
+
+func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+// arbitraryHistory returns a short history whose outcomes follow no model.
+func arbitraryHistory(r *rand.Rand) *model.History {
+	h := &model.History{
+		Header: model.Header{
+			DriftPPM:         oneOf[uint32](r, 0, 200, history.DriftPPMMax),
+			UncertaintyNanos: oneOf[int64](r, 0, 0, 0, 1, 1e6, history.UncertaintyNanosMax),
+			LaneRecorded:     oneOf(r, false, true),
+			Tokens:           oneOf(r, model.TokensGlobal, model.TokensByKey, model.TokensUnordered),
+		},
+		Keys:         []string{"a", "b"},
+		OpaqueTokens: strings.Fields("p q r s t"),
+	}
+	unordered := h.Header.Tokens == model.TokensUnordered
+	if !unordered && r.IntN(8) == 0 {
+		h.Taints = []model.Taint{{Token: r.Uint64N(6)}}
+	}
+
+	var now model.Stamp
+	var calls [3]model.Stamp
+	for range 4 + r.IntN(20) {
+		now = model.Stamp{Seq: now.Seq + 1, At: now.At + oneOf[int64](r, 0, 1, 1e6)}
+		client := r.Int32N(3)
+		if calls[client].Seq == 0 {
+			calls[client] = now
+			continue
+		}
+		op := model.Op{Kind: model.Acquire, Client: client, Key: oneOf[int32](r, 0, 0, 0, 1), Call: calls[client]}
+		op.Return = now
+		op.Outcome = oneOf(r, model.Granted, model.Granted, model.Indeterminate)
+		op.Token = 1 + r.Uint64N(5)
+		op.Lease = oneOf[uint32](r, 1, 3, model.LeaseNone, model.LeaseUnknown)
+		calls[client] = model.Stamp{}
+
+		earlier := oneOf(r, append(h.Ops, op)...)
+		if r.IntN(4) == 0 {
+			op.Outcome = oneOf(r, model.TimedOut, model.TimedOut, model.Busy, model.Indeterminate)
+			op.Token, op.Lease = 0, 0
+		} else if earlier.Token != 0 && earlier.Return.Before(op.Call) || unordered && r.IntN(4) == 0 {
+			op.Key, op.Token = earlier.Key, earlier.Token
+			op.Kind, op.Outcome = model.Renew, oneOf(r, model.Renewed, model.NotFound, model.Indeterminate)
+			if r.IntN(3) > 0 {
+				op.Kind, op.Outcome = model.Release, oneOf(r, model.Released, model.NotFound, model.Indeterminate)
+				op.Lease = 0
+				op.Tries = oneOf[uint8](r, 1, 2)
+				op.Lane = r.IntN(4) == 0
+			}
+		}
+		lateGrant := op.Kind == model.Acquire && op.Outcome == model.Indeterminate && op.Token != 0
+		if unordered && !lateGrant && r.IntN(3) == 0 {
+			op.Token = 0
+		}
+		if op.Outcome == model.Indeterminate && !lateGrant {
+			op.Return = oneOf(r, now, model.Never)
+		}
+		h.Ops = append(h.Ops, op)
+	}
+	return h
+}
