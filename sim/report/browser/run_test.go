@@ -136,7 +136,8 @@ func TestHistory(t *testing.T) {
 	p.click("the history")
 	ctx, end := chromedp.NewContext(p, chromedp.WithTargetID(<-opened))
 	defer end()
-	_, err = chromedp.Run(ctx, chromedp.Poll[bool](`document.body.textContent.includes('granted #')`))
+	const hasChart = `document.querySelector('iframe')?.srcdoc.includes('granted #')`
+	_, err = chromedp.Run(ctx, chromedp.Poll[bool](hasChart))
 	require.NoError(t, err)
 }
 
