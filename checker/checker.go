@@ -114,6 +114,7 @@ func (c *Checker) start(h *model.History) error {
 		return err
 	}
 	c.search.budget = c.Budget
+	c.search.outOfMemory = false
 	return c.analysis.load(h, h)
 }
 
@@ -137,7 +138,7 @@ func (c *Checker) runLinearPass() {
 
 // whyUnknown names the limit that kept Porcupine from deciding a key.
 func (c *Checker) whyUnknown(key string) string {
-	if c.search.budget < 0 {
+	if !c.search.outOfMemory {
 		return fmt.Sprintf("Porcupine ran out of its budget of %d steps on key %s: raise the budget", c.Budget, key)
 	}
 	return fmt.Sprintf("the grants of key %s have too many possible orders to search: record ordered tokens", key)

@@ -21,7 +21,8 @@
 // names the ways in which a history can fail.
 //
 // If the header has CheckTimeouts, an acquire may return TimedOut only if its key may have been held while it waited.
-// That check can miss a violation, because any earlier Indeterminate acquire excuses the timeout.
+// That check can miss a violation, because any earlier Indeterminate acquire excuses the timeout. So does
+// an earlier movable grant (see below), and a forged reply or an unknown token anywhere on the key.
 //
 // # Porcupine and the reductions
 //

@@ -82,15 +82,17 @@ func (c *Checker) findingsOfPrefix(h, prefix *model.History) []Finding {
 // affect anything before it.
 func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 	for i, op := range h.Ops {
-		// An explanation must not cite a later release that was never sent.
-		irrelevant := op.Outcome == model.NotSent && h.Header.Latest(end).Before(h.Header.Earliest(op.Call))
-		if end.Before(op.Return) && !irrelevant {
+		switch {
+		case !end.Before(op.Return):
+		// The outcome was known.
+		case op.Outcome == model.NotSent && h.Header.Latest(end).Before(h.Header.Earliest(op.Call)):
+			op = inert(&op) // an explanation must not cite a later release that was never sent
+		case op.Kind == model.Acquire:
 			op.Outcome = model.Indeterminate
-			if op.Kind == model.Acquire {
-				op.Token = 0
-			} else {
-				op.Lane = true // like a lane release, it may refer to a grant that the history lacks
-			}
+			op.Token = 0
+		default:
+			op.Outcome = model.Indeterminate
+			op.Lane = true // like a lane release, it may refer to a grant that the history lacks
 		}
 		ops[i] = op
 	}

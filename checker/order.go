@@ -187,6 +187,9 @@ func (s *search) findOrder(r region) (tokens []uint64) {
 	}, operations)
 	if !found {
 		s.outOfMemory = memory > orderMemoryMax
+		if s.outOfMemory {
+			s.budget -= int64(memory) // such a search takes seconds, so the budget must limit how many there are
+		}
 		return nil
 	}
 

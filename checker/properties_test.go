@@ -30,7 +30,20 @@ type testCase struct {
 // testCases pairs histories that must be rejected with the most similar ones that must pass.
 const timeoutsChecked = "ticketing-history 1 drift 0 uncertainty 0 lane recorded timeouts checked\n"
 
+const unorderedTimeouts = "ticketing-history 1 drift 0 uncertainty 0 lane recorded tokens unordered timeouts checked\n"
+
 var testCases = []testCase{
+	{name: "overlap before an unsent release", want: Overlap, text: `
+		acquire c1 k 1@1 2@2 wait 0 granted 1 lease 1000
+		acquire c2 k 3@3 4@4 wait 0 granted 2 lease 1000
+		release c2 k 5@5 6@6 token 2 tries 0 not-sent`},
+	{name: "timeout long before a movable grant", want: TimedOutWhileFree, header: unorderedTimeouts, text: `
+		acquire c1 k 1@1 2@2 wait 0 timed-out
+		acquire c2 k 3@9000 4@9002 wait 5 granted a lease 1`},
+	{name: "release that omits the token of its grant", header: unorderedTimeouts, text: `
+		acquire c1 k 1@1 2@2 wait 0 granted a lease none
+		release c1 k 3@3 4@4 token - tries 1 released
+		acquire c2 k 5@5 6@6 wait 0 granted b lease none`},
 	{name: "timeout after a release", want: TimedOutWhileFree, header: timeoutsChecked, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 1 released

@@ -63,14 +63,31 @@ func (a *analysis) provenEnded(g *grant, before model.Stamp) opIndex {
 	return none
 }
 
-// excuseAmbiguousTimeouts exempts the timeouts of every key that has a movable grant. Whether they are linearizable
-// depends on the order of the grants, and the checker examines only one of the possible orders.
+// excuseAmbiguousTimeouts makes timeouts Indeterminate from the point on where the order of a key's grants becomes
+// ambiguous. Whether they are linearizable depends on that order, and the checker examines only one.
 func (a *analysis) excuseAmbiguousTimeouts() {
-	excused := make([]bool, len(a.h.Keys))
+	if !a.h.Header.CheckTimeouts {
+		return
+	}
+
+	firstMovable := slices.Repeat([]model.Stamp{model.Never}, len(a.h.Keys))
 	for i, g := range a.grants {
-		if !excused[g.key] && a.isMovable(grantIndex(i)) {
-			excused[g.key] = true
-			a.h.Taints = append(a.h.Taints, model.Taint{Key: g.key})
+		if a.isMovable(grantIndex(i)) {
+			firstMovable[g.key] = firstMovable[g.key].Earlier(a.called(g.acquire))
+		}
+	}
+
+	// A movable grant can overtake any acquire that has not yet returned.
+	ambiguousFrom := slices.Clone(firstMovable)
+	for _, g := range a.grants {
+		if firstMovable[g.key].Before(a.returned(g.acquire)) {
+			ambiguousFrom[g.key] = ambiguousFrom[g.key].Earlier(a.called(g.acquire))
+		}
+	}
+
+	for i := range a.h.Ops {
+		if op := &a.h.Ops[i]; op.Outcome == model.TimedOut && ambiguousFrom[op.Key].Before(a.returned(opIndex(i))) {
+			op.Outcome = model.Indeterminate
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 //
 // notHeld lists the releases and renewals that succeeded although their process had never acquired the lock.
 func numberGrants(h *model.History) (numbered *model.History, notHeld []opIndex) {
+	h = fillInTokens(h)
 	numbered = new(*h)
 	numbered.Header.Tokens = model.TokensByKey
 	numbered.Ops = slices.Clone(h.Ops)
@@ -56,11 +57,50 @@ func numberGrants(h *model.History) (numbered *model.History, notHeld []opIndex)
 			if op.Token != 0 && op.Outcome != model.Indeterminate {
 				numbered.Taints = append(numbered.Taints, model.Taint{Key: op.Key}) // that grant can explain timeouts
 			}
-			// Substitute an operation that the analysis ignores, so that indices stay the same.
-			*op = model.Op{Kind: model.Acquire, Outcome: model.NotSent, Key: op.Key, Call: op.Call, Return: op.Return}
+			*op = inert(op)
 		}
 	}
 	return numbered, notHeld
+}
+
+// fillInTokens returns h, or a copy in which each release and renewal without a token has the token of its process's
+// latest grant.
+func fillInTokens(h *model.History) *model.History {
+	lacksToken := func(op model.Op) bool { return op.Kind != model.Acquire && op.Token == 0 }
+	if len(h.OpaqueTokens) == 0 || !slices.ContainsFunc(h.Ops, lacksToken) {
+		return h
+	}
+
+	filled := new(*h)
+	filled.Ops = slices.Clone(h.Ops)
+	byCall := make([]*model.Op, len(h.Ops))
+	for i := range byCall {
+		byCall[i] = &filled.Ops[i]
+	}
+	slices.SortFunc(byCall, func(x, y *model.Op) int { return x.Call.Compare(y.Call) })
+
+	type holder struct{ key, process int32 }
+	latest := map[holder]uint64{}
+	ambiguous := map[holder]bool{} // the process may also have a grant that it never learned of
+	for _, op := range byCall {
+		switch who := (holder{op.Key, op.Client}); {
+		case lacksToken(*op):
+			op.Token = latest[who]
+			if ambiguous[who] && (op.Outcome == model.Released || op.Outcome == model.Renewed) {
+				op.Outcome = model.Indeterminate
+			}
+		case op.Outcome == model.Granted || op.Kind == model.Acquire && op.Token != 0:
+			latest[who] = op.Token
+		case op.Kind == model.Acquire && op.Outcome == model.Indeterminate:
+			ambiguous[who] = true
+		}
+	}
+	return filled
+}
+
+// inert returns an operation without any effect that can take the place of op, so that indices stay the same.
+func inert(op *model.Op) model.Op {
+	return model.Op{Kind: model.Acquire, Outcome: model.NotSent, Key: op.Key, Call: op.Call, Return: op.Return}
 }
 
 // compareHolders orders operations by key and holder. The holder is the token, or the process if there is no token.

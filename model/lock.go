@@ -28,10 +28,10 @@ type State struct {
 	Now     Stamp  // the earliest instant at which the last operation can have taken effect
 	Token   uint64 // fencing token of the latest grant that a caller saw
 	Expiry  Stamp  // the grant's lease may expire at any time from this instant on
-	EndedBy Stamp  // a reply proved that the grant had ended by this instant; Never if none has
+	EndedBy Stamp  // a reply proved that the grant had ended by this instant; Never while it may be held
 
 	MaybeReleased bool // a release of Token is Indeterminate
-	MaybeGranted  bool // an acquire is Indeterminate, so there may be a grant that no caller saw
+	MaybeGranted  bool // an acquire is Indeterminate, so there may be an unseen grant at any later time
 }
 
 // InitialState returns the state of a lock that has never been granted.
@@ -74,7 +74,7 @@ func (s State) Step(h *Header, op *Op, outcome Outcome) (bool, State) {
 		}
 
 	case TimedOut:
-		// The lock may have been held at some time since the call (assumption a-timeout).
+		// The lock may have been held at some time since the call. Not every service promises that.
 		ok = called.Before(s.EndedBy) || s.MaybeGranted || !h.CheckTimeouts
 
 	case Busy, NotSent:

@@ -60,7 +60,10 @@ func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 				}
 			}
 
-			if !yield(op, outcome) || impliedRelease != Never && !yield(unansweredRelease(op, impliedRelease), Indeterminate) {
+			if !yield(op, outcome) {
+				return
+			}
+			if impliedRelease != Never && !yield(unansweredRelease(op, impliedRelease), Indeterminate) {
 				return
 			}
 		}
@@ -69,6 +72,7 @@ func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 
 // untrusted returns the set of tokens whose replies prove nothing. Token 0 stands for the timeouts of a key.
 func (h *History) untrusted() map[Taint]bool {
+	// Collect the tokens of lane releases, and keep those that no acquire returned.
 	set := map[Taint]bool{}
 	for i := range h.Ops {
 		if op := &h.Ops[i]; op.Lane {
@@ -80,6 +84,8 @@ func (h *History) untrusted() map[Taint]bool {
 			delete(set, Taint{Token: op.Token, Key: op.Key})
 		}
 	}
+
+	// Add what was forged.
 	for _, t := range h.Taints {
 		set[t] = true
 		set[Taint{Key: t.Key}] = true

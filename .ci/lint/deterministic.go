@@ -25,7 +25,7 @@ const (
 
 // exceptions lists, by package, the forbidden imports that do not affect its results.
 var exceptions = map[string]patterns{
-	"checker":              "context", // Porcupine's API takes one
+	"model/jepsen":         "net/url", // escapes lock names
 	"sim":                  "sync",    // computes the build fingerprint once
 	"sim/internal/cluster": "runtime", // reads the stack of a panic
 }

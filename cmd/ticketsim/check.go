@@ -200,7 +200,7 @@ func whyVacuous(chk *checker.Checker, h *model.History) string {
 func historyError(name string, v *checker.Result) error {
 	switch v.Verdict {
 	case checker.Violation:
-		return exitWith(statusViolation, "%s: %s is violated", name, v.Property)
+		return exitWith(statusViolation, "%s: violation of %s", name, v.Property)
 	case checker.InternalError:
 		return exitWith(statusInternal, "%s: internal error: the linear pass and Porcupine disagree", name)
 	case checker.Unknown:

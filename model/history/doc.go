@@ -26,7 +26,8 @@
 //
 // A release or renewal without a token refers to its process's latest grant on that key, so a process must make one
 // call at a time per key. Give a process a new number after an indeterminate acquire. Otherwise its later releases
-// are ambiguous and count as indeterminate.
+// are ambiguous and count as indeterminate. A release or renewal of an opaque token that no acquire returned is not
+// checked, because its grant may predate the recording.
 //
 // A lease is "none" if the lock is held until it is released, and "unknown" if it may expire at any time. A renewal
 // restarts the lease at some instant between its call and its return, and never shortens it. A renewal that returns

@@ -291,6 +291,7 @@ func (r *reader) ignore(e, rest value) {
 }
 
 func (r *reader) notes() (notes []string) {
+	//lint:sorted the loop only counts
 	for _, p := range r.processes {
 		if p.pending != none {
 			r.remarks.add("operations still in flight at the end of the file, which may be truncated")
