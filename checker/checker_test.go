@@ -173,3 +173,25 @@ func TestConcurrentReleases(t *testing.T) {
 		require.Equal(t, verdict(want == ""), r.Verdict, "%v", r)
 	}
 }
+
+// Whichever order Porcupine tries first, a segment must not end with a lease that starts later than necessary. The next
+// segment might not fit after it.
+func TestCutKeepsLeaseEarly(t *testing.T) {
+	s := testCase{text: `
+		acquire c1 k 1@0 4@9 wait 0 granted 1 lease 10
+		acquire c2 k 2@5 3@5 wait 0 busy`}
+	c := New()
+	require.NoError(t, c.start(s.history(t)))
+	c.runLinearPass()
+	for _, entries := range c.search.keys() {
+		c.analysis.sortBySchedule(entries)
+		grantFollowsBusy := func() bool {
+			_, state := c.search.step(&searchState{lock: model.InitialState()}, &entries[1], model.Busy)
+			ok, _ := c.search.step(state, &entries[0], model.Granted)
+			return ok
+		}
+		require.True(t, grantFollowsBusy())
+		pinEnd(entries)
+		require.False(t, grantFollowsBusy())
+	}
+}

@@ -188,6 +188,16 @@ func ambiguous(line, acquire int32) error {
 		line, acquire)
 }
 
+// detachUnmatched moves each release that matches no grant to a process that never acquires, with a negative number.
+// In a history, a release without a token would otherwise refer to the latest grant of its process.
+func (r *reader) detachUnmatched() {
+	for i := range r.h.Ops {
+		if op := &r.h.Ops[i]; op.Kind == model.Release && op.Token == 0 {
+			op.Client = -1 - op.Client
+		}
+	}
+}
+
 // exposeFences makes the fences the tokens of the history if they do not increase, so that the checker finds and
 // explains the violation. Operations without a fence then have no effect. Fences that do increase constrain nothing
 // further, and the opaque tokens stay because they cover all operations.

@@ -64,6 +64,7 @@ func Read(in io.Reader, o Options) (*File, error) {
 			return nil, err
 		}
 	}
+	r.detachUnmatched()
 	r.exposeFences()
 	return &File{History: r.h, Notes: r.notes(), Quotable: !r.irregularLines}, nil
 }
