@@ -181,7 +181,8 @@ func (a *analysis) linkGrants() {
 			maybeReleasedAt: model.Never,
 		}
 		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate && !a.h.Header.LaneRecorded {
-			g.maybeReleasedAt = a.h.Header.Earliest(op.Return) // the client may have released this late grant unobserved
+			// The client may have released this late grant unobserved.
+			g.maybeReleasedAt = a.h.Header.Earliest(op.Return)
 		}
 
 		if g.previous != none {

@@ -67,6 +67,6 @@
 // if the acquire took longer than the lease, or if the lease is unknown and was not released.
 //
 // If a key fails in return order but passes without its movable grants, Porcupine searches for another order. The cost
-// doubles with each concurrent movable grant. Its memory limit is enough for 6 movable grants that overlap 1,000 others,
+// doubles with each concurrent movable grant. The search can handle 6 movable grants that overlap 1,000 others,
 // 10 that overlap 100, or 14 that overlap 10. Beyond that the verdict may be [Unknown].
 package checker

@@ -113,7 +113,8 @@ func (s *search) operationsOf(segment []entry) []porcupine.Operation {
 	for i := range segment {
 		e := &segment[i]
 		from, to := e.window(&s.h.Header)
-		s.operations = append(s.operations, porcupine.Operation{Input: e, Output: e.outcome, Call: from.Seq, Return: to.Seq})
+		s.operations = append(s.operations,
+			porcupine.Operation{Input: e, Output: e.outcome, Call: from.Seq, Return: to.Seq})
 	}
 	if s.h.Header.UncertaintyNanos > 0 {
 		s.renumber(segment)

@@ -101,7 +101,8 @@ func assignTurns(entries []entry) {
 		switch {
 		case e.outcome == model.Granted:
 			grant = e
-		case e.outcome == model.Indeterminate && e.op.Kind == model.Release && grant != nil && grant.op.Token == e.op.Token:
+		case e.outcome == model.Indeterminate && e.op.Kind == model.Release &&
+			grant != nil && grant.op.Token == e.op.Token:
 			grant.unknownRelease = cmp.Or(grant.unknownRelease, e.op)
 		}
 	}

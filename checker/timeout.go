@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"slices"
 
 	"ticketing/model"
@@ -30,7 +29,7 @@ func (a *analysis) checkTimeouts() {
 	}
 
 	// Walk backwards in time. latest[key] is the last grant that can have started before the timeout returned.
-	slices.SortFunc(timeouts, func(i, j opIndex) int { return cmp.Compare(a.h.Ops[j].Return.Seq, a.h.Ops[i].Return.Seq) })
+	slices.SortFunc(timeouts, func(i, j opIndex) int { return a.h.Ops[j].Return.Compare(a.h.Ops[i].Return) })
 	latest := slices.Clone(a.tails)
 	var violations []violation
 	for _, i := range timeouts {

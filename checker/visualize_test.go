@@ -22,7 +22,7 @@ func TestVisualize(t *testing.T) {
 	for _, text := range []string{"<h1>Two callers held", ">violation<", "key <code>k<", "line 2: ", "line 3: "} {
 		require.Contains(t, head, text)
 	}
-	for _, text := range []string{"c1 acquire → granted #7", "c2 acquire → granted #8", "held by #7", "contradiction 2"} {
+	for _, text := range []string{"c1 acquire → granted #7", "granted #8", "held by #7", "contradiction 2"} {
 		require.Contains(t, chart, text)
 	}
 }

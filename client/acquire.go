@@ -7,19 +7,21 @@ import (
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
-// AcquireOptions are the parameters of an acquire. Both durations are rounded down to whole milliseconds and are
-// limited to 2³¹-1 ms, about 24 days.
+// AcquireOptions are the parameters of an acquire. The protocol counts in whole seconds, so both durations are rounded
+// up. They are limited to 65,535s, about 18 hours.
 type AcquireOptions struct {
-	// Wait is how long to queue for a lock that is held. Zero makes the acquire a try-lock. An earlier context deadline
-	// shortens the wait, so that the reply arrives before the context expires.
+	// Wait is how long to queue for a lock that is held. The protocol has no try-lock: zero queues for one second. To
+	// return sooner, give the context a deadline.
 	Wait time.Duration
-	// Lease is the requested duration of the grant, at least 1ms. The service may grant less; see [Grant.Lease].
+	// Lease is how long the grant lasts unless it is released. It must be positive.
 	Lease time.Duration
 }
 
-// Acquire requests the lock named key, 1 to 200 bytes of '!'..'~', and waits for the reply. It returns one of:
+// Acquire requests the lock named key and waits for the reply. A key is 1 to 128 bytes of UTF-8 without a space, CR or
+// LF. Acquire returns one of:
 //
 //   - A grant: ok is true and err is nil. The caller must release it. A grant can be returned even if ctx is done, so
 //     check ok first.
@@ -27,8 +29,18 @@ type AcquireOptions struct {
 //   - An error: ok is false. The error is an [*Error] (ErrBusy, ErrNotSent or ErrIndeterminate), or it names an invalid
 //     argument, in which case nothing was sent.
 //
-// If ctx is done, the acquire is cancelled. Cancelling an acquire that was already sent returns ErrIndeterminate and
-// closes the shared connection; see Safety in the package documentation.
+// There is no try-lock: an acquire of a held lock queues for o.Wait rounded up to whole seconds, and for at least one.
+// If it can be sent at once, Acquire returns within that wait plus Options.Grace. Otherwise it first waits for a
+// connection to the leader, and the bound is max(wait, Options.ConnectTimeout) + 1s + Options.Grace. With the default
+// options and a wait of zero, these bounds are 1.5s and 11.5s.
+//
+// If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first. If there is
+// no time for even one second plus Options.Grace, a lock that stays held yields ErrIndeterminate at the deadline. The
+// request then stays queued for the rest of its second, and the client releases a late grant, provided that the
+// client and its connection are still open. Other callers are not affected, unless the request was still being written.
+//
+// In contrast, cancelling ctx after the acquire was sent returns ErrIndeterminate and closes the shared connection; see
+// Safety in the package documentation.
 func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *Grant, ok bool, err error) {
 	if err := o.check(key); err != nil {
 		return nil, false, err
@@ -40,8 +52,8 @@ func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *
 		r = c.do(ctx, demux.Input{
 			Kind:     demux.InputAcquire,
 			Key:      key,
-			Wait:     uint32(o.Wait / time.Millisecond),
-			Lease:    uint32(o.Lease / time.Millisecond),
+			Wait:     ceilMillis(o.Wait),
+			Lease:    ceilMillis(o.Lease),
 			Deadline: c.loop.deadline(ctx),
 		}, nil)
 	}
@@ -60,18 +72,21 @@ func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *
 	return g, g != nil, err
 }
 
+// ceilMillis converts d to milliseconds. It rounds up, so that no lease is shorter than requested (rule seconds).
+func ceilMillis(d time.Duration) uint32 { return uint32((d + time.Millisecond - 1) / time.Millisecond) }
+
 // check validates the arguments of Acquire. The error quotes durations before rounding.
 func (o *AcquireOptions) check(key string) error {
-	const durationMax = (1<<31 - 1) * time.Millisecond // the protocol's limit
+	const durationMax = wire.MaxSeconds * time.Second
 
 	problem := ""
 	switch {
 	case o.Wait < 0 || o.Wait > durationMax:
 		problem = fmt.Sprintf("AcquireOptions.Wait is %v, not 0 to %v", o.Wait, durationMax)
-	case o.Lease < time.Millisecond || o.Lease > durationMax:
-		problem = fmt.Sprintf("AcquireOptions.Lease is %v, not 1ms to %v", o.Lease, durationMax)
-	case demux.CheckAcquire(key, 0, 1) != nil:
-		problem = "a key is 1 to 200 ASCII characters without spaces"
+	case o.Lease <= 0 || o.Lease > durationMax:
+		problem = fmt.Sprintf("AcquireOptions.Lease is %v, not 1ns to %v", o.Lease, durationMax)
+	case wire.CheckKey(key) != nil:
+		problem = "a key is 1 to 128 bytes of UTF-8 without a space, CR or LF"
 	default:
 		return nil
 	}

@@ -39,62 +39,65 @@ func clientPair(tb testing.TB, s *clienttest.Server) pair {
 type simple struct {
 	mu      sync.Mutex
 	conn    net.Conn
-	waiters map[string]chan wire.Reply
-	owner   uint64
+	waiters map[string]chan uint64 // by key, since each caller has its own
+	owner   atomic.Uint64
 }
 
 func simplePair(tb testing.TB, s *clienttest.Server) pair {
 	conn, err := net.Dial("tcp", s.Addrs[0])
 	require.NoError(tb, err)
 	tb.Cleanup(func() { conn.Close() })
-	_, err = conn.Write(wire.AppendHello(nil, s.ClientOptions().Credential))
+
+	var m wire.Message
+	require.True(tb, scanFrames(conn, wire.ParseChallenge, &m).Scan())
+	answer := wire.Digest("", m.Text)
+	_, err = conn.Write(wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: answer[:]}))
 	require.NoError(tb, err)
-	c := &simple{conn: conn, waiters: map[string]chan wire.Reply{}}
+
+	c := &simple{conn: conn, waiters: map[string]chan uint64{}}
 	go c.read()
 	return func(caller int) error {
-		c.mu.Lock()
-		c.owner++
-		owner := "o" + strconv.FormatUint(c.owner, 10)
-		c.mu.Unlock()
-		key := strconv.Itoa(caller)
-		r, err := c.roundTrip(owner, wire.AppendAcquire(nil, key, owner, 0, 60_000))
+		key := []byte(strconv.Itoa(caller))
+		token, err := c.roundTrip(&wire.Message{Op: wire.OpAcquire, Key: key, Owner: c.owner.Add(1), Lease: 60})
 		if err == nil {
-			_, err = c.roundTrip(strconv.FormatUint(r.Token, 10), wire.AppendRelease(nil, key, r.Token))
+			_, err = c.roundTrip(&wire.Message{Op: wire.OpRelease, Key: key, Token: token})
 		}
 		return err
 	}
 }
 
-// roundTrip sends a request and waits for the reply that carries id.
-func (c *simple) roundTrip(id string, frame []byte) (wire.Reply, error) {
-	waiter := make(chan wire.Reply, 1)
+// scanFrames returns a scanner that decodes each frame into m.
+func scanFrames(conn net.Conn, parse wire.Parser, m *wire.Message) *bufio.Scanner {
+	in := bufio.NewScanner(conn)
+	in.Split(func(data []byte, _ bool) (int, []byte, error) {
+		n, err := parse(data, m)
+		if n == 0 {
+			return 0, nil, err
+		}
+		return n, data[:n], nil
+	})
+	return in
+}
+
+// roundTrip sends a request and returns the token of its reply.
+func (c *simple) roundTrip(m *wire.Message) (uint64, error) {
+	waiter := make(chan uint64, 1)
 	c.mu.Lock()
-	c.waiters[id] = waiter
-	_, err := c.conn.Write(frame)
+	c.waiters[string(m.Key)] = waiter
+	_, err := c.conn.Write(wire.Append(nil, m))
 	c.mu.Unlock()
 	if err != nil {
-		return wire.Reply{}, err
+		return 0, err
 	}
 	return <-waiter, nil
 }
 
 func (c *simple) read() {
-	for in := bufio.NewReader(c.conn); ; {
-		line, err := in.ReadBytes('\n')
-		var r wire.Reply
-		if err == nil {
-			_, err = wire.ParseReply(line, &r)
-		}
-		if err != nil {
-			return
-		}
-		id := string(r.Owner)
-		if id == "" {
-			id = strconv.FormatUint(r.Token, 10)
-		}
+	var m wire.Message
+	for in := scanFrames(c.conn, wire.ParseReply, &m); in.Scan(); {
 		c.mu.Lock()
-		c.waiters[id] <- r
-		delete(c.waiters, id)
+		c.waiters[string(m.Key)] <- m.Token
+		delete(c.waiters, string(m.Key))
 		c.mu.Unlock()
 	}
 }

@@ -31,7 +31,7 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 
-	core.Credential = "" // only the machine keeps it, so nothing else can leak it
+	core.Secret = "" // only the machine keeps it, so nothing else can leak it
 	c := &Client{loop: newLoop(&o, core, machine), trace: o.Trace}
 	c.calls.New = func() any { return newCall() }
 	go c.loop.run()
@@ -75,6 +75,7 @@ type call struct {
 type result struct {
 	demux.Effect
 	failure *failure // why no reply arrived, if known
+	expired bool     // the request failed after the deadline of its context, which may not be done yet
 	ending  Ending   // set for a release that got a reply
 }
 
@@ -84,7 +85,7 @@ func (c *Client) newOp() demux.OpID { return demux.OpID(c.lastOp.Add(1)) }
 
 // do submits an operation and waits for its result. For a release, g is the grant; otherwise it is nil.
 //
-// If ctx is done first, an acquire is cancelled, whereas a release continues in the background. A result that is
+// If ctx is done first, the core ends an acquire, whereas a release continues in the background. A result that is
 // already available takes precedence over a done context.
 func (c *Client) do(ctx context.Context, in demux.Input, g *Grant) result {
 	pending := c.calls.Get().(*call)
@@ -100,7 +101,11 @@ func (c *Client) do(ctx context.Context, in demux.Input, g *Grant) result {
 	case <-pending.done:
 	case <-ctx.Done():
 		if in.Kind == demux.InputAcquire {
-			c.loop.post(event{kind: callCancelled, op: in.Op})
+			// The core has its own timer for the deadline, which may fire just after that of ctx. A cancellation in
+			// between would close the shared connection (rule deadline).
+			if in.Deadline == 0 || ctx.Err() != context.DeadlineExceeded {
+				c.loop.post(event{kind: callCancelled, op: in.Op})
+			}
 			<-pending.done
 			break
 		}

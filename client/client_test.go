@@ -35,7 +35,7 @@ func inBubble(t *testing.T, change func(o *client.Options),
 	test func(t *testing.T, s *clienttest.Server, c *client.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := clienttest.New(clienttest.Options{Nodes: 3})
+		s := clienttest.New(clienttest.Options{Nodes: 3, Secret: "secret"})
 		t.Cleanup(s.Close)
 		o := s.ClientOptions()
 		o.Grace = 500 * time.Millisecond
@@ -79,6 +79,44 @@ func TestAcquireAndRelease(t *testing.T) {
 	})
 }
 
+// Waits and leases are rounded up to whole seconds, and a wait of zero is not a try-lock (rule seconds).
+func TestWholeSeconds(t *testing.T) {
+	const s = time.Second
+	for given, want := range map[time.Duration]time.Duration{0: s, 1: s, s: s, s + 1: 2 * s} {
+		inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+			g, _, err := c.Acquire(background, "clé", client.AcquireOptions{Lease: max(1, given)})
+			require.NoError(t, err)
+			require.Equal(t, want, g.Lease())
+
+			acquire(t, c, "ledger")
+			began := time.Now()
+			require.NoError(t, try(c, given))
+			require.Equal(t, want, time.Since(began))
+		})
+	}
+}
+
+// expiring is a context that expires without having announced a deadline.
+type expiring struct{ context.Context }
+
+func (expiring) Deadline() (time.Time, bool) { return time.Time{}, false }
+
+// A context that ends at a time which the core does not know cancels the acquire.
+func TestContextEndsBeforeDeadline(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		acquire(t, c, "key")
+		cancelled, cancel := context.WithCancel(timeout(t, time.Hour))
+		time.AfterFunc(time.Second, cancel)
+
+		for _, ctx := range []context.Context{cancelled, expiring{timeout(t, 2*time.Second)}} {
+			began := time.Now()
+			_, _, err := c.Acquire(ctx, "key", minute)
+			require.ErrorIs(t, err, client.ErrIndeterminate)
+			require.Equal(t, time.Second, time.Since(began))
+		}
+	})
+}
+
 func TestMutualExclusion(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		inside := make([]int, 4)
@@ -114,7 +152,7 @@ func TestContext(t *testing.T) {
 		require.ErrorIs(t, err, cause)
 
 		// A deadline shortens the wait, so the reply arrives before the context expires.
-		soon, stop := context.WithTimeout(context.Background(), 700*time.Millisecond)
+		soon, stop := context.WithTimeout(context.Background(), 1700*time.Millisecond)
 		defer stop()
 		_, ok, err := c.Acquire(soon, "key", minute)
 		require.NoError(t, err)
@@ -164,23 +202,23 @@ func TestReplyBeatsDoneContext(t *testing.T) {
 }
 
 func TestInvalidArguments(t *testing.T) {
-	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Credential: "credential"})
+	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Secret: "secret"})
 	for text, o := range map[string]client.AcquireOptions{
-		"Wait is -1s, not 0 to 596h31m23.647s":          {Wait: -time.Second, Lease: time.Second},
-		"Wait is 1000h0m0s, not 0 to 596h31m23.647s":    {Wait: 1000 * time.Hour, Lease: time.Second},
-		"Lease is 0s, not 1ms to 596h31m23.647s":        {},
-		"Lease is 500µs, not 1ms to 596h31m23.647s":     {Lease: 500 * time.Microsecond},
-		"Lease is 1000h0m0s, not 1ms to 596h31m23.647s": {Lease: 1000 * time.Hour},
+		"Wait is -1s, not 0 to 18h12m15s":          {Wait: -time.Second, Lease: time.Second},
+		"Wait is 18h12m16s, not 0 to 18h12m15s":    {Wait: 65536 * time.Second, Lease: time.Second},
+		"Lease is 0s, not 1ns to 18h12m15s":        {},
+		"Lease is -1ns, not 1ns to 18h12m15s":      {Lease: -1},
+		"Lease is 18h12m16s, not 1ns to 18h12m15s": {Lease: 65536 * time.Second},
 	} {
 		_, ok, err := c.Acquire(context.Background(), "key", o)
 		require.EqualError(t, err, `client: acquire "key": AcquireOptions.`+text)
 		require.False(t, ok)
 	}
-	const longest = (1<<31 - 1) * time.Millisecond
+	const longest = 65535 * time.Second
 	_, _, err := c.Acquire(canceled, "key", client.AcquireOptions{Wait: longest, Lease: longest})
 	require.ErrorIs(t, err, client.ErrNotSent)
 	_, _, err = c.Acquire(context.Background(), "a key", minute)
-	require.EqualError(t, err, `client: acquire "a key": a key is 1 to 200 ASCII characters without spaces`)
+	require.EqualError(t, err, `client: acquire "a key": a key is 1 to 128 bytes of UTF-8 without a space, CR or LF`)
 	require.Zero(t, c.Stats().Dials)
 }
 
@@ -188,38 +226,35 @@ func TestInvalidOptions(t *testing.T) {
 	const notDialled = ", not host:port, and there is no Options.Dial"
 	a := []string{"a:1"}
 	for text, o := range map[string]client.Options{
-		"Addrs has 0 addresses, not 1..64":                                  {},
-		`Addrs[1] is "localhost"` + notDialled:                              {Addrs: []string{"a:1", "localhost"}},
-		`Addrs[0] is ":7001"` + notDialled:                                  {Addrs: []string{":7001"}},
-		`Addrs[0] is "a:http"` + notDialled:                                 {Addrs: []string{"a:http"}},
-		`Addrs[0] is "a:0"` + notDialled:                                    {Addrs: []string{"a:0"}},
-		`Addrs[0] is "a:1a"` + notDialled:                                   {Addrs: []string{"a:1a"}},
-		`Addrs[0] is "a:65536"` + notDialled:                                {Addrs: []string{"a:65536"}},
-		`Addrs[1] repeats "a:1"`:                                            {Addrs: []string{"a:1", "a:1"}},
-		"MaxAcquires is -1, not in 1..1048576":                              {Addrs: a, MaxAcquires: -1},
-		"Grace is 2h0m0s, not in 1ns..1h":                                   {Addrs: a, Grace: 2 * time.Hour},
-		`Addrs[0] is "a b:1", not 1 to 255 ASCII characters without spaces`: {Addrs: []string{"a b:1"}},
+		"Addrs has 0 addresses, not 1..64":                       {},
+		`Addrs[1] is "localhost"` + notDialled:                   {Addrs: []string{"a:1", "localhost"}},
+		`Addrs[0] is ":7001"` + notDialled:                       {Addrs: []string{":7001"}},
+		`Addrs[0] is "a:http"` + notDialled:                      {Addrs: []string{"a:http"}},
+		`Addrs[0] is "a:0"` + notDialled:                         {Addrs: []string{"a:0"}},
+		`Addrs[0] is "a:1a"` + notDialled:                        {Addrs: []string{"a:1a"}},
+		`Addrs[0] is "a:65536"` + notDialled:                     {Addrs: []string{"a:65536"}},
+		`Addrs[1] repeats "a:1"`:                                 {Addrs: []string{"a:1", "a:1"}},
+		"MaxAcquires is -1, not in 1..1048576":                   {Addrs: a, MaxAcquires: -1},
+		"Grace is 2h0m0s, not in 1ns..1h":                        {Addrs: a, Grace: 2 * time.Hour},
+		`Addrs[0] is "", not 1 to 191 bytes of UTF-8 without LF`: {Addrs: []string{""}},
+		"ConnectTimeout is -1ns, not in 1ns..1h":                 {Addrs: a, ConnectTimeout: -1},
 	} {
-		o.Credential = "credential"
 		_, err := client.New(o)
 		require.EqualError(t, err, "client: Options."+text)
 	}
-	_, err := client.New(client.Options{Addrs: a, Credential: "a b"})
-	require.EqualError(t, err, "client: Options.Credential is not 1 to 800 ASCII characters without spaces")
-	start(t, client.Options{Addrs: []string{"node"}, Credential: "credential", Dial: clienttest.DialTCP})
-	start(t, client.Options{Addrs: []string{"a:65535"}, Credential: "credential"})
+	start(t, client.Options{Addrs: []string{"node"}, Secret: "secret", Dial: clienttest.DialTCP})
+	start(t, client.Options{Addrs: []string{"a:65535"}, Secret: "secret"})
 }
 
-// Each client has its own owner prefix and jitter seed.
+// Each client has its own owner base and jitter seed.
 func TestIdentity(t *testing.T) {
-	prefixes, jitters := map[string]bool{}, map[uint64]bool{}
+	bases, jitters := map[uint64]bool{}, map[uint64]bool{}
 	for range 20 {
-		o := start(t, client.Options{Addrs: []string{"a:1"}, Credential: "credential"}).CoreOptions("")
-		require.Len(t, o.Prefix, 32)
+		o := start(t, client.Options{Addrs: []string{"a:1"}, Secret: "secret"}).CoreOptions("")
 		require.EqualValues(t, 1, o.Jitter%2, "0 is no jitter")
-		prefixes[o.Prefix], jitters[o.Jitter] = true, true
+		bases[o.OwnerBase], jitters[o.Jitter] = true, true
 	}
-	require.Len(t, prefixes, 20)
+	require.Len(t, bases, 20)
 	require.Len(t, jitters, 20)
 }
 
@@ -404,8 +439,8 @@ func TestTrace(t *testing.T) {
 		"release held: not-sent true"}, log)
 }
 
-// No fmt verb reveals the credential, for any value that the API exposes.
-func TestCredentialIsRedacted(t *testing.T) {
+// No fmt verb reveals the secret, for any value that the API exposes.
+func TestSecretIsRedacted(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		o := s.ClientOptions()
 		g := acquire(t, c, "key")
@@ -415,9 +450,9 @@ func TestCredentialIsRedacted(t *testing.T) {
 				c, struct{ c *client.Client }{c}, g, struct{ g *client.Grant }{g}, c.Stats(),
 			} {
 				text := fmt.Sprintf(verb, v)
-				require.NotContains(t, text, o.Credential, verb)
-				require.NotContains(t, text, fmt.Sprintf("%x", o.Credential), verb)
-				require.NotContains(t, text, fmt.Sprintf("%X", o.Credential), verb)
+				require.NotContains(t, text, o.Secret, verb)
+				require.NotContains(t, text, fmt.Sprintf("%x", o.Secret), verb)
+				require.NotContains(t, text, fmt.Sprintf("%X", o.Secret), verb)
 			}
 		}
 		require.Equal(t, `grant of "key", token 1`, g.String())

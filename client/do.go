@@ -9,6 +9,10 @@ import "context"
 // caller into running fn again. The Ending reports the result of the release. After Lost or Gone, someone else may have
 // held the lock while fn ran.
 //
+// Do takes as long as [Client.Acquire], fn and [Grant.Release] together. There is no try-lock: even with a wait of
+// zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do
+// can return up to Options.ConnectTimeout plus Options.Grace (10.5s by default) after fn.
+//
 // fn receives ctx unchanged. The context is not cancelled when the lease expires, because the client cannot know when
 // that happens.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,

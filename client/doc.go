@@ -1,6 +1,6 @@
 // Package client acquires and releases leased, exclusive locks of a Ticketing service. Callers share one connection.
 //
-//	c, err := client.New(client.Options{Addrs: []string{"a:7001", "b:7001"}, Credential: secret, TLS: config})
+//	c, err := client.New(client.Options{Addrs: []string{"a:5225", "b:5225"}, Secret: secret, TLS: config})
 //	...
 //	o := client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second}
 //	_, err = c.Do(ctx, "ledger", o, func(ctx context.Context, g *client.Grant) error {
@@ -21,8 +21,16 @@
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //
-// Every call returns in bounded time, whatever the service does: an acquire within its wait plus twice Options.Grace,
-// and a release within Options.Grace. A node that stops reading adds up to Options.WriteStall.
+// # Time
+//
+// Waits and leases are rounded up to whole seconds. The protocol has no try-lock: the minimum wait is one second. Every
+// call returns in bounded time, whatever the service does. The names below are fields of [Options].
+//
+//	Acquire, if sent at once  wait + Grace
+//	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace, or the deadline of ctx if that is earlier
+//	Release                   ConnectTimeout + Grace
+//
+// A transport that is slow to abort a write adds up to 50ms.
 //
 // # Safety
 //

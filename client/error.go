@@ -34,7 +34,8 @@ var (
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed means that a node rejected Options.Credential.
+	// ErrAuthFailed means that a node rejected Options.Secret. The client keeps trying, so a request fails only once it
+	// stops waiting for a connection; Options.Logger gets a warning at once.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")
@@ -45,8 +46,8 @@ var (
 )
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
-// caller's context was done, it also matches that context's error and cause. If one of the client's own timeouts
-// expired, it matches context.DeadlineExceeded.
+// caller's context was done, it also matches that context's error and cause. If the request could not be sent in
+// time, or its reply was overdue, it matches context.DeadlineExceeded.
 type Error struct {
 	Op      string // "acquire" or "release"
 	Key     string // the name of the lock
@@ -70,6 +71,7 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 		e.Outcome = ErrIndeterminate
 	}
 
+	timedOut := r.expired || r.Cause == demux.CauseDeadline
 	switch f := r.failure; {
 	case r.Cause == demux.CauseFull:
 		e.Reason = ErrFull
@@ -82,9 +84,10 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 		e.Addr = f.addr
 		e.Network = f.network
 		e.details = f.text
+		timedOut = timedOut || f.overdue && op == "release" // the connection closes before a release gives up
 	}
 
-	if e.waitErr == nil && (e.Reason == nil || r.Cause == demux.CauseDeadline) {
+	if e.waitErr == nil && (e.Reason == nil || timedOut) {
 		e.waitErr = context.DeadlineExceeded
 	}
 	e.Reason = cmp.Or(e.Reason, ctx.Err(), context.DeadlineExceeded)

@@ -19,6 +19,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/wire"
 )
 
 // Common prefixes of error messages.
@@ -28,15 +29,6 @@ const (
 	notReleased   = `client: release "ledger": not sent, the lock is held until its lease ends: `
 )
 
-// replyWith returns a node that sends one line in reply and then stays silent.
-func replyWith(line string) func(net.Conn) {
-	return func(conn net.Conn) {
-		conn.Read(make([]byte, 4096))
-		io.WriteString(conn, line)
-		io.Copy(io.Discard, conn)
-	}
-}
-
 // nodeFailures pairs each misbehaviour of a node with the error that the caller should get.
 var nodeFailures = []struct {
 	node   func(net.Conn) // if nil, connections are refused
@@ -45,38 +37,43 @@ var nodeFailures = []struct {
 	reason error
 }{
 	{nil, nil, notSent + "timed out: cannot connect to n1:1: connection refused", client.ErrConnection},
-	{replyWith(""), &tls.Config{}, notSent + "timed out: n1:1 has not accepted the connection, or the TLS handshake",
-		context.DeadlineExceeded},
-	{replyWith("E no_leader\n"), &tls.Config{},
-		notSent + "timed out: cannot connect to n1:1: the node does not speak TLS",
+	{silent, &tls.Config{}, notSent + "timed out: cannot connect to n1:1: it takes too long", client.ErrConnection},
+	{sends(challenge), &tls.Config{}, notSent + "timed out: cannot connect to n1:1: the node does not speak TLS",
 		client.ErrConnection},
 	{func(c net.Conn) { c.Read(make([]byte, 4096)) }, &tls.Config{},
 		notSent + "timed out: cannot connect to n1:1: the node closed it", client.ErrConnection},
-	{func(net.Conn) {}, nil,
-		notSent + "timed out: the connection to n1:1 failed: the node closed it without an answer; does it need TLS?",
+	{hangUp, nil,
+		notSent + "timed out: the connection to n1:1 failed: the node closed it without a challenge; does it need TLS?",
 		client.ErrConnection},
-	{func(c net.Conn) { c.Read(make([]byte, 4096)) }, nil,
-		indeterminate + "the connection to n1:1 failed: the node closed it without an answer; does it need TLS?",
+	{silent, nil, notSent + "timed out: n1:1 has not sent a challenge; does it need TLS?", client.ErrConnection},
+	{sends("SSH-2.0-server\r\n"), nil, notSent + "timed out: " + invalidReply, client.ErrConnection},
+
+	{afterDigest(silent), nil, notSent + "timed out: n1:1 has not completed the handshake", client.ErrConnection},
+	{afterDigest(hangUp), nil, notSent + "timed out: the connection to n1:1 failed: the node closed it",
 		client.ErrConnection},
-	{replyWith(""), nil, indeterminate + "timed out: n1:1 has not answered", context.DeadlineExceeded},
-	{replyWith("E auth_failed credential\n"), nil,
-		indeterminate + "n1:1 says that authentication failed: see Options.Credential", client.ErrAuthFailed},
-	{replyWith("E no_leader\n"), nil, indeterminate + "n1:1 says that there is no leader", client.ErrNoLeader},
-	{replyWith("E not_active\n"), nil,
-		indeterminate + "n1:1 says that it is not active, as when it starts or stops", client.ErrNoLeader},
-	{replyWith("M n1:1\n"), nil, indeterminate + "n1:1 is not the leader; the next request goes to another node",
+	{afterDigest(sends(frame("error auth_failed"))), nil,
+		notSent + "timed out: n1:1 says that authentication failed: see Options.Secret", client.ErrAuthFailed},
+	{afterDigest(sends(frame("error no_leader"))), nil, notSent + "timed out: n1:1 says that there is no leader",
 		client.ErrNoLeader},
-	{replyWith("M N1:1\n"), nil,
-		indeterminate + `n1:1 says that the leader is "N1:1", but the configured addresses are ["n1:1"]`,
-		client.ErrNotConfigured},
-	{replyWith("HTTP/1.1 400 Bad Request\r\n\r\n"), nil,
-		indeterminate + "n1:1 sent an invalid reply: is it a node of the service, and does it need " +
-			"TLS?",
+	{afterDigest(sends(frame("error not_active"))), nil,
+		notSent + "timed out: n1:1 says that it is not active, as when it starts or stops", client.ErrNoLeader},
+	{afterDigest(sends(frame("error secret," + digest))), nil, notSent + "timed out: " + invalidReply,
 		client.ErrConnection},
-	{replyWith("R ledger 1\n"), nil,
+	{afterDigest(sends(frame("moved n1:1"))), nil, notSent + "timed out: n1:1 is not the leader", client.ErrNoLeader},
+	{afterDigest(sends(frame("moved N1:1"))), nil,
+		notSent + `timed out: n1:1 says that the leader is "N1:1", but the configured addresses are ["n1:1"]`,
+		client.ErrNotConfigured},
+
+	{afterRequest(silent), nil, indeterminate + "timed out: n1:1 has not answered", context.DeadlineExceeded},
+	{afterRequest(sends(frame("error auth_failed"))), nil,
+		indeterminate + "n1:1 says that authentication failed: see Options.Secret", client.ErrAuthFailed},
+	{afterRequest(sends("HTTP/1.1 400 Bad Request\r\n\r\n")), nil, indeterminate + invalidReply, client.ErrConnection},
+	{afterRequest(sends(frame("released ledger, token 1"))), nil,
 		indeterminate + "n1:1 sent a reply that matches no request; are client and service compatible?",
 		client.ErrConnection},
 }
+
+const invalidReply = "n1:1 sent an invalid reply: is it a node of the service, and does it speak wire 0.3?"
 
 func TestNodeFailures(t *testing.T) {
 	for _, tc := range nodeFailures {
@@ -92,7 +89,7 @@ func TestNodeFailures(t *testing.T) {
 				}()
 			}
 			var log bytes.Buffer
-			c := start(t, client.Options{Addrs: []string{"n1:1"}, Credential: "credential", Dial: network.Dial,
+			c := start(t, client.Options{Addrs: []string{"n1:1"}, Secret: "secret", Dial: network.Dial,
 				TLS: tc.tls, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			err := try(c, time.Second)
 			require.EqualError(t, err, tc.text)
@@ -105,7 +102,8 @@ func TestNodeFailures(t *testing.T) {
 				require.Contains(t, log.String(), "level=WARN")
 				require.Contains(t, log.String(), `the leader is \"N1:1\", but the configured addresses are [\"n1:1\"]`)
 			}
-			require.NotContains(t, log.String(), "credential")
+			require.NotContains(t, log.String(), "secret")
+			require.NotContains(t, log.String(), digest)
 		})
 	}
 }
@@ -119,18 +117,41 @@ func TestAuthFailureWhileIdle(t *testing.T) {
 		go func() {
 			conn, _ := listener.Accept()
 			defer conn.Close()
-			line := make([]byte, 4096)
-			n, _ := conn.Read(line)
-			fmt.Fprintf(conn, "B ledger %s\n", strings.Fields(string(line[:n]))[5])
+			exchange(conn, challenge)
+			var m wire.Message
+			wire.ParseRequest(exchange(conn, leaderCheck(wire.OpNotFound)), &m)
+			io.WriteString(conn, frame(fmt.Sprint("busy ledger, owner ", m.Owner)))
 			time.Sleep(time.Second)
-			io.WriteString(conn, "E auth_failed credential\n")
+			io.WriteString(conn, frame("error auth_failed"))
 		}()
-		c := start(t, client.Options{Addrs: []string{"n1:1"}, Credential: "credential", Dial: network.Dial,
-			Grace: time.Millisecond})
+		c := start(t, client.Options{Addrs: []string{"n1:1"}, Secret: "secret", Dial: network.Dial})
 		require.ErrorIs(t, try(c, time.Second), client.ErrBusy)
 		time.Sleep(time.Second)
-		require.EqualError(t, try(c, time.Millisecond),
-			notSent+"timed out: n1:1 says that authentication failed: see Options.Credential")
+		synctest.Wait()
+		_, _, err := c.Acquire(timeout(t, time.Millisecond), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: n1:1 says that authentication failed: see Options.Secret")
+	})
+}
+
+// A wrong secret remains the reason for a failure while the next handshake is in progress.
+func TestWrongSecret(t *testing.T) {
+	wrong := func(o *client.Options) { o.Secret = "wrong" }
+	inBubble(t, wrong, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetStall(1, clienttest.AfterChallenge)
+		_, _, err := c.Acquire(timeout(t, 2*time.Second), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: node-0:1 says that authentication failed: see Options.Secret")
+		require.ErrorIs(t, err, client.ErrAuthFailed)
+		require.EqualValues(t, 2, c.Stats().Dials)
+	})
+}
+
+// Once the leader is found, the redirect that led to it explains no error.
+func TestProofClearsFailure(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetLeader(1)
+		acquire(t, c, "ledger")
+		s.Network.HoldReplies(true)
+		require.EqualError(t, try(c, 0), indeterminate+"timed out: node-1:1 has not answered")
 	})
 }
 
@@ -194,14 +215,14 @@ var failures = []struct {
 			time.AfterFunc(time.Second, cancel)
 			return h.acquire(ctx)
 		}},
-	{indeterminate + "another request was cancelled, which closed the connection to node-0:1",
+	{indeterminate + "a request was cancelled, which closed the connection to node-0:1",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
 		func(h *held) error {
 			ctx, cancel := context.WithCancel(background)
 			go h.acquire(ctx)
 			return h.interrupted(cancel)
 		}},
-	{indeterminate + "node-0:1 did not answer another request in time",
+	{indeterminate + "node-0:1 did not answer a request in time",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
 		func(h *held) error {
 			h.server.Network.HoldReplies(true)
@@ -211,7 +232,7 @@ var failures = []struct {
 	{indeterminate + "the connection to node-0:1 failed: the node closed it",
 		[]error{client.ErrIndeterminate, client.ErrConnection},
 		func(h *held) error { return h.interrupted(h.server.Close) }},
-	{indeterminate + "node-0:1 is not the leader; the next request goes to another node",
+	{indeterminate + "node-0:1 is not the leader",
 		[]error{client.ErrIndeterminate, client.ErrNoLeader},
 		func(h *held) error { return h.interrupted(func() { h.server.SetLeader(1) }) }},
 	{indeterminate + "the connection to node-0:1 failed: broken pipe",

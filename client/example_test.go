@@ -26,7 +26,7 @@ func Example() {
 	srv := clienttest.New(clienttest.Options{}) // stands in for a real service
 	defer srv.Close()
 	ctx := context.Background()
-	c, err := client.New(srv.ClientOptions()) // Addrs, Credential, ...
+	c, err := client.New(srv.ClientOptions()) // Addrs, Secret, ...
 	if err != nil {
 		panic(err)
 	}

@@ -9,10 +9,10 @@ import (
 	"ticketing/client/demux"
 )
 
-// CoreOptions returns the core's options. The caller supplies the credential, which the I/O loop does not keep.
-func (c *Client) CoreOptions(credential string) demux.Options {
+// CoreOptions returns the core's options. The caller supplies the secret, which the I/O loop does not keep.
+func (c *Client) CoreOptions(secret string) demux.Options {
 	o := c.loop.opts
-	o.Credential = credential
+	o.Secret = secret
 	return o
 }
 

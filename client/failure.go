@@ -21,6 +21,7 @@ type failure struct {
 	network error // becomes Error.Network
 	text    string
 	level   slog.Level
+	overdue bool // a reply did not arrive in time
 }
 
 // failures has a template for each reason why a connection can end. In the text, % stands for the address.
@@ -30,19 +31,19 @@ var failures = [demux.NumReasons]failure{
 	demux.ReasonLost:      {reason: ErrConnection, text: "the connection to % failed"},
 	demux.ReasonTorn:      {reason: ErrConnection, text: "the connection to % failed"},
 	demux.ReasonStall:     {reason: ErrConnection, text: "% does not read what it is sent"},
-	demux.ReasonDeadline:  {reason: ErrConnection, text: "% did not answer another request in time"},
-	demux.ReasonMoved:     {reason: ErrNoLeader, text: "% is not the leader; the next request goes to another node"},
+	demux.ReasonDeadline:  {reason: ErrConnection, text: "% did not answer a request in time", overdue: true},
+	demux.ReasonMoved:     {reason: ErrNoLeader, text: "% is not the leader"},
 	demux.ReasonNoLeader:  {reason: ErrNoLeader, text: "% says that there is no leader"},
 	demux.ReasonNotActive: {reason: ErrNoLeader, text: "% says that it is not active, as when it starts or stops"},
 	demux.ReasonShut:      {reason: ErrClosed, text: "the client is closed"},
 	demux.ReasonCancel: {
 		reason: ErrConnection,
-		text:   "another request was cancelled, which closed the connection to %",
+		text:   "a request was cancelled, which closed the connection to %",
 	},
 	demux.ReasonAuth: {
 		reason: ErrAuthFailed,
 		level:  slog.LevelWarn,
-		text:   "% says that authentication failed: see Options.Credential",
+		text:   "% says that authentication failed: see Options.Secret",
 	},
 	demux.ReasonUnmatched: {
 		reason: ErrConnection,
@@ -52,7 +53,7 @@ var failures = [demux.NumReasons]failure{
 	demux.ReasonFatal: {
 		reason: ErrConnection,
 		level:  slog.LevelWarn,
-		text:   "% sent an invalid reply: is it a node of the service, and does it need TLS?",
+		text:   "% sent an invalid reply: is it a node of the service, and does it speak wire 0.3?",
 	},
 }
 
@@ -63,7 +64,10 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	f.addr = c.addr
 	f.network = network
 	f.text = strings.Replace(f.text, "%", c.addr, 1)
-	if leader != nil {
+	switch {
+	case why == demux.ReasonDial && c.opened, why == demux.ReasonDeadline && c.writing:
+		f.text = c.addr + c.waitingFor()
+	case leader != nil:
 		f.reason = ErrNotConfigured
 		f.level = slog.LevelWarn
 		f.text = fmt.Sprintf("%s says that the leader is %q, but the configured addresses are %s", c.addr, leader,
@@ -79,7 +83,7 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	case notTLS:
 		f.text += ": the node does not speak TLS"
 	case network == io.EOF && !c.received && l.tls == nil:
-		f.text += ": the node closed it without an answer; does it need TLS?"
+		f.text += ": the node closed it without a challenge; does it need TLS?"
 	case network == io.EOF:
 		f.text += ": the node closed it"
 	default:
@@ -94,11 +98,31 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	l.log.Log(context.Background(), f.level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
 }
 
-// noteWaiting records what the client is waiting for on c, to explain a timeout. It does nothing if c has failed.
-func (l *loop) noteWaiting(c *conn, what string) {
-	if c.failure == nil {
-		l.failure = &failure{addr: c.addr, text: c.addr + what}
+// explain returns the best explanation for a request that fails in the current step, or nil if there is none. A
+// connection that is still being set up does not hide why the previous one failed, such as a wrong secret.
+func (l *loop) explain() *failure {
+	if source := l.conns[l.in.Gen]; source != nil && source.failure != nil {
+		return source.failure
 	}
+	if c := l.current; l.failure == nil && c != nil && c.failure == nil {
+		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
+	}
+	return l.failure
+}
+
+// waitingFor describes what the node owes the client. The text follows the node's address.
+func (c *conn) waitingFor() string {
+	switch {
+	case !c.opened:
+		return " has not accepted the connection, or the TLS handshake"
+	case !c.received && c.loop.tls == nil: // a TLS server waits for the client to speak first
+		return " has not sent a challenge; does it need TLS?"
+	case !c.proven:
+		return " has not completed the handshake"
+	case c.writing:
+		return " has not read a request"
+	}
+	return " has not answered"
 }
 
 // shorten truncates s and replaces unprintable characters, so that it fits on one line. A certificate error, for

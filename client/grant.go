@@ -32,7 +32,8 @@ func (g *Grant) Key() string { return g.key }
 // resource, which must reject any token lower than the highest it has seen.
 func (g *Grant) Token() uint64 { return g.token }
 
-// Lease returns the duration that the service granted. The lease started at an unknown time during the call to Acquire.
+// Lease returns AcquireOptions.Lease, rounded up to whole seconds. The lease started at an unknown time during the call
+// to Acquire.
 func (g *Grant) Lease() time.Duration { return g.lease }
 
 // An Ending describes how a grant ended.
@@ -69,10 +70,13 @@ func (e Ending) String() string {
 // cases, either call Release again or let the lease expire. Once a reply has arrived, further calls return the same
 // Ending. Concurrent calls share one result.
 //
-// Release takes at most Options.Grace, plus Options.WriteStall if a node stops reading. ctx never cancels the request,
-// since that would leave the lock held and close the shared connection. If ctx becomes done during the call, Release
-// returns ErrIndeterminate and the request continues in the background; a later call returns its result. If ctx is
-// already done, as is common in deferred calls, Release ignores it.
+// If the connection fails or no reply arrives within Options.Grace, the client sends the release again on a new
+// connection, up to three times in all. Release returns within Options.ConnectTimeout plus Options.Grace, which is
+// 10.5s by default.
+//
+// ctx never cancels the request, since that would leave the lock held and close the shared connection. If ctx becomes
+// done during the call, Release returns ErrIndeterminate and the request continues in the background; a later call
+// returns its result. If ctx is already done, as is common in deferred calls, Release ignores it.
 func (g *Grant) Release(ctx context.Context) (Ending, error) {
 	g.mu.Lock()
 	ending := g.ending

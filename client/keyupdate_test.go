@@ -35,14 +35,16 @@ func (l *keyUpdater) Accept() (net.Conn, error) {
 	return &rekeyedTLS{tls.Server(r, config), r}, nil
 }
 
-// rekeyedTLS detects the end of the handshake. A node reads before it writes, so the handshake is over by the first
-// Write.
+// rekeyedTLS detects the end of the handshake.
 type rekeyedTLS struct {
 	*tls.Conn
 	stream *rekeyed
 }
 
 func (c *rekeyedTLS) Write(b []byte) (int, error) {
+	if err := c.Handshake(); err != nil {
+		return 0, err
+	}
 	c.stream.ready.Store(true)
 	return c.Conn.Write(b)
 }

@@ -20,7 +20,7 @@ import (
 // fulfils the driver's contract of package demux and makes no protocol decisions.
 type loop struct {
 	// These fields are immutable.
-	opts   demux.Options // the core's options, without the credential
+	opts   demux.Options // the core's options, without the secret
 	dial   func(ctx context.Context, addr string) (net.Conn, error)
 	tls    *tls.Config // nil disables TLS
 	log    *slog.Logger
@@ -37,7 +37,8 @@ type loop struct {
 	calls    map[demux.OpID]*call       // calls that await their result
 	conns    map[demux.Generation]*conn // connections that have not posted connGone
 	closed   bool                       // the core has shut down
-	failure  *failure                   // the best current explanation for a request that gets no reply
+	failure  *failure                   // why the last connection failed; nil once another is proven
+	current  *conn                      // the most recently dialled connection
 	dials    uint64                     // total number of dials
 	outcomes [demux.Closed + 1]uint64   // total number of calls, by outcome
 
@@ -211,7 +212,6 @@ func (l *loop) handleConn(c *conn, e *event) {
 	case c.ended:
 	case e.kind == connOpened:
 		c.opened = true
-		l.noteWaiting(c, " has not answered")
 		l.log.Debug("connected", "addr", c.addr, "generation", c.gen)
 		l.step(demux.Input{Kind: demux.InputOpened, Gen: c.gen})
 	case e.kind == connWrote:
@@ -273,15 +273,18 @@ func (l *loop) perform(e *demux.Effect) {
 		l.dials++
 		c := newConn(l, e.Gen, l.opts.Addrs[e.Addr])
 		l.conns[e.Gen] = c
-		if l.failure == nil {
-			l.noteWaiting(c, " has not accepted the connection, or the TLS handshake")
-		}
+		l.current = c
 		if len(l.conns) > connsMax {
 			c.close(errStuck)
 		}
 		c.start()
 	case demux.EffectWrite:
 		c := l.conns[e.Gen]
+		c.proven = c.greeted
+		c.greeted = true
+		if c.proven {
+			l.failure = nil
+		}
 		c.writing = true
 		c.writeBuf = append(c.writeBuf[:0], e.Data...)
 		c.writes <- c.writeBuf // never blocks: at most one write is outstanding
@@ -307,10 +310,8 @@ func (l *loop) complete(e *demux.Effect) {
 
 	c.result = result{Effect: *e}
 	if e.Outcome == demux.NotSent || e.Outcome == demux.Indeterminate {
-		c.result.failure = l.failure
-		if source := l.conns[l.in.Gen]; source != nil && source.failure != nil {
-			c.result.failure = source.failure
-		}
+		c.result.failure = l.explain()
+		c.result.expired = c.in.Deadline != 0 && c.in.Deadline <= l.now()
 	}
 	if c.grant != nil {
 		c.result.ending = c.grant.settle(&c.result)

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -20,16 +19,18 @@ import (
 	"ticketing/client/internal/testhook"
 )
 
-// Options configures a Client. Addrs and Credential are required. For every other field, zero selects the default.
+// Options configures a Client. Addrs is required. For every other field, zero selects the default.
 // Counts are limited to 2²⁰ and durations to one hour.
 type Options struct {
 	// Addrs lists 1 to 64 distinct nodes as "host:port". It is also an allowlist: the client follows no redirect to any
 	// other address. Addresses are compared byte for byte, so spell them as the nodes do.
 	Addrs []string
-	// Credential authenticates the client to each node: 1 to 800 bytes of '!'..'~'. Without TLS it crosses the network
-	// in the clear. It is redacted from errors, logs and printed Options. However, package fmt calls no methods on
-	// unexported fields, so do not print a struct that keeps Options in one.
-	Credential string
+	// Secret authenticates the client to each node. It may be empty. Only a digest of it crosses the network, but a
+	// weak secret can be guessed from that, and nodes prove no identity: use TLS where this matters.
+	//
+	// It is redacted from errors, logs and printed Options. However, package fmt calls no methods on unexported fields,
+	// so do not print a struct that keeps Options in one.
+	Secret string
 	// TLS, if not nil, enables TLS. An empty ServerName defaults to the host being dialled.
 	TLS *tls.Config
 	// Dial, if not nil, replaces the default TCP dialer. The client layers TLS on top, if configured. Dial must return
@@ -43,19 +44,23 @@ type Options struct {
 	// Trace, if not nil, is called at the start and end of every request.
 	Trace Trace
 
-	// MaxAcquires limits the number of pending acquires; default 1024. Further acquires fail with ErrFull.
+	// MaxAcquires limits the number of pending acquires; default 1024. Further acquires fail with ErrFull. An acquire
+	// that returned at the deadline of its context counts until its reply arrives.
 	MaxAcquires int
 	// MaxReleases limits the number of pending releases; default 1024. Further releases fail with ErrFull. The first
 	// release of a tracked grant (see MaxHeld) does not count and is never rejected.
 	MaxReleases int
 	// MaxHeld limits the number of unreleased grants that the client tracks; default 4096. Acquires still succeed
-	// beyond the limit, but some orphans (grants that arrive after their caller gave up) are then left to expire
-	// instead of being released.
+	// beyond the limit, but some orphans (grants that match no request) are then left to expire instead of being
+	// released.
 	MaxHeld int
 	// Grace is the time allowed for a reply on top of the request's wait; default 500ms. It should cover a round trip
 	// and a commit. The client adds 0.1% of the wait.
 	Grace time.Duration
-	// DialTimeout limits a dial, including the TLS handshake; default 5s.
+	// ConnectTimeout is how long a request waits for a connection to the leader, unless its own wait is longer; default
+	// 10s. It also limits how long a release is resent. Allow one DialTimeout for each node that may be unresponsive.
+	ConnectTimeout time.Duration
+	// DialTimeout limits one attempt to connect to one node, including TLS and authentication; default 2s.
 	DialTimeout time.Duration
 	// WriteStall limits a single write; default 5s.
 	WriteStall time.Duration
@@ -69,25 +74,29 @@ func init() {
 	testhook.Set = func(options any, h testhook.Hooks) { options.(*Options).hooks = h }
 }
 
+// maxOrphans is the capacity of the lane, the largest that the core allows. Every acquire that misses its deadline can
+// leave an orphan, and after a stall they all arrive at once.
+const maxOrphans = 4096
+
 // coreOptions validates o and returns the core's options, with defaults applied and a fresh random identity.
 func (o *Options) coreOptions() (demux.Options, error) {
-	// All owner prefixes have the same length, so that none is a prefix of another.
-	const prefixBytes = 16
-	var random [prefixBytes + 8]byte
+	var random [16]byte
 	rand.Read(random[:]) // never fails
 
 	core, err := demux.Options{
-		Addrs:       slices.Clone(o.Addrs), // the caller may change its slice
-		Credential:  o.Credential,
-		Prefix:      hex.EncodeToString(random[:prefixBytes]),
-		Jitter:      binary.LittleEndian.Uint64(random[prefixBytes:]) | 1, // zero would disable jitter
-		MaxAcquires: o.MaxAcquires,
-		MaxReleases: o.MaxReleases,
-		MaxHeld:     o.MaxHeld,
-		Grace:       o.Grace,
-		DialTimeout: o.DialTimeout,
-		WriteStall:  o.WriteStall,
-		CloseGrace:  o.CloseGrace,
+		Addrs:          slices.Clone(o.Addrs), // the caller may change its slice
+		Secret:         o.Secret,
+		OwnerBase:      binary.LittleEndian.Uint64(random[:]),
+		Jitter:         binary.LittleEndian.Uint64(random[8:]) | 1, // zero would disable jitter
+		MaxAcquires:    o.MaxAcquires,
+		MaxReleases:    o.MaxReleases,
+		MaxLane:        maxOrphans,
+		MaxHeld:        o.MaxHeld,
+		Grace:          o.Grace,
+		ConnectTimeout: o.ConnectTimeout,
+		DialTimeout:    o.DialTimeout,
+		WriteStall:     o.WriteStall,
+		CloseGrace:     o.CloseGrace,
 	}.WithDefaults()
 
 	var invalid *demux.OptionError
@@ -109,11 +118,11 @@ func (o *Options) checkAddrs() error {
 	return nil
 }
 
-// String summarizes the options, with the credential redacted.
+// String summarizes the options, with the secret redacted.
 func (o Options) String() string {
-	return fmt.Sprintf("client.Options{Addrs: %q, Credential: <redacted>, TLS: %t}", o.Addrs, o.TLS != nil)
+	return fmt.Sprintf("client.Options{Addrs: %q, Secret: <redacted>, TLS: %t}", o.Addrs, o.TLS != nil)
 }
 
 // Format implements [fmt.Formatter]. It prints o.String() for every verb, since verbs such as %#v would otherwise leak
-// the credential.
+// the secret.
 func (o Options) Format(f fmt.State, _ rune) { io.WriteString(f, o.String()) }

@@ -17,8 +17,12 @@ type Retry struct {
 	Tries int // maximum number of attempts, including the first; the default of 10 takes about 4s
 }
 
-// Acquire is like [Client.Acquire], with retries. o.Wait is the budget for all attempts and the pauses between them. It
-// returns the result of the last attempt.
+// Acquire is like [Client.Acquire], with retries. It returns the result of the last attempt.
+//
+// o.Wait is the budget for all attempts and the pauses between them: no attempt starts after it, so a wait of zero
+// allows only one. Each attempt queues for the rest of the budget, rounded up to whole seconds, since there is no
+// try-lock. The last one can therefore overrun o.Wait by up to 1s plus Options.Grace, and by Options.ConnectTimeout
+// more if it has no connection. A deadline of ctx limits the whole call.
 func (r Retry) Acquire(ctx context.Context, c *Client, key string, o AcquireOptions) (*Grant, bool, error) {
 	end := time.Now().Add(o.Wait)
 	backoff := 20 * time.Millisecond

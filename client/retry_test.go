@@ -53,7 +53,7 @@ func TestRetryWhenTheClientIsFull(t *testing.T) {
 		acquire(t, c, "key")
 		var waiting sync.WaitGroup
 		waiting.Go(func() {
-			_, ok, err := c.Acquire(context.Background(), "key", within(100*time.Millisecond))
+			_, ok, err := c.Acquire(context.Background(), "key", within(time.Second))
 			require.NoError(t, err)
 			require.False(t, ok)
 		})
@@ -64,6 +64,22 @@ func TestRetryWhenTheClientIsFull(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, ok)
 		waiting.Wait()
+	})
+}
+
+// A later attempt queues for the rest of the wait, rounded up to whole seconds.
+func TestRetrySharesTheWait(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		acquire(t, c, "key")
+		s.SetFull(true)
+		time.AfterFunc(time.Second, func() { s.SetFull(false) })
+
+		began := time.Now()
+		_, ok, err := client.Retry{}.Acquire(background, c, "key", within(5*time.Second))
+		require.NoError(t, err)
+		require.False(t, ok)
+		require.GreaterOrEqual(t, time.Since(began), 5*time.Second)
+		require.Less(t, time.Since(began), 6*time.Second)
 	})
 }
 

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -24,19 +25,20 @@ func leaderOnly(o *client.Options) { o.Addrs = o.Addrs[:1] }
 // A write sends everything but fails with a wrong byte count. The client must neither resend the acquire nor report it
 // as not sent (rule write-doubt).
 func TestWrongByteCounts(t *testing.T) {
-	for _, reported := range []int{-1, 0, 1, 30, 1 << 20} {
+	for _, reported := range []int{-1, 0, 1, 10, 1 << 20} {
 		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			acquire(t, c, "first")
 			s.Network.HoldReplies(true)
 			time.AfterFunc(time.Second, func() { s.Network.HoldReplies(false) })
 			s.Network.FailWrite(1<<20, reported)
 			_, _, err := c.Acquire(context.Background(), "key", minute)
 			require.ErrorIs(t, err, client.ErrIndeterminate, "%d bytes", reported)
-			require.EqualValues(t, 1, s.Status().Granted, "%d bytes", reported)
+			require.EqualValues(t, 2, s.Status().Granted, "%d bytes", reported)
 		})
 	}
 }
 
-// wrongWriter claims to be a kernel stream, but violates the contract of io.Writer.
+// wrongWriter claims to be a kernel stream, but violates the contract of io.Writer for requests about "ledger".
 type wrongWriter struct {
 	net.Conn
 	n   int
@@ -46,13 +48,15 @@ type wrongWriter struct {
 func (wrongWriter) KernelStream() bool { return true }
 
 func (w wrongWriter) Write(b []byte) (int, error) {
-	w.Conn.Write(b)
+	if n, err := w.Conn.Write(b); !bytes.Contains(b, []byte("ledger")) {
+		return n, err
+	}
 	return w.n, w.err
 }
 
 // Even on a kernel stream, an out-of-range byte count or a short write without an error counts as a failed write.
 func TestImpossibleByteCounts(t *testing.T) {
-	for _, w := range []wrongWriter{{n: -1}, {n: -1, err: io.ErrShortWrite}, {n: 1 << 20}, {n: 30}} {
+	for _, w := range []wrongWriter{{n: -1}, {n: -1, err: io.ErrShortWrite}, {n: 1 << 20}, {n: 10}} {
 		wrong := func(o *client.Options) {
 			dial := o.Dial
 			o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -61,6 +65,7 @@ func TestImpossibleByteCounts(t *testing.T) {
 			}
 		}
 		inBubble(t, wrong, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			acquire(t, c, "first")
 			s.Network.HoldReplies(true)
 			err := try(c, time.Minute)
 			require.EqualError(t, err, indeterminate+"the connection to node-0:1 failed: short write", "%d bytes", w.n)
@@ -209,7 +214,7 @@ func TestHangingClose(t *testing.T) {
 // A wall-clock jump does not move a deadline, even one without a monotonic reading (rule deadline). This test cannot
 // use synctest, whose times have no monotonic readings.
 func TestWallClockSteps(t *testing.T) {
-	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Credential: "credential"})
+	c := start(t, client.Options{Addrs: []string{"127.0.0.1:1"}, Secret: "secret"})
 	for _, by := range []time.Duration{0, 9 * time.Hour, -9 * time.Hour, -9 * time.Hour} {
 		c.StepWallClock(by)
 		for _, left := range []time.Duration{-20 * time.Hour, time.Hour, 1 << 62} {

@@ -21,7 +21,6 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
-	"ticketing/client/wire"
 )
 
 // within returns options with the given wait and a lease of one second.
@@ -32,9 +31,9 @@ func within(wait time.Duration) client.AcquireOptions {
 // After a failed write, a completely unsent request moves to the next connection. A single sent byte makes it
 // Indeterminate.
 func TestFailedWrites(t *testing.T) {
-	hello := len(wire.AppendHello(nil, "credential"))
-	for accepted, sent := range map[int]bool{0: false, hello - 1: false, hello: false, hello + 1: true} {
+	for accepted, sent := range map[int]bool{0: false, 1: true} {
 		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			acquire(t, c, "first")
 			s.Network.FailWrite(accepted, accepted)
 			_, ok, err := c.Acquire(context.Background(), "key", minute)
 			require.Equal(t, sent, errors.Is(err, client.ErrIndeterminate), "%d bytes: %v", accepted, err)
@@ -42,6 +41,37 @@ func TestFailedWrites(t *testing.T) {
 			release(t, acquire(t, c, "other"), client.Released)
 		})
 	}
+}
+
+// The handshake carries no request, so its failure costs the caller nothing.
+func TestFailedHandshakeWrite(t *testing.T) {
+	for accepted := range len(greeting) + 1 {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			s.Network.FailWrite(accepted, accepted)
+			acquire(t, c, "key")
+			require.EqualValues(t, 2, c.Stats().Dials)
+		})
+	}
+}
+
+// A release gives up after three replies are missing (rule release-again).
+func TestReleaseWithoutReplies(t *testing.T) {
+	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		listener := s.Network.Listen(s.Addrs[0])
+		defer listener.Close()
+		go func() {
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+				go afterRequest(silent)(conn)
+			}
+		}()
+		s.SetStall(0, clienttest.AfterHandshake)
+
+		_, err := g.Release(background)
+		require.ErrorIs(t, err, client.ErrIndeterminate)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.EqualValues(t, 3, c.Stats().Dials)
+	})
 }
 
 func TestMissingReplies(t *testing.T) {
@@ -136,12 +166,12 @@ func TestLateDial(t *testing.T) {
 
 // The loss of an idle connection is not blamed for a later error.
 func TestLossOfAnIdleConnection(t *testing.T) {
-	silent := false
+	hangs := false
 	change := func(o *client.Options) {
 		leaderOnly(o)
 		dial := o.Dial
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			if silent {
+			if hangs {
 				<-ctx.Done()
 			}
 			return dial(ctx, addr)
@@ -149,11 +179,11 @@ func TestLossOfAnIdleConnection(t *testing.T) {
 	}
 	inBubble(t, change, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "ledger"), client.Released)
-		silent = true
+		hangs = true
 		s.Network.Reset()
 		synctest.Wait()
-		require.EqualError(t, try(c, time.Second),
-			notSent+"timed out: node-0:1 has not accepted the connection, or the TLS handshake")
+		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: node-0:1 has not accepted the connection, or the TLS handshake")
 	})
 }
 
@@ -190,7 +220,7 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 			synctest.Wait()
 			slow.Store(true)
 			end := cancel
-			want := "another request was cancelled, which closed the connection to node-0:1"
+			want := "a request was cancelled, which closed the connection to node-0:1"
 			if closed {
 				end = s.Close
 				want = "the connection to node-0:1 failed: the node closed it"
@@ -204,14 +234,15 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 		})
 	}
 
-	// A cancellation takes effect once the write returns.
+	// A cancellation closes the connection, and the call ends once the write returns.
 	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		acquire(t, c, "ledger")
 		slow.Store(true)
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(time.Millisecond, cancel)
 		_, _, err := c.Acquire(ctx, "ledger", minute)
-		require.EqualError(t, err, indeterminate+"context canceled: node-0:1 has not answered")
+		require.EqualError(t, err,
+			indeterminate+"context canceled: a request was cancelled, which closed the connection to node-0:1")
 	})
 }
 
@@ -249,32 +280,33 @@ func TestSingleBytes(t *testing.T) {
 	})
 }
 
-// repeated returns a node that sends line until the client disconnects. It sleeps so that the fake clock advances.
-func repeated(line string) func(net.Conn) {
+// repeated returns a node that sends data until the client disconnects. It sleeps so that the fake clock advances.
+func repeated(data string) func(net.Conn) {
 	return func(conn net.Conn) {
-		conn.Read(make([]byte, 4096))
 		for err := error(nil); err == nil; time.Sleep(20 * time.Millisecond) {
-			_, err = io.WriteString(conn, strings.Repeat(line, 1+4096/len(line)))
+			_, err = io.WriteString(conn, strings.Repeat(data, 1+4096/len(data)))
 		}
 	}
 }
 
 // badNodes violate the protocol in various ways.
 var badNodes = map[string]func(net.Conn){
-	"silent":           func(conn net.Conn) { io.Copy(io.Discard, conn) },
-	"closes":           func(net.Conn) {},
-	"reads one byte":   func(conn net.Conn) { conn.Read(make([]byte, 1)) },
-	"reads nothing":    func(net.Conn) { time.Sleep(200 * time.Millisecond) },
-	"speaks HTTP":      repeated("HTTP/1.1 400 Bad Request\r\n\r\n"),
-	"ends no line":     repeated("x"),
-	"sends notices":    repeated("L n1:1\n"),
-	"redirects":        repeated("M n1:1\n"),
-	"refuses":          repeated("E auth_failed credential\n"),
-	"grants to others": repeated("A key somebody-1 7 1000\n"),
+	"silent":            silent,
+	"closes":            hangUp,
+	"echoes":            func(conn net.Conn) { sends(string(exchange(conn, challenge)))(conn) },
+	"reads nothing":     repeated(challenge),
+	"speaks HTTP":       repeated("HTTP/1.1 400 Bad Request\r\n\r\n"),
+	"ends no frame":     repeated("x"),
+	"delays the check":  afterDigest(repeated(frame("keep-alive"))),
+	"redirects":         afterDigest(repeated(frame("moved n1:1"))),
+	"refuses":           afterDigest(repeated(frame("error auth_failed"))),
+	"quotes the digest": afterDigest(repeated(frame("error secret," + digest))),
+	"sends notices":     afterRequest(repeated(frame("notice n1:1"))),
+	"grants to others":  afterRequest(repeated(frame("granted key, token 7, owner 1"))),
 }
 
-// Whatever a node does, every acquire returns in time with exactly one outcome, Close leaks nothing, and the credential
-// appears in no error or log.
+// Whatever a node does, every acquire returns in time with exactly one outcome, Close leaks nothing, and the secret
+// and its digest appear in no error or log.
 func TestBadNodes(t *testing.T) {
 	for name, node := range badNodes {
 		t.Run(name, func(t *testing.T) {
@@ -293,19 +325,20 @@ func TestBadNodes(t *testing.T) {
 				var log bytes.Buffer
 				debug := &slog.HandlerOptions{Level: slog.LevelDebug}
 				c, err := client.New(client.Options{
-					Addrs: []string{"n1:1"}, Credential: "credential", Dial: network.Dial,
+					Addrs: []string{"n1:1"}, Secret: "secret", Dial: network.Dial,
 					Grace: 20 * time.Millisecond, WriteStall: 100 * time.Millisecond,
-					CloseGrace: 300 * time.Millisecond,
-					Logger:     slog.New(slog.NewTextHandler(&log, debug)),
+					CloseGrace: 300 * time.Millisecond, ConnectTimeout: 2 * time.Second,
+					Logger: slog.New(slog.NewTextHandler(&log, debug)),
 				})
 				require.NoError(t, err)
-				for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
+				for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
 					began := time.Now()
 					_, ok, err := c.Acquire(context.Background(), "key", within(10*time.Millisecond))
 					require.False(t, ok)
 					require.True(t, errors.Is(err, client.ErrNotSent) != errors.Is(err, client.ErrIndeterminate))
-					require.NotContains(t, err.Error(), "credential")
-					require.LessOrEqual(t, time.Since(began), 151*time.Millisecond) // the wait, Grace twice, WriteStall
+					require.NotContains(t, err.Error(), "secret")
+					require.NotContains(t, err.Error(), digest)
+					require.LessOrEqual(t, time.Since(began), 3021*time.Millisecond, "ConnectTimeout + 1s + Grace")
 				}
 				require.Greater(t, c.Stats().Dials, uint64(5))
 				require.LessOrEqual(t, c.Stats().Connections, 4)
@@ -316,13 +349,14 @@ func TestBadNodes(t *testing.T) {
 				running.Wait()
 				require.Contains(t, log.String(), "msg=connected")
 				require.Contains(t, log.String(), `msg="connection ended"`)
-				require.NotContains(t, log.String(), "credential")
+				require.NotContains(t, log.String(), "secret")
+				require.NotContains(t, log.String(), digest)
 			})
 		})
 	}
 }
 
-// A node gets the credential only if its certificate is trusted.
+// A node gets the digest only if its certificate is trusted.
 func TestTLS(t *testing.T) {
 	web := httptest.NewTLSServer(nil) // only its certificate is used
 	web.Close()
@@ -350,11 +384,12 @@ func TestTLS(t *testing.T) {
 			reading.Go(func() {
 				for raw, err := listener.Accept(); err == nil; raw, err = listener.Accept() {
 					conn := tls.Server(raw, &tls.Config{Certificates: web.TLS.Certificates})
+					io.WriteString(conn, challenge)
 					io.Copy(&received, conn)
 					raw.Close()
 				}
 			})
-			cl, err := client.New(client.Options{Addrs: strings.Fields(c.addrs), Credential: "credential",
+			cl, err := client.New(client.Options{Addrs: strings.Fields(c.addrs), Secret: "secret",
 				Dial: func(ctx context.Context, _ string) (net.Conn, error) { return network.Dial(ctx, addr) },
 				TLS:  c.config})
 			require.NoError(t, err)
@@ -364,7 +399,7 @@ func TestTLS(t *testing.T) {
 			require.NoError(t, listener.Close())
 			reading.Wait()
 			trusts := c.config != nil && c.want == ""
-			require.Equal(t, trusts, strings.HasPrefix(received.String(), "H 1 credential\nA key "), received.String())
+			require.Equal(t, trusts, strings.HasPrefix(received.String(), greeting), received.String())
 		})
 	}
 }

@@ -23,7 +23,13 @@ func (h *History) Operations() []porcupine.Operation {
 // Operation returns op as a Porcupine operation. Its times are positions in the history or, if clocks are uncertain,
 // nanoseconds widened by the uncertainty.
 func (h *Header) Operation(op *Op, outcome Outcome) porcupine.Operation {
-	o := porcupine.Operation{ClientId: int(op.Client), Input: op, Output: outcome, Call: op.Call.Seq, Return: op.Return.Seq}
+	o := porcupine.Operation{
+		ClientId: int(op.Client),
+		Input:    op,
+		Output:   outcome,
+		Call:     op.Call.Seq,
+		Return:   op.Return.Seq,
+	}
 	if h.UncertaintyNanos > 0 {
 		o.Call = h.Earliest(op.Call).At
 		o.Return = h.Latest(op.Return).At

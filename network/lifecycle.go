@@ -8,6 +8,15 @@ import (
 // Dial starts connecting one host to another. It reports false if all connections are in use. The dialer later gets
 // EventOpened or EventClosed, or no response at all, in which case it must call Close.
 func (n *Net) Dial(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
+	return n.dial(q, src, from, to, false)
+}
+
+// DialLost is like Dial, but the dial never gets a response, even after Heal.
+func (n *Net) DialLost(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
+	return n.dial(q, src, from, to, true)
+}
+
+func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) (Conn, bool) {
 	for i := range n.conns {
 		k := &n.conns[i]
 		if !k.free() {
@@ -18,7 +27,7 @@ func (n *Net) Dial(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool
 		n.current = c
 		k.host = [2]Host{from, to}
 		k.phase[Dialer] = dialing
-		if n.fault(src, FaultDialHole, 1) == 0 {
+		if !lost && n.fault(src, FaultDialHole, 1) == 0 {
 			k.phase[Acceptor] = dialing
 			n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
 		}

@@ -3,6 +3,8 @@ package seeds_test
 import (
 	"fmt"
 	"log"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +14,7 @@ import (
 )
 
 func TestCorpus(t *testing.T) {
-	require.NotEmpty(t, seeds.Names())
+	require.Equal(t, seeds.Names(), slices.Sorted(maps.Keys(situations)), "each file needs a situation")
 	runner := sim.NewRunner()
 	for _, name := range seeds.Names() {
 		t.Run(name, func(t *testing.T) {
@@ -20,9 +22,17 @@ func TestCorpus(t *testing.T) {
 			require.NoError(t, err)
 			require.NotEmpty(t, file.Comment, "a regression must say what it shows")
 
-			_, res, err := file.Replay(runner, sim.Config{})
+			var r run
+			_, res, err := file.Replay(runner, r.config())
+			hits := runner.TakeProbes()
 			require.NoError(t, err, "the run has diverged, so it no longer tests what its comment says")
 			require.True(t, file.Expects(res), "got %s: %q", res.Signature(), res.Evidence)
+
+			want := situations[name]
+			for _, probe := range want.probes {
+				require.Positive(t, hits[probe], "the run misses probe %s", probe)
+			}
+			require.True(t, want.shows == nil || want.shows(&r), "the run no longer shows what its comment says")
 		})
 	}
 }

@@ -43,7 +43,7 @@ var changes = []change{
 	{"granted instead of timed out", demux.TimedOut, inventing(3), true, true},
 	{"granted instead of busy", demux.Busy, inventing(3), true, true},
 	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), true, false},
-	{"timed out instead of busy", demux.Busy, to(demux.TimedOut), true, false},
+	{"timed out instead of busy", demux.Busy, to(demux.TimedOut), true, true},
 	{"not found instead of released", demux.Released, to(demux.NotFound), true, true},
 	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), true, false},
 	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},

@@ -13,7 +13,8 @@ import (
 
 // With the invariants and the reference model off, the history alone exposes a client that claims to know too much.
 func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
-	for from, to := range map[demux.Outcome]demux.Outcome{demux.Indeterminate: demux.NotSent, demux.Busy: demux.TimedOut} {
+	claims := map[demux.Outcome]demux.Outcome{demux.Indeterminate: demux.NotSent, demux.Busy: demux.TimedOut}
+	for from, to := range claims {
 		newCore := demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			effects := core.Step(now, in)
 			for i := range effects {

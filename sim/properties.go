@@ -115,8 +115,8 @@ var properties = []checker.Property{
 	},
 	{
 		ID:        ClientRedaction,
-		Statement: "No log or error contains the credential.",
+		Statement: "No log or error contains the secret.",
 		Rules:     []string{"redact"},
-		Title:     "The client leaked its credential.",
+		Title:     "The client leaked its secret.",
 	},
 }

@@ -81,7 +81,8 @@ func (r *Result) addChecked(h *model.History, checked *checker.Result) {
 		r.setChecked(h, checked)
 	case broken && (r.Verdict == Violation || r.Verdict == InternalError):
 		// The run fails anyway, and a client that reports impossible outcomes can make its history invalid.
-		r.Evidence = append(r.Evidence, fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
+		r.Evidence = append(r.Evidence,
+			fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
 	case broken:
 		first := "the run had stopped with " + r.Signature()
 		r.Failure = nil

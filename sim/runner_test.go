@@ -64,14 +64,16 @@ func TestHooksChangeNothing(t *testing.T) {
 func TestCounters(t *testing.T) {
 	r := NewRunner()
 	none := r.TakeProbes()
-	_, err := r.Run(1, Config{Scenario: "calm"})
-	require.NoError(t, err)
+	for seed := range uint64(20) {
+		_, err := r.Run(seed, Config{Scenario: "calm"})
+		require.NoError(t, err)
+	}
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
 	require.Equal(t, none, r.TakeProbes())
 	require.EqualValues(t, 10_000, Covered(Mix, "server.drop-reply"))
 	require.Zero(t, Covered("calm", "server.drop-reply"))
-	require.Zero(t, Covered(Mix, "lane/full"))
-	require.EqualValues(t, 10_000, Covered("byzantine", "lane/full"))
+	require.Zero(t, Covered(Mix, "held-grant/below-mark"))
+	require.EqualValues(t, 10_000, Covered("byzantine", "held-grant/below-mark"))
 }
 
 func TestText(t *testing.T) {
@@ -97,7 +99,7 @@ func (r *restless) Step(now demux.Time, _ *demux.Input) []demux.Effect {
 	return nil
 }
 func (r *restless) Deadline() demux.Time                  { return r.now + 1e9 }
-func (r *restless) AcquireOf([]byte) demux.OpID           { return 0 }
+func (r *restless) AcquireOf(uint64) demux.OpID           { return 0 }
 func (r *restless) CopyFrom(src demux.Core)               { *r = *src.(*restless) }
 func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
 func (r *restless) Reset(demux.Options)                   { r.now = 0 }

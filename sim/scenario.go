@@ -30,8 +30,9 @@ var mix = [...]struct {
 	scenario string
 	share    uint64
 }{
-	{"swarm", 24},
+	{"swarm", 23},
 	{"calm", 1},
+	{"first-call", 1},
 	{"leader-storm", 4},
 	{"lease-edge", 4},
 	{"capacity", 6},

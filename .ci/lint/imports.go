@@ -16,9 +16,10 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: shipped, mayImport: shipped},
 
 	// The model and the checkers apply to any client and to histories of real services.
-	{packages: "model/...", mayImport: "model/..." + porcupine},
+	{packages: "model", mayImport: "model/..." + porcupine},
+	{packages: "model/...", mayImport: "model/... client/wire" + porcupine},
 	{packages: "checker", mayImport: "model/..." + porcupine},
-	{packages: "checker/...", mayImport: "checker/... model/..." + porcupine},
+	{packages: "checker/...", mayImport: "checker/... model/... client/wire" + porcupine},
 
 	// The simulated network, clocks and choices know nothing about locks.
 	{packages: "network " + leaves, mayImport: leaves + " model/probe"},

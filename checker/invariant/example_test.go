@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ticketing/checker/invariant"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -12,8 +13,8 @@ func Example() {
 	owner := trace.Owner{N: 1}
 	events := []trace.Event{
 		{Kind: trace.AcquireCalled, Op: 1},
-		{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: 'A', Owner: owner},
-		{Kind: trace.FrameSent, Op: 1, Conn: 1, Frame: 'A', Owner: owner},
+		{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
+		{Kind: trace.FrameSent, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
 		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent},
 	}
 

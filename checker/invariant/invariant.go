@@ -6,6 +6,7 @@
 //   - the server satisfies the protocol's assumptions (a violation is never the client's fault);
 //   - every outcome that a caller gets agrees with the bytes, replies and commits;
 //   - a client finds the leader once the faults have stopped;
+//   - a new client's first acquire gets a free lock, even if it dials followers and silent nodes first;
 //   - a closed client sets no timer.
 //
 // The invariants are independent of the reference model, so they can catch a bug that both model and client have.
@@ -28,6 +29,12 @@ type Config struct {
 	FirstToken uint64     // every granted token is greater than this
 	DriftPPM   int64      // maximum drift of a node's clock, in parts per million
 	TimerLag   trace.Time // maximum lateness of a node's timer
+
+	// FirstCall promises a stable leader, a free lock, default client options, and no fault except a minority of silent
+	// nodes. The first acquire must then be granted.
+	FirstCall bool
+	// WrongSecret says that the last client can never authenticate, and so cannot find the leader.
+	WrongSecret bool
 }
 
 // A Monitor checks invariants event by event. Its state is part of the cluster's, so the model checker copies and
@@ -51,7 +58,7 @@ type Monitor interface {
 // All returns new monitors for all invariants. The server's monitor is first, so that a broken assumption is reported
 // instead of its consequences.
 func All() []Monitor {
-	return []Monitor{&serverMonitor{}, &outcomeMonitor{}, &leaderMonitor{}, &closeMonitor{}}
+	return []Monitor{&serverMonitor{}, &outcomeMonitor{}, &leaderMonitor{}, &firstCallMonitor{}, &closeMonitor{}}
 }
 
 // firstFailure is embedded in every monitor and keeps its first violation.

@@ -36,6 +36,12 @@ var faultyClients = []struct{ property, script string }{
 	{OwnerSentAgain, "[sent], lose, dial conn=2, write A conn=2"},
 	{OwnerSentAgain, "[held], acquire, write A"},
 	{LeaderNotFound, "heal, [fails], [fails], [fails], [fails]"},
+	{FirstCallFails, "first call: [sent], lose, indeterminate"},
+	{FirstCallFails, "first call: acquire, not-sent"},
+	{ReplyIgnored, "[sent], grant, read A, granted lease=2000"},
+	{ReplyIgnored, "[sent], check, grant, checked, read A, indeterminate"},
+	{ReplyIgnored, "[sent], indeterminate, acquire, write A owner=2, read T, read T owner=2, indeterminate"},
+	{NoSuchReply, "[sent], indeterminate, acquire, write A owner=2, grant, read A, granted"},
 	{TimerAfterClose, "close, closed, timer"},
 }
 
@@ -53,6 +59,7 @@ func TestFaultyClientsAreRejected(t *testing.T) {
 func TestCorrectClientsPass(t *testing.T) {
 	for name, script := range map[string]string{
 		"released":                         "[releasing], read R, released, close, lose, closed, step, end",
+		"a first call that succeeds":       "first call: [held], acquire, not-sent",
 		"lost":                             "[sent], lose, indeterminate, end",
 		"two releases share one R":         "[releasing], release op=3, read N, not-found, not-found op=3, end",
 		"a second release finds no room":   "[releasing], release op=3, not-sent op=3, read R, released, end",
@@ -87,6 +94,8 @@ var faultyServers = []struct{ property, script string }{
 	{LeaseEnds, "leader, expire"},
 	{Final, "leader, request A, T, grant"},
 	{Final, "leader, request A, B, grant"},
+	{LeaseEnds, "leader, request A, grant lease=1000"},
+	{LeaseEnds, "[granted], request A owner=2, regrant owner=2"},
 	{Final, "[granted], T"},
 	{Final, "leader, request A wait=1008, T at=1006.991ms"},
 	{Final, "leader, request A, T node=1"},
@@ -119,6 +128,7 @@ func TestCorrectServersPass(t *testing.T) {
 		"a leader that pauses":       "[granted], pause, resume at=9s, expire at=9s",
 		"released twice":             "[granted], request R, free, request R, N",
 		"released before it existed": "leader, request R, request A, grant, free",
+		"regranted":                  "[granted], request A, regrant",
 		"denied":                     "leader, request A, T, request A owner=2, B owner=2",
 		"T on the fastest clock":     "leader, request A wait=1008, T at=1006.992ms",
 		"T after a clock jumped":     "leader, request A wait=1008, jump, T",

@@ -10,6 +10,7 @@ import "ticketing/model/trace"
 type leaderMonitor struct {
 	firstFailure
 	passLength uint8 // connections in one pass: one per node, plus one for a stale leader hint
+	lockedOut  int16 // the client with the wrong secret, or trace.None
 	healed     bool  // whether the faults have stopped
 	clients    [trace.MaxClients]leaderSearch
 }
@@ -21,7 +22,12 @@ type leaderSearch struct {
 	failed uint8 // consecutive connections that ended without a reply
 }
 
-func (m *leaderMonitor) Reset(c Config) { *m = leaderMonitor{passLength: uint8(c.Nodes + 1)} }
+func (m *leaderMonitor) Reset(c Config) {
+	*m = leaderMonitor{passLength: uint8(c.Nodes + 1), lockedOut: trace.None}
+	if c.WrongSecret {
+		m.lockedOut = int16(c.Clients - 1)
+	}
+}
 
 func (m *leaderMonitor) Wants(kind trace.Kind) bool {
 	switch kind {
@@ -37,7 +43,7 @@ func (m *leaderMonitor) Observe(e *trace.Event) {
 		m.healed = true
 		return
 	}
-	if !m.healed {
+	if !m.healed || e.Client == m.lockedOut {
 		return
 	}
 
@@ -90,6 +96,30 @@ func (m *leaderMonitor) AppendState(_ trace.Time, dst []byte) []byte {
 		dst = appendUints(dst, uint64(c.conn), uint64(c.failed))
 	}
 	return dst
+}
+
+// firstCallMonitor checks that the first acquire is granted if Config.FirstCall is set. A job that makes a single call
+// depends on that.
+type firstCallMonitor struct {
+	firstFailure
+	waiting bool // whether that outcome is still to come
+}
+
+func (m *firstCallMonitor) Reset(c Config) { *m = firstCallMonitor{waiting: c.FirstCall} }
+
+func (m *firstCallMonitor) Wants(kind trace.Kind) bool { return kind == trace.OutcomeReached }
+
+func (m *firstCallMonitor) Observe(e *trace.Event) {
+	if m.waiting && e.Outcome != trace.Granted {
+		m.fail(e, FirstCallFails, trace.AcquireCalled, "the lock was free and the leader was reachable")
+	}
+	m.waiting = false
+}
+
+func (m *firstCallMonitor) CopyFrom(src Monitor) { *m = *src.(*firstCallMonitor) }
+
+func (m *firstCallMonitor) AppendState(_ trace.Time, dst []byte) []byte {
+	return appendFlags(dst, m.failure != nil, m.waiting)
 }
 
 // closeMonitor checks that a closed client sets no timer.

@@ -3,6 +3,7 @@ package invariant
 import (
 	"slices"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -25,12 +26,14 @@ type client struct {
 	unmatchedStep int64    // the last step in which an unmatched reply was read
 }
 
-// call is an operation that has no outcome yet.
+// call is an operation that has no outcome yet. With op 0, it is a pending request without a caller: the leader
+// check, or an acquire whose caller's deadline has passed.
 type call struct {
 	op    trace.OpID
-	frame byte // 'A' for an acquire, 'R' for a release, 0 for Close
+	frame wire.Op // the request; OpNone for Close
+	lease uint32  // the lease in an acquire's frame
 	key   int16
-	id    uint64       // a release's token, or an acquire's owner number once it was written
+	id    uint64       // a release's token, or an acquire's owner once it was written
 	conn  trace.ConnID // the connection on which the request was last written
 	sent  bool         // whether the transport accepted a byte of the request
 	reply reply
@@ -38,9 +41,8 @@ type call struct {
 
 // reply is the first matching reply that the client read for a call.
 type reply struct {
-	frame byte // 0 if no reply was read
+	frame wire.Op // OpNone if no reply was read
 	token uint64
-	lease uint32
 	// droppable is set if an unmatched reply preceded this one in the same read (rule rest-dropped).
 	droppable bool
 }
@@ -53,17 +55,17 @@ type attempt struct {
 	token  uint64 // the token that the server granted to it, or 0
 }
 
-// replyOutcomes maps the op letter of a reply to the outcome that it reports.
+// replyOutcomes maps a reply to the outcome that it reports.
 var replyOutcomes = [...]trace.Outcome{
-	'A': trace.Granted,
-	'T': trace.TimedOut,
-	'B': trace.Busy,
-	'R': trace.Released,
-	'N': trace.NotFound,
+	wire.OpGranted:  trace.Granted,
+	wire.OpTimedOut: trace.TimedOut,
+	wire.OpBusy:     trace.Busy,
+	wire.OpReleased: trace.Released,
+	wire.OpNotFound: trace.NotFound,
 }
 
-// settles reports whether a reply with this op letter settles a request.
-func settles(frame byte) bool { return int(frame) < len(replyOutcomes) && replyOutcomes[frame] != 0 }
+// settles reports whether a reply of this type settles a request.
+func settles(frame wire.Op) bool { return int(frame) < len(replyOutcomes) && replyOutcomes[frame] != 0 }
 
 func (m *outcomeMonitor) Reset(Config) { m.CopyFrom(&outcomeMonitor{}) }
 
@@ -92,15 +94,17 @@ func (m *outcomeMonitor) Observe(e *trace.Event) {
 	case trace.RunEnded:
 		for i := range m.clients {
 			for _, k := range m.clients[i].calls {
-				m.fail(e, NeverSettled, trace.AcquireCalled, "the %s has no outcome",
-					trace.OperationText(int16(i), k.op))
+				if k.op != 0 {
+					m.fail(e, NeverSettled, trace.AcquireCalled, "the %s has no outcome",
+						trace.OperationText(int16(i), k.op))
+				}
 			}
 		}
 	case trace.OutcomeReached:
 		m.checkOutcome(e, &m.clients[e.Client])
 	default:
 		c := &m.clients[e.Client]
-		if e.Kind == trace.FrameWritten && e.Frame == 'A' && c.attempt(e.Owner.N).sent {
+		if e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire && c.attempt(e.Owner.N).sent {
 			m.fail(e, OwnerSentAgain, trace.FrameSent, "an acquire with this owner was already sent")
 		}
 		c.observe(e)
@@ -109,14 +113,18 @@ func (m *outcomeMonitor) Observe(e *trace.Event) {
 
 // checkOutcome checks the outcome of a call, and forgets the call.
 func (m *outcomeMonitor) checkOutcome(e *trace.Event, c *client) {
-	i := slices.IndexFunc(c.calls, func(k call) bool { return k.op == e.Op })
+	i := slices.IndexFunc(c.calls, func(k call) bool { return k.op == e.Op && k.op != 0 })
 	if i < 0 {
 		m.fail(e, SettledTwice, trace.OutcomeReached, "it already has an outcome, or was never called")
 		return
 	}
 	k := c.calls[i]
-	c.calls = slices.Delete(c.calls, i, i+1)
-	if k.frame == 'R' && slices.Contains(c.orphans, k.id) {
+	if k.frame == wire.OpAcquire && k.sent && k.conn == c.conn && k.reply.frame == wire.OpNone {
+		c.calls[i].op = 0 // its reply may still come (rule deadline)
+	} else {
+		c.calls = slices.Delete(c.calls, i, i+1)
+	}
+	if k.frame == wire.OpRelease && slices.Contains(c.orphans, k.id) {
 		return
 	}
 
@@ -124,13 +132,13 @@ func (m *outcomeMonitor) checkOutcome(e *trace.Event, c *client) {
 	switch r := k.reply; {
 	case r.frame == 0 && claimsReply:
 		m.fail(e, NoSuchReply, trace.FrameWritten, "no reply to it was read")
-	case r.frame != 0 && (claimsReply || !r.droppable) && !r.reports(e):
+	case r.frame != 0 && (claimsReply || !r.droppable) && !k.replyReports(e):
 		read := trace.Event{Kind: trace.ReplyRead, Frame: r.frame, Key: k.key, Token: r.token}
-		m.fail(e, ReplyIgnored, trace.ReplyRead, "its reply was read: %s, lease %d ms", read.Label(), r.lease)
+		m.fail(e, ReplyIgnored, trace.ReplyRead, "its reply was read: %s, for a lease of %d ms", read.Label(), k.lease)
 	case k.sent && e.Outcome == trace.NotSent:
 		m.fail(e, NotSentAfterByte, trace.FrameSent, "a byte of it was accepted")
 	}
-	if k.frame != 'A' || !claimsReply {
+	if k.frame != wire.OpAcquire || !claimsReply {
 		return
 	}
 
@@ -144,31 +152,32 @@ func (m *outcomeMonitor) checkOutcome(e *trace.Event, c *client) {
 	}
 }
 
-// reports returns whether the outcome in e is the one that r carries.
-func (r reply) reports(e *trace.Event) bool {
-	return replyOutcomes[r.frame] == e.Outcome && (r.frame != 'A' || r.token == e.Token && r.lease == e.Lease)
+// replyReports returns whether the outcome in e is the one that the call's reply carries.
+func (k *call) replyReports(e *trace.Event) bool {
+	return replyOutcomes[k.reply.frame] == e.Outcome &&
+		(e.Outcome != trace.Granted || k.reply.token == e.Token && k.lease == e.Lease)
 }
 
 func (c *client) observe(e *trace.Event) {
 	switch e.Kind {
 	case trace.AcquireCalled:
-		c.calls = append(c.calls, call{op: e.Op, frame: 'A', key: e.Key})
+		c.calls = append(c.calls, call{op: e.Op, frame: wire.OpAcquire, key: e.Key})
 	case trace.ReleaseCalled:
-		k := call{op: e.Op, frame: 'R', key: e.Key, id: e.Token}
+		k := call{op: e.Op, frame: wire.OpRelease, key: e.Key, id: e.Token}
 		for i := range c.calls {
-			if other := &c.calls[i]; other.frame == 'R' && other.key == k.key && other.id == k.id {
+			if other := &c.calls[i]; other.frame == wire.OpRelease && other.key == k.key && other.id == k.id {
 				k.conn = other.conn // both calls share one request (rule one-release)
 			}
 		}
 		c.calls = append(c.calls, k)
 	case trace.CloseCalled:
 		c.calls = append(c.calls, call{op: e.Op})
-		c.conn = 0 // a closed client reads nothing more
+		c.setConn(0) // a closed client reads nothing more
 	case trace.DialStarted:
-		c.conn = e.Conn
+		c.setConn(e.Conn)
 	case trace.ConnClosed, trace.ConnEnded:
 		if c.conn == e.Conn {
-			c.conn = 0
+			c.setConn(0)
 		}
 	case trace.ClientCrashed:
 		c.conn = 0
@@ -182,21 +191,34 @@ func (c *client) observe(e *trace.Event) {
 	}
 }
 
+// setConn changes the current connection, and forgets the requests without a caller on the previous one.
+func (c *client) setConn(conn trace.ConnID) {
+	c.conn = conn
+	c.calls = slices.DeleteFunc(c.calls, func(k call) bool { return k.op == 0 })
+}
+
 func (c *client) frameWritten(e *trace.Event) {
+	if e.LeaderCheck {
+		c.calls = append(c.calls, call{frame: e.Frame, key: e.Key, id: e.Token, conn: e.Conn})
+		return
+	}
+
 	for i := range c.calls {
 		k := &c.calls[i]
-		if e.Frame == 'A' && k.op == e.Op {
+		switch {
+		case e.Frame == wire.OpAcquire && k.op == e.Op:
 			k.id = e.Owner.N
+			k.lease = e.Lease
+		case e.Frame != wire.OpRelease || !k.matches(e):
+			continue
 		}
-		if k.matches(e) {
-			k.conn = e.Conn
-			k.reply = reply{}
-		}
+		k.conn = e.Conn
+		k.reply = reply{}
 	}
 }
 
 func (c *client) frameSent(e *trace.Event) {
-	if e.Frame == 'A' {
+	if e.Frame == wire.OpAcquire {
 		c.attempt(e.Owner.N).sent = true
 	}
 	for i := range c.calls {
@@ -211,28 +233,36 @@ func (c *client) replyRead(e *trace.Event) {
 		return
 	}
 
-	matched := false
-	for i := range c.calls {
-		if k := &c.calls[i]; k.conn == e.Conn && k.reply.frame == 0 && k.matches(e) {
-			k.reply = reply{frame: e.Frame, token: e.Token, lease: e.Lease, droppable: c.unmatchedStep == e.Step}
-			matched = true
+	matched, claimed := false, false
+	for i := len(c.calls) - 1; i >= 0; i-- {
+		k := &c.calls[i]
+		if k.conn != e.Conn || k.reply.frame != wire.OpNone || !k.matches(e) {
+			continue
 		}
+		matched = true
+		if k.op == 0 {
+			c.calls = slices.Delete(c.calls, i, i+1)
+			continue
+		}
+		claimed = true
+		k.reply = reply{frame: e.Frame, token: e.Token, droppable: c.unmatchedStep == e.Step}
 	}
+
 	if !matched {
 		c.unmatchedStep = e.Step
-		if e.Frame == 'A' {
-			c.orphans = append(c.orphans, e.Token)
-		}
+	}
+	if !claimed && e.Frame == wire.OpGranted {
+		c.orphans = append(c.orphans, e.Token)
 	}
 }
 
 // matches reports whether the frame in e is the call's request or a reply to it (rule match).
 func (k *call) matches(e *trace.Event) bool {
 	switch e.Frame {
-	case 'A', 'T', 'B':
-		return k.frame == 'A' && k.key == e.Key && e.Owner == trace.Owner{Client: e.Client, N: k.id}
-	case 'R', 'N':
-		return k.frame == 'R' && k.key == e.Key && k.id == e.Token
+	case wire.OpAcquire, wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
+		return k.frame == wire.OpAcquire && k.key == e.Key && e.Owner == trace.Owner{Client: e.Client, N: k.id}
+	case wire.OpRelease, wire.OpReleased, wire.OpNotFound:
+		return k.frame == wire.OpRelease && k.key == e.Key && k.id == e.Token
 	}
 	return false
 }
@@ -269,10 +299,10 @@ func (m *outcomeMonitor) AppendState(_ trace.Time, dst []byte) []byte {
 		dst = appendFlags(dst, m.failure != nil, c.conn != 0)
 		dst = append(dst, byte(len(c.calls)), byte(len(c.orphans)))
 		for _, k := range c.calls {
-			dst = append(dst, k.frame, byte(k.key), k.reply.frame)
+			dst = append(dst, byte(k.frame), byte(k.key), byte(k.reply.frame))
 			dst = appendFlags(dst, k.sent, k.reply.droppable)
-			dst = appendUints(dst, uint64(k.op), k.id)
-			if k.frame == 'A' && k.id != 0 {
+			dst = appendUints(dst, uint64(k.op), k.id, uint64(k.lease))
+			if k.frame == wire.OpAcquire && k.conn != 0 {
 				a := c.attempt(k.id)
 				dst = appendFlags(dst, a.sent, a.forged)
 				dst = appendUints(dst, a.token)

@@ -26,6 +26,7 @@ const (
 	DeniedAfterGrant = "denied-after-grant"
 	OwnerSentAgain   = "owner-sent-again"
 	LeaderNotFound   = "leader-not-found"
+	FirstCallFails   = "first-call-fails"
 	TimerAfterClose  = "timer-after-close"
 )
 
@@ -123,6 +124,12 @@ var properties = []checker.Property{
 		Statement: "Once the faults have stopped, a client finds the leader within one pass over its addresses.",
 		Rules:     []string{"one-hint", "proven", "pacing"},
 		Title:     "The client does not find the leader.",
+	},
+	{
+		ID:        FirstCallFails,
+		Statement: "A new client's first acquire gets a free lock, despite followers and a silent minority of nodes.",
+		Rules:     []string{"handshake", "deadline", "one-hint"},
+		Title:     "A new client did not get a free lock.",
 	},
 	{
 		ID:        TimerAfterClose,

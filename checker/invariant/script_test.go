@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -32,26 +33,29 @@ var phrases = map[string]trace.Event{
 	"open":    {Kind: trace.ConnOpened, Conn: 1},
 	"hang up": {Kind: trace.ConnClosed, Conn: 1, Reason: trace.ReasonCancel},
 	"lose":    {Kind: trace.ConnEnded, Conn: 1},
-	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: 'A', Op: 1, Owner: trace.Owner{N: 1}},
-	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: 'R', Token: 7},
-	"sent A":  {Kind: trace.FrameSent, Conn: 1, Frame: 'A', Op: 1, Owner: trace.Owner{N: 1}},
-	"sent R":  {Kind: trace.FrameSent, Conn: 1, Frame: 'R', Token: 7},
-	"read A":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'A', Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
-	"read T":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'T', Owner: trace.Owner{N: 1}},
-	"read B":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'B', Owner: trace.Owner{N: 1}},
-	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'R', Token: 7},
-	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'N', Token: 7},
-	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: 'L'},
+	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}, Lease: 1008},
+	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7},
+	"sent A":  {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}},
+	"sent R":  {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpRelease, Token: 7},
+	"read A":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
+	"read T":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpTimedOut, Owner: trace.Owner{N: 1}},
+	"read B":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpBusy, Owner: trace.Owner{N: 1}},
+	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpReleased, Token: 7},
+	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Token: 7},
+	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice},
+	"check":   {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
+	"checked": {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
 	"step":    {Kind: trace.StepEnded, Timer: trace.Never},
 	"timer":   {Kind: trace.StepEnded, Timer: 5},
 
 	"leader":    {Kind: trace.LeaderChanged},
-	"request A": {Kind: trace.RequestRead, Frame: 'A', Owner: trace.Owner{N: 1}, Lease: 1008},
-	"request R": {Kind: trace.RequestRead, Frame: 'R', Token: 7},
-	"cut R":     {Kind: trace.RequestRead, Frame: 'R', Token: 7, Unfinished: true},
+	"request A": {Kind: trace.RequestRead, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 1008},
+	"request R": {Kind: trace.RequestRead, Frame: wire.OpRelease, Token: 7},
+	"cut R":     {Kind: trace.RequestRead, Frame: wire.OpRelease, Token: 7, Unfinished: true},
 	"grant":     {Kind: trace.LockGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
-	"T":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'T'},
-	"B":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: 'B'},
+	"regrant":   {Kind: trace.AcquireRegranted, Owner: trace.Owner{N: 1}, Token: 7},
+	"T":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: wire.OpTimedOut},
+	"B":         {Kind: trace.AcquireDenied, Owner: trace.Owner{N: 1}, Frame: wire.OpBusy},
 	"N":         {Kind: trace.GrantNotFound, Token: 7},
 	"free":      {Kind: trace.LockFreed, Token: 7, Released: true},
 	"expire":    {Kind: trace.LockFreed, Token: 7},
@@ -118,6 +122,8 @@ func set(t *testing.T, e *trace.Event, field string) {
 		e.Owner.N = uint64(n)
 	case "token":
 		e.Token = uint64(n)
+	case "lease":
+		e.Lease = uint32(n)
 	case "wait":
 		e.Wait = uint32(n)
 	default:
@@ -129,6 +135,7 @@ func set(t *testing.T, e *trace.Event, field string) {
 func check(t *testing.T, script string, monitors ...Monitor) *trace.Failure {
 	p := Config{Clients: 2, Nodes: 2, Keys: 2, DriftPPM: 1000}
 	p.QueueMax = 4
+	script, p.FirstCall = strings.CutPrefix(script, "first call: ")
 	for _, a := range monitors {
 		a.Reset(p)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -39,6 +40,7 @@ type acquire struct {
 	owner           trace.Owner
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
+	lease           uint32     // the lease that was asked for, in milliseconds
 	timeout         trace.Time // T must not be sent before this time
 }
 
@@ -70,6 +72,8 @@ func (s *serverMonitor) Observe(e *trace.Event) {
 		s.read(e)
 	case trace.LockGranted:
 		s.grant(e, &s.locks[e.Key])
+	case trace.AcquireRegranted:
+		s.regrant(e, &s.locks[e.Key])
 	case trace.LockFreed:
 		s.free(e, &s.locks[e.Key])
 	case trace.AcquireDenied:
@@ -105,13 +109,14 @@ func (s *serverMonitor) read(e *trace.Event) {
 	switch {
 	case e.Unfinished:
 		s.fail(e, LineWhole, trace.FrameWritten, "that frame is incomplete")
-	case e.Frame == 'A' && e.Owner.Client != trace.None:
+	case e.Frame == wire.OpAcquire && e.Owner.Client != trace.None:
 		a := s.acquire(e.Owner)
 		if timeout := e.At + s.minDuration(e.Wait); a.pending == 0 || timeout < a.timeout {
 			a.timeout = timeout
 		}
 		a.pending++
-	case e.Frame == 'R' && e.Key != trace.None:
+		a.lease = e.Lease
+	case e.Frame == wire.OpRelease && e.Key != trace.None:
 		// A client that got a forged grant may release a token that is committed only later.
 		l := &s.locks[e.Key]
 		if (l.held && l.token == e.Token || e.Token > s.maxToken) && !slices.Contains(s.releases, e.Token) {
@@ -137,6 +142,8 @@ func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 			s.fail(e, Final, trace.AcquireDenied, "T or B was sent for this owner")
 		case a.pending == 0:
 			s.fail(e, LineWhole, trace.RequestRead, "no acquire with this owner is pending")
+		case a.pending == 1 && e.Lease < a.lease:
+			s.fail(e, LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--
 			a.granted = true
@@ -153,6 +160,17 @@ func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 	s.updateNextExpiry()
 }
 
+// regrant checks that a repeated acquire gets only the grant that its own owner holds (assumption a-owner).
+func (s *serverMonitor) regrant(e *trace.Event, l *lock) {
+	a := s.acquire(e.Owner)
+	switch {
+	case !l.held || l.token != e.Token || !a.granted:
+		s.fail(e, LeaseEnds, trace.LockGranted, "this owner does not hold the lock with that token")
+	case a.pending > 0:
+		a.pending--
+	}
+}
+
 // deny checks a T or B.
 func (s *serverMonitor) deny(e *trace.Event) {
 	if e.Node != s.leader {
@@ -167,7 +185,7 @@ func (s *serverMonitor) deny(e *trace.Event) {
 	case a.denied && a.pending == 0: // a repetition of the same denial
 	case a.pending == 0:
 		s.fail(e, LineWhole, trace.AcquireCalled, "no node read an acquire of this owner")
-	case e.Frame == 'T' && e.At < a.timeout:
+	case e.Frame == wire.OpTimedOut && e.At < a.timeout:
 		s.fail(e, Final, trace.RequestRead, "the wait lasts at least %v longer", time.Duration(a.timeout-e.At))
 	default:
 		a.pending--

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -17,6 +16,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/wire"
 )
 
 // A rawClient lets a test speak the wire protocol directly.
@@ -26,31 +26,64 @@ type rawClient struct {
 	in *bufio.Reader
 }
 
-func dial(t *testing.T, s *clienttest.Server, node int) *rawClient {
+// connect opens a connection without a handshake.
+func connect(t *testing.T, s *clienttest.Server, node int) *rawClient {
 	conn, err := s.Network.Dial(context.Background(), s.Addrs[node])
 	require.NoError(t, err)
-	l := &rawClient{t: t, Conn: conn, in: bufio.NewReader(conn)}
-	l.send("H 1 credential")
+	return &rawClient{t: t, Conn: conn, in: bufio.NewReader(conn)}
+}
+
+func dial(t *testing.T, s *clienttest.Server, node int) *rawClient {
+	l := connect(t, s, node)
+	l.send(l.digest(""))
 	return l
 }
 
-func (l *rawClient) send(lines ...string) {
-	_, err := io.WriteString(l, strings.Join(lines, "\n")+"\n")
+// digest reads the challenge and returns the answer.
+func (l *rawClient) digest(secret string) string {
+	challenge := l.next(wire.ParseChallenge)
+	require.Regexp(l.t, `^[\w-]{16}$`, string(challenge.Text))
+	return fmt.Sprintf("digest %s", wire.Digest(secret, challenge.Text))
+}
+
+func (l *rawClient) frames(texts ...string) (data []byte) {
+	for _, text := range texts {
+		m, err := wire.ParseText(text)
+		require.NoError(l.t, err)
+		data = wire.Append(data, &m)
+	}
+	return data
+}
+
+func (l *rawClient) send(texts ...string) {
+	_, err := l.Write(l.frames(texts...))
 	require.NoError(l.t, err)
 }
 
-func (l *rawClient) receive(lines ...string) {
+func (l *rawClient) next(parse wire.Parser) (m wire.Message) {
+	var frame []byte
+	var err error
+	for m.Op == wire.OpNone && err == nil {
+		var b byte
+		if b, err = l.in.ReadByte(); err == nil {
+			frame = append(frame, b)
+			_, err = parse(frame, &m)
+		}
+	}
+	require.NoError(l.t, err)
+	return m
+}
+
+func (l *rawClient) receive(texts ...string) {
 	l.t.Helper()
-	for _, want := range lines {
-		got, err := l.in.ReadString('\n')
-		require.NoError(l.t, err, "instead of %s", want)
-		require.Equal(l.t, want+"\n", got)
+	for _, want := range texts {
+		require.Equal(l.t, want, l.next(wire.ParseReply).String())
 	}
 }
 
 func (l *rawClient) wantClosed() {
 	l.t.Helper()
-	_, err := l.in.ReadString('\n')
+	_, err := l.in.ReadByte()
 	require.ErrorIs(l.t, err, io.EOF)
 }
 
@@ -68,20 +101,22 @@ func TestExpiry(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		began := time.Now()
-		l.send("A k o1 0 50", "A k o2 20 100", "A k o3 5000 10", "A k o4 5000 1000", "A j o5 0 99999999")
-		l.receive("A k o1 1 50", "A j o5 2 60000")
-		l.receive("T k o2")
-		require.Equal(t, 20*time.Millisecond, time.Since(began))
-		l.receive("A k o3 3 10")
-		require.Equal(t, 50*time.Millisecond, time.Since(began))
-		l.receive("A k o4 4 1000")
-		require.Equal(t, 60*time.Millisecond, time.Since(began))
-		time.Sleep(999 * time.Millisecond)
+		l.send("acquire k, owner 1, lease 50", "acquire k, owner 2, wait 20, lease 100",
+			"acquire k, owner 3, wait 5000, lease 10", "acquire k, owner 4, wait 5000, lease 1000",
+			"acquire j, owner 5, lease 60000")
+		l.receive("granted k, token 1, owner 1", "granted j, token 2, owner 5")
+		l.receive("timed-out k, owner 2")
+		require.Equal(t, 20*time.Second, time.Since(began))
+		l.receive("granted k, token 3, owner 3")
+		require.Equal(t, 50*time.Second, time.Since(began))
+		l.receive("granted k, token 4, owner 4")
+		require.Equal(t, 60*time.Second, time.Since(began))
+		time.Sleep(999 * time.Second)
 		require.Equal(t, 2, s.Status().Locks)
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Second)
 		require.Equal(t, 1, s.Status().Locks)
-		l.send("R k 4", "R j 2", "A k o6 0 100")
-		l.receive("N k 4", "R j 2", "A k o6 5 100")
+		l.send("release k, token 4", "release j, token 2", "acquire k, owner 6, lease 100")
+		l.receive("not-found k, token 4", "released j, token 2", "granted k, token 5, owner 6")
 	})
 }
 
@@ -89,21 +124,83 @@ func TestLeaders(t *testing.T) {
 	inBubble(t, clienttest.Options{Nodes: 2}, func(t *testing.T, s *clienttest.Server) {
 		first := dial(t, s, 0)
 		second := dial(t, s, 1)
-		first.send("A k o1 0 1000", "A k o2 5000 1000")
-		first.receive("A k o1 1 1000")
-		second.send("R k 1")
-		second.receive("M node-0:1")
+		first.send("acquire k, owner 1, lease 1000", "acquire k, owner 2, wait 5000, lease 1000")
+		first.receive("granted k, token 1, owner 1")
+		second.send("release k, token 1")
+		second.receive("moved node-0:1")
 		second.wantClosed()
 		s.SetLeader(1)
-		first.receive("M node-1:1")
+		first.receive("moved node-1:1")
 		first.wantClosed()
 		second = dial(t, s, 1)
-		second.send("R k 1", "A k o3 0 1000")
-		second.receive("R k 1", "A k o3 2 1000")
+		second.send("release k, token 1", "acquire k, owner 3, lease 1000")
+		second.receive("released k, token 1", "granted k, token 2, owner 3")
 		s.SetLeader(-1)
-		second.receive("E no_leader")
+		second.receive("error no_leader")
 		second.wantClosed()
 		require.Equal(t, clienttest.Status{Leader: -1, Leaders: 2, Locks: 1, Granted: 2, Released: 1}, s.Status())
+	})
+}
+
+// A long queue is served in order, and its remaining waits can all expire at once.
+func TestLongQueue(t *testing.T) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
+		const waiters = 10_000
+		l := dial(t, s, 0)
+		for i := range 1 + waiters {
+			l.send(fmt.Sprintf("acquire k, owner %d, wait 5, lease 60", i))
+		}
+		l.receive("granted k, token 1, owner 0")
+		for i := 1; i <= waiters/2; i++ {
+			l.send(fmt.Sprint("release k, token ", i))
+			l.receive(fmt.Sprint("released k, token ", i), fmt.Sprintf("granted k, token %d, owner %d", i+1, i))
+		}
+		for i := waiters/2 + 1; i <= waiters; i++ {
+			l.receive(fmt.Sprint("timed-out k, owner ", i))
+		}
+	})
+}
+
+// The vendor's clients repeat an acquire after a leader change, and expect the same grant.
+func TestRegrant(t *testing.T) {
+	inBubble(t, clienttest.Options{Nodes: 2, FirstToken: 9}, func(t *testing.T, s *clienttest.Server) {
+		for node := range 2 {
+			s.SetLeader(node)
+			l := dial(t, s, node)
+			l.send("acquire k, owner 1, lease 5")
+			l.receive("granted k, token 10, owner 1")
+			s.SetLeader(-1)
+			time.Sleep(time.Minute)
+		}
+
+		s.SetLeader(0)
+		time.Sleep(5 * time.Second)
+		require.Zero(t, s.Status().Locks, "the restarted lease expires")
+	})
+}
+
+// A node hangs at each stage in turn, and resumes after a second.
+func TestStalls(t *testing.T) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
+		s.SetStall(0, clienttest.BeforeChallenge)
+		time.AfterFunc(1*time.Second, func() { s.SetStall(0, clienttest.AfterChallenge) })
+		time.AfterFunc(2*time.Second, func() { s.SetStall(0, clienttest.AfterHandshake) })
+		time.AfterFunc(3*time.Second, func() { s.SetStall(0, clienttest.NoStall) })
+		began := time.Now()
+
+		l := connect(t, s, 0)
+		digest := l.digest("")
+		require.Equal(t, 1*time.Second, time.Since(began))
+		l.send(digest, "leader check")
+		l.receive("not-found leader check")
+		require.Equal(t, 2*time.Second, time.Since(began))
+		l.send("acquire k, owner 1, lease 5")
+		require.Equal(t, 3*time.Second, time.Since(began))
+		l.receive("granted k, token 1, owner 1")
+
+		s.SetStall(0, clienttest.BeforeChallenge)
+		connect(t, s, 0) // Close must end a stalled connection
+		synctest.Wait()
 	})
 }
 
@@ -111,11 +208,11 @@ func TestFull(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		s.SetFull(true)
-		l.send("A k o1 0 1000")
-		l.receive("B k o1")
+		l.send("acquire k, owner 1, lease 1000")
+		l.receive("busy k, owner 1")
 		s.SetFull(false)
-		l.send("A k o2 0 1000")
-		l.receive("A k o2 1 1000")
+		l.send("acquire k, owner 2, lease 1000")
+		l.receive("granted k, token 1, owner 2")
 	})
 }
 
@@ -124,31 +221,24 @@ func TestSilentClients(t *testing.T) {
 	refused := map[string]int{}
 	o := clienttest.Options{Refused: func(_ net.Addr, why string) { refused[why]++ }}
 	inBubble(t, o, func(t *testing.T, s *clienttest.Server) {
-		connect := func() net.Conn {
-			conn, err := s.Network.Dial(context.Background(), s.Addrs[0])
-			require.NoError(t, err)
-			return conn
-		}
 		served := dial(t, s, 0)
-		served.send("A k o1 0 60000")
-		served.receive("A k o1 1 60000")
+		served.send("acquire k, owner 1, lease 60000")
+		served.receive("granted k, token 1, owner 1")
 		for range 1023 {
-			connect()
+			connect(t, s, 0).next(wire.ParseChallenge)
 		}
-		_, err := connect().Read(make([]byte, 1))
+		_, err := connect(t, s, 0).Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		time.Sleep(11 * time.Second)
-		wrong := connect()
-		_, err = io.WriteString(wrong, "H 1 wrong\n")
-		require.NoError(t, err)
-		reply, err := io.ReadAll(wrong)
-		require.NoError(t, err)
-		require.Equal(t, "E auth_failed\n", string(reply))
-		dial(t, s, 0).send("A j o2 0 1000")
-		served.send("R k 1")
-		served.receive("R k 1")
+		wrong := connect(t, s, 0)
+		wrong.send(wrong.digest("wrong"))
+		wrong.receive("error auth_failed")
+		wrong.wantClosed()
+		dial(t, s, 0).send("acquire j, owner 2, lease 1000")
+		served.send("release k, token 1")
+		served.receive("released k, token 1")
 	})
-	require.Equal(t, map[string]int{"too many connections": 1, "no credential in 10s": 1023, "wrong credential": 1},
+	require.Equal(t, map[string]int{"too many connections": 1, "no handshake in 10s": 1023, "wrong secret": 1},
 		refused)
 }
 
@@ -156,35 +246,39 @@ func TestViolations(t *testing.T) {
 	double := clienttest.Options{Violation: clienttest.DoubleGrant, ViolationEvery: 3}
 	inBubble(t, double, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
-		l.send("A k o1 0 5000", "A j o2 0 5000", "A k o3 0 5000", "A k o4 0 5000")
-		l.receive("A k o1 1 5000", "A j o2 2 5000", "A k o3 3 5000", "T k o4")
+		l.send("acquire k, owner 1, lease 5000", "acquire j, owner 2, lease 5000",
+			"acquire k, owner 3, lease 5000", "acquire k, owner 4, wait 1, lease 5000")
+		l.receive("granted k, token 1, owner 1", "granted j, token 2, owner 2",
+			"granted k, token 3, owner 3", "timed-out k, owner 4")
 	})
 	early := clienttest.Options{Violation: clienttest.EarlyExpiry, ViolationEvery: 2}
 	inBubble(t, early, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		began := time.Now()
-		l.send("A k o1 0 1000", "A k o2 5000 1000", "A k o3 5000 1000")
-		l.receive("A k o1 1 1000", "A k o2 2 1000", "A k o3 3 1000")
-		require.Equal(t, 1100*time.Millisecond, time.Since(began))
+		l.send("acquire k, owner 1, lease 1000", "acquire k, owner 2, wait 5000, lease 1000",
+			"acquire k, owner 3, wait 5000, lease 1000")
+		l.receive("granted k, token 1, owner 1", "granted k, token 2, owner 2", "granted k, token 3, owner 3")
+		require.Equal(t, 1100*time.Second, time.Since(began))
 	})
 }
 
-// The server recycles the table entries of keys and owners without confusing them.
+// The server recycles the table entries of keys without confusing them.
 func TestNamesAreRecycled(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		for i := range 100 {
-			l.send(fmt.Sprintf("A held-%d o 0 60000", i))
-			l.receive(fmt.Sprintf("A held-%d o %d 60000", i, i+1))
+			l.send(fmt.Sprintf("acquire held-%d, lease 60", i))
+			l.receive(fmt.Sprintf("granted held-%d, token %d, owner 0", i, i+1))
 		}
 		for i := range 1000 {
 			key := fmt.Sprint("key-", i)
-			token := 101 + 2*i
-			l.send("A "+key+" o1 0 60000", "A "+key+" o2 9 60000", fmt.Sprintf("R %s %d", key, token))
-			l.receive(fmt.Sprintf("A %s o1 %d 60000", key, token), fmt.Sprintf("R %s %d", key, token))
-			l.receive(fmt.Sprintf("A %s o2 %d 60000", key, token+1))
-			l.send(fmt.Sprintf("R %s %d", key, token+1))
-			l.receive(fmt.Sprintf("R %s %d", key, token+1))
+			l.send("acquire "+key+", owner 0, lease 60", "acquire "+key+", owner 1, lease 60")
+			for owner := range 2 {
+				grant := fmt.Sprintf("%s, token %d", key, 101+2*i+owner)
+				l.receive(fmt.Sprintf("granted %s, owner %d", grant, owner))
+				l.send("release " + grant)
+				l.receive("released " + grant)
+			}
 		}
 		require.Equal(t, 100, s.Status().Locks)
 	})
@@ -194,21 +288,23 @@ func TestScriptedFaults(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		s.Network.HoldReplies(true)
-		l.send("A k o1 0 1000")
+		l.send("acquire k, owner 1, lease 1")
 		time.AfterFunc(time.Minute, func() { s.Network.HoldReplies(false) })
 		began := time.Now()
-		l.receive("A k o1 1 1000")
+		l.receive("granted k, token 1, owner 1")
 		require.Equal(t, time.Minute, time.Since(began))
 
+		release := l.frames("release k, token 1")
 		s.Network.FailWrite(2, 2)
-		n, err := l.Write([]byte("R k 1\n"))
+		n, err := l.Write(release)
 		require.Equal(t, 2, n)
 		require.ErrorIs(t, err, syscall.EPIPE)
-		l.send("k 1") // completes the frame that the failed write began
-		l.receive("N k 1")
+		_, err = l.Write(release[2:]) // completes the frame that the failed write began
+		require.NoError(t, err)
+		l.receive("not-found k, token 1")
 
 		s.Network.Reset()
-		_, err = l.Write([]byte("R k 1\n"))
+		_, err = l.Write(release)
 		require.Error(t, err)
 		_, err = s.Network.Dial(context.Background(), "node-9:1")
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
@@ -274,7 +370,7 @@ func TestSlowTransport(t *testing.T) {
 		require.ErrorIs(t, l.SetWriteDeadline(time.Now()), os.ErrNoDeadline)
 		began := time.Now()
 		go l.Close()
-		l.send("A k o1 0 1000")
+		l.send("acquire k, owner 1, lease 1000")
 		require.Zero(t, time.Since(began), "Close has not ended the connection yet")
 		require.NoError(t, l.Close())
 		require.Equal(t, time.Minute, time.Since(began))
@@ -291,7 +387,5 @@ func TestOverTCP(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, client.Released, ending)
 	require.NoError(t, c.Close(context.Background()))
-	require.Panics(t, func() { clienttest.New(clienttest.Options{Credential: "two words"}) })
 	require.Panics(t, func() { clienttest.New(clienttest.Options{Addrs: []string{"a:1", "b:1"}}) })
-	require.Panics(t, func() { clienttest.New(clienttest.Options{LeaseMax: time.Microsecond}) })
 }

@@ -1,6 +1,8 @@
 package clienttest
 
 import (
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
@@ -10,19 +12,20 @@ import (
 
 // A nodeConn is the server side of a connection. One goroutine executes requests, and another writes replies.
 type nodeConn struct {
-	net        net.Conn
-	helloTimer *time.Timer // closes the connection unless the client authenticates in time
+	net            net.Conn
+	handshakeTimer *time.Timer // closes the connection unless the client authenticates in time
 
 	// Server.mu guards the remaining fields.
-	out     []byte     // replies waiting to be written
-	ended   bool       // the session is over, so out will not grow
-	changed *sync.Cond // signalled when out or ended changes
+	out      []byte     // replies waiting to be written
+	ended    bool       // the session is over, so out will not grow
+	answered bool       // the node has replied to a request
+	changed  *sync.Cond // signalled when out, ended or the node's Stall changes
 }
 
 const (
-	outMax       = 4 << 20          // bytes of unsent replies at which the node drops a client
-	writeTimeout = 5 * time.Second  // time limit for one write
-	helloTimeout = 10 * time.Second // time limit for the TLS handshake and authentication
+	outMax           = 4 << 20          // bytes of unsent replies at which the node drops a client
+	writeTimeout     = 5 * time.Second  // time limit for one write
+	handshakeTimeout = 10 * time.Second // time limit for the TLS handshake and authentication
 )
 
 func (s *Server) accept(node int16, l net.Listener) {
@@ -51,9 +54,12 @@ func (s *Server) open(node int16, conn net.Conn) {
 
 		c := &nodeConn{net: conn, changed: sync.NewCond(&s.mu)}
 		slot := int32(i)
-		c.helloTimer = time.AfterFunc(helloTimeout, func() {
+		c.handshakeTimer = time.AfterFunc(handshakeTimeout, func() {
 			s.lock()
-			s.refused(conn, fmt.Sprint("no credential in ", helloTimeout))
+			s.refused(conn, fmt.Sprint("no handshake in ", handshakeTimeout))
+			if !c.ended {
+				s.state.Closed(slot)
+			}
 			s.unlock()
 			conn.Close()
 		})
@@ -61,7 +67,7 @@ func (s *Server) open(node int16, conn net.Conn) {
 
 		s.state.Begin(slot, node)
 		s.state.Open(slot)
-		s.running.Go(func() { s.read(c, slot) })
+		s.running.Go(func() { s.read(c, node, slot) })
 		s.running.Go(func() { s.write(c, slot) })
 		return
 	}
@@ -77,21 +83,33 @@ func (s *Server) refused(conn net.Conn, why string) {
 	}
 }
 
-// read executes incoming requests until the session ends.
-func (s *Server) read(c *nodeConn, slot int32) {
+// read sends the challenge, and then executes incoming requests until the session ends.
+func (s *Server) read(c *nodeConn, node int16, slot int32) {
+	s.lock()
+	defer s.unlock()
+	if s.await(c, node, BeforeChallenge) {
+		s.state.Challenge(slot, newNonce())
+	}
+
 	buf := make([]byte, 8<<10)
-	for ended := false; !ended; {
+	for s.await(c, node, c.stage()) {
+		s.unlock()
 		n, err := c.net.Read(buf)
 		s.lock()
-		if !c.ended {
+		if s.await(c, node, c.stage()) {
 			s.state.Receive(slot, buf[:n])
 		}
 		if err != nil && !c.ended {
 			s.state.Closed(slot)
 		}
-		ended = c.ended
-		s.unlock()
 	}
+}
+
+// newNonce returns 16 random base64url characters.
+func newNonce() []byte {
+	var random [12]byte
+	rand.Read(random[:])
+	return base64.RawURLEncoding.AppendEncode(nil, random[:])
 }
 
 // write sends replies until the session ends or a write fails, and then frees the slot.

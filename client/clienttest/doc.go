@@ -9,8 +9,9 @@
 // Connections are in-memory pipes by default, or TCP on loopback. With pipes, a test can run in a testing/synctest
 // bubble, which makes it independent of machine load.
 //
-// A test can change or remove the leader with [Server.SetLeader], and simulate overload with [Server.SetFull]. The
-// server's [Network] can reset connections, hold back replies, fail writes, and inject random faults.
+// A test can change or remove the leader with [Server.SetLeader], simulate overload with [Server.SetFull], and make a
+// node hang with [Server.SetStall]. The server's [Network] can reset connections, hold back replies, fail writes, and
+// inject random faults.
 //
 // To script a node by hand, skip the Server and accept connections from [Network.Listen].
 package clienttest

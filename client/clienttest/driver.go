@@ -11,23 +11,15 @@ import (
 // driver implements server.Driver without adding its methods to the API of Server. They are called with mu held.
 type driver Server
 
-func (d *driver) Resolve(_ int32, r *wire.Request) (key int32, owner server.Owner) {
-	if r.Op == wire.OpAcquire {
-		d.names.owner = append(d.names.owner[:0], r.Owner...)
-		d.names.owners++
+func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
+	if m.Op == wire.OpDigest || m.IsLeaderCheck() {
+		return server.NoKey
 	}
-	d.names.key = d.names.number(r.Key, d.state.Locks)
-	return d.names.key, server.Owner{N: d.names.owners}
+	d.names.key = d.names.number(m.Key, d.state.Locks)
+	return d.names.key
 }
 
 func (d *driver) AppendKey(dst []byte, key int32) []byte { return append(dst, d.names.keys[key]...) }
-
-func (d *driver) AppendOwner(dst []byte, o server.Owner) []byte {
-	if name, ok := d.names.queued[o.N]; ok {
-		return append(dst, name...)
-	}
-	return append(dst, d.names.owner...)
-}
 
 func (d *driver) Decide(what server.Decision) bool {
 	switch what {
@@ -58,46 +50,46 @@ func (d *driver) Observe(e *server.Event) {
 		if int(e.Key) < len(d.names.keys) {
 			key = d.names.keys[e.Key]
 		}
-		d.opts.Observe(e, key, string(d.AppendOwner(nil, e.Owner)))
+		d.opts.Observe(e, key)
 	}
 
 	switch e.Kind {
 	case server.EventProposed:
 		d.state.CommitNext(d.now, e.Node)
 	case server.EventQueued:
-		d.names.queued[e.Owner.N] = string(d.names.owner)
+		(*Server)(d).wakeAt(e.Ends)
 	case server.EventGranted:
 		d.status.Granted++
-		delete(d.names.queued, e.Owner.N)
+		(*Server)(d).wakeAt(e.Ends)
 	case server.EventDenied:
 		d.status.Denied++
-		delete(d.names.queued, e.Owner.N)
-	case server.EventDropped, server.EventLost:
-		delete(d.names.queued, e.Owner.N)
 	case server.EventFreed:
 		if e.Released {
 			d.status.Released++
 		}
 	case server.EventNotFound:
 		d.status.NotFound++
-	case server.EventHello:
-		d.conns[e.Conn].helloTimer.Stop()
+	case server.EventAuthenticated:
+		d.conns[e.Conn].handshakeTimer.Stop()
 	case server.EventRefused:
-		(*Server)(d).refused(d.conns[e.Conn].net, "wrong credential")
+		(*Server)(d).refused(d.conns[e.Conn].net, "wrong secret")
 	case server.EventClosed:
-		d.conns[e.Conn].helloTimer.Stop()
+		d.conns[e.Conn].handshakeTimer.Stop()
 		d.conns[e.Conn].ended = true
-		d.conns[e.Conn].changed.Signal()
+		d.conns[e.Conn].changed.Broadcast()
 	}
 }
 
-func (d *driver) Reply(c int32, frame []byte) { d.Write(c, frame) }
+func (d *driver) Reply(c int32, _ *wire.Message, frame []byte) {
+	d.conns[c].answered = true
+	d.Write(c, frame)
+}
 
 // Write queues a frame. It closes the connection if the client has fallen too far behind.
 func (d *driver) Write(c int32, frame []byte) {
 	conn := d.conns[c]
 	conn.out = append(conn.out, frame...)
-	conn.changed.Signal()
+	conn.changed.Broadcast()
 	if len(conn.out) > outMax {
 		d.state.Close(c)
 	}
@@ -106,14 +98,11 @@ func (d *driver) Write(c int32, frame []byte) {
 // Close does nothing, because Observe handles the EventClosed that follows.
 func (d *driver) Close(int32) {}
 
-// names maps between the keys and owners on the wire and the numbers that the state machine uses.
+// names maps between the keys on the wire and the numbers that the state machine uses.
 type names struct {
-	keys    []string          // key of each lock, by index
-	numbers map[string]int32  // inverse of keys
-	queued  map[uint64]string // owners of queued acquires
-	key     int32             // lock index of the latest request
-	owner   []byte            // owner of the latest acquire
-	owners  uint64            // number of acquires so far, which also identifies the latest
+	keys    []string         // key of each lock, by index
+	numbers map[string]int32 // inverse of keys
+	key     int32            // lock index of the latest request
 }
 
 // number returns the lock index for key. A new key takes over an idle lock if there is one, which bounds memory.
@@ -122,7 +111,7 @@ func (n *names) number(key []byte, locks []server.Lock) int32 {
 		return i
 	}
 
-	i := slices.IndexFunc(locks, func(l server.Lock) bool { return !l.Held && l.Queued == 0 })
+	i := slices.IndexFunc(locks, func(l server.Lock) bool { return !l.Held && len(l.Queue) == 0 })
 	if i < 0 {
 		i = len(locks)
 	}

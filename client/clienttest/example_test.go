@@ -2,7 +2,6 @@ package clienttest_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// A caller that retries after ErrIndeterminate gets its lock despite a leader change.
+// A client finds the leader and gets its lock.
 func Example() {
 	srv := clienttest.New(clienttest.Options{Nodes: 3})
 	defer srv.Close()
@@ -22,19 +21,11 @@ func Example() {
 	defer c.Close(ctx)
 
 	srv.SetLeader(1) // the client tries node 0 first and is redirected
-	for {
-		grant, ok, err := c.Acquire(ctx, "ledger", client.AcquireOptions{Wait: time.Minute, Lease: time.Minute})
-		if errors.Is(err, client.ErrIndeterminate) {
-			fmt.Println("indeterminate")
-			continue
-		}
-		fmt.Println("granted:", ok, err)
-		fmt.Println(grant.Release(ctx))
-		break
-	}
+	grant, ok, err := c.Acquire(ctx, "ledger", client.AcquireOptions{Wait: time.Minute, Lease: time.Minute})
+	fmt.Println("granted:", ok, err)
+	fmt.Println(grant.Release(ctx))
 	fmt.Println("locks that are still held:", srv.Status().Locks)
 	// Output:
-	// indeterminate
 	// granted: true <nil>
 	// released <nil>
 	// locks that are still held: 0

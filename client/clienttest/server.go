@@ -8,17 +8,16 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/client/wire"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
 )
 
 // Options configures a Server. The zero value is a single in-memory node.
 type Options struct {
-	Nodes      int           // number of nodes; default 1
-	TCP        bool          // listen on loopback TCP instead of in memory
-	Credential string        // what clients must authenticate with; default "credential"
-	LeaseMax   time.Duration // longer leases are capped to this; at least 1ms, default one minute
+	Nodes      int    // number of nodes; default 1
+	TCP        bool   // listen on loopback TCP instead of in memory
+	Secret     string // what clients must authenticate with; may be empty
+	FirstToken uint64 // all granted tokens are higher than this
 
 	// Listeners, if set, provides one listener per node and overrides Nodes and TCP. Server.Close closes them.
 	Listeners []net.Listener
@@ -29,9 +28,9 @@ type Options struct {
 	// Server.
 	Refused func(client net.Addr, why string)
 
-	// Observe, if set, is called for each event of the state machine, with the names of the event's key and owner. It
-	// must not block, call the Server, or retain e.
-	Observe func(e *server.Event, key, owner string)
+	// Observe, if set, is called for each event of the state machine, with the name of the event's key. It must not
+	// block, call the Server, or retain e.
+	Observe func(e *server.Event, key string)
 
 	// Violation, if set, is injected into every grant whose token is a multiple of ViolationEvery (default 20).
 	Violation      Violation
@@ -69,6 +68,7 @@ type Server struct {
 	now     clock.Time          // time since start, sampled by lock
 	timerAt clock.Time          // when timer fires; never later than the next expiry
 	conns   [connsMax]*nodeConn // indexed by session slot
+	stalls  []Stall             // indexed by node
 	full    bool
 	closed  bool
 	status  Status
@@ -88,32 +88,27 @@ type Status struct {
 // New starts a server with node 0 as its leader. The caller must Close it. Like httptest.NewServer, New panics if it
 // cannot listen. It also panics if the options are invalid.
 func New(o Options) *Server {
-	o.Credential = cmp.Or(o.Credential, "credential")
-	o.LeaseMax = cmp.Or(o.LeaseMax, time.Minute)
 	o.Nodes = cmp.Or(o.Nodes, 1)
 	o.ViolationEvery = cmp.Or(o.ViolationEvery, 20)
 
 	s := &Server{opts: o, start: time.Now(), timerAt: clock.Never}
 	s.names.numbers = map[string]int32{}
-	s.names.queued = map[uint64]string{}
 	s.listen()
-
-	err := wire.CheckCredential(o.Credential)
-	lease := o.LeaseMax / time.Millisecond
-	if err != nil || len(s.Addrs) != len(s.listeners) || lease < 1 || lease > wire.MaxLease {
-		panic(fmt.Sprintf("clienttest: invalid options: %d nodes, %d addresses, LeaseMax %v, %v",
-			len(s.listeners), len(s.Addrs), o.LeaseMax, err))
+	if len(s.Addrs) != len(s.listeners) {
+		panic(fmt.Sprintf("clienttest: invalid options: %d nodes, %d addresses", len(s.listeners), len(s.Addrs)))
 	}
+	s.stalls = make([]Stall, len(s.Addrs))
 
 	s.state.Driver = (*driver)(s)
 	s.state.Reset(&server.Options{
 		Addrs:         s.Addrs,
-		Credential:    o.Credential,
+		Secret:        o.Secret,
 		Conns:         connsMax,
 		ProposalsMax:  1,
 		QueueMax:      queueMax,
 		WaitersMax:    queueMax,
-		LeaseCap:      uint32(lease),
+		FirstToken:    o.FirstToken,
+		Regrant:       true,
 		QueueDies:     true,
 		QueueLost:     true,
 		LeaseRestarts: true,
@@ -121,7 +116,7 @@ func New(o Options) *Server {
 	s.timer = time.AfterFunc(time.Hour, func() {
 		s.lock()
 		defer s.unlock()
-		s.timerAt = clock.Never
+		s.expire()
 	})
 	s.SetLeader(0)
 
@@ -160,7 +155,7 @@ func (s *Server) listen() {
 // ClientOptions returns options for a client of s. Their Grace is a generous 10s, so that a loaded machine does not
 // make requests Indeterminate.
 func (s *Server) ClientOptions() client.Options {
-	return client.Options{Addrs: s.Addrs, Credential: s.opts.Credential, Dial: s.Network.Dial, Grace: 10 * time.Second}
+	return client.Options{Addrs: s.Addrs, Secret: s.opts.Secret, Dial: s.Network.Dial, Grace: 10 * time.Second}
 }
 
 // SetLeader makes the given node the leader; -1 leaves the server without one. The old leader disconnects its clients.
@@ -179,6 +174,7 @@ func (s *Server) SetLeader(node int) {
 		s.state.ClearLeader()
 	} else {
 		s.state.BecomeLeader(s.now, leader)
+		s.expire()
 	}
 	for i := range s.state.Nodes {
 		s.state.Nodes[i].KnownLeader = leader
@@ -211,22 +207,37 @@ func (s *Server) Status() Status {
 	return status
 }
 
-// lock acquires s.mu, samples the clock, and expires any leases and waits that are due.
+// lock acquires s.mu and brings the server up to the present time.
 func (s *Server) lock() {
 	s.mu.Lock()
+	s.advance()
+}
+
+func (s *Server) unlock() { s.mu.Unlock() }
+
+// advance samples the clock and expires whatever is due, so that a late timer does not extend a lease.
+func (s *Server) advance() {
 	s.now = clock.Time(time.Since(s.start))
-	for s.now >= s.timerAt && s.state.Leader >= 0 && s.state.Expired(s.now) > 0 {
-		s.state.Expire(s.now, 0)
+	if s.now >= s.timerAt {
+		s.expire()
 	}
 }
 
-// unlock schedules the next expiry and releases s.mu. It only moves the timer earlier, since firing early is harmless.
-func (s *Server) unlock() {
-	if at := s.state.Deadline(); at < s.timerAt && !s.closed {
+// expire ends the leases and waits that are due, and schedules the next expiry. It visits all locks and waiters.
+func (s *Server) expire() {
+	s.timerAt = clock.Never
+	if s.state.Leader >= 0 {
+		s.state.ExpireAll(s.now)
+		s.wakeAt(s.state.Deadline())
+	}
+}
+
+// wakeAt makes the timer fire no later than at. It never postpones the timer, since firing early is harmless.
+func (s *Server) wakeAt(at clock.Time) {
+	if at < s.timerAt && !s.closed {
 		s.timerAt = at
 		s.timer.Reset(time.Duration(at - s.now))
 	}
-	s.mu.Unlock()
 }
 
 // Close shuts the server down and waits for all of its connections and goroutines to end.
@@ -239,6 +250,7 @@ func (s *Server) Close() {
 	}
 	for _, c := range s.conns {
 		if c != nil {
+			c.changed.Broadcast()
 			s.running.Go(func() { c.net.Close() }) // closing a TLS connection can block on the client
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNothingIsAllocatedOnceWarm(t *testing.T) {
-	b := newLoadedMachine(1000)
+	b := newLoadedMachine(long(wire.MaxKey), 1000)
 	for range 2000 {
 		b.round()
 	}
@@ -25,7 +25,7 @@ func TestNothingIsAllocatedOnceWarm(t *testing.T) {
 
 // Reconnecting itself does not allocate. The one allocation per cycle is the key of an orphan.
 func TestReconnectAllocatesOnlyOrphanKey(t *testing.T) {
-	b := newLoadedMachine(10)
+	b := newLoadedMachine("some-key", 10)
 	gen := Generation(1)
 	cycle := func() {
 		b.acquire()
@@ -34,10 +34,10 @@ func TestReconnectAllocatesOnlyOrphanKey(t *testing.T) {
 		b.now = max(b.now, b.m.dialAfter)
 		b.feed(Input{Kind: InputTick})
 		gen++
-		b.feed(Input{Kind: InputOpened, Gen: gen})
-		b.feed(Input{Kind: InputWrote, Gen: gen, N: 1 << 20})
+		b.handshake()
 		b.token++
-		b.reply = wire.AppendGranted(b.reply[:0], "other-key", b.m.owner(b.m.counter), b.token, 1)
+		orphan := wire.Message{Op: wire.OpGranted, Key: []byte("other-key"), Owner: b.m.counter, Token: b.token}
+		b.reply = wire.Append(b.reply[:0], &orphan)
 		b.feed(Input{Kind: InputReceived, Gen: gen, Data: b.reply[:7]})
 		b.feed(Input{Kind: InputReceived, Gen: gen, Data: b.reply[7:]})
 		b.feed(Input{Kind: InputClosed, Gen: gen})
@@ -45,8 +45,7 @@ func TestReconnectAllocatesOnlyOrphanKey(t *testing.T) {
 		b.now = max(b.now, b.m.dialAfter)
 		b.feed(Input{Kind: InputTick})
 		gen++
-		b.feed(Input{Kind: InputOpened, Gen: gen})
-		b.feed(Input{Kind: InputWrote, Gen: gen, N: 1 << 20})
+		b.handshake()
 	}
 	for range 50 {
 		cycle()

@@ -66,9 +66,9 @@ func (m *Machine) jitter(d Time) Time {
 	return half + Time(x%uint64(half+1))
 }
 
-// errorFrame handles E (rules backoff, fatal). It drops the text (rule redact).
-func (m *Machine) errorFrame(r *wire.Reply) {
-	switch string(r.Code) {
+// errorFrame handles E (rules backoff, fatal). It drops an unknown reason (rule redact).
+func (m *Machine) errorFrame(reason []byte) {
+	switch string(reason) {
 	case wire.CodeNoLeader:
 		m.count(probeBackoffNoLeader)
 		m.hint = 0

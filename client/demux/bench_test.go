@@ -11,6 +11,7 @@ import (
 // loadedMachine is a Machine with many acquires in flight on a proven connection.
 type loadedMachine struct {
 	m     *Machine
+	key   string
 	now   Time
 	in    Input
 	reply []byte
@@ -18,16 +19,15 @@ type loadedMachine struct {
 	token uint64
 }
 
-func newLoadedMachine(n int) *loadedMachine {
-	m, err := New(Options{Addrs: []string{"n1:1"}, Credential: "c", Prefix: "0123456789abcdef", MaxAcquires: n + 8})
+func newLoadedMachine(key string, n int) *loadedMachine {
+	m, err := New(Options{Addrs: []string{"n1:1"}, MaxAcquires: n + 8})
 	m.SetProbes(new(probe.Counts))
 	if err != nil {
 		panic(err)
 	}
-	b := &loadedMachine{m: m, now: 1}
+	b := &loadedMachine{m: m, key: key, now: 1}
 	b.acquire()
-	b.feed(Input{Kind: InputOpened, Gen: 1})
-	b.wrote()
+	b.handshake()
 	b.grant()
 	for range n {
 		b.acquire()
@@ -44,23 +44,35 @@ func (b *loadedMachine) feed(in Input) {
 
 func (b *loadedMachine) acquire() {
 	b.op++
-	b.feed(Input{Kind: InputAcquire, Op: b.op, Key: "some-key", Wait: 1 << 30, Lease: 30000})
+	b.feed(Input{Kind: InputAcquire, Op: b.op, Key: b.key, Wait: MaxMillis, Lease: 30000})
 }
 
-func (b *loadedMachine) wrote() { b.feed(Input{Kind: InputWrote, Gen: 1, N: 1 << 20}) }
+func (b *loadedMachine) wrote() { b.feed(Input{Kind: InputWrote, Gen: b.m.gen, N: 1 << 20}) }
+
+func (b *loadedMachine) receive(msg wire.Message) {
+	b.reply = wire.Append(b.reply[:0], &msg)
+	b.feed(Input{Kind: InputReceived, Gen: b.m.gen, Data: b.reply})
+}
+
+// handshake makes the latest dial succeed, and lets it send the queued requests.
+func (b *loadedMachine) handshake() {
+	b.feed(Input{Kind: InputOpened, Gen: b.m.gen})
+	b.receive(wire.Message{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: []byte("nonce")})
+	b.wrote()
+	b.receive(wire.Message{Op: wire.OpNotFound, Key: []byte(wire.LeaderCheckKey), Token: wire.LeaderCheckToken})
+	b.wrote()
+}
 
 func (b *loadedMachine) grant() {
 	b.token++
-	b.reply = wire.AppendGranted(b.reply[:0], "some-key", b.m.owner(b.m.counter), b.token, 30000)
-	b.feed(Input{Kind: InputReceived, Gen: 1, Data: b.reply})
+	b.receive(wire.Message{Op: wire.OpGranted, Key: []byte(b.key), Owner: b.m.counter, Token: b.token})
 }
 
 func (b *loadedMachine) release() {
 	b.op++
-	b.feed(Input{Kind: InputRelease, Op: b.op, Key: "some-key", Token: b.token})
+	b.feed(Input{Kind: InputRelease, Op: b.op, Key: b.key, Token: b.token})
 	b.wrote()
-	b.reply = wire.AppendReleased(b.reply[:0], "some-key", b.token)
-	b.feed(Input{Kind: InputReceived, Gen: 1, Data: b.reply})
+	b.receive(wire.Message{Op: wire.OpReleased, Key: []byte(b.key), Token: b.token})
 }
 
 // round acquires and releases one more lock, which takes six steps.
@@ -74,7 +86,7 @@ func (b *loadedMachine) round() {
 func BenchmarkAcquireRelease(b *testing.B) {
 	for _, n := range []int{1, 1000, 100000} {
 		b.Run(fmt.Sprint(n, "-pending"), func(b *testing.B) {
-			m := newLoadedMachine(n)
+			m := newLoadedMachine("some-key", n)
 			b.ReportAllocs()
 			for b.Loop() {
 				m.round()
@@ -86,7 +98,7 @@ func BenchmarkAcquireRelease(b *testing.B) {
 func BenchmarkCopyFrom(b *testing.B) {
 	for _, n := range []int{3, 1000} {
 		b.Run(fmt.Sprint(n, "-pending"), func(b *testing.B) {
-			m, clone := newLoadedMachine(n), new(Machine)
+			m, clone := newLoadedMachine("some-key", n), new(Machine)
 			b.ReportAllocs()
 			for b.Loop() {
 				clone.CopyFrom(m.m)
@@ -96,7 +108,7 @@ func BenchmarkCopyFrom(b *testing.B) {
 }
 
 func BenchmarkAppendState(b *testing.B) {
-	m := newLoadedMachine(3)
+	m := newLoadedMachine("some-key", 3)
 	var dst []byte
 	b.ReportAllocs()
 	for b.Loop() {

@@ -1,21 +1,19 @@
 package demux
 
-import "ticketing/model/probe"
-
 // conn is the slot that a connection occupies from its dial until its InputClosed. It is in one of four states, and at
 // most one conn is dialing or open:
 //
 //   - vacant: the slot is free.
 //   - dialing: waiting for InputOpened.
-//   - open: carrying requests.
+//   - open: exchanging frames. Its phase says whether they may be requests.
 //   - closing: the connection has ended, but the result of its outstanding write may still arrive.
 type conn struct {
-	gen       Generation
-	state     connState
-	addr      int32
-	hinted    bool // the address came from a leader hint
-	proven    bool // a reply matched (rule proven)
-	helloSent bool // H has been included in a write
+	gen    Generation
+	state  connState
+	phase  phase
+	addr   int32
+	hinted bool // the address came from a leader hint
+	proven bool // a leader check was answered (rule proven)
 
 	writing         bool    // one write is outstanding
 	hasLaneReleases bool    // the write includes lane entries
@@ -23,9 +21,9 @@ type conn struct {
 	frames          []frame // the requests in the write
 	buf             []byte  // backs the write's Effect.Data
 
-	deadline     Time   // when the dial or the outstanding write times out
-	probationEnd Time   // when probation ends without a reply; zero before the first acquire
-	partial      []byte // an incomplete received frame, shorter than wire.MaxFrame
+	checkBy Time   // when the dial, handshake or leader check times out, or Never
+	writeBy Time   // when the outstanding write times out
+	partial []byte // an incomplete received frame, shorter than wire.MaxFrame
 }
 
 type connState uint8
@@ -66,10 +64,14 @@ func (m *Machine) connection(gen Generation) *conn {
 	return nil
 }
 
+// hasQueued reports whether a request or a lane entry is waiting to be written.
+func (m *Machine) hasQueued() bool {
+	return m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
+}
+
 // wantsDial reports whether requests are waiting for a connection and a slot is free for one (rule pacing).
 func (m *Machine) wantsDial() bool {
-	waits := m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
-	return waits && m.cur == 0 && !m.shuttingDown && m.used < len(m.conns)
+	return m.cur == 0 && m.hasQueued() && !m.shuttingDown && m.used < len(m.conns)
 }
 
 // dial starts a connection if one is needed and the backoff has elapsed.
@@ -96,7 +98,7 @@ func (m *Machine) dial() {
 	c.gen = m.gen
 	c.state = dialing
 	c.addr, c.hinted = m.nextAddr()
-	c.deadline = after(m.now, Time(m.opts.DialTimeout))
+	c.checkBy = after(m.now, Time(m.opts.DialTimeout))
 
 	m.cur = i + 1
 	m.used++
@@ -121,6 +123,13 @@ func (m *Machine) closeCurrent(reason Reason) {
 	c := m.current()
 	m.emit(Effect{Kind: EffectClose, Gen: c.gen, Reason: reason})
 	m.endConnection(c, reason)
+}
+
+// closeCarrier closes the connection that carries r, unless it has ended already.
+func (m *Machine) closeCarrier(r *request, reason Reason) {
+	if c := m.current(); c != nil && c.gen == r.gen {
+		m.closeCurrent(reason)
+	}
 }
 
 // closed handles the last input of a generation.
@@ -180,28 +189,20 @@ func (m *Machine) expireConnection(by Time) {
 	if c == nil {
 		return
 	}
-
-	var reason Reason
-	var hit probe.Probe
-	first := Never
-	switch {
-	case c.state == dialing:
-		first = c.deadline
-		reason = ReasonDial
-		hit = probeDeadlineDial
-	case c.writing:
-		first = c.deadline
-		reason = ReasonStall
-		hit = probeDeadlineStall
-	}
-	if m.shuttingDown && m.closeAt < first {
-		first = m.closeAt
-		reason = ReasonShut
-		hit = probeShutDownGrace
-	}
-
-	if first <= by {
-		m.count(hit)
+	if at, reason := m.connectionTimer(c); at <= by {
+		m.countTimeout(c, reason)
 		m.closeCurrent(reason)
 	}
+}
+
+// connectionTimer returns when the current connection times out, or Never, and the reason to close it with.
+func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
+	at, reason := c.checkBy, ReasonDial
+	if c.writing && c.writeBy < at {
+		at, reason = c.writeBy, ReasonStall
+	}
+	if m.shuttingDown && m.closeAt < at {
+		at, reason = m.closeAt, ReasonShut
+	}
+	return at, reason
 }

@@ -1,5 +1,7 @@
 package demux
 
+import "ticketing/client/wire"
+
 //go:generate go tool stringer -type=Outcome,Cause,Reason -linecomment -output=enum_string.go
 
 // Time is an instant on the client's monotonic clock, in nanoseconds since an origin that the driver chooses before the
@@ -8,6 +10,9 @@ type Time int64
 
 // Never is the Deadline of a core that has no timer running.
 const Never Time = 1<<63 - 1
+
+// MaxMillis is the maximum wait or lease of an acquire, in milliseconds (rule seconds).
+const MaxMillis = wire.MaxSeconds * 1000
 
 // OpID identifies an operation. The driver chooses it; it must be nonzero and unique among unsettled operations.
 type OpID uint64
@@ -39,11 +44,11 @@ type Input struct {
 	Failed   bool // the write ended with an error
 	Op       OpID
 	Gen      Generation
-	Key      string // must satisfy wire.CheckName
+	Key      string // must satisfy wire.CheckKey
 	Token    uint64 // fencing token; 1 or more
-	Wait     uint32 // milliseconds; at most wire.MaxWait
-	Lease    uint32 // milliseconds; 1 to wire.MaxLease
-	Deadline Time   // the caller's deadline, which caps Wait (rule deadline); zero means none
+	Wait     uint32 // milliseconds; at most MaxMillis; rounded up to whole seconds, at least one (rule seconds)
+	Lease    uint32 // milliseconds; 1 to MaxMillis; rounded up to whole seconds
+	Deadline Time   // the caller's deadline, at which the core ends the acquire (rule deadline); zero means none
 	Data     []byte
 	N        int
 }
@@ -72,7 +77,7 @@ type Effect struct {
 	Op      OpID
 	Gen     Generation
 	Token   uint64 // fencing token, if Granted
-	Lease   uint32 // lease in milliseconds as stated in the reply, if Granted
+	Lease   uint32 // requested lease in milliseconds after rounding, if Granted
 
 	// For EffectWrite, Data holds the bytes to write and stays valid until the InputWrote or InputClosed of Gen.
 	// For EffectClose, it holds the target of a redirect outside Options.Addrs, if any, valid until the next Step.
@@ -115,7 +120,7 @@ const (
 	CauseFull // full
 	// CauseCancelled means that the caller cancelled the request.
 	CauseCancelled // cancelled
-	// CauseDeadline means that the request's deadline passed.
+	// CauseDeadline means that the caller's deadline passed, or that no connection took the request in time.
 	CauseDeadline // deadline
 	// CauseClosed means that the client was closed.
 	CauseClosed // closed
@@ -136,19 +141,19 @@ const (
 	ReasonNotActive // not-active
 	// ReasonAuth is the reply E auth_failed.
 	ReasonAuth // auth-failed
-	// ReasonFatal is any other E, or a malformed, oversized or unknown frame (rule fatal).
+	// ReasonFatal is any other E, an invalid challenge, or a malformed, oversized or unknown frame (rule fatal).
 	ReasonFatal // fatal
 	// ReasonUnmatched is a well-formed reply that matches no request (rule unmatched).
 	ReasonUnmatched // unmatched
-	// ReasonCancel is the cancellation of a sent request (rule cancel).
+	// ReasonCancel is the cancellation of a request that is sent or being written (rule cancel).
 	ReasonCancel // cancel
-	// ReasonDeadline is a reply that did not arrive in time (rule deadline).
+	// ReasonDeadline is a missing reply, or a request that expired while being written (rule deadline).
 	ReasonDeadline // deadline
 	// ReasonTorn is a failed or short write (rule torn-stream).
 	ReasonTorn // torn
 	// ReasonStall is a write that did not finish within Options.WriteStall.
 	ReasonStall // stall
-	// ReasonDial is a dial that did not finish within Options.DialTimeout.
+	// ReasonDial is a dial with its handshake, or a later leader check, that exceeded Options.DialTimeout.
 	ReasonDial // dial-timeout
 	// ReasonShut is the shutdown of the client (rule shut-down).
 	ReasonShut // shut-down
@@ -180,14 +185,14 @@ type Core interface {
 	Step(now Time, in *Input) []Effect
 	// Deadline returns the time at which the core next needs an InputTick, or Never.
 	Deadline() Time
-	// AcquireOf returns the pending acquire that owner identifies on the wire, or 0 if there is none. It lets a driver
-	// attribute the requests in a write to their callers without knowing how owners are formed.
-	AcquireOf(owner []byte) OpID
+	// AcquireOf returns the unsettled acquire that owner identifies on the wire, or 0 if there is none. It lets a
+	// driver attribute the requests in a write to their callers without knowing how owners are formed.
+	AcquireOf(owner uint64) OpID
 	// CopyFrom makes the receiver a deep copy of src, reusing its own memory. src must have the same concrete type and
 	// options.
 	CopyFrom(src Core)
 	// AppendState appends a canonical encoding of the state to dst. Cores with equal encodings behave identically from
-	// then on. Times are encoded relative to now, and past times as 0.
+	// then on. Times are encoded relative to now, and past times as now.
 	AppendState(now Time, dst []byte) []byte
 	// Reset returns the core to its initial state with options o, reusing its memory.
 	Reset(o Options)

@@ -27,7 +27,7 @@ func (p *pending) earliest() Time {
 	return p.timers[0].at
 }
 
-// arm sets or replaces the deadline of a request.
+// arm sets or replaces the timer of a request. It fires at the given time or the caller's deadline, whichever is first.
 func (p *pending) arm(slot int32, at Time) {
 	r := p.reqs.at(slot)
 	if r.timer == 0 {
@@ -36,7 +36,7 @@ func (p *pending) arm(slot int32, at Time) {
 	}
 
 	i := int(r.timer) - 1
-	p.timers[i].at = at
+	p.timers[i].at = min(at, r.deadline)
 	p.sift(i)
 }
 

@@ -11,9 +11,10 @@
 //   - A request is queued until it is handed to the driver in an [EffectWrite], writing until the matching
 //     [InputWrote], and sent if the transport accepted at least one of its bytes. It is settled once its outcome has
 //     been reported.
-//   - A connection is proven once a reply on it has matched a request. Until then it is on probation and carries only
-//     one acquire.
-//   - An orphan is a grant that matches no request. The lane is the queue of releases for orphans.
+//   - A connection is proven once its first leader check has been answered. It is ready, and carries requests, from
+//     the answer to a leader check until an L names another configured node.
+//   - A kept waiter is a sent acquire whose caller's deadline has passed. It has no caller, but still matches a reply.
+//   - An orphan is a grant that no caller is waiting for. The lane is the queue of releases for orphans.
 //   - The leader hint is the address named by the latest M or L frame. Single capital letters are the frame types of
 //     package wire.
 //
@@ -27,10 +28,24 @@
 // The remaining sections describe policy: decisions that the protocol leaves open. The reference model makes the same
 // decisions.
 //
+// # Handshake and leader check
+//
+//   - The digest and the leader check make up the first write, at the end of the step that completes the challenge.
+//     Other frames in that step are handled first, so they cannot answer the check. A keep-alive in place of the
+//     challenge is fatal; later ones change nothing.
+//   - R or N answers the check from its EffectWrite on, in preference to any release with the same key and token. A
+//     second answer is unmatched. The answer leaves the leader hint alone.
+//   - After an L has ended readiness, the new check is written, alone, as soon as a request or lane entry is queued
+//     and no write is outstanding. Requests in flight are unaffected, and the connection stays proven. An L on a
+//     connection that is not ready affects only the hint. No L restores readiness.
+//   - The first check must be answered within DialTimeout of the dial, and a later one within DialTimeout of its
+//     EffectWrite. Otherwise the connection is closed with ReasonDial. WriteStall applies too, but loses a tie.
+//
 // # Writes
 //
-//   - H is written as soon as a connection opens, along with any frames that are ready. A write holds whole frames
-//     and at most MaxWrite bytes. A connection has at most one outstanding write.
+//   - A write holds whole frames and at most MaxWrite bytes. A connection has at most one outstanding write.
+//   - If an acquire is cancelled or expires during its write, its connection is closed at once, unless that has ended
+//     already. The acquire loses its timer, keeps this first cause, and is settled at InputWrote.
 //   - If a connection ends during a write, the requests in that write wait for InputWrote. An acquire is then
 //     Indeterminate if any of its bytes were accepted; otherwise it is requeued in arrival order. An unexpired lane
 //     entry is requeued as soon as the connection ends.
@@ -38,11 +53,20 @@
 //
 // # Deadlines
 //
-//   - An acquire's grace period is Options.Grace plus a thousandth of its wait. The wait is shortened, to zero if
-//     need be, so that wait and grace end by the caller's deadline. The frame carries the remaining wait, rounded down
-//     to milliseconds.
-//   - A written acquire expires at write time + wait in the frame + grace, and a queued one at call time + wait +
-//     grace. A release expires at call time + Options.Grace.
+//   - Wait and lease are rounded up to whole seconds at the call, and a wait of 0 becomes one second. An acquire's
+//     grace is Options.Grace plus a thousandth of that rounded wait.
+//   - The wait in a frame, in seconds, is max(1, min(ceil(call + wait - now), floor(Input.Deadline - grace - now))).
+//   - A request has one timer. While it is queued, also for a second time, that is call + max(wait, ConnectTimeout).
+//     From its EffectWrite on, it is the time when the reply is missing: write time + wait in the frame + grace. A
+//     release has a wait of 0. An acquire's Input.Deadline replaces either time if it is earlier.
+//   - A queued request that expires is NotSent with CauseDeadline, or Indeterminate if it has used a try.
+//   - A sent acquire that expires is Indeterminate. If the timer was that of the missing reply, the connection is then
+//     closed with ReasonDeadline. Otherwise the acquire becomes a kept waiter, and its timer moves to that time.
+//   - A kept waiter counts toward MaxAcquires, but its OpID is free. T, B, shutdown and the end of its connection
+//     remove it without an effect.
+//   - InputCancel for an acquire whose Input.Deadline has been reached is ignored: its timer fires in the same step.
+//   - If the reply to a writing or sent release is missing, the release loses its timer, and its connection is closed
+//     with ReasonDeadline unless that has ended already. It is then retried like any release whose connection ended.
 //   - Timers fire in deadline order, once the clock has reached them. On a tie the connection's timer fires first,
 //     then those of releases, then those of acquires, each in arrival order.
 //
@@ -50,12 +74,11 @@
 //
 //   - A connection occupies one of MaxClosing slots from its dial until its InputClosed. Dialing needs a free slot.
 //   - Of several reasons to close a connection, the first is reported. If the peer or the network ended it, the reason
-//     is ReasonLost. A short or failed write is ReasonTorn, even if it also held a cancelled request.
+//     is ReasonLost. A short or failed write is ReasonTorn.
 //   - Each class in [Backoffs] counts its failures since a connection was last proven. After the nth, the next dial
 //     is delayed by d = min(Base * 2^(n-1), Cap). With Jitter the delay is d/2 + x mod (d/2+1), where x is output g of
 //     SplitMix64 seeded with Jitter, and g is the generation of the next dial. Dials are always at least DialSpacing
 //     apart.
-//   - Probation also ends Options.Probe after the connection's first acquire was written. L does not affect it.
 //
 // # Addresses
 //
@@ -72,13 +95,18 @@
 //   - Calls that release the same key and token share one R, with the deadline of the first call. If one is cancelled
 //     while others remain, it is settled immediately, or at InputWrote if the R is being written. Its outcome is
 //     NotSent if no byte was ever accepted and Indeterminate otherwise. The connection stays open.
+//   - Once all calls of an R that is being written are cancelled, its connection is closed with ReasonCancel, unless
+//     that has ended already. The R keeps its timer, and is retried if another call joins it before InputWrote.
 //   - Cancelling the last call of a release that is queued for a retry makes it Indeterminate and closes nothing.
 //   - R and N replies match a caller's release in preference to a lane entry.
 //
 // # Orphans and held grants
 //
-//   - An owner belongs to this client if it begins with Options.Prefix.
-//   - A lane entry expires at receipt time + lease + LaneSlack. If it is queued then, it is dropped. If it is in
+//   - The nth acquire that is not rejected at the call has the owner OwnerBase + First + n, modulo 2^64. Exactly these
+//     owners count as issued, whether or not they were sent.
+//   - The A of a kept waiter leaves the connection open. It enters the lane unless the grant is held or its token is
+//     being released. The high-water mark applies only to an unmatched A.
+//   - A lane entry expires at receipt time + LaneTimeout. If it is queued then, it is dropped. If it is in
 //     flight, it waits for its reply but is never requeued. The lane holds each token at most once.
 //   - Held grants are kept in arrival order. Before one is added, the oldest is evicted for as long as its lease has
 //     expired or the table is full. Each eviction raises the high-water mark. The first release call for a grant
@@ -87,9 +115,10 @@
 // # Shutdown
 //
 //   - InputClose settles queued requests as NotSent, except that a release with an earlier try is Indeterminate. Sent
-//     requests are Indeterminate. Requests being written wait for their InputWrote.
-//   - The current connection is closed immediately, unless it is open and lane entries are queued or being written.
-//     In that case it is closed once they are written, or after CloseGrace.
+//     requests are Indeterminate. Requests being written lose their timers, can no longer be cancelled, and wait for
+//     their InputWrote.
+//   - The current connection stays open only while lane entries are being written on it, or are queued and it is
+//     ready, and for at most CloseGrace.
 //   - InputClose completes as Closed when every request is settled and every connection has had its InputClosed. A
 //     second InputClose is ignored. Later requests are NotSent with CauseClosed.
 package demux

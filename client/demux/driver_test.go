@@ -2,8 +2,8 @@ package demux
 
 import (
 	"bytes"
+	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +26,7 @@ type driver struct {
 	nextOp   OpID
 	live     []OpID
 	ops      map[OpID]*opState
-	owners   map[string]*opState // acquires by owner
+	owners   map[uint64]*opState // acquires by owner
 	conns    []*link
 	lastGen  Generation
 	tokens   []uint64 // tokens granted to callers
@@ -47,25 +47,29 @@ type opState struct {
 
 // link is the driver's side of a connection.
 type link struct {
-	gen      Generation
-	open     bool
-	closing  bool
-	out      []byte // the outstanding write
-	writing  bool
-	received []wire.Request // requests that the peer has read
+	gen     Generation
+	open    bool
+	closing bool
+	out     []byte // the outstanding write
+	writing bool
+	first   bool // the outstanding or next write is the first, which holds the digest
+
+	challenged bool           // the peer has sent its challenge
+	checking   bool           // the peer owes the answer to a leader check
+	received   []wire.Message // requests that the peer has read
 }
 
 func smallOptions() Options {
 	return Options{
-		Addrs: []string{"n1:1", "n2:1", "n3:1"}, Credential: "secret", Prefix: "me",
-		MaxAcquires: 6, MaxReleases: 4, MaxLane: 3, MaxHeld: 4, MaxClosing: 2, MaxWrite: 2048,
+		Addrs: []string{"n1:1", "n2:1", "n3:1"}, Secret: "secret",
+		MaxAcquires: 6, MaxReleases: 4, MaxLane: 3, MaxHeld: 4, MaxClosing: 2, MaxWrite: 256,
 	}
 }
 
 func newDriver(t *testing.T, o Options, choose func(n int) int) *driver {
 	m, err := New(o)
 	require.NoError(t, err)
-	return &driver{t: t, m: m, choose: choose, ops: map[OpID]*opState{}, owners: map[string]*opState{}}
+	return &driver{t: t, m: m, choose: choose, ops: map[OpID]*opState{}, owners: map[uint64]*opState{}}
 }
 
 func (d *driver) feed(in Input) {
@@ -90,14 +94,16 @@ func (d *driver) perform(e *Effect) {
 			require.True(d.t, l.closing, "dial while a connection is open")
 		}
 		d.lastGen = e.Gen
-		d.conns = append(d.conns, &link{gen: e.Gen})
+		d.conns = append(d.conns, &link{gen: e.Gen, first: true})
 	case EffectWrite:
 		l := d.link(e.Gen)
 		require.True(d.t, l.open && !l.closing && !l.writing)
 		require.LessOrEqual(d.t, len(e.Data), d.m.opts.MaxWrite)
 		l.writing = true
 		l.out = e.Data
-		d.eachAcquire(l.out, func(_ int, op *opState) {
+		l.checking = bytes.HasSuffix(l.out, encode("leader check"))
+		require.True(d.t, !l.first || l.checking && len(l.out) == len(handshakeWrite))
+		d.eachAcquire(l, func(_ int, op *opState) {
 			require.False(d.t, op.accepted || op.settled, "an owner is sent again, or after its outcome")
 		})
 	case EffectClose:
@@ -158,36 +164,32 @@ func (d *driver) complete(e *Effect) {
 	}
 }
 
-// eachAcquire calls visit with the offset and state of each acquire in a write.
-func (d *driver) eachAcquire(data []byte, visit func(start int, op *opState)) {
-	for at := 0; at < len(data); {
-		var r wire.Request
-		n, err := wire.ParseRequest(data[at:], &r)
-		require.NoError(d.t, err)
-		if r.Op == wire.OpAcquire {
-			require.Contains(d.t, d.owners, string(r.Owner))
-			visit(at, d.owners[string(r.Owner)])
+// requests yields the frames of the outstanding write, unless that is the handshake.
+func (l *link) requests() iter.Seq2[int, wire.Message] {
+	if l.first {
+		return requests(nil)
+	}
+	return requests(l.out)
+}
+
+// eachAcquire calls visit with the offset and state of each acquire in the outstanding write.
+func (d *driver) eachAcquire(l *link, visit func(start int, op *opState)) {
+	for at, msg := range l.requests() {
+		if msg.Op == wire.OpAcquire {
+			require.NotZero(d.t, msg.Wait)
+			require.NotNil(d.t, d.owners[msg.Owner])
+			visit(at, d.owners[msg.Owner])
 		}
-		at += n
 	}
 }
 
-// written gives the peer the frames that were accepted completely.
+// written gives the peer the requests that were accepted completely.
 func (d *driver) written(l *link, n int) {
-	rest := l.out
-	at := 0
-	for len(rest) > 0 {
-		var r wire.Request
-		size, err := wire.ParseRequest(rest, &r)
-		require.NoError(d.t, err, "%q", rest)
-		require.NotZero(d.t, size, "half a frame in a write")
-		if at+size <= n {
-			r.Key = bytes.Clone(r.Key)
-			r.Owner = bytes.Clone(r.Owner)
-			l.received = append(l.received, r)
+	for at, msg := range l.requests() {
+		if at+len(wire.Append(nil, &msg)) <= n && !msg.IsLeaderCheck() {
+			msg.Key = bytes.Clone(msg.Key)
+			l.received = append(l.received, msg)
 		}
-		at += size
-		rest = rest[size:]
 	}
 }
 
@@ -205,7 +207,7 @@ func (d *driver) step() {
 			d.feed(Input{Kind: InputCancel, Op: op})
 		}
 	case 5:
-		if at := d.m.Deadline(); at != Never {
+		if at := d.m.Deadline(); at != Never && d.choose(2) == 1 {
 			d.now = max(d.now, at)
 		}
 		d.feed(Input{Kind: InputTick})
@@ -233,7 +235,7 @@ func (d *driver) rareInput() {
 		d.feed(Input{Kind: InputCancel, Op: d.nextOp + 1})
 	case 4:
 		d.feed(Input{Kind: InputWrote, Gen: d.lastGen + 1, N: 1})
-		d.feed(Input{Kind: InputReceived, Gen: d.lastGen + 1, Data: []byte("A k0 me-1 1 1\n")})
+		d.feed(Input{Kind: InputReceived, Gen: d.lastGen + 1, Data: encode("granted k0, token 1, owner 1")})
 		d.feed(Input{Kind: InputClosed, Gen: d.lastGen + 1})
 	}
 }
@@ -243,18 +245,19 @@ func (d *driver) callAcquire() {
 	op := &opState{acquire: true}
 	d.ops[d.nextOp] = op
 	// The machine gives it the next owner, unless a table is full.
-	d.owners[d.m.opts.Prefix+"-"+strconv.FormatUint(d.m.counter+1, 10)] = op
+	d.owners[d.m.owner(d.m.counter+1)] = op
 	d.live = append(d.live, d.nextOp)
 	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key()}
-	in.Wait = uint32(d.choose(3) * 300)
-	in.Lease = uint32(1 + d.choose(2)*500)
+	in.Wait = uint32(d.choose(3) * 1300)
+	in.Lease = uint32(1 + d.choose(2)*1999)
 	if d.choose(3) == 1 {
-		in.Deadline = d.now + Time(d.choose(900))*millisecond
+		in.Deadline = d.now + Time(d.choose(3000))*millisecond
 	}
 	d.feed(in)
 }
 
-func (d *driver) key() string { return "k" + strconv.Itoa(d.choose(2)) }
+// key returns a short key, or one so long that two requests overflow a write.
+func (d *driver) key() string { return []string{"k0", long(wire.MaxKey)}[d.choose(2)] }
 
 func (d *driver) callRelease() {
 	token := uint64(1 + d.choose(9))
@@ -293,7 +296,7 @@ func (d *driver) dropLink(l *link) {
 
 func (d *driver) finishWrite(l *link) {
 	in := Input{Kind: InputWrote, Gen: l.gen, N: len(l.out)}
-	switch d.choose(6) {
+	switch d.choose(12) {
 	case 1:
 		in.N = d.choose(len(l.out) + 1)
 	case 2:
@@ -301,9 +304,10 @@ func (d *driver) finishWrite(l *link) {
 		in.Failed = true
 	}
 	d.written(l, in.N)
-	d.eachAcquire(l.out, func(start int, op *opState) { op.accepted = op.accepted || start < in.N })
+	d.eachAcquire(l, func(start int, op *opState) { op.accepted = op.accepted || start < in.N })
 	l.writing = false
 	l.out = nil
+	l.first = false
 	d.feed(in)
 }
 
@@ -354,9 +358,9 @@ func variedOptions(seed uint64) Options {
 	o.MaxHeld = 1 + int(seed/4%4)
 	o.Backoff.Auth = Backoff{10 * time.Millisecond, time.Second}
 	if seed%5 == 0 {
-		// Long names make the pending requests overflow a write.
-		o.Prefix = long(MaxPrefix)
-		o.Credential = long(wire.MaxCredential)
+		o.OwnerBase = 1<<64 - 5
+		o.WriteStall = 400 * time.Millisecond
+		o.LaneTimeout = time.Second
 		o.MaxAcquires = 20
 	}
 	return o

@@ -2,7 +2,7 @@ package demux
 
 import "encoding/binary"
 
-// encoder builds the canonical encoding of a state. Times are encoded relative to now, and past times as 0.
+// encoder builds the canonical encoding of a state. Times are encoded relative to now, and past times as now.
 type encoder struct {
 	dst []byte
 	now Time
@@ -11,7 +11,14 @@ type encoder struct {
 
 func (e *encoder) uint(v uint64) { e.dst = binary.AppendUvarint(e.dst, v) }
 
-func (e *encoder) time(t Time) { e.uint(uint64(max(0, t-e.now))) }
+// time encodes Never as 0, and any other t as 1 + the time left until then.
+func (e *encoder) time(t Time) {
+	if t == Never {
+		e.uint(0)
+		return
+	}
+	e.uint(uint64(max(t, e.now)-e.now) + 1)
+}
 
 func (e *encoder) bytes(b []byte) {
 	e.uint(uint64(len(b)))
@@ -87,15 +94,18 @@ func (m *Machine) encodeRequests(e *encoder) {
 
 func (p *pending) encode(e *encoder, slot int32) {
 	r := p.reqs.at(slot)
-	e.dst = append(e.dst, byte(r.stage)|byte(r.endCause)<<2|r.tries<<5)
+	e.dst = append(e.dst, byte(r.stage)|byte(r.endCause)<<2|r.tries<<5|flags(r.timer != 0)<<7)
 	e.string(r.key)
 	e.uint(r.id)
 	if r.stage == writing {
 		e.generation(r.gen)
 		e.uint(uint64(r.start))
 	}
-	if r.timer != 0 { // an abandoned request has no timer
-		e.time(p.timers[r.timer-1].at)
+	if r.timer != 0 && r.stage != queued {
+		e.time(r.replyBy)
+	}
+	if r.endCause == CauseNone && (r.side == releases || r.stage != sent) {
+		e.time(r.sendBy)
 	}
 
 	if r.side == releases {
@@ -107,12 +117,15 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 
 	e.uint(uint64(r.op))
-	if r.stage != sent && r.endCause == CauseNone {
+	if r.kept() || r.endCause != CauseNone {
+		return
+	}
+	e.time(r.deadline)
+	e.uint(uint64(r.lease))
+	if r.stage != sent {
 		// These fields matter only while the acquire may still be sent.
 		e.time(r.waitEnd)
-		e.time(after(r.waitEnd, r.grace))
 		e.uint(uint64(r.grace))
-		e.uint(uint64(r.lease))
 	}
 }
 
@@ -140,20 +153,12 @@ func (c *conn) encode(e *encoder) {
 		return
 	}
 
-	e.dst = append(e.dst, byte(c.state)|
-		flags(false, false, c.writing, c.hinted, c.proven, c.writing && c.hasLaneReleases, c.probationEnd != 0))
+	e.dst = append(e.dst, byte(c.state)|flags(c.writing, c.hinted, c.proven, c.hasLaneReleases)<<2|byte(c.phase)<<6)
 	e.uint(uint64(c.addr))
-	if c.state == dialing {
-		e.time(c.deadline)
-		return
-	}
-
+	e.time(c.checkBy)
 	if c.writing {
 		e.uint(uint64(c.length))
-		e.time(c.deadline)
-	}
-	if !c.proven {
-		e.time(c.probationEnd)
+		e.time(c.writeBy)
 	}
 	e.bytes(c.partial)
 }

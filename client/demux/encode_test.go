@@ -41,20 +41,18 @@ var perturbations = map[string]func(m *Machine) bool{
 		c.partial[0] ^= 1
 		return true
 	}),
-	"connection deadline": func(m *Machine) bool {
-		c := m.current()
-		return c != nil && (c.state == dialing || c.writing) && later(m, &c.deadline)
-	},
-	"probation end": func(m *Machine) bool {
-		c := m.current()
-		return c != nil && c.state == open && !c.proven && later(m, &c.probationEnd)
-	},
-	"timer":     func(m *Machine) bool { return len(m.pending.timers) > 0 && later(m, &m.pending.timers[0].at) },
+	"phase":     onOpen(func(c *conn) bool { c.phase ^= 1; return true }),
+	"check by":  onOpen(func(c *conn) bool { c.checkBy--; return true }),
+	"write by":  onOpen(func(c *conn) bool { c.writeBy++; return c.writing }),
+	"send by":   onRequest(acquires, func(r *request) bool { r.sendBy += 1 << 40; return unsent(r) }),
+	"retry by":  onRequest(releases, func(r *request) bool { r.sendBy += 1 << 40; return r.endCause == CauseNone }),
+	"reply by":  onRequest(acquires, func(r *request) bool { r.replyBy++; return r.stage != queued && r.timer != 0 }),
+	"deadline":  onRequest(acquires, func(r *request) bool { r.deadline--; return awaited(r) }),
 	"start":     onRequest(acquires, func(r *request) bool { r.start++; return r.stage == writing }),
 	"end cause": onRequest(acquires, func(r *request) bool { r.endCause++; return r.stage == writing }),
 	"wait end":  onRequest(acquires, func(r *request) bool { r.waitEnd += 1 << 40; return unsent(r) }),
 	"grace":     onRequest(acquires, func(r *request) bool { r.grace++; return unsent(r) }),
-	"lease":     onRequest(acquires, func(r *request) bool { r.lease++; return unsent(r) }),
+	"lease":     onRequest(acquires, func(r *request) bool { r.lease++; return awaited(r) }),
 	"tries":     onRequest(releases, func(r *request) bool { r.tries++; return r.tries <= maxTries }),
 	"held slot": func(m *Machine) bool {
 		slot := m.pending.all.head(releases)
@@ -77,6 +75,8 @@ var perturbations = map[string]func(m *Machine) bool{
 }
 
 func later(m *Machine, t *Time) bool { *t++; return *t > m.now+1 }
+
+func awaited(r *request) bool { return !r.kept() && r.endCause == CauseNone }
 
 func unsent(r *request) bool { return r.stage != sent && r.endCause == CauseNone }
 

@@ -16,24 +16,26 @@ type Entry struct {
 type EntryKind uint8
 
 // The kinds of entries, ordered so that likely causes of a divergence precede their consequences. Each comment begins
-// with the fields of Entry that the kind sets. "Request" means Op and Key for an acquire, Key and Token for a release.
+// with the fields of Entry that the kind sets. "Request" means Op and Key for an acquire, Key and Token for a release,
+// and Key with the owner in Token for a kept waiter.
 const (
-	EntryClock        EntryKind = iota // N: the current time
-	EntryHeld                          // Key, Token, N: a held grant whose lease expires at N
-	EntryHighWater                     // Token: the lane releases no token up to and including this one
-	EntryOrphan                        // Key, Token, Gen, N: a lane entry that expires at N; Gen is 0 if queued
-	EntryJoined                        // Op, Key, Token: a call waiting for a release
-	EntryStage                         // request, Gen, N: 0 queued, 1 writing, 2 sent
-	EntryQueueHead                     // Op, Key: the first acquire that is queued
-	EntryConnState                     // Gen, N: 1 dialling, 2 open, 3 closing
-	EntryProven                        // Gen, N: whether the connection is proven
-	EntryPartialFrame                  // Gen, Key: the bytes of an incomplete frame
-	EntryHint                          // N: address index of the leader hint, or -1
-	EntryNextAddr                      // N: address index of the next dial without a hint
-	EntryFailures                      // N: connections ended since one was last proven
-	EntryDialAfter                     // N: earliest time of the next dial
-	EntryProbationEnd                  // Gen, N: when probation ends
-	EntryDeadline                      // request or Gen, N: when the request, dial or write times out
+	EntryClock         EntryKind = iota // N: the current time
+	EntryHeld                           // Key, Token, N: a held grant whose lease expires at N
+	EntryHighWater                      // Token: the lane releases no token up to and including this one
+	EntryOrphan                         // Key, Token, Gen, N: a lane entry that expires at N; Gen is 0 if queued
+	EntryJoined                         // Op, Key, Token: a call waiting for a release
+	EntryStage                          // request, Gen, N: 0 queued, 1 writing, 2 sent
+	EntryQueueHead                      // Op, Key: the first acquire that is queued
+	EntryConnState                      // Gen, N: 1 dialling, 2 open, 3 closing
+	EntryPhase                          // Gen, N: 0 before the challenge, 1 check in flight, 2 ready, 3 check needed
+	EntryProven                         // Gen, N: whether the connection is proven
+	EntryPartialFrame                   // Gen, Key: the bytes of an incomplete frame
+	EntryHint                           // N: address index of the leader hint, or -1
+	EntryNextAddr                       // N: address index of the next dial without a hint
+	EntryFailures                       // N: connections ended since one was last proven
+	EntryDialAfter                      // N: earliest time of the next dial
+	EntryCheckDeadline                  // Gen, N: when the dial, handshake or leader check times out; in phases 0 and 1
+	EntryDeadline                       // request or Gen, N: when the request or write times out
 )
 
 // Entries yields the state variables that can still affect m's behavior. Timers that have already elapsed are reported
@@ -55,7 +57,7 @@ func (m *Machine) Entries(yield func(Entry)) {
 		yield(Entry{Kind: EntryOrphan, Key: o.key, Token: o.token, Gen: o.gen, N: clamp(o.expiry)})
 	}
 	for i := range m.conns {
-		m.conns[i].entries(i+1 == m.cur, clamp, yield)
+		m.conns[i].entries(i+1 == m.cur, yield)
 	}
 	if m.shuttingDown {
 		return
@@ -79,6 +81,9 @@ func (m *Machine) Entries(yield func(Entry)) {
 
 func (m *Machine) requestEntries(r *request, yield func(Entry)) {
 	e := Entry{Kind: EntryStage, Op: r.op, Gen: r.gen, Key: r.key, N: int64(r.stage)}
+	if r.kept() {
+		e.Token = m.owner(r.id)
+	}
 	if r.side == releases {
 		e.Token = r.id
 		for callSlot := r.firstCall; callSlot != 0; callSlot = m.pending.calls.at(callSlot).next {
@@ -92,7 +97,7 @@ func (m *Machine) requestEntries(r *request, yield func(Entry)) {
 	}
 }
 
-func (c *conn) entries(current bool, clamp func(Time) int64, yield func(Entry)) {
+func (c *conn) entries(current bool, yield func(Entry)) {
 	switch {
 	case c.state == vacant:
 		return
@@ -101,12 +106,13 @@ func (c *conn) entries(current bool, clamp func(Time) int64, yield func(Entry)) 
 		return
 	}
 	yield(Entry{Kind: EntryConnState, Gen: c.gen, N: int64(c.state)})
+	yield(Entry{Kind: EntryPhase, Gen: c.gen, N: int64(c.phase)})
 	yield(Entry{Kind: EntryProven, Gen: c.gen, N: int64(flags(c.proven))})
 	yield(Entry{Kind: EntryPartialFrame, Gen: c.gen, Key: string(c.partial)})
-	if c.state == dialing || c.writing {
-		yield(Entry{Kind: EntryDeadline, Gen: c.gen, N: int64(c.deadline)})
+	if c.checkBy != Never {
+		yield(Entry{Kind: EntryCheckDeadline, Gen: c.gen, N: int64(c.checkBy)})
 	}
-	if !c.proven && c.probationEnd != 0 {
-		yield(Entry{Kind: EntryProbationEnd, Gen: c.gen, N: clamp(c.probationEnd)})
+	if c.writing {
+		yield(Entry{Kind: EntryDeadline, Gen: c.gen, N: int64(c.writeBy)})
 	}
 }

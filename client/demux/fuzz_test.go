@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"ticketing/client/wire"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -37,9 +39,10 @@ func FuzzSteps(f *testing.F) {
 
 // FuzzStream checks that splitting the received bytes into two reads does not change the result.
 func FuzzStream(f *testing.F) {
-	f.Add([]byte("A k me-1 7 9\nT k me-2\n"), 5)
-	f.Add([]byte("L n2:1\nA k me-2 1 1\nE x y\nB k me-1\n"), 12)
-	f.Add([]byte("A k me-1 7 9\nA k me-1 7 9\n"), 13)
+	f.Add(encode("granted k, token 10, owner 2; keep-alive; timed-out k, owner 3"), 9)
+	f.Add(encode("notice n2:1; granted k, token 1, owner 2; error x; busy k, owner 3"), 12)
+	f.Add(encode("granted k, token 7, owner 2; granted k, token 7, owner 2"), 19)
+	f.Add(encode("notice "+long(wire.MaxAddr)+"; notice "+long(wire.MaxAddr+1)), 1)
 	f.Fuzz(func(t *testing.T, data []byte, at int) {
 		at = max(0, min(at, len(data)))
 		var ends [2]string
@@ -49,8 +52,8 @@ func FuzzStream(f *testing.F) {
 			h.acquire(1, "k", 100)
 			h.acquire(2, "k", 100)
 			h.wroteAll(1)
-			h.recv(1, string(data[:cut]))
-			h.recv(1, string(data[cut:]))
+			h.feed(Input{Kind: InputReceived, Gen: 1, Data: data[:cut]})
+			h.feed(Input{Kind: InputReceived, Gen: 1, Data: data[cut:]})
 			ends[i] = fmt.Sprintf("%q %x", h.got, h.m.AppendState(h.now, nil))
 		}
 		require.Equal(t, ends[0], ends[1], "split at %d", at)

@@ -1,14 +1,63 @@
 package demux
 
 import (
+	"bytes"
 	"fmt"
+	"iter"
+	"strings"
 	"testing"
 	"time"
 
-	"ticketing/model/probe"
-
 	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
+	"ticketing/model/probe"
 )
+
+const millisecond = Time(time.Millisecond)
+
+// encode returns the bytes of frames that are given as text and separated by "; ".
+func encode(frames string) (data []byte) {
+	for text := range strings.SplitSeq(frames, "; ") {
+		msg, err := wire.ParseText(text)
+		if err != nil {
+			panic(err)
+		}
+		data = wire.Append(data, &msg)
+	}
+	return data
+}
+
+// handshakeWrite is the answer to the challenge of these tests.
+var handshakeWrite = encode(fmt.Sprintf("digest %s; leader check", wire.Digest("secret", []byte("nonce"))))
+
+// requests yields the frames in a write, each with its offset. It panics unless the write holds whole requests.
+func requests(data []byte) iter.Seq2[int, wire.Message] {
+	return func(yield func(int, wire.Message) bool) {
+		for at := 0; at < len(data); {
+			var msg wire.Message
+			n, err := wire.ParseRequest(data[at:], &msg)
+			if n == 0 {
+				panic(fmt.Sprintf("write %q: no request at %d: %v", data, at, err))
+			}
+			if !yield(at, msg) {
+				return
+			}
+			at += n
+		}
+	}
+}
+
+func describeWrite(data []byte) string {
+	if bytes.Equal(data, handshakeWrite) {
+		return "digest; leader check"
+	}
+	var frames []string
+	for _, msg := range requests(data) {
+		frames = append(frames, msg.String())
+	}
+	return strings.Join(frames, "; ")
+}
 
 // harness feeds inputs to a Machine and queues the effects as text for the test to check.
 type harness struct {
@@ -23,7 +72,7 @@ func newHarness(t *testing.T, o Options) *harness {
 	if o.Addrs == nil {
 		o.Addrs = []string{"n1:1", "n2:1", "n3:1"}
 	}
-	o.Credential, o.Prefix = "c", "me"
+	o.Secret = "secret"
 	m, err := New(o)
 	require.NoError(t, err)
 	m.SetProbes(new(probe.Counts))
@@ -42,7 +91,7 @@ func describe(e *Effect) string {
 	case EffectDial:
 		return fmt.Sprintf("dial %d addr %d", e.Gen, e.Addr)
 	case EffectWrite:
-		return fmt.Sprintf("write %d %s", e.Gen, e.Data)
+		return fmt.Sprintf("write %d %s", e.Gen, describeWrite(e.Data))
 	case EffectClose:
 		return fmt.Sprintf("close %d %v", e.Gen, e.Reason)
 	}
@@ -69,9 +118,9 @@ func (h *harness) want(effects ...string) {
 	h.got = h.got[len(effects):]
 }
 
-func (h *harness) wantWrite(gen Generation, lines string) {
+func (h *harness) wantWrite(gen Generation, frames string) {
 	h.t.Helper()
-	h.want(fmt.Sprintf("write %d %s", gen, lines))
+	h.want(fmt.Sprintf("write %d %s", gen, frames))
 }
 
 func (h *harness) wantComplete(op OpID, res string) {
@@ -103,7 +152,13 @@ func (h *harness) advance(span time.Duration) {
 
 func (h *harness) acquire(op OpID, key string, wait uint32) {
 	h.t.Helper()
-	h.feed(Input{Kind: InputAcquire, Op: op, Key: key, Wait: wait, Lease: 9})
+	h.feed(Input{Kind: InputAcquire, Op: op, Key: key, Wait: wait, Lease: 9000})
+}
+
+// acquireWithin is like acquire, for a caller whose deadline is limit from now.
+func (h *harness) acquireWithin(op OpID, key string, wait uint32, limit time.Duration) {
+	h.t.Helper()
+	h.feed(Input{Kind: InputAcquire, Op: op, Key: key, Wait: wait, Lease: 9000, Deadline: h.now + Time(limit)})
 }
 
 func (h *harness) release(op OpID, key string, token uint64) {
@@ -121,19 +176,37 @@ func (h *harness) wrote(g Generation, n int) {
 	h.feed(Input{Kind: InputWrote, Gen: g, N: n})
 }
 
-func (h *harness) recv(g Generation, data string) {
+func (h *harness) recv(g Generation, frames string) {
 	h.t.Helper()
-	h.feed(Input{Kind: InputReceived, Gen: g, Data: []byte(data)})
+	h.feed(Input{Kind: InputReceived, Gen: g, Data: encode(frames)})
 }
 
-// connect leaves the Machine with an idle, proven connection. It uses up one owner, on an acquire that ends as Busy.
+// challenge opens a connection and lets it send its digest and leader check. It consumes that write.
+func (h *harness) challenge(g Generation) {
+	h.t.Helper()
+	earlier := h.got
+	h.got = nil
+	h.opened(g)
+	h.wantIdle()
+	h.recv(g, "challenge nonce")
+	h.wantWrite(g, "digest; leader check")
+	h.wroteAll(g)
+	h.wantIdle()
+	h.got = earlier
+}
+
+// handshake takes a connection from dialing to ready.
+func (h *harness) handshake(g Generation) {
+	h.t.Helper()
+	h.challenge(g)
+	h.recv(g, "not-found leader check")
+}
+
+// connect leaves the Machine with an idle, ready connection. It uses up one owner, on an acquire that it cancels.
 func (h *harness) connect() {
 	h.t.Helper()
-	h.advanceTo(max(h.now, h.m.dialAfter))
 	h.acquire(1000, "c", 0)
-	g := h.m.gen
-	h.opened(g)
-	h.wroteAll(g)
-	h.recv(g, fmt.Sprintf("B c me-%d\n", h.m.counter))
+	h.cancel(1000)
+	h.handshake(h.m.gen)
 	h.got = nil
 }

@@ -1,10 +1,6 @@
 package demux
 
-import (
-	"bytes"
-
-	"ticketing/client/wire"
-)
+import "ticketing/client/wire"
 
 // held tracks the grants that callers hold, so that a duplicate A does not cause the release of a lock in use (rule
 // held-grant). Grants that were evicted, or never fit, are protected by the high-water mark.
@@ -25,10 +21,10 @@ const heldSide = acquires
 
 func (h *held) len() int { return h.order.len(heldSide) }
 
-// findHeld returns the slot of a grant, or 0.
-func findHeld[K wire.Bytes](h *held, key K, token uint64) int32 {
+// find returns the slot of a grant, or 0.
+func (h *held) find(key string, token uint64) int32 {
 	for i := h.byID.first(token); i >= 0; i = h.byID.next(token, i) {
-		if h.grants.at(h.byID.at(i)).key == string(key) {
+		if h.grants.at(h.byID.at(i)).key == key {
 			return h.byID.at(i)
 		}
 	}
@@ -37,7 +33,7 @@ func findHeld[K wire.Bytes](h *held, key K, token uint64) int32 {
 
 // remove removes a grant. It reports whether there was one.
 func (h *held) remove(key string, token uint64) bool {
-	slot := findHeld(h, key, token)
+	slot := h.find(key, token)
 	if slot != 0 {
 		h.drop(slot)
 	}
@@ -57,7 +53,7 @@ func (h *held) add(key string, token uint64, expiry Time) {
 }
 
 // hold records a grant that is being returned to a caller, evicting the oldest grants to make room.
-func (m *Machine) hold(key string, token uint64, lease uint32) {
+func (m *Machine) hold(key string, token uint64, leaseSeconds uint16) {
 	h := &m.held
 	// A peer may grant the same token twice.
 	h.remove(key, token)
@@ -85,31 +81,34 @@ func (m *Machine) hold(key string, token uint64, lease uint32) {
 		h.highWater = max(h.highWater, token)
 		return
 	}
-	h.add(key, token, after(m.now, Time(lease)*millisecond))
+	h.add(key, token, after(m.now, Time(leaseSeconds)*second))
 }
 
 // mayRelease reports whether an unmatched grant is safe to release: it was made to this client, and none of this
 // client's callers can be using it.
-func (m *Machine) mayRelease(reply *wire.Reply) bool {
+func (m *Machine) mayRelease(reply *wire.Message) bool {
 	switch {
-	case !bytes.HasPrefix(reply.Owner, m.prefix()):
+	case !m.issued(reply.Owner):
 		m.count(probeHeldGrantForeign)
 	case reply.Token <= m.held.highWater:
 		m.count(probeHeldGrantBelowMark)
-	case findHeld(&m.held, reply.Key, reply.Token) != 0:
-		m.count(probeHeldGrantHeld)
-	case m.pending.releasing(reply.Token):
-		m.count(probeHeldGrantReleasing)
 	default:
-		return true
+		return !m.inUse(string(reply.Key), reply.Token)
 	}
 	return false
 }
 
-// prefix returns Options.Prefix as bytes, valid until the next use of m.scratch.
-func (m *Machine) prefix() []byte {
-	m.scratch = append(m.scratch[:0], m.opts.Prefix...)
-	return m.scratch
+// inUse reports whether a caller holds a grant or is releasing its token.
+func (m *Machine) inUse(key string, token uint64) bool {
+	switch {
+	case m.held.find(key, token) != 0:
+		m.count(probeHeldGrantHeld)
+	case m.pending.releasing(token):
+		m.count(probeHeldGrantReleasing)
+	default:
+		return false
+	}
+	return true
 }
 
 func (h *held) reset() {

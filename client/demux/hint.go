@@ -45,7 +45,8 @@ func (m *Machine) moved(c *conn, addr []byte) {
 	}
 }
 
-// notice handles L (rule notice). It influences the next dial and leaves this connection alone.
+// notice handles L (rule notice). The connection stays open, but if another node is said to lead, it carries no more
+// requests until it passes a new leader check (rule one-hint).
 func (m *Machine) notice(c *conn, addr []byte) {
 	switch i := m.addrIndex(addr); i {
 	case -1:
@@ -57,15 +58,8 @@ func (m *Machine) notice(c *conn, addr []byte) {
 	default:
 		m.count(probeNoticeHint)
 		m.hint = i + 1
+		if c.phase == ready {
+			c.phase = doubted
+		}
 	}
-}
-
-// prove records that a reply on c matched a request, the only evidence that a connection works (rule proven).
-func (m *Machine) prove(c *conn) {
-	if c.proven {
-		return
-	}
-	c.proven = true
-	m.cursor = c.addr
-	m.failures = [numClasses]uint8{}
 }

@@ -2,8 +2,8 @@ package demux
 
 import "ticketing/client/wire"
 
-// lane holds the releases of orphans, which are grants that match no request (rules orphan, lane). It has its own
-// capacity, and its entries outlive the connection on which the grant arrived.
+// lane holds the releases of orphans, which are grants that no caller is waiting for (rules orphan, lane). It has its
+// own capacity, and its entries outlive the connection on which the grant arrived.
 type lane struct {
 	entries []orphan // in order of arrival
 	queued  int      // number of entries waiting for a connection
@@ -17,10 +17,10 @@ type orphan struct {
 	gen    Generation // the connection that carries the release; zero while queued
 }
 
-// add queues the release of an unmatched grant. A full lane drops it.
-func (l *lane) add(m *Machine, reply *wire.Reply) {
+// add queues the release of an orphan. A full lane drops it.
+func (l *lane) add(m *Machine, key string, token uint64) {
 	for i := range l.entries {
-		if l.entries[i].token == reply.Token {
+		if l.entries[i].token == token {
 			m.count(probeLaneTwice)
 			return
 		}
@@ -30,8 +30,7 @@ func (l *lane) add(m *Machine, reply *wire.Reply) {
 		return
 	}
 
-	span := Time(reply.Lease)*millisecond + Time(m.opts.LaneSlack)
-	l.entries = append(l.entries, orphan{key: string(reply.Key), token: reply.Token, expiry: after(m.now, span)})
+	l.entries = append(l.entries, orphan{key: key, token: token, expiry: after(m.now, Time(m.opts.LaneTimeout))})
 	l.recount()
 }
 
@@ -96,7 +95,7 @@ func (l *lane) endConnection(m *Machine, gen Generation) {
 }
 
 // acknowledge removes the entry that an R or N on connection gen refers to. It reports whether there was one.
-func (l *lane) acknowledge(m *Machine, gen Generation, reply *wire.Reply) bool {
+func (l *lane) acknowledge(m *Machine, gen Generation, reply *wire.Message) bool {
 	for i := range l.entries {
 		o := &l.entries[i]
 		if o.token != reply.Token || o.gen != gen || o.key != string(reply.Key) {
@@ -129,7 +128,7 @@ func (m *Machine) flushLane(c *conn) bool {
 		if o.gen != 0 {
 			continue
 		}
-		c.buf = wire.AppendRelease(c.buf, o.key, o.token)
+		c.appendRelease(o.key, o.token)
 		if !m.fits(c, start) {
 			return false
 		}

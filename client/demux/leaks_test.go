@@ -9,7 +9,7 @@ import (
 // Leaks detects tables that contradict each other or exceed their limits.
 func TestLeaksDetectsCorruption(t *testing.T) {
 	busy := func() *Machine {
-		m, err := New(Options{Addrs: []string{"a:1"}, Credential: "x", Prefix: "p"})
+		m, err := New(Options{Addrs: []string{"a:1"}})
 		require.NoError(t, err)
 		for op := OpID(1); op <= 6; op += 2 {
 			m.Step(0, &Input{Kind: InputAcquire, Op: op, Key: "k", Wait: 1, Lease: 1})

@@ -1,7 +1,7 @@
 package demux
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 
 	"ticketing/client/wire"
@@ -18,14 +18,13 @@ type Machine struct {
 	conns   []conn // MaxClosing slots
 
 	effects []Effect // output of the current step
-	scratch []byte   // buffer behind owner and prefix
 	probes  *probe.Counts
 }
 
 // scalars is the part of a Machine's state that holds no references, and so can be copied or reset by assignment.
 type scalars struct {
 	now     Time
-	counter uint64 // number in the most recent owner (rule owners)
+	counter uint64 // the most recent owner, less Options.OwnerBase (rule owners)
 
 	cur  int        // 1 + index in conns of the dialing or open connection, or 0
 	used int        // number of conns that are not vacant
@@ -136,49 +135,46 @@ func (m *Machine) handleConnection(c *conn, in *Input) {
 // independent of the others.
 func (m *Machine) expire() {
 	m.lane.expire(m)
-	for m.pending.earliest() <= m.now {
-		m.expireConnection(m.pending.earliest())
-		if m.pending.earliest() <= m.now {
-			m.expireRequest(m.pending.timers[0].slot)
+	for {
+		// Closing the connection can requeue a release whose time is already up.
+		m.expireConnection(min(m.pending.earliest(), m.now))
+		if m.pending.earliest() > m.now {
+			return
 		}
+		m.expireRequest(m.pending.timers[0].slot)
 	}
-	m.expireConnection(m.now)
 }
 
 // Deadline returns the time at which m next needs an InputTick, or Never.
 func (m *Machine) Deadline() Time {
 	d := min(m.pending.earliest(), m.lane.next)
-	c := m.current()
-	switch {
-	case c == nil:
-		if m.wantsDial() {
-			d = min(d, m.dialAfter)
-		}
-	case c.state == dialing || c.writing:
-		d = min(d, c.deadline)
-	case m.pending.queue.len(acquires) > 0: // held back by probation
-		d = min(d, c.probationEnd)
+	if c := m.current(); c != nil {
+		at, _ := m.connectionTimer(c)
+		return min(d, at)
 	}
-	if m.shuttingDown && c != nil {
-		d = min(d, m.closeAt)
+	if m.wantsDial() {
+		return min(d, m.dialAfter)
 	}
 	return d
 }
 
 // CheckAcquire returns an error unless its arguments are valid for an InputAcquire. wait and lease are in milliseconds.
 func CheckAcquire(key string, wait, lease uint32) error {
-	if err := cmp.Or(wire.CheckName(key), wire.CheckWait(wait), wire.CheckLease(lease)); err != nil {
-		return fmt.Errorf("demux: acquire: %w", err)
+	if wait > MaxMillis {
+		return fmt.Errorf("demux: wait is %d ms, more than %d", wait, MaxMillis)
 	}
-	return nil
+	if lease < 1 || lease > MaxMillis {
+		return fmt.Errorf("demux: lease is %d ms, not in 1..%d", lease, MaxMillis)
+	}
+	return wire.CheckKey(key)
 }
 
 // CheckRelease returns an error unless its arguments are valid for an InputRelease.
 func CheckRelease(key string, token uint64) error {
-	if err := cmp.Or(wire.CheckName(key), wire.CheckToken(token)); err != nil {
-		return fmt.Errorf("demux: release: %w", err)
+	if token == 0 {
+		return errors.New("demux: token is 0")
 	}
-	return nil
+	return wire.CheckKey(key)
 }
 
 // mustBeValid panics on an error, because validating arguments is the driver's job.

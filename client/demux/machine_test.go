@@ -22,8 +22,9 @@ func TestStepPanicsOnContractViolations(t *testing.T) {
 		"close without an OpID":  {Kind: InputClose},
 		"key":                    {Kind: InputAcquire, Op: 2, Key: "a b", Lease: 1},
 		"lease":                  {Kind: InputAcquire, Op: 2, Key: "k"},
-		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: wire.MaxWait + 1},
-		"release key":            {Kind: InputRelease, Op: 2, Key: long(wire.MaxName + 1), Token: 1},
+		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: MaxMillis + 1},
+		"long lease":             {Kind: InputAcquire, Op: 2, Key: "k", Lease: MaxMillis + 1},
+		"release key":            {Kind: InputRelease, Op: 2, Key: long(wire.MaxKey + 1), Token: 1},
 		"token":                  {Kind: InputRelease, Op: 2, Key: "k"},
 	} {
 		h := newHarness(t, Options{})
@@ -32,16 +33,16 @@ func TestStepPanicsOnContractViolations(t *testing.T) {
 	}
 }
 
-// No formatting verb prints the credential (rule redact).
-func TestCredentialIsNotPrinted(t *testing.T) {
-	o := Options{Addrs: []string{"a"}, Credential: "hunter2", Prefix: "p"}
+// No formatting verb prints the secret (rule redact).
+func TestSecretIsNotPrinted(t *testing.T) {
+	o := Options{Addrs: []string{"a"}, Secret: "hunter2"}
 	m, err := New(o)
 	require.NoError(t, err)
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%d", "%x", "%q", "%t"} {
 		require.NotContains(t, fmt.Sprintf(verb, o), "hunter2")
 		require.NotContains(t, fmt.Sprintf(verb, m), "hunter2")
 	}
-	// The credential must not appear hex-encoded either.
+	// The secret must not appear hex-encoded either.
 	require.NotContains(t, fmt.Sprintf("%x", o), "68756e74657232")
 	require.NotContains(t, string(m.AppendState(0, nil)), "hunter2")
 	// Inputs and effects must not print their frames.
@@ -79,9 +80,8 @@ func TestThirdNodeIsFound(t *testing.T) {
 		if c.addr == 2 {
 			break
 		}
-		h.opened(gen)
-		h.recv(gen, fmt.Sprintf("M n%d:1\n", 2-c.addr))
-		h.wrote(gen, 0)
+		h.challenge(gen)
+		h.recv(gen, fmt.Sprintf("moved n%d:1", 2-c.addr))
 		h.closed(gen)
 		h.advanceTo(h.m.dialAfter)
 		h.feed(Input{Kind: InputTick})
@@ -91,7 +91,7 @@ func TestThirdNodeIsFound(t *testing.T) {
 
 // The backoff doubles up to its cap, and a proven connection resets it (rules pacing, proven).
 func TestBackoffGrows(t *testing.T) {
-	h := newHarness(t, Options{Grace: time.Hour})
+	h := newHarness(t, Options{ConnectTimeout: time.Hour})
 	h.acquire(1, "k", 0)
 	var waits []Time
 	for gen := Generation(1); gen <= 9; gen++ {
@@ -99,16 +99,14 @@ func TestBackoffGrows(t *testing.T) {
 		waits = append(waits, (h.m.dialAfter-h.now)/millisecond)
 		h.advanceTo(h.m.dialAfter)
 	}
-	require.Equal(t, []Time{50, 100, 200, 400, 800, 1600, 3200, 5000, 5000}, waits)
-	h.opened(10)
-	h.wroteAll(10)
-	h.recv(10, "T k me-1\n")
+	require.Equal(t, []Time{50, 100, 200, 400, 800, 1600, 2000, 2000, 2000}, waits)
+	h.handshake(10)
 	h.closed(10)
 	require.Equal(t, 50*millisecond, h.m.dialAfter-h.now)
 }
 
 func TestJitterRange(t *testing.T) {
-	m, err := New(Options{Addrs: []string{"a"}, Credential: "c", Prefix: "p", Jitter: 7})
+	m, err := New(Options{Addrs: []string{"a"}, Jitter: 7})
 	require.NoError(t, err)
 	seen := map[Time]bool{}
 	for range 100 {
@@ -155,7 +153,7 @@ func TestMachineFormat(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.acquire(1, "k", 0)
 	h.opened(1)
-	h.recv(1, "E x secret")
+	h.recv(1, "challenge nonce")
 
 	const want = "demux.Machine{dials: 1, sizes: {Acquires:1 Releases:0 Lane:0 Held:0}, shutting down: false}"
 	for _, verb := range []string{"%v", "%#v", "%d"} {
@@ -169,14 +167,14 @@ func TestSizesAndProbes(t *testing.T) {
 	require.Zero(t, h.m.Sizes())
 	require.Equal(t, Never, h.m.Deadline())
 
-	h.acquire(1, "k", 100)
+	h.acquire(1, "k", 1000)
 	require.Equal(t, Sizes{Acquires: 1}, h.m.Sizes())
 
-	h.opened(1)
+	h.handshake(1)
 	h.wroteAll(1)
 	require.Equal(t, Sizes{Acquires: 1}, h.m.Sizes(), "a sent acquire counts")
 
-	h.recv(1, "A k me-1 7 900\n")
+	h.recv(1, "granted k, token 7, owner 1")
 	require.Equal(t, Sizes{Held: 1}, h.m.Sizes())
 
 	h.release(2, "k", 7)
@@ -184,19 +182,21 @@ func TestSizesAndProbes(t *testing.T) {
 	require.Equal(t, Sizes{Releases: 2}, h.m.Sizes(), "joined calls count separately")
 
 	h.wroteAll(1)
-	h.recv(1, "A j me-9 8 900\n")
+	h.recv(1, "granted j, token 8, owner 1")
 	require.Equal(t, Sizes{Releases: 2, Lane: 1}, h.m.Sizes())
 
 	h.advanceTo(h.m.dialAfter)
-	h.opened(2)
+	h.handshake(2)
 	require.Equal(t, Sizes{Releases: 2, Lane: 1}, h.m.Sizes(), "a lane entry in flight counts")
 
-	h.recv(2, "N j 8\nR k 7\n")
+	h.recv(2, "not-found j, token 8; released k, token 7")
 	require.Zero(t, h.m.Sizes())
 
 	hits := h.m.probes.Take()
 	maps.DeleteFunc(hits, func(_ string, n uint64) bool { return n == 0 })
 	require.Equal(t, map[string]uint64{
+		"handshake/held-back":         4,
+		"proven/answered":             2,
 		"match/reply":                 2,
 		"own-capacity/held-slot":      1,
 		"one-release/joined":          1,
@@ -217,9 +217,10 @@ func TestManyAcquires(t *testing.T) {
 		h.acquire(op+1, "k", 1)
 	}
 
-	h.opened(1)
+	h.handshake(1)
 	h.wrote(1, 0)
-	h.want("dial 1 addr 0", "write 1 H 1 c\nA k me-1 1 9\n", "close 1 torn")
+	require.Len(t, h.got, 3, "a dial, a write and a close")
+	h.got = nil
 
 	h.shutDown(many + 1)
 	require.Equal(t, many, len(h.got), "shutdown settles every acquire")

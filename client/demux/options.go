@@ -9,51 +9,54 @@ import (
 	"ticketing/client/wire"
 )
 
-// Options configures a core. Addrs, Credential and Prefix are required; any other zero field takes its default. Tables
+// Options configures a core. Addrs is required; any other zero field takes its default. Tables
 // grow on demand up to their limits (rules own-capacity, lane, held-grant). Durations range from 1ns to 1h.
 type Options struct {
 	// Addrs lists the servers in dialing order, and is also the allowlist for leader hints (rule one-hint). It holds 1
 	// to MaxAddrs distinct addresses that satisfy wire.CheckAddr.
 	Addrs []string
-	// Credential is sent in the first frame of every connection and must satisfy wire.CheckCredential. It never appears
-	// in an error, log or dump (rule redact).
-	Credential string
-	// Prefix begins every owner that this core generates (rule owners): 1 to MaxPrefix bytes of '!'..'~', chosen at
-	// random for each process. No client's prefix may begin with another's, so give all the same length.
-	Prefix string
+	// Secret answers the challenge of every connection (rule handshake). It may be empty. It never appears in an error,
+	// log or dump (rule redact).
+	Secret string
+	// OwnerBase is added to a counter, modulo 2^64, to form the owner of each acquire (rule owners). Choose it at
+	// random for each client, so that their ranges of owners do not overlap.
+	OwnerBase uint64
 	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
 	// First is the initial value of the owner and generation counters, at most MaxFirst. Simulations set it to test a
 	// client that has been running for a very long time.
 	First uint64
 
-	// MaxAcquires limits pending acquires: 1 to 2^20, default 1024.
+	// MaxAcquires limits pending acquires, kept waiters included: 1 to 2^20, default 1024.
 	MaxAcquires int
 	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20, default 1024.
 	MaxReleases int
-	// MaxLane limits pending orphan releases: 1 to 4096. The default is 64, as a correct server causes few orphans.
+	// MaxLane limits pending orphan releases: 1 to 4096, default 64. Each kept waiter can cause one.
 	MaxLane int
 	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. The default of 4096 covers
 	// several lease periods of a busy client.
 	MaxHeld int
 	// MaxClosing limits connections between dial and InputClosed: 1 to 64. The default of 4 allows for slow closes.
 	MaxClosing int
-	// MaxWrite limits the bytes in one write: 2048 to 2^24, default 65536. The minimum fits one request of each type.
+	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
 
 	// Grace is the time allowed for a reply on top of the wait (rule deadline). The default of 500ms covers a round
 	// trip and a commit.
 	Grace time.Duration
-	// DialTimeout limits a dial (rule deadline). The default of 5s lets TCP retransmit a lost SYN twice.
+	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
+	// release is retried (rules deadline, release-again). The default of 10s finds the leader among five nodes of which
+	// two are silent.
+	ConnectTimeout time.Duration
+	// DialTimeout limits a dial with its handshake, and each later leader check (rules deadline, one-hint). The default
+	// of 2s lets TCP retransmit a lost SYN once.
 	DialTimeout time.Duration
 	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
 	WriteStall time.Duration
-	// Probe is how long probation lasts without a reply (rule probation). The default of 250ms is several round trips.
-	Probe time.Duration
 	// CloseGrace limits how long shutdown waits for the lane to be written (rule shut-down). The default is 1s.
 	CloseGrace time.Duration
-	// LaneSlack is how long a lane entry outlives its lease (rule lane-end). The default of 1s allows for clock drift.
-	LaneSlack time.Duration
+	// LaneTimeout is how long the release of an orphan is retried (rule lane-end). The default is 30s.
+	LaneTimeout time.Duration
 	// DialSpacing is the minimum time between dials (rule pacing). The default of 5ms allows 200 dials per second.
 	DialSpacing time.Duration
 
@@ -69,19 +72,18 @@ type Backoff struct{ Base, Cap time.Duration }
 type Backoffs struct {
 	Moved     Backoff // M; default 10ms to 1s: the hint is usually right
 	NoLeader  Backoff // E no_leader; default 100ms to 2s: an election is in progress
-	NotActive Backoff // E not_active; default 250ms to 5s: the node is starting or draining
+	NotActive Backoff // E not_active; default 250ms to 2s: the node is starting or draining
 	Auth      Backoff // E auth_failed; default 1s to 60s: an operator has to intervene
-	Broken    Backoff // fatal or unmatched frame; default 100ms to 5s: the peer violates the protocol
-	Lost      Backoff // failed or timed-out dial or write, or a close by the peer; default 50ms to 5s
+	Broken    Backoff // fatal or unmatched frame; default 100ms to 2s: the peer violates the protocol
+	Lost      Backoff // failed or timed-out dial or write, or a close by the peer; default 50ms to 2s
 	Own       Backoff // the client's own cancellation or deadline; default 10ms to 1s
 }
 
 // Inclusive upper bounds on the fields of Options.
 const (
-	MaxAddrs  = 64            // addresses; trying all of them in turn must not take long
-	MaxPrefix = 160           // bytes; with '-' and 20 digits added, an owner still fits wire.MaxName
-	maxTable  = 1 << 20       // entries; slot numbers fit 32 bits with room to spare
-	MaxFirst  = 1<<64 - 1<<32 // leaves the counters 2^32 values before they overflow
+	MaxAddrs = 64            // addresses; trying all of them in turn must not take long
+	maxTable = 1 << 20       // entries; slot numbers fit 32 bits with room to spare
+	MaxFirst = 1<<64 - 1<<32 // leaves the counters 2^32 values before they overflow
 )
 
 // An OptionError reports an invalid field of Options.
@@ -90,7 +92,7 @@ type OptionError struct {
 	Problem string // what is wrong, worded to follow Field: "is -1, not in 1..64"
 }
 
-// Error names the field and its problem. It never contains the credential.
+// Error names the field and its problem. It never contains the secret.
 func (e *OptionError) Error() string { return "demux: option " + e.Field + " " + e.Problem }
 
 func optionErrorf(field, format string, args ...any) error {
@@ -106,25 +108,25 @@ func (o Options) WithDefaults() (Options, error) {
 		setSize("MaxLane", &o.MaxLane, 64, 1, 4096),
 		setSize("MaxHeld", &o.MaxHeld, 4096, 1, maxTable),
 		setSize("MaxClosing", &o.MaxClosing, 4, 1, 64),
-		setSize("MaxWrite", &o.MaxWrite, 65536, 2048, 1<<24),
+		setSize("MaxWrite", &o.MaxWrite, 65536, 256, 1<<24),
 		setDuration("Grace", &o.Grace, 500*ms),
-		setDuration("DialTimeout", &o.DialTimeout, 5*s),
+		setDuration("ConnectTimeout", &o.ConnectTimeout, 10*s),
+		setDuration("DialTimeout", &o.DialTimeout, 2*s),
 		setDuration("WriteStall", &o.WriteStall, 5*s),
-		setDuration("Probe", &o.Probe, 250*ms),
 		setDuration("CloseGrace", &o.CloseGrace, s),
-		setDuration("LaneSlack", &o.LaneSlack, s),
+		setDuration("LaneTimeout", &o.LaneTimeout, 30*s),
 		setDuration("DialSpacing", &o.DialSpacing, 5*ms),
 		setBackoff("Moved", &o.Backoff.Moved, 10*ms, s),
 		setBackoff("NoLeader", &o.Backoff.NoLeader, 100*ms, 2*s),
-		setBackoff("NotActive", &o.Backoff.NotActive, 250*ms, 5*s),
+		setBackoff("NotActive", &o.Backoff.NotActive, 250*ms, 2*s),
 		setBackoff("Auth", &o.Backoff.Auth, s, 60*s),
-		setBackoff("Broken", &o.Backoff.Broken, 100*ms, 5*s),
-		setBackoff("Lost", &o.Backoff.Lost, 50*ms, 5*s),
+		setBackoff("Broken", &o.Backoff.Broken, 100*ms, 2*s),
+		setBackoff("Lost", &o.Backoff.Lost, 50*ms, 2*s),
 		setBackoff("Own", &o.Backoff.Own, 10*ms, s))
 	if err == nil && o.First > MaxFirst {
 		err = optionErrorf("First", "is %d, more than %d", o.First, uint64(MaxFirst))
 	}
-	return o, cmp.Or(err, o.checkNames())
+	return o, cmp.Or(err, o.checkAddrs())
 }
 
 // setSize replaces a zero option with fallback and checks its bounds, as do setDuration and setBackoff.
@@ -149,25 +151,18 @@ func setBackoff(name string, b *Backoff, base, high time.Duration) error {
 	return nil
 }
 
-func (o Options) checkNames() error {
+func (o Options) checkAddrs() error {
 	if len(o.Addrs) == 0 || len(o.Addrs) > MaxAddrs {
 		return optionErrorf("Addrs", "has %d addresses, not 1..%d", len(o.Addrs), MaxAddrs)
 	}
 	for i, a := range o.Addrs {
 		if wire.CheckAddr(a) != nil {
-			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "is %q, not 1 to 255 ASCII characters without spaces", a)
+			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "is %q, not 1 to %d bytes of UTF-8 without LF",
+				a, wire.MaxAddr)
 		}
 		if slices.Contains(o.Addrs[:i], a) {
 			return optionErrorf(fmt.Sprintf("Addrs[%d]", i), "repeats %q", a)
 		}
-	}
-
-	if err := wire.CheckCredential(o.Credential); err != nil {
-		// The error must not quote it (rule redact).
-		return optionErrorf("Credential", "is not 1 to 800 ASCII characters without spaces")
-	}
-	if err := wire.CheckName(o.Prefix); err != nil || len(o.Prefix) > MaxPrefix {
-		return optionErrorf("Prefix", "is not 1..%d bytes of '!'..'~'", MaxPrefix)
 	}
 	return nil
 }

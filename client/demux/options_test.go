@@ -11,7 +11,7 @@ import (
 )
 
 func requiredOptions() Options {
-	return Options{Addrs: []string{"n:1"}, Credential: "hunter2", Prefix: "p"}
+	return Options{Addrs: []string{"n:1"}, Secret: "hunter2"}
 }
 
 // documentedDefaults returns requiredOptions with the defaults that the documentation promises.
@@ -25,19 +25,19 @@ func documentedDefaults() Options {
 	o.MaxClosing = 4
 	o.MaxWrite = 65536
 	o.Grace = 500 * ms
-	o.DialTimeout = 5 * time.Second
+	o.DialTimeout = 2 * time.Second
 	o.WriteStall = 5 * time.Second
-	o.Probe = 250 * ms
+	o.ConnectTimeout = 10 * time.Second
 	o.CloseGrace = time.Second
-	o.LaneSlack = time.Second
+	o.LaneTimeout = 30 * time.Second
 	o.DialSpacing = 5 * ms
 	o.Backoff = Backoffs{
 		Moved:     Backoff{Base: 10 * ms, Cap: time.Second},
 		NoLeader:  Backoff{Base: 100 * ms, Cap: 2 * time.Second},
-		NotActive: Backoff{Base: 250 * ms, Cap: 5 * time.Second},
+		NotActive: Backoff{Base: 250 * ms, Cap: 2 * time.Second},
 		Auth:      Backoff{Base: time.Second, Cap: time.Minute},
-		Broken:    Backoff{Base: 100 * ms, Cap: 5 * time.Second},
-		Lost:      Backoff{Base: 50 * ms, Cap: 5 * time.Second},
+		Broken:    Backoff{Base: 100 * ms, Cap: 2 * time.Second},
+		Lost:      Backoff{Base: 50 * ms, Cap: 2 * time.Second},
 		Own:       Backoff{Base: 10 * ms, Cap: time.Second},
 	}
 	return o
@@ -70,7 +70,7 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		*field = v
 		_, err := New(*o)
 		require.ErrorContains(t, err, "demux: option "+name+" ", "value %v", v)
-		require.NotContains(t, fmt.Sprintf("%v %#v", err, err), "hu", "the error quotes the credential")
+		require.NotContains(t, fmt.Sprintf("%v %#v", err, err), "hu", "the error quotes the secret")
 		require.Panics(t, func() { new(Machine).Reset(*o) })
 	}
 }
@@ -86,19 +86,19 @@ func TestSizeOptions(t *testing.T) {
 	check("MaxLane", &o.MaxLane, 1, 4096)
 	check("MaxHeld", &o.MaxHeld, 1, 1<<20)
 	check("MaxClosing", &o.MaxClosing, 1, 64)
-	check("MaxWrite", &o.MaxWrite, 2048, 1<<24)
+	check("MaxWrite", &o.MaxWrite, 256, 1<<24)
 }
 
 func TestDurationOptions(t *testing.T) {
 	var o Options
 	for name, field := range map[string]*time.Duration{
-		"Grace":       &o.Grace,
-		"DialTimeout": &o.DialTimeout,
-		"WriteStall":  &o.WriteStall,
-		"Probe":       &o.Probe,
-		"CloseGrace":  &o.CloseGrace,
-		"LaneSlack":   &o.LaneSlack,
-		"DialSpacing": &o.DialSpacing,
+		"Grace":          &o.Grace,
+		"DialTimeout":    &o.DialTimeout,
+		"WriteStall":     &o.WriteStall,
+		"ConnectTimeout": &o.ConnectTimeout,
+		"CloseGrace":     &o.CloseGrace,
+		"LaneTimeout":    &o.LaneTimeout,
+		"DialSpacing":    &o.DialSpacing,
 	} {
 		checkOption(t, &o, name, field, []time.Duration{1, time.Hour}, []time.Duration{-1, time.Hour + 1})
 	}
@@ -132,14 +132,13 @@ func TestAddrsOption(t *testing.T) {
 
 	var o Options
 	checkOption(t, &o, "Addrs", &o.Addrs, [][]string{addrs[:1], addrs[:64]}, [][]string{nil, addrs})
-	checkOption(t, &o, "Addrs[0]", &o.Addrs, [][]string{{long(255)}}, [][]string{{""}, {"a b"}, {long(256)}})
+	checkOption(t, &o, "Addrs[0]", &o.Addrs, [][]string{{long(191)}}, [][]string{{""}, {"\xff"}, {long(192)}})
 	checkOption(t, &o, "Addrs[2]", &o.Addrs, nil, [][]string{{"a", "b", "a"}, {"a", "b", "b"}})
 }
 
 func TestIdentityOptions(t *testing.T) {
 	var o Options
-	checkOption(t, &o, "Credential", &o.Credential,
-		[]string{long(800)}, []string{"", "hunter2 ", "hunter2" + long(794)})
-	checkOption(t, &o, "Prefix", &o.Prefix, []string{long(160)}, []string{"", "a b", long(161)})
+	checkOption(t, &o, "Secret", &o.Secret, []string{"", "a b", long(1000)}, nil)
+	checkOption(t, &o, "OwnerBase", &o.OwnerBase, []uint64{0, 1<<64 - 1}, nil)
 	checkOption(t, &o, "First", &o.First, []uint64{MaxFirst}, []uint64{MaxFirst + 1, 1<<64 - 1})
 }

@@ -1,14 +1,24 @@
 package demux
 
-import "bytes"
-
 // AcquireOf implements [Core].
-func (m *Machine) AcquireOf(owner []byte) OpID {
-	id := counterOf(owner)
+func (m *Machine) AcquireOf(owner uint64) OpID {
+	id := m.counterOf(owner)
 	for i := m.pending.byID.first(id); i >= 0; i = m.pending.byID.next(id, i) {
-		if r := m.pending.reqs.at(m.pending.byID.at(i)); r.side == acquires && bytes.Equal(owner, m.owner(id)) {
+		if r := m.pending.reqs.at(m.pending.byID.at(i)); r.side == acquires {
 			return r.op
 		}
 	}
 	return 0
+}
+
+// owner returns the owner for a value of the counter (rule owners). The sum may wrap around; the counter never does.
+func (m *Machine) owner(counter uint64) uint64 { return m.opts.OwnerBase + counter }
+
+// counterOf is the inverse of owner.
+func (m *Machine) counterOf(owner uint64) uint64 { return owner - m.opts.OwnerBase }
+
+// issued reports whether this client has given owner to one of its acquires.
+func (m *Machine) issued(owner uint64) bool {
+	counter := m.counterOf(owner)
+	return m.opts.First < counter && counter <= m.counter
 }

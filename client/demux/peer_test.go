@@ -1,16 +1,26 @@
 package demux
 
 import (
-	"strconv"
+	"fmt"
+	"slices"
 
 	"ticketing/client/wire"
 )
 
 // peerBytes generates one read from the peer: correct replies, forged replies and garbage.
 func (d *driver) peerBytes(l *link) []byte {
+	if !l.challenged && d.choose(16) != 1 {
+		l.challenged = true
+		return encode("challenge nonce")
+	}
+	if l.checking && d.choose(8) != 1 {
+		l.checking = false
+		return encode("not-found leader check")
+	}
+
 	var out []byte
 	for range 1 + d.choose(3) {
-		out = d.appendPeerFrame(l, out)
+		out = append(out, d.peerFrame(l)...)
 	}
 	if d.choose(8) == 1 {
 		out = out[:d.choose(len(out)+1)]
@@ -18,65 +28,47 @@ func (d *driver) peerBytes(l *link) []byte {
 	return out
 }
 
-func (d *driver) appendPeerFrame(l *link, out []byte) []byte {
+func (d *driver) peerFrame(l *link) []byte {
 	switch d.choose(32) {
 	case 1:
-		return wire.AppendMoved(out, "n"+strconv.Itoa(1+d.choose(4))+":1")
-	case 2:
-		return wire.AppendNotice(out, "n"+strconv.Itoa(1+d.choose(4))+":1")
-	case 3:
-		return wire.AppendError(out, []string{"no_leader", "not_active", "auth_failed", "x"}[d.choose(4)], "text")
+		return encode(fmt.Sprintf("moved n%d:1", 1+d.choose(4)))
+	case 2, 3:
+		return encode(fmt.Sprintf("notice n%d:1", 1+d.choose(4)))
 	case 4:
-		return append(out, []string{"garbage\n", "X\n", long(wire.MaxFrame)}[d.choose(3)]...)
+		return encode("error " + []string{"no_leader", "not_active", "auth_failed", "x"}[d.choose(4)])
 	case 5:
-		owner := []string{"me-", "me-0", "you-"}[d.choose(3)] + strconv.Itoa(1+d.choose(9))
-		return wire.AppendGranted(out, d.key(), owner, uint64(1+d.choose(12)), 100)
-	case 7:
-		return append(out, d.noise()...)
-	case 6:
-		return wire.AppendReleased(out, d.key(), uint64(1+d.choose(12)))
+		return encode([]string{"granted k0, token 0", "moved", "moved " + long(wire.MaxFrame)}[d.choose(3)])
+	case 6, 7:
+		owner := d.m.owner(d.m.counter + 1 - uint64(d.choose(9)))
+		return encode(fmt.Sprintf("granted %s, token %d, owner %d", d.key(), 1+d.choose(12), owner))
+	case 8:
+		return encode(fmt.Sprintf("released %s, token %d", d.key(), 1+d.choose(12)))
+	case 9:
+		// One byte of a correct reply is corrupted.
+		frame := d.reply(l)
+		frame[d.choose(len(frame))] = byte(d.choose(256))
+		return frame
 	}
-	return d.appendReply(l, out)
+	return d.reply(l)
 }
 
-// noise returns a line of random bytes, sometimes beginning like a valid frame.
-func (d *driver) noise() []byte {
-	var out []byte
-	for range d.choose(12) {
-		out = append(out, byte(d.choose(256)))
-	}
-	switch d.choose(4) {
-	case 1:
-		out = append([]byte("A k0 me-1 "), out...)
-	case 2:
-		out = append([]byte("R k1 1"), out...)
-	case 3:
-		out = append([]byte("E "), out...)
-	}
-	return append(out, '\n')
-}
-
-// appendReply appends a reply to a randomly chosen request that the peer has read.
-func (d *driver) appendReply(l *link, out []byte) []byte {
+// reply answers a randomly chosen request that the peer has read. It may answer the same one again later.
+func (d *driver) reply(l *link) []byte {
 	if len(l.received) == 0 {
-		return out
+		return encode("keep-alive")
 	}
-	r := l.received[d.choose(len(l.received))]
-	switch r.Op {
-	case wire.OpAcquire:
-		switch d.choose(4) {
-		case 1:
-			return wire.AppendTimedOut(out, r.Key, r.Owner)
-		case 2:
-			return wire.AppendBusy(out, r.Key, r.Owner)
-		}
+	i := d.choose(len(l.received))
+	msg := l.received[i]
+	if d.choose(3) != 1 {
+		l.received = slices.Delete(l.received, i, i+1)
+	}
+
+	if msg.Op == wire.OpAcquire {
 		d.token++
-		return wire.AppendGranted(out, r.Key, r.Owner, d.token, r.Lease)
-	case wire.OpRelease:
-		if d.choose(3) == 1 {
-			return wire.AppendNotFound(out, r.Key, r.Token)
-		}
-		return wire.AppendReleased(out, r.Key, r.Token)
+		msg.Token = d.token
+		msg.Op = []wire.Op{wire.OpGranted, wire.OpGranted, wire.OpTimedOut, wire.OpBusy}[d.choose(4)]
+	} else {
+		msg.Op = []wire.Op{wire.OpReleased, wire.OpReleased, wire.OpNotFound}[d.choose(3)]
 	}
-	return out
+	return wire.Append(nil, &msg)
 }

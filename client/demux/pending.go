@@ -1,6 +1,6 @@
 package demux
 
-// pending is the table of every request that is not settled.
+// pending is the table of every request that is not settled, and of the kept waiters.
 //
 // A request is in one of three stages (rule sent-per-frame):
 //
@@ -41,20 +41,26 @@ type request struct {
 	key       string
 	id        uint64     // the owner counter of an acquire, the token of a release
 	seq       uint64     // arrival order; zero while the slot is free
-	op        OpID       // the caller's operation (acquires only)
+	op        OpID       // the caller's operation (acquires only); zero for a kept waiter
 	gen       Generation // the connection that carries the request; zero while queued
+	sendBy    Time       // when the request stops waiting for a connection
+	replyBy   Time       // when the reply is missing; meaningless while queued
+	deadline  Time       // the caller's deadline; Never if there is none, and for releases and kept waiters
 	waitEnd   Time       // call time + wait (acquires only)
 	grace     Time       // time allowed for the reply after the wait (acquires only)
-	lease     uint32     // requested lease in milliseconds (acquires only)
 	start     int32      // offset of the frame in the outstanding write
 	timer     int32      // 1 + index in pending.timers, or 0
 	firstCall int32      // head of the list of calls (releases only)
 	lastCall  int32
+	lease     uint16 // requested lease in seconds (acquires only)
 	side      side
 	stage     stage
 	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
 	endCause  Cause // set if the request was abandoned during its write (rule sent-per-frame)
 }
+
+// kept reports whether r is a kept waiter: a sent acquire whose caller has left at its deadline (rule deadline).
+func (r *request) kept() bool { return r.side == acquires && r.op == 0 }
 
 // call is one caller of a release (rule one-release).
 type call struct {
@@ -67,7 +73,7 @@ type call struct {
 
 func (p *pending) add(s side, key string, id uint64) int32 {
 	p.seq++
-	slot := p.reqs.add(request{side: s, key: key, id: id, seq: p.seq})
+	slot := p.reqs.add(request{side: s, key: key, id: id, seq: p.seq, deadline: Never})
 	p.all.push(s, slot)
 	p.queue.push(s, slot)
 	p.byID.insert(id, slot)
@@ -128,6 +134,16 @@ func (p *pending) unbindCall(callSlot int32) {
 	p.calls.drop(callSlot)
 }
 
+// allCancelled reports whether every call of release r was cancelled during the write.
+func (p *pending) allCancelled(r *request) bool {
+	for at := r.firstCall; at != 0; at = p.calls.at(at).next {
+		if !p.calls.at(at).cancelled {
+			return false
+		}
+	}
+	return true
+}
+
 func (p *pending) live(op OpID) bool { return p.byOp.first(uint64(op)) >= 0 }
 
 // release returns the slot of the pending release of key and token, or 0.
@@ -150,13 +166,16 @@ func (p *pending) releasing(token uint64) bool {
 	return false
 }
 
-// take dequeues a request whose frame begins at offset start of a write on connection gen.
-func (p *pending) take(slot int32, gen Generation, start int) {
+// take dequeues a request whose frame begins at offset start of a write on connection gen. Its reply is missing at
+// replyBy.
+func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	r := p.reqs.at(slot)
 	p.queue.remove(r.side, slot)
 	r.stage = writing
 	r.gen = gen
 	r.start = int32(start)
+	r.replyBy = replyBy
+	p.arm(slot, replyBy)
 }
 
 // putBack marks a request as queued again. It must be followed by requeue.
@@ -164,6 +183,7 @@ func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
 	r.stage = queued
 	r.gen = 0
+	p.arm(slot, r.sendBy)
 }
 
 // requeue rebuilds the queues in arrival order.

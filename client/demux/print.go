@@ -2,10 +2,10 @@ package demux
 
 import "fmt"
 
-// Format implements [fmt.Formatter]. Every verb prints the options without the credential (rule redact).
+// Format implements [fmt.Formatter]. Every verb prints the options without the secret (rule redact).
 func (o Options) Format(f fmt.State, _ rune) {
 	type plain Options // without methods, so that Format does not call itself
-	o.Credential = "<redacted>"
+	o.Secret = "<redacted>"
 	fmt.Fprintf(f, "%+v", plain(o))
 }
 
@@ -23,7 +23,7 @@ func (in Input) Format(f fmt.State, _ rune) {
 }
 
 // Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes, which may contain the
-// credential (rule redact).
+// digest (rule redact).
 func (e Effect) Format(f fmt.State, _ rune) {
 	type plain Effect
 	n := len(e.Data)

@@ -1,6 +1,8 @@
 package demux
 
 import (
+	"errors"
+
 	"ticketing/client/wire"
 	"ticketing/model/probe"
 )
@@ -16,7 +18,7 @@ var (
 	probeMatchReply                   = probe.New("match/reply")
 	probeMatchOtherSide               = probe.New("match/other-side")
 	probeMatchOtherConnection         = probe.New("match/other-connection")
-	probeMatchOtherOwner              = probe.New("match/other-owner")
+	probeMatchKeepAlive               = probe.New("match/keep-alive")
 	probeMatchOtherKey                = probe.New("match/other-key")
 	probeNoFifoOvertook               = probe.New("no-fifo/overtook")
 	probeRegisterFirstBeforeWrote     = probe.New("register-first/before-wrote")
@@ -32,6 +34,9 @@ var (
 	probeBackoffNotActive             = probe.New("backoff/not-active")
 	probeBackoffAuthFailed            = probe.New("backoff/auth-failed")
 	probeFatalError                   = probe.New("fatal/error")
+	probeFatalMalformed               = probe.New("fatal/malformed")
+	probeFatalOversized               = probe.New("fatal/oversized")
+	probeFatalUnknown                 = probe.New("fatal/unknown")
 	probeUnmatchedGranted             = probe.New("unmatched/granted")
 	probeUnmatchedAcquire             = probe.New("unmatched/acquire")
 	probeUnmatchedRelease             = probe.New("unmatched/release")
@@ -41,6 +46,7 @@ var (
 	probeNotSentSettled               = probe.New("not-sent/settled")
 	probeCancelBetweenTries           = probe.New("cancel/between-tries")
 	probeOrphanQueued                 = probe.New("orphan/queued")
+	probeOrphanLateGrant              = probe.New("orphan/late-grant")
 	probeLaneTwice                    = probe.New("lane/twice")
 	probeLaneFull                     = probe.New("lane/full")
 	probeLaneSurvived                 = probe.New("lane/survived")
@@ -58,6 +64,16 @@ var (
 	probeGenerationsLateWrote         = probe.New("generations/late-wrote")
 	probeGenerationsNoSlot            = probe.New("generations/no-slot")
 	probeUnsentMovesReturned          = probe.New("unsent-moves/returned")
+	probeSecondsRounded               = probe.New("seconds/rounded")
+	probeSecondsZeroWait              = probe.New("seconds/zero-wait")
+	probeDeadlineUnsent               = probe.New("deadline/unsent")
+	probeDeadlineConnectTimeout       = probe.New("deadline/connect-timeout")
+	probeDeadlineWriting              = probe.New("deadline/writing")
+	probeDeadlineSent                 = probe.New("deadline/sent")
+	probeDeadlineKept                 = probe.New("deadline/kept")
+	probeDeadlineKeptRefused          = probe.New("deadline/kept-refused")
+	probeDeadlineKeptMissing          = probe.New("deadline/kept-missing")
+	probeDeadlineMinimumWait          = probe.New("deadline/minimum-wait")
 	probeDeadlineCapped               = probe.New("deadline/capped")
 	probeDeadlineDial                 = probe.New("deadline/dial")
 	probeDeadlineStall                = probe.New("deadline/stall")
@@ -65,17 +81,22 @@ var (
 	probeOwnCapacityAcquires          = probe.New("own-capacity/acquires")
 	probeOwnCapacityReleases          = probe.New("own-capacity/releases")
 	probeOwnCapacityHeldSlot          = probe.New("own-capacity/held-slot")
-	probeProbationHeldBack            = probe.New("probation/held-back")
-	probeProbationSilence             = probe.New("probation/silence")
+	probeHandshakeHeldBack            = probe.New("handshake/held-back")
+	probeHandshakeBeforeWrote         = probe.New("handshake/before-wrote")
+	probeHandshakeBadChallenge        = probe.New("handshake/bad-challenge")
+	probeHandshakeNoChallenge         = probe.New("handshake/no-challenge")
+	probeHandshakeNoAnswer            = probe.New("handshake/no-answer")
+	probeHandshakeRefused             = probe.New("handshake/refused")
+	probeProvenAnswered               = probe.New("proven/answered")
 	probeClockBackwards               = probe.New("clock/backwards")
 	probeReleaseAgainQueued           = probe.New("release-again/queued")
 	probeReleaseAgainSpent            = probe.New("release-again/spent")
+	probeReleaseAgainMissing          = probe.New("release-again/missing")
 	probeResentNMarked                = probe.New("resent-n/marked")
 	probeOneReleaseJoined             = probe.New("one-release/joined")
 	probeOneReleaseCancelAlone        = probe.New("one-release/cancel-alone")
 	probeLaneEndQueued                = probe.New("lane-end/queued")
 	probeLaneEndCarried               = probe.New("lane-end/carried")
-	probeGrantWinsOverRemembered      = probe.New("grant-wins/over-remembered")
 	probeGrantWinsLateCancel          = probe.New("grant-wins/late-cancel")
 	probeHeldGrantForeign             = probe.New("held-grant/foreign")
 	probeHeldGrantBelowMark           = probe.New("held-grant/below-mark")
@@ -87,6 +108,9 @@ var (
 	probeWrongKeyGranted              = probe.New("wrong-key/granted")
 	probeOneHintDialled               = probe.New("one-hint/dialled")
 	probeOneHintUnproven              = probe.New("one-hint/unproven")
+	probeOneHintNewCheck              = probe.New("one-hint/new-check")
+	probeOneHintStillLeader           = probe.New("one-hint/still-leader")
+	probeOneHintNoAnswer              = probe.New("one-hint/no-answer")
 	probePacingWaits                  = probe.New("pacing/waits")
 	probePacingCapped                 = probe.New("pacing/capped")
 	probeShutDownLaneWrite            = probe.New("shut-down/lane-write")
@@ -96,24 +120,60 @@ var (
 	probeShutDownLateRequest          = probe.New("shut-down/late-request")
 )
 
-// Probes indexed by the stage of a request or the kind of an invalid frame.
-var (
-	cancelProbes = [...]probe.Probe{
-		queued:  probe.New("cancel/queued"),
-		writing: probe.New("cancel/writing"),
-		sent:    probe.New("cancel/sent"),
+// cancelProbes is indexed by the stage of the cancelled request.
+var cancelProbes = [...]probe.Probe{
+	queued:  probe.New("cancel/queued"),
+	writing: probe.New("cancel/writing"),
+	sent:    probe.New("cancel/sent"),
+}
+
+// countFatal hits the coverage probe for a frame that the parser rejected with err.
+func (m *Machine) countFatal(c *conn, err error) {
+	switch {
+	case c.phase == unchallenged:
+		m.count(probeHandshakeBadChallenge)
+	case errors.Is(err, wire.ErrTooLong):
+		m.count(probeFatalOversized)
+	case errors.Is(err, wire.ErrOp):
+		m.count(probeFatalUnknown)
+	default:
+		m.count(probeFatalMalformed)
 	}
-	deadlineProbes = [...]probe.Probe{
-		queued:  probe.New("deadline/unsent"),
-		writing: probe.New("deadline/writing"),
-		sent:    probe.New("deadline/sent"),
+}
+
+// countExpired hits the coverage probe for a request that is abandoned because its timer fired.
+func (m *Machine) countExpired(r *request) {
+	switch {
+	case r.kept():
+		m.count(probeDeadlineKeptMissing)
+	case r.stage == sent:
+		m.count(probeDeadlineSent)
+	case r.stage == writing:
+		m.count(probeDeadlineWriting)
+	case r.deadline < r.sendBy:
+		m.count(probeDeadlineUnsent)
+	default:
+		m.count(probeDeadlineConnectTimeout)
 	}
-	fatalProbes = [...]probe.Probe{
-		wire.KindMalformed: probe.New("fatal/malformed"),
-		wire.KindOversized: probe.New("fatal/oversized"),
-		wire.KindUnknown:   probe.New("fatal/unknown"),
+}
+
+// countTimeout hits the coverage probe for a connection whose timer fired.
+func (m *Machine) countTimeout(c *conn, reason Reason) {
+	switch {
+	case reason == ReasonShut:
+		m.count(probeShutDownGrace)
+	case reason == ReasonStall:
+		m.count(probeDeadlineStall)
+	case c.state == dialing:
+		m.count(probeDeadlineDial)
+	case c.phase != checking:
+		m.count(probeHandshakeNoChallenge)
+	case c.proven:
+		m.count(probeOneHintNoAnswer)
+	default:
+		m.count(probeHandshakeNoAnswer)
 	}
-)
+}
 
 // countSettled hits the coverage probes for a request that ends with the given outcome.
 func (m *Machine) countSettled(s side, outcome Outcome) {
@@ -136,6 +196,9 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 	}
 	if reason == ReasonLost {
 		m.count(probeGenerationsLost)
+	}
+	if reason == ReasonMoved && !c.proven {
+		m.count(probeHandshakeRefused)
 	}
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
 		if m.held.grants.at(slot).expiry > m.now {

@@ -1,95 +1,77 @@
 package demux
 
-import (
-	"bytes"
-	"errors"
-
-	"ticketing/client/wire"
-)
+import "ticketing/client/wire"
 
 // received parses the bytes that arrived on a connection, frame by frame. It drops everything after a frame that
-// closes the connection (rule rest-dropped).
+// closes the connection (rule rest-dropped), as an invalid one does (rule fatal).
 func (m *Machine) received(c *conn, data []byte) {
 	if c.state == open && m.shuttingDown {
 		m.count(probeShutDownUnread)
 		return
 	}
 
-	var reply wire.Reply
+	var reply wire.Message
 	for len(data) > 0 {
 		if c.state != open {
 			m.count(probeRestDroppedAfterClose)
 			return
 		}
 
-		head, used := c.gather(data)
-		n, err := wire.ParseReply(head, &reply)
-		switch {
-		case err != nil:
-			m.fatal(err)
-		case n == 0:
-			c.keep(data)
-			return
-		default:
-			m.reply(c, &reply)
-			if used == 0 {
-				used = n
-			}
+		// Only the parser can tell where a frame ends, so an incomplete one is extended as far as any frame can reach.
+		head := data
+		buffered := len(c.partial)
+		if buffered > 0 {
+			c.partial = append(c.partial, data[:min(len(data), wire.MaxFrame-buffered)]...)
+			head = c.partial
 		}
 
+		n, err := c.parse(head, &reply)
+		if err != nil {
+			m.countFatal(c, err)
+			m.closeCurrent(ReasonFatal)
+			return
+		}
+		if n == 0 {
+			c.partial = append(c.partial[:0], head...)
+			return
+		}
+
+		m.reply(c, &reply)
 		c.partial = c.partial[:0]
-		data = data[used:]
+		data = data[n-buffered:]
 	}
 }
 
-// gather returns the bytes to parse next. If no partial frame is buffered, it returns data and 0. Otherwise it extends
-// the partial frame from data, up to the end of the frame, and returns it with the number of bytes taken.
-func (c *conn) gather(data []byte) (head []byte, used int) {
-	if len(c.partial) == 0 {
-		return data, 0
+// parse is the [wire.Parser] for the next frame on c.
+func (c *conn) parse(buf []byte, msg *wire.Message) (int, error) {
+	if c.phase == unchallenged {
+		return wire.ParseChallenge(buf, msg)
 	}
-
-	used = bytes.IndexByte(data, '\n') + 1
-	if used == 0 {
-		used = len(data)
-	}
-	used = min(used, wire.MaxFrame-len(c.partial))
-	c.partial = append(c.partial, data[:used]...)
-	return c.partial, used
+	return wire.ParseReply(buf, msg)
 }
 
-// keep buffers an incomplete frame, unless gather has already done so.
-func (c *conn) keep(data []byte) {
-	if len(c.partial) == 0 {
-		c.partial = append(c.partial, data...)
-	}
-}
-
-// fatal closes the connection because of a malformed, oversized or unknown frame (rule fatal).
-func (m *Machine) fatal(err error) {
-	bad, _ := errors.AsType[*wire.Error](err) // errors.As would allocate
-	m.count(fatalProbes[bad.Kind])
-	m.closeCurrent(ReasonFatal)
-}
-
-func (m *Machine) reply(c *conn, r *wire.Reply) {
+func (m *Machine) reply(c *conn, r *wire.Message) {
 	switch r.Op {
+	case wire.OpChallenge:
+		m.challenge(c, r.Text)
+	case wire.OpKeepAlive:
+		m.count(probeMatchKeepAlive)
 	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
 		m.handleAcquireReply(c, r)
 	case wire.OpReleased, wire.OpNotFound:
 		m.handleReleaseReply(c, r)
 	case wire.OpMoved:
-		m.moved(c, r.Addr)
+		m.moved(c, r.Text)
 	case wire.OpNotice:
-		m.notice(c, r.Addr)
+		m.notice(c, r.Text)
 	case wire.OpError:
-		m.errorFrame(r)
+		m.errorFrame(r.Text)
 	}
 }
 
 // match finds the request that a reply belongs to, or 0. Side, key and identifier must be equal, and the request must
 // be writing or sent on this connection (rule match). The order of arrival does not matter (rule no-fifo).
-func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Reply) int32 {
+func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	for i := m.pending.byID.first(id); i >= 0; i = m.pending.byID.next(id, i) {
 		slot := m.pending.byID.at(i)
 		r := m.pending.reqs.at(slot)
@@ -99,10 +81,6 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Reply) int32 {
 		}
 		if r.gen != c.gen {
 			m.count(probeMatchOtherConnection)
-			continue
-		}
-		if s == acquires && !bytes.Equal(reply.Owner, m.owner(r.id)) {
-			m.count(probeMatchOtherOwner)
 			continue
 		}
 		if r.key != string(reply.Key) {
@@ -117,38 +95,34 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Reply) int32 {
 	return 0
 }
 
-// counterOf parses the trailing digits of an owner. The result is only a lookup key: callers must still compare the
-// whole owner.
-func counterOf(owner []byte) uint64 {
-	i := len(owner)
-	for i > 0 && '0' <= owner[i-1] && owner[i-1] <= '9' {
-		i--
-	}
-
-	var v uint64
-	for _, b := range owner[i:] {
-		v = v*10 + uint64(b-'0')
-	}
-	return v
-}
-
 // handleAcquireReply settles an acquire with A, T or B. T is an ordinary result (rule values), and B is reported
-// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). The lease is passed on unchanged,
+// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). The whole lease is reported,
 // because the client cannot know when it began (rule lease-start).
-func (m *Machine) handleAcquireReply(c *conn, reply *wire.Reply) {
-	slot := m.match(c, acquires, counterOf(reply.Owner), reply)
+func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
+	slot := m.match(c, acquires, m.counterOf(reply.Owner), reply)
 	if slot == 0 {
 		m.unmatchedAcquire(reply)
 		return
 	}
-	m.prove(c)
 	m.countMatched(slot)
+
+	r := m.pending.reqs.at(slot)
+	if r.kept() {
+		if reply.Op != wire.OpGranted {
+			m.count(probeDeadlineKeptRefused)
+		} else if !m.inUse(r.key, reply.Token) {
+			m.count(probeOrphanLateGrant)
+			m.lane.add(m, r.key, reply.Token)
+		}
+		m.pending.drop(slot)
+		return
+	}
 
 	res := result{}
 	switch reply.Op {
 	case wire.OpGranted:
-		res = result{outcome: Granted, token: reply.Token, lease: reply.Lease}
-		m.hold(m.pending.reqs.at(slot).key, reply.Token, reply.Lease)
+		res = result{outcome: Granted, token: reply.Token, lease: uint32(r.lease) * 1000}
+		m.hold(r.key, reply.Token, r.lease)
 	case wire.OpTimedOut:
 		res.outcome = TimedOut
 	case wire.OpBusy:
@@ -157,20 +131,24 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Reply) {
 	m.settle(slot, res)
 }
 
-// handleReleaseReply settles a caller's release, or else a lane entry, with R or N. N is an ordinary result (rule
-// values). After a retry it is marked Resent, because an earlier try may have released the grant (rule resent-n).
-func (m *Machine) handleReleaseReply(c *conn, reply *wire.Reply) {
+// handleReleaseReply gives an R or N to the leader check, a caller's release or a lane entry, in that order of
+// preference. N is an ordinary result (rule values). After a retry it is marked Resent, because an earlier try may have
+// released the grant (rule resent-n).
+func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
+	if c.phase == checking && reply.IsLeaderCheck() {
+		m.prove(c)
+		return
+	}
+
 	slot := m.match(c, releases, reply.Token, reply)
 	if slot == 0 {
 		if m.lane.acknowledge(m, c.gen, reply) {
-			m.prove(c)
 			return
 		}
 		m.count(probeUnmatchedRelease)
 		m.closeCurrent(ReasonUnmatched)
 		return
 	}
-	m.prove(c)
 	m.countMatched(slot)
 	r := m.pending.reqs.at(slot)
 	if r.stage == writing {
@@ -190,12 +168,12 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Reply) {
 
 // unmatchedAcquire closes the connection after an A, T or B that matches no request. A grant that is safe to release
 // enters the lane (rules unmatched, held-grant, wrong-key).
-func (m *Machine) unmatchedAcquire(reply *wire.Reply) {
+func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)
 		if m.mayRelease(reply) {
 			m.count(probeOrphanQueued)
-			m.lane.add(m, reply)
+			m.lane.add(m, string(reply.Key), reply.Token)
 		}
 	} else {
 		m.count(probeUnmatchedAcquire)
@@ -212,8 +190,5 @@ func (m *Machine) countMatched(slot int32) {
 	}
 	if r.stage == writing {
 		m.count(probeRegisterFirstBeforeWrote)
-		if r.endCause != CauseNone {
-			m.count(probeGrantWinsOverRemembered)
-		}
 	}
 }

@@ -26,7 +26,9 @@ func (m *Machine) release(in *Input) {
 	slot := m.pending.release(in.Key, in.Token)
 	if slot == 0 {
 		slot = m.pending.add(releases, in.Key, in.Token)
-		m.pending.arm(slot, after(m.now, Time(m.opts.Grace)))
+		r := m.pending.reqs.at(slot)
+		r.sendBy = after(m.now, Time(m.opts.ConnectTimeout))
+		m.pending.arm(slot, r.sendBy)
 	} else {
 		m.count(probeOneReleaseJoined)
 	}
@@ -53,9 +55,9 @@ func (m *Machine) cancelJoined(callSlot, slot int32) bool {
 	if r.stage == writing {
 		// The release continues if it still has callers when the write finishes.
 		m.count(cancelProbes[writing])
-		// An earlier deadline or shutdown takes precedence.
-		if r.endCause == CauseNone {
-			m.pending.calls.at(callSlot).cancelled = true
+		m.pending.calls.at(callSlot).cancelled = true
+		if m.pending.allCancelled(r) {
+			m.closeCarrier(r, ReasonCancel)
 		}
 		return true
 	}

@@ -2,7 +2,6 @@ package demux
 
 import (
 	"testing"
-	"time"
 )
 
 // One of two calls that share a release is cancelled, at each stage of the release (rule one-release).
@@ -20,7 +19,7 @@ func TestJoinedCancel(t *testing.T) {
 	h.cancel(1)
 	h.wantComplete(1, "not-sent cancelled")
 	h.wroteAll(1)
-	h.wantWrite(1, "R k 5\n")
+	h.wantWrite(1, "release k, token 5")
 	h.release(3, "k", 5)
 	h.cancel(2)
 	h.wantIdle() // deferred until the write finishes
@@ -35,35 +34,36 @@ func TestJoinedCancel(t *testing.T) {
 	h.wantIdle()
 }
 
-// A reply settles a release whose cancel waits for the write (rule grant-wins).
+// A reply settles a joined call whose cancel waits for the write (rule grant-wins).
 func TestReplyBeatsDeferredCancel(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.release(1, "k", 5)
+	h.release(2, "k", 5)
 	h.got = nil
 	h.cancel(1)
-	h.recv(1, "R k 5\n")
-	h.wantComplete(1, "released tries 1")
+	h.recv(1, "released k, token 5")
+	h.want("1 released tries 1", "2 released tries 1")
 	h.wroteAll(1)
 	h.wantIdle()
 }
 
 // A release is tried three times, and not on a fourth connection (rule release-again).
 func TestReleaseRetryLimit(t *testing.T) {
-	h := newHarness(t, Options{Grace: time.Minute})
+	h := newHarness(t, Options{})
 	h.connect()
 	h.release(1, "k", 5)
-	h.wantWrite(1, "R k 5\n")
+	h.wantWrite(1, "release k, token 5")
 	h.wroteAll(1)
 	h.closed(1)
 	for gen := Generation(2); gen <= 3; gen++ {
 		h.advanceTo(max(h.now, h.m.dialAfter))
 		h.got = nil
-		h.opened(gen)
+		h.handshake(gen)
 		h.wroteAll(gen)
 		h.closed(gen)
 	}
-	h.want("write 3 H 1 c\nR k 5\n", "1 indeterminate tries 3")
+	h.want("write 3 release k, token 5", "1 indeterminate tries 3")
 	h.wantIdle()
 }
 
@@ -76,9 +76,9 @@ func TestNotFoundIsMarkedResent(t *testing.T) {
 	h.closed(1)
 	h.got = nil
 	h.advanceTo(max(h.now, h.m.dialAfter))
-	h.opened(2)
-	h.want("dial 2 addr 0", "write 2 H 1 c\nR k 5\n")
-	h.recv(2, "N k 5\n")
+	h.handshake(2)
+	h.want("dial 2 addr 0", "write 2 release k, token 5")
+	h.recv(2, "not-found k, token 5")
 	h.wantComplete(1, "not-found resent tries 2")
 	h.wantIdle()
 }
@@ -92,7 +92,7 @@ func TestOneTokenTwoKeys(t *testing.T) {
 	h.release(2, "j", 5)
 	h.wroteAll(1)
 	h.got = nil
-	h.recv(1, "R j 5\nN k 5\n")
+	h.recv(1, "released j, token 5; not-found k, token 5")
 	h.want("2 released tries 1", "1 not-found tries 1")
 	h.wantIdle()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 // arguments holds the words that follow a command. Its methods consume them; any left over fail the test.
@@ -109,22 +110,22 @@ func (s *script) accepted(gen demux.Generation, a *arguments) int {
 	if a.has("all") {
 		return len(write)
 	}
-	n := a.int("plus")
-	for _, frame := range strings.SplitAfter(string(write), "\n")[:a.int("frames")] {
-		n += len(frame)
-	}
-	return n
+	_, starts := s.split(write)
+	return starts[a.int("frames")] + a.int("plus")
 }
 
 // frames converts the argument of "recv" to bytes.
-func (a *arguments) frames(text string) []byte {
-	text, open := strings.CutSuffix(text, `\`)
-	text, err := strconv.Unquote(`"` + strings.ReplaceAll(text, " | ", `\n`) + `"`)
-	require.NoError(a.t, err, a.line)
-	if !open {
-		text += "\n"
+func (a *arguments) frames(text string) (data []byte) {
+	for part := range strings.SplitSeq(text, " | ") {
+		if raw, err := strconv.Unquote(part); err == nil {
+			data = append(data, raw...)
+			continue
+		}
+		m, err := wire.ParseText(part)
+		require.NoError(a.t, err, a.line)
+		data = wire.Append(data, &m)
 	}
-	return []byte(text)
+	return data
 }
 
 var repetition = regexp.MustCompile(`\{(.+?)\*(\d+)\}`)
@@ -140,18 +141,20 @@ func expand(line string) string {
 
 func (a *arguments) options() demux.Options {
 	return demux.Options{
-		Addrs:       strings.Split(a.value("addrs", "a:1,b:1,c:1"), ","),
-		Prefix:      a.value("prefix", "p"),
-		Credential:  a.value("credential", "secret"),
-		Jitter:      a.number("jitter"),
-		MaxAcquires: a.int("max-acquires"),
-		MaxReleases: a.int("max-releases"),
-		MaxLane:     a.int("max-lane"),
-		MaxHeld:     a.int("max-held"),
-		MaxClosing:  a.int("max-closing"),
-		MaxWrite:    a.int("max-write"),
-		Grace:       a.duration("grace", "0"),
-		CloseGrace:  a.duration("close-grace", "0"),
-		DialSpacing: a.duration("dial-spacing", "0"),
+		Addrs:          strings.Split(a.value("addrs", "a:1,b:1,c:1"), ","),
+		OwnerBase:      a.number("owner-base"),
+		Secret:         a.value("secret", "secret"),
+		Jitter:         a.number("jitter"),
+		MaxAcquires:    a.int("max-acquires"),
+		MaxReleases:    a.int("max-releases"),
+		MaxLane:        a.int("max-lane"),
+		MaxHeld:        a.int("max-held"),
+		MaxClosing:     a.int("max-closing"),
+		MaxWrite:       a.int("max-write"),
+		Grace:          a.duration("grace", "0"),
+		ConnectTimeout: a.duration("connect-timeout", "0"),
+		LaneTimeout:    a.duration("lane-timeout", "0"),
+		CloseGrace:     a.duration("close-grace", "0"),
+		DialSpacing:    a.duration("dial-spacing", "0"),
 	}
 }

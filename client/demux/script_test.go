@@ -3,7 +3,6 @@ package demux_test
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/sim/simtest"
 )
 
@@ -24,13 +24,14 @@ import (
 //	at <instant>    sets the clock
 //	timer           advances the clock to the client's Deadline, prints it, and ticks
 //
-//	new [addrs=a:1,b:1] [prefix=p] [<option>=<value>]...     must be first; option names are in kebab-case
+//	new [addrs=a:1,b:1] [<option>=<value>]...     must be first; option names are in kebab-case
 //	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>]
 //	release <op> [key=k] token=<token>
 //	cancel <op>
 //	close <op>
 //	opened <gen>
-//	recv <gen> <frame> [| <frame>]...   \xNN is a byte, a final \ leaves out the newline
+//	recv <gen> <frame> [| <frame>]...   a frame in the syntax of wire.ParseText, or raw bytes as a Go string
+//	handshake <gen>                     "opened" and a successful handshake, whose write is not printed
 //	wrote <gen> all|none|frames=<n> [plus=<bytes>] [failed]
 //	closed <gen>
 //	tick
@@ -85,6 +86,8 @@ func (s *script) line(line string) {
 		s.begin(&a)
 	case "deadline":
 		s.print("deadline " + instant(s.core.Deadline()))
+	case "handshake":
+		s.handshake(a.id())
 	case "recv":
 		gen, frames, _ := strings.Cut(rest, " ")
 		a.left = []string{gen}
@@ -105,6 +108,18 @@ func (s *script) begin(a *arguments) {
 	require.NoError(s.t, err, a.line)
 	s.step, err = simtest.Lockstep(s.core, o)
 	require.NoError(s.t, err, a.line)
+}
+
+// handshake opens a connection and proves it. The script of rule handshake shows these steps in full.
+func (s *script) handshake(gen uint64) {
+	s.line(fmt.Sprintf("opened %d", gen))
+	before := len(s.lines)
+	s.line(fmt.Sprintf("recv %d challenge nonce", gen))
+	require.Equal(s.t, []string{fmt.Sprintf("write %d: digest | leader check", gen)}, s.lines[before:])
+	s.lines = s.lines[:before]
+
+	s.line(fmt.Sprintf("wrote %d all", gen))
+	s.line(fmt.Sprintf("recv %d not-found leader check", gen))
 }
 
 // feed takes a step and prints its effects.
@@ -133,7 +148,20 @@ func (s *script) feed(in *demux.Input) {
 	}
 }
 
-var helloFrame = regexp.MustCompile(`(?m)^H .*`)
+// split returns the text and the offset of each frame in a write.
+func (s *script) split(write []byte) (frames []string, starts []int) {
+	for at := 0; at < len(write); {
+		var m wire.Message
+		n, err := wire.ParseFromClient(write[at:], &m)
+		require.NoError(s.t, err)
+		require.NotZero(s.t, n, "the write ends inside a frame")
+
+		frames = append(frames, m.String())
+		starts = append(starts, at)
+		at += n
+	}
+	return frames, starts
+}
 
 // format renders an effect as a line of expected output.
 func (s *script) format(e demux.Effect) string {
@@ -141,8 +169,8 @@ func (s *script) format(e demux.Effect) string {
 	case demux.EffectDial:
 		return fmt.Sprintf("dial %d %s", e.Gen, s.addrs[e.Addr])
 	case demux.EffectWrite:
-		frames := helloFrame.ReplaceAllString(strings.TrimSuffix(string(e.Data), "\n"), "H 1 <redacted>")
-		return fmt.Sprintf("write %d: %s", e.Gen, strings.ReplaceAll(frames, "\n", " | "))
+		frames, _ := s.split(e.Data)
+		return fmt.Sprintf("write %d: %s", e.Gen, strings.Join(frames, " | "))
 	case demux.EffectClose:
 		if e.Data != nil {
 			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)

@@ -18,14 +18,19 @@ func (m *Machine) reject(op OpID, cause Cause) {
 // settle completes a request for all its callers and frees it.
 func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
-	m.countSettled(r.side, res.outcome)
-	if r.side == releases {
-		for r.firstCall != 0 {
-			m.settleCall(r.firstCall, res)
-		}
-		m.pending.drop(slot)
-		return
+	for r.firstCall != 0 {
+		m.settleCall(r.firstCall, res)
 	}
+	if r.op != 0 {
+		m.settleAcquire(slot, res)
+	}
+	m.pending.drop(slot)
+}
+
+// settleAcquire completes the caller of an acquire. Unless it is dropped, the acquire remains as a kept waiter.
+func (m *Machine) settleAcquire(slot int32, res result) {
+	r := m.pending.reqs.at(slot)
+	m.countSettled(acquires, res.outcome)
 	m.emit(Effect{
 		Kind:    EffectComplete,
 		Op:      r.op,
@@ -35,13 +40,15 @@ func (m *Machine) settle(slot int32, res result) {
 		Lease:   res.lease,
 	})
 	m.pending.byOp.remove(uint64(r.op), 2*slot)
-	m.pending.drop(slot)
+	r.op = 0
+	r.deadline = Never
 }
 
 // settleCall completes one caller of a release and removes it.
 func (m *Machine) settleCall(callSlot int32, res result) {
 	c := m.pending.calls.at(callSlot)
 	tries := m.pending.reqs.at(c.req).tries
+	m.countSettled(releases, res.outcome)
 	m.emit(Effect{
 		Kind:    EffectComplete,
 		Op:      c.op,
@@ -86,8 +93,8 @@ func (m *Machine) settleCancelled(slot int32) bool {
 }
 
 // abandon gives up on a request after a cancellation, deadline or shutdown (rules cancel, deadline). A request that is
-// being written is settled when the write finishes, any other immediately. Abandoning a sent request also closes its
-// connection.
+// being written is settled when the write finishes, any other immediately. Its connection, if it has one, is closed,
+// which also ends a stalled write (rule sent-per-frame). Only shutdown leaves it open, for the lane.
 func (m *Machine) abandon(slot int32, cause Cause) {
 	r := m.pending.reqs.at(slot)
 	switch r.stage {
@@ -98,13 +105,18 @@ func (m *Machine) abandon(slot int32, cause Cause) {
 			r.endCause = cause
 		}
 		m.pending.disarm(slot)
+		if cause != CauseClosed {
+			m.closeCarrier(r, reasonOf(cause))
+		}
 	case sent:
 		m.settle(slot, result{outcome: Indeterminate})
-		m.closeCurrent(reasonOf(cause))
+		if cause != CauseClosed {
+			m.closeCurrent(reasonOf(cause))
+		}
 	}
 }
 
-// reasonOf returns the reason for closing a connection whose sent request was abandoned.
+// reasonOf returns the reason for closing a connection whose request was abandoned.
 func reasonOf(cause Cause) Reason {
 	if cause == CauseDeadline {
 		return ReasonDeadline
@@ -112,17 +124,34 @@ func reasonOf(cause Cause) Reason {
 	return ReasonCancel
 }
 
-// expireRequest abandons a request whose deadline has passed (rule deadline).
+// expireRequest handles the timer of a request (rule deadline).
 func (m *Machine) expireRequest(slot int32) {
-	m.count(deadlineProbes[m.pending.reqs.at(slot).stage])
-	m.abandon(slot, CauseDeadline)
+	r := m.pending.reqs.at(slot)
+	switch {
+	case r.side == releases && r.stage != queued:
+		// The end of the connection requeues the release (rule release-again).
+		m.count(probeReleaseAgainMissing)
+		m.pending.disarm(slot)
+		m.closeCarrier(r, ReasonDeadline)
+	case r.stage == sent && r.deadline < r.replyBy:
+		m.count(probeDeadlineKept)
+		m.settleAcquire(slot, result{outcome: Indeterminate})
+		m.pending.arm(slot, r.replyBy)
+	default:
+		m.countExpired(r)
+		m.abandon(slot, CauseDeadline)
+	}
 }
 
+// cancel handles InputCancel (rule cancel).
 func (m *Machine) cancel(op OpID) {
 	i := m.pending.byOp.first(uint64(op))
 	if i < 0 {
 		m.count(probeGrantWinsLateCancel)
 		return
+	}
+	if m.shuttingDown {
+		return // every request has been abandoned already
 	}
 
 	ref := m.pending.byOp.at(i)
@@ -134,6 +163,10 @@ func (m *Machine) cancel(op OpID) {
 		}
 	}
 
-	m.count(cancelProbes[m.pending.reqs.at(slot).stage])
+	r := m.pending.reqs.at(slot)
+	if r.deadline <= m.now {
+		return // the timer fires in this step, and may spare the connection
+	}
+	m.count(cancelProbes[r.stage])
 	m.abandon(slot, CauseCancelled)
 }

@@ -15,11 +15,7 @@ func (m *Machine) shutDown(op OpID) {
 	for s := range numSides {
 		for slot := m.pending.all.head(s); slot != 0; {
 			next := m.pending.all.next(slot)
-			if m.pending.reqs.at(slot).stage == sent {
-				m.settle(slot, result{outcome: Indeterminate})
-			} else {
-				m.abandon(slot, CauseClosed)
-			}
+			m.abandon(slot, CauseClosed)
 			slot = next
 		}
 	}
@@ -28,7 +24,7 @@ func (m *Machine) shutDown(op OpID) {
 	switch c := m.current(); {
 	case c == nil:
 		m.lane.endConnection(m, 0)
-	case c.state == open && m.lane.queued > 0:
+	case c.phase == ready && m.lane.queued > 0:
 		m.count(probeShutDownLaneWrite)
 	}
 	m.closeIfLaneFlushed()
@@ -49,14 +45,14 @@ func (m *Machine) advanceShutdown() {
 	m.closeOp = 0
 }
 
-// closeIfLaneFlushed closes the current connection unless it is open and still has lane entries to write.
+// closeIfLaneFlushed closes the current connection unless it still has lane entries to write.
 func (m *Machine) closeIfLaneFlushed() {
-	if c := m.current(); c != nil && !(c.state == open && m.laneUnflushed(c)) {
+	if c := m.current(); c != nil && !m.laneUnflushed(c) {
 		m.closeCurrent(ReasonShut)
 	}
 }
 
-// laneUnflushed reports whether lane entries are queued or part of c's outstanding write.
+// laneUnflushed reports whether lane entries are part of c's outstanding write, or are queued and c can carry them.
 func (m *Machine) laneUnflushed(c *conn) bool {
-	return m.lane.queued > 0 || (c.writing && c.hasLaneReleases)
+	return c.hasLaneReleases || (c.phase == ready && m.lane.queued > 0)
 }

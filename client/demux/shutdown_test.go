@@ -1,6 +1,7 @@
 package demux
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func TestShutDownOutcomes(t *testing.T) {
 	h.release(5, "k", 1)
 	h.wantComplete(5, "not-sent closed")
 	h.shutDown(10)
-	h.recv(1, "A k me-3 1 1\n")
+	h.recv(1, "granted k, token 1, owner 3")
 	h.wantIdle()
 	h.wrote(1, 3)
 	h.wantComplete(2, "indeterminate")
@@ -56,16 +57,15 @@ func TestShutDownOfAnIdleMachine(t *testing.T) {
 
 // fillLane opens a connection whose first write has no room for the whole lane.
 func fillLane(t *testing.T) *harness {
-	h := newHarness(t, Options{MaxWrite: 2048})
+	h := newHarness(t, Options{MaxWrite: 1024})
 	h.acquire(1, "k", 0)
 	for gen := Generation(1); gen < 12; gen++ {
-		h.opened(gen)
-		h.recv(gen, string(wire.AppendGranted(nil, long(wire.MaxName), "me-77", uint64(gen), wire.MaxLease)))
-		h.wroteAll(gen)
+		h.challenge(gen)
+		h.recv(gen, fmt.Sprintf("granted %s, token %d, owner 1", long(wire.MaxKey), gen))
 		h.closed(gen)
 		h.advanceTo(h.m.dialAfter)
 	}
-	h.opened(12)
+	h.handshake(12)
 	h.got = nil
 	require.Len(t, h.m.lane.entries, 11)
 	require.Positive(t, h.m.lane.queued)
@@ -78,7 +78,7 @@ func TestShutDownWritesLane(t *testing.T) {
 	gen := h.m.gen
 	h.shutDown(9)
 	h.wantIdle()
-	h.recv(gen, "M n2:1\n") // ignored
+	h.recv(gen, "moved n2:1") // ignored
 	h.wantIdle()
 	h.wroteAll(gen)
 	require.Len(t, h.got, 1)
@@ -103,4 +103,34 @@ func TestShutDownEndsWithinGrace(t *testing.T) {
 	require.Equal(t, at+2*Time(time.Second), h.now)
 	require.NotZero(t, h.m.probes.Hits(probeShutDownGrace))
 	require.Equal(t, Never, h.m.Deadline())
+}
+
+// WriteStall still applies during shutdown.
+func TestShutDownWithStalledWrite(t *testing.T) {
+	h := fillLane(t)
+	h.advance(h.m.opts.WriteStall - time.Millisecond)
+	h.got = nil
+	h.shutDown(9)
+	h.advance(time.Millisecond)
+	require.Contains(t, h.got, "close 12 stall")
+}
+
+// The release of a late grant is written even if it is queued behind a write whose caller cancels during shutdown.
+func TestShutDownReleasesLateGrant(t *testing.T) {
+	h := newHarness(t, Options{})
+	h.connect()
+	h.acquireWithin(1, "k", 0, time.Millisecond)
+	h.wroteAll(1)
+	h.advance(time.Millisecond)
+	h.acquire(2, "j", 0)
+	h.recv(1, "granted k, token 7, owner 2")
+	h.got = nil
+
+	h.shutDown(9)
+	h.cancel(2)
+	h.wantIdle()
+	h.wroteAll(1)
+	h.want("2 indeterminate", "write 1 release k, token 7")
+	h.wroteAll(1)
+	h.want("close 1 shut-down")
 }

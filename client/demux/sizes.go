@@ -2,7 +2,7 @@ package demux
 
 // Sizes holds the number of entries in each table of a Machine.
 type Sizes struct {
-	Acquires int // acquires that are not settled; at most Options.MaxAcquires
+	Acquires int // acquires that are not settled, and kept waiters; at most Options.MaxAcquires
 	Releases int // release calls that are not settled, joined ones included
 	Lane     int // orphan releases; at most Options.MaxLane
 	Held     int // grants remembered for rule held-grant; at most Options.MaxHeld
@@ -34,10 +34,17 @@ func (m *Machine) Leaks() int {
 		}
 	}
 
+	ops := n.Releases
+	for i := range p.reqs.slots {
+		if p.reqs.slots[i].op != 0 {
+			ops++
+		}
+	}
+
 	leaks := max(0, n.Acquires-o.MaxAcquires, n.Releases-heldSlots-o.MaxReleases, n.Lane-o.MaxLane,
 		n.Held+heldSlots-o.MaxHeld)
 	for _, pair := range [...][2]int{
-		{p.reqs.len(), requests}, {p.byID.n, requests}, {p.byOp.n, n.Acquires + n.Releases},
+		{p.reqs.len(), requests}, {p.byID.n, requests}, {p.byOp.n, ops},
 		{h.grants.len(), n.Held}, {h.byID.n, n.Held}, {p.heldSlots, heldSlots},
 	} {
 		leaks += max(pair[0]-pair[1], pair[1]-pair[0])

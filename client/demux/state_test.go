@@ -96,7 +96,7 @@ func TestEncodingIsCanonical(t *testing.T) {
 
 // States with equal encodings have the same effects for the same inputs, and lead to states with equal encodings.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
-	o := Options{Addrs: []string{"n1:1", "n2:1"}, Credential: "c", Prefix: "me",
+	o := Options{Addrs: []string{"n1:1", "n2:1"},
 		MaxAcquires: 2, MaxReleases: 2, MaxLane: 1, MaxHeld: 1, MaxClosing: 2}
 	seen := map[string]string{}
 	merged := 0
@@ -104,7 +104,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	for seed := range uint64(400) {
 		d := newDriver(t, o, splitmix(seed))
 		d.nextOp = 10
-		for i := 0; i < 14 && !d.ended; i++ {
+		for i := 0; i < 20 && !d.ended; i++ {
 			d.step()
 			state := string(d.m.AppendState(d.now, nil))
 			future := behaviour(scratch, d.m, d.now)
@@ -146,12 +146,14 @@ var sampleInputs = []Input{
 	{Kind: InputCancel, Op: 11},
 	{Kind: InputCancel, Op: 12},
 	{Kind: InputOpened},
-	{Kind: InputReceived, Data: []byte("A k0 me-1 7 1\n")},
-	{Kind: InputReceived, Data: []byte("A k1 me-2 1 1\n")},
-	{Kind: InputReceived, Data: []byte("R k0 1\n")},
-	{Kind: InputReceived, Data: []byte("L n2:1\nM n1:1\n")},
-	{Kind: InputReceived, Data: []byte("\n")},
-	{Kind: InputReceived, Data: []byte("E no_leader\n")},
+	{Kind: InputReceived, Data: encode("granted k0, token 7, owner 1")},
+	{Kind: InputReceived, Data: encode("granted k1, token 1, owner 2")},
+	{Kind: InputReceived, Data: encode("released k0, token 1")},
+	{Kind: InputReceived, Data: encode("notice n2:1; moved n1:1")},
+	{Kind: InputReceived, Data: encode("keep-alive")},
+	{Kind: InputReceived, Data: encode("challenge nonce")},
+	{Kind: InputReceived, Data: encode("not-found leader check")},
+	{Kind: InputReceived, Data: encode("error no_leader")},
 	{Kind: InputWrote, N: 0},
 	{Kind: InputWrote, N: 10},
 	{Kind: InputWrote, N: math.MaxInt32},

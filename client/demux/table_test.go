@@ -97,7 +97,7 @@ func TestRequeueRestoresArrival(t *testing.T) {
 		slots = append(slots, p.add(acquires, "k", uint64(i+1)))
 	}
 	for _, s := range slots[:3] {
-		p.take(s, 1, 0)
+		p.take(s, 1, 0, Never)
 	}
 	require.Equal(t, slots[3], p.queue.head(acquires))
 	p.drop(slots[1])
@@ -116,12 +116,12 @@ func TestReusedSlotIsNotTheOldFrame(t *testing.T) {
 	h := newHarness(t, Options{})
 	h.connect()
 	h.acquire(1, "k", 100)
-	h.wantWrite(1, "A k me-2 100 9\n")
-	h.recv(1, "A k me-2 7 9\n") // before the write finishes
-	h.acquire(2, "k", 100)      // takes the slot
-	h.wantComplete(1, "granted token 7 lease 9")
+	h.wantWrite(1, "acquire k, owner 2, wait 1 s, lease 9 s")
+	h.recv(1, "granted k, token 7, owner 2") // before the write finishes
+	h.acquire(2, "k", 100)                   // takes the slot
+	h.wantComplete(1, "granted token 7 lease 9000")
 	h.wroteAll(1)
-	h.wantWrite(1, "A k me-3 100 9\n")
+	h.wantWrite(1, "acquire k, owner 3, wait 1 s, lease 9 s")
 	h.wrote(1, 0)
 	h.want("close 1 torn")
 	h.cancel(2)
@@ -137,5 +137,15 @@ func TestIndexCollisions(t *testing.T) {
 			x.insert(key, 1)
 			require.GreaterOrEqual(t, x.first(key), 0, "%d colliding keys", x.n)
 		}
+	}
+}
+
+// A release is found whichever cell of the index its token occupies.
+func TestReleasing(t *testing.T) {
+	for token := uint64(1); token <= 100; token++ {
+		var p pending
+		p.add(releases, "k", token)
+		require.True(t, p.releasing(token))
+		require.False(t, p.releasing(token+1))
 	}
 }

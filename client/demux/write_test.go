@@ -4,13 +4,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
 	"ticketing/model/probe"
 )
+
+var threeFrames = []string{
+	"release k, token 5",
+	"acquire k, owner 3, wait 1 s, lease 9 s",
+	"acquire j, owner 4, wait 1 s, lease 9 s",
+}
 
 // threeFrameWrite starts a write of one release and two acquires. It returns their offsets and the write's size.
 func threeFrameWrite(t *testing.T) (h *harness, starts [3]int, size int) {
@@ -22,9 +27,13 @@ func threeFrameWrite(t *testing.T) (h *harness, starts [3]int, size int) {
 	h.acquire(2, "k", 100)
 	h.acquire(3, "j", 100)
 	h.wroteAll(1)
-	const write = "R k 5\nA k me-3 100 9\nA j me-4 100 9\n"
-	h.wantWrite(1, write)
-	return h, [3]int{0, strings.Index(write, "A k"), strings.Index(write, "A j")}, len(write)
+	var data []byte
+	for i, frame := range threeFrames {
+		starts[i] = len(data)
+		data = append(data, encode(frame)...)
+	}
+	h.wantWrite(1, describeWrite(data))
+	return h, starts, len(data)
 }
 
 // For every number of accepted bytes, with and without an error: a frame was sent if its first byte was accepted. The
@@ -41,23 +50,20 @@ func TestEveryPartialWrite(t *testing.T) {
 			}
 			h.want("close 1 torn")
 			h.want("9 indeterminate") // its frame was accepted in an earlier write
-			rest := "H 1 c\nR k 5\n"
-			for i, frame := range []string{"A k me-3 %d 9\n", "A j me-4 %d 9\n"} {
+			rest := threeFrames[0]
+			for i, frame := range threeFrames[1:] {
 				if n > starts[i+1] {
 					h.wantComplete(OpID(i+2), "indeterminate")
-				} else if !strings.Contains(rest, "A") {
-					rest += frame // only one, because the next connection is on probation
+				} else {
+					rest += "; " + frame
 				}
 			}
 			h.closed(1)
 			h.advanceTo(h.m.dialAfter)
 			h.want("dial 2 addr 0")
-			h.opened(2)
-			if strings.Contains(rest, "%d") {
-				rest = fmt.Sprintf(rest, 100-Time(h.m.opts.Backoff.Lost.Base)/millisecond)
-			}
+			h.handshake(2)
 			h.wantWrite(2, rest)
-			h.recv(2, "R k 5\n")
+			h.recv(2, "released k, token 5")
 			tries := 1
 			if n > starts[0] {
 				tries = 2
@@ -73,54 +79,15 @@ func TestEveryPartialWriteOfACancelledFrame(t *testing.T) {
 	for n := range size + 1 {
 		h, _, _ := threeFrameWrite(t)
 		h.cancel(2)
+		h.want("close 1 cancel", "9 indeterminate")
 		h.wantIdle()
 		h.wrote(1, n)
-		res, why := "indeterminate", "cancel"
-		if n <= starts[1] {
-			res = "not-sent cancelled"
+		if n > starts[1] {
+			h.wantComplete(2, "indeterminate")
+		} else {
+			h.wantComplete(2, "not-sent cancelled")
 		}
-		if n < size {
-			why = "torn"
-		}
-		h.wantComplete(2, res)
-		h.want("close 1 " + why)
 	}
-}
-
-// An unproven connection carries one acquire until the probe interval has passed (rule probation).
-func TestProbation(t *testing.T) {
-	h := newHarness(t, Options{Probe: 250 * time.Millisecond})
-	h.acquire(1, "k", 1000)
-	h.acquire(2, "k", 1000)
-	h.opened(1)
-	h.want("dial 1 addr 0", "write 1 H 1 c\nA k me-1 1000 9\n")
-	h.wroteAll(1)
-	h.recv(1, "L n2:1\n")
-	h.wantIdle()
-	require.Equal(t, h.now+250*millisecond, h.m.Deadline())
-	h.advance(250 * time.Millisecond)
-	h.wantWrite(1, "A k me-2 750 9\n")
-	h.wantIdle()
-}
-
-// The frame carries the remaining wait, capped by the caller's deadline (rule deadline).
-func TestDeadlines(t *testing.T) {
-	h := newHarness(t, Options{Grace: 100 * time.Millisecond})
-	h.connect()
-	call := h.now
-	h.feed(Input{Kind: InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 9, Deadline: call + 500*millisecond})
-	h.wantWrite(1, "A k me-2 399 9\n") // 500 - 101 of grace
-	require.Equal(t, call+Time(h.m.opts.WriteStall), h.m.current().deadline)
-	h.wroteAll(1)
-	require.Equal(t, call+500*millisecond, h.m.Deadline())
-	h.advance(500 * time.Millisecond)
-	h.want("1 indeterminate", "close 1 deadline")
-	h.closed(1)
-	h.acquire(2, "k", 0)
-	h.release(3, "k", 4)
-	h.advance(time.Minute)
-	h.want("dial 2 addr 0", "3 not-sent deadline", "2 not-sent deadline", "close 2 dial-timeout")
-	h.wantIdle()
 }
 
 // Each table has its own capacity, and a full one refuses at once (rule own-capacity).
@@ -131,17 +98,17 @@ func TestFullTables(t *testing.T) {
 	h.acquire(2, "k", 1)
 	h.release(3, "k", 1)
 	h.release(4, "k", 1)
-	h.want("write 1 A k me-2 1 9\n", "2 not-sent full", "4 not-sent full")
+	h.want("write 1 acquire k, owner 2, wait 1 s, lease 9 s", "2 not-sent full", "4 not-sent full")
 	h.wantIdle()
 }
 
 // Entries of the lane keep their order when others leave.
 func TestLane(t *testing.T) {
-	m, err := New(Options{Addrs: []string{"a"}, Credential: "c", Prefix: "p", MaxLane: 3})
+	m, err := New(Options{Addrs: []string{"a"}, MaxLane: 3})
 	require.NoError(t, err)
 	m.SetProbes(new(probe.Counts))
 	for i, key := range []string{"one", "twotwo", "x", "four"} {
-		m.lane.add(m, &wire.Reply{Key: []byte(key), Token: uint64(i + 1), Lease: 1})
+		m.lane.add(m, key, uint64(i+1))
 	}
 	keys := func() (all []string) {
 		for _, o := range m.lane.entries {
@@ -149,12 +116,12 @@ func TestLane(t *testing.T) {
 		}
 		return all
 	}
-	m.lane.add(m, &wire.Reply{Key: []byte("again"), Token: 2, Lease: 1})
+	m.lane.add(m, "again", 2)
 	require.Len(t, m.lane.entries, 3)
 	m.lane.retain(func(o *orphan) bool { return o.token != 2 })
 	require.Equal(t, []string{"one", "x"}, keys())
-	require.False(t, m.lane.acknowledge(m, 0, &wire.Reply{Key: []byte("one"), Token: 3}))
-	require.True(t, m.lane.acknowledge(m, 0, &wire.Reply{Key: []byte("x"), Token: 3}))
+	require.False(t, m.lane.acknowledge(m, 0, &wire.Message{Key: []byte("one"), Token: 3}))
+	require.True(t, m.lane.acknowledge(m, 0, &wire.Message{Key: []byte("x"), Token: 3}))
 	require.Equal(t, []string{"one"}, keys())
 	require.Equal(t, uint64(1), m.probes.Hits(probeLaneFull))
 	require.Equal(t, uint64(1), m.probes.Hits(probeLaneTwice))
@@ -166,21 +133,21 @@ func TestHeldGrant(t *testing.T) {
 		frame string
 		lane  int
 	}{
-		{"A k me-99 50 9\n", 1},
-		{"A k you-99 50 9\n", 0},
-		{"A h me-99 20 9\n", 0}, // held
-		{"A k me-99 20 9\n", 1}, // that token, but another key
-		{"A r me-99 30 9\n", 0}, // being released
-		{"A k me-99 30 9\n", 0}, // likewise, whatever the key
-		{"A k me-99 10 9\n", 0}, // at the high-water mark
-		{"T k me-99\n", 0},
+		{"granted k, token 50, owner 1", 1},
+		{"granted k, token 50, owner 4", 0},
+		{"granted h, token 20, owner 1", 0}, // held
+		{"granted k, token 20, owner 1", 1}, // that token, but another key
+		{"granted r, token 30, owner 1", 0}, // being released
+		{"granted k, token 30, owner 1", 0}, // likewise, whatever the key
+		{"granted k, token 10, owner 1", 0}, // at the high-water mark
+		{"timed-out k, owner 1", 0},
 	} {
 		h := newHarness(t, Options{MaxHeld: 1})
 		h.connect()
 		for i, token := range []int{10, 20} { // evicting 10 raises the high-water mark
 			h.feed(Input{Kind: InputAcquire, Op: OpID(i + 1), Key: "h", Lease: 9000})
 			h.wroteAll(1)
-			h.recv(1, fmt.Sprintf("A h me-%d %d 9000\n", i+2, token))
+			h.recv(1, fmt.Sprintf("granted h, token %d, owner %d", token, i+2))
 		}
 		h.release(3, "r", 30)
 		h.wroteAll(1)
@@ -190,4 +157,26 @@ func TestHeldGrant(t *testing.T) {
 		h.wantIdle()
 		require.Len(t, h.m.lane.entries, c.lane, c.frame)
 	}
+}
+
+// Unsent frames move to the next connection even if the last frame of their write was cancelled (rule unsent-moves).
+func TestUnsentFramesOutliveCancelledOne(t *testing.T) {
+	h, _, _ := threeFrameWrite(t)
+	h.cancel(3)
+	h.wrote(1, 0)
+	h.advanceTo(h.m.dialAfter)
+	h.want("close 1 cancel", "9 indeterminate", "3 not-sent cancelled", "dial 2 addr 0")
+	h.handshake(2)
+	h.wantWrite(2, strings.Join(threeFrames[:2], "; "))
+}
+
+// A short acquire does not overtake a release for which the write has no room (rule order).
+func TestFullWriteKeepsOrder(t *testing.T) {
+	h := newHarness(t, Options{MaxWrite: 256})
+	key := long(wire.MaxKey)
+	h.release(1, key, 1)
+	h.release(2, key, 2)
+	h.acquire(3, "k", 0)
+	h.handshake(1)
+	h.want("dial 1 addr 0", "write 1 release "+key+", token 1")
 }

@@ -1,61 +1,34 @@
 package wire
 
 import (
-	"errors"
 	"fmt"
+	"strings"
+	"unicode/utf8"
 )
 
-// CheckName returns an error unless s is a valid key or owner: 1 to MaxName bytes of '!'..'~'.
-func CheckName(s string) error { return checkWord("name", s, MaxName) }
-
-// CheckAddr returns an error unless s is a valid address: 1 to MaxAddr bytes of '!'..'~'.
-func CheckAddr(s string) error { return checkWord("addr", s, MaxAddr) }
-
-var errCheckCredential = errors.New("wire: credential is not 1..800 bytes of '!'..'~'")
-
-// CheckCredential returns an error unless s is a valid credential: 1 to MaxCredential bytes of '!'..'~'. The error
-// reveals nothing about s (rule redact).
-func CheckCredential(s string) error {
-	if checkWord("credential", s, MaxCredential) != nil {
-		return errCheckCredential
+// CheckKey returns an error unless key is 1 to MaxKey bytes of valid UTF-8 without a space, CR or LF.
+func CheckKey(key string) error {
+	if !validKey([]byte(key)) {
+		return fmt.Errorf("wire: key %.40q (%d bytes) is not 1 to %d bytes of UTF-8 without space, CR or LF",
+			key, len(key), MaxKey)
 	}
 	return nil
 }
 
-// CheckToken returns an error unless token is a valid fencing token: 1 or more.
-func CheckToken(token uint64) error {
-	if token == 0 {
-		return errors.New("wire: token is 0")
-	}
-	return nil
-}
-
-// CheckWait returns an error unless ms is a valid wait: at most MaxWait milliseconds.
-func CheckWait(ms uint32) error {
-	if ms > MaxWait {
-		return fmt.Errorf("wire: wait is %d ms, not 0..%d", ms, uint32(MaxWait))
-	}
-	return nil
-}
-
-// CheckLease returns an error unless ms is a valid lease: 1 to MaxLease milliseconds.
-func CheckLease(ms uint32) error {
-	if ms < 1 || ms > MaxLease {
-		return fmt.Errorf("wire: lease is %d ms, not 1..%d", ms, uint32(MaxLease))
-	}
-	return nil
-}
-
-func checkWord(what, s string, limit int) error {
-	if len(s) < 1 || len(s) > limit {
-		return fmt.Errorf("wire: %s has %d bytes, not 1..%d", what, len(s), limit)
-	}
-	for i := range len(s) {
-		if !visible(s[i]) {
-			return fmt.Errorf("wire: %s has byte 0x%02x at %d, not '!'..'~'", what, s[i], i)
+func validKey(key []byte) bool {
+	for _, b := range key {
+		if b == ' ' || b == '\r' || b == '\n' {
+			return false
 		}
 	}
-	return nil
+	return len(key) >= 1 && len(key) <= MaxKey && utf8.Valid(key)
 }
 
-func visible(b byte) bool { return '!' <= b && b <= '~' }
+// CheckAddr returns an error unless a server can name addr in a frame: 1 to MaxAddr bytes of valid UTF-8 without LF.
+func CheckAddr(addr string) error {
+	if len(addr) < 1 || len(addr) > MaxAddr || !utf8.ValidString(addr) || strings.Contains(addr, "\n") {
+		return fmt.Errorf("wire: address %.40q (%d bytes) is not 1 to %d bytes of UTF-8 without LF",
+			addr, len(addr), MaxAddr)
+	}
+	return nil
+}

@@ -6,20 +6,18 @@ import (
 	"ticketing/client/wire"
 )
 
+// Owner 10 puts a line feed into the header. The parser still waits for the real end of the frame.
 func Example() {
-	request := wire.AppendAcquire(nil, "invoices", "me-1", 1000, 30000)
-	fmt.Printf("%q\n", request)
+	frame := wire.Append(nil, &wire.Message{Op: wire.OpAcquire, Key: []byte("k"), Owner: 10, Wait: 2, Lease: 30})
+	fmt.Printf("% x\n", frame)
 
-	// One read may end in the middle of a frame.
-	received := []byte("A invoices me-1 42 30000\nT reports")
-	var reply wire.Reply
-	n, err := wire.ParseReply(received, &reply)
-	fmt.Println(reply.Op, reply.Token, err)
-
-	// The rest is incomplete, which is not an error.
-	fmt.Println(wire.ParseReply(received[n:], &reply))
+	var m wire.Message
+	fmt.Println(wire.ParseRequest(frame[:13], &m))
+	fmt.Println(wire.ParseRequest(frame, &m))
+	fmt.Println(m)
 	// Output:
-	// "A invoices me-1 1000 30000\n"
-	// granted 42 <nil>
+	// 41 00 02 00 1e 00 00 00 00 00 00 00 0a 6b 0a
 	// 0 <nil>
+	// 15 <nil>
+	// acquire k, owner 10, wait 2 s, lease 30 s
 }

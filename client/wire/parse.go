@@ -2,193 +2,164 @@ package wire
 
 import (
 	"bytes"
-	"math"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"unicode/utf8"
 )
 
-// ParseReply parses the server frame at the start of buf into r and returns its length, including the newline. It
-// returns 0 and no error if the frame is incomplete. If the frame is invalid, it returns an *Error and leaves r
-// undefined.
-func ParseReply(buf []byte, r *Reply) (n int, err error) {
-	*r = Reply{}
-	op, c, n := cutLine(buf)
+// An Error says why a frame is invalid, which is fatal to the connection (rule fatal). It contains no bytes of the
+// frame, so it is safe to log (rule redact). Its String is the reason with which a server rejects such a request.
+type Error uint8
+
+// The errors of the parsers.
+const (
+	// ErrTooLong means that MaxFrame bytes contain no end of the frame.
+	ErrTooLong Error = iota + 1 // too_long
+	// ErrOp means that the op byte is not defined for this direction.
+	ErrOp // bad_op
+	// ErrKey means that the key fails CheckKey.
+	ErrKey // bad_key
+	// ErrLease means that an acquire has a lease of 0.
+	ErrLease // bad_lease
+	// ErrToken means that a grant has token 0.
+	ErrToken // bad_token
+	// ErrTail means that an address or a reason is empty or not UTF-8.
+	ErrTail // bad_tail
+	// ErrChallenge means that a challenge lacks its name or its nonce.
+	ErrChallenge // bad_challenge
+)
+
+// Error returns a message such as "wire: invalid frame: bad_key".
+func (e Error) Error() string { return "wire: invalid frame: " + e.String() }
+
+// A Parser decodes the frame at the start of buf into m and returns its length. If the frame is incomplete, it returns
+// 0 and nil; that happens only while buf is shorter than MaxFrame. If the frame is invalid, it returns 0 and an
+// [Error]. In both cases it sets m to the zero Message.
+type Parser func(buf []byte, m *Message) (n int, err error)
+
+// ParseChallenge is the [Parser] for the first frame from a server.
+func ParseChallenge(buf []byte, m *Message) (int, error) {
+	*m = Message{}
+	line, n, err := cutTail(buf, 0)
 	if n == 0 {
-		return c.end(0)
+		return 0, err
 	}
-
-	switch op {
-	case 'A':
-		r.Op = OpGranted
-		r.Key = c.word(MaxName, errKey)
-		r.Owner = c.word(MaxName, errOwner)
-		r.Token = c.token()
-		r.Lease = uint32(c.number(1, MaxLease, errLease))
-	case 'T':
-		r.Op = OpTimedOut
-		r.Key = c.word(MaxName, errKey)
-		r.Owner = c.word(MaxName, errOwner)
-	case 'B':
-		r.Op = OpBusy
-		r.Key = c.word(MaxName, errKey)
-		r.Owner = c.word(MaxName, errOwner)
-	case 'R':
-		r.Op = OpReleased
-		r.Key = c.word(MaxName, errKey)
-		r.Token = c.token()
-	case 'N':
-		r.Op = OpNotFound
-		r.Key = c.word(MaxName, errKey)
-		r.Token = c.token()
-	case 'M':
-		r.Op = OpMoved
-		r.Addr = c.word(MaxAddr, errAddr)
-	case 'L':
-		r.Op = OpNotice
-		r.Addr = c.word(MaxAddr, errAddr)
-	case 'E':
-		r.Op = OpError
-		r.Code = c.word(MaxFrame, errCode)
-		r.Text = c.text()
-	default:
-		return 0, errUnknown
+	name, nonce, _ := bytes.Cut(line, []byte(" "))
+	if len(name) == 0 || len(nonce) == 0 {
+		return 0, ErrChallenge
 	}
-	return c.end(n)
+	*m = Message{Op: OpChallenge, Key: name, Text: nonce}
+	return n, nil
 }
 
-// ParseRequest is like [ParseReply] for a frame from a client.
-func ParseRequest(buf []byte, r *Request) (n int, err error) {
-	*r = Request{}
-	op, c, n := cutLine(buf)
+// ParseDigest is the [Parser] for the first frame from a client. It accepts any line; compare that with [Digest].
+func ParseDigest(buf []byte, m *Message) (int, error) {
+	*m = Message{}
+	line, n, err := cutTail(buf, 0)
+	if n > 0 {
+		*m = Message{Op: OpDigest, Text: line}
+	}
+	return n, err
+}
+
+// ParseRequest is the [Parser] for all later frames from a client.
+func ParseRequest(buf []byte, m *Message) (int, error) { return parse(buf, m, OpAcquire, OpRelease) }
+
+// ParseFromClient is a [Parser] for diagnostics that do not know whether a client's frame is its first. A line of
+// DigestSize base64url characters is taken as a digest, even if it is also a valid request, so that no digest is
+// printed (rule redact).
+func ParseFromClient(buf []byte, m *Message) (int, error) {
+	if n, _ := ParseDigest(buf, m); len(m.Text) == DigestSize {
+		var sum [sha256.Size]byte
+		if _, err := base64.RawURLEncoding.Decode(sum[:], m.Text); err == nil {
+			return n, nil
+		}
+	}
+	return ParseRequest(buf, m)
+}
+
+// ParseReply is the [Parser] for all later frames from a server.
+func ParseReply(buf []byte, m *Message) (int, error) { return parse(buf, m, OpGranted, OpError) }
+
+// parse decodes a keep-alive, or a frame whose Op is in the range from first to last.
+func parse(buf []byte, m *Message, first, last Op) (int, error) {
+	*m = Message{}
+	if len(buf) == 0 {
+		return 0, nil
+	}
+	if buf[0] == '\n' {
+		m.Op = OpKeepAlive
+		return 1, nil
+	}
+
+	op := first
+	for layouts[op].letter != buf[0] {
+		if op++; op > last {
+			return 0, ErrOp
+		}
+	}
+	tail, n, err := cutTail(buf, 1+op.HeaderSize())
 	if n == 0 {
-		return c.end(0)
+		return 0, err
 	}
 
-	switch op {
-	case 'H':
-		r.Op = OpHello
-		if string(c.word(1, errVersion)) != Version && c.err == nil {
-			return 0, errVersion
-		}
-		r.Credential = c.word(MaxCredential, errCredential)
-	case 'A':
-		r.Op = OpAcquire
-		r.Key = c.word(MaxName, errKey)
-		r.Owner = c.word(MaxName, errOwner)
-		r.Wait = uint32(c.number(0, MaxWait, errWait))
-		r.Lease = uint32(c.number(1, MaxLease, errLease))
-	case 'R':
-		r.Op = OpRelease
-		r.Key = c.word(MaxName, errKey)
-		r.Token = c.token()
-	default:
-		return 0, errUnknown
-	}
-	return c.end(n)
-}
-
-// cutLine splits the first line of buf into its op letter and a cursor over its fields. n is the length of the line
-// including the newline, or 0 if the line is incomplete or invalid. In the latter case the cursor holds the error.
-func cutLine(buf []byte) (op byte, c cursor, n int) {
-	i := bytes.IndexByte(buf[:min(len(buf), MaxFrame)], '\n')
-	switch {
-	case i < 0 && len(buf) >= MaxFrame:
-		return 0, cursor{err: errOversized}, 0
-	case i < 0:
-		return 0, cursor{}, 0
-	case i == 0 || buf[0] < 'A' || buf[0] > 'Z' || i > 1 && buf[1] != ' ':
-		return 0, cursor{err: errOp}, 0
-	}
-	return buf[0], cursor{rest: buf[1:i]}, i + 1
-}
-
-// cursor consumes the fields of a line, each with its leading space. It retains the first error.
-type cursor struct {
-	rest []byte
-	err  *Error
-}
-
-// word consumes a field of 1 to limit visible bytes, or fails with err.
-func (c *cursor) word(limit int, err *Error) []byte {
-	if len(c.rest) == 0 || c.rest[0] != ' ' {
-		c.fail(err)
-		return nil
-	}
-
-	i := 1
-	for i < len(c.rest) && visible(c.rest[i]) {
-		i++
-	}
-	if i == 1 || i-1 > limit {
-		c.fail(err)
-		return nil
-	}
-
-	w := c.rest[1:i:i]
-	// If the scan stopped at a byte other than a space, the next call on the cursor fails.
-	c.rest = c.rest[i:]
-	return w
-}
-
-// number consumes a decimal in [low, high] without a sign or leading zeros, or fails with err.
-func (c *cursor) number(low, high uint64, err *Error) uint64 {
-	w := c.word(20, err)
-	if len(w) == 0 || (w[0] == '0' && len(w) > 1) {
-		c.fail(err)
-		return 0
-	}
-
-	var v uint64
-	for _, b := range w {
-		d := uint64(b - '0')
-		if d > 9 || v > (math.MaxUint64-d)/10 {
-			c.fail(err)
-			return 0
-		}
-		v = v*10 + d
-	}
-
-	if v < low || v > high {
-		c.fail(err)
-	}
-	return v
-}
-
-func (c *cursor) token() uint64 { return c.number(1, math.MaxUint64, errToken) }
-
-// text consumes the optional free text of an E frame.
-func (c *cursor) text() []byte {
-	if len(c.rest) == 0 {
-		return nil
-	}
-
-	w := c.rest[1:]
-	if c.rest[0] != ' ' || len(w) == 0 {
-		c.fail(errText)
-		return nil
-	}
-	for _, b := range w {
-		if b != ' ' && !visible(b) {
-			c.fail(errText)
-			return nil
-		}
-	}
-	c.rest = nil
-	return w
-}
-
-// end returns the parser's result: n, or an error if a field was invalid or bytes remain.
-func (c *cursor) end(n int) (int, error) {
-	if len(c.rest) > 0 {
-		c.fail(errExtra)
-	}
-	if c.err != nil {
-		return 0, c.err
+	m.decode(op, buf[1:], tail)
+	if err := m.validate(); err != nil {
+		*m = Message{}
+		return 0, err
 	}
 	return n, nil
 }
 
-func (c *cursor) fail(err *Error) {
-	if c.err == nil {
-		c.err = err
+// cutTail returns the bytes from start to the next line feed, and the length of the frame that it ends, or 0.
+func cutTail(buf []byte, start int) (tail []byte, n int, err error) {
+	if len(buf) <= start {
+		return nil, 0, nil
 	}
-	c.rest = nil
+	size := bytes.IndexByte(buf[start:min(len(buf), MaxFrame)], '\n')
+	switch end := start + size; {
+	case size >= 0:
+		return buf[start:end:end], end + 1, nil
+	case len(buf) >= MaxFrame:
+		return nil, 0, ErrTooLong
+	}
+	return nil, 0, nil
+}
+
+func (m *Message) decode(op Op, header, tail []byte) {
+	m.Op = op
+	l := layouts[op]
+	if l.times {
+		m.Wait = binary.BigEndian.Uint16(header)
+		m.Lease = binary.BigEndian.Uint16(header[2:])
+		header = header[4:]
+	}
+	if l.token {
+		m.Token = binary.BigEndian.Uint64(header)
+		header = header[8:]
+	}
+	if l.owner {
+		m.Owner = binary.BigEndian.Uint64(header)
+	}
+
+	if l.hasKey() {
+		m.Key = tail
+	} else {
+		m.Text = tail
+	}
+}
+
+func (m *Message) validate() error {
+	switch hasKey := layouts[m.Op].hasKey(); {
+	case hasKey && !validKey(m.Key):
+		return ErrKey
+	case !hasKey && (len(m.Text) == 0 || !utf8.Valid(m.Text)):
+		return ErrTail
+	case m.Op == OpAcquire && m.Lease == 0:
+		return ErrLease
+	case m.Op == OpGranted && m.Token == 0:
+		return ErrToken
+	}
+	return nil
 }

@@ -1,89 +1,131 @@
-// Package wire is the codec of the Ticketing protocol. It appends frames to a buffer and parses one frame at a time
-// from the start of a buffer. It does no I/O, keeps no state, and leaves the meaning of frames to its callers.
+// Package wire is the codec of Ticketing's wire protocol 0.3 (client/PROTOCOL.md). It converts between bytes and typed
+// messages, and is the only code that knows the bytes. It does no I/O and keeps no state.
 //
-// A frame is one line of ASCII, at most [MaxFrame] bytes long including the final '\n'. Its fields are separated by
-// exactly one space. The contract:
+// A connection starts with a handshake: the server sends a challenge, and the client answers with a digest. Every
+// later frame is an op byte, a fixed header of big-endian integers, a tail, and a line feed. The header may itself
+// contain line feeds, so only a parser can tell where a frame ends.
 //
-//  1. The Append functions do not validate their arguments; the Check functions do. Valid arguments yield a frame of
-//     at most MaxFrame bytes that parses back to the same fields.
-//  2. Pass the parsers all bytes received so far. An incomplete frame is not an error.
-//  3. Parsing is strict: any line that the Append functions cannot produce is an [Error].
+//  1. [Append] does not validate a message; the Check functions validate its fields. A valid message parses back to
+//     itself.
+//  2. Pass a [Parser] all the bytes received so far. An incomplete frame is not an error.
+//  3. Parsing is strict: a frame that no valid message encodes to is an [Error].
 //
 // Parsing never allocates, and appending allocates only to grow the buffer.
 package wire
 
-//go:generate go tool stringer -type=Op,Kind -linecomment -output=enum_string.go
+import "math"
+
+//go:generate go tool stringer -type=Op,Error -linecomment -output=enum_string.go
 
 // Inclusive upper bounds on frames and their fields.
 const (
-	MaxFrame      = 1024      // bytes in a frame, including its newline
-	MaxName       = 200       // bytes in a key or an owner
-	MaxAddr       = 255       // bytes in an address
-	MaxCredential = 800       // bytes in a credential
-	MaxWait       = 1<<31 - 1 // milliseconds that an acquire may wait
-	MaxLease      = 1<<31 - 1 // milliseconds in a lease
+	MaxFrame   = 193            // bytes in a frame, including the final line feed
+	MaxKey     = 128            // bytes in a key
+	MaxAddr    = MaxFrame - 2   // bytes in an address or an error reason
+	MaxSeconds = math.MaxUint16 // seconds in a wait or a lease
 )
 
-// Version is the protocol version sent in the hello frame.
-const Version = "1"
-
-// Op is the type of a Request or Reply. The letters A and R occur in both directions and have an Op for each.
+// Op is the type of a [Message].
 type Op uint8
 
-// The frame types.
+// The message types, each with the fields of [Message] that it uses.
 const (
 	// OpNone is the zero Op. No frame has it.
 	OpNone Op = iota // none
-	// OpHello is request H, which opens every connection and carries the credential.
-	OpHello // hello
-	// OpAcquire is request A, which asks for a lock.
+	// OpChallenge is the server's first message. Key is a name that clients ignore, and Text is the nonce.
+	OpChallenge // challenge
+	// OpDigest is the client's first message. Text is the result of [Digest].
+	OpDigest // digest
+	// OpKeepAlive means nothing. Either side may send it after its first message.
+	OpKeepAlive // keep-alive
+
+	// OpAcquire is request A, which asks for a lock: Key, Owner, Wait, Lease.
 	OpAcquire // acquire
-	// OpRelease is request R, which gives up a grant.
+	// OpRelease is request R, which gives up a grant: Key, Token.
 	OpRelease // release
-	// OpGranted is reply A: the acquire succeeded.
+
+	// OpGranted is reply A, which says that an acquire succeeded: Key, Owner, Token.
 	OpGranted // granted
-	// OpTimedOut is reply T: the acquire's wait elapsed without a grant.
+	// OpTimedOut is reply T, which says that an acquire's wait elapsed: Key, Owner.
 	OpTimedOut // timed-out
-	// OpBusy is reply B: the server has no capacity to queue the acquire.
+	// OpBusy is reply B, which says that the server cannot queue an acquire: Key, Owner.
 	OpBusy // busy
-	// OpReleased is reply R: the release succeeded.
+	// OpReleased is reply R, which says that a release succeeded: Key, Token.
 	OpReleased // released
-	// OpNotFound is reply N: the grant named by the release does not exist.
+	// OpNotFound is reply N, which says that a release named no current grant: Key, Token.
 	OpNotFound // not-found
-	// OpMoved is reply M: this node is not the leader and redirects the client.
+	// OpMoved is reply M, which says that this node is not the leader. Text is the address of a node that may be.
 	OpMoved // moved
-	// OpNotice is the unsolicited frame L, which announces a new leader.
+	// OpNotice is the unsolicited frame L. Text is the address of a new leader.
 	OpNotice // notice
-	// OpError is reply E, which carries an error code and optional free text.
+	// OpError is reply E. Text is the reason.
 	OpError // error
 )
 
-// The error codes that the protocol defines. An OpError may also carry other codes.
+// The reasons of an OpError that clients treat specially. A server may send others.
 const (
 	CodeNoLeader   = "no_leader"   // the cluster currently has no leader
 	CodeNotActive  = "not_active"  // the node is starting or draining
-	CodeAuthFailed = "auth_failed" // the credential was rejected
+	CodeAuthFailed = "auth_failed" // the digest was rejected
 )
 
-// Reply is a frame from a server. Its slices alias the parsed buffer. Fields that its Op does not use are zero.
-type Reply struct {
+// The leader check is a release of this key and token, which frees nothing. Only a leader answers it with OpNotFound
+// (rule handshake, assumption a-check).
+const (
+	LeaderCheckKey          = "ticketing/leader-check"
+	LeaderCheckToken uint64 = math.MaxUint64
+)
+
+// A Message is a decoded frame. Fields that its Op does not use are zero. After parsing, Key and Text alias the buffer.
+type Message struct {
 	Op    Op
-	Key   []byte // set for OpGranted, OpTimedOut, OpBusy, OpReleased, OpNotFound
-	Owner []byte // set for OpGranted, OpTimedOut, OpBusy
-	Addr  []byte // set for OpMoved, OpNotice
-	Code  []byte // set for OpError
-	Text  []byte // set for OpError; free text, which no log may contain (rule redact)
-	Token uint64 // set for OpGranted, OpReleased, OpNotFound; 1 or more
-	Lease uint32 // set for OpGranted; milliseconds, 1 to MaxLease
+	Wait  uint16 // seconds; 0 waits forever
+	Lease uint16 // seconds; at least 1
+	Owner uint64 // identifies one acquire attempt
+	Token uint64 // fencing token; never 0 in a grant
+	Key   []byte
+	Text  []byte
 }
 
-// Request is a frame from a client. Its slices alias the parsed buffer. Fields that its Op does not use are zero.
-type Request struct {
-	Op         Op
-	Key        []byte // set for OpAcquire, OpRelease
-	Owner      []byte // set for OpAcquire
-	Credential []byte // set for OpHello
-	Token      uint64 // set for OpRelease; 1 or more
-	Wait       uint32 // set for OpAcquire; milliseconds, 0 to MaxWait
-	Lease      uint32 // set for OpAcquire; milliseconds, 1 to MaxLease
+// IsLeaderCheck reports whether m is the leader check or a reply that names it.
+func (m *Message) IsLeaderCheck() bool {
+	return m.Token == LeaderCheckToken && m.Op != OpGranted && string(m.Key) == LeaderCheckKey
+}
+
+// layout describes a frame after the handshake. The header has its fields in the order times, token, owner.
+type layout struct {
+	letter              byte
+	times, token, owner bool
+}
+
+var layouts = [...]layout{
+	OpAcquire:  {letter: 'A', times: true, owner: true},
+	OpRelease:  {letter: 'R', token: true},
+	OpGranted:  {letter: 'A', token: true, owner: true},
+	OpTimedOut: {letter: 'T', owner: true},
+	OpBusy:     {letter: 'B', owner: true},
+	OpReleased: {letter: 'R', token: true},
+	OpNotFound: {letter: 'N', token: true},
+	OpMoved:    {letter: 'M'},
+	OpNotice:   {letter: 'L'},
+	OpError:    {letter: 'E'},
+}
+
+// hasKey reports whether the tail is the message's Key. Otherwise it is its Text.
+func (l layout) hasKey() bool { return l.token || l.owner }
+
+// HeaderSize returns the number of bytes between the op byte and the tail of a frame.
+func (o Op) HeaderSize() int {
+	l := layouts[o]
+	size := 0
+	if l.times {
+		size += 4
+	}
+	if l.token {
+		size += 8
+	}
+	if l.owner {
+		size += 8
+	}
+	return size
 }

@@ -1,17 +1,17 @@
 # A lock server for experiments and tests: three nodes in one process. State is in memory only, so a restart loses all
-# locks and resets the fencing tokens.
+# locks. Fencing tokens start from the clock, so they keep increasing.
 #
-#   kubectl create secret generic ticketd-credential --from-file=credential=FILE
+#   kubectl create secret generic ticketd-secret --from-file=secret=FILE
 #   kubectl apply -f cmd/deploy/ticketd.yaml
 #   kubectl attach -i deployment/ticketd      # then type: lead 1, lead none, status
 #
-# The credential crosses the network in the clear, unless the nodes speak TLS (--tls-cert and --tls-key).
+# A weak secret can be guessed from the handshake, unless the nodes speak TLS (--tls-cert and --tls-key).
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ticketd
 spec:
-  # Two pods would be independent servers that issue the same fencing tokens.
+  # Two pods would be independent servers that grant the same locks.
   replicas: 1
   strategy: {type: Recreate}
   selector:
@@ -26,20 +26,20 @@ spec:
         - name: ticketd
           image: ticketing/ticketd:dev
           args:
-            - --listen=0.0.0.0:7001,0.0.0.0:7002,0.0.0.0:7003
-            - --advertise=ticketd:7001,ticketd:7002,ticketd:7003
-            - --credential-file=/etc/ticketing/credential
+            - --listen=0.0.0.0:5225,0.0.0.0:5226,0.0.0.0:5227
+            - --advertise=ticketd:5225,ticketd:5226,ticketd:5227
+            - --secret-file=/etc/ticketing/secret
           stdin: true
           readinessProbe:
-            tcpSocket: {port: 7001}
+            tcpSocket: {port: 5225}
           resources:
             limits: {cpu: "2", memory: 256Mi}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
-            - {name: credential, mountPath: /etc/ticketing, readOnly: true}
+            - {name: secret, mountPath: /etc/ticketing, readOnly: true}
       volumes:
-        - name: credential
-          secret: {secretName: ticketd-credential, defaultMode: 0440}
+        - name: secret
+          secret: {secretName: ticketd-secret, defaultMode: 0440}
 ---
 apiVersion: v1
 kind: Service
@@ -48,6 +48,6 @@ metadata:
 spec:
   selector: {app: ticketd}
   ports:
-    - {name: node-0, port: 7001}
-    - {name: node-1, port: 7002}
-    - {name: node-2, port: 7003}
+    - {name: node-0, port: 5225}
+    - {name: node-1, port: 5226}
+    - {name: node-2, port: 5227}

@@ -1,8 +1,14 @@
-// Command ticketd is a Ticketing server for trying out and testing clients over TCP. It runs one node per listen
-// address in a single process, with node 0 as the leader. Nothing is persisted: a restart loses all locks and reuses
-// fencing tokens.
+// Command ticketd is a Ticketing server for trying out and testing clients over TCP. It speaks wire 0.3, so it also
+// serves release 0.3.0 of the vendor's clients. It runs one node per listen address in a single process, with node 0 as
+// the first leader.
 //
-//	ticketd --listen 127.0.0.1:7001,127.0.0.1:7002 --credential-file FILE
+//	ticketd    # one node on 127.0.0.1:5225
+//	ticketd --listen 127.0.0.1:5225,127.0.0.1:5226 --rotate-leader 5s --secret-file FILE
+//
+// The secret comes from --secret-file or TICKETD_SECRET. It may be empty only if all nodes listen on loopback.
+//
+// Nothing is persisted, so a restart loses all locks. Fencing tokens start at the Unix time in nanoseconds: they keep
+// increasing across restarts, unless the system clock is set back.
 //
 // The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands are
 // read from standard input, one per line:
@@ -36,13 +42,13 @@ import (
 )
 
 type cli struct {
-	Listen         []string      `default:"127.0.0.1:7001" help:"Addresses to listen on, one per node."`
-	Advertise      []string      `help:"Addresses that clients use, if different from --listen."`
-	CredentialFile string        `help:"File whose first line is the credential. Overrides TICKETD_CREDENTIAL."`
-	TLSCert        string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
-	TLSKey         string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
-	LeaseMax       time.Duration `default:"1m" help:"Cap leases at this duration."`
-	Violate        string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject every 20 grants."`
+	Listen       []string      `default:"127.0.0.1:5225" help:"Addresses to listen on, one per node."`
+	Advertise    []string      `help:"Addresses that clients use, if different from --listen."`
+	SecretFile   string        `help:"File whose first line is the secret. Overrides TICKETD_SECRET."`
+	TLSCert      string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
+	TLSKey       string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
+	RotateLeader time.Duration `help:"Make the next node the leader at this interval."`
+	Violate      string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject every 20 grants."`
 }
 
 func main() {
@@ -62,11 +68,11 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 		return err
 	}
 
-	credential, err := c.check()
+	secret, err := c.check()
 	if err != nil {
 		return err
 	}
-	listeners, err := c.listen()
+	listeners, err := c.listen(secret == "")
 	if err != nil {
 		return err
 	}
@@ -78,8 +84,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	srv := clienttest.New(clienttest.Options{
 		Listeners:  listeners,
 		Addrs:      c.Advertise,
-		Credential: credential,
-		LeaseMax:   c.LeaseMax,
+		Secret:     secret,
+		FirstToken: uint64(time.Now().UnixNano()),
 		Violation:  clienttest.Violation(c.Violate),
 		Refused:    func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
 	})
@@ -90,8 +96,21 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 		out.print("node %d listens on %s", i, l.Addr())
 	}
 	go serveCommands(srv, stdin, out)
-	<-ctx.Done()
+	rotateLeader(ctx, srv, c.RotateLeader)
 	return nil
+}
+
+// rotateLeader makes the next node the leader at each interval, or never if that is 0. It returns when ctx is done.
+func rotateLeader(ctx context.Context, srv *clienttest.Server, interval time.Duration) {
+	ticks := time.Tick(interval)
+	for {
+		select {
+		case <-ticks:
+			srv.SetLeader((srv.Status().Leader + 1) % len(srv.Addrs))
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // A printer writes lines asynchronously. If the output is slow, it drops lines instead of blocking the server.
@@ -139,8 +158,8 @@ func serveCommands(srv *clienttest.Server, stdin io.Reader, out printer) {
 	}
 }
 
-// check validates the flags and returns the credential.
-func (c *cli) check() (credential string, err error) {
+// check validates the flags and returns the secret.
+func (c *cli) check() (secret string, err error) {
 	if len(c.Advertise) != 0 && len(c.Advertise) != len(c.Listen) {
 		return "", fmt.Errorf("--advertise: %d addresses for %d nodes", len(c.Advertise), len(c.Listen))
 	}
@@ -149,37 +168,34 @@ func (c *cli) check() (credential string, err error) {
 			return "", fmt.Errorf("--advertise: %w", err)
 		}
 	}
-	if limit := wire.MaxLease * time.Millisecond; c.LeaseMax < time.Millisecond || c.LeaseMax > limit {
-		return "", fmt.Errorf("--lease-max: %v is not in 1ms..%v", c.LeaseMax, limit)
+	if c.RotateLeader < 0 || c.RotateLeader > 0 && len(c.Listen) < 2 {
+		return "", errors.New("--rotate-leader: needs a positive interval and at least two nodes")
 	}
-	return c.credential()
+	return c.secret()
 }
 
-// credential reads the credential from the file or the environment. There is no flag for the value itself, because
+// secret reads the secret from the file or the environment. There is no flag for the value itself, because
 // command lines are visible to all users of a machine.
-func (c *cli) credential() (string, error) {
-	from := "TICKETD_CREDENTIAL"
-	text := os.Getenv("TICKETD_CREDENTIAL")
-	if c.CredentialFile != "" {
-		f, err := os.Open(c.CredentialFile)
-		if err != nil {
-			return "", fmt.Errorf("--credential-file: %w", err)
-		}
-		defer f.Close()
-		in := bufio.NewScanner(io.LimitReader(f, 4096)) // more than any valid credential
-		in.Scan()
-		from = "--credential-file"
-		text = in.Text()
+func (c *cli) secret() (string, error) {
+	if c.SecretFile == "" {
+		return os.Getenv("TICKETD_SECRET"), nil
 	}
 
-	if err := wire.CheckCredential(text); err != nil {
-		return "", fmt.Errorf("%s: %w", from, err)
+	f, err := os.Open(c.SecretFile)
+	if err != nil {
+		return "", fmt.Errorf("--secret-file: %w", err)
 	}
-	return text, nil
+	defer f.Close()
+
+	in := bufio.NewScanner(f)
+	if !in.Scan() && in.Err() != nil {
+		return "", fmt.Errorf("--secret-file: %w", in.Err())
+	}
+	return in.Text(), nil
 }
 
 // listen opens one listener per node. On error it leaves none open.
-func (c *cli) listen() ([]net.Listener, error) {
+func (c *cli) listen(loopbackOnly bool) ([]net.Listener, error) {
 	open := net.Listen
 	if c.TLSCert != "" || c.TLSKey != "" {
 		pair, err := tls.LoadX509KeyPair(c.TLSCert, c.TLSKey)
@@ -194,6 +210,10 @@ func (c *cli) listen() ([]net.Listener, error) {
 	var listeners []net.Listener
 	for _, a := range c.Listen {
 		l, err := open("tcp", a)
+		if err == nil && loopbackOnly && !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
+			l.Close()
+			err = fmt.Errorf("%s is not a loopback address, so it needs --secret-file or TICKETD_SECRET", a)
+		}
 		if err != nil {
 			for _, l := range listeners {
 				l.Close()

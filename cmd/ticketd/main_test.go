@@ -16,23 +16,26 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client"
+	"ticketing/client/clienttest"
+	"ticketing/client/wire"
 )
 
 // TestServes exercises ticketd through a client and through its standard input.
 func TestServes(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "credential")
+	file := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(file, []byte("secret\r\n"), 0o600))
 	ctx, stop := context.WithCancel(context.Background())
 	stdin, commands := io.Pipe()
 	output, stdout := io.Pipe()
 	ended := make(chan error)
 	go func() {
-		ended <- run(ctx, []string{"--listen", "127.0.0.1:0,127.0.0.1:0", "--credential-file", file}, stdin, stdout)
+		ended <- run(ctx, []string{"--listen", "127.0.0.1:0,127.0.0.1:0", "--secret-file", file}, stdin, stdout)
 	}()
 	lines := bufio.NewScanner(output)
 	next := func() string { require.True(t, lines.Scan()); return lines.Text() }
@@ -44,18 +47,18 @@ func TestServes(t *testing.T) {
 		addrs = append(addrs, addr)
 	}
 
-	c, err := client.New(client.Options{Addrs: addrs, Credential: "secret", Grace: time.Minute})
+	c, err := client.New(client.Options{Addrs: addrs, Secret: "secret", Grace: time.Minute})
 	require.NoError(t, err)
 	_, ok, err := c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.NoError(t, c.Close(ctx))
-	c, err = client.New(client.Options{Addrs: addrs, Credential: "wrong"})
+	wrong, err := net.Dial("tcp", addrs[0])
 	require.NoError(t, err)
-	_, _, err = c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
-	require.Error(t, err)
-	require.NoError(t, c.Close(ctx))
-	require.Regexp(t, `^ticketd: refused 127.0.0.1:\d+: wrong credential$`, next())
+	defer wrong.Close()
+	_, err = wrong.Write(wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: []byte("wrong")}))
+	require.NoError(t, err)
+	require.Regexp(t, `^ticketd: refused 127.0.0.1:\d+: wrong secret$`, next())
 	for _, l := range []struct{ command, want string }{
 		{"status", "ticketd: {Leader:0 Leaders:1 Locks:1 Granted:1 Denied:0 Released:0 NotFound:0}"},
 		{"lead 1", "ticketd: node 1 leads"},
@@ -78,7 +81,7 @@ type stuck struct{}
 func (stuck) Write([]byte) (int, error) { select {} }
 
 func TestExitsWithBlockedOutput(t *testing.T) {
-	t.Setenv("TICKETD_CREDENTIAL", "secret")
+	t.Setenv("TICKETD_SECRET", "secret")
 	ctx, stop := context.WithCancel(context.Background())
 	commands := iotest.ErrReader(io.EOF)
 	time.AfterFunc(10*time.Millisecond, stop)
@@ -98,7 +101,15 @@ func TestTLS(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), pem.EncodeToMemory(&block), 0o600))
 	}
-	t.Setenv("TICKETD_CREDENTIAL", "secret")
+	t.Setenv("TICKETD_SECRET", "secret")
+
+	trusted := x509.NewCertPool()
+	trusted.AddCert(web.Certificate())
+	acquireOnce(t, client.Options{Secret: "secret", TLS: &tls.Config{RootCAs: trusted}}, args...)
+}
+
+// acquireOnce runs a single node just long enough to acquire a lock, and returns the token.
+func acquireOnce(t *testing.T, o client.Options, args ...string) uint64 {
 	ctx, stop := context.WithCancel(context.Background())
 	output, stdout := io.Pipe()
 	ended := make(chan error)
@@ -108,45 +119,64 @@ func TestTLS(t *testing.T) {
 	require.True(t, lines.Scan())
 	_, addr, _ := strings.Cut(lines.Text(), " listens on ")
 
-	trusted := x509.NewCertPool()
-	trusted.AddCert(web.Certificate())
-	c, err := client.New(client.Options{Addrs: []string{addr}, Credential: "secret", Grace: time.Minute,
-		TLS: &tls.Config{RootCAs: trusted}})
+	o.Addrs = []string{addr}
+	o.Grace = time.Minute
+	c, err := client.New(o)
 	require.NoError(t, err)
-	_, ok, err := c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
+	grant, ok, err := c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
 	require.NoError(t, err)
 	require.True(t, ok)
+
 	require.NoError(t, c.Close(ctx))
 	stop()
 	require.NoError(t, <-ended)
+	return grant.Token()
+}
+
+func TestTokensIncreaseAcrossRestarts(t *testing.T) {
+	t.Setenv("TICKETD_SECRET", "")
+	before := acquireOnce(t, client.Options{}, "--listen=127.0.0.1:0")
+	require.Greater(t, acquireOnce(t, client.Options{}, "--listen=127.0.0.1:0"), before)
+}
+
+func TestRotateLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		srv := clienttest.New(clienttest.Options{Nodes: 3})
+		defer srv.Close()
+		ctx, stop := context.WithTimeout(t.Context(), 4500*time.Millisecond)
+		defer stop()
+		rotateLeader(ctx, srv, time.Second)
+		require.Equal(t, clienttest.Status{Leader: 1, Leaders: 5}, srv.Status())
+	})
 }
 
 func TestInvalidArguments(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
-	t.Setenv("TICKETD_CREDENTIAL", "secret")
+	t.Setenv("TICKETD_SECRET", "secret")
 	for arg, want := range map[string]string{
 		"--nonsense":                        "unknown flag",
 		"--violate=nothing":                 "--violate must be one of",
 		"--advertise=a:1,b:1":               "--advertise: 2 addresses for 1 nodes",
-		"--advertise=a b:1":                 "--advertise: ",
+		"--advertise=a\nb:1":                "--advertise: ",
 		"--listen=x":                        "--listen: ",
 		"--listen=":                         "--listen: ",
 		"--listen=" + taken.Addr().String(): "address already in use",
-		"--lease-max=0s":                    "--lease-max: 0s is not in 1ms..596h31m23.647s",
-		"--credential-file=/no/such/file":   "--credential-file: ",
-		"--credential-file=/dev/zero":       "--credential-file: ",
+		"--rotate-leader=1s":                "at least two nodes",
+		"--rotate-leader=-1s":               "a positive interval",
+		"--secret-file=.":                   "--secret-file: ",
+		"--secret-file=/no/such/file":       "--secret-file: ",
+		"--secret-file=/dev/zero":           "--secret-file: ",
 		"--tls-cert=/no/such/file":          "--tls-cert, --tls-key: ",
 	} {
 		var stdout bytes.Buffer
 		require.ErrorContains(t, run(context.Background(), []string{arg}, strings.NewReader(""), &stdout), want)
 		require.Empty(t, stdout.String())
 	}
-	t.Setenv("TICKETD_CREDENTIAL", "two words")
-	err = run(context.Background(), nil, strings.NewReader(""), io.Discard)
-	require.ErrorContains(t, err, "TICKETD_CREDENTIAL: ")
-	require.NotContains(t, err.Error(), "words")
+	t.Setenv("TICKETD_SECRET", "")
+	err = run(context.Background(), []string{"--listen=127.0.0.1:0,:0"}, strings.NewReader(""), io.Discard)
+	require.ErrorContains(t, err, "--listen: :0 is not a loopback address")
 	require.NoError(t, run(context.Background(), []string{"--help"}, strings.NewReader(""), io.Discard))
 }
 

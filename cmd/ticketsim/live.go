@@ -24,23 +24,23 @@ import (
 
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
 type liveCmd struct {
-	Addr           []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
-	CredentialFile string        `help:"File whose first line is the credential (default: TICKETSIM_CREDENTIAL)."`
-	TLS            bool          `name:"tls" help:"Use TLS."`
-	CA             string        `name:"ca" placeholder:"FILE" help:"Use TLS and trust only these certificates."`
-	For            time.Duration `default:"10s" help:"Duration of the workload."`
-	Ops            int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
-	Callers        int           `default:"16" help:"Concurrent callers, spread over two clients."`
-	Keys           int           `default:"4" help:"Number of keys to contend for."`
-	Seed           uint64        `help:"Seed for the workload and the faults."`
-	DriftPPM       uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
-	CheckTimeouts  bool          `help:"Require that an acquire times out only while its key may be held."`
-	Proxy          bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
-	Out            string        `placeholder:"FILE" help:"Write the history to this new file."`
-	JSON           bool          `name:"json" help:"Print one JSON object."`
+	Addr          []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
+	SecretFile    string        `help:"File whose first line is the secret (default: TICKETSIM_SECRET, or empty)."`
+	TLS           bool          `name:"tls" help:"Use TLS."`
+	CA            string        `name:"ca" placeholder:"FILE" help:"Use TLS and trust only these certificates."`
+	For           time.Duration `default:"10s" help:"Duration of the workload."`
+	Ops           int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
+	Callers       int           `default:"16" help:"Concurrent callers, spread over two clients."`
+	Keys          int           `default:"4" help:"Number of keys to contend for."`
+	Seed          uint64        `help:"Seed for the workload and the faults."`
+	DriftPPM      uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
+	CheckTimeouts bool          `help:"Require that an acquire times out only while its key may be held."`
+	Proxy         bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
+	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
+	JSON          bool          `name:"json" help:"Print one JSON object."`
 }
 
-// fileMax limits the size of a credential or certificate file, in bytes.
+// fileMax limits the size of a secret or certificate file, in bytes.
 const fileMax = 1 << 20
 
 // liveFaults are the faults that --proxy injects. They are rare enough that most requests succeed.
@@ -117,21 +117,22 @@ func (c *liveCmd) checkFlags() error {
 
 // clientOptions builds the client configuration from the flags and the environment.
 func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
-	// Warnings are about the service or the credential. They explain why nothing is granted.
+	// Warnings are about the service or the secret. They explain why nothing is granted.
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	o := client.Options{Addrs: c.Addr, MaxAcquires: c.Callers, MaxReleases: c.Callers, Logger: logger}
+	o.ConnectTimeout = time.Second // callers retry anyway, and the run must end on time if the service is down
 
-	o.Credential = os.Getenv("TICKETSIM_CREDENTIAL")
-	if c.CredentialFile != "" {
-		text, err := readFile(c.CredentialFile, fileMax)
+	o.Secret = os.Getenv("TICKETSIM_SECRET")
+	if c.SecretFile != "" {
+		text, err := readFile(c.SecretFile, fileMax)
 		if err != nil {
-			return o, fmt.Errorf("--credential-file: %w", err)
+			return o, fmt.Errorf("--secret-file: %w", err)
 		}
 		line, _, _ := strings.Cut(string(text), "\n")
-		o.Credential = strings.TrimSuffix(line, "\r")
-	}
-	if o.Credential == "" {
-		return o, errors.New("no credential: set TICKETSIM_CREDENTIAL or --credential-file")
+		if len(line) == fileMax {
+			return o, errors.New("--secret-file: the first line is too long")
+		}
+		o.Secret = strings.TrimSuffix(line, "\r")
 	}
 
 	if c.TLS || c.CA != "" {

@@ -31,7 +31,7 @@ func runLive(server *clienttest.Server, args ...string) (status, string) {
 }
 
 func TestLive(t *testing.T) {
-	t.Setenv("TICKETSIM_CREDENTIAL", "credential")
+	t.Setenv("TICKETSIM_SECRET", "")
 	correct := clienttest.New(clienttest.Options{Nodes: 3, TCP: true})
 	defer correct.Close()
 	double := clienttest.New(clienttest.Options{TCP: true, Violation: clienttest.DoubleGrant, ViolationEvery: 1})
@@ -111,7 +111,7 @@ func writeJepsen(t *testing.T, file string) {
 // A run without grants is unknown rather than a pass, and reports the cause.
 func TestLiveWithoutGrants(t *testing.T) {
 	server := clienttest.New(clienttest.Options{TCP: true})
-	t.Setenv("TICKETSIM_CREDENTIAL", "another-one")
+	t.Setenv("TICKETSIM_SECRET", "another-one")
 	s, output := runLive(server, "--callers", "40", "--for", "1s")
 	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "authentication failed")
@@ -123,7 +123,7 @@ func TestLiveWithoutGrants(t *testing.T) {
 }
 
 func TestLiveOverTLS(t *testing.T) {
-	t.Setenv("TICKETSIM_CREDENTIAL", "credential")
+	t.Setenv("TICKETSIM_SECRET", "secret")
 	web := httptest.NewTLSServer(nil) // only its certificate is used
 	defer web.Close()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
@@ -132,7 +132,7 @@ func TestLiveOverTLS(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	l = tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})
-	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}})
+	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}, Secret: "secret"})
 	defer server.Close()
 	s, output := runLive(server, "--ca", ca, "--ops", "50")
 	require.Equal(t, statusPassed, s, output)
@@ -142,10 +142,10 @@ func TestLiveOverTLS(t *testing.T) {
 }
 
 func TestLiveWrongArguments(t *testing.T) {
-	t.Setenv("TICKETSIM_CREDENTIAL", "")
+	t.Setenv("TICKETSIM_SECRET", "")
 	for _, args := range []string{
-		"", "--addr localhost", "--addr 127.0.0.1:none", "--addr 127.0.0.1:1",
-		"--addr 127.0.0.1:1 --credential-file /dev/zero",
+		"", "--addr localhost", "--addr 127.0.0.1:none",
+		"--addr 127.0.0.1:1 --secret-file /dev/zero",
 		"--addr 127.0.0.1:1 --for -1s", "--addr 127.0.0.1:1 --callers 0", "--addr 127.0.0.1:1 --keys 2000",
 		"--addr 127.0.0.1:1 --ops 0", "--addr 127.0.0.1:1 --drift-ppm 2000000", "--addr 127.0.0.1:1 --ca live.go",
 	} {

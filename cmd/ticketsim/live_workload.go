@@ -88,13 +88,14 @@ func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 	case 0:
 		defer time.AfterFunc(time.Duration(random.IntN(20))*time.Millisecond, cancel).Stop()
 	case 1, 2, 3:
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(600+random.IntN(600))*time.Millisecond)
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(20+random.IntN(2000))*time.Millisecond)
 		defer cancel()
 	}
 
+	// The times are whole seconds, so that the history records them as the service gets them (rule seconds).
 	key := random.IntN(len(r.keys))
-	wait := []time.Duration{0, 50 * time.Millisecond, 500 * time.Millisecond}[random.IntN(3)]
-	lease := time.Duration(100+random.IntN(400)) * time.Millisecond
+	wait := drawSeconds(random)
+	lease := drawSeconds(random)
 
 	op := model.Op{Kind: model.Acquire, Client: process, Key: int32(key), Wait: uint32(wait.Milliseconds())}
 	op.Call = r.stamp()
@@ -108,12 +109,12 @@ func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 	}
 	r.record(&op, err)
 	if !ok {
-		time.Sleep(time.Millisecond) // do not spin while the key is held or the service is down
+		time.Sleep(time.Millisecond) // do not spin while the service is full
 		return
 	}
 
 	// Short holds yield many grants. Long holds and abandoned grants expose leases that expire early.
-	switch random.IntN(25) {
+	switch random.IntN(60) {
 	case 0:
 		return
 	case 1, 2:
@@ -122,6 +123,14 @@ func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 		time.Sleep(time.Duration(random.IntN(3000)) * time.Microsecond)
 	}
 	r.release(g, process, int32(key))
+}
+
+// drawSeconds returns a wait or a lease. It favours the minimum, because an abandoned grant idles its key for so long.
+func drawSeconds(random *rand.Rand) time.Duration {
+	if random.IntN(5) == 0 {
+		return 2 * time.Second
+	}
+	return time.Second
 }
 
 func (r *liveRun) release(g *client.Grant, process, key int32) {

@@ -64,7 +64,7 @@
 // milliseconds. An acquire is granted, timed-out, busy, not-sent or indeterminate; a release is released, not-found,
 // not-sent or indeterminate; a renew is renewed, not-found, not-sent or indeterminate. Tries counts how often the
 // request was at least partly written: 0 means not-sent, and 2 or more that it may have been resent. A key has 1 to 200
-// bytes from '!' to '~'. Key lines are optional; they only fix the order of the keys.
+// bytes of UTF-8 without a space, CR or LF. Key lines are optional; they only fix the order of the keys.
 //
 // # The JSON lines format
 //

@@ -65,6 +65,20 @@ func TestOtherServices(t *testing.T) {
 	require.Equal(t, []string{"12"}, read(t, []byte(numbers)).OpaqueTokens)
 }
 
+// Every key of the wire protocol survives both formats.
+func TestKeysOutsideASCII(t *testing.T) {
+	for _, key := range []string{"clé/鍵/🔑", "\x00", "\ta\t", "\x1b\x7f", "\u0085\u00a0\u2028", "\uFFFD", `":\`, "-"} {
+		h := example(t)
+		h.Keys[2] = key
+		require.NoError(t, new(history.Validator).Validate(h))
+		for _, write := range []func(io.Writer, *model.History) error{history.WriteText, history.WriteJSON} {
+			var file bytes.Buffer
+			require.NoError(t, write(&file, h))
+			require.Equal(t, h, read(t, file.Bytes()), "%q", key)
+		}
+	}
+}
+
 func testFormats(t *testing.T, example string, h *model.History) {
 	for name, write := range map[string]func(io.Writer, *model.History) error{
 		"text": history.WriteText, "json": history.WriteJSON,
@@ -142,6 +156,9 @@ func TestReadErrors(t *testing.T) {
 		{textHeader + "acquire c1 k 1 2@0 wait 0 busy\n", `line 2: "call" is "1", want a position and nanoseconds`},
 		{textHeader + "acquire c1 k\xff 1@0 2@0 wait 0 busy\n", "line 2: a key with the byte 0xff"},
 		{textHeader + "key " + strings.Repeat("k", 201) + "\n", "line 2: a key of 201 bytes"},
+		{jsonHeader + "{\"key\": \"k\xff\"}\n", "line 2: not valid UTF-8"},
+		{jsonHeader + `{"key":"a\nb"}` + "\n", "line 2: a key with the byte 0x0a"},
+		{jsonHeader + `{"key":"a\r"}` + "\n", "line 2: a key with the byte 0x0d"},
 		{textHeader + "key\n", `line 2: the line ends before "key"`},
 		{json + "\n", "line 2: unexpected end of JSON input"},
 		{json + "} x\n", "line 2: invalid character 'x' after top-level value"},

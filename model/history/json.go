@@ -2,13 +2,18 @@ package history
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // parseJSON parses a line of the JSON format.
 func (r *record) parseJSON(text string) error {
+	if !utf8.ValidString(text) { // package json would replace the bytes, and so merge different keys
+		return errors.New("not valid UTF-8")
+	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &fields); err != nil {
 		return err

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"ticketing/model"
 )
@@ -15,8 +17,8 @@ const (
 	AtMax               = 1 << 62   // magnitude of Stamp.At; as Unix time, the year 2116
 	SeqMax              = 1<<36 - 1 // Stamp.Seq; the minimum is 0
 	OpsMax              = 1 << 26   // number of operations; this many take 4 GiB
-	KeyBytesMax         = 200       // length of a key (client/PROTOCOL.md, Frames) or an opaque token
-	MillisMax           = 1<<31 - 1 // Op.Wait and Op.Lease (client/PROTOCOL.md, Frames)
+	KeyBytesMax         = 200       // length of a key or an opaque token
+	MillisMax           = 1<<31 - 1 // Op.Wait and Op.Lease
 )
 
 var errTooManyOps = fmt.Errorf("more than %d operations", OpsMax)
@@ -96,7 +98,8 @@ func (v *Validator) validateKeys(keys []string) error {
 	return nil
 }
 
-// ValidateKey returns an error unless key has 1 to KeyBytesMax bytes of printable ASCII without spaces.
+// ValidateKey returns an error unless key has 1 to KeyBytesMax bytes of valid UTF-8 without a space, CR or LF.
+// That includes every key of the wire protocol.
 func ValidateKey(key string) error { return validateWord("key", key) }
 
 // validateWord checks a key or an opaque token.
@@ -104,9 +107,10 @@ func validateWord(what, word string) error {
 	if len(word) == 0 || len(word) > KeyBytesMax {
 		return fmt.Errorf("a %s of %d bytes, want 1 to %d", what, len(word), KeyBytesMax)
 	}
-	for _, c := range []byte(word) {
-		if c < '!' || c > '~' {
-			return fmt.Errorf("a %s with the byte %#02x, want printable ASCII without spaces", what, c)
+	for i, r := range word {
+		invalid := r == utf8.RuneError && !strings.HasPrefix(word[i:], string(utf8.RuneError))
+		if invalid || r == ' ' || r == '\r' || r == '\n' {
+			return fmt.Errorf("a %s with the byte %#02x, want UTF-8 without a space, CR or LF", what, word[i])
 		}
 	}
 	return nil

@@ -20,10 +20,10 @@ var All = [...]Rule{
 	{"busy", "A “busy” reply settles its acquire as Busy at once; the client does not retry."},
 	{"moved", "A “moved” reply closes the connection and answers no request; the node that it " +
 		"names becomes the leader hint."},
-	{"notice", "A leader notice affects only the next dial: the connection stays open and no request is settled."},
+	{"notice", "A leader notice updates the leader hint: the connection stays open and no request is settled."},
 	{"backoff", "The errors no_leader, not_active and auth_failed close the connection, each with " +
 		"its own back-off. Only no_leader clears the leader hint."},
-	{"fatal", "Any other error closes the connection, and so does a line that is malformed or longer than 1024 bytes."},
+	{"fatal", "Any other error closes the connection, and so does a frame that is malformed, unknown or too long."},
 	{"unmatched", "A valid reply that no request waits for closes the connection."},
 	{"ends-sent", "When a connection ends, every unanswered acquire that was sent on it becomes Indeterminate."},
 	{"no-resend", "Once any byte of an acquire is written, it is never resent; without a reply it is Indeterminate."},
@@ -33,37 +33,40 @@ var All = [...]Rule{
 	{"lane", "Releases of orphans have their own bounded table, the lane. They are written " +
 		"first and outlive the connection."},
 	{"close-proves-nothing", "The end of a connection releases no grant."},
-	{"sent-per-frame", "A frame counts as sent once the transport accepts its first byte; a cancel waits " +
-		"until that is known."},
+	{"sent-per-frame", "A frame counts as sent once the transport accepts its first byte. A cancel or timeout " +
+		"during the write closes the connection, and the result of the write decides the outcome."},
 	{"write-doubt", "The driver reports an upper bound on the bytes written: if in doubt, the whole write."},
 	{"drain", "A failed write is reported after the replies that had arrived before it."},
 	{"torn-stream", "A failed or short write closes the connection, and nothing more is written on it."},
 	{"rest-dropped", "A frame is handled once it is complete, unless an earlier frame closed the connection."},
 	{"generations", "At most one connection is dialing or open, and events of older connections do not affect it."},
 	{"unsent-moves", "When a connection ends, its unsent requests keep their place in the queue for the next one."},
-	{"deadline", "Requests, dials and writes end at their deadlines; an acquire asks only for its remaining wait."},
-	{"order", "The first write begins with hello. Each write has releases of orphans, then " +
-		"callers' releases, then acquires."},
+	{"seconds", "Wait and lease are rounded up to whole seconds, and a wait of 0 is never sent."},
+	{"deadline", "Calls, dials and writes end at their deadlines. An acquire asks only for its remaining wait, and " +
+		"once sent it awaits its reply even after its caller's deadline."},
+	{"order", "Each write has releases of orphans, then callers' releases, then acquires."},
 	{"own-capacity", "A request whose table is full is NotSent at once; a held grant reserves a slot for its release."},
-	{"probation", "A connection carries only one acquire until a reply proves it or the probe interval ends."},
+	{"handshake", "The client answers the challenge with its digest and a leader check, and sends no request until " +
+		"the check is answered."},
 	{"clock", "The client's clock never goes backwards."},
-	{"owners", "Each acquire has a unique owner: the client's prefix and a counter. Invalid arguments are rejected."},
+	{"owners", "Each acquire has a unique owner: the client's random base plus a counter."},
 	{"release-again", "A release whose connection ended is retried on the next one, on at most three connections."},
 	{"resent-n", "A “not found” result after more than one try is marked as resent."},
 	{"one-release", "Releases of the same token share one request and its outcome; each caller can cancel separately."},
-	{"lane-end", "The release of an orphan is retried until it is answered or the lease ends; a " +
-		"full lane drops the newest orphan."},
-	{"grant-wins", "A grant that is read for a pending acquire is delivered, even if the caller has " +
-		"cancelled or timed out meanwhile."},
+	{"lane-end", "The release of an orphan is retried until it is answered or the lane timeout passes; a full lane " +
+		"drops the newest orphan."},
+	{"grant-wins", "A grant that is read while its caller still waits is delivered, even if a cancel or the " +
+		"deadline follows at once."},
 	{"held-grant", "The client never releases a held grant as an orphan. A grant is held until it is released or its " +
 		"lease ends; if it leaves the table unreleased, the high-water mark rises to its token."},
 	{"wrong-key", "A grant with the right owner but the wrong key matches no request."},
-	{"one-hint", "A leader hint is used for the next dial only; without one, the configured nodes are dialed in turn."},
-	{"proven", "Only a matched reply proves a connection, and only that resets the back-off."},
+	{"one-hint", "A leader hint is used for the next dial only; without one, the configured nodes are dialed in " +
+		"turn. After a notice of another leader, unsent requests wait for a new leader check."},
+	{"proven", "Only the answer to a leader check proves a connection, and only that resets the back-off."},
 	{"pacing", "The client dials only when a request is queued, and only after the back-off for the last connection."},
 	{"shut-down", "Close settles every request, dials no more, and leaves no connection and no timer."},
-	{"redact", "The credential and the text of errors appear in no output."},
-	{"lease-start", "A grant is reported with the lease that the server named, regardless of when that lease began."},
+	{"redact", "The secret, its digest and the reasons of unknown errors appear in no output."},
+	{"lease-start", "A grant is reported with the full lease that was asked for, regardless of when that lease began."},
 }
 
 // Find returns the rule with the given ID. It panics if there is none.

@@ -7,6 +7,8 @@
 // All events share the type [Event]. Its [Kind] determines which fields are set.
 package trace
 
+import "ticketing/client/wire"
+
 //go:generate go tool stringer -type=Kind -linecomment
 
 // None is the index of an absent client or node, and of an absent or unknown key.
@@ -22,17 +24,27 @@ const (
 // A ConnID identifies a connection of one client incarnation. Zero means none.
 type ConnID uint64
 
+// An Owner identifies an acquire.
+type Owner struct {
+	// Client is the client that wrote the owner or, if no client did, the client to which it was sent. It is None in an
+	// event without an owner.
+	Client int16
+	// N is the owner on the wire. It is opaque, and 0 is valid.
+	N uint64
+}
+
 // A Kind is the type of an event.
 type Kind uint8
 
 // The kinds of events, each with the fields that it sets besides Kind, Step and At. "The frame" stands for Frame,
-// Offset, and whichever of Op, Key, Owner, Token, Wait, Lease and Word apply.
+// Offset, and whichever of Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
+// keep-alives are frames too. No event has the raw bytes that a client sends, which contain its digest (rule redact).
 const (
 	Nothing Kind = iota // nothing
 
 	// Events of callers also set Client, Incarnation and Op.
 
-	// A caller calls Acquire: Key, Wait, Lease, Deadline.
+	// A caller calls Acquire: Key, Wait, Lease, Deadline. The times are not yet rounded (rule seconds).
 	AcquireCalled // acquire-called
 	// A caller calls Release: Key, Token.
 	ReleaseCalled // release-called
@@ -51,7 +63,7 @@ const (
 	DialStarted // dial-started
 	// The following WriteStarted contains a frame: Conn, the frame.
 	FrameWritten // frame-written
-	// The client starts a write: Conn, Data.
+	// The client starts a write: Conn, Size.
 	WriteStarted // write-started
 	// The client closes a connection: Conn, Reason.
 	ConnClosed // conn-closed
@@ -63,7 +75,7 @@ const (
 	FrameUnsent // frame-unsent
 	// A write returns: Conn, Size, Failed.
 	WriteEnded // write-ended
-	// A read returns: Conn, Data.
+	// A read returns: Conn, Data, Partial. In a [Failure], Word describes the frames that the bytes complete.
 	BytesReceived // bytes-received
 	// A reply is complete, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
@@ -78,21 +90,23 @@ const (
 
 	// A node reads a request: the connection, the frame, Unfinished.
 	RequestRead // request-read
-	// A node reads a malformed line: the connection, Data.
+	// A node reads a malformed frame: the connection.
 	MalformedRead // malformed-read
 	// A node writes: the connection, Data, Offset.
 	BytesWritten // bytes-written
-	// A node forges a reply: the connection, Key, Owner, Token. The reply that it replaces gets such an event too.
+	// A node forges a reply: the connection, the frame. The reply that it replaces gets such an event too.
 	ReplyForged // reply-forged
 	// An acquire starts to wait for a lock: Op, Key, Owner.
 	AcquireQueued // acquire-queued
 	// A grant is committed: Op, Key, Owner, Token, Lease.
 	LockGranted // lock-granted
+	// A repeated acquire gets the grant that its owner already has (assumption a-owner): Op, Key, Owner, Token.
+	AcquireRegranted // acquire-regranted
 	// A grant is released or expires: Key, Token, Released.
 	LockFreed // lock-freed
-	// An acquire is denied for good: Op, Key, Owner, Frame ('T' or 'B').
+	// An acquire is denied for good: Op, Key, Owner, Frame (wire.OpTimedOut or wire.OpBusy).
 	AcquireDenied // acquire-denied
-	// A release matches no grant: Key, Token.
+	// A release matches no grant: Key, Token. A leader check has no such event.
 	GrantNotFound // grant-not-found
 	// Node becomes the leader. If it is None, there is no leader.
 	LeaderChanged // leader-changed
@@ -158,24 +172,26 @@ type Event struct {
 	Resent   bool  // the release was sent more than once
 	Tries    uint8 // how many times the release was sent, at least in part
 
-	Unfinished bool // the request was executed although its line was cut off
-	Released   bool // the lock was freed by a release rather than by lease expiry
-	Frame      byte // op letter of the frame; 0 if it is malformed
-	Owner      Owner
-	OwnerName  []byte // the bytes that Owner stands for
-	Token      uint64 // fencing token
-	Wait       uint32 // milliseconds
-	Lease      uint32 // milliseconds
-	Word       []byte // the address in M or L, the code in E, a malformed reply, or an unknown key
-	Offset     uint64 // position in the sender's byte stream
+	Unfinished  bool // the request was executed although its frame was cut off
+	Released    bool // the lock was freed by a release rather than by lease expiry
+	LeaderCheck bool // the event is about the leader check or a reply that names it; Key is then None
 
-	Data   []byte // raw bytes; the emitter masks the credential
-	Size   int    // number of bytes, or the length of the frame
-	Failed bool   // the write returned an error
-	ToNode bool   // the lost bytes were sent by the client
-	Reason Reason
-	Timer  Time   // when the client wants to wake up, on its own clock, or Never
-	Pause  Time   // length of the pause
-	Jump   Time   // how far the clock jumps; negative means backwards
-	Fault  string // a key of FaultTexts
+	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
+	Owner  Owner
+	Token  uint64 // fencing token
+	Wait   uint32 // milliseconds
+	Lease  uint32 // milliseconds
+	Word   []byte // the address in M or L, the code in E, a malformed reply, or an unknown key
+	Offset uint64 // position in the sender's byte stream
+
+	Data    []byte // raw bytes from a node
+	Partial bool   // the received bytes end inside a frame; set only while tracing and in a Failure
+	Size    int    // number of bytes, or the length of the frame
+	Failed  bool   // the write returned an error
+	ToNode  bool   // the lost bytes were sent by the client
+	Reason  Reason
+	Timer   Time   // when the client wants to wake up, on its own clock, or Never
+	Pause   Time   // length of the pause
+	Jump    Time   // how far the clock jumps; negative means backwards
+	Fault   string // a key of FaultTexts
 }

@@ -105,7 +105,6 @@ func EffectsText(effects []Event) string {
 // Clone returns a copy of e that stays valid after the simulator has reused its buffers.
 func (e *Event) Clone() Event {
 	clone := *e
-	clone.OwnerName = bytes.Clone(e.OwnerName)
 	clone.Word = bytes.Clone(e.Word)
 	clone.Data = bytes.Clone(e.Data)
 	return clone

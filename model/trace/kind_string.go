@@ -34,29 +34,30 @@ func _() {
 	_ = x[ReplyForged-23]
 	_ = x[AcquireQueued-24]
 	_ = x[LockGranted-25]
-	_ = x[LockFreed-26]
-	_ = x[AcquireDenied-27]
-	_ = x[GrantNotFound-28]
-	_ = x[LeaderChanged-29]
-	_ = x[NodeSteppedDown-30]
-	_ = x[NodeCrashed-31]
-	_ = x[NodeRestarted-32]
-	_ = x[ClientCrashed-33]
-	_ = x[ProcessPaused-34]
-	_ = x[ProcessResumed-35]
-	_ = x[ClockJumped-36]
-	_ = x[FaultInjected-37]
-	_ = x[BytesLost-38]
-	_ = x[FaultsEnded-39]
-	_ = x[RunEnded-40]
-	_ = x[GrantOrphaned-41]
-	_ = x[ReplyWritten-42]
-	_ = x[BytesArrived-43]
+	_ = x[AcquireRegranted-26]
+	_ = x[LockFreed-27]
+	_ = x[AcquireDenied-28]
+	_ = x[GrantNotFound-29]
+	_ = x[LeaderChanged-30]
+	_ = x[NodeSteppedDown-31]
+	_ = x[NodeCrashed-32]
+	_ = x[NodeRestarted-33]
+	_ = x[ClientCrashed-34]
+	_ = x[ProcessPaused-35]
+	_ = x[ProcessResumed-36]
+	_ = x[ClockJumped-37]
+	_ = x[FaultInjected-38]
+	_ = x[BytesLost-39]
+	_ = x[FaultsEnded-40]
+	_ = x[RunEnded-41]
+	_ = x[GrantOrphaned-42]
+	_ = x[ReplyWritten-43]
+	_ = x[BytesArrived-44]
 }
 
-const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-endedrun-endedgrant-orphanedreply-writtenbytes-arrived"
+const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedacquire-regrantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-endedrun-endedgrant-orphanedreply-writtenbytes-arrived"
 
-var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 324, 338, 353, 367, 384, 396, 410, 424, 438, 453, 465, 479, 489, 501, 510, 524, 537, 550}
+var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 331, 341, 355, 370, 384, 401, 413, 427, 441, 455, 470, 482, 496, 506, 518, 527, 541, 554, 567}
 
 func (i Kind) String() string {
 	idx := int(i) - 0

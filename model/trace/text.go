@@ -1,22 +1,28 @@
 package trace
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
+
+	"ticketing/client/wire"
 )
 
 // IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
-// and writes, and the hello frame that starts every connection.
+// and writes, well-formed challenges and digests, keep-alives, and the FrameSent of a leader check.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, ReplyForged, RunEnded:
 		return true
 	case WriteEnded:
 		return !e.Failed
+	case FrameSent:
+		if e.LeaderCheck {
+			return true
+		}
 	}
-	return e.Frame == 'H'
+	return e.Frame == wire.OpChallenge || e.Frame == wire.OpDigest || e.Frame == wire.OpKeepAlive
 }
 
 // String describes the event in one sentence. The wording is meant for people and may change.
@@ -40,7 +46,7 @@ func (e *Event) Brief(clients int) string {
 	brief := *e
 	switch e.Kind {
 	case FrameWritten, FrameSent, FrameUnsent, RequestRead, ReplyWritten, ReplyRead:
-		brief.OwnerName = nil
+		brief.Owner.Client = None
 	}
 	switch e.Kind {
 	case AcquireCalled, ReleaseCalled, CancelCalled, OutcomeReached, ConnOpened, ConnEnded, RequestRead, ReplyWritten:
@@ -91,17 +97,17 @@ func (e *Event) clientSentence() string {
 	case DialStarted:
 		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
 	case FrameWritten:
-		return client + " writes " + e.frameText() + " on " + conn + e.forText()
+		return client + " writes " + e.FrameText() + " on " + conn + e.forText()
 	case WriteStarted:
-		return fmt.Sprintf("%s starts a write of %d bytes on %s: %s", client, len(e.Data), conn, BytesText(e.Data))
+		return fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
 	case ConnClosed:
 		return fmt.Sprintf("%s closes %s (%v)", client, conn, e.Reason)
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:
-		return client + " learns that a byte of " + e.frameText() + " was sent"
+		return client + " learns that a byte of " + e.FrameText() + " was sent"
 	case FrameUnsent:
-		return client + " learns that no byte of " + e.frameText() + " was sent"
+		return client + " learns that no byte of " + e.FrameText() + " was sent"
 	case WriteEnded:
 		verb := "ends"
 		if e.Failed {
@@ -109,9 +115,13 @@ func (e *Event) clientSentence() string {
 		}
 		return fmt.Sprintf("the write of %s on %s %s after %s", client, conn, verb, sizeText(e.Size))
 	case BytesReceived:
-		return client + " receives " + BytesText(e.Data) + " on " + conn
+		what := sizeText(len(e.Data))
+		if e.Partial {
+			what += ", up to the middle of a frame,"
+		}
+		return client + " receives " + cmp.Or(string(e.Word), what) + " on " + conn
 	case ReplyRead:
-		return client + " reads " + e.frameText() + " on " + conn
+		return client + " reads " + e.FrameText() + " on " + conn
 	case ConnEnded:
 		return conn + ofClient(e.Client) + " has ended"
 	case TimerFired:
@@ -139,21 +149,23 @@ func (e *Event) nodeAction() string {
 		return fmt.Sprintf("receives %d bytes on %s", e.Size, conn)
 	case RequestRead:
 		if e.Unfinished {
-			return "executes " + e.frameText() + " on " + conn + ", although the line was cut off"
+			return "executes " + e.FrameText() + " on " + conn + ", although the frame was cut off"
 		}
-		return "reads " + e.frameText() + " on " + conn
+		return "reads " + e.FrameText() + " on " + conn
 	case MalformedRead:
-		return "reads a malformed line on " + conn + ": " + BytesText(e.Data)
+		return "reads a malformed frame on " + conn
 	case BytesWritten:
-		return fmt.Sprintf("starts a write of %d bytes on %s: %s", len(e.Data), conn, BytesText(e.Data))
+		return fmt.Sprintf("starts a write of %s on %s", sizeText(len(e.Data)), conn)
 	case ReplyWritten:
-		return "writes " + e.frameText() + " on " + conn
+		return "writes " + e.FrameText() + " on " + conn
 	case ReplyForged:
-		return "forges a reply: lock " + key + ", owner " + owner + ", token " + token
+		return "forges or replaces " + e.FrameText() + " on " + conn
 	case AcquireQueued:
 		return "queues owner " + owner + " for lock " + key
 	case LockGranted:
 		return fmt.Sprintf("grants lock %s to owner %s: token %s, lease %d ms", key, owner, token, e.Lease)
+	case AcquireRegranted:
+		return "repeats the grant of lock " + key + " to owner " + owner + ": token " + token
 	case LockFreed:
 		if e.Released {
 			return "frees lock " + key + ": token " + token + " was released"
@@ -161,7 +173,7 @@ func (e *Event) nodeAction() string {
 		return "frees lock " + key + ": the lease of token " + token + " has expired"
 	case AcquireDenied:
 		why := "its wait has timed out"
-		if e.Frame == 'B' {
+		if e.Frame == wire.OpBusy {
 			why = "the server is busy"
 		}
 		return "denies lock " + key + " to owner " + owner + ": " + why
@@ -242,7 +254,7 @@ func KeyText(key int16) string {
 // forText returns a suffix that names the caller of a request.
 func (e *Event) forText() string {
 	switch {
-	case e.Frame != 'A' && e.Frame != 'R':
+	case e.Frame != wire.OpAcquire && e.Frame != wire.OpRelease || e.LeaderCheck:
 		return ""
 	case e.Op == 0:
 		return ", for no caller"
@@ -252,46 +264,42 @@ func (e *Event) forText() string {
 }
 
 // Label summarizes the frame of the event, such as "granted a, token 7".
-func (e *Event) Label() string { return e.label(", token ") }
+func (e *Event) Label() string { return e.messageText(", token ", false) }
 
 // BriefLabel is like Label, but writes a token as "#7".
-func (e *Event) BriefLabel() string { return e.label(" #") }
+func (e *Event) BriefLabel() string { return e.messageText(" #", false) }
 
-func (e *Event) label(tokenPrefix string) string {
-	reply := e.Kind == ReplyRead || e.Kind == ReplyWritten
-	key := KeyText(e.Key)
-	if e.Key == None && len(e.Word) > 0 {
-		key = Shorten(string(e.Word))
+// messageText prints the frame of the event with short names and numbers. Only the full form has the owner, the wait
+// and the lease.
+func (e *Event) messageText(tokenPrefix string, full bool) string {
+	m := wire.Message{
+		Op:    e.Frame,
+		Wait:  uint16(e.Wait / 1000),
+		Lease: uint16(e.Lease / 1000),
+		Owner: e.Owner.N,
+		Token: e.Token,
+		Key:   []byte(KeyText(e.Key)),
+		Text:  []byte(addressText(string(e.Word))),
 	}
-	grant := key + tokenPrefix + NumberText(e.Token)
+	switch {
+	case e.Frame == wire.OpNone:
+		return "a malformed frame"
+	case e.LeaderCheck:
+		m.Key = []byte(wire.LeaderCheckKey)
+		m.Token = wire.LeaderCheckToken
+	case e.Key == None && len(e.Word) > 0:
+		m.Key = []byte(Shorten(string(e.Word)))
+	}
 
-	switch e.Frame {
-	case 'H':
-		return "hello"
-	case 'A':
-		if !reply {
-			return "acquire " + key
+	return m.Describe(func(field string, n uint64) string {
+		switch {
+		case field == "token":
+			return tokenPrefix + NumberText(n)
+		case full:
+			return ", owner " + NumberText(n)
 		}
-		return "granted " + grant
-	case 'T':
-		return "timed out " + key
-	case 'B':
-		return "busy " + key
-	case 'R':
-		if !reply {
-			return "release " + grant
-		}
-		return "released " + grant
-	case 'N':
-		return "not found " + grant
-	case 'M':
-		return "moved to " + addressText(string(e.Word))
-	case 'L':
-		return "the leader is " + addressText(string(e.Word))
-	case 'E':
-		return "error " + Shorten(string(e.Word))
-	}
-	return "a malformed line"
+		return ""
+	}, full)
 }
 
 // addressText turns an address of the form "n2:1" into "node 2". Other addresses are only shortened.
@@ -302,29 +310,20 @@ func addressText(addr string) string {
 	return Shorten(addr)
 }
 
-// NumberText formats a token or connection ID, eliding the middle if it has more than 10 digits.
+// NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
 func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
-// frameText returns the quoted label, extended by owner, wait and lease where they are informative.
-func (e *Event) frameText() string {
-	if e.Frame == 0 && len(e.Word) > 0 {
-		return "a malformed line: " + BytesText(e.Word)
+// FrameText quotes the frame of the event with all its fields, or says that it is malformed.
+func (e *Event) FrameText() string {
+	switch {
+	case e.Frame == wire.OpNone && len(e.Word) > 0:
+		return e.Label() + " " + BytesText(e.Word)
+	case e.Frame == wire.OpNone:
+		return e.Label()
+	case e.Owner.Client == None:
+		return `"` + e.Label() + `"`
 	}
-
-	text := e.Label()
-	if len(e.OwnerName) == 0 {
-		return `"` + text + `"`
-	}
-	if e.Frame == 'A' || e.Frame == 'T' || e.Frame == 'B' {
-		text += ", owner " + e.OwnerText()
-	}
-	if e.Frame == 'A' && e.Kind == FrameWritten {
-		text += fmt.Sprintf(", wait %d ms", e.Wait)
-	}
-	if e.Frame == 'A' && (e.Kind == FrameWritten || e.Kind == ReplyRead || e.Kind == ReplyWritten) {
-		text += fmt.Sprintf(", lease %d ms", e.Lease)
-	}
-	return `"` + text + `"`
+	return `"` + e.messageText(", token ", true) + `"`
 }
 
 func sizeText(n int) string {
@@ -342,30 +341,22 @@ func shorten(name string, limit, first, last int) string {
 	if len(name) <= limit {
 		return name
 	}
-	return name[:first] + "…" + name[len(name)-last:]
+	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
-// BytesText quotes up to 100 bytes of wire data. It shortens long words and redacts hello frames (rule redact).
+// BytesText quotes up to 24 raw bytes.
 func BytesText(data []byte) string {
-	const limit = 100
-	var b []byte
-	for line := range bytes.Lines(data) {
-		if len(b) > limit {
-			break
-		}
-		if bytes.HasPrefix(line, []byte("H ")) {
-			line = []byte("H 1 <redacted>\n")
-		}
-		for _, word := range bytes.SplitAfter(line, []byte(" ")) {
-			b = append(b, Shorten(string(word))...)
-		}
+	const limit = 24
+	if len(data) <= limit {
+		return fmt.Sprintf("%q", data)
 	}
-
-	if len(b) <= limit {
-		return fmt.Sprintf("%q", b)
-	}
-	return fmt.Sprintf("%q… (%d bytes)", b[:limit], len(data))
+	return fmt.Sprintf("%q… (%d bytes)", data[:limit], len(data))
 }
 
-// OwnerText returns the owner as it appears on the wire, shortened if it is long.
-func (e *Event) OwnerText() string { return Shorten(string(e.OwnerName)) }
+// OwnerText formats the owner like [NumberText]. It returns "" if the event has none.
+func (e *Event) OwnerText() string {
+	if e.Owner.Client == None {
+		return ""
+	}
+	return NumberText(e.Owner.N)
+}

@@ -18,7 +18,16 @@ func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
 func newLockstep() *cluster.Cluster { return cluster.NewLockstep(newDemux) }
 
-var busyForTimedOut = demuxtest.New(demuxtest.BusyForTimedOut)
+// notFoundForReleased is a faulty core that reports a successful release as NotFound.
+var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	effects := core.Step(now, in)
+	for i := range effects {
+		if effects[i].Outcome == demux.Released {
+			effects[i].Outcome = demux.NotFound
+		}
+	}
+	return effects
+})
 
 func paramsOf(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
@@ -36,6 +45,8 @@ func small(t *testing.T, name string) *cluster.Params {
 	switch name {
 	case "one-connection":
 		p.Net.Cuts = 3
+	case "reconnects":
+		p.Ops = 1
 	case "late-grant":
 		p.Callers = 1
 	case "leader-change", "leader-changes":
@@ -48,14 +59,14 @@ func small(t *testing.T, name string) *cluster.Params {
 func TestEveryScopeKillsMutant(t *testing.T) {
 	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
-			r, err := Run(name, Options{Core: busyForTimedOut, StatesMax: 10_000})
+			r, err := Run(name, Options{Core: notFoundForReleased, StatesMax: 10_000})
 			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
 			require.Equal(t, sim.Divergence, r.Violation.Property)
 
 			_, _, err = r.Violation.Replay(sim.NewRunner())
 			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
-			_, res, err := r.Violation.Replay(sim.NewRunnerOf(busyForTimedOut))
+			_, res, err := r.Violation.Replay(sim.NewRunnerOf(notFoundForReleased))
 			require.NoError(t, err)
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
@@ -63,7 +74,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 				return // the limit stopped the search for a shorter path
 			}
 
-			shallow, err := Run(name, Options{Core: busyForTimedOut, DepthMax: int(r.Violation.Step) - 1})
+			shallow, err := Run(name, Options{Core: notFoundForReleased, DepthMax: int(r.Violation.Step) - 1})
 			require.NoError(t, err)
 			require.Nil(t, shallow.Violation)
 			require.Equal(t, LimitDepth, shallow.Limit)

@@ -16,7 +16,7 @@
 //   - The specification repeats the steps of each client's core. No step comes later than a deadline of the core, and
 //     the client has done all that a core demands of its driver.
 //   - Callers got what the core has decided and the service has committed, and the judges of the history accept it.
-//   - After Close nothing is left, and no text has the credential.
+//   - After Close nothing is left, and no text has the secret.
 //
 // Hooks in the client (clienttest.Hooks) let other goroutines go first where a real machine could interrupt them.
 package fullclient

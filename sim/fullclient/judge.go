@@ -2,13 +2,13 @@ package fullclient
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
-	"cmp"
-
 	"ticketing/checker"
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/probe"
@@ -41,7 +41,7 @@ func judge(r *world.Report) sim.Result {
 		hits.Hit(coverage.LeaseExpiry)
 	}
 
-	v, sent := judgeWorld(r), map[string]bool{}
+	v, sent := judgeWorld(r), map[uint64]bool{}
 	for i := range r.Clients {
 		res.Steps += int64(len(r.Clients[i].Steps))
 		if v == nil {
@@ -77,7 +77,7 @@ func judgeWorld(r *world.Report) *violation {
 type replayed struct {
 	*world.Client
 	core     *reference.Lockstep
-	sent     map[string]bool // owners of acquires that may have left, by the inputs of the core
+	sent     map[uint64]bool // owners of acquires that may have left, by the inputs of the core
 	conns    map[demux.Generation]*conn
 	acquires map[demux.OpID]bool
 	written  map[uint64]bool   // hashes of the writes that the core asked for
@@ -88,11 +88,12 @@ type replayed struct {
 // conn is what the inputs of a core say of a connection.
 type conn struct {
 	opened, writing, closed bool
+	greeted                 bool   // the write of the handshake has ended
 	data                    []byte // of the last write
 }
 
 // replay judges the steps of a client: by the specification, by the duties of a driver, and by time. It adds to sent.
-func replay(r *world.Report, i int, sent map[string]bool, hits *probe.Counts) *violation {
+func replay(r *world.Report, i int, sent map[uint64]bool, hits *probe.Counts) *violation {
 	c := &replayed{Client: &r.Clients[i], sent: sent,
 		conns: map[demux.Generation]*conn{}, acquires: map[demux.OpID]bool{},
 		written: map[uint64]bool{}, grants: map[uint64]uint32{}, outcomes: map[string]int{}}
@@ -181,9 +182,10 @@ func (c *replayed) input(in *demux.Input) string {
 	case in.Kind == demux.InputClosed && n.writing:
 		return "the end of a write is missing"
 	}
-	if in.Kind == demux.InputWrote {
+	if in.Kind == demux.InputWrote && n.greeted {
 		c.wrote(n.data, in.N)
 	}
+	n.greeted = n.greeted || in.Kind == demux.InputWrote
 	n.opened = n.opened || in.Kind == demux.InputOpened
 	n.writing = n.writing && in.Kind != demux.InputWrote
 	n.closed = in.Kind == demux.InputClosed
@@ -192,11 +194,16 @@ func (c *replayed) input(in *demux.Input) string {
 
 // wrote notes which acquires of a write may have left: those of which a byte is among the first n.
 func (c *replayed) wrote(data []byte, n int) {
-	for line := range bytes.Lines(data) {
-		if words := strings.Fields(string(line)); n > 0 && words[0] == "A" {
-			c.sent[words[2]] = true
+	for at := 0; at < min(n, len(data)); {
+		var m wire.Message
+		size, err := wire.ParseRequest(data[at:], &m)
+		if size == 0 {
+			panic(fmt.Sprint("the core wrote an invalid frame: ", err))
 		}
-		n -= len(line)
+		if m.Op == wire.OpAcquire {
+			c.sent[m.Owner] = true
+		}
+		at += size
 	}
 }
 
@@ -222,7 +229,7 @@ func (c *replayed) judgeReported(h *model.History, i int, end model.Stamp) *viol
 }
 
 // judgeCommits compares what the service committed with what was sent, and with what callers got.
-func judgeCommits(r *world.Report, sent map[string]bool) *violation {
+func judgeCommits(r *world.Report, sent map[uint64]bool) *violation {
 	type grant struct {
 		key   string
 		token uint64
@@ -233,7 +240,7 @@ func judgeCommits(r *world.Report, sent map[string]bool) *violation {
 		case c.Released:
 			released[grant{c.Key, c.Token}] = true
 		case !sent[c.Owner]:
-			return violated(sim.ClientDriver, c.At, "acquire %s was granted, but not sent, or sent twice", c.Owner)
+			return violated(sim.ClientDriver, c.At, "acquire %d was granted, but not sent, or sent twice", c.Owner)
 		default:
 			sent[c.Owner] = false
 			granted[grant{c.Key, c.Token}] = c.Lease

@@ -42,7 +42,7 @@ func TestStory(t *testing.T) {
 	require.Regexp(t, `(?m)^\d\.\d{6} s: the service grants [abc], token 1$`, story.String())
 	require.Regexp(t, `(?m)^\d\.\d{6} s: caller: `, story.String())
 	require.NotContains(t, story.String(), "client 0: acquire 1 ")
-	require.Regexp(t, `(?m)^\d\.\d{6} s: client 0: opened 1\n    write 1: H 1 <redacted>`, trace.String())
+	require.Regexp(t, `(?m)^\d\.\d{6} s: client 0: received 1: challenge\n    write 1: digest \| leader check$`, trace.String())
 	require.NotContains(t, trace.String(), "a-secret")
 }
 

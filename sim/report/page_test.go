@@ -41,7 +41,7 @@ func newLeakyRunner() *sim.Runner {
 	})
 }
 
-// The page of a failing run is small, self-contained and free of the credential. Package browser tests its behavior.
+// The page of a failing run is small, self-contained and free of the secret. Package browser tests its behavior.
 func TestRunPage(t *testing.T) {
 	s := sweep.NewSession(newLeakyRunner)
 	var whole *replay.File
@@ -66,7 +66,7 @@ func TestRunPage(t *testing.T) {
 	require.Contains(t, data["short"], `"verdict":"violation"`)
 	require.Contains(t, data["states"], "after step 1 at ")
 	for _, block := range data {
-		require.NotContains(t, block, cluster.Credential)
+		require.NotContains(t, block, cluster.Secret)
 	}
 }
 

@@ -83,7 +83,8 @@ func ruleItems(s *sim.Summary) []string {
 
 	heading := fmt.Sprintf("%d of %d basic rules exercised", len(names), len(counts))
 	if rarest.N > 0 {
-		return []string{heading, fmt.Sprintf("the rarest (%s) in %s", rarest.Name, noun(sim.Count{Name: "run", N: rarest.N}))}
+		runs := noun(sim.Count{Name: "run", N: rarest.N})
+		return []string{heading, fmt.Sprintf("the rarest (%s) in %s", rarest.Name, runs)}
 	}
 	return withHeading(heading, names)
 }

@@ -12,28 +12,29 @@ import (
 )
 
 var decisions = map[string]server.Decision{
-	"refuse-credential": server.RefuseCredential, "expire-credential": server.ExpireCredential,
+	"refuse-secret": server.RefuseSecret, "expire-secret": server.ExpireSecret,
 	"hide-leader": server.HideLeader, "notice-first": server.NoticeFirst, "keep-session": server.KeepSession,
 	"close-silently": server.CloseSilently, "reject-overload": server.RejectOverload,
 	"answer-busy": server.AnswerBusy, "deny-held-grant": server.DenyHeldGrant,
 	"time-out-early": server.TimeOutEarly, "grant-held-lock": server.GrantHeldLock,
+	"keep-redirected": server.KeepRedirected,
 }
 
 // TestDataDriven runs the scripts in testdata. The commands are:
 //
-//	reset [nodes=N] [conns=N] [queue=N] [waiters=N] [proposals=N] [cap=MS] [dies] [lost] [restarts] [restart=MS]
-//	open conn=N [node=N]     open a session
-//	send conn=N [hold]       deliver the input lines; with hold, do not commit them yet
-//	cut conn=N               deliver the input without a final newline
+//	reset [nodes=N] [conns=N] [queue=N] [waiters=N] [proposals=N] [regrant] [dies] [lost] [restarts] [restart=SECONDS]
+//	open conn=N [node=N]     open a session; with the argument silent, send no challenge
+//	send conn=N [hold]       deliver the input (see frames) byte by byte; with hold, do not commit it yet
+//	cut conn=N               deliver the input without its last byte
 //	closed conn=N            end the connection
-//	at ms=N [late]           advance the clock; with late, do not expire anything
+//	at s=N [late]            advance the clock; with late, do not expire anything
 //	expire k=N               expire the k-th lease or wait that is due
 //	leader [node=N] [quiet]  change or remove the leader; with quiet, do not tell the old one
 //	commit                   commit all proposals
 //	notices node=N leader=N  send L to the node's clients
 //	decide DECISION=BOOL     set the result of Driver.Decide
 //	gap n=N                  skip N tokens before each grant
-//	lease ms=N               override the duration of leases; 0 ends the override
+//	lease s=N                override the duration of leases; 0 ends the override
 //	waiters                  print the queue
 func TestDataDriven(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -53,7 +54,7 @@ func number(t *testing.T, td *datadriven.TestData, key string, def int) int {
 func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 	conn := int32(number(t, td, "conn", 0))
 	node := int16(number(t, td, "node", 0))
-	at := clock.Time(number(t, td, "ms", 0)) * clock.Millisecond
+	at := clock.Time(number(t, td, "s", 0)) * clock.Second
 	switch td.Cmd {
 	case "reset":
 		nodes := strings.Fields("n0:1 n1:1 n2:1")[:number(t, td, "nodes", 1)]
@@ -64,21 +65,28 @@ func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 			ProposalsMax:  number(t, td, "proposals", 16),
 			QueueMax:      number(t, td, "queue", 16),
 			WaitersMax:    number(t, td, "waiters", 16),
-			LeaseCap:      uint32(number(t, td, "cap", 60_000)),
-			WaitRestart:   uint32(number(t, td, "restart", 0)),
+			Regrant:       td.HasArg("regrant"),
+			WaitRestart:   uint32(number(t, td, "restart", 0)) * 1000,
 			QueueDies:     td.HasArg("dies"),
 			QueueLost:     td.HasArg("lost"),
 			LeaseRestarts: td.HasArg("restarts"),
 		})
 	case "open":
-		d.open(conn, node, false)
+		d.Begin(conn, node)
+		d.Open(conn)
+		if !td.HasArg("silent") {
+			d.Challenge(conn, nonce)
+		}
 	case "send":
-		d.Receive(conn, []byte(td.Input+"\n"))
+		for _, b := range frames(strings.Split(td.Input, "\n")...) {
+			d.Receive(conn, []byte{b})
+		}
 		if !td.HasArg("hold") {
 			d.commit()
 		}
 	case "cut":
-		d.Receive(conn, []byte(td.Input))
+		frame := frames(td.Input)
+		d.Receive(conn, frame[:len(frame)-1])
 	case "closed":
 		d.Closed(conn)
 	case "at":
@@ -108,8 +116,8 @@ func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 	case "lease":
 		d.lease = at
 	case "waiters":
-		for _, v := range d.Waiters {
-			d.printf("%s for %s, %dms more", d.owners[v.Owner.N], keys[v.Key], (v.Ends-d.now)/clock.Millisecond)
+		for v := range d.Waiters {
+			d.printf("o%d for %s, %ds more", v.Owner, keys[v.Key], (v.Ends-d.now)/clock.Second)
 		}
 	default:
 		t.Fatalf("%s: unknown command %s", td.Pos, td.Cmd)

@@ -5,17 +5,17 @@
 // Unless the driver injects a violation, the server satisfies the assumptions in client/PROTOCOL.md:
 //
 //   - Fencing tokens increase across all keys and are never reused (a-token).
-//   - A lease never expires early, as measured by the leader's clock (a-lease).
+//   - A lease is granted as requested and never expires early, as measured by the leader's clock (a-lease).
 //   - Only the leader sends T, B and N, and only when it commits the request (a-final).
-//   - An unterminated line is never executed (a-line).
+//   - An incomplete frame is never executed (a-line).
 //
 // The [Driver] decides everything that the protocol leaves open. It must:
 //
 //  1. Set Server.Driver, call Reset, and appoint a leader with BecomeLeader. Followers learn of it through
 //     Node.KnownLeader. A deposed leader keeps accepting requests, without committing them, until StepDown.
-//  2. Call Begin and Open for each connection, pass incoming bytes to Receive, and call Closed when it ends.
+//  2. Call Begin, Open and Challenge for each connection, pass incoming bytes to Receive, and call Closed when it ends.
 //  3. Call CommitNext once for each EventProposed, immediately or later.
-//  4. At Deadline, call Expire until Expired returns 0. Leases and waits never expire in any other way.
+//  4. At Deadline, call ExpireAll, or Expire until Expired returns 0. Nothing expires in any other way.
 //  5. Take every now argument from one monotonic global clock. Each node derives its local time from that.
 //
 // In method signatures, n is an index into Server.Nodes, and c is a slot: an index into Server.Sessions.

@@ -5,16 +5,15 @@ import (
 	"ticketing/sim/clock"
 )
 
-// A Driver is the environment of a Server. It numbers keys and owners, transports bytes, observes events, and makes the
+// A Driver is the environment of a Server. It numbers keys, transports bytes, observes events, and makes the
 // decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
 type Driver interface {
-	// Resolve is called for each request before it is executed. It returns the index of the request's key and, for an
-	// acquire, its owner. A negative index means that the key is unknown, and the server replies E.
-	Resolve(c int32, r *wire.Request) (key int32, owner Owner)
+	// Resolve is called for each message from a client, except keep-alives, before the server acts on it. It returns
+	// the index of the message's key, or NoKey to make the server reply E. The result is ignored for a digest and for
+	// the leader check.
+	Resolve(c int32, m *wire.Message) (key int32)
 	// AppendKey appends the name of a key that Resolve returned.
 	AppendKey(dst []byte, key int32) []byte
-	// AppendOwner appends the name of an owner that Resolve returned.
-	AppendOwner(dst []byte, o Owner) []byte
 
 	// Decide reports whether the server should take the action d. Always returning false yields a correct, fault-free
 	// server.
@@ -27,32 +26,36 @@ type Driver interface {
 
 	// Observe is called for each event. It may call CommitNext on EventProposed, and Propose on EventUnfinished.
 	Observe(e *Event)
-	// Reply sends the reply to a committed request on an open session. It may call Server.Close. It must not retain
-	// frame.
-	Reply(c int32, frame []byte)
+	// Reply sends the reply to a committed request on an open session; frame is the encoding of m. It may call
+	// Server.Close. It must not retain m or frame.
+	Reply(c int32, m *wire.Message, frame []byte)
 	// Write is like Reply, for any other frame.
 	Write(c int32, frame []byte)
 	// Close closes a session's connection once its output has been flushed.
 	Close(c int32)
 }
 
+// NoKey is the index of a key that names no lock, such as that of the leader check.
+const NoKey = -1
+
 // A Decision is an optional action of the server; see Driver.Decide.
 type Decision uint8
 
 // The decisions. The last four are bugs; the protocol allows the others.
 const (
-	RefuseCredential Decision = iota // reject a valid credential
-	ExpireCredential                 // fail a request because the session's credential has expired (a-auth)
-	HideLeader                       // as a follower, reply not_active instead of redirecting
-	NoticeFirst                      // send L before the M of a redirect
-	KeepSession                      // keep a session open when its node steps down
-	CloseSilently                    // close without sending E after a malformed frame
-	RejectOverload                   // reply E instead of B once a node has twice ProposalsMax proposals
-	AnswerBusy                       // reply B to an acquire
-	TimeOutEarly                     // reply T without waiting (violates a-final)
-	DenyHeldGrant                    // reply N to the release of a held grant (violates a-final)
-	GrantHeldLock                    // grant a lock that is already held (violates a-lease)
-	MisrouteReply                    // send a reply on another connection if its own has closed
+	RefuseSecret   Decision = iota // reject a valid digest
+	ExpireSecret                   // fail a request because the session's secret has expired (a-auth)
+	HideLeader                     // as a follower, reply not_active instead of redirecting
+	NoticeFirst                    // send L before the M of a redirect
+	KeepSession                    // keep a session open when its node steps down
+	KeepRedirected                 // keep a session open after sending M
+	CloseSilently                  // close without sending E after a malformed frame
+	RejectOverload                 // reply E instead of B once a node has twice ProposalsMax proposals
+	AnswerBusy                     // reply B to an acquire
+	TimeOutEarly                   // reply T without waiting (violates a-final)
+	DenyHeldGrant                  // reply N to the release of a held grant (violates a-final)
+	GrantHeldLock                  // grant a lock that is already held (violates a-lease)
+	MisrouteReply                  // send a reply on another connection if its own has closed
 )
 
 // An Event reports something that the server did. It is valid only during the call to Observe. Kind determines which
@@ -65,8 +68,9 @@ type Event struct {
 	Conn     int32
 	Key      int32
 	Lease    uint32 // the lease that was granted, in milliseconds
-	Owner    Owner
+	Owner    uint64
 	Token    uint64
+	Ends     clock.Time // when the lease or wait expires, on the leader's clock
 	Data     []byte
 }
 
@@ -75,21 +79,23 @@ type EventKind uint8
 
 // The kinds of events, each with the fields that it sets.
 const (
-	EventHello       EventKind = iota // Conn, Node: the client authenticated
-	EventRefused                      // Conn, Node: the credential was rejected
-	EventMalformed                    // Conn, Node, Data: the input is not a valid frame
-	EventProposed                     // Node: a request is waiting to be committed
-	EventQueued                       // Node, Key, Owner: an acquire joined the queue
-	EventGranted                      // Node, Key, Owner, Lease, Token: an acquire was granted
-	EventDenied                       // Node, Key, Owner, Op: an acquire was denied
-	EventFreed                        // Node, Key, Token, Released: the grant ended
-	EventNotFound                     // Node, Key, Token: a release found no such grant
-	EventDropped                      // Conn, Key, Owner: a queued acquire ended with its connection
-	EventLost                         // Key, Owner: a queued acquire was lost in a leader change
-	EventUnanswered                   // Conn, Node: a reply's connection had already closed
-	EventSteppedDown                  // Node: the node learned that it is no longer the leader
-	EventUnfinished                   // Conn, Node, Data: a session ended in the middle of this line
-	EventClosed                       // Conn, Node: a session has ended
+	EventAuthenticated EventKind = iota // Conn, Node: the client authenticated
+	EventRefused                        // Conn, Node: the digest was rejected
+	EventMalformed                      // Conn, Node, Data (nil in the handshake): the input is not a valid frame
+	EventProposed                       // Node: a request is waiting to be committed
+	EventQueued                         // Node, Key, Owner, Ends: an acquire joined the queue
+	EventGranted                        // Node, Key, Owner, Lease, Token, Ends: an acquire was granted
+	EventRegranted                      // Node, Key, Owner, Token: the holder repeated its acquire
+	EventDenied                         // Node, Key, Owner, Op: an acquire was denied
+	EventFreed                          // Node, Key, Token, Released: the grant ended
+	EventNotFound                       // Node, Key, Token: a release found no such grant
+	EventLeaderChecked                  // Node: the leader committed a leader check
+	EventDropped                        // Conn, Key, Owner: a queued acquire ended with its connection
+	EventLost                           // Key, Owner: a queued acquire was lost in a leader change
+	EventUnanswered                     // Conn, Node: a reply's connection had already closed
+	EventSteppedDown                    // Node: the node learned that it is no longer the leader
+	EventUnfinished                     // Conn, Node, Data: a session ended in the middle of this request
+	EventClosed                         // Conn, Node: a session has ended
 )
 
 // emit passes an event to the driver. It reuses s.event to avoid an allocation.

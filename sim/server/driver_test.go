@@ -14,7 +14,6 @@ import (
 type driver struct {
 	server.Server
 	now       clock.Time
-	owners    []string
 	decisions map[server.Decision]bool
 	gap       uint64
 	lease     clock.Time // if not 0, overrides the duration of every lease
@@ -25,10 +24,9 @@ type driver struct {
 var keys = []string{"a", "b", "c"}
 
 func (d *driver) reset(o server.Options) {
-	o.Credential = "secret"
+	o.Secret = "secret"
 	o.Keys = len(keys)
 	d.now = 0
-	d.owners = nil
 	d.decisions = map[server.Decision]bool{}
 	d.gap = 0
 	d.lease = 0
@@ -47,28 +45,31 @@ func (d *driver) output() string {
 	return d.out.String()
 }
 
-func (d *driver) owner(name string) server.Owner {
-	i := slices.Index(d.owners, name)
-	if i < 0 {
-		i = len(d.owners)
-		d.owners = append(d.owners, name)
+var nonce = []byte("nonce")
+
+// frames encodes messages in the syntax of wire.ParseText. "digest SECRET" stands for the digest of that secret.
+func frames(texts ...string) (data []byte) {
+	for _, text := range texts {
+		m, err := wire.ParseText(text)
+		if err != nil {
+			panic(err)
+		}
+		if m.Op == wire.OpDigest {
+			digest := wire.Digest(string(m.Text), nonce)
+			m.Text = digest[:]
+		}
+		data = wire.Append(data, &m)
 	}
-	return server.Owner{Client: int16(name[0]), N: uint64(i)}
+	return data
 }
 
-func (d *driver) Resolve(_ int32, r *wire.Request) (key int32, owner server.Owner) {
-	if r.Op == wire.OpAcquire {
-		owner = d.owner(string(r.Owner))
-	}
-	return int32(slices.Index(keys, string(r.Key))), owner
+func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
+	return int32(slices.Index(keys, string(m.Key)))
 }
 
 func (d *driver) AppendKey(dst []byte, key int32) []byte { return append(dst, keys[key]...) }
-func (d *driver) AppendOwner(dst []byte, o server.Owner) []byte {
-	return append(dst, d.owners[o.N]...)
-}
-func (d *driver) Decide(what server.Decision) bool { return d.decisions[what] }
-func (d *driver) TokenGap() uint64                 { return d.gap }
+func (d *driver) Decide(what server.Decision) bool       { return d.decisions[what] }
+func (d *driver) TokenGap() uint64                       { return d.gap }
 
 func (d *driver) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	if d.lease != 0 {
@@ -79,21 +80,23 @@ func (d *driver) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 
 func (d *driver) Observe(e *server.Event) {
 	switch e.Kind {
-	case server.EventHello:
-		d.printf("c%d: hello", e.Conn)
+	case server.EventAuthenticated:
+		d.printf("c%d: authenticated", e.Conn)
 	case server.EventRefused:
 		d.printf("c%d: refused by node %d", e.Conn, e.Node)
 	case server.EventMalformed:
 		d.printf("c%d: malformed", e.Conn)
 	case server.EventQueued:
-		d.queued = append(d.queued, e.Owner.N)
-		d.printf("%s is queued for %s", d.owners[e.Owner.N], keys[e.Key])
+		d.queued = append(d.queued, e.Owner)
+		d.printf("o%d is queued for %s", e.Owner, keys[e.Key])
 	case server.EventGranted:
-		if slices.Contains(d.queued, e.Owner.N) {
-			d.printf("%s is next, %dms", d.owners[e.Owner.N], e.Lease)
+		if slices.Contains(d.queued, e.Owner) {
+			d.printf("o%d is next, %ds", e.Owner, e.Lease/1000)
 		}
+	case server.EventRegranted:
+		d.printf("o%d already holds %s", e.Owner, keys[e.Key])
 	case server.EventDenied:
-		d.printf("%s is denied %s", d.owners[e.Owner.N], keys[e.Key])
+		d.printf("o%d is denied %s", e.Owner, keys[e.Key])
 	case server.EventFreed:
 		if !e.Released {
 			d.printf("the lease of %s %d ends", keys[e.Key], e.Token)
@@ -101,29 +104,37 @@ func (d *driver) Observe(e *server.Event) {
 	case server.EventNotFound:
 		d.printf("grant %d is not found", e.Token)
 	case server.EventDropped, server.EventLost:
-		d.printf("%s is not queued for %s any more", d.owners[e.Owner.N], keys[e.Key])
+		d.printf("o%d is not queued for %s any more", e.Owner, keys[e.Key])
 	case server.EventUnanswered:
 		d.printf("c%d: a reply is lost", e.Conn)
 	case server.EventSteppedDown:
 		d.printf("node %d steps down", e.Node)
 	case server.EventUnfinished:
-		d.printf("c%d: ends after %q", e.Conn, e.Data)
+		d.printf("c%d: ends after %d bytes of a frame", e.Conn, len(e.Data))
 	}
 }
 
-func (d *driver) Reply(c int32, frame []byte) {
-	d.printf("c%d < %s", c, strings.TrimSpace(string(frame)))
-}
-func (d *driver) Write(c int32, frame []byte) { d.Reply(c, frame) }
-func (d *driver) Close(c int32)               { d.printf("c%d: closed by its node", c) }
+func (d *driver) Reply(c int32, _ *wire.Message, frame []byte) { d.Write(c, frame) }
+func (d *driver) Close(c int32)                                { d.printf("c%d: closed by its node", c) }
 
-// open opens a session, and authenticates it if hello is set.
-func (d *driver) open(c int32, node int16, hello bool) {
+// Write logs every frame but the challenge.
+func (d *driver) Write(c int32, frame []byte) {
+	var m wire.Message
+	wire.ParseReply(frame, &m)
+	switch {
+	case m.Op == wire.OpError:
+		d.printf("c%d < error %s", c, m.Text) // String would redact the reason
+	case !slices.Equal(frame, frames("challenge nonce")):
+		d.printf("c%d < %v", c, m)
+	}
+}
+
+// open opens an authenticated session.
+func (d *driver) open(c int32, node int16) {
 	d.Begin(c, node)
 	d.Open(c)
-	if hello {
-		d.Receive(c, []byte("H 1 secret\n"))
-	}
+	d.Challenge(c, nonce)
+	d.Receive(c, frames("digest secret"))
 }
 
 // commit commits all proposals.

@@ -23,18 +23,18 @@ type Node struct {
 // A Proposal is a request that a node has accepted but not yet committed.
 type Proposal struct {
 	Op     wire.Op
-	Refuse bool // the node was full; reply B at commit, once its leadership is confirmed (a-final)
-	Key    int32
-	Owner  Owner
+	Refuse bool  // the node was full; reply B at commit, once its leadership is confirmed (a-final)
+	Key    int32 // index of the lock, or NoKey for the leader check
+	Owner  uint64
 	Token  uint64 // the token to release
-	Wait   uint32 // requested wait, in milliseconds
+	Wait   uint32 // requested wait, in milliseconds; 0 waits forever
 	Lease  uint32 // requested lease, in milliseconds
 	Reply  ReplyTo
 }
 
-// Propose queues a copy of p on the node of session c, and sets the copy's Refuse and Reply fields. An overloaded node
-// may close the session instead; see RejectOverload.
-func (s *Server) Propose(c int32, p *Proposal) {
+// Propose queues the request m, whose key has the given index, on the node of session c. An overloaded node may close
+// the session instead; see RejectOverload.
+func (s *Server) Propose(c, key int32, m *wire.Message) {
 	sess := &s.Sessions[c]
 	n := &s.Nodes[sess.Node]
 	// At twice the limit, even queueing the request to reply B may be too expensive.
@@ -43,15 +43,20 @@ func (s *Server) Propose(c int32, p *Proposal) {
 		return
 	}
 
-	for int(p.Key) >= len(s.Locks) {
+	for int(key) >= len(s.Locks) {
 		s.Locks = append(s.Locks, Lock{})
 	}
 
-	full := len(n.Proposals) >= s.opts.ProposalsMax
-	n.Proposals = append(n.Proposals, *p)
-	q := &n.Proposals[len(n.Proposals)-1]
-	q.Refuse = p.Op == wire.OpAcquire && full
-	q.Reply = ReplyTo{Conn: c, Incarnation: sess.Incarnation}
+	n.Proposals = append(n.Proposals, Proposal{
+		Op:     m.Op,
+		Refuse: m.Op == wire.OpAcquire && len(n.Proposals) >= s.opts.ProposalsMax,
+		Key:    key,
+		Owner:  m.Owner,
+		Token:  m.Token,
+		Wait:   uint32(m.Wait) * 1000,
+		Lease:  uint32(m.Lease) * 1000,
+		Reply:  ReplyTo{Conn: c, Incarnation: sess.Incarnation},
+	})
 	s.emit(Event{Kind: EventProposed, Node: sess.Node})
 }
 
@@ -83,7 +88,7 @@ func (s *Server) StepDown(n int16) {
 	s.emit(Event{Kind: EventSteppedDown, Node: n})
 
 	for c := range s.Sessions {
-		if sess := &s.Sessions[c]; sess.Open && sess.Node == n && !s.Driver.Decide(KeepSession) {
+		if s.Sessions[c].servedBy(n) && !s.Driver.Decide(KeepSession) {
 			s.redirect(int32(c))
 		}
 	}
@@ -115,12 +120,16 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 		l.Ends = local + left
 	}
 
-	for s.opts.QueueLost && len(s.Waiters) > 0 {
-		w := s.dequeue(0)
-		s.emit(Event{Kind: EventLost, Key: w.Key, Owner: w.Owner})
+	if s.opts.QueueLost {
+		s.dequeueFunc(func(w Waiter) bool {
+			s.emit(Event{Kind: EventLost, Key: w.Key, Owner: w.Owner})
+			return true
+		})
 	}
-	for i := range s.Waiters {
-		s.Waiters[i].Ends = local + clock.Time(s.opts.WaitRestart)*clock.Millisecond
+	for w := range s.Waiters {
+		if w.Ends != clock.Never {
+			w.Ends = local + clock.Time(s.opts.WaitRestart)*clock.Millisecond
+		}
 	}
 }
 
@@ -128,15 +137,15 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 func (s *Server) SendNotices(n, leader int16) int {
 	sent := 0
 	for c := range s.Sessions {
-		if sess := &s.Sessions[c]; sess.Open && sess.Hello && sess.Node == n {
+		if s.Sessions[c].servedBy(n) {
 			sent++
-			s.write(int32(c), wire.AppendNotice(s.frame[:0], s.opts.Addrs[leader]))
+			s.sendText(int32(c), wire.OpNotice, s.opts.Addrs[leader])
 		}
 	}
 	return sent
 }
 
-// redirect tells the client of a follower where the leader is, or sends an error, and closes the session.
+// redirect tells the client of a follower where the leader is, or sends an error, and usually closes the session.
 func (s *Server) redirect(c int32) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader
@@ -148,8 +157,10 @@ func (s *Server) redirect(c int32) {
 		s.SendError(c, wire.CodeNoLeader)
 		return
 	case s.Driver.Decide(NoticeFirst):
-		s.write(c, wire.AppendNotice(s.frame[:0], s.opts.Addrs[leader]))
+		s.sendText(c, wire.OpNotice, s.opts.Addrs[leader])
 	}
-	s.write(c, wire.AppendMoved(s.frame[:0], s.opts.Addrs[leader]))
-	s.Close(c)
+	s.sendText(c, wire.OpMoved, s.opts.Addrs[leader])
+	if !s.Driver.Decide(KeepRedirected) {
+		s.Close(c)
+	}
 }

@@ -8,17 +8,10 @@ import (
 	"ticketing/sim/state"
 )
 
-// An Owner identifies one acquire. The Driver assigns it, and the server treats it as opaque.
-type Owner struct {
-	Client int16
-	N      uint64
-}
-
 // Options sets a server's limits and policies. There are no defaults.
 type Options struct {
-	Addrs      []string // advertised address of each node; at least one
-	Credential string   // what clients must authenticate with
-	Text       string   // free-form text included in every E frame
+	Addrs  []string // advertised address of each node; at least one
+	Secret string   // what clients must authenticate with; may be empty
 
 	Conns        int // number of session slots
 	Keys         int // initial size of Server.Locks, which grows on demand
@@ -26,11 +19,11 @@ type Options struct {
 	QueueMax     int // limit on queued acquires per key; further ones get B
 	WaitersMax   int // limit on queued acquires in total; further ones get B
 
-	LeaseCap      uint32 `unit:"ms"` // longer leases are capped to this length
+	Regrant       bool   // an acquire with the key and owner of a holder or waiter is the same acquire (a-owner)
 	QueueDies     bool   // a queued acquire is dropped when its connection closes
 	QueueLost     bool   // a new leader starts with an empty queue
 	LeaseRestarts bool   // a new leader restarts the leases in full
-	WaitRestart   uint32 // a new leader resets each remaining wait to this many milliseconds
+	WaitRestart   uint32 // a new leader resets each finite wait to this many milliseconds
 	DriftPPM      int64  // maximum drift of a node's clock, in parts per million
 	FirstToken    uint64 // initial value of Server.Token; all granted tokens are higher
 }
@@ -47,37 +40,37 @@ type Server struct {
 	Token    uint64 // the most recently granted token
 	Nodes    []Node
 	Sessions []Session
-	Locks    []Lock   // indexed by key
-	Waiters  []Waiter // queued acquires of all keys, in commit order
+	Locks    []Lock // indexed by key
+	Queued   int    // number of queued acquires of all keys
 
 	opts Options
 
 	// Scratch space, reused to avoid allocations.
-	request wire.Request
+	in, out wire.Message
 	event   Event
 	frame   []byte
 	key     []byte
-	owner   []byte
+	text    []byte
 }
 
-// A Lock is the committed state of one key. If Held is false, only Queued is meaningful.
+// A Lock is the committed state of one key. If Held is false, only Queue is meaningful.
 type Lock struct {
-	Held   bool
-	Lease  uint32 // granted lease, in milliseconds
-	Queued int32  // number of waiters for this key
-	Owner  Owner
-	Token  uint64
-	Began  clock.Time // time of the grant, on the global clock
-	Ends   clock.Time // when the lease expires, on the leader's clock
+	Held  bool
+	Lease uint32 // granted lease, in milliseconds
+	Owner uint64
+	Token uint64
+	Began clock.Time // time of the grant, on the global clock
+	Ends  clock.Time // when the lease expires, on the leader's clock
+	Queue []Waiter   // queued acquires, oldest first
 }
 
 // A Waiter is a queued acquire.
 type Waiter struct {
 	Key   int32
 	Lease uint32 // requested lease, in milliseconds
-	Owner Owner
+	Owner uint64
 	Reply ReplyTo
-	Ends  clock.Time // when the wait expires, on the leader's clock
+	Ends  clock.Time // when the wait expires, on the leader's clock, or clock.Never
 }
 
 // Reset reinitializes s, reusing its memory. Afterwards all nodes are up with exact clocks, and there are no sessions,
@@ -104,8 +97,10 @@ func (s *Server) Reset(o *Options) {
 	}
 
 	s.Locks = state.Resize(s.Locks, o.Keys)
-	clear(s.Locks)
-	s.Waiters = s.Waiters[:0]
+	for i := range s.Locks {
+		s.Locks[i] = Lock{Queue: s.Locks[i].Queue[:0]}
+	}
+	s.Queued = 0
 }
 
 // local converts global time to the clock of node n.

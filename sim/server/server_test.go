@@ -3,7 +3,6 @@ package server_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,14 +15,14 @@ import (
 // start resets d to a two-node server whose policies depend on seed.
 func start(d *driver, seed uint64) *driver {
 	d.reset(server.Options{Addrs: []string{"n0:1", "n1:1"}, Conns: 6, ProposalsMax: 4, QueueMax: 6, WaitersMax: 14,
-		LeaseCap: 25, WaitRestart: 20, DriftPPM: 100,
+		Regrant: seed%7 < 3, WaitRestart: 20_000, DriftPPM: 100,
 		QueueDies: seed%2 == 0, QueueLost: seed%3 == 0, LeaseRestarts: seed%5 == 0})
 	return d
 }
 
 // randomStep draws a step that can be applied to several drivers.
 func randomStep(r *rand.Rand, i int) func(d *driver) {
-	pause := clock.Time(r.IntN(3_000_000))
+	pause := clock.Time(r.IntN(3000)) * clock.Millisecond
 	c := int32(r.IntN(6))
 	key := keys[r.IntN(len(keys))]
 	after := func(act func(d *driver)) func(d *driver) {
@@ -31,16 +30,16 @@ func randomStep(r *rand.Rand, i int) func(d *driver) {
 	}
 	switch k := r.IntN(100); {
 	case k < 40:
-		line := fmt.Appendf(nil, "A %s o%d %d %d\n", key, i, r.IntN(3)*r.IntN(60), 1+r.IntN(30))
-		return after(func(d *driver) { d.Receive(c, line); d.commit() })
+		text := fmt.Sprintf("acquire %s, owner %d, wait %d, lease %d", key, i%9, r.IntN(3)*r.IntN(60), 1+r.IntN(30))
+		return after(func(d *driver) { d.Receive(c, frames(text)); d.commit() })
 	case k < 80:
 		back := uint64(r.IntN(3))
 		return after(func(d *driver) {
-			d.Receive(c, fmt.Appendf(nil, "R %s %d\n", key, max(1, d.Token-min(d.Token, back))))
+			d.Receive(c, frames(fmt.Sprintf("release %s, token %d", key, d.Token-min(d.Token, back))))
 			d.commit()
 		})
 	case k < 90:
-		return after(func(d *driver) { d.Closed(c); d.open(c, int16(c)%2, true) })
+		return after(func(d *driver) { d.Closed(c); d.open(c, int16(c)%2) })
 	case k < 95:
 		what := server.Decision(r.IntN(int(server.GrantHeldLock) + 1))
 		return after(func(d *driver) { d.decisions[what] = !d.decisions[what] })
@@ -63,7 +62,6 @@ func TestCloneAndReset(t *testing.T) {
 			if i == 100 {
 				clone.CopyFrom(&d.Server)
 				clone.now = d.now
-				clone.owners = append([]string{}, d.owners...)
 				clone.queued = append([]uint64{}, d.queued...)
 				for what, yes := range d.decisions {
 					clone.decisions[what] = yes
@@ -91,11 +89,12 @@ func TestState(t *testing.T) {
 	state := func(began clock.Time, change func(d *driver)) string {
 		d := start(&driver{}, 1) // LeaseRestarts is off, so Lock.Began matters
 		d.advance(began)
-		d.open(0, 0, true)
-		d.open(1, 0, true)
-		d.Receive(0, []byte("A a o1 0 20\nA a o2 10 20\n"))
+		d.open(0, 0)
+		d.open(1, 0)
+		d.Receive(0, frames("acquire a, owner 1, lease 20", "acquire a, owner 2, wait 10, lease 20"))
 		d.commit()
-		d.Receive(1, []byte("A b o3 5 20\nA"))
+		d.Receive(1, frames("acquire b, owner 3, wait 5, lease 20"))
+		d.Receive(1, frames("acquire c")[:1])
 		change(d)
 		return string(d.AppendState(d.now, nil))
 	}
@@ -109,20 +108,19 @@ func TestState(t *testing.T) {
 		func(d *driver) { d.Leader = 1 },
 		func(d *driver) { d.Leader = -1 },
 		func(d *driver) { d.Locks[0] = server.Lock{} },
-		func(d *driver) { d.Locks[0].Owner.N = 7 },
-		func(d *driver) { d.Locks[0].Owner.Client = 7 },
+		func(d *driver) { d.Locks[0].Owner = 7 },
 		func(d *driver) { d.Locks[0].Token = 7 },
 		func(d *driver) { d.Locks[0].Lease = 7 },
 		func(d *driver) { d.Locks[0].Began-- },
 		func(d *driver) { d.Locks[0].Ends++ },
 		func(d *driver) { d.Locks[0].Ends = clock.Never },
-		func(d *driver) { d.Waiters = nil },
-		func(d *driver) { d.Waiters[0].Key = 1 },
-		func(d *driver) { d.Waiters[0].Lease = 7 },
-		func(d *driver) { d.Waiters[0].Owner.N = 7 },
-		func(d *driver) { d.Waiters[0].Reply.Conn = 1 },
-		func(d *driver) { d.Waiters[0].Reply.Incarnation++ },
-		func(d *driver) { d.Waiters[0].Ends++ },
+		func(d *driver) { d.Locks[0].Queue = nil },
+		func(d *driver) { d.Locks[0].Queue[0].Key = 1 },
+		func(d *driver) { d.Locks[0].Queue[0].Lease = 7 },
+		func(d *driver) { d.Locks[0].Queue[0].Owner = 7 },
+		func(d *driver) { d.Locks[0].Queue[0].Reply.Conn = 1 },
+		func(d *driver) { d.Locks[0].Queue[0].Reply.Incarnation++ },
+		func(d *driver) { d.Locks[0].Queue[0].Ends++ },
 		func(d *driver) { d.Nodes[1].Up = false },
 		func(d *driver) { d.Nodes[1].Leads = true },
 		func(d *driver) { d.Nodes[1].KnownLeader = 1 },
@@ -131,16 +129,19 @@ func TestState(t *testing.T) {
 		func(d *driver) { d.Nodes[0].Proposals[0].Op = wire.OpRelease },
 		func(d *driver) { d.Nodes[0].Proposals[0].Refuse = true },
 		func(d *driver) { d.Nodes[0].Proposals[0].Key = 2 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Owner.N = 7 },
+		func(d *driver) { d.Nodes[0].Proposals[0].Owner = 7 },
 		func(d *driver) { d.Nodes[0].Proposals[0].Token = 7 },
 		func(d *driver) { d.Nodes[0].Proposals[0].Wait = 7 },
 		func(d *driver) { d.Nodes[0].Proposals[0].Lease = 7 },
 		func(d *driver) { d.Nodes[0].Proposals[0].Reply.Conn = 0 },
 		func(d *driver) { d.Sessions[1].Open = false },
-		func(d *driver) { d.Sessions[1].Hello = false },
+		func(d *driver) { d.Sessions[1].Authenticated = false },
+		func(d *driver) { d.Open(2) },
+		func(d *driver) { d.Open(2); d.Challenge(2, nonce) },
+		func(d *driver) { d.Open(2); d.Challenge(2, nonce[1:]) },
 		func(d *driver) { d.Sessions[1].Node = 1 },
 		func(d *driver) { d.Sessions[1].Partial = nil },
-		func(d *driver) { d.Sessions[1].Partial[0] = 'R' },
+		func(d *driver) { d.Sessions[1].Partial[0]++ },
 	} {
 		s := state(0, change)
 		require.NotContains(t, seen, s, "change %d", i)
@@ -155,15 +156,12 @@ type quiet struct {
 	last []byte
 }
 
-func (q *quiet) Resolve(_ int32, r *wire.Request) (int32, server.Owner) {
-	return int32(len(r.Key) - 1), server.Owner{}
-}
+func (q *quiet) Resolve(_ int32, m *wire.Message) int32          { return int32(len(m.Key) - 1) }
 func (q *quiet) AppendKey(dst []byte, key int32) []byte          { return append(dst, "kkk"[:key+1]...) }
-func (q *quiet) AppendOwner(dst []byte, _ server.Owner) []byte   { return append(dst, 'o') }
 func (q *quiet) Decide(server.Decision) bool                     { return false }
 func (q *quiet) TokenGap() uint64                                { return 0 }
 func (q *quiet) LeaseTime(_ uint64, lease clock.Time) clock.Time { return lease }
-func (q *quiet) Reply(_ int32, frame []byte)                     { q.last = append(q.last[:0], frame...) }
+func (q *quiet) Reply(_ int32, _ *wire.Message, frame []byte)    { q.last = append(q.last[:0], frame...) }
 func (q *quiet) Write(_ int32, frame []byte)                     { q.last = append(q.last[:0], frame...) }
 func (q *quiet) Close(int32)                                     {}
 func (q *quiet) Observe(e *server.Event) {
@@ -175,23 +173,26 @@ func (q *quiet) Observe(e *server.Event) {
 func TestNoAllocations(t *testing.T) {
 	var q, clone quiet
 	q.Driver = &q
-	q.Reset(&server.Options{Addrs: []string{"n0:1"}, Credential: "secret", Conns: 2, Keys: 1,
-		ProposalsMax: 4, QueueMax: 64, WaitersMax: 64, LeaseCap: 1 << 30, QueueDies: true})
+	q.Reset(&server.Options{Addrs: []string{"n0:1"}, Secret: "secret", Conns: 2, Keys: 1,
+		ProposalsMax: 4, QueueMax: 64, WaitersMax: 64, QueueDies: true})
 	q.BecomeLeader(0, 0)
-	open := func(c int32) { q.Begin(c, 0); q.Open(c); q.Receive(c, []byte("H 1 secret\n")) }
+	handshake := frames("digest secret", "leader check")
+	open := func(c int32) { q.Begin(c, 0); q.Open(c); q.Challenge(c, nonce); q.Receive(c, handshake) }
 	open(0)
+	first := frames("acquire k, lease 10", "acquire k, wait 100, lease 5", "acquire kk, lease 10")
+	second := frames("acquire k, wait 100, lease 5", "acquire k, wait 100, lease 5")
 	var state, release []byte
 	round := func() {
-		q.now += clock.Second
 		open(1)
-		q.Receive(0, []byte("A k o 0 10\nA k o 100 5\nA kk o 0 10\n"))
-		q.Receive(1, []byte("A k o 100 5\nA k o 100"))
-		q.now += 10 * clock.Millisecond
+		q.Receive(0, first)
+		q.Receive(1, second[:len(second)-1])
+		q.SendNotices(0, 0)
+		q.now += 10 * clock.Second
 		for q.Expired(q.now) > 0 {
 			q.Expire(q.now, 0)
 		}
 		q.Closed(1)
-		release = append(strconv.AppendUint(append(release[:0], "R k "...), q.Token, 10), '\n')
+		release = wire.Append(release[:0], &wire.Message{Op: wire.OpRelease, Key: []byte("k"), Token: q.Token})
 		q.Receive(0, release)
 		clone.CopyFrom(&q.Server)
 		state = clone.AppendState(q.now, state[:0])

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"bytes"
+	"crypto/subtle"
 	"slices"
 
 	"ticketing/client/wire"
@@ -9,12 +9,32 @@ import (
 
 // A Session is the server side of a connection.
 type Session struct {
-	Incarnation uint32 // number of connections that have used this slot
-	Node        int16
-	Open        bool
-	Hello       bool   // the client has authenticated
-	Partial     []byte // received bytes that do not yet form a complete request
-	Read        uint64 // stream offset of the current request
+	Incarnation   uint32 // number of connections that have used this slot
+	Node          int16
+	Open          bool
+	Challenged    bool   // the node has sent its challenge
+	Authenticated bool   // the client has answered the challenge correctly
+	Partial       []byte // received bytes that do not yet form a complete request
+	Read          uint64 // stream offset of the current request
+
+	digest [wire.DigestSize]byte // the correct answer to the challenge
+}
+
+// servedBy reports whether the session is open on node n and has completed its handshake.
+func (sess *Session) servedBy(n int16) bool { return sess.Open && sess.Authenticated && sess.Node == n }
+
+// decode parses the frame at the start of buf, like a wire.Parser.
+func (sess *Session) decode(buf []byte, m *wire.Message) (int, error) {
+	if !sess.Authenticated {
+		return wire.ParseDigest(buf, m)
+	}
+	return wire.ParseRequest(buf, m)
+}
+
+// encode returns the frame of m, which is valid until the next call.
+func (s *Server) encode(m *wire.Message) []byte {
+	s.frame = wire.Append(s.frame[:0], m)
+	return s.frame
 }
 
 // ReplyTo identifies the connection that a reply belongs to. Slots are reused, so it includes the slot's incarnation.
@@ -23,8 +43,6 @@ type ReplyTo struct {
 	Incarnation uint32
 }
 
-const codeProtocol = "protocol"
-
 // Begin assigns slot c to a new connection to node n. The session ignores input until Open.
 func (s *Server) Begin(c int32, n int16) {
 	sess := &s.Sessions[c]
@@ -32,13 +50,23 @@ func (s *Server) Begin(c int32, n int16) {
 	sess.Node = n
 }
 
-// Open starts the session in slot c. Its first request must be H.
+// Open starts the session in slot c. The client cannot authenticate before Challenge.
 func (s *Server) Open(c int32) {
 	sess := &s.Sessions[c]
 	sess.Open = true
-	sess.Hello = false
+	sess.Challenged = false
+	sess.Authenticated = false
 	sess.Partial = sess.Partial[:0]
 	sess.Read = 0
+}
+
+// Challenge starts the handshake of session c, unless it has closed. The nonce must be valid in a wire.OpChallenge. A
+// driver simulates a slow or silent node by calling Challenge late or never.
+func (s *Server) Challenge(c int32, nonce []byte) {
+	sess := &s.Sessions[c]
+	sess.Challenged = true
+	sess.digest = wire.Digest(s.opts.Secret, nonce)
+	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: nonce})
 }
 
 // Receive processes bytes that arrived on session c, which need not end at a frame boundary. It does not retain data.
@@ -48,98 +76,115 @@ func (s *Server) Receive(c int32, data []byte) {
 		return
 	}
 
-	sess.Partial = append(sess.Partial, data...)
-	at := 0
+	// Partial is empty while requests execute, so that Closed does not take them for an unfinished frame.
+	data = append(sess.Partial, data...)
+	sess.Partial = data[:0]
 	for sess.Open {
-		n, err := wire.ParseRequest(sess.Partial[at:], &s.request)
-		if err != nil {
-			s.malformed(c, sess.Partial[at:])
-			break
+		n, err := sess.decode(data, &s.in)
+		switch {
+		case err != nil:
+			s.malformed(c, data, err.(wire.Error))
+		case n == 0:
+			sess.Partial = append(sess.Partial, data...)
+			return
+		case s.in.Op != wire.OpKeepAlive:
+			s.handle(c, &s.in)
 		}
-		if n == 0 {
-			break
-		}
-		at += n
-		s.handleRequest(c, &s.request)
+		data = data[n:]
 		sess.Read += uint64(n)
 	}
-
-	sess.Partial = sess.Partial[:copy(sess.Partial, sess.Partial[min(at, len(sess.Partial)):])]
 }
 
 // malformed closes a session that sent an invalid frame.
-func (s *Server) malformed(c int32, data []byte) {
+func (s *Server) malformed(c int32, data []byte, reason wire.Error) {
+	if !s.Sessions[c].Authenticated {
+		data = nil // it may contain a digest (rule redact)
+	}
 	s.emit(Event{Kind: EventMalformed, Node: s.Sessions[c].Node, Conn: c, Data: data})
+
 	if s.Driver.Decide(CloseSilently) {
 		s.Close(c)
 		return
 	}
-	s.SendError(c, codeProtocol)
+	s.SendError(c, reason.String())
 }
 
-func (s *Server) handleRequest(c int32, r *wire.Request) {
-	sess := &s.Sessions[c]
-	key, owner := s.Driver.Resolve(c, r)
+func (s *Server) handle(c int32, m *wire.Message) {
+	key := s.Driver.Resolve(c, m)
 	switch {
-	case (r.Op == wire.OpHello) == sess.Hello:
-		s.SendError(c, codeProtocol)
-	case r.Op == wire.OpHello:
-		s.hello(c, r)
+	case m.Op == wire.OpDigest:
+		s.authenticate(c, m.Text)
+	case s.Driver.Decide(ExpireSecret):
+		s.SendError(c, wire.CodeAuthFailed)
+	case !s.Nodes[s.Sessions[c].Node].Leads:
+		s.redirect(c)
+	case m.IsLeaderCheck():
+		s.Propose(c, NoKey, m)
 	case key < 0:
 		s.SendError(c, "unknown_key")
-	case s.Driver.Decide(ExpireCredential):
-		s.SendError(c, wire.CodeAuthFailed)
-	case !s.Nodes[sess.Node].Leads:
-		s.redirect(c)
 	default:
-		s.Propose(c, &Proposal{Op: r.Op, Key: key, Owner: owner, Token: r.Token, Wait: r.Wait, Lease: r.Lease})
+		s.Propose(c, key, m)
 	}
 }
 
-func (s *Server) hello(c int32, r *wire.Request) {
+func (s *Server) authenticate(c int32, digest []byte) {
 	sess := &s.Sessions[c]
-	if string(r.Credential) != s.opts.Credential || s.Driver.Decide(RefuseCredential) {
+	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, sess.digest[:]) == 1
+	if !valid || s.Driver.Decide(RefuseSecret) {
 		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
 		s.SendError(c, wire.CodeAuthFailed)
 		return
 	}
 
-	sess.Hello = true
-	s.emit(Event{Kind: EventHello, Node: sess.Node, Conn: c})
+	sess.Authenticated = true
+	s.emit(Event{Kind: EventAuthenticated, Node: sess.Node, Conn: c})
 }
 
-// SendError sends an E frame with the given code and closes session c.
-func (s *Server) SendError(c int32, code string) {
-	s.write(c, wire.AppendError(s.frame[:0], code, s.opts.Text))
+// Send writes m to session c, unless it has closed.
+func (s *Server) Send(c int32, m *wire.Message) {
+	if s.Sessions[c].Open {
+		s.Driver.Write(c, s.encode(m))
+	}
+}
+
+func (s *Server) sendText(c int32, op wire.Op, text string) {
+	s.text = append(s.text[:0], text...)
+	s.Send(c, &wire.Message{Op: op, Text: s.text})
+}
+
+// SendError sends an E frame with the given reason and closes session c.
+func (s *Server) SendError(c int32, reason string) {
+	s.sendText(c, wire.OpError, reason)
 	s.Close(c)
 }
 
-// Reply sends node n's reply to a committed request, or emits EventUnanswered if the connection has closed. It takes
-// ownership of frame.
-func (s *Server) Reply(n int16, to ReplyTo, frame []byte) {
-	s.frame = frame[:0]
-	if !s.reachable(to) || s.Sessions[to.Conn].Node != n {
-		s.emit(Event{Kind: EventUnanswered, Node: n, Conn: to.Conn})
-		open := func(sess Session) bool { return sess.Open && sess.Hello && sess.Node == n }
-		if c := slices.IndexFunc(s.Sessions, open); c >= 0 && s.Driver.Decide(MisrouteReply) {
-			s.Driver.Write(int32(c), frame)
-		}
+// Reply sends m as node n's reply to a committed request, or emits EventUnanswered if the connection has closed. It
+// sets m.Key to the name of key; NoKey stands for the leader check.
+func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
+	if key == NoKey {
+		s.key = append(s.key[:0], wire.LeaderCheckKey...)
+	} else {
+		s.key = s.Driver.AppendKey(s.key[:0], key)
+	}
+	s.out = m
+	s.out.Key = s.key
+
+	if s.reachable(to) && s.Sessions[to.Conn].Node == n {
+		s.Driver.Reply(to.Conn, &s.out, s.encode(&s.out))
 		return
 	}
-	s.Driver.Reply(to.Conn, frame)
+
+	s.emit(Event{Kind: EventUnanswered, Node: n, Conn: to.Conn})
+	other := slices.IndexFunc(s.Sessions, func(sess Session) bool { return sess.servedBy(n) })
+	if other >= 0 && s.Driver.Decide(MisrouteReply) {
+		s.Send(int32(other), &s.out)
+	}
 }
 
 // reachable reports whether the connection that to identifies is still open.
 func (s *Server) reachable(to ReplyTo) bool {
 	sess := &s.Sessions[to.Conn]
 	return sess.Open && sess.Incarnation == to.Incarnation
-}
-
-func (s *Server) write(c int32, frame []byte) {
-	s.frame = frame[:0]
-	if s.Sessions[c].Open {
-		s.Driver.Write(c, frame)
-	}
 }
 
 // Close closes session c and its connection from the server side. It does nothing if the session is not open.
@@ -158,8 +203,7 @@ func (s *Server) Closed(c int32) {
 	}
 	sess.Open = false
 
-	// If the node closed the session because of a request, that request is still in Partial, with its newline.
-	if len(sess.Partial) > 0 && bytes.IndexByte(sess.Partial, '\n') < 0 {
+	if sess.Authenticated && len(sess.Partial) > 0 {
 		s.emit(Event{Kind: EventUnfinished, Node: sess.Node, Conn: c, Data: sess.Partial})
 	}
 	sess.Partial = sess.Partial[:0]
@@ -173,12 +217,10 @@ func (s *Server) Closed(c int32) {
 
 // dropQueued ends the queued acquires of a connection that has ended.
 func (s *Server) dropQueued(conn ReplyTo) {
-	for i := 0; i < len(s.Waiters); {
-		if s.Waiters[i].Reply != conn {
-			i++
-			continue
+	s.dequeueFunc(func(w Waiter) bool {
+		if w.Reply == conn {
+			s.emit(Event{Kind: EventDropped, Key: w.Key, Owner: w.Owner, Conn: conn.Conn})
 		}
-		w := s.dequeue(i)
-		s.emit(Event{Kind: EventDropped, Key: w.Key, Owner: w.Owner, Conn: conn.Conn})
-	}
+		return w.Reply == conn
+	})
 }

@@ -26,8 +26,13 @@ func (s *Server) CopyFrom(src *Server) {
 		s.Sessions[i].Partial = append(reused, src.Sessions[i].Partial...)
 	}
 
-	s.Locks = append(s.Locks[:0], src.Locks...)
-	s.Waiters = append(s.Waiters[:0], src.Waiters...)
+	s.Locks = state.Resize(s.Locks, len(src.Locks))
+	for i := range s.Locks {
+		reused := s.Locks[i].Queue[:0]
+		s.Locks[i] = src.Locks[i]
+		s.Locks[i].Queue = append(reused, src.Locks[i].Queue...)
+	}
+	s.Queued = src.Queued
 }
 
 // AppendState appends a canonical encoding of the state, with times relative to now. Servers with equal options and
@@ -39,11 +44,9 @@ func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
 		e.lock(&s.Locks[i])
 	}
 
-	e.Uint(uint64(len(s.Waiters)))
-	for i := range s.Waiters {
-		w := &s.Waiters[i]
-		e.Uint(uint64(w.Key), uint64(w.Lease))
-		e.owner(w.Owner)
+	e.Uint(uint64(s.Queued))
+	for w := range s.Waiters {
+		e.Uint(uint64(w.Key), uint64(w.Lease), w.Owner)
 		e.replyTo(w.Reply)
 		e.end(w.Ends)
 	}
@@ -53,12 +56,7 @@ func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
 	}
 
 	for i := range s.Sessions {
-		sess := &s.Sessions[i]
-		e.Bool(sess.Open, sess.Open && sess.Hello)
-		if sess.Open {
-			e.Uint(uint64(sess.Node))
-			e.Bytes(sess.Partial)
-		}
+		e.session(&s.Sessions[i])
 	}
 	return e.Dst
 }
@@ -70,15 +68,24 @@ type encoder struct {
 	now clock.Time
 }
 
-func (e *encoder) owner(o Owner) { e.Uint(uint64(o.Client+1), o.N) }
+func (e *encoder) session(sess *Session) {
+	e.Bool(sess.Open, sess.Open && sess.Challenged, sess.Open && sess.Authenticated)
+	if !sess.Open {
+		return
+	}
+	e.Uint(uint64(sess.Node))
+	e.Bytes(sess.Partial)
+	if sess.Challenged && !sess.Authenticated {
+		e.Bytes(sess.digest[:])
+	}
+}
 
 func (e *encoder) lock(l *Lock) {
 	e.Bool(l.Held)
 	if !l.Held {
 		return
 	}
-	e.owner(l.Owner)
-	e.Uint(l.Token, uint64(l.Lease))
+	e.Uint(l.Owner, l.Token, uint64(l.Lease))
 	if !e.s.opts.LeaseRestarts {
 		e.Uint(uint64(e.now - l.Began))
 	}
@@ -92,8 +99,7 @@ func (e *encoder) node(n *Node) {
 	for i := range n.Proposals {
 		p := &n.Proposals[i]
 		e.Bool(p.Refuse)
-		e.Uint(uint64(p.Op), uint64(p.Key), p.Token, uint64(p.Wait), uint64(p.Lease))
-		e.owner(p.Owner)
+		e.Uint(uint64(p.Op), uint64(p.Key+1), p.Owner, p.Token, uint64(p.Wait), uint64(p.Lease))
 		e.replyTo(p.Reply)
 	}
 }

@@ -37,7 +37,7 @@ func (c *caller) context() (context.Context, context.CancelFunc) {
 	r := c.random
 	switch r.IntN(8) {
 	case 0, 1:
-		return context.WithTimeout(context.Background(), ms(r, 0, 400))
+		return context.WithTimeout(context.Background(), ms(r, 0, 400)+msOrNone(r, 2000))
 	case 2, 3:
 		ctx, cancel := context.WithCancelCause(context.Background())
 		timer := time.AfterFunc(ms(r, 0, 50), func() { cancel(errors.New("the caller left")) })
@@ -55,8 +55,9 @@ func (c *caller) acquire() {
 	ctx, cancel := c.context()
 	defer cancel()
 	key := r.IntN(len(keys))
-	o := client.AcquireOptions{Wait: msOrNone(r, 300), Lease: ms(r, 1, 500)}
-	op := model.Op{Kind: model.Acquire, Client: c.number, Key: int32(key), Wait: uint32(o.Wait / time.Millisecond)}
+	o := client.AcquireOptions{Wait: msOrNone(r, 1500), Lease: ms(r, 1, 1500)}
+	wait := max(time.Second, (o.Wait + time.Second - 1).Truncate(time.Second))
+	op := model.Op{Kind: model.Acquire, Client: c.number, Key: int32(key), Wait: uint32(wait / time.Millisecond)}
 	held := func(g *client.Grant) {
 		op.Return = c.world.stamp()
 		op.Outcome, op.Token, op.Lease = model.Granted, g.Token(), uint32(g.Lease()/time.Millisecond)
@@ -74,13 +75,16 @@ func (c *caller) acquire() {
 	var ok bool
 	var err error
 	var ending client.Ending
+	var retries time.Duration // how late the last attempt may start
 	op.Call = c.world.stamp()
 	switch r.IntN(8) {
 	case 0:
 		ending, err = c.client.Do(ctx, keys[key], o, hold)
 	case 1:
+		retries = o.Wait
 		ending, err = retry.Do(ctx, c.client, keys[key], o, hold)
 	case 2:
+		retries = o.Wait
 		g, ok, err = retry.Acquire(ctx, c.client, keys[key], o)
 	default:
 		g, ok, err = c.client.Acquire(ctx, keys[key], o)
@@ -97,12 +101,16 @@ func (c *caller) acquire() {
 		op.Return = c.world.stamp()
 		op.Outcome = c.failure(err)
 		c.record(op)
-		c.checkTime(&op, 2*c.options.Grace+o.Wait+o.Wait/500)
+		most := retries + max(wait, c.options.ConnectTimeout) + time.Second + c.options.Grace + wait/1000
+		if deadline, ok := ctx.Deadline(); ok {
+			most = min(most, deadline.Sub(c.world.began)-time.Duration(op.Call.At))
+		}
+		c.checkTime(&op, most)
 	}
 }
 
 func (c *caller) checkTime(op *model.Op, most time.Duration) {
-	most += c.options.WriteStall + transportMax
+	most += 100 * time.Millisecond // for aborting a write, and for pauses
 	if took := time.Duration(op.Return.At - op.Call.At); took > most {
 		c.world.problem("client-hang", "a call of %s took %v, not %v at most", op.Kind, took, most)
 	}
@@ -111,7 +119,7 @@ func (c *caller) checkTime(op *model.Op, most time.Duration) {
 // hold holds a grant, and releases it once, several times, or not at all.
 func (c *caller) hold(g *client.Grant, of model.Op) {
 	r := c.random
-	time.Sleep(msOrNone(r, 100))
+	time.Sleep(msOrNone(r, []int{100, 100, 2000}[r.IntN(3)]))
 	op := model.Op{Kind: model.Release, Client: c.number, Key: of.Key, Token: of.Token, Call: c.world.stamp()}
 	calls := make([]result, []int{0, 1, 1, 1, 1, 2, 2, 3}[r.IntN(8)])
 	atOnce := r.IntN(2) == 0
@@ -129,7 +137,7 @@ func (c *caller) hold(g *client.Grant, of model.Op) {
 		return
 	}
 	op.Return = c.world.stamp()
-	c.checkTime(&op, time.Duration(len(calls))*c.options.Grace)
+	c.checkTime(&op, time.Duration(len(calls))*(c.options.ConnectTimeout+c.options.Grace))
 	// All calls are one operation. Its outcome is the definite answer, if there is one.
 	best := calls[0]
 	for _, r := range calls {

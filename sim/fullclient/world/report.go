@@ -34,7 +34,7 @@ type Params struct {
 
 // Client is what one client did.
 type Client struct {
-	Core   demux.Options // with the credential
+	Core   demux.Options // with the secret
 	Steps  []Step        // of its core
 	Writes []uint64      // hashes of what it passed to the transport
 }
@@ -50,7 +50,7 @@ type Step struct {
 type Commit struct {
 	At       model.Stamp
 	Key      string
-	Owner    string // of the acquire
+	Owner    uint64 // of the acquire
 	Token    uint64
 	Lease    uint32 // milliseconds, as granted
 	Released bool   // this is the end

@@ -22,7 +22,7 @@ import (
 	"ticketing/sim/server"
 )
 
-const credential = "a-secret-of-the-clients"
+const secret = "a-secret-of-the-clients"
 
 // world is one service with its clients and callers.
 type world struct {
@@ -45,7 +45,7 @@ type world struct {
 // hang, since package crypto/tls waits for connections while it holds a mutex.
 func Run(seed uint64, withTLS bool) *Report {
 	r := rand.New(rand.NewPCG(seed, 0))
-	w := &world{random: r, began: time.Now(), end: ms(r, 100, 1500), network: clienttest.NewNetwork(nil)}
+	w := &world{random: r, began: time.Now(), end: ms(r, 100, 4000), network: clienttest.NewNetwork(nil)}
 	w.secure = r.IntN(32) == 0 && withTLS
 	w.slow = []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 100 * time.Millisecond}[r.IntN(4)]
 	w.start(r.IntN(3) + 1)
@@ -90,7 +90,7 @@ func Run(seed uint64, withTLS bool) *Report {
 
 // start starts the service. TLS is slow, so few worlds have it.
 func (w *world) start(nodes int) {
-	o := clienttest.Options{Credential: credential, LeaseMax: 400 * time.Millisecond, Observe: w.observe}
+	o := clienttest.Options{Secret: secret, Observe: w.observe}
 	for i := range nodes {
 		o.Addrs = append(o.Addrs, fmt.Sprintf("node-%d:1", i))
 		l := w.network.Listen(o.Addrs[i])
@@ -130,7 +130,7 @@ func (w *world) changeLeaders(r *rand.Rand) {
 		w.service.SetLeader(node)
 	}
 
-	for pause := 1 << (4 + r.IntN(7)); time.Since(w.began) < w.end; {
+	for pause := 1 << (5 + r.IntN(7)); time.Since(w.began) < w.end; {
 		time.Sleep(ms(r, 1, pause))
 		switch what := r.IntN(10); what {
 		case 0:
@@ -182,16 +182,16 @@ func (w *world) checkRest(clients []*member) {
 		place, _, _ := strings.Cut(left, "(0x")
 		w.problem("client-rest", "a goroutine is left after Close, in %s", place)
 	}
-	if strings.Contains(w.logs.String(), credential) {
-		w.problem("client-redaction", "a log or an error has the credential")
+	if strings.Contains(w.logs.String(), secret) {
+		w.problem("client-redaction", "a log or an error has the secret")
 	}
 }
 
 // observe notes what the service commits.
-func (w *world) observe(e *server.Event, key, owner string) {
+func (w *world) observe(e *server.Event, key string) {
 	switch {
 	case e.Kind == server.EventGranted || e.Kind == server.EventFreed && e.Released:
-		c := Commit{At: w.stamp(), Key: key, Owner: owner, Token: e.Token, Lease: e.Lease, Released: e.Released}
+		c := Commit{At: w.stamp(), Key: key, Owner: e.Owner, Token: e.Token, Lease: e.Lease, Released: e.Released}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.report.Commits = append(w.report.Commits, c)
@@ -249,8 +249,8 @@ func (w *world) newMember(number int) *member {
 	r := w.random
 	m := &member{world: w, number: int32(number), log: &Client{}}
 	m.options = client.Options{
-		Addrs: w.service.Addrs, Credential: credential, Dial: m.dial,
-		Grace: ms(r, 10, 300), DialTimeout: ms(r, 10, 500), WriteStall: ms(r, 10, 500), CloseGrace: ms(r, 10, 500),
+		Addrs: w.service.Addrs, Secret: secret, Dial: m.dial, ConnectTimeout: ms(r, 10, 2000),
+		Grace: ms(r, 10, 300), DialTimeout: ms(r, 10, 1000), WriteStall: ms(r, 10, 500), CloseGrace: ms(r, 10, 500),
 	}
 	if r.IntN(4) == 0 { // a log takes a tenth of the time of a world
 		m.options.Logger = slog.New(slog.NewTextHandler(m, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -279,7 +279,7 @@ func (m *member) Write(text []byte) (int, error) {
 func (m *member) step(core *demux.Options, now demux.Time, in *demux.Input, _ []demux.Effect) {
 	if m.log.Steps == nil {
 		m.log.Core = *core
-		m.log.Core.Credential = credential
+		m.log.Core.Secret = secret
 	}
 	s := Step{At: m.world.stamp(), Now: now, Input: *in}
 	s.Input.Data = append([]byte(nil), in.Data...)

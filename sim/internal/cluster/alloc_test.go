@@ -14,7 +14,7 @@ import (
 )
 
 // TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
-// allocation is the key of each orphan.
+// allocations are copies of the key of an unmatched grant: one to look it up, and one for the lane.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
 	c := cluster.New(cores["machine"], invariant.All()...)
 	var rec cluster.Recorder
@@ -36,7 +36,8 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				for c.Failure() == nil && c.Step() && c.Steps() < p.StepsMax {
 				}
 				runtime.ReadMemStats(&after)
-				orphans := probes.Take()["orphan/queued"]
+				hits := probes.Take()
+				orphans := hits["orphan/queued"] + hits["unmatched/granted"]
 				if c.Failure() != nil {
 					return 0 // other tests report it
 				}

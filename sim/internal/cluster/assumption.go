@@ -48,7 +48,11 @@ func (s *servers) recentTokens() int {
 // loseGrants may free locks before their leases expire (GrantsLost).
 func (s *servers) loseGrants(n int16) {
 	for key := range s.server.Locks {
-		if s.server.Locks[key].Held && s.violates(GrantsLost) {
+		// Losing a grant whose lease may be over would not violate a-lease, and only strand its waiters. The last tenth
+		// of the lease covers any clock drift.
+		l := &s.server.Locks[key]
+		running := s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
+		if l.Held && running && s.violates(GrantsLost) {
 			s.server.Free(n, int32(key), false)
 		}
 	}
@@ -69,11 +73,11 @@ func (s *servers) jumpLeaderClock() {
 }
 
 // queueDenied may queue an acquire that has just been denied (GrantAfterDenial).
-func (s *servers) queueDenied(n int16, key int32, owner server.Owner, lease uint32, reply server.ReplyTo) {
-	if int(s.server.Locks[key].Queued) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
+func (s *servers) queueDenied(n int16, key int32, owner uint64, lease uint32, reply server.ReplyTo) {
+	if len(s.server.Locks[key].Queue) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
 		return
 	}
-	until := s.server.Nodes[n].Clock.Local(s.queue.Now()) + clock.Time(s.p.Workload.WaitsMax)*clock.Millisecond
+	until := s.server.Nodes[n].Clock.Local(s.queue.Now()) + clock.Time(s.p.Server.WaitRestart)*clock.Millisecond
 	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: until})
 }
 
@@ -82,8 +86,7 @@ func (s *servers) denyAsOldLeader(n int16) {
 	if s.p.Server.AssumptionFault != DenialByOldLeader {
 		return
 	}
-	for i := range s.server.Waiters {
-		w := &s.server.Waiters[i]
+	for w := range s.server.Waiters {
 		v := &s.server.Sessions[w.Reply.Conn]
 		connected := v.Open && v.Incarnation == w.Reply.Incarnation
 		deposed := v.Node != n && s.server.Nodes[v.Node].Leads
@@ -103,31 +106,29 @@ func (s *servers) grantAsOldLeader(n int16) bool {
 
 	s.server.TakeProposal(n)
 	s.server.Token++
-	lease := min(p.Lease, s.p.Server.LeaseCap)
 	s.committed(&server.Event{Kind: server.EventGranted, Node: n, Key: p.Key, Owner: p.Owner,
-		Token: s.server.Token, Lease: lease})
-	s.server.Reply(n, p.Reply, s.server.GrantedFrame(p.Key, p.Owner, s.server.Token, lease))
+		Token: s.server.Token, Lease: p.Lease})
+	s.server.Reply(n, p.Reply, p.Key, wire.Message{Op: wire.OpGranted, Owner: p.Owner, Token: s.server.Token})
 	return true
 }
 
-// executeUnfinished may execute a line that was cut off when connection c ended, if it parses as a request
+// executeUnfinished may execute a frame that was cut off when connection c ended, if it parses as a request
 // (UnfinishedExecuted).
-func (s *servers) executeUnfinished(c int32, line []byte) {
+func (s *servers) executeUnfinished(c int32, partial []byte) {
 	v := &s.server.Sessions[c]
-	if s.p.Server.AssumptionFault != UnfinishedExecuted || !v.Hello || !s.server.Nodes[v.Node].Leads {
+	if s.p.Server.AssumptionFault != UnfinishedExecuted || !s.server.Nodes[v.Node].Leads {
 		return
 	}
 
-	var r wire.Request
-	s.line = append(append(s.line[:0], line...), '\n')
-	n, err := wire.ParseRequest(s.line, &r)
-	if err != nil || n != len(s.line) || r.Op == wire.OpHello || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
+	var r wire.Message
+	s.scratch = append(append(s.scratch[:0], partial...), lineFeed)
+	n, err := wire.ParseRequest(s.scratch, &r)
+	if err != nil || n != len(s.scratch) || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
 		return
 	}
 
 	e := s.beginRequest(c, &r)
 	e.Unfinished = true
 	s.emit()
-	s.server.Propose(c, &server.Proposal{Op: r.Op, Key: int32(e.Key), Owner: server.Owner(e.Owner), Token: r.Token,
-		Wait: r.Wait, Lease: r.Lease})
+	s.server.Propose(c, int32(e.Key), &r)
 }

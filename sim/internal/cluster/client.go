@@ -2,12 +2,11 @@ package cluster
 
 import (
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
-	"ticketing/sim/internal/reference"
-	"ticketing/sim/server"
 	"ticketing/sim/state"
 )
 
@@ -17,13 +16,14 @@ type clients struct {
 	component
 	newCore  NewCore
 	net      *network.Net
-	sessions *server.Server // each dial reserves a session here
-	workload *workload      // receives the outcomes
+	servers  *servers  // each dial reserves a session there
+	workload *workload // receives the outcomes
 	all      []client
 	dialers  []dialer             // indexed by network connection
 	input    demux.Input          // the input under construction; see newInput
 	orphans  [MaxClients][]uint64 // tokens already reported by traceOrphans
-	frame    reference.Frame
+	frame    wire.Message         // scratch space for parsing
+	lastRead replyStream          // the latest read of any client, from the start of its first frame
 	probes   *probe.Counts
 }
 
@@ -37,16 +37,19 @@ type dialer struct {
 
 // client is one client process: the core, its clock, and its connections.
 type client struct {
-	core       demux.Core
-	clock      clock.Local
-	conns      []clientConn
-	seen       demux.Time       // the highest clock reading passed to the core
-	wake       demux.Time       // the deadline of the core after its last step
-	refused    demux.Generation // a dial that is about to fail because the network is out of connections
-	closing    bool             // Close was called
-	closed     bool             // Close has completed
-	firstOwner uint64           // hash of the first owner that this incarnation wrote, or 0
-	done       int              // callers that have finished
+	core    demux.Core
+	clock   clock.Local
+	conns   []clientConn
+	seen    demux.Time       // the highest clock reading passed to the core
+	wake    demux.Time       // the deadline of the core after its last step
+	refused demux.Generation // a dial that is about to fail because the network is out of connections
+	closing bool             // Close was called
+	closed  bool             // Close has completed
+	done    int              // callers that have finished
+
+	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
+	firstOwner, lastOwner uint64
+	hasOwners             bool
 }
 
 func (cs *clients) reset() {
@@ -84,10 +87,11 @@ func (cs *clients) reset() {
 	}
 }
 
-// coreOptions returns the options of the scenario with a distinct identity and jitter seed for client i.
+// coreOptions returns the options of the scenario with the owner base, secret and jitter seed of client i.
 func (cs *clients) coreOptions(i int) demux.Options {
 	o := cs.p.Core
-	o.Prefix = cs.prefixes[i][cs.incarnations[i]]
+	o.OwnerBase = cs.ownerBase(i)
+	o.Secret = cs.secretOf(i)
 	if o.Jitter != 0 {
 		o.Jitter += uint64(i)
 	}
@@ -197,7 +201,7 @@ func (cs *clients) crash(c int) {
 	cl.refused = 0
 	cl.seen = 0
 	cl.wake = demux.Never
-	cl.firstOwner = 0
+	cl.hasOwners = false
 	cs.incarnations[c]++
 	cl.core.Reset(cs.coreOptions(c))
 }
@@ -234,7 +238,8 @@ func (cs *clients) encode(e *encoder) {
 		e.Dst = c.core.AppendState(cs.local(i), e.Dst)
 		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.refused), uint64(c.done))
 		if cs.p.forgesOwners() {
-			e.Uint(c.firstOwner)
+			e.Uint(c.firstOwner, c.lastOwner)
+			e.Bool(c.hasOwners)
 		}
 		e.Bool(c.closing, c.closed)
 		for k := range c.conns {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
@@ -19,11 +20,12 @@ type clientConn struct {
 	data    []byte // the core's buffer for that write, which must stay unchanged; nil in a clone
 
 	// State for splitting both byte streams into frames.
-	write   []byte // a copy of data
-	partial []byte // the start of an incomplete reply
-	final   bool   // a frame that is fatal to the connection has been read
-	sent    uint64 // stream offset of write
-	read    uint64 // stream offset of partial
+	write   []byte                // a copy of data
+	partial []byte                // the start of an incomplete reply
+	final   bool                  // a frame that is fatal to the connection has been read
+	sent    uint64                // stream offset of write
+	read    uint64                // stream offset of partial
+	digest  [wire.DigestSize]byte // the correct answer to the challenge, once that has been read
 }
 
 // clear frees the entry and keeps its buffers.
@@ -44,7 +46,7 @@ func (k *clientConn) encode(e *encoder) {
 		return
 	}
 	e.Uint(uint64(k.conn))
-	e.Bool(k.opened, k.closed, k.writing, k.final)
+	e.Bool(k.opened, k.closed, k.writing, k.final, !k.closed && k.sent > 0, !k.closed && k.read > 0)
 	e.Bytes(k.partial)
 	e.Bytes(k.write)
 }
@@ -72,7 +74,11 @@ func (cs *clients) dial(c int, e *demux.Effect) {
 	if e.Addr < 0 || e.Addr >= len(cs.p.Core.Addrs) {
 		panic(ContractViolation("the core dials an address that is not configured"))
 	}
-	conn, ok := cs.net.Dial(&cs.queue, cs.src, cs.clientHost(c), network.Host(node))
+	dial := (*network.Net).Dial
+	if cs.servers.silence[node] == silentOnDial {
+		dial = (*network.Net).DialLost
+	}
+	conn, ok := dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
 	if !ok {
 		v := cs.begin(trace.FaultInjected, c)
 		v.Conn = trace.ConnID(e.Gen)
@@ -83,7 +89,7 @@ func (cs *clients) dial(c int, e *demux.Effect) {
 		return
 	}
 
-	cs.sessions.Begin(int32(conn), node)
+	cs.servers.server.Begin(int32(conn), node)
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], gen: trace.ConnID(e.Gen)}
 	k := cs.connOf(c, 0)
 	if k == nil {
@@ -92,6 +98,9 @@ func (cs *clients) dial(c int, e *demux.Effect) {
 	k.clear()
 	k.gen = e.Gen
 	k.conn = conn
+	if cs.servers.silence[node] != notSilent {
+		cs.servers.inject(int32(conn), "server.silent")
+	}
 }
 
 func (cs *clients) write(c int, e *demux.Effect) {
@@ -107,7 +116,7 @@ func (cs *clients) write(c int, e *demux.Effect) {
 
 	v := cs.begin(trace.WriteStarted, c)
 	v.Conn = trace.ConnID(e.Gen)
-	v.Data = cs.redact(e.Data)
+	v.Size = len(e.Data)
 	cs.emit()
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
@@ -121,7 +130,7 @@ func (cs *clients) close(c int, e *demux.Effect) {
 	k := cs.connOf(c, e.Gen)
 	switch {
 	case k != nil && !k.closed:
-		node := network.Host(cs.sessions.Sessions[k.conn].Node)
+		node := network.Host(cs.servers.server.Sessions[k.conn].Node)
 		if e.Reason == demux.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
 			cs.probes.Hit(probeCutOff)
 		}
@@ -189,13 +198,7 @@ func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
 }
 
 func (cs *clients) received(c int, k *clientConn, data []byte) {
-	v := cs.begin(trace.BytesReceived, c)
-	v.Conn = trace.ConnID(k.gen)
-	v.Data = data
-	cs.emit()
-	if !k.closed {
-		cs.readReplies(c, k, data)
-	}
+	cs.readReplies(c, k, data)
 
 	in := cs.newInput(demux.InputReceived)
 	in.Gen = k.gen

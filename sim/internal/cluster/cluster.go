@@ -51,7 +51,7 @@ func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
 		component: e.on(choice.Clocks),
 		newCore:   newCore,
 		net:       &c.net,
-		sessions:  &c.servers.server,
+		servers:   &c.servers,
 		workload:  &c.workload,
 	}
 	c.workload = workload{component: e.on(choice.Workload), clients: &c.clients}
@@ -79,7 +79,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.p = *p
 	e.src = src
 	e.healed = false
-	e.owners.copyFrom(&ownerTable{})
+	e.owners = e.owners[:0]
 	e.useNames(cmp.Or(p.Names, shortNames))
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
@@ -95,6 +95,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.workload.reset()
 
 	c.servers.becomeLeader(int16(c.servers.choose("server.elect", p.Nodes)))
+	c.servers.silenceNodes()
 	c.nemesis.armNext()
 	if p.HealAt > 0 {
 		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
@@ -138,6 +139,8 @@ func (c *Cluster) Step() bool {
 		c.workload.act(&c.workload.all[i])
 	case nodeWork:
 		c.servers.work(int16(i))
+	case lateChallenge:
+		c.servers.challenge(int32(i))
 	case leaderTimer:
 		c.servers.expire()
 	case election:

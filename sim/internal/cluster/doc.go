@@ -17,14 +17,16 @@
 //   - Sizes: 1 to 5 nodes, 1 to 3 clients, 1 to 12 keys and a few callers, so that most runs take less than a
 //     millisecond and counterexamples are short. Occasionally a client has 200 or 1,100 callers, as many keys, and
 //     tables of the default size.
-//   - Times: most delays are milliseconds. In some runs waits and leases last up to 2^31-1 ms, back-offs an hour, and
+//   - Times: most delays are milliseconds. In some runs waits and leases last up to 65,535 s, back-offs an hour, and
 //     partitions days. Some servers reject a client until the faults stop, so that its back-off reaches the cap.
 //   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
 //     use only a few distinct delays, so that many events coincide.
 //   - Counters: in some runs clocks, owners, dials, tokens and operation IDs start near a boundary of 31, 32, 53, 63 or
 //     64 bits.
-//   - Names: most are short, some have the maximum length. In some runs keys, client identities and addresses differ
+//   - Names: most are short, some have the maximum length. In some runs keys and addresses differ
 //     in a single byte, and each node has many addresses.
+//   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
+//     challenge can be late, malformed or missing, a client can have the wrong secret, and a node can be silent.
 //   - Faults: each is disabled, rare or frequent in a given run (swarm testing).
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
@@ -41,7 +43,7 @@
 //     client makes the latter impossible.
 //   - More than 1,100 pending requests, or a full table of held grants at its default size of 4,096. Such a run would
 //     cost as much as 4,000 others.
-//   - Overflow of a 64-bit counter. At one acquire per nanosecond it would take 584 years.
+//   - Overflow of a token or dial counter, which would take 584 years at one per nanosecond. Owners do wrap around.
 //   - Sockets, goroutines and contexts. Package client has its own tests for them.
 //
 // # Determinism
@@ -51,7 +53,7 @@
 //
 // # What is assumed of a core
 //
-// Owners are opaque: the server echoes the bytes that a client wrote, and demux.Core.AcquireOf says which call they
-// belong to. If a core breaks the contract of demux.Core, for example by writing to a closed connection, the cluster
+// Owners are opaque: the server echoes the number that a client wrote, and demux.Core.AcquireOf says which call it
+// belongs to. If a core breaks the contract of demux.Core, for example by writing to a closed connection, the cluster
 // panics with a [ContractViolation].
 package cluster

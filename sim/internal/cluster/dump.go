@@ -11,8 +11,8 @@ import (
 	"ticketing/sim/internal/reference"
 )
 
-// Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence the
-// credential. It ignores write errors.
+// Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence
+// their digests. It ignores write errors.
 func (c *Cluster) Dump(out io.Writer) {
 	print := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
 	e := &c.env
@@ -34,15 +34,13 @@ func (c *Cluster) Dump(out io.Writer) {
 	for i := range s.Locks {
 		print("  lock %s %+v", trace.KeyText(int16(i)), s.Locks[i])
 	}
-	for i := range s.Waiters {
-		print("  queued %+v", s.Waiters[i])
-	}
 	for i := range s.Nodes {
 		print("  node %d %+v", i, s.Nodes[i])
 	}
 	for i := range s.Sessions {
 		if v := &s.Sessions[i]; v.Open {
-			print("  session %d of client %d with node %d hello=%v", i, c.clients.dialers[i].client, v.Node, v.Hello)
+			print("  session %d of client %d with node %d authenticated=%v",
+				i, c.clients.dialers[i].client, v.Node, v.Authenticated)
 		}
 	}
 
@@ -75,7 +73,8 @@ func (c *Cluster) dumpClient(out io.Writer, i int) {
 }
 
 var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client", "turn of caller", "work of node",
-	"timer of leader", "election", "nemesis", "restart of a node", "end of pause", "end of faults", "network slot"}
+	"challenge of session", "timer of leader", "election", "nemesis", "restart of a node", "end of pause",
+	"end of faults", "network slot"}
 
 // InFlight calls yield for each direction of each connection that has bytes in flight.
 func (c *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {

@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// TestDump checks that a dump shows every part of the cluster, leaves the state unchanged and omits the credential.
+// TestDump checks that a dump shows every part of the cluster, leaves the state unchanged and omits the secret.
 func TestDump(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
@@ -38,13 +38,13 @@ func TestDump(t *testing.T) {
 			}
 			text := seen.String()
 			for _, part := range []string{"cluster after step 7 at ", "scenario calm", "timer of client 0",
-				"\nserver leader=", "\n  lock a {Held:true", "\n  queued {Key:", "\n  node 0 {Up:true", "\n  session ",
+				"\nserver leader=", "\n  lock a {Held:true", " Queue:[{Key:", "\n  node 0 {Up:true", "\n  session ",
 				"\nnetwork ", "\n  connection ", " bytes in flight", "\nclient 0 clock=", "\n  connection 1 is open\n",
 				"\n  the acquire of caller 0 ", " of lock a is held, expiring ",
 				"\n  driver conn ", "\n  caller 0 holding"} {
 				require.True(t, strings.Contains(text, part), "no %q", part)
 			}
-			require.False(t, strings.Contains(text, cluster.Credential))
+			require.False(t, strings.Contains(text, cluster.Secret))
 			require.False(t, strings.Contains(text, "%!"))
 		})
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"ticketing/client/demux"
 	"ticketing/model/trace"
@@ -92,7 +93,7 @@ func (c *Cluster) consequence(client int, d *reference.StateDiff) string {
 		return fmt.Sprintf("the client releases %s as an orphan instead of %s", token, tokenText(d.Want.Token))
 	case kind == demux.EntryJoined && missing:
 		return "the client forgets that " + c.requestText(client, e) + " waits for its outcome"
-	case kind == demux.EntryStage && extra && e.Op == 0:
+	case kind == demux.EntryStage && extra && e.Op == 0 && !c.isKeptWaiter(client, e):
 		return "the client has an extra release request for " + token
 	case kind == demux.EntryHint && both && d.Got.N < 0:
 		return "the client forgets that " + nodeText(d.Want.N) + " is named as the leader"
@@ -144,6 +145,9 @@ func (c *Cluster) describeEntry(client int, e *demux.Entry) variable {
 		return variable{"the next acquire to send", request, "none"}
 	case demux.EntryConnState:
 		return variable{conn, enum("", "being dialed", "open", "closing"), "gone"}
+	case demux.EntryPhase:
+		phase := enum("waiting for the challenge", "waiting for its leader check", "ready", "due for a leader check")
+		return variable{conn, phase, "gone"}
 	case demux.EntryProven:
 		return variable{conn, enum("unproven", "proven"), "gone"}
 	case demux.EntryPartialFrame:
@@ -156,8 +160,8 @@ func (c *Cluster) describeEntry(client int, e *demux.Entry) variable {
 		return variable{"the number of failed connections since the last good one", fmt.Sprint(e.N), "unset"}
 	case demux.EntryDialAfter:
 		return variable{"the earliest next dial", when, "unset"}
-	case demux.EntryProbationEnd:
-		return variable{"the end of the probation of " + conn, when, "unset"}
+	case demux.EntryCheckDeadline:
+		return variable{"the deadline for the dial or leader check of " + conn, when, "unset"}
 	}
 	return variable{"the deadline of " + request, when, "unset"}
 }
@@ -167,10 +171,20 @@ func (c *Cluster) requestText(client int, e *demux.Entry) string {
 	switch {
 	case e.Op != 0:
 		return "the " + trace.OperationText(int16(client), c.env.traceOp(e.Op))
+	case c.isKeptWaiter(client, e):
+		return "the abandoned acquire of owner " + trace.NumberText(e.Token)
 	case e.Token != 0:
 		return "the release of " + tokenText(e.Token)
 	}
-	return "the dial or write on connection " + trace.NumberText(uint64(e.Gen))
+	return "the write on connection " + trace.NumberText(uint64(e.Gen))
+}
+
+// isKeptWaiter reports whether an entry without an operation belongs to an acquire that has outlived its caller's
+// deadline, rather than to a release. Its Token is then an owner.
+func (c *Cluster) isKeptWaiter(client int, e *demux.Entry) bool {
+	owner := trace.Owner{Client: int16(client), N: e.Token}
+	written := slices.ContainsFunc(c.env.owners, func(o ownerEntry) bool { return o.owner == owner })
+	return written && e.Key != "" && c.workload.releaseOp(client, c.env.keyOf([]byte(e.Key)), e.Token) == 0
 }
 
 // timeText describes an instant on a client's clock relative to the present.

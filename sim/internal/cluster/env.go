@@ -17,8 +17,6 @@ type env struct {
 	healed       bool              // the faults have stopped
 	incarnations [MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable
-	prefixes     *Prefixes
-	redacted     []byte // backs the result of redact
 	log          log
 	event        trace.Event // the event under construction; see begin
 }
@@ -31,6 +29,7 @@ const (
 	refusedDial
 	callerTurn
 	nodeWork
+	lateChallenge
 	leaderTimer
 	election
 	nemesisTurn
@@ -45,17 +44,23 @@ const (
 type slots [numSlotKinds]int
 
 func (s *slots) layout(p *Params) {
+	challenges := 0 // every slot slows the queue down, so only the runs that need these have them
+	if p.Server.LateChallengeProb > 0 || p.Nemesis.PauseNodeProb > 0 {
+		challenges = p.Net.Conns
+	}
+
 	counts := [...]int{
-		clientTimer: p.Clients,
-		refusedDial: p.Clients,
-		callerTurn:  p.Clients * p.Callers,
-		nodeWork:    p.Nodes,
-		leaderTimer: 1,
-		election:    1,
-		nemesisTurn: 1,
-		nodeRestart: 1,
-		endOfPause:  1,
-		endOfFaults: 1,
+		clientTimer:   p.Clients,
+		refusedDial:   p.Clients,
+		callerTurn:    p.Clients * p.Callers,
+		nodeWork:      p.Nodes,
+		lateChallenge: challenges,
+		leaderTimer:   1,
+		election:      1,
+		nemesisTurn:   1,
+		nodeRestart:   1,
+		endOfPause:    1,
+		endOfFaults:   1,
 	}
 	for kind, n := range counts {
 		s[kind+1] = s[kind] + n

@@ -7,23 +7,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
 
-// TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the credential
+// TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the secret
 // (rule redact).
 func TestEveryKindHappens(t *testing.T) {
-	wrong := regexp.MustCompile(cluster.Credential + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
+	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
 	c := cluster.New(cores["machine"])
 	for i := range scenario.All {
 		for seed := range uint64(12) {
 			play(c, &scenario.All[i], 12+seed, func(e *trace.Event) {
 				kinds[e.Kind]++
+				if e.Frame == wire.OpDigest || e.Kind == trace.WriteStarted {
+					require.Empty(t, string(e.Word)+string(e.Data))
+				}
 				require.NotEmpty(t, e.String())
-				require.NotContains(t, string(e.Data), cluster.Credential)
+				require.NotContains(t, string(e.Data), cluster.Secret)
 				if text := e.String(); wrong.MatchString(text) {
 					require.Fail(t, text)
 				}
@@ -31,7 +35,8 @@ func TestEveryKindHappens(t *testing.T) {
 		}
 	}
 	for kind, n := range kinds[trace.Nothing+1:] {
-		if k := trace.Kind(kind + 1); k != trace.MalformedRead { // a correct client sends nothing malformed
+		// Two kinds need a faulty client.
+		if k := trace.Kind(kind + 1); k != trace.MalformedRead && k != trace.AcquireRegranted {
 			require.Positive(t, n, "kind %d never happens", k)
 		}
 	}
@@ -50,23 +55,23 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 	replies := 0
 	for seed := range uint64(300) {
 		written := map[message]trace.Event{}
-		sent := map[message]string{}
+		sent := map[message]wire.Op{}
 		play(c, &scenario.All[0], seed, func(e *trace.Event) {
 			m := message{client: e.Client, incarnation: e.Incarnation, conn: uint64(e.Conn), offset: e.Offset}
 			switch e.Kind {
 			case trace.FrameWritten:
 				written[m] = *e
-			case trace.BytesWritten:
-				sent[m] = string(e.Data)
+			case trace.ReplyWritten:
+				sent[m] = e.Frame
 			case trace.RequestRead:
 				requests++
 				from, ok := written[m]
 				require.True(t, ok, "%v", e)
 				require.Equal(t, []any{from.Frame, from.Key, from.Owner}, []any{e.Frame, e.Key, e.Owner}, "%v", e)
 			case trace.ReplyRead:
-				if data, ok := sent[m]; ok && e.Frame != 0 {
+				if e.Frame != wire.OpNone {
 					replies++
-					require.Equal(t, data[0], e.Frame, "%v", e)
+					require.Equal(t, sent[m], e.Frame, "%v", e)
 				}
 			}
 		})

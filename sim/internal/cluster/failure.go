@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"runtime"
 	"strconv"
@@ -8,6 +10,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/reference"
 )
@@ -106,7 +109,31 @@ func (c *Cluster) inputEvent(client int, in *demux.Input) trace.Event {
 	e.Data = in.Data
 	e.Size = in.N
 	e.Failed = in.Failed
+	if in.Kind == demux.InputReceived {
+		e.Partial = c.clients.lastRead.endsInsideFrame()
+		e.Word = []byte(c.lastReadText(client, e.Partial))
+	}
 	return e.Clone()
+}
+
+// lastReadText lists the first few frames of the latest read, which was by client and may end in a partial frame.
+func (c *Cluster) lastReadText(client int, partial bool) string {
+	const maxShown = 4
+	var parts []string
+	for r := c.clients.lastRead; len(r.data) > 0; {
+		if len(parts) == maxShown {
+			return strings.Join(parts, ", ") + " and more"
+		}
+
+		e := trace.Event{Client: int16(client), Key: trace.None}
+		c.env.describeReply(&e, &r)
+		if e.Frame == wire.OpNone && partial {
+			parts = append(parts, "the incomplete frame "+trace.BytesText(e.Word))
+		} else {
+			parts = append(parts, e.FrameText())
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // effectEvents returns the events that describe effects of a client, with one event for each frame of a write.
@@ -132,12 +159,16 @@ func (c *Cluster) effectEvents(client int, effects []demux.Effect) []trace.Event
 			setOutcome(e, &effect)
 			e.Op = c.env.traceOp(effect.Op)
 		case demux.EffectWrite:
+			k := cmp.Or(c.clients.connOf(client, effect.Gen), &clientConn{})
 			for data := effect.Data; len(data) > 0; {
 				e := begin(trace.FrameWritten)
-				data = data[c.clients.readRequest(e, data):]
+				if !bytes.HasPrefix(data, k.digest[:]) {
+					e.Offset = 1 // the difference need not start where the write does
+				}
+				data = data[c.clients.readRequest(e, k, data):]
 				*e = e.Clone()
 				if e.IsDetail() && len(data) > 0 {
-					events = events[:len(events)-1] // a hello matters only if it is the whole difference
+					events = events[:len(events)-1] // a digest matters only if it is the whole difference
 				}
 			}
 		}

@@ -2,19 +2,14 @@ package cluster
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
-	"ticketing/sim/internal/reference"
 )
 
-// This file turns bytes into frame events. It uses the parser of the reference model, so that a bug in client/wire
-// cannot hide itself.
-
-// letters maps a reference.Op or wire.Op to its letter on the wire.
-const letters = "\x00HARATBRNMLE"
+// This file turns bytes into frame events.
 
 // emitFrames emits an event for each frame of the write in flight. When the write starts, accepted is -1 and the events
 // are FrameWritten. When it ends, accepted is its byte count and they are FrameSent or FrameUnsent.
@@ -29,99 +24,156 @@ func (cs *clients) emitFrames(c int, k *clientConn, accepted int) {
 		}
 		e.Conn = trace.ConnID(k.gen)
 		e.Offset = k.sent + uint64(at)
-		e.Size = cs.readRequest(e, k.write[at:])
+		e.Size = cs.readRequest(e, k, k.write[at:])
 		at += e.Size
 		cs.emit()
 	}
 }
 
-// readRequest parses the first frame of data into e and returns its length. If the frame is invalid, incomplete, or an
-// H with the wrong credential, all of data counts as one malformed frame.
-func (cs *clients) readRequest(e *trace.Event, data []byte) int {
-	r := &cs.frame
-	ok := r.ReadRequest(data)
-	if !ok || r.Length == 0 || r.Op == reference.OpHello && string(r.Word) != cs.p.Core.Credential {
+// readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length. If
+// the frame is invalid, incomplete, or the wrong digest, all of data counts as one malformed frame.
+func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
+	parse := wire.ParseRequest
+	if e.Offset == 0 {
+		parse = wire.ParseDigest
+	}
+	m := &cs.frame
+	n, _ := parse(data, m)
+	if n == 0 || m.Op == wire.OpDigest && !bytes.Equal(m.Text, k.digest[:]) {
 		return len(data)
 	}
 
-	cs.setFrame(e, r)
-	switch r.Op {
-	case reference.OpAcquire:
-		entry := cs.owners.intern(e.Client, r.Owner)
-		if e.Kind == trace.FrameWritten {
-			cl := &cs.all[e.Client]
-			cl.firstOwner = cmp.Or(cl.firstOwner, entry.handle.N)
-			entry.op = cs.traceOp(cl.core.AcquireOf(r.Owner))
-		}
-		cs.owners.describe(e, entry)
-	case reference.OpRelease:
-		e.Op = cs.workload.releaseOp(int(e.Client), e.Key, r.Token)
+	if m.Op == wire.OpAcquire && e.Kind == trace.FrameWritten {
+		cs.wroteOwner(e.Client, m.Owner)
+		cs.probeAcquire(m)
 	}
-	return r.Length
+	cs.setFrame(e, m)
+	if m.Op == wire.OpRelease && !e.LeaderCheck {
+		e.Op = cs.workload.releaseOp(int(e.Client), e.Key, m.Token)
+	}
+	return n
 }
 
-// setFrame copies the fields of r to v.
-func (e *env) setFrame(v *trace.Event, r *reference.Frame) {
-	v.Frame = letters[r.Op]
-	v.Token = r.Token
-	v.Wait = r.Wait
-	v.Lease = r.Lease
-	v.Size = r.Length
-	if r.Op != reference.OpHello { // the word of H is the credential
-		v.Word = r.Word
+// setFrame copies the fields of m to v, whose Client must be set. It omits nonces and digests.
+func (e *env) setFrame(v *trace.Event, m *wire.Message) {
+	v.Frame = m.Op
+	if m.Op == wire.OpChallenge || m.Op == wire.OpDigest {
+		return
 	}
-	if len(r.Owner) > 0 && r.Op != reference.OpAcquire { // readRequest interns the owner of a request
-		v.Owner = e.owners.handle(v.Client, r.Owner)
-		v.OwnerName = r.Owner
+
+	v.Token = m.Token
+	v.Wait = uint32(m.Wait) * 1000
+	v.Lease = uint32(m.Lease) * 1000
+	v.Word = m.Text
+	v.LeaderCheck = m.IsLeaderCheck()
+	if m.Op == wire.OpAcquire {
+		v.Op = e.owners.describe(v, m.Owner)
+	} else if answersAcquire(m.Op) {
+		e.owners.describe(v, m.Owner)
 	}
-	if len(r.Key) > 0 {
-		if v.Key = e.keyOf(r.Key); v.Key == trace.None {
-			v.Word = r.Key
+	if len(m.Key) > 0 && !v.LeaderCheck {
+		if v.Key = e.keyOf(m.Key); v.Key == trace.None {
+			v.Word = m.Key
 		}
 	}
 }
 
-// readReplies emits ReplyRead for each reply that data completes, up to the first that is fatal to the connection.
+func answersAcquire(op wire.Op) bool {
+	return op == wire.OpGranted || op == wire.OpTimedOut || op == wire.OpBusy
+}
+
+// A replyStream is a part of the bytes from a node that starts at a frame boundary.
+type replyStream struct {
+	data   []byte
+	offset uint64 // stream offset of data
+}
+
+// next parses and consumes one frame. Its results are those of a wire.Parser.
+func (r *replyStream) next(m *wire.Message) (n int, err error) {
+	if r.offset == 0 {
+		n, err = wire.ParseChallenge(r.data, m)
+	} else {
+		n, err = wire.ParseReply(r.data, m)
+	}
+	r.data = r.data[n:]
+	r.offset += uint64(n)
+	return n, err
+}
+
+// endsInsideFrame reports whether r consists of valid frames and an incomplete one.
+func (r replyStream) endsInsideFrame() bool {
+	var m wire.Message
+	for len(r.data) > 0 {
+		if n, err := r.next(&m); n == 0 {
+			return err == nil
+		}
+	}
+	return false
+}
+
+// readReplies emits BytesReceived, and then ReplyRead for each frame that data completes, up to the first that is fatal
+// to the connection.
 func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
-	k.partial = append(k.partial, data...)
-	at := 0
-	r := &cs.frame
-	for !k.final {
-		ok := r.ReadReply(k.partial[at:])
-		if ok && r.Length == 0 {
+	r := replyStream{data: cs.lastRead.data[:0], offset: k.read}
+	if !k.closed && !k.final {
+		r.data = append(append(r.data, k.partial...), data...)
+	}
+	cs.lastRead = r
+
+	e := cs.begin(trace.BytesReceived, c)
+	e.Conn = trace.ConnID(k.gen)
+	e.Data = data
+	e.Partial = cs.log.trace != nil && r.endsInsideFrame()
+	cs.emit()
+
+	m := &cs.frame
+	for !k.final && len(r.data) > 0 {
+		n, err := r.next(m)
+		if n == 0 && err == nil {
+			cs.probeSplit(r)
 			break
 		}
 
 		e := cs.begin(trace.ReplyRead, c)
 		e.Conn = trace.ConnID(k.gen)
-		e.Offset = k.read + uint64(at)
-		if ok {
-			cs.setFrame(e, r)
-		} else {
-			e.Word = k.partial[at:]
+		e.Offset = r.offset - uint64(n)
+		e.Size = n
+		cs.setFrame(e, m)
+		switch m.Op {
+		case wire.OpChallenge:
+			k.digest = wire.Digest(cs.secretOf(c), m.Text)
+		case wire.OpNone:
+			e.Word = r.data
+			k.final = true
+		case wire.OpMoved, wire.OpError:
+			k.final = true
 		}
-		k.final = !ok || r.Op == reference.OpMoved || r.Op == reference.OpError
-		at += r.Length
+		cs.probeReply(m, n)
 		cs.emit()
 	}
 
-	k.read += uint64(at)
-	k.partial = k.partial[:copy(k.partial, k.partial[at:])]
+	k.read = r.offset
+	k.partial = append(k.partial[:0], r.data...)
 }
 
-// traceReplies emits ReplyWritten for each frame or malformed line that a node writes.
+// describeReply consumes the next frame of r and describes it in v. If the frame is invalid or incomplete, the rest of
+// r counts as one malformed frame.
+func (e *env) describeReply(v *trace.Event, r *replyStream) {
+	var m wire.Message
+	v.Offset = r.offset
+	v.Size, _ = r.next(&m)
+	e.setFrame(v, &m)
+	if v.Size == 0 {
+		v.Size = len(r.data)
+		v.Word = r.data
+		r.data = nil
+	}
+}
+
+// traceReplies emits ReplyWritten for each frame that a node writes.
 func (s *servers) traceReplies(c int32, data []byte) {
-	var r reference.Frame
-	for at := 0; at < len(data); {
-		e := s.beginOn(trace.ReplyWritten, c)
-		e.Offset = s.written[c] + uint64(at)
-		e.Size = len(data) - at
-		if r.ReadReply(data[at:]) && r.Length > 0 {
-			s.setFrame(e, &r)
-		} else if end := bytes.IndexByte(data[at:], '\n'); end >= 0 {
-			e.Size = end + 1
-		}
-		at += e.Size
+	for r := (replyStream{data: data, offset: s.written[c]}); len(r.data) > 0; {
+		s.describeReply(s.beginOn(trace.ReplyWritten, c), &r)
 		s.emitDetail()
 	}
 }
@@ -149,3 +201,6 @@ func (cs *clients) traceOrphans(c int) {
 		}
 	})
 }
+
+// wholeSeconds rounds milliseconds up to whole seconds, and at least one (rule seconds). It returns milliseconds.
+func wholeSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }

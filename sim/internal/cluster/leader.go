@@ -28,7 +28,9 @@ func (s *servers) elect() {
 	}
 }
 
-func (s *servers) running(n int) bool { return s.server.Nodes[n].Up && !s.paused.node(int16(n)) }
+func (s *servers) running(n int) bool {
+	return s.server.Nodes[n].Up && !s.paused.node(int16(n)) && s.silence[n] == notSilent
+}
 
 // becomeLeader makes n the leader. Followers usually learn of it at once; a deposed leader finds out when it tries to
 // commit.
@@ -109,9 +111,12 @@ func (s *servers) heal() {
 
 	v := &s.p.Server
 	v.DropReplyProb = 0
-	v.RefuseCredentialProb = 0
+	v.RefuseSecretProb = 0
 	v.HideLeaderProb = 0
-	v.ExpireCredentialProb = 0
+	v.ExpireSecretProb = 0
 	v.CloseOnAcceptProb = 0
 	v.IgnoreInputProb = 0
+	v.LateChallengeProb = 0
+	v.NoChallengeProb = 0
+	v.BadChallengeProb = 0
 }

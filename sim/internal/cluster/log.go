@@ -76,7 +76,7 @@ func (e *env) emit() {
 	l := &e.log
 	v.At = e.queue.Now()
 	v.Step = l.step
-	if !v.Kind.OfFrame() { // frames are already hashed as bytes
+	if !v.Kind.OfFrame() || v.Kind == trace.FrameWritten { // the other frame events follow from those that are hashed
 		l.hash = v.Hash(l.hash)
 	}
 

@@ -1,48 +1,86 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 
 	"ticketing/client/wire"
-	"ticketing/sim/internal/reference"
 )
 
-// unknownOp precedes the reply with a copy that has an undefined op.
-func (b *byzantine) unknownOp() {
-	b.prepend(append(append(b.out, 'Z'), b.frame[1:]...))
+// lineFeed is the byte that tempts a careless parser to end a frame.
+const lineFeed = 0x0A
+
+var padding = strings.Repeat("x", wire.MaxFrame)
+
+// appendText appends an M, L or E.
+func appendText(dst []byte, op wire.Op, text string) []byte {
+	return wire.Append(dst, &wire.Message{Op: op, Text: []byte(text)})
 }
 
-// malformed precedes the reply with a copy that has trailing bytes or a lower-case op.
-func (b *byzantine) malformed() {
-	bad := append(b.out, b.frame[:len(b.frame)-1]...)
-	switch b.choose("byzantine.malformed", 4) {
-	case 0:
-		bad = append(bad, '\r')
-	case 1:
-		bad = append(bad, " 7"...)
-	case 2:
-		bad = append(bad, ' ')
-	default:
-		bad[0] += 'a' - 'A'
+func appendKeepAlive(dst []byte) []byte { return wire.Append(dst, &wire.Message{Op: wire.OpKeepAlive}) }
+
+// seal prepares arbitrary bytes for sending. It taints every reply that a client can parse from them. If they end
+// inside a frame, it completes that with keep-alives, so that it cannot swallow later frames and become a forgery that
+// the checkers do not know of.
+func (b *byzantine) seal(out []byte) []byte {
+	for at := 0; at < len(out); {
+		n, err := wire.ParseReply(out[at:], &b.forged)
+		switch {
+		case err != nil:
+			return out
+		case n == 0:
+			out = appendKeepAlive(out)
+		case len(b.forged.Key) > 0:
+			b.taint(&b.honest, &b.forged)
+		}
+		at += n
 	}
-	b.prepend(append(bad, '\n'))
+	return out
 }
 
-// oversized sends a line whose length is within one byte of the frame limit. If the line is terminated, the reply
-// follows.
+// unknownOp precedes the reply with a copy whose first byte has the other case, its high bit set, or is zero.
+func (b *byzantine) unknownOp() {
+	bad := append(b.out, b.frame...)
+	bad[0] ^= oneOf(b, "byzantine.op", 0x20, 0x80, bad[0])
+	b.prepend(b.seal(bad))
+}
+
+// malformed precedes the reply with a copy whose key has an invalid suffix.
+func (b *byzantine) malformed() {
+	b.word = append(append(b.word[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
+	b.forged.Key = b.word
+	b.prepend(b.seal(wire.Append(b.out, &b.forged)))
+}
+
+// corrupt sends the reply with one byte changed, removed or inserted. The result often parses, as another reply.
+func (b *byzantine) corrupt() {
+	bad := append(b.out, b.frame...)
+	at := b.choose("byzantine.position", len(bad))
+	switch b.choose("byzantine.corrupt", 4) {
+	case 0:
+		bad[at] ^= 1 << b.choose("byzantine.bit", 8)
+	case 1:
+		bad[at] = lineFeed
+	case 2:
+		bad = slices.Delete(bad, at, at+1)
+	default:
+		bad = slices.Insert(bad, at, bad[at])
+	}
+	b.write(b.seal(bad))
+}
+
+// oversized sends an L or M whose length is within one byte of the limit, and then the reply. The client's reaction
+// shows whether it accepted the frame. The longest variant may instead lack its end, for which no client must wait.
 func (b *byzantine) oversized() {
-	variant := b.choose("byzantine.size", 5)
-	bad := pad(append(b.out, "E long "...), reference.FrameMax-2+variant%3)
-	if variant > 2 {
-		b.write(append(bad, 'x'))
+	variant := b.choose("byzantine.size", 4)
+	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
+	out := appendText(b.out, op, padding[:wire.MaxAddr-1+variant])
+	if variant == 3 {
+		b.write(out[:wire.MaxFrame])
 		return
 	}
-	b.prepend(append(bad, '\n'))
+	b.prepend(out)
 }
-
-var padding = strings.Repeat("x", reference.FrameMax)
-
-func pad(line []byte, size int) []byte { return append(line, padding[:size-len(line)]...) }
 
 // truncated sends a strict prefix of the reply and closes the connection.
 func (b *byzantine) truncated() {
@@ -53,17 +91,16 @@ func (b *byzantine) truncated() {
 // errorFirst precedes the reply with an E, whose code may be slightly misspelled.
 func (b *byzantine) errorFirst() {
 	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
-	b.line = append(b.line[:0], code...)
-	b.word = append(b.word[:0], b.line...)
+	b.word = append(b.word[:0], code...)
 	if b.choose("byzantine.near-code", 2) == 1 {
-		b.word = b.appendNear(b.word[:0], b.line)
+		b.word = b.appendNear(b.word[:0], []byte(code))
 	}
-	b.prepend(wire.AppendError(b.out, b.word, ""))
+	b.prepend(wire.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.word}))
 }
 
 // noticeFirst precedes the reply with an L that names an arbitrary node.
 func (b *byzantine) noticeFirst() {
-	b.prepend(wire.AppendNotice(b.out, b.anyAddr()))
+	b.prepend(appendText(b.out, wire.OpNotice, b.anyAddr()))
 }
 
 // anyAddr draws the address of a node.
@@ -80,45 +117,50 @@ func (b *byzantine) foreignLeader() {
 	out := b.out
 	switch {
 	case b.choose("byzantine.op", 2) == 0:
-		out = wire.AppendNotice(out, addr)
+		out = appendText(out, wire.OpNotice, addr)
 	case b.p.Nodes > 1 && addr == own: // first set a hint, which the M must not change
-		out = wire.AppendNotice(out, b.addrs()[(node+1)%b.p.Nodes])
+		out = appendText(out, wire.OpNotice, b.addrs()[(node+1)%b.p.Nodes])
 		fallthrough
 	default:
-		out = wire.AppendMoved(out, addr)
+		out = appendText(out, wire.OpMoved, addr)
 	}
 	b.prepend(out)
 }
 
-// oddLineFirst precedes the reply with one of oddLines.
-func (b *byzantine) oddLineFirst() {
-	odd := oneOf(b, "byzantine.odd-line", oddLines[:]...)
-	b.prepend(append(append(b.out, odd...), '\n'))
+// oddFrameFirst precedes the reply with one of oddFrames.
+func (b *byzantine) oddFrameFirst() {
+	odd := oneOf(b, "byzantine.odd-frame", oddFrames...)
+	b.prepend(b.seal(wire.Append(b.out, &odd)))
 }
 
-// oddLines lists edge cases on both sides of the grammar. Each must make the client close the connection, except a
-// well-formed L. They are written by hand to be independent of any codec.
-var oddLines = [...]string{
-	// Malformed: an unknown or missing op; a missing, empty or extra field; a number that is out of range or not
-	// canonical; a word that is too long or has a forbidden byte.
-	"", " ", "\r", "\x00", "~", "1", "@ a o", "[ a o", "AA a o 1 64", " T a o", "t a o", "l n0:1", "H 1 c", "Q",
-	"Z n0:1", "A", "A ", "A a", "A a o", "A a o 1", "A a o 1 ", "A a o  64", "A  o 1 64", "A  a o 1 64",
-	"A a  o 1 64", "A a o 1 64 ", "A a o 1 64 1", "A\ta o 1 64", "T", "T a", "T a ", "T a o 1", "B a", "B a o ",
-	"R a", "R 1", "R a 1 1", "N a", "N a 1 ", "M", "M ", "M  n1:1", "M n1:1 ", "M n1:1 n0:1", "L", "L n1:1 x",
-	"L n1:1\r", "E", "E ", "E no_leader ", "E  no_leader", "E no_leader\r", "E no_leader\tx", "E no_leader x\x1f",
-	"E no_leader x\x7f", "E no_leader \x80", "E not_active \x00", "A a o 0 64", "A a o 01 64", "A a o +1 64",
-	"A a o -1 64", "A a o 1x 64", "A a o x1 64", "A a o 1: 64", "A a o 1/ 64", "A a o 0x1 64",
-	"A a o 18446744073709551616 64", "A a o 18446744073709551625 64", "A a o 20000000000000000000 64",
-	"A a o 99999999999999999999 64", "A a o 184467440737095516151 64", "A a o 1 0", "A a o 1 064",
-	"A a o 1 2147483648", "A a o 1 4294967297", "A a o 1 18446744073709551617", "R a 0", "R a 007",
-	"R a 18446744073709551616", "N a 00", "N a 1.0", "A " + word(201) + " o 1 64", "T a " + word(201),
-	"M " + word(256), "L " + word(256), "T a\x1f o", "T a\x7f o", "T a \x80", "T a o\x00", "T a o\r",
-	"M \xc3\xa9:1",
-	// Well-formed: replies that match no request, and frames that need none.
-	"A ! ~ 18446744073709551615 2147483647", "A " + word(200) + " " + word(200) + " 1 1", "A 1 1 10 20",
-	"A a o 18446744073709551609 100", "T + -", "T a " + word(200), "B B B", "R a 18446744073709551615",
-	"N 0 9999999999999999999", "M ~!", "M " + word(255), "L !~", "L " + word(255), "L L", "E no_leader   ",
-	"E no_leader ~ two  words ! ", "E not_active no_leader", "E ~", "E no_leader_ x",
-}
+// oddFrames lists edge cases on both sides of the wire format.
+var oddFrames = slices.Concat(invalidFrames, validFrames)
 
-func word(n int) string { return strings.Repeat("~", n) }
+var invalidFrames = messages(
+	"challenge again", "granted a, token 0", "granted , token 1", "timed-out", "busy", "released", "not-found",
+	`timed-out \x20a`, `busy a\rb`, `released \x80`, `not-found \xc0\xaf`, `timed-out \xed\xa0\x80`,
+	"moved", "notice", "error", `moved n1:1\xff`, `notice n1:1\xc3`, `error no_leader\x80`,
+)
+
+// validFrames has replies that rarely match a request, and frames that need none. Every byte of 0x0A0A0A0A0A0A0A0A is a
+// line feed.
+var validFrames = messages(
+	"granted ~, token 0xFFFFFFFFFFFFFFFF, owner 0xFFFFFFFFFFFFFFFF", "granted ~, token 1, owner 0",
+	"timed-out ~, owner 0x0A0A0A0A0A0A0A0A", `busy \x00`, `timed-out \t\u2028`, "released ~, token 0",
+	"not-found leader check", "released leader check", "timed-out leader check",
+	`moved \x20n1:1`, `moved n1:1\r`, `notice n1:1\r`, "notice n1:1 x", "notice é:1",
+	`error \x20no_leader`, `error no_leader\r`, "error no_leader x", `error not_active\x00`,
+)
+
+// messages parses constant texts with wire.ParseText.
+func messages(texts ...string) []wire.Message {
+	var all []wire.Message
+	for _, text := range texts {
+		m, err := wire.ParseText(text)
+		if err != nil {
+			panic(err)
+		}
+		all = append(all, m)
+	}
+	return all
+}

@@ -1,52 +1,24 @@
 package cluster
 
 import (
-	"bytes"
-	"fmt"
 	"strings"
 
-	"ticketing/client/demux"
-	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
-// Credential is the secret with which simulated clients authenticate. No event contains it (rule redact).
-const Credential = "sesame"
+// Secret is the default secret of the simulated clients. No event contains it (rule redact).
+const Secret = "sesame"
 
 // Names holds the strings with which the clients and nodes of a cluster are configured.
 type Names struct {
-	Addrs      []string // at least MaxNodes addresses, assigned to the nodes round-robin
-	Credential string
-	Prefixes   *Prefixes
+	Addrs  []string // at least MaxNodes addresses, assigned to the nodes round-robin
+	Secret string   // may be empty
 }
 
-// Prefixes holds a distinct identity for each incarnation of each client. The cluster passes it to the core as
-// demux.Options.Prefix and does not care how, or whether, it appears in owners.
-type Prefixes [MaxClients][trace.MaxIncarnations]string
+var shortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"}, Secret: Secret}
 
-// NewPrefixes returns identities that consist of start, three distinguishing bytes, and end.
-func NewPrefixes(start, end string) *Prefixes {
-	var p Prefixes
-	for c := range p {
-		for incarnation := range p[c] {
-			p[c][incarnation] = fmt.Sprintf("%sc%d%c%s", start, c, 'a'+incarnation, end)
-		}
-	}
-	return &p
-}
-
-var shortNames = &Names{
-	Addrs:      []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"},
-	Credential: Credential,
-	Prefixes:   NewPrefixes("", ""),
-}
-
-// LongNames has a credential and prefixes of the maximum length.
-var LongNames = &Names{
-	Addrs:      shortNames.Addrs,
-	Credential: strings.Repeat(Credential, wire.MaxCredential)[:wire.MaxCredential],
-	Prefixes:   NewPrefixes(strings.Repeat("~", demux.MaxPrefix-3), ""),
-}
+// LongNames has a secret that is longer than a frame and spans several blocks of SHA-256.
+var LongNames = &Names{Addrs: shortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
 
 // useNames completes the options of the cores.
 func (e *env) useNames(n *Names) {
@@ -55,8 +27,7 @@ func (e *env) useNames(n *Names) {
 		known = len(n.Addrs) / e.p.Nodes * e.p.Nodes
 	}
 	e.p.Core.Addrs = n.Addrs[:known]
-	e.p.Core.Credential = n.Credential
-	e.prefixes = n.Prefixes
+	e.p.Core.Secret = n.Secret
 }
 
 // addrs returns the address that each node advertises: the last of its aliases.
@@ -72,14 +43,10 @@ func (e *env) keyOf(key []byte) int16 {
 	return trace.None
 }
 
-// redact returns a copy of data in which asterisks replace Credential. The copy is valid until the next call.
-func (e *env) redact(data []byte) []byte {
-	e.redacted = append(e.redacted[:0], data...)
-	for rest := e.redacted; ; {
-		i := bytes.Index(rest, []byte(Credential))
-		if i < 0 {
-			return e.redacted
-		}
-		rest = rest[i+copy(rest[i:], "******"):]
+// secretOf returns the secret with which client c is configured.
+func (e *env) secretOf(c int) string {
+	if e.p.WrongSecret && c == e.p.Clients-1 {
+		return "not " + Secret
 	}
+	return e.p.Core.Secret
 }

@@ -1,50 +1,54 @@
 package cluster
 
 import (
-	"bytes"
+	"math"
+	"math/bits"
 
 	"ticketing/client/wire"
-	"ticketing/sim/internal/reference"
+	"ticketing/sim/choice"
 )
 
 // nearMiss precedes the reply with a frame that has one slightly altered field. The frame is a copy of the reply, an M
 // or an L.
 func (b *byzantine) nearMiss() {
-	b.line = append(b.line[:0], b.frame...)
-	line := b.line
+	m := &b.forged
 	switch variant := b.choose("byzantine.missed", 8); {
-	case variant == 5 && b.honest.Token != 0: // equal in the low 32 bits
-		b.forged.Token += 1 << 32
-		b.skipToken(b.forged.Token)
-		b.writeForged(b.frame)
-		return
-	case variant == 6:
-		line = wire.AppendMoved(line[:0], b.anyAddr())
-	case variant == 7:
-		line = wire.AppendNotice(line[:0], b.anyAddr())
+	case variant >= 6:
+		b.word = b.appendNear(b.word[:0], []byte(b.anyAddr()))
+		*m = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpMoved, wire.OpNotice), Text: b.word}
+	case variant >= 4 && b.hasToken():
+		m.Token = b.nearNumber(m.Token)
+	case variant >= 2 && b.hasOwner():
+		m.Owner = b.nearNumber(m.Owner)
+	default:
+		b.word = b.appendNear(b.word[:0], m.Key)
+		m.Key = b.word
 	}
+	b.prepend(b.seal(wire.Append(b.out, m)))
+}
 
-	start := 0
-	for range 1 + b.choose("byzantine.field", bytes.Count(line, []byte{' '})) {
-		start += 1 + bytes.IndexByte(line[start:], ' ')
+// nearNumber draws a mutation of an owner or token: a neighbor, which often belongs to another request, or a number
+// that a careless comparison or decoder takes for n.
+func (b *byzantine) nearNumber(n uint64) uint64 {
+	switch b.choose("byzantine.number", 6) {
+	case 0:
+		return n + 1
+	case 1:
+		return n - 1
+	case 2:
+		return bits.ReverseBytes64(n)
+	case 3:
+		return n ^ lineFeed<<56
 	}
-	end := start + bytes.IndexAny(line[start:], " \n")
-	b.word = append(b.appendNear(b.word[:0], line[start:end]), line[end:]...)
-	b.line = append(line[:start], b.word...)
-
-	if b.forged.ReadReply(b.line) && b.forged.Key != nil {
-		b.skipToken(b.forged.Token)
-		b.taint(&b.honest, &b.forged)
-	}
-	b.prepend(append(b.out, b.line...))
+	return n ^ 1<<oneOf(b, "byzantine.bit", 1, 8, 16, 31, 32, 48, 63)
 }
 
 // appendNear appends a slight mutation of word: truncated, extended, rotated, or with one byte changed at a position
 // where a careless comparison might stop.
 func (b *byzantine) appendNear(dst, word []byte) []byte {
 	last := len(word) - 1
-	if cut := b.choose("byzantine.cut", 8*len(word)); cut > 7*len(word) {
-		return append(dst, word[:cut-7*len(word)]...)
+	if last > 0 && b.chance("byzantine.cut", choice.ProbOne/8) {
+		return append(dst, word[:1+b.choose("byzantine.cut-at", last)]...)
 	}
 
 	switch variant := b.choose("byzantine.near", 12); variant {
@@ -62,23 +66,27 @@ func (b *byzantine) appendNear(dst, word []byte) []byte {
 		return append(append(dst, word...), ":-./_,"[b.choose("byzantine.separator", 6)], '1')
 	default:
 		at := min([...]int{0, 7, 8, 63, 64, last}[variant-6], last)
-		return appendWithByte(dst, word, at, word[at]^1)
+		return append(append(append(dst, word[:at]...), word[at]^1), word[at+1:]...)
 	}
 }
 
-// skipToken keeps the server from granting a forged token later (assumption a-final). It ignores very high tokens,
-// where collisions are unlikely and skipping could overflow the counter.
+// skipToken keeps the server from granting a forged token later (assumption a-final). It ignores very high tokens that
+// are far ahead, where a collision is unlikely and skipping could overflow the counter.
 func (b *byzantine) skipToken(token uint64) {
-	if s := &b.servers.server; token < 1<<62 {
-		s.Token = max(s.Token, token)
+	s := &b.servers.server
+	if token > s.Token && (token < 1<<62 || token-s.Token <= 1<<16 && token < math.MaxUint64-1<<16) {
+		s.Token = token
 	}
 }
 
-// longError precedes the reply with an E whose length is near the frame limit. The client's reaction to the code shows
-// whether it accepted the frame.
-func (b *byzantine) longError() {
-	code := oneOf(b, "byzantine.code", wire.CodeNoLeader, wire.CodeNotActive, wire.CodeAuthFailed)
-	line := append(b.out, "E "+code+" "...)
-	size := reference.FrameMax - 8 + b.choose("byzantine.size", 16)
-	b.prepend(append(pad(line, size-1), '\n'))
+// longKey precedes the reply with a copy whose key is within one byte of the maximum length. The key may have half as
+// many characters as bytes.
+func (b *byzantine) longKey() {
+	size := wire.MaxKey - 1 + b.choose("byzantine.size", 3)
+	b.word = append(b.word[:0], padding[:size%2]...)
+	for pair := oneOf(b, "byzantine.letters", "xx", "é"); len(b.word) < size; {
+		b.word = append(b.word, pair...)
+	}
+	b.forged.Key = b.word
+	b.prepend(b.seal(wire.Append(b.out, &b.forged)))
 }

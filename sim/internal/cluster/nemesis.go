@@ -114,8 +114,7 @@ func (n *nemesis) resetConn() {
 	sessions := n.servers.server.Sessions
 	c := n.chooseWhere("nemesis.target", len(sessions), func(c int) bool { return sessions[c].Open })
 	if c >= 0 {
-		n.servers.beginOn(trace.FaultInjected, int32(c)).Fault = "nemesis.reset"
-		n.emit()
+		n.servers.inject(int32(c), "nemesis.reset")
 		n.net.Cut(&n.queue, n.src, network.Conn(c))
 	}
 }
@@ -157,7 +156,7 @@ func (n *nemesis) notify() {
 func (n *nemesis) unsolicited() {
 	for i := range n.servers.server.Sessions {
 		v := &n.servers.server.Sessions[i]
-		if v.Open && v.Hello && !n.pause.node(v.Node) && n.choose("nemesis.target", 2) == 0 {
+		if v.Open && v.Authenticated && !n.pause.node(v.Node) && n.choose("nemesis.target", 2) == 0 {
 			n.byzantine.sendUnsolicited(int32(i))
 			return
 		}

@@ -1,72 +1,50 @@
 package cluster
 
-import (
-	"ticketing/model/trace"
-)
+import "ticketing/model/trace"
 
-// An ownerTable interns the owners that clients have written, so that the server can store handles and still echo the
-// original bytes. It never interprets the bytes.
+// An ownerTable records which client wrote each owner, and for which acquire. It never interprets an owner.
 //
-// The table is not part of the state encoding: a handle determines its bytes, and the operation of a pending acquire is
+// The table is not part of the state encoding: clients use distinct owners, and the operation of a pending acquire is
 // in the state of the core.
-type ownerTable struct {
-	entries []ownerEntry
-	names   []byte // the bytes of all owners, concatenated
-}
+type ownerTable []ownerEntry
 
 type ownerEntry struct {
-	handle     trace.Owner
-	op         trace.OpID // the acquire for which the owner was last written, according to the core
-	start, end int        // position in ownerTable.names
+	owner trace.Owner
+	op    trace.OpID // the acquire for which the owner was last written, according to the core
 }
 
-// find returns the entry whose handle has the hash n, or nil. Recent owners are the likeliest, so it scans backwards.
-func (t *ownerTable) find(n uint64) *ownerEntry {
-	for i := len(t.entries) - 1; i >= 0; i-- {
-		if t.entries[i].handle.N == n {
-			return &t.entries[i]
+// describe sets the owner of e to n, and returns the acquire for which n was written. If nobody has written n, it is
+// attributed to the client of e, because a forged reply can anticipate a request.
+func (t ownerTable) describe(e *trace.Event, n uint64) trace.OpID {
+	for i := len(t) - 1; i >= 0; i-- {
+		if t[i].owner.N == n {
+			e.Owner = t[i].owner
+			return t[i].op
 		}
 	}
-	return nil
+	e.Owner = trace.Owner{Client: e.Client, N: n}
+	return 0
 }
 
-// intern returns the entry of an owner that client wrote, adding it if necessary.
-func (t *ownerTable) intern(client int16, name []byte) *ownerEntry {
-	handle := trace.OwnerOf(client, name)
-	if entry := t.find(handle.N); entry != nil {
-		return entry
+// ownerBase returns the demux.Options.OwnerBase of the current incarnation of client c. Bases are a power of ten apart,
+// so that owners are distinct and easy to read.
+func (e *env) ownerBase(c int) uint64 {
+	stride := uint64(100)
+	for stride <= uint64(e.p.Callers*(e.p.Ops+1)) {
+		stride *= 10
 	}
-
-	start := len(t.names)
-	t.names = append(t.names, name...)
-	t.entries = append(t.entries, ownerEntry{handle: handle, start: start, end: len(t.names)})
-	return &t.entries[len(t.entries)-1]
+	return e.p.Core.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
 }
 
-// handle returns the handle of an owner in a reply to client. If nobody has written the owner, that is the handle it
-// will get if client writes it: a forged reply can anticipate a request.
-func (t *ownerTable) handle(client int16, name []byte) trace.Owner {
-	handle := trace.OwnerOf(client, name)
-	if entry := t.find(handle.N); entry != nil {
-		return entry.handle
+// wroteOwner records that client c has written an acquire with owner n.
+func (cs *clients) wroteOwner(c int16, n uint64) {
+	cl := &cs.all[c]
+	if !cl.hasOwners {
+		cl.hasOwners = true
+		cl.firstOwner = n
 	}
-	return handle
-}
+	cl.lastOwner = n
 
-// name returns the bytes of the interned owner whose handle has the hash n.
-func (t *ownerTable) name(n uint64) []byte {
-	entry := t.find(n)
-	return t.names[entry.start:entry.end]
-}
-
-// describe sets the owner and the operation of e.
-func (t *ownerTable) describe(e *trace.Event, entry *ownerEntry) {
-	e.Owner = entry.handle
-	e.OwnerName = t.names[entry.start:entry.end]
-	e.Op = entry.op
-}
-
-func (t *ownerTable) copyFrom(src *ownerTable) {
-	t.entries = append(t.entries[:0], src.entries...)
-	t.names = append(t.names[:0], src.names...)
+	op := cs.traceOp(cl.core.AcquireOf(n))
+	cs.owners = append(cs.owners, ownerEntry{owner: trace.Owner{Client: c, N: n}, op: op})
 }

@@ -1,8 +1,7 @@
 package cluster_test
 
 import (
-	"bytes"
-	"slices"
+	"math/bits"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,102 +9,89 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
-	"ticketing/client/demux/demuxtest"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
 
-// TestOtherCorrectCoresPass checks that the cluster reads no meaning into leases or owners: correct cores that put
-// different values on the wire satisfy the invariants and are linearizable.
-func TestOtherCorrectCoresPass(t *testing.T) {
-	for name, newCore := range map[string]cluster.NewCore{
-		"leases in whole seconds": demuxtest.New(roundLease),
-		"scrambled owners":        newScrambler,
-	} {
-		t.Run(name, func(t *testing.T) {
-			calm, _ := scenario.Find("calm")
-			c := cluster.New(newCore, invariant.All()...)
-			var recorder cluster.Recorder
-			c.Listen(&recorder)
+// TestOwnersAreOpaque checks that a correct core with other owners satisfies the invariants and is linearizable.
+func TestOwnersAreOpaque(t *testing.T) {
+	calm, _ := scenario.Find("calm")
+	c := cluster.New(newScrambler, invariant.All()...)
+	var recorder cluster.Recorder
+	c.Listen(&recorder)
 
-			grants := 0
-			for seed := range uint64(500) {
-				play(c, calm, seed, func(e *trace.Event) {
-					require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)
-					if e.Outcome == trace.Granted {
-						grants++
-					}
-				})
-				require.Nil(t, c.Failure(), "seed %d", seed)
-				require.Equal(t, checker.Pass, checker.Check(recorder.History()).Verdict, "seed %d", seed)
+	grants := 0
+	for seed := range uint64(500) {
+		play(c, calm, seed, func(e *trace.Event) {
+			require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)
+			if e.Outcome == trace.Granted {
+				grants++
 			}
-			require.Greater(t, grants, 1000)
 		})
+		require.Nil(t, c.Failure(), "seed %d", seed)
+		require.Equal(t, checker.Pass, checker.Check(recorder.History()).Verdict, "seed %d", seed)
 	}
+	require.Greater(t, grants, 1000)
 }
 
-// roundLease rounds requested leases up to whole seconds.
-func roundLease(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-	rounded := *in
-	rounded.Lease = (in.Lease + 999) / 1000 * 1000
-	return core.Step(now, &rounded)
-}
-
-// A scrambler is a core whose owners contain neither its prefix nor a decimal counter. It cannot be cloned.
+// A scrambler is a core whose owners have their bits reversed. It cannot be cloned.
 type scrambler struct {
 	demux.Core
-	partial map[demux.Generation][]byte // incomplete replies
+	in, out map[demux.Generation]*scrambledStream
 }
 
 func newScrambler(o demux.Options) (demux.Core, error) {
 	core, err := demux.New(o)
-	return &scrambler{Core: core, partial: map[demux.Generation][]byte{}}, err
+	return &scrambler{
+		Core: core,
+		in:   map[demux.Generation]*scrambledStream{},
+		out:  map[demux.Generation]*scrambledStream{},
+	}, err
 }
 
-func (s *scrambler) Reset(o demux.Options) {
-	clear(s.partial)
-	s.Core.Reset(o)
+func (s *scrambler) AcquireOf(owner uint64) demux.OpID {
+	return s.Core.AcquireOf(bits.Reverse64(owner))
 }
-
-func (s *scrambler) AcquireOf(owner []byte) demux.OpID { return s.Core.AcquireOf(scramble(owner)) }
 
 func (s *scrambler) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	input := *in
-	if in.Kind == demux.InputReceived {
-		data := append(s.partial[in.Gen], in.Data...)
-		end := bytes.LastIndexByte(data, '\n') + 1
-		input.Data = scrambleOwners(data[:end])
-		s.partial[in.Gen] = data[end:]
+	switch in.Kind {
+	case demux.InputOpened:
+		s.in[in.Gen] = &scrambledStream{parse: wire.ParseChallenge, later: wire.ParseReply}
+		s.out[in.Gen] = &scrambledStream{parse: wire.ParseDigest, later: wire.ParseRequest}
+	case demux.InputReceived:
+		input.Data = s.in[in.Gen].feed(in.Data)
 	}
 
 	effects := s.Core.Step(now, &input)
 	for i, e := range effects {
 		if e.Kind == demux.EffectWrite {
-			effects[i].Data = scrambleOwners(e.Data)
+			effects[i].Data = s.out[e.Gen].feed(e.Data)
 		}
 	}
 	return effects
 }
 
-// scrambleOwners applies scramble to the owner in each of the frames.
-func scrambleOwners(frames []byte) []byte {
-	var out []byte
-	for line := range bytes.Lines(frames) {
-		fields := bytes.Fields(line)
-		if bytes.ContainsAny(fields[0], "ATB") {
-			fields[2] = scramble(fields[2])
-		}
-		out = append(append(out, bytes.Join(fields, []byte(" "))...), '\n')
-	}
-	return out
+// A scrambledStream is one direction of a connection.
+type scrambledStream struct {
+	parse, later wire.Parser // the parsers of the next frame, and of those after it
+	partial      []byte
 }
 
-// scramble reverses both the owner and the alphabet. It is its own inverse.
-func scramble(owner []byte) []byte {
-	var out []byte
-	for _, c := range slices.Backward(owner) {
-		out = append(out, '!'+'~'-c)
+// feed returns the frames that data completes, with the bits of their owners reversed.
+func (s *scrambledStream) feed(data []byte) (out []byte) {
+	s.partial = append(s.partial, data...)
+	for {
+		var m wire.Message
+		n, _ := s.parse(s.partial, &m)
+		if n == 0 {
+			return out
+		}
+		m.Owner = bits.Reverse64(m.Owner)
+		out = wire.Append(out, &m)
+		s.partial = s.partial[n:]
+		s.parse = s.later
 	}
-	return out
 }

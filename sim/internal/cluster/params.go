@@ -33,8 +33,11 @@ type Params struct {
 	Aliases bool   // use all of Names.Addrs, giving each node several addresses
 	OpShift int    // cores see operation IDs shifted left by this many bits, 0 to 47
 
+	WrongSecret bool // the last client has the wrong secret, even after the faults stop, so all its calls time out
+	FirstCall   bool // the first acquire must be granted; see invariant.Config
+
 	Net  network.Options // the cluster sets Hosts
-	Core demux.Options   // the cluster sets Addrs, Credential and Prefix
+	Core demux.Options   // the cluster sets Addrs and Secret, and adds a multiple of 100 to OwnerBase for each client
 
 	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
 	ClientPPM int64      // maximum drift of a client's clock, in parts per million
@@ -83,15 +86,26 @@ type ServerParams struct {
 	TokenGapMax int        // maximum number of tokens skipped at random before a grant
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
-	DropReplyProb        uint16 // a node closes the connection instead of replying to a committed request
-	RefuseCredentialProb uint16 // a valid H gets auth_failed
-	ExpireCredentialProb uint16 // a request after H gets auth_failed
-	CloseOnAcceptProb    uint16 // a node closes a connection right after accepting it
-	IgnoreInputProb      uint16 // a node ignores all input on a connection
-	HideLeaderProb       uint16 // a follower replies not_active instead of naming the leader
-	NoticeProb           uint16 // a follower sends L before M, or after an election
-	GreetingProb         uint16 // a node sends L right after accepting a connection
-	StaleProb            uint16 // a follower misses the result of an election
+	DropReplyProb     uint16 // a node closes the connection instead of replying to a committed request
+	RefuseSecretProb  uint16 // a valid digest gets auth_failed
+	ExpireSecretProb  uint16 // a request after the digest gets auth_failed
+	CloseOnAcceptProb uint16 // a node closes a connection right after accepting it
+	IgnoreInputProb   uint16 // a node ignores all input on a connection
+	HideLeaderProb    uint16 // a follower replies not_active instead of naming the leader
+	NoticeProb        uint16 // a follower sends L before M, or after an election
+	GreetingProb      uint16 // a node sends L right after its challenge
+	StaleProb         uint16 // a follower misses the result of an election
+	KeepAliveProb     uint16 // a node sends keep-alives around a frame
+
+	LateChallengeProb uint16 // a node delays its challenge by ChallengeDelay
+	NoChallengeProb   uint16 // a node never sends its challenge
+	BadChallengeProb  uint16 // a node sends a malformed challenge
+	OddNonceProb      uint16 // a challenge has an unusual but valid nonce
+	ChallengeDelay    Window
+
+	// SilentNodes is the number of followers that never answer, even after the faults stop, and are never elected. Each
+	// ignores dials, or sends no challenge, or sends nothing after it. They must be a minority.
+	SilentNodes int
 
 	Byzantine       ByzantineParams
 	AssumptionFault AssumptionFault
@@ -104,7 +118,8 @@ type ByzantineParams struct {
 	Budget           int    // maximum number of such replies; 0 means unlimited
 	GrantsOnly       bool   // tamper only with grants, by changing or sharing the token
 	NearMisses       bool   // also send frames with a byte added, removed or changed
-	AfterHelloProb   uint16 // an H triggers an unsolicited reply
+	AfterDigestProb  uint16 // a valid digest triggers an unsolicited reply
+	FalseLeaderProb  uint16 // a node answers a leader check at once, whether or not it leads
 	OwnGrantProb     uint16 // an unsolicited grant repeats one that a caller of the client received
 	ReleaseReplyProb uint16 // an unsolicited reply is R or N rather than a grant
 }
@@ -132,18 +147,20 @@ type NemesisParams struct {
 // invariantConfig returns the parameters that the invariants depend on.
 func (p *Params) invariantConfig() invariant.Config {
 	return invariant.Config{
-		Nodes:      p.Nodes,
-		Clients:    p.Clients,
-		Callers:    p.Callers,
-		Keys:       len(p.Keys),
-		QueueMax:   p.Server.QueueMax,
-		FirstToken: p.Server.FirstToken,
-		DriftPPM:   p.DriftPPM,
-		TimerLag:   p.Server.TimerLag,
+		Nodes:       p.Nodes,
+		Clients:     p.Clients,
+		Callers:     p.Callers,
+		Keys:        len(p.Keys),
+		QueueMax:    p.Server.QueueMax,
+		FirstToken:  p.Server.FirstToken,
+		DriftPPM:    p.DriftPPM,
+		TimerLag:    p.Server.TimerLag,
+		FirstCall:   p.FirstCall,
+		WrongSecret: p.WrongSecret,
 	}
 }
 
 // forgesOwners reports whether the server may still invent owners.
 func (p *Params) forgesOwners() bool {
-	return p.Server.Byzantine.Probability > 0 || p.Server.Byzantine.AfterHelloProb > 0 || p.Nemesis.UnsolicitedProb > 0
+	return p.Server.Byzantine.Probability > 0 || p.Server.Byzantine.AfterDigestProb > 0 || p.Nemesis.UnsolicitedProb > 0
 }

@@ -83,6 +83,8 @@ func (p *pause) hostOf(id int) int16 {
 		return int16(p.clientHost(i / p.p.Callers))
 	case nodeWork:
 		return int16(i)
+	case lateChallenge:
+		return p.servers.server.Sessions[i].Node
 	case leaderTimer:
 		return p.servers.server.Leader
 	}

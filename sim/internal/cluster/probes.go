@@ -1,7 +1,11 @@
 package cluster
 
 import (
+	"slices"
+	"unicode/utf8"
+
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/probe"
 	"ticketing/network"
 	"ticketing/sim/clock"
@@ -26,6 +30,31 @@ var (
 	probeLeaseEnd = probe.New("overlap.lease-end")
 	// A token that two callers received is granted again after one of them released it.
 	probeSharedToken = probe.New("overlap.shared-token")
+)
+
+// Coverage probes for the traps of the wire format. Injected faults have their probes in package coverage.
+var (
+	// A header field contains a line feed: the owner or token of a reply, or the wait or lease of a request.
+	probeOwnerLF = probe.New("wire.lf-in-owner")
+	probeTokenLF = probe.New("wire.lf-in-token")
+	probeWaitLF  = probe.New("wire.lf-in-wait")
+	probeLeaseLF = probe.New("wire.lf-in-lease")
+
+	// A client's read ends inside a header, right after a line feed in a header, or inside a challenge.
+	probeSplitHeader    = probe.New("wire.split-header")
+	probeSplitAtLF      = probe.New("wire.split-at-lf")
+	probeSplitChallenge = probe.New("wire.split-challenge")
+
+	// A client reads a keep-alive, a frame or a key of the maximum length, or a key outside ASCII.
+	probeKeepAlive   = probe.New("wire.keep-alive")
+	probeMaxFrame    = probe.New("wire.max-frame")
+	probeMaxKey      = probe.New("wire.max-key")
+	probeNonASCIIKey = probe.New("wire.non-ascii-key")
+
+	// A node sends an unusual nonce.
+	probeOddNonce = probe.New("wire.odd-nonce")
+	// A server that would regrant makes a grant. Only a faulty client gets an actual regrant (rule no-resend).
+	probeRegranting = probe.New("server.regranting")
 )
 
 // overlapProbes maps the network events of a closed connection to their probes.
@@ -77,4 +106,49 @@ func (w *workload) sharedToken(c int) *caller {
 		}
 	}
 	return nil
+}
+
+func (cs *clients) hitIf(hit bool, p probe.Probe) {
+	if hit {
+		cs.probes.Hit(p)
+	}
+}
+
+// hasLF reports whether a byte of n is a line feed.
+func hasLF(n uint64) bool {
+	for n != 0 && byte(n) != lineFeed {
+		n >>= 8
+	}
+	return n != 0
+}
+
+// probeAcquire hits the probes for an acquire that a client writes.
+func (cs *clients) probeAcquire(m *wire.Message) {
+	cs.hitIf(hasLF(uint64(m.Wait)), probeWaitLF)
+	cs.hitIf(hasLF(uint64(m.Lease)), probeLeaseLF)
+}
+
+// probeReply hits the probes for a frame of the given size that a client reads.
+func (cs *clients) probeReply(m *wire.Message, size int) {
+	cs.hitIf(m.Op == wire.OpKeepAlive, probeKeepAlive)
+	cs.hitIf(size == wire.MaxFrame, probeMaxFrame)
+	if m.Op == wire.OpGranted {
+		cs.hitIf(hasLF(m.Owner), probeOwnerLF)
+		cs.hitIf(hasLF(m.Token), probeTokenLF)
+		cs.hitIf(len(m.Key) == wire.MaxKey, probeMaxKey)
+		cs.hitIf(slices.Max(m.Key) >= utf8.RuneSelf, probeNonASCIIKey)
+	}
+}
+
+// probeSplit hits the probes for a read that ends with the incomplete frame r.
+func (cs *clients) probeSplit(r replyStream) {
+	if r.offset == 0 {
+		cs.probes.Hit(probeSplitChallenge)
+		return
+	}
+
+	// Outside a header, a line feed would end the frame.
+	cs.hitIf(r.data[len(r.data)-1] == lineFeed, probeSplitAtLF)
+	r.data = append(r.data, lineFeed)
+	cs.hitIf(r.endsInsideFrame(), probeSplitHeader)
 }

@@ -1,11 +1,11 @@
 package cluster_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -60,7 +60,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 	}
 }
 
-// TestCrashedClientStartsFresh checks that a restarted client has a new identity and numbers its connections from the
+// TestCrashedClientStartsFresh checks that a restarted client has new owners and numbers its connections from the
 // start.
 func TestCrashedClientStartsFresh(t *testing.T) {
 	c := cluster.New(cores["machine"])
@@ -68,6 +68,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 	crashes := 0
 	for seed := range uint64(2000) {
 		var incarnations [cluster.MaxClients]uint8
+		writers := map[uint64][2]int{}
 		var fresh [cluster.MaxClients]bool
 		play(c, s, seed, func(e *trace.Event) {
 			switch {
@@ -78,9 +79,12 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 			case e.Kind == trace.DialStarted && fresh[e.Client]:
 				require.EqualValues(t, c.Params().Core.First+1, e.Conn)
 				fresh[e.Client] = false
-			case e.Kind == trace.FrameWritten && e.Frame == 'A':
-				identity := fmt.Sprintf("c%d%c", e.Client, 'a'+incarnations[e.Client])
-				require.Contains(t, string(e.OwnerName), identity, "seed %d", seed)
+			case e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire:
+				writer := [2]int{int(e.Client), int(incarnations[e.Client])}
+				if earlier, ok := writers[e.Owner.N]; ok {
+					require.Equal(t, earlier, writer, "seed %d", seed)
+				}
+				writers[e.Owner.N] = writer
 			}
 		})
 	}

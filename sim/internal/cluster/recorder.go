@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"ticketing/client/wire"
 	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
@@ -13,6 +14,7 @@ import (
 //
 // Release calls that share one request form one operation. If the grant for an Indeterminate acquire is read later, the
 // acquire is recorded as granted at that moment. Lane releases, which the client sends for orphans, are operations too.
+// Leader checks are not. Waits and leases are recorded in whole seconds (rule seconds).
 type Recorder struct {
 	h      model.History
 	seq    int64
@@ -38,10 +40,12 @@ type openCall struct {
 	op     trace.OpID
 }
 
-// An ownerOp links an owner to the index of its acquire in the history.
+// An ownerOp links an owner to the index of its acquire in the history. A late grant is found by its owner, because the
+// caller may have reused the ID of the operation by then.
 type ownerOp struct {
 	owner trace.Owner
 	index int32
+	lease uint32 // the lease in the request, in milliseconds; a grant does not repeat it
 }
 
 // Reset starts an empty history, reusing the memory of the previous one.
@@ -76,7 +80,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 	case trace.FrameWritten:
 		r.written(e)
 	case trace.FrameSent, trace.FrameUnsent:
-		if e.Frame == 'R' {
+		if e.Frame == wire.OpRelease {
 			r.tried(e, e.Kind == trace.FrameSent, func(o *openOp) bool { return o.offset == e.Offset })
 		}
 	case trace.ReplyRead:
@@ -140,7 +144,10 @@ func (r *Recorder) call(e *trace.Event, kind model.Kind) {
 	r.open = append(r.open, openOp{client: e.Client, calls: 1, index: index})
 	r.calls = append(r.calls, openCall{client: e.Client, index: index, op: e.Op})
 	r.h.Ops = append(r.h.Ops, model.Op{Kind: kind, Call: r.stamp(e.At), Client: int32(e.Client), Key: int32(e.Key),
-		Token: e.Token, Wait: e.Wait})
+		Token: e.Token})
+	if kind == model.Acquire {
+		r.h.Ops[index].Wait = wholeSeconds(e.Wait)
+	}
 }
 
 var outcomes = [...]model.Outcome{
@@ -216,14 +223,14 @@ func (r *Recorder) release(e *trace.Event, fits func(*openOp) bool) *openOp {
 // written links a request frame to its operation. An R that belongs to no operation starts a lane release.
 func (r *Recorder) written(e *trace.Event) {
 	switch {
-	case e.Key == trace.None:
-	case e.Frame == 'A':
+	case e.Key == trace.None: // the handshake, or the release of a forged grant of an unknown key
+	case e.Frame == wire.OpAcquire:
 		for _, c := range r.calls {
 			if c.client == e.Client && c.op == e.Op {
-				r.owners = append(r.owners, ownerOp{owner: e.Owner, index: c.index})
+				r.owners = append(r.owners, ownerOp{owner: e.Owner, index: c.index, lease: e.Lease})
 			}
 		}
-	case e.Frame == 'R':
+	case e.Frame == wire.OpRelease:
 		o := r.release(e, func(o *openOp) bool { return o.calls > 0 && o.writing == 0 })
 		if o == nil {
 			o = r.release(e, func(o *openOp) bool { return o.calls == 0 })
@@ -233,6 +240,10 @@ func (r *Recorder) written(e *trace.Event) {
 			r.h.Ops = append(r.h.Ops, model.Op{Kind: model.Release, Call: r.stamp(e.At), Client: int32(e.Client),
 				Key: int32(e.Key), Token: e.Token, Lane: true})
 			o = &r.open[len(r.open)-1]
+		}
+		if o.writing != 0 {
+			// The lane does not wait for the result of its write on an older connection, which may have been sent.
+			r.h.Ops[o.index].Tries++
 		}
 		o.writing = e.Conn
 		o.conn = e.Conn
@@ -248,7 +259,7 @@ func (r *Recorder) written(e *trace.Event) {
 // reply records the results that no caller sees: those of lane releases, and late grants.
 func (r *Recorder) reply(e *trace.Event) {
 	switch e.Frame {
-	case 'R', 'N':
+	case wire.OpReleased, wire.OpNotFound:
 		// A reply proves that the R was sent. A caller's release takes precedence over the lane's.
 		callers := func(o *openOp) bool { return o.calls > 0 && o.conn == e.Conn }
 		if r.release(e, callers) != nil {
@@ -265,17 +276,17 @@ func (r *Recorder) reply(e *trace.Event) {
 		op := &r.h.Ops[o.index]
 		op.Outcome = model.Released
 		op.Return = r.stamp(e.At)
-		if e.Frame == 'N' {
+		if e.Frame == wire.OpNotFound {
 			op.Outcome = model.NotFound
 		}
 		r.drop(o)
-	case 'A':
+	case wire.OpGranted:
 		for _, g := range r.owners {
 			op := &r.h.Ops[g.index]
 			if g.owner == e.Owner && op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
 				op.Outcome = model.Granted
 				op.Token = e.Token
-				op.Lease = e.Lease
+				op.Lease = g.lease
 				op.Return = r.stamp(e.At)
 			}
 		}

@@ -20,7 +20,8 @@ type servers struct {
 	paused    *pause
 	deaf      []bool   // per connection, whether the node ignores its input
 	written   []uint64 // per connection, the number of bytes that the node has written
-	line      []byte   // scratch buffer
+	silence   [MaxNodes]silence
+	scratch   []byte
 }
 
 func (s *servers) reset() {
@@ -28,12 +29,11 @@ func (s *servers) reset() {
 	v := &s.p.Server
 	o := &v.Options
 	o.Addrs = s.addrs()
-	o.Credential = p.Core.Credential
-	o.Text = "sent by the simulated cluster"
+	o.Secret = p.Core.Secret
 	o.Conns = p.Net.Conns
 	o.Keys = len(p.Keys)
 	o.WaitersMax = len(p.Keys) * v.QueueMax
-	o.WaitRestart = p.Workload.WaitsMax
+	o.WaitRestart = wholeSeconds(p.Workload.WaitsMax)
 	o.DriftPPM = p.DriftPPM
 	s.server.Reset(o)
 
@@ -44,6 +44,7 @@ func (s *servers) reset() {
 
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
+	clear(s.silence[:])
 	s.written = state.Resize(s.written, p.Net.Conns)
 }
 
@@ -62,30 +63,6 @@ func (s *servers) handle(e *network.Event) {
 		}
 	case network.EventClosed:
 		s.server.Closed(c)
-	}
-}
-
-func (s *servers) accepted(c int32) {
-	s.server.Open(c)
-	s.deaf[c] = false
-	s.written[c] = 0
-	switch {
-	case s.fault("server.close-on-accept", s.p.Server.CloseOnAcceptProb):
-		s.server.Close(c)
-	case s.fault("server.ignore-input", s.p.Server.IgnoreInputProb):
-		s.deaf[c] = true
-	}
-	s.noticeOnAccept(c)
-}
-
-// noticeOnAccept sometimes sends L on a newly accepted connection.
-func (s *servers) noticeOnAccept(c int32) {
-	v := &s.server.Sessions[c]
-	leader := s.server.Nodes[v.Node].KnownLeader
-	if leader >= 0 && v.Open && !s.paused.node(v.Node) &&
-		s.chance("server.greeting", s.p.Server.GreetingProb) {
-		s.line = wire.AppendNotice(s.line[:0], s.p.Core.Addrs[leader])
-		s.Write(c, s.line)
 	}
 }
 
@@ -146,51 +123,43 @@ func (s *servers) beginOn(kind trace.Kind, c int32) *trace.Event {
 	return e
 }
 
-// Resolve emits RequestRead and returns the handles of the request's key and owner.
-func (s *servers) Resolve(c int32, r *wire.Request) (key int32, owner server.Owner) {
-	e := s.beginRequest(c, r)
+// Resolve emits RequestRead and returns the index of the request's key.
+func (s *servers) Resolve(c int32, m *wire.Message) int32 {
+	key := s.beginRequest(c, m).Key
 	s.emit()
-	return int32(e.Key), server.Owner(e.Owner)
+
+	if m.IsLeaderCheck() && !s.healed && s.chance("byzantine.false-leader", s.p.Server.Byzantine.FalseLeaderProb) {
+		s.byzantine.answerCheck(c, m)
+	}
+	return int32(key)
 }
 
-func (s *servers) beginRequest(c int32, r *wire.Request) *trace.Event {
+func (s *servers) beginRequest(c int32, m *wire.Message) *trace.Event {
 	e := s.beginOn(trace.RequestRead, c)
-	e.Frame = letters[r.Op]
-	e.Token = r.Token
-	e.Wait = r.Wait
-	e.Lease = r.Lease
 	e.Offset = s.server.Sessions[c].Read
-	if r.Op != wire.OpHello {
-		e.Key = s.keyOf(r.Key)
-	}
-	if r.Op == wire.OpAcquire {
-		s.owners.describe(e, s.owners.intern(e.Client, r.Owner))
-	}
+	s.setFrame(e, m)
 	return e
 }
 
 // AppendKey appends the name of a key.
 func (s *servers) AppendKey(dst []byte, key int32) []byte { return append(dst, s.p.Keys[key]...) }
 
-// AppendOwner appends the bytes that the client wrote for an owner.
-func (s *servers) AppendOwner(dst []byte, o server.Owner) []byte {
-	return append(dst, s.owners.name(o.N)...)
-}
-
 // Decide draws a decision with its configured probability.
 func (s *servers) Decide(d server.Decision) bool {
 	p := &s.p.Server
 	switch d {
-	case server.RefuseCredential:
-		return s.fault("server.refuse-credential", p.RefuseCredentialProb)
-	case server.ExpireCredential:
-		return s.fault("server.expire-credential", p.ExpireCredentialProb)
+	case server.RefuseSecret:
+		return s.fault("server.refuse-secret", p.RefuseSecretProb)
+	case server.ExpireSecret:
+		return s.fault("server.expire-secret", p.ExpireSecretProb)
 	case server.HideLeader:
 		return s.fault("server.hide-leader", p.HideLeaderProb)
 	case server.NoticeFirst:
 		return s.chance("server.notice", p.NoticeProb)
 	case server.KeepSession:
 		return s.choose("server.keep-session", 2) != 0
+	case server.KeepRedirected:
+		return s.p.HealAt > 0 && s.choose("server.keep-redirected", 2) != 0 // in model checking it only adds states
 	case server.CloseSilently:
 		return true
 	case server.RejectOverload:
@@ -223,12 +192,16 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 // Observe translates a server event for the trace and schedules the work that it causes.
 func (s *servers) Observe(e *server.Event) {
 	switch e.Kind {
-	case server.EventHello:
-		if !s.healed && s.chance("byzantine.after-hello", s.p.Server.Byzantine.AfterHelloProb) {
+	case server.EventAuthenticated:
+		if !s.healed && s.chance("byzantine.after-digest", s.p.Server.Byzantine.AfterDigestProb) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
+	case server.EventRefused:
+		if s.secretOf(int(s.clients.dialers[e.Conn].client)) != s.p.Core.Secret {
+			s.inject(e.Conn, "client.wrong-secret")
+		}
 	case server.EventMalformed:
-		s.beginOn(trace.MalformedRead, e.Conn).Data = s.redact(e.Data)
+		s.beginOn(trace.MalformedRead, e.Conn)
 		s.emit()
 	case server.EventProposed:
 		if len(s.server.Nodes[e.Node].Proposals) == 1 {
@@ -241,6 +214,7 @@ func (s *servers) Observe(e *server.Event) {
 	case server.EventUnfinished:
 		s.executeUnfinished(e.Conn, e.Data)
 	case server.EventClosed:
+		s.cancelChallenge(e.Conn)
 		if s.p.Server.QueueDies && e.Node == s.server.Leader {
 			s.armTimer()
 		}
@@ -257,15 +231,19 @@ func (s *servers) committed(e *server.Event) {
 	switch e.Kind {
 	case server.EventQueued:
 		v.Kind = trace.AcquireQueued
-		s.owners.describe(v, s.owners.find(e.Owner.N))
+		v.Op = s.owners.describe(v, e.Owner)
 	case server.EventGranted:
 		v.Kind = trace.LockGranted
 		v.Lease = e.Lease
-		s.owners.describe(v, s.owners.find(e.Owner.N))
+		v.Op = s.owners.describe(v, e.Owner)
+		s.clients.hitIf(s.p.Server.Regrant, probeRegranting)
+	case server.EventRegranted:
+		v.Kind = trace.AcquireRegranted
+		v.Op = s.owners.describe(v, e.Owner)
 	case server.EventDenied:
 		v.Kind = trace.AcquireDenied
-		v.Frame = letters[e.Op]
-		s.owners.describe(v, s.owners.find(e.Owner.N))
+		v.Frame = e.Op
+		v.Op = s.owners.describe(v, e.Owner)
 	case server.EventFreed:
 		v.Kind = trace.LockFreed
 		v.Released = e.Released
@@ -278,19 +256,35 @@ func (s *servers) committed(e *server.Event) {
 }
 
 // Reply sends, drops or tampers with the reply to a committed request.
-func (s *servers) Reply(c int32, frame []byte) {
+func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
 	switch {
 	case s.fault("server.drop-reply", s.p.Server.DropReplyProb):
 		s.server.Close(c)
-	case s.healed || !s.chance("server.byzantine", s.p.Server.Byzantine.Probability):
+	case m.IsLeaderCheck() && s.p.Server.Byzantine.GrantsOnly,
+		s.healed || !s.chance("server.byzantine", s.p.Server.Byzantine.Probability):
 		s.Write(c, frame)
 	default:
 		s.byzantine.reply(c, frame)
 	}
 }
 
-// Write sends bytes from the node's end of connection c.
+// Write sends a well-formed frame on connection c, sometimes with keep-alives around it.
 func (s *servers) Write(c int32, frame []byte) {
+	if !s.chance("server.keep-alive", s.p.Server.KeepAliveProb) {
+		s.send(c, frame)
+		return
+	}
+
+	s.scratch = s.scratch[:0]
+	if s.written[c] > 0 { // nothing may precede the challenge
+		s.scratch = appendKeepAlive(s.scratch)
+	}
+	s.scratch = appendKeepAlive(append(s.scratch, frame...))
+	s.send(c, s.scratch)
+}
+
+// send sends any bytes from the node's end of connection c.
+func (s *servers) send(c int32, frame []byte) {
 	e := s.beginOn(trace.BytesWritten, c)
 	e.Data = frame
 	e.Offset = s.written[c]

@@ -5,7 +5,7 @@ import (
 	"ticketing/sim/state"
 )
 
-// CopyFrom makes w a clone of src, reusing the memory of w. Both must have the same types of cores and monitors. The
+// CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same types of cores and monitors. The
 // clone shares the source of src until SetSource. It keeps its own step count, hash, probes, listeners and trace
 // function.
 func (c *Cluster) CopyFrom(src *Cluster) {
@@ -15,13 +15,13 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.slot = from.slot
 	e.src = from.src
 	e.healed = from.healed
-	e.prefixes = from.prefixes
 	e.incarnations = from.incarnations
-	e.owners.copyFrom(&from.owners)
+	e.owners = append(e.owners[:0], from.owners...)
 	e.queue.CopyFrom(&from.queue)
 
 	c.net.CopyFrom(&src.net)
 	c.servers.server.CopyFrom(&src.servers.server)
+	c.servers.silence = src.servers.silence
 	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
 	c.servers.written = append(c.servers.written[:0], src.servers.written...)
 	c.clients.copyFrom(&src.clients)
@@ -33,7 +33,7 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	}
 }
 
-// TakeLog lets the clone w continue the run of from: it takes over the step count, hash, listeners and trace function.
+// TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
 func (c *Cluster) TakeLog(from *Cluster) {
 	l := &c.env.log
 	old := &from.env.log
@@ -56,6 +56,11 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	e.Dst = c.servers.server.AppendState(e.now, e.Dst)
 	for i, deaf := range c.servers.deaf {
 		e.Bool(deaf && c.servers.server.Sessions[i].Open)
+	}
+	if c.env.p.Server.SilentNodes > 0 {
+		for _, s := range c.servers.silence {
+			e.Uint(uint64(s))
+		}
 	}
 
 	c.nemesis.encode(&e)

@@ -1,8 +1,6 @@
 package cluster
 
-import (
-	"ticketing/sim/internal/reference"
-)
+import "ticketing/client/wire"
 
 // sendUnsolicited sends a reply that nobody requested, usually a grant that the client will take for its own orphan.
 func (b *byzantine) sendUnsolicited(conn int32) {
@@ -17,32 +15,51 @@ func (b *byzantine) sendUnsolicited(conn int32) {
 	b.inject("byzantine.unsolicited-grant")
 	key := b.choose("byzantine.key", len(b.p.Keys))
 	b.frame = append(b.frame[:0], b.p.Keys[key]...)
-	b.forged = reference.Frame{Op: reference.OpGranted, Key: b.frame}
-	// A long lease keeps the orphan on the lane. A short one can expire while its release is being written.
-	b.forged.Lease = oneOf(b, "byzantine.lease", b.p.Workload.LeaseMin, 60_000, 1000, 1000)
+	b.forged = wire.Message{Op: wire.OpGranted, Key: b.frame}
+	b.forged.Owner = b.issuedOwner()
 
-	// Each kind of token gets its own range of owners, so that they can be told apart in a trace.
-	n := 1 + uint64(b.choose("byzantine.owner-number", 4))
 	l := &s.Locks[key]
 	switch variant := b.choose("byzantine.token", 3); {
 	case b.chance("byzantine.own-grant", p.OwnGrantProb) && b.ownGrant():
-		n += 8000
 	case l.Held && variant == 0:
 		b.forged.Token = l.Token // releasing this token would free a lock that is in use
-		n += 5000
 	case variant == 2 && s.Token > b.p.Server.FirstToken:
 		// An earlier token may be held, forgotten, in flight, or on the lane.
 		b.forged.Token = b.recentToken()
-		n += 7000
 	default:
 		s.Token++
 		b.forged.Token = s.Token
-		n += 6000
 	}
 
-	b.forged.Owner = b.unusedOwner(n)
 	b.taint(&b.forged)
-	b.write(b.appendForged(b.out))
+	b.write(wire.Append(b.out, &b.forged))
+}
+
+// issuedOwner usually draws an owner that the client has written, because the lane takes no other (rule held-grant).
+// It favors the first, whose acquire has most likely ended. Sometimes it draws a similar owner instead.
+func (b *byzantine) issuedOwner() uint64 {
+	c := int(b.clients.dialers[b.conn].client)
+	cl := &b.clients.all[c]
+	first, last := cl.firstOwner, cl.lastOwner
+	if !cl.hasOwners {
+		// Guess the owner of the acquire that waits for the handshake. A wrong guess is just another foreign owner.
+		first = b.ownerBase(c) + b.p.Core.First + 1
+		last = first
+	}
+
+	if !cl.hasOwners {
+		return b.ownerBase(int(b.clients.dialers[b.conn].client)) + b.p.Core.First + 1 // a guess at the first
+	}
+
+	switch b.choose("byzantine.owner", 8) {
+	case 5:
+		return last
+	case 6:
+		return b.nearNumber(last)
+	case 7:
+		return b.nearNumber(first)
+	}
+	return first
 }
 
 // ownGrant sets the forged key and token to the latest grant of one of the client's callers, and reports whether there
@@ -75,10 +92,21 @@ func (b *byzantine) recentToken() uint64 {
 // sendReleaseReply sends R or N for a recent token, whose release may be in flight, finished or yet to come.
 func (b *byzantine) sendReleaseReply() {
 	b.inject("byzantine.release-reply")
-	b.forged = reference.Frame{Op: oneOf(b, "byzantine.op", reference.OpNotFound, reference.OpReleased)}
+	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
 	b.frame = append(b.frame[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	b.forged.Key = b.frame
 	b.forged.Token = b.recentToken()
 	b.taint(&b.forged)
-	b.write(b.appendForged(b.out))
+	b.write(wire.Append(b.out, &b.forged))
+}
+
+// answerCheck answers a leader check that the node has not committed, whether or not it leads. If it does, the client
+// gets a second answer.
+func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
+	b.conn = conn
+	b.inject("byzantine.false-leader")
+	b.forged = *check
+	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)
+	b.taint(&b.forged)
+	b.write(wire.Append(b.out, &b.forged))
 }

@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"math"
 	"time"
 
 	"ticketing/model/probe"
@@ -37,16 +38,19 @@ var extremes = []extreme{
 	{probe.New("similar/forged-reply"), hasSimilarNames, trace.ReplyForged, nil},
 }
 
+// longMillis is the longest wait or lease, in milliseconds, whose seconds fit a signed 16-bit integer.
+const longMillis = math.MaxInt16 * 1000
+
 func isSlow(p *cluster.Params) bool {
-	return p.Workload.WaitsMax > 1<<30 || p.Workload.LeaseMax > 1<<30 || p.Core.Grace == time.Hour
+	return p.Workload.WaitsMax > longMillis || p.Workload.LeaseMax > longMillis || p.Core.Grace == time.Hour
 }
 
 func skipsTokens(p *cluster.Params) bool     { return p.Server.TokenStep > 0 }
 func isCrowd(p *cluster.Params) bool         { return p.Callers > 100 }
 func hasSimilarNames(p *cluster.Params) bool { return p.Names != nil && p.Names != cluster.LongNames }
 
-func waitsLong(_ *extremeListener, e *trace.Event) bool { return e.Wait > 1<<30 }
-func holdsLong(_ *extremeListener, e *trace.Event) bool { return e.Lease > 1<<30 }
+func waitsLong(_ *extremeListener, e *trace.Event) bool { return e.Wait > longMillis }
+func holdsLong(_ *extremeListener, e *trace.Event) bool { return e.Lease > longMillis }
 func granted(_ *extremeListener, e *trace.Event) bool   { return e.Outcome == trace.Granted }
 func refused(_ *extremeListener, e *trace.Event) bool   { return e.Cause == trace.CauseFull }
 

@@ -25,7 +25,7 @@ func (c *Core) close(op demux.OpID) {
 
 // closeLast closes the current connection, unless it still has releases of orphans to write.
 func (c *Core) closeLast() {
-	if n := c.current(); n != nil && !(n.state == open && (n.writingLane || c.orphanQueued())) {
+	if n := c.current(); n != nil && !(n.writingLane || n.phase == ready && c.orphanQueued()) {
 		c.closeConn("shut-down", n, demux.ReasonShut)
 	}
 }

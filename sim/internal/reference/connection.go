@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 // A conn is a connection, from its dial until its InputClosed.
@@ -12,13 +13,15 @@ type conn struct {
 	state  connState
 	addr   int
 	hinted bool // the address came from a leader hint
-	proven bool // a reply matched
+	proven bool // a leader check was answered
 
-	greeted      bool       // the hello frame was written
-	writing      bool       // a write is in flight
-	writingLane  bool       // the write in flight has releases of orphans
-	deadline     demux.Time // when the dial or the write in flight times out
-	probationEnd demux.Time // when probation ends without a reply; 0 until the first acquire is written
+	phase    phase
+	checkEnd demux.Time            // when the dial, handshake or leader check times out; otherwise Never
+	digest   [wire.DigestSize]byte // the answer to the challenge
+
+	writing     bool       // a write is in flight
+	writingLane bool       // the write in flight has releases of orphans
+	writeEnd    demux.Time // when the write in flight times out
 
 	data []byte // the bytes of the last write
 	read []byte // the received part of an incomplete frame
@@ -68,14 +71,14 @@ func (c *Core) closeConn(rule string, n *conn, reason demux.Reason) {
 	}
 }
 
-// giveUpConn closes the current connection because a request that was sent on it is given up. During shutdown,
-// closeLast does that instead.
-func (c *Core) giveUpConn(cause demux.Cause) {
+// giveUpConn closes a connection because a request that was handed to it is given up. During shutdown, closeLast does
+// that instead.
+func (c *Core) giveUpConn(rule string, gen demux.Generation, cause demux.Cause) {
 	switch cause {
 	case demux.CauseCancelled:
-		c.closeConn("cancel", c.current(), demux.ReasonCancel)
+		c.closeConn(rule, c.conn(gen), demux.ReasonCancel)
 	case demux.CauseDeadline:
-		c.closeConn("deadline", c.current(), demux.ReasonDeadline)
+		c.closeConn(rule, c.conn(gen), demux.ReasonDeadline)
 	}
 }
 
@@ -89,7 +92,7 @@ func (c *Core) ended(n *conn, reason demux.Reason) {
 
 	for i := range c.orphans {
 		if o := &c.orphans[i]; o.on(n) {
-			o.backToQueue() // rule lane-end
+			o.enqueue() // rule lane-end
 		}
 	}
 	c.expireOrphans()

@@ -1,6 +1,6 @@
 // Package reference is the reference model of the client: a second implementation of [demux.Core], written for clarity
-// and not for speed. It shares no logic with the production core. [Lockstep] runs both on the same inputs and reports
-// the first step in which they diverge.
+// and not for speed. It shares only the codec with the production core. [Lockstep] runs both on the same inputs and
+// reports the first step in which they diverge.
 //
 // The model implements the rules of the protocol (package rule). Where the protocol leaves a choice, it follows the
 // policy documented in package demux. To find the code for a rule, search for the rule's ID.
@@ -9,9 +9,9 @@
 //   - acquire.go, release.go: callers' requests, from call to outcome
 //   - orphan.go: held grants, and grants that arrive for no caller
 //   - connection.go, write.go, reply.go: connections, and what is written to and read from them
+//   - handshake.go: the challenge and the leader check
 //   - dial.go: when to dial, and which address
 //   - timer.go, close.go: timeouts and shutdown
-//   - frame.go: the wire format
 //   - state.go, entry.go: the state, encoded for the model checker and listed for comparison
 //   - lockstep.go, divergence.go, format.go: the comparison with a client
 package reference
@@ -33,7 +33,7 @@ type Core struct {
 	acquires []acquire
 	releases []release
 	calls    []call // pending calls of Release; several can share one release
-	owners   uint64 // counter from which owners are made
+	issued   uint64 // number of owners made so far
 
 	orphans   []orphan
 	held      []grant
@@ -53,8 +53,6 @@ type Core struct {
 	rules      []string // the rule of each effect
 	frameRules []string // the rule of each frame that was written
 	inputRule  string   // the rule under which the input was handled; may be empty
-
-	owner []byte // buffer for ownerOf
 }
 
 // New returns a reference model, or the error of [demux.Options.WithDefaults].
@@ -77,10 +75,9 @@ func (c *Core) Reset(o demux.Options) {
 	o.Addrs = append(c.opts.Addrs[:0], o.Addrs...)
 
 	*c = Core{
-		opts:   o,
-		next:   nextDial{hint: noHint},
-		owners: o.First,
-		dials:  demux.Generation(o.First),
+		opts:  o,
+		next:  nextDial{hint: noHint},
+		dials: demux.Generation(o.First),
 
 		// Keep the memory.
 		acquires:   c.acquires[:0],
@@ -92,7 +89,6 @@ func (c *Core) Reset(o demux.Options) {
 		effects:    c.effects[:0],
 		rules:      c.rules[:0],
 		frameRules: c.frameRules[:0],
-		owner:      c.owner,
 	}
 }
 
@@ -112,7 +108,6 @@ func (c *Core) CopyFrom(src demux.Core) {
 	c.effects = old.effects[:0]
 	c.rules = old.rules[:0]
 	c.frameRules = old.frameRules[:0]
-	c.owner = old.owner
 
 	c.conns = old.conns[:0]
 	for i := range s.conns {
@@ -184,7 +179,8 @@ func (c *Core) handleConnEvent(in *demux.Input) {
 func (c *Core) cancel(op demux.OpID) {
 	c.inputRule = "cancel"
 	for i := range c.acquires {
-		if a := &c.acquires[i]; a.op == op {
+		// If the caller's deadline has passed, the timer ends the acquire instead (rule deadline).
+		if a := &c.acquires[i]; !a.kept() && a.op == op && a.callerEnd > c.now {
 			c.giveUpAcquire(a, demux.CauseCancelled)
 		}
 	}

@@ -21,16 +21,14 @@ type nextDial struct {
 
 // wantsDial reports whether the client will dial as soon as the back-off allows (rules pacing, generations).
 func (c *Core) wantsDial() bool {
-	return !c.closing && c.current() == nil && len(c.conns) < c.opts.MaxClosing &&
-		(c.releaseQueued() || c.acquireQueued() || c.orphanQueued())
+	return !c.closing && c.current() == nil && len(c.conns) < c.opts.MaxClosing && c.anyQueued()
 }
 
-func (c *Core) releaseQueued() bool {
-	return slices.ContainsFunc(c.releases, func(r release) bool { return r.stage == unsent })
-}
-
-func (c *Core) acquireQueued() bool {
-	return slices.ContainsFunc(c.acquires, func(a acquire) bool { return a.stage == unsent })
+// anyQueued reports whether the client has something to send.
+func (c *Core) anyQueued() bool {
+	return c.orphanQueued() ||
+		slices.ContainsFunc(c.releases, func(r release) bool { return r.stage == unsent }) ||
+		slices.ContainsFunc(c.acquires, func(a acquire) bool { return a.stage == unsent })
 }
 
 func (c *Core) orphanQueued() bool {
@@ -47,7 +45,7 @@ func (c *Core) dial() {
 	c.dials++
 	n := c.addConn()
 	n.gen = c.dials
-	n.deadline = after(c.now, demux.Time(c.opts.DialTimeout))
+	n.checkEnd = after(c.now, demux.Time(c.opts.DialTimeout))
 	n.addr = c.next.hint
 	n.hinted = c.next.hint != noHint
 

@@ -2,12 +2,13 @@ package reference
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/rule"
 )
 
@@ -19,8 +20,9 @@ type Divergence struct {
 	Input demux.Input // the input of that step
 
 	// Rule is the ID of the rule that the reference model followed where the client differs: the rule of the first
-	// missing effect or frame, of the deadline, or of the state entry. If the client only has extra effects, it is the
-	// rule under which the reference model handled the input, or empty if that recorded none.
+	// missing effect or frame, of the wrong field of an acquire, of the deadline, or of the state entry. If the client
+	// only has extra effects, it is the rule under which the reference model handled the input, or empty if that
+	// recorded none.
 	//
 	// The client need not have broken the rule: a client with other jitter diverges, yet follows the protocol.
 	Rule string
@@ -38,7 +40,7 @@ type Divergence struct {
 	State *StateDiff
 }
 
-// String describes the divergence in a few lines, without the credential.
+// String describes the divergence in a few lines, without the secret or its digest.
 func (d *Divergence) String() string {
 	var got, want string
 	switch {
@@ -76,7 +78,7 @@ func (d *Divergence) setEffects(got []demux.Effect, model *Core) {
 
 	switch {
 	case len(d.Missing) > 0:
-		d.Rule = model.attachedRule(&d.Missing[0])
+		d.Rule = model.attachedRule(&d.Missing[0], frames(got...))
 	case len(d.Extra) == 0: // only order or repetition differs
 		d.Extra = subtract(got, nil)
 		d.Missing = subtract(model.effects, nil)
@@ -90,12 +92,26 @@ func (d *Divergence) setEffects(got []demux.Effect, model *Core) {
 }
 
 // attachedRule returns the rule that c attached to an effect of its last step. For a write, which may be reduced to
-// some of its frames, it returns the rule of the first frame.
-func (c *Core) attachedRule(e *demux.Effect) string {
-	if e.Kind == demux.EffectWrite {
-		return c.frameRules[slices.Index(frames(c.effects...), frames(*e)[0])]
+// some of its frames, it returns the rule of the first frame, or that of one field if the client's frames have the same
+// acquire in its place.
+func (c *Core) attachedRule(e *demux.Effect, got []string) string {
+	if e.Kind != demux.EffectWrite {
+		return c.rules[index(c.effects, e)]
 	}
-	return c.rules[index(c.effects, e)]
+
+	want := frames(c.effects...)
+	i := slices.Index(want, frames(*e)[0])
+	if len(got) != len(want) {
+		return c.frameRules[i]
+	}
+	return cmp.Or(c.fieldRule(decode(got[i]), decode(want[i])), c.frameRules[i])
+}
+
+// decode returns the message of a client's frame, or the zero Message if the frame is invalid.
+func decode(frame string) *wire.Message {
+	m := new(wire.Message)
+	_, _ = wire.ParseFromClient([]byte(frame), m)
+	return m
 }
 
 // subtract returns deep copies of the effects that are not among others. A write keeps only the frames that others do
@@ -110,11 +126,11 @@ func subtract(effects, others []demux.Effect) []demux.Effect {
 
 		data := e.Data
 		e.Data = nil
-		for line := range bytes.Lines(data) {
-			if i := slices.Index(written, string(line)); e.Kind == demux.EffectWrite && i >= 0 {
+		for frame := range split(data, wire.ParseFromClient) {
+			if i := slices.Index(written, frame); e.Kind == demux.EffectWrite && i >= 0 {
 				written = slices.Delete(written, i, i+1)
 			} else {
-				e.Data = append(e.Data, line...)
+				e.Data = append(e.Data, frame...)
 			}
 		}
 		if e.Kind != demux.EffectWrite || len(e.Data) > 0 {
@@ -126,11 +142,13 @@ func subtract(effects, others []demux.Effect) []demux.Effect {
 
 // frames returns the frames of all writes among the effects.
 func frames(effects ...demux.Effect) []string {
-	var lines []string
+	var all []string
 	for _, e := range effects {
 		if e.Kind == demux.EffectWrite {
-			lines = slices.AppendSeq(lines, strings.Lines(string(e.Data)))
+			for frame := range split(e.Data, wire.ParseFromClient) {
+				all = append(all, frame)
+			}
 		}
 	}
-	return lines
+	return all
 }

@@ -30,7 +30,12 @@ func (c *Core) Entries(yield func(demux.Entry)) {
 		put(demux.EntryJoined, demux.Entry{Op: k.op, Key: k.key, Token: k.token}, 0)
 	}
 	for i := range c.acquires {
-		request(demux.Entry{Op: c.acquires[i].op, Key: c.acquires[i].key}, &c.acquires[i].progress)
+		a := &c.acquires[i]
+		e := demux.Entry{Op: a.op, Key: a.key}
+		if a.kept() {
+			e.Token = a.owner
+		}
+		request(e, &a.progress)
 	}
 	if i := slices.IndexFunc(c.acquires, func(a acquire) bool { return a.stage == unsent }); i >= 0 {
 		put(demux.EntryQueueHead, demux.Entry{Op: c.acquires[i].op, Key: c.acquires[i].key}, 0)
@@ -40,7 +45,7 @@ func (c *Core) Entries(yield func(demux.Entry)) {
 		put(demux.EntryOrphan, demux.Entry{Key: o.key, Token: o.token, Gen: o.gen}, notPast(o.deadline))
 	}
 	for _, n := range c.conns {
-		n.entries(notPast, put)
+		n.entries(put)
 	}
 	if c.closing {
 		return
@@ -60,7 +65,7 @@ func (c *Core) Entries(yield func(demux.Entry)) {
 	put(demux.EntryDialAfter, demux.Entry{}, notPast(c.next.notBefore))
 }
 
-func (n *conn) entries(notPast func(demux.Time) int64, put func(demux.EntryKind, demux.Entry, int64)) {
+func (n *conn) entries(put func(demux.EntryKind, demux.Entry, int64)) {
 	e := demux.Entry{Gen: n.gen}
 	put(demux.EntryConnState, e, int64(n.state)+1)
 	if n.state == closing {
@@ -71,13 +76,14 @@ func (n *conn) entries(notPast func(demux.Time) int64, put func(demux.EntryKind,
 	if n.proven {
 		proven = 1
 	}
+	put(demux.EntryPhase, e, int64(n.phase))
 	put(demux.EntryProven, e, proven)
 	put(demux.EntryPartialFrame, demux.Entry{Gen: n.gen, Key: string(n.read)}, 0)
-	if n.state == dialing || n.writing {
-		put(demux.EntryDeadline, e, int64(n.deadline))
+	if n.writing {
+		put(demux.EntryDeadline, e, int64(n.writeEnd))
 	}
-	if !n.proven && n.probationEnd != 0 {
-		put(demux.EntryProbationEnd, e, notPast(n.probationEnd))
+	if n.checkEnd != demux.Never {
+		put(demux.EntryCheckDeadline, e, int64(n.checkEnd))
 	}
 }
 
@@ -115,29 +121,30 @@ type StateDiff struct {
 	// Duplicate reports that Got is a second lane entry for a token that the reference model has once.
 	Duplicate bool
 
-	// If Want is the deadline of an acquire, Wait and Grace are the two parts of the time that remains until then.
-	// Otherwise they are zero.
+	// If Want is the time when the reply to an acquire is missing, Wait and Grace are the two parts of the time that
+	// remains until then. Otherwise they are zero.
 	Wait, Grace demux.Time
 }
 
 // entryRules has the rule that governs each kind of entry.
 var entryRules = [...]string{
-	demux.EntryClock:        "clock",
-	demux.EntryHeld:         "held-grant",
-	demux.EntryHighWater:    "held-grant",
-	demux.EntryOrphan:       "lane",
-	demux.EntryJoined:       "one-release",
-	demux.EntryStage:        "sent-per-frame",
-	demux.EntryQueueHead:    "unsent-moves",
-	demux.EntryConnState:    "generations",
-	demux.EntryProven:       "proven",
-	demux.EntryPartialFrame: "rest-dropped",
-	demux.EntryHint:         "one-hint",
-	demux.EntryNextAddr:     "one-hint",
-	demux.EntryFailures:     "proven",
-	demux.EntryDialAfter:    "pacing",
-	demux.EntryProbationEnd: "probation",
-	demux.EntryDeadline:     "deadline",
+	demux.EntryClock:         "clock",
+	demux.EntryHeld:          "held-grant",
+	demux.EntryHighWater:     "held-grant",
+	demux.EntryOrphan:        "lane",
+	demux.EntryJoined:        "one-release",
+	demux.EntryStage:         "sent-per-frame",
+	demux.EntryQueueHead:     "unsent-moves",
+	demux.EntryConnState:     "generations",
+	demux.EntryPhase:         "handshake",
+	demux.EntryProven:        "proven",
+	demux.EntryPartialFrame:  "rest-dropped",
+	demux.EntryHint:          "one-hint",
+	demux.EntryNextAddr:      "one-hint",
+	demux.EntryFailures:      "proven",
+	demux.EntryDialAfter:     "pacing",
+	demux.EntryCheckDeadline: "deadline",
+	demux.EntryDeadline:      "deadline",
 }
 
 // StateDiff compares the states after the last step. Of several differences it returns the one with the lowest
@@ -166,7 +173,7 @@ func (l *Lockstep) StateDiff() *StateDiff {
 			d.Duplicate = l.model.inLane(d.Got.Token)
 		case kind == demux.EntryDeadline && d.Want != nil:
 			for _, a := range l.model.acquires {
-				if a.op == d.Want.Op {
+				if !a.kept() && a.op == d.Want.Op && a.deadline == a.replyEnd {
 					d.Wait = a.deadline - a.grace - l.model.now
 					d.Grace = a.grace
 				}

@@ -2,11 +2,14 @@ package reference
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 func formatDeadline(t demux.Time) string {
@@ -24,8 +27,8 @@ func formatEffects(effects []demux.Effect) string {
 	return cmp.Or(strings.Join(texts, "; "), "nothing more")
 }
 
-// FormatEffect formats an effect as one line, without the credential (rule redact). A dial shows its address from
-// addrs, or the index of the address if addrs is nil.
+// FormatEffect formats an effect as one line, without the secret or its digest (rule redact). A dial shows its
+// address from addrs, or the index of the address if addrs is nil.
 func FormatEffect(e demux.Effect, addrs []string) string {
 	switch e.Kind {
 	case demux.EffectDial:
@@ -34,7 +37,7 @@ func FormatEffect(e demux.Effect, addrs []string) string {
 		}
 		return fmt.Sprintf("dial %d addr=%d", e.Gen, e.Addr)
 	case demux.EffectWrite:
-		return fmt.Sprintf("write %d: %s", e.Gen, formatFrames(e.Data))
+		return fmt.Sprintf("write %d: %s", e.Gen, formatFrames(e.Data, wire.ParseFromClient))
 	case demux.EffectClose:
 		if e.Data != nil {
 			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)
@@ -62,17 +65,45 @@ func formatDetails(e demux.Effect) (s string) {
 	return s
 }
 
-func formatFrames(data []byte) string {
-	lines := strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
-	for i, line := range lines {
-		if strings.HasPrefix(line, "H ") {
-			lines[i] = "H 1 <redacted>"
+// formatFrames formats the frames in data. Of bytes that are no frame, it shows only the number (rule redact).
+func formatFrames(data []byte, parse wire.Parser) string {
+	var texts []string
+	for frame, m := range split(data, parse) {
+		if m.Op == wire.OpNone {
+			texts = append(texts, fmt.Sprintf("%d bytes that are no complete frame", len(frame)))
+		} else {
+			texts = append(texts, m.String())
 		}
 	}
-	return strings.Join(lines, " | ")
+	return strings.Join(texts, " | ")
 }
 
-// FormatInput formats an input as one line.
+// parseFromServer is a [wire.Parser] for a reply or a challenge.
+func parseFromServer(buf []byte, m *wire.Message) (int, error) {
+	n, err := wire.ParseReply(buf, m)
+	if errors.Is(err, wire.ErrOp) {
+		return wire.ParseChallenge(buf, m)
+	}
+	return n, err
+}
+
+// split yields the bytes and the message of each frame in data. An invalid or incomplete frame extends to the end of
+// data, and has the zero Message.
+func split(data []byte, parse wire.Parser) iter.Seq2[string, wire.Message] {
+	return func(yield func(string, wire.Message) bool) {
+		for rest := data; len(rest) > 0; {
+			var m wire.Message
+			n, _ := parse(rest, &m)
+			n = cmp.Or(n, len(rest))
+			if !yield(string(rest[:n]), m) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// FormatInput formats an input as one line. It assumes that received bytes begin with a frame.
 func FormatInput(in *demux.Input) string {
 	switch in.Kind {
 	case demux.InputAcquire:
@@ -81,7 +112,7 @@ func FormatInput(in *demux.Input) string {
 	case demux.InputRelease:
 		return fmt.Sprintf("release %d key=%s token=%d", in.Op, in.Key, in.Token)
 	case demux.InputReceived:
-		return fmt.Sprintf("received %d %q", in.Gen, in.Data)
+		return fmt.Sprintf("received %d: %s", in.Gen, formatFrames(in.Data, parseFromServer))
 	case demux.InputWrote:
 		return fmt.Sprintf("wrote %d n=%d failed=%v", in.Gen, in.N, in.Failed)
 	case demux.InputTick:

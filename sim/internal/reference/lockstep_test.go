@@ -1,6 +1,7 @@
 package reference_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/sim/internal/reference"
 )
@@ -46,15 +48,47 @@ func (f *faulty) Deadline() demux.Time {
 	return f.Core.Deadline()
 }
 
-// inputs are two acquires, of which one waits for the end of the probation, then a notice and Close.
-var inputs = []demux.Input{
-	{Kind: demux.InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1000},
-	{Kind: demux.InputAcquire, Op: 2, Key: "k", Wait: 1000, Lease: 1000},
-	{Kind: demux.InputOpened, Gen: 1},
-	{Kind: demux.InputWrote, Gen: 1, N: 1 << 20},
-	{Kind: demux.InputReceived, Gen: 1, Data: []byte("L b:1\n")},
-	{Kind: demux.InputClose, Op: 3},
+// encode returns the bytes of frames in the syntax of wire.ParseText.
+func encode(frames ...string) string {
+	var data []byte
+	for _, text := range frames {
+		m, err := wire.ParseText(text)
+		if err != nil {
+			panic(err)
+		}
+		data = wire.Append(data, &m)
+	}
+	return string(data)
 }
+
+func received(gen demux.Generation, frames ...string) demux.Input {
+	return demux.Input{Kind: demux.InputReceived, Gen: gen, Data: []byte(encode(frames...))}
+}
+
+func wrote(gen demux.Generation) demux.Input {
+	return demux.Input{Kind: demux.InputWrote, Gen: gen, N: 1 << 20}
+}
+
+func acquire(op demux.OpID) demux.Input {
+	return demux.Input{Kind: demux.InputAcquire, Op: op, Key: "k", Wait: 1000, Lease: 1000}
+}
+
+// handshake returns the four inputs that make a dialed connection ready.
+func handshake(gen demux.Generation) []demux.Input {
+	return []demux.Input{
+		{Kind: demux.InputOpened, Gen: gen},
+		received(gen, "challenge nonce"),
+		wrote(gen),
+		received(gen, "not-found leader check"),
+	}
+}
+
+// inputs are two acquires, which are written in steps 5 and 7, then a notice and Close.
+var inputs = slices.Concat(
+	[]demux.Input{acquire(1)},
+	handshake(1),
+	[]demux.Input{wrote(1), acquire(2), received(1, "notice b:1"), {Kind: demux.InputClose, Op: 3}},
+)
 
 func TestLockstepFindsDivergence(t *testing.T) {
 	nothing := func([]demux.Effect) []demux.Effect { return nil }
@@ -64,18 +98,19 @@ func TestLockstepFindsDivergence(t *testing.T) {
 	}{
 		"none":           {faulty{}, ""},
 		"no dial":        {faulty{at: 1, effects: nothing}, "pacing"},
-		"no write":       {faulty{at: 3, effects: nothing}, "order"},
-		"no close":       {faulty{at: 6, effects: nothing}, "shut-down"},
-		"notice closes":  {faulty{at: 5, effects: withExtra(demux.Effect{Kind: demux.EffectClose, Gen: 1})}, "notice"},
-		"settled twice":  {faulty{at: 6, effects: repeatFirst}, "shut-down"},
-		"other order":    {faulty{at: 6, effects: reverse}, ""},
-		"wakes late":     {faulty{at: 4, deadline: func(at demux.Time) demux.Time { return at + 1 }}, "probation"},
-		"wakes early":    {faulty{at: 4, deadline: func(at demux.Time) demux.Time { return at - 1 }}, ""},
-		"wakes at once":  {faulty{at: 4, deadline: func(demux.Time) demux.Time { return 0 }}, "probation"},
+		"no digest":      {faulty{at: 3, effects: nothing}, "handshake"},
+		"no write":       {faulty{at: 5, effects: nothing}, "order"},
+		"no close":       {faulty{at: 9, effects: nothing}, "shut-down"},
+		"notice closes":  {faulty{at: 8, effects: withExtra(demux.Effect{Kind: demux.EffectClose, Gen: 1})}, "notice"},
+		"settled twice":  {faulty{at: 9, effects: repeatFirst}, "shut-down"},
+		"other order":    {faulty{at: 9, effects: reverse}, ""},
+		"wakes late":     {faulty{at: 7, deadline: func(at demux.Time) demux.Time { return at + 1 }}, "deadline"},
+		"wakes early":    {faulty{at: 7, deadline: func(at demux.Time) demux.Time { return at - 1 }}, ""},
+		"wakes at once":  {faulty{at: 7, deadline: func(demux.Time) demux.Time { return 0 }}, "deadline"},
 		"forgets a wake": {faulty{at: 1, deadline: func(demux.Time) demux.Time { return demux.Never }}, "deadline"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p"}
+			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Secret: "hunter2"}
 			client := newModel(t, o)
 			model := newModel(t, o)
 			c.client.Core = client
@@ -92,7 +127,9 @@ func TestLockstepFindsDivergence(t *testing.T) {
 			require.Equal(t, c.client.at, d.Step)
 			require.Equal(t, c.rule, d.Rule, d)
 			require.Contains(t, d.String(), "rule "+c.rule+": "+rule.Find(c.rule).Text)
-			require.NotContains(t, d.String(), "secret")
+			require.NotContains(t, d.String(), "hunter2")
+			digest := wire.Digest(o.Secret, []byte("nonce"))
+			require.NotContains(t, d.String(), string(digest[20:]))
 		})
 	}
 }
@@ -102,6 +139,7 @@ func TestRuleOfEffect(t *testing.T) {
 	busy := demux.Effect{Kind: demux.EffectComplete, Op: 2, Outcome: demux.Busy}
 	granted := demux.Effect{Kind: demux.EffectComplete, Op: 1, Outcome: demux.Granted, Token: 7, Lease: 1000}
 	closed := demux.Effect{Kind: demux.EffectClose, Gen: 1, Reason: demux.ReasonFatal}
+	errorThenGrant := received(1, "error odd", "granted k, token 7, owner 1")
 	for name, c := range map[string]struct {
 		input demux.Input
 		does  []demux.Effect
@@ -110,72 +148,79 @@ func TestRuleOfEffect(t *testing.T) {
 		"keeps a torn connection": {demux.Input{Kind: demux.InputWrote, Gen: 1, Failed: true}, nil, "torn-stream"},
 		"is busy, and not full": {demux.Input{Kind: demux.InputAcquire, Op: 2, Key: "k", Lease: 1},
 			[]demux.Effect{busy}, "own-capacity"},
-		"finds no request": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("T k p-1\n")}, nil,
-			"values"},
-		"ignores an error": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("E odd\nA k p-1 7 1000\n")},
-			[]demux.Effect{granted}, "fatal"},
-		"reads past an error": {demux.Input{Kind: demux.InputReceived, Gen: 1, Data: []byte("E odd\nA k p-1 7 1000\n")},
-			[]demux.Effect{closed, granted}, ""},
+		"finds no request":    {received(1, "timed-out k, owner 1"), nil, "values"},
+		"ignores an error":    {errorThenGrant, []demux.Effect{granted}, "fatal"},
+		"reads past an error": {errorThenGrant, []demux.Effect{closed, granted}, ""},
 	} {
-		o := demux.Options{Addrs: []string{"a:1"}, Credential: "secret", Prefix: "p", MaxAcquires: 1}
+		o := demux.Options{Addrs: []string{"a:1"}, Secret: "hunter2", MaxAcquires: 1}
 		client := newModel(t, o)
 		model := newModel(t, o)
 		does := func([]demux.Effect) []demux.Effect { return c.does }
-		l := reference.NewLockstep(&faulty{Core: client, at: 3, effects: does}, model)
-		l.Step(0, &inputs[0])
-		l.Step(0, &inputs[2])
+		l := reference.NewLockstep(&faulty{Core: client, at: 6, effects: does}, model)
+		for i := range 5 {
+			l.Step(0, &inputs[i])
+		}
 		l.Step(0, &c.input)
 		require.NotNil(t, l.Divergence(), name)
 		require.Equal(t, c.rule, l.Divergence().Rule, "%s: %v", name, l.Divergence())
 	}
 }
 
-// A divergence in a write cites the rule of the first missing frame. An extra frame has no rule.
+// A divergence in a write cites the rule of the first missing frame, or of the wrong field of an acquire. An extra
+// frame has no rule.
 func TestRuleOfFrame(t *testing.T) {
-	steps := []demux.Input{
-		{Kind: demux.InputAcquire, Op: 1, Key: "k", Wait: 1000, Lease: 1000},
-		{Kind: demux.InputOpened, Gen: 1},
-		{Kind: demux.InputWrote, Gen: 1, N: 1 << 20},
-		{Kind: demux.InputReceived, Gen: 1, Data: []byte("A k p-1 7 1000\n")},
-		{Kind: demux.InputAcquire, Op: 2, Key: "k", Wait: 1000, Lease: 1000},
-		{Kind: demux.InputWrote, Gen: 1, N: 1 << 20},
-		{Kind: demux.InputReceived, Gen: 1, Data: []byte("A other p-9 9 1000\n")}, // an orphan: it closes connection 1
-		{Kind: demux.InputClosed, Gen: 1},
-		{Kind: demux.InputRelease, Op: 3, Key: "k", Token: 7},
-		{Kind: demux.InputAcquire, Op: 4, Key: "k", Wait: 1000, Lease: 1000},
-		{Kind: demux.InputAcquire, Op: 5, Key: "k", Wait: 1000, Lease: 1000},
-		{Kind: demux.InputTick},
-		{Kind: demux.InputOpened, Gen: 2}, // writes "H 1 secret", "R other 9", "R k 7", "A k p-3 0 1000"
-		{Kind: demux.InputWrote, Gen: 2, N: 1 << 20},
-		{Kind: demux.InputRelease, Op: 6, Key: "k", Token: 7},
-		{Kind: demux.InputClosed, Gen: 2},
-		{Kind: demux.InputTick},
-		{Kind: demux.InputOpened, Gen: 3}, // writes "H 1 secret", "R other 9", "R k 7", "A k p-4 0 1000"
-	}
+	steps := slices.Concat(
+		inputs[:6],
+		[]demux.Input{
+			acquire(2), // step 7 writes owner 2
+			wrote(1),
+			received(1, "granted k, token 7, owner 1", "granted other, token 10, owner 1"), // the second is an orphan
+			{Kind: demux.InputClosed, Gen: 1},
+			{Kind: demux.InputRelease, Op: 3, Key: "k", Token: 7},
+			acquire(4),
+			acquire(5),
+			{Kind: demux.InputTick},
+		},
+		handshake(2), // step 18 writes the orphan, the release, and owners 3 and 4
+		[]demux.Input{
+			wrote(2),
+			{Kind: demux.InputRelease, Op: 6, Key: "k", Token: 7},
+			{Kind: demux.InputClosed, Gen: 2},
+			{Kind: demux.InputTick},
+		},
+		handshake(3), // step 26 writes the orphan and the release again
+	)
+	owner := func(n int) string { return encode(fmt.Sprintf("acquire k, owner %d, wait 1 s, lease 1 s", n)) }
+	orphan := encode("release other, token 10")
+	release := encode("release k, token 7")
+
 	for name, c := range map[string]struct {
 		step     int
 		old, new string
 		rule     string
 	}{
-		"wait":                  {5, " 1000 1000\n", " 1001 1000\n", "order"},
-		"lease":                 {5, " 1000 1000\n", " 1000 1001\n", "order"},
-		"owner of another":      {5, "p-2", "p-1", "order"},
-		"sent acquire again":    {13, "A k p-3", "A k p-2 1000 1000\nA k p-3", ""},
-		"one acquire too many":  {13, "A k p-3", "A k p-4 1000 1000\nA k p-3", ""},
-		"no acquire":            {13, "A k p-3 0 1000\n", "", "order"},
-		"release of held grant": {5, "A k", "R k 7\nA k", ""},
-		"release of no grant":   {5, "A k", "R k 8\nA k", ""},
-		"orphan left out":       {13, "R other 9\n", "", "orphan"},
-		"orphan of another key": {13, "R other 9\n", "R k 9\n", "orphan"},
-		"release twice":         {13, "R k 7\n", "R k 7\nR k 7\n", ""},
-		"release for each call": {18, "R k 7\n", "R k 7\nR k 7\n", ""},
-		"orphan twice":          {13, "R other 9\n", "R other 9\nR other 9\n", ""},
-		"release left out":      {13, "R k 7\n", "", "order"},
-		"release not repeated":  {18, "R k 7\n", "", "release-again"},
-		"other order":           {13, "R other 9\nR k 7\n", "R k 7\nR other 9\n", "order"},
+		"wait":                  {7, owner(2), encode("acquire k, owner 2, wait 2 s, lease 1 s"), "deadline"},
+		"lease":                 {18, owner(4), encode("acquire k, owner 4, wait 1 s, lease 2 s"), "seconds"},
+		"owner reused":          {7, owner(2), owner(1), "owners"},
+		"owner not issued":      {18, owner(3), owner(9), "owners"},
+		"another acquire":       {18, owner(3), owner(4), "order"},
+		"another key":           {7, owner(2), encode("acquire x, owner 2, wait 2 s, lease 1 s"), "order"},
+		"malformed frame":       {7, owner(2), "?", "order"},
+		"no leader check":       {3, encode("leader check"), "", "handshake"},
+		"sent acquire again":    {18, owner(3), owner(2) + owner(3), ""},
+		"no acquire":            {18, owner(3), "", "order"},
+		"release of no grant":   {7, owner(2), release + owner(2), ""},
+		"orphan left out":       {18, orphan, "", "orphan"},
+		"orphan of another key": {18, orphan, encode("release k, token 10"), "orphan"},
+		"release twice":         {18, release, release + release, ""},
+		"release for each call": {26, release, release + release, ""},
+		"orphan twice":          {18, orphan, orphan + orphan, ""},
+		"release left out":      {18, release, "", "order"},
+		"release not repeated":  {26, release, "", "release-again"},
+		"other order":           {18, orphan + release, release + orphan, "order"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p", Grace: 5 * time.Second}
+			o := demux.Options{Addrs: []string{"a:1", "b:1"}, Secret: "hunter2", Grace: 5 * time.Second}
 			client := newModel(t, o)
 			model := newModel(t, o)
 			rewrite := func(effects []demux.Effect) []demux.Effect {
@@ -203,7 +248,7 @@ func TestRuleOfFrame(t *testing.T) {
 
 // If the client dials too early, the divergence says when the reference model dials.
 func TestEarlyDial(t *testing.T) {
-	o := demux.Options{Addrs: []string{"a:1", "b:1"}, Credential: "secret", Prefix: "p"}
+	o := demux.Options{Addrs: []string{"a:1", "b:1"}, Secret: "hunter2"}
 	client := newModel(t, o)
 	model := newModel(t, o)
 	dial := withExtra(demux.Effect{Kind: demux.EffectDial, Gen: 2, Addr: 1})
@@ -229,7 +274,7 @@ func (f wrongHighWater) Entries(yield func(demux.Entry)) {
 
 // Wrong state is a divergence even before it has any effect.
 func TestStateDiff(t *testing.T) {
-	o := demux.Options{Addrs: []string{"a:1"}, Credential: "secret", Prefix: "p"}
+	o := demux.Options{Addrs: []string{"a:1"}, Secret: "hunter2"}
 	client, err := demux.New(o)
 	require.NoError(t, err)
 	model := newModel(t, o)
@@ -257,7 +302,8 @@ func reverse(effects []demux.Effect) []demux.Effect {
 func TestCitedRulesExist(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	cited := regexp.MustCompile(`(?m)(?:emit|complete|closeConn|endAcquire|endRelease|endCall|add)\("([a-z-]+)"` +
+	cited := regexp.MustCompile(`(?m)(?:emit|complete|closeConn|endAcquire|endRelease|endCall|add|addRelease|giveUpConn)` +
+		`\("([a-z-]+)"` +
 		`|(?:inputRule =|rule =|rule:|Entry[A-Za-z]+: *|return) "([a-z-]+)"`)
 	seen := map[string]bool{}
 	for _, file := range files {
@@ -273,4 +319,11 @@ func TestCitedRulesExist(t *testing.T) {
 		}
 	}
 	require.Greater(t, len(seen), 20)
+}
+
+// A digest that begins with an op letter is also a valid request, but must not be printed as one (rule redact).
+func TestFormatHidesDigest(t *testing.T) {
+	data := encode("digest "+strings.Repeat("A", wire.DigestSize), "leader check")
+	write := demux.Effect{Kind: demux.EffectWrite, Gen: 1, Data: []byte(data)}
+	require.Equal(t, "write 1: digest | leader check", reference.FormatEffect(write, nil))
 }

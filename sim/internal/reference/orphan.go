@@ -1,10 +1,10 @@
 package reference
 
 import (
-	"bytes"
 	"slices"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 // An orphan is a grant that no caller waits for, so the client must release it (rule orphan). The table of orphans is
@@ -26,7 +26,7 @@ type grant struct {
 // own-capacity). If no slot is free, the oldest grant is evicted. If releases occupy every slot, the new grant is not
 // recorded. A grant that is evicted or not recorded raises the high-water mark, so that it is never released as an
 // orphan (rule held-grant).
-func (c *Core) hold(key string, token uint64, lease uint32) {
+func (c *Core) hold(key string, token uint64, lease demux.Time) {
 	c.removeHeld(key, token)
 
 	room := c.opts.MaxHeld - c.heldSlots()
@@ -39,7 +39,7 @@ func (c *Core) hold(key string, token uint64, lease uint32) {
 		c.highWater = max(c.highWater, token)
 		return
 	}
-	c.held = append(c.held, grant{key: key, token: token, leaseEnd: after(c.now, milliseconds(lease))})
+	c.held = append(c.held, grant{key: key, token: token, leaseEnd: after(c.now, lease)})
 }
 
 // removeHeld removes a grant from the table without raising the high-water mark, and reports whether it was there.
@@ -53,20 +53,32 @@ func (c *Core) removeHeld(key string, token uint64) bool {
 	return false
 }
 
-// orphaned handles a grant that no acquire waits for. The grant enters the lane if there is room, unless it belongs to
-// another client or a caller may be using it.
-func (c *Core) orphaned(f *Frame) {
-	held := func(g grant) bool { return g.token == f.Token && g.key == string(f.Key) }
-	releasing := func(r release) bool { return r.token == f.Token && r.stage != settled }
+// unmatchedGrant handles a grant that matches no acquire. It is an orphan unless it belongs to another client, or may
+// repeat a grant that has left the table of held grants (rule held-grant).
+func (c *Core) unmatchedGrant(n *conn, m *wire.Message) {
+	if c.hasIssued(m.Owner) && m.Token > c.highWater {
+		c.orphaned(m)
+	}
+
+	rule := "unmatched"
+	if slices.ContainsFunc(c.acquires, func(a acquire) bool { return a.owner == m.Owner }) {
+		rule = "wrong-key"
+	}
+	c.closeConn(rule, n, demux.ReasonUnmatched)
+}
+
+// orphaned handles a grant that no caller waits for. It enters the lane if there is room, unless a caller is using it.
+func (c *Core) orphaned(m *wire.Message) {
+	held := func(g grant) bool { return g.token == m.Token && g.key == string(m.Key) }
+	releasing := func(r release) bool { return r.token == m.Token && r.stage != settled }
 
 	switch {
-	case !bytes.HasPrefix(f.Owner, []byte(c.opts.Prefix)): // rule held-grant
-	case slices.ContainsFunc(c.held, held), f.Token <= c.highWater: // rule held-grant
+	case slices.ContainsFunc(c.held, held): // rule held-grant
 	case slices.ContainsFunc(c.releases, releasing): // rule one-release
-	case c.inLane(f.Token), len(c.orphans) == c.opts.MaxLane: // rule lane-end
+	case c.inLane(m.Token), len(c.orphans) == c.opts.MaxLane: // rule lane-end
 	default:
-		p := progress{deadline: after(c.now, milliseconds(f.Lease)+demux.Time(c.opts.LaneSlack))}
-		c.orphans = append(c.orphans, orphan{progress: p, key: string(f.Key), token: f.Token})
+		p := c.queuedFor(c.opts.LaneTimeout)
+		c.orphans = append(c.orphans, orphan{progress: p, key: string(m.Key), token: m.Token})
 	}
 }
 
@@ -75,9 +87,9 @@ func (c *Core) inLane(token uint64) bool {
 }
 
 // replyToOrphan handles an R or N frame. It removes the matching orphan, and reports whether there was one.
-func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
+func (c *Core) replyToOrphan(n *conn, m *wire.Message) bool {
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.on(n) && o.token == f.Token && o.key == string(f.Key) {
+		if o := &c.orphans[i]; o.on(n) && o.token == m.Token && o.key == string(m.Key) {
 			c.orphans = slices.Delete(c.orphans, i, i+1)
 			return true
 		}
@@ -85,7 +97,7 @@ func (c *Core) replyToOrphan(n *conn, f *Frame) bool {
 	return false
 }
 
-// expireOrphans removes the queued orphans whose lease has expired (rule lane-end).
+// expireOrphans removes the queued orphans that are older than LaneTimeout (rule lane-end).
 func (c *Core) expireOrphans() {
 	c.orphans = slices.DeleteFunc(c.orphans, func(o orphan) bool { return o.stage == unsent && o.deadline <= c.now })
 }

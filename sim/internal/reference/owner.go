@@ -1,15 +1,25 @@
 package reference
 
 import (
-	"bytes"
-
 	"ticketing/client/demux"
 )
 
+// firstOwner returns the owner of the first acquire. Later owners count up from it, modulo 2^64 (rule owners).
+func (c *Core) firstOwner() uint64 { return c.opts.OwnerBase + c.opts.First + 1 }
+
+func (c *Core) newOwner() uint64 {
+	owner := c.firstOwner() + c.issued
+	c.issued++
+	return owner
+}
+
+// hasIssued reports whether newOwner has returned owner.
+func (c *Core) hasIssued(owner uint64) bool { return owner-c.firstOwner() < c.issued }
+
 // AcquireOf implements [demux.Core].
-func (c *Core) AcquireOf(owner []byte) demux.OpID {
+func (c *Core) AcquireOf(owner uint64) demux.OpID {
 	for i := range c.acquires {
-		if a := &c.acquires[i]; bytes.Equal(c.ownerOf(a), owner) {
+		if a := &c.acquires[i]; a.owner == owner {
 			return a.op
 		}
 	}
@@ -17,7 +27,7 @@ func (c *Core) AcquireOf(owner []byte) demux.OpID {
 }
 
 // AcquireOf implements [demux.Core]. After a divergence it also resolves owners that only the reference model knows.
-func (l *Lockstep) AcquireOf(owner []byte) demux.OpID {
+func (l *Lockstep) AcquireOf(owner uint64) demux.OpID {
 	if op := l.client.AcquireOf(owner); op != 0 {
 		return op
 	}

@@ -1,6 +1,11 @@
 package reference
 
-import "ticketing/client/demux"
+import (
+	"slices"
+
+	"ticketing/client/demux"
+	"ticketing/client/wire"
+)
 
 // maxTries is the maximum number of connections on which one release is sent (rule release-again).
 const maxTries = 3
@@ -42,7 +47,7 @@ func (c *Core) release(in *demux.Input) {
 		c.inputRule = "one-release"
 		return
 	}
-	p := progress{deadline: after(c.now, demux.Time(c.opts.Grace))}
+	p := c.queuedFor(c.opts.ConnectTimeout)
 	c.releases = append(c.releases, release{progress: p, key: in.Key, token: in.Token})
 }
 
@@ -102,14 +107,29 @@ func (c *Core) callsOf(r *release) (n int) {
 // cancelCall cancels one call. The release itself is cancelled only with its last call (rule one-release).
 func (c *Core) cancelCall(k *call, r *release) {
 	switch {
+	case r.stage == writing && c.closing:
+		c.inputRule = "shut-down"
 	case r.stage == writing:
-		k.cancelled = k.cancelled || r.remembered == demux.CauseNone
+		k.cancelled = true
 		c.inputRule = "sent-per-frame"
+		if !slices.ContainsFunc(c.calls, func(k call) bool { return k.waitsFor(r) && !k.cancelled }) {
+			c.giveUpConn("sent-per-frame", r.gen, demux.CauseCancelled)
+		}
 	case c.callsOf(r) > 1:
 		c.endCall("one-release", k, r, r.unanswered(demux.CauseCancelled))
 	default:
 		c.giveUpRelease(r, demux.CauseCancelled)
 	}
+}
+
+// expireRelease handles the timer of a release. A missing reply ends only the current try (rule release-again).
+func (c *Core) expireRelease(r *release) {
+	if r.stage == unsent {
+		c.giveUpRelease(r, demux.CauseDeadline)
+		return
+	}
+	r.deadline = demux.Never
+	c.giveUpConn("deadline", r.gen, demux.CauseDeadline)
 }
 
 // giveUpRelease abandons a release because of a cancel, its deadline, or Close.
@@ -121,7 +141,7 @@ func (c *Core) giveUpRelease(r *release, cause demux.Cause) {
 		c.remember(&r.progress, cause)
 	case sent:
 		c.endRelease(ruleOf(cause), r, r.unanswered(cause))
-		c.giveUpConn(cause)
+		c.giveUpConn(ruleOf(cause), r.gen, cause)
 	}
 }
 
@@ -131,14 +151,14 @@ func (c *Core) sendAgain(r *release) {
 		c.endRelease("release-again", r, demux.Effect{Outcome: demux.Indeterminate})
 		return
 	}
-	r.backToQueue()
+	r.enqueue()
 }
 
 // replyToRelease settles the release that an R or N frame answers, and reports whether there is one (rule match).
-func (c *Core) replyToRelease(n *conn, f *Frame) bool {
+func (c *Core) replyToRelease(n *conn, m *wire.Message) bool {
 	for i := range c.releases {
 		r := &c.releases[i]
-		if !r.on(n) || r.key != string(f.Key) || r.token != f.Token {
+		if !r.on(n) || r.key != string(m.Key) || r.token != m.Token {
 			continue
 		}
 
@@ -146,7 +166,7 @@ func (c *Core) replyToRelease(n *conn, f *Frame) bool {
 			r.tries++ // the reply proves that it was sent (rule sent-per-frame)
 		}
 		switch {
-		case f.Op == OpReleased:
+		case m.Op == wire.OpReleased:
 			c.endRelease(r.matchRule(), r, demux.Effect{Outcome: demux.Released})
 		case r.tries > 1:
 			c.endRelease("resent-n", r, demux.Effect{Outcome: demux.NotFound, Resent: true})

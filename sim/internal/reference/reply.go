@@ -1,10 +1,10 @@
 package reference
 
 import (
-	"bytes"
 	"slices"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 // received handles the complete frames that have arrived. If one closes the connection, the bytes after it are dropped
@@ -20,57 +20,55 @@ func (c *Core) received(n *conn, data []byte) {
 	}
 
 	n.read = append(n.read, data...)
-	var f Frame
-	for at := 0; n.state == open; at += f.Length {
-		if !f.ReadReply(n.read[at:]) {
+	for rest := n.read; n.state == open; {
+		var m wire.Message
+		size, err := n.parse(rest, &m)
+		if err != nil {
 			c.closeConn("fatal", n, demux.ReasonFatal)
 			return
 		}
-		if f.Length == 0 {
-			n.read = slices.Delete(n.read, 0, at)
+		if size == 0 {
+			n.read = append(n.read[:0], rest...)
 			return
 		}
-		c.handleReply(n, &f)
+
+		rest = rest[size:]
+		c.handleFrame(n, &m)
 	}
 }
 
-func (c *Core) handleReply(n *conn, f *Frame) {
-	switch f.Op {
-	case OpGranted, OpTimedOut, OpBusy:
-		switch {
-		case c.replyToAcquire(n, f):
-			c.prove(n)
-			return
-		case f.Op == OpGranted:
-			c.orphaned(f)
-		}
-
-		rule := "unmatched"
-		sameOwner := func(a acquire) bool { return bytes.Equal(c.ownerOf(&a), f.Owner) }
-		if f.Op == OpGranted && slices.ContainsFunc(c.acquires, sameOwner) {
-			rule = "wrong-key"
-		}
-		c.closeConn(rule, n, demux.ReasonUnmatched)
-	case OpReleased, OpNotFound:
-		if c.replyToRelease(n, f) || c.replyToOrphan(n, f) {
-			c.prove(n)
-			return
-		}
-		c.closeConn("unmatched", n, demux.ReasonUnmatched)
-	case OpMoved:
-		c.moved(n, f.Word)
-	case OpNotice:
-		c.notice(n, f.Word)
-	case OpError:
-		c.refused(n, string(f.Word))
+// parse is the [wire.Parser] for the next frame that n receives.
+func (n *conn) parse(buf []byte, m *wire.Message) (int, error) {
+	if n.phase == unchallenged {
+		return wire.ParseChallenge(buf, m)
 	}
+	return wire.ParseReply(buf, m)
 }
 
-// prove records that a reply matched a request, which shows that the peer is the leader (rule proven).
-func (c *Core) prove(n *conn) {
-	n.proven = true
-	c.next.cursor = n.addr
-	c.next.doublings = [numClasses]int{}
+func (c *Core) handleFrame(n *conn, m *wire.Message) {
+	switch m.Op {
+	case wire.OpKeepAlive:
+	case wire.OpChallenge:
+		c.challenged(n, m.Text)
+	case wire.OpGranted:
+		if !c.replyToAcquire(n, m) {
+			c.unmatchedGrant(n, m)
+		}
+	case wire.OpTimedOut, wire.OpBusy:
+		if !c.replyToAcquire(n, m) {
+			c.closeConn("unmatched", n, demux.ReasonUnmatched)
+		}
+	case wire.OpReleased, wire.OpNotFound:
+		if !c.replyToCheck(n, m) && !c.replyToRelease(n, m) && !c.replyToOrphan(n, m) {
+			c.closeConn("unmatched", n, demux.ReasonUnmatched)
+		}
+	case wire.OpMoved:
+		c.moved(n, m.Text)
+	case wire.OpNotice:
+		c.notice(n, m.Text)
+	case wire.OpError:
+		c.refused(n, string(m.Text))
+	}
 }
 
 // moved handles an M frame: the peer is not the leader, and names the node that is. An address that is not configured
@@ -96,6 +94,9 @@ func (c *Core) notice(n *conn, addr []byte) {
 		c.next.hint = noHint
 	default:
 		c.next.hint = i
+		if n.phase == ready {
+			n.phase = checkNeeded // rule one-hint
+		}
 	}
 	c.inputRule = "notice"
 }

@@ -29,7 +29,7 @@ func TestRuleIndex(t *testing.T) {
 		for _, file := range rows[r.ID] {
 			code, err := os.ReadFile(filepath.Join(root, file))
 			require.NoError(t, err)
-			require.Regexp(t, `\b`+r.ID+`\b`, string(code), "%s does not cite %s", file, r.ID)
+			require.True(t, regexp.MustCompile(`\b`+r.ID+`\b`).Match(code), "%s does not cite %s", file, r.ID)
 		}
 		require.FileExists(t, filepath.Join(root, "client", "demux", "testdata", "rules", r.ID))
 	}

@@ -50,17 +50,29 @@ func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
 	s.put(c.closing, len(c.acquires), len(c.releases), len(c.orphans), len(c.conns))
 	for i := range c.acquires {
 		a := &c.acquires[i]
-		s.put(uint64(a.op), a.key, a.number, a.deadline)
+		s.put(uint64(a.op), a.key, a.owner-c.firstOwner())
 		a.put(&s)
-		if a.stage != sent && a.remembered == demux.CauseNone { // the acquire may still have to be written
-			s.put(a.waitEnd, after(a.waitEnd, a.grace), uint64(a.grace), uint64(a.lease))
+		if a.remembered != demux.CauseNone || a.kept() {
+			continue
+		}
+
+		s.put(uint64(a.lease))
+		if a.stage != unsent {
+			s.put(a.replyEnd)
+		}
+		s.put(a.callerEnd)
+		if a.stage != sent { // the acquire may still have to be written
+			s.put(a.waitEnd, a.queueEnd, uint64(a.grace))
 		}
 	}
 
 	for i := range c.releases {
 		r := &c.releases[i]
-		s.put(r.key, r.token, r.deadline, uint64(r.tries), c.callsOf(r))
+		s.put(r.key, r.token, uint64(r.tries), c.callsOf(r))
 		r.put(&s)
+		if r.remembered == demux.CauseNone {
+			s.put(r.queueEnd)
+		}
 		for j := range c.calls {
 			if k := &c.calls[j]; k.waitsFor(r) {
 				s.put(uint64(k.op), k.held, k.cancelled)
@@ -84,7 +96,7 @@ func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
 		return s.bytes
 	}
 
-	s.put(c.owners, c.next.hint+1, c.next.cursor, c.next.notBefore, c.highWater, len(c.held))
+	s.put(c.issued, c.next.hint+1, c.next.cursor, c.next.notBefore, c.highWater, len(c.held))
 	for _, n := range c.next.doublings {
 		s.put(n)
 	}
@@ -98,7 +110,7 @@ func (c *Core) AppendState(now demux.Time, dst []byte) []byte {
 }
 
 func (p *progress) put(s *encoder) {
-	s.put(int(p.stage), int(p.remembered))
+	s.put(int(p.stage), int(p.remembered), p.deadline)
 	if p.stage == writing {
 		s.put(p.gen, p.start)
 	}
@@ -110,11 +122,8 @@ func (n *conn) put(s *encoder) {
 		return
 	}
 
-	s.put(n.addr, n.hinted, n.proven, string(n.read))
-	if n.state == dialing || n.writing {
-		s.put(n.deadline, len(n.data), n.writingLane)
-	}
-	if !n.proven {
-		s.put(n.probationEnd != 0, n.probationEnd)
+	s.put(n.addr, n.hinted, n.proven, int(n.phase), n.checkEnd, string(n.read))
+	if n.writing {
+		s.put(n.writeEnd, len(n.data), n.writingLane)
 	}
 }

@@ -138,14 +138,14 @@ func perturb(now demux.Time, in demux.Input, random *rand.Rand) (demux.Time, dem
 		case 2:
 			changed.Op = max(1, ^in.Op)
 		case 3:
-			changed.Wait++
+			changed.Wait += 500
 		case 4:
 			changed.Deadline = now + 1e8
 		case 5:
 			changed.Deadline = math.MinInt64
 		default:
 			changed.Token++
-			changed.Lease++
+			changed.Lease += 500
 		}
 		if in.Kind == demux.InputAcquire && demux.CheckAcquire(changed.Key, changed.Wait, changed.Lease) != nil ||
 			in.Kind == demux.InputRelease && demux.CheckRelease(changed.Key, changed.Token) != nil {

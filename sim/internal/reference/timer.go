@@ -1,8 +1,20 @@
 package reference
 
-import "ticketing/client/demux"
+import (
+	"time"
+
+	"ticketing/client/demux"
+)
+
+const second = demux.Time(time.Second)
 
 func milliseconds(ms uint32) demux.Time { return demux.Time(ms) * 1_000_000 }
+
+// roundDown rounds a span down to whole seconds. A negative span becomes 0.
+func roundDown(span demux.Time) demux.Time { return max(0, span) / second * second }
+
+// roundUp rounds a span up to whole seconds. A negative span becomes 0.
+func roundUp(span demux.Time) demux.Time { return roundDown(span + second - 1) }
 
 // after returns t + span, saturating at Never.
 func after(t, span demux.Time) demux.Time {
@@ -18,19 +30,19 @@ type timer struct {
 	rule    string
 	conn    *conn // the connection to close
 	reason  demux.Reason
-	acquire *acquire // the request to give up
-	release *release // the request to give up
+	acquire *acquire // the request that expires
+	release *release // the request that expires
 }
 
 // nextTimer returns the earliest timer. On a tie, the timer of the connection comes first.
 func (c *Core) nextTimer() timer {
 	next := timer{at: demux.Never}
 	if n := c.current(); n != nil {
-		switch {
-		case n.state == dialing:
-			next = timer{at: n.deadline, rule: "deadline", conn: n, reason: demux.ReasonDial}
-		case n.writing:
-			next = timer{at: n.deadline, rule: "deadline", conn: n, reason: demux.ReasonStall}
+		if n.checkEnd < next.at {
+			next = timer{at: n.checkEnd, rule: "deadline", conn: n, reason: demux.ReasonDial}
+		}
+		if n.writing && n.writeEnd < next.at {
+			next = timer{at: n.writeEnd, rule: "deadline", conn: n, reason: demux.ReasonStall}
 		}
 		if c.closing && c.closeEnd < next.at {
 			next = timer{at: c.closeEnd, rule: "shut-down", conn: n, reason: demux.ReasonShut}
@@ -65,9 +77,9 @@ func (c *Core) fireTimers() {
 		case t.conn != nil:
 			c.closeConn(t.rule, t.conn, t.reason)
 		case t.acquire != nil:
-			c.giveUpAcquire(t.acquire, demux.CauseDeadline)
+			c.expireAcquire(t.acquire)
 		case t.release != nil:
-			c.giveUpRelease(t.release, demux.CauseDeadline)
+			c.expireRelease(t.release)
 		default:
 			c.expireOrphans()
 		}
@@ -83,14 +95,8 @@ func (c *Core) Deadline() demux.Time {
 // wake returns the deadline and the rule that sets it. The rule is empty if the deadline is Never.
 func (c *Core) wake() (at demux.Time, rule string) {
 	t := c.nextTimer()
-	at, rule = t.at, t.rule
-	if c.next.notBefore < at && c.wantsDial() {
-		at, rule = c.next.notBefore, "pacing"
+	if c.next.notBefore < t.at && c.wantsDial() {
+		return c.next.notBefore, "pacing"
 	}
-
-	n := c.current()
-	if n != nil && n.state == open && !n.writing && n.probationEnd < at && c.onProbation(n) && c.acquireQueued() {
-		at, rule = n.probationEnd, "probation"
-	}
-	return at, rule
+	return t.at, t.rule
 }

@@ -1,6 +1,13 @@
 package reference
 
-import "ticketing/client/demux"
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"ticketing/client/demux"
+	"ticketing/client/wire"
+)
 
 // A stage says how far the frame of a request has progressed (rule sent-per-frame).
 type stage uint8
@@ -17,7 +24,8 @@ type progress struct {
 	stage      stage
 	gen        demux.Generation // the connection that it was handed to
 	start      int              // where its frame begins in the write
-	deadline   demux.Time       // when the request is given up (rules deadline, lane-end)
+	deadline   demux.Time       // when its timer fires (rules deadline, lane-end)
+	queueEnd   demux.Time       // the deadline that applies whenever it is unsent
 	remembered demux.Cause      // why to give up the request once its write completes, or CauseNone
 }
 
@@ -33,10 +41,17 @@ func (p *progress) matchRule() string {
 	return "match"
 }
 
-func (p *progress) backToQueue() {
+// queuedFor returns the progress of a new request that waits for a connection for at most timeout.
+func (c *Core) queuedFor(timeout time.Duration) progress {
+	end := after(c.now, demux.Time(timeout))
+	return progress{deadline: end, queueEnd: end}
+}
+
+func (p *progress) enqueue() {
 	p.stage = unsent
 	p.gen = 0
 	p.start = 0
+	p.deadline = p.queueEnd
 }
 
 func (p *progress) settle() {
@@ -44,14 +59,13 @@ func (p *progress) settle() {
 	p.deadline = demux.Never
 }
 
-// remember defers giving up a request until its write completes. A reply can still settle it before then. Only the
-// first cause is kept.
+// remember defers giving up a request until its write completes, which decides the outcome.
 func (c *Core) remember(p *progress, cause demux.Cause) {
-	if p.remembered == demux.CauseNone {
-		p.remembered = cause
-		p.deadline = demux.Never
+	p.remembered = cause
+	p.deadline = demux.Never
+	if cause != demux.CauseClosed {
+		c.inputRule = "sent-per-frame"
 	}
-	c.inputRule = "sent-per-frame"
 }
 
 // ruleOf returns the rule under which a request is given up for a cause.
@@ -74,25 +88,26 @@ func (c *Core) write() {
 
 	b := batch{core: c, conn: n}
 	n.data = n.data[:0]
-	if !n.greeted {
-		b.add("order", new(progress), "H", "1", c.opts.Credential)
+	switch n.phase {
+	case checkNeeded:
+		c.addCheck(&b)
+	case ready:
+		c.addReleases(&b)
+		c.addAcquires(&b)
 	}
-	c.addReleases(&b)
-	c.addAcquires(&b)
 	if len(n.data) == 0 {
 		return
 	}
 
-	n.greeted = true
 	n.writing = true
-	n.deadline = after(c.now, demux.Time(c.opts.WriteStall))
+	n.writeEnd = after(c.now, demux.Time(c.opts.WriteStall))
 	c.emit("order", demux.Effect{Kind: demux.EffectWrite, Gen: n.gen, Data: n.data})
 }
 
 // addReleases adds the queued releases of the lane, and then those of callers.
 func (c *Core) addReleases(b *batch) {
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.stage == unsent && b.add("orphan", &o.progress, "R", o.key, o.token) {
+		if o := &c.orphans[i]; o.stage == unsent && b.addRelease("orphan", &o.progress, o.key, o.token) {
 			b.conn.writingLane = true
 		}
 	}
@@ -103,35 +118,56 @@ func (c *Core) addReleases(b *batch) {
 			if r.tries > 0 {
 				rule = "release-again"
 			}
-			b.add(rule, &r.progress, "R", r.key, r.token)
+			if b.addRelease(rule, &r.progress, r.key, r.token) {
+				r.deadline = after(c.now, demux.Time(c.opts.Grace))
+			}
 		}
 	}
 }
 
-// addAcquires adds the queued acquires that probation allows. Each asks for the rest of its wait (rule deadline).
+// addAcquires adds the queued acquires.
 func (c *Core) addAcquires(b *batch) {
-	n := b.conn
-
 	for i := range c.acquires {
 		a := &c.acquires[i]
-		if a.stage != unsent || c.onProbation(n) {
+		if a.stage != unsent {
 			continue
 		}
 
-		rule := "order"
-		if !n.proven && n.probationEnd != 0 {
-			rule = "probation" // probation has ended without a reply
+		wait := a.wireWait(c.now)
+		m := wire.Message{
+			Op:    wire.OpAcquire,
+			Key:   []byte(a.key),
+			Owner: a.owner,
+			Wait:  uint16(wait / second),
+			Lease: uint16(a.lease / second),
 		}
-		waitMillis := max(0, a.waitEnd-c.now) / milliseconds(1)
-		if !b.add(rule, &a.progress, "A", a.key, c.ownerOf(a), uint64(waitMillis), uint64(a.lease)) {
+		if !b.add("order", &a.progress, &m) {
 			return
 		}
 
-		a.deadline = after(c.now, waitMillis*milliseconds(1)+a.grace)
-		if n.probationEnd == 0 {
-			n.probationEnd = after(c.now, demux.Time(c.opts.Probe))
-		}
+		a.replyEnd = after(c.now, wait+a.grace)
+		a.deadline = min(a.replyEnd, a.callerEnd)
 	}
+}
+
+// fieldRule returns the rule that governs the field in which got differs from want, a frame of the last step. It
+// returns "" unless both are frames of the same acquire: they have the same key and owner, or they differ only in an
+// owner that no other acquire is about to use.
+func (c *Core) fieldRule(got, want *wire.Message) string {
+	if got.Op != wire.OpAcquire || want.Op != wire.OpAcquire || !bytes.Equal(got.Key, want.Key) {
+		return ""
+	}
+
+	aboutToUse := func(a acquire) bool { return a.owner == got.Owner && a.stage != sent }
+	switch {
+	case got.Owner == want.Owner && got.Wait != want.Wait:
+		return "deadline"
+	case got.Owner == want.Owner && got.Lease != want.Lease:
+		return "seconds"
+	case got.Wait == want.Wait && got.Lease == want.Lease && !slices.ContainsFunc(c.acquires, aboutToUse):
+		return "owners"
+	}
+	return ""
 }
 
 // A batch collects the frames of one write.
@@ -142,8 +178,8 @@ type batch struct {
 }
 
 // add appends the frame of a request if it fits, and reports whether it did.
-func (b *batch) add(rule string, p *progress, fields ...any) bool {
-	data := appendFrame(b.conn.data, fields...)
+func (b *batch) add(rule string, p *progress, m *wire.Message) bool {
+	data := wire.Append(b.conn.data, m)
 	b.full = b.full || len(data) > b.core.opts.MaxWrite
 	if b.full {
 		return false
@@ -157,9 +193,8 @@ func (b *batch) add(rule string, p *progress, fields ...any) bool {
 	return true
 }
 
-// onProbation reports whether n must not carry another acquire yet (rule probation).
-func (c *Core) onProbation(n *conn) bool {
-	return !n.proven && n.probationEnd != 0 && n.probationEnd > c.now
+func (b *batch) addRelease(rule string, p *progress, key string, token uint64) bool {
+	return b.add(rule, p, &wire.Message{Op: wire.OpRelease, Key: []byte(key), Token: token})
 }
 
 // wrote handles the completion of a write. The number of accepted bytes is an upper bound (rule write-doubt). The
@@ -179,7 +214,7 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 			r.stage = sent
 			r.tries++
 		default:
-			r.backToQueue()
+			r.enqueue()
 		}
 	}
 
@@ -189,8 +224,7 @@ func (c *Core) wrote(n *conn, accepted int, failed bool) {
 		case accepted > a.start:
 			a.stage = sent
 		default:
-			a.backToQueue()
-			a.deadline = after(a.waitEnd, a.grace)
+			a.enqueue()
 		}
 	}
 

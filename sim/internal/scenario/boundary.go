@@ -30,15 +30,18 @@ func boundaryValues(p *builder) {
 		if oneOf(p, "scenario.mixed-keys", false, true) {
 			p.Keys = mixedKeys[:len(p.Keys)]
 		}
+	} else if p.rarely("scenario.unusual-keys", 5) {
+		p.Keys = unusualKeys[:len(p.Keys)]
 	}
-	p.Net.Buffer = oneOf(p, "scenario.buffer", 1<<16, 1<<16, 1<<16, 900)
+	p.Net.Buffer = oneOf(p, "scenario.buffer", 1<<16, 1<<16, 1<<16, 70+2*len(p.Keys[0])) // a few frames
 	p.Net.Conns = oneOf(p, "scenario.spare-conns", p.Net.Conns, p.Net.Conns, 0)
 
 	o := &p.Core
 	o.MaxLane = oneOf(p, "scenario.max-lane", 4, 1, 12)
 	o.MaxHeld = oneOf(p, "scenario.few-held", o.MaxHeld, o.MaxHeld, 1)
 	o.CloseGrace = oneOf(p, "scenario.close-grace", o.CloseGrace, 20*ms)
-	o.LaneSlack = oneOf(p, "scenario.lane-slack", o.LaneSlack, ms)
+	o.LaneTimeout = oneOf(p, "scenario.lane-timeout", o.LaneTimeout, o.LaneTimeout, 100*ms, ms)
+	o.MaxWrite = oneOf(p, "scenario.small-writes", o.MaxWrite, o.MaxWrite, o.MaxWrite, 256)
 	o.DialSpacing = oneOf(p, "scenario.dial-spacing", o.DialSpacing, o.DialSpacing, 200*ms)
 	if oneOf(p, "scenario.short-back-off", false, false, true) {
 		o.Backoff = shortBackoffs
@@ -50,9 +53,15 @@ func boundaryValues(p *builder) {
 		o.Backoff.Own = demux.Backoff{Base: 1, Cap: 1} // half of 1 ns rounds to zero
 	}
 
-	// Start just below the limits of int32, uint32, float64, int64 and uint64.
+	// Start just below the limits of int32, uint32, float64, int64 and uint64, or with bytes that resemble frame ends.
 	p.Server.FirstToken = oneOf[uint64](p, "scenario.first-token", 0, 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4,
-		1<<64-1<<20)
+		1<<64-1<<20, lineFeeds-4)
+	o.OwnerBase = oneOf[uint64](p, "scenario.owner-base", 0, 1<<63-4, 1<<64-3, lineFeeds-4)
+	if p.rarely("scenario.ten-seconds", 12) {
+		// Both round up to 10, which is a line feed on the wire.
+		p.Workload.WaitsMax = 9999
+		p.Workload.LeaseMax = 9001
+	}
 
 	if p.rarely("scenario.slow", 28) {
 		longDurations(p)
@@ -78,23 +87,22 @@ func longDurations(p *builder) {
 	const hour, day = time.Hour, 24 * time.Hour
 	w := &p.Workload
 	o := &p.Core
-	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", wire.MaxWait, 1<<23, w.WaitsMax)
-	w.LeaseMax = oneOf[uint32](p, "scenario.slow-lease", wire.MaxLease, 1<<23, w.LeaseMax)
+	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", millisMax, lineFeedMillis, w.WaitsMax)
+	w.LeaseMax = oneOf[uint32](p, "scenario.slow-lease", millisMax, lineFeedMillis, w.LeaseMax)
 	w.LeaseMin = oneOf(p, "scenario.slow-leases", w.LeaseMin, w.LeaseMax)
-	w.Hold = window(0, oneOf(p, "scenario.slow-hold", time.Second, 2*hour, 25*day))
-	p.Server.LeaseCap = wire.MaxLease
+	w.Hold = window(0, oneOf(p, "scenario.slow-hold", time.Second, hour, day))
 
 	o.Backoff = oneOf(p, "scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
 		equalBackoffs(hour, hour))
 	o.Grace = oneOf(p, "scenario.slow-grace", o.Grace, hour)
 	o.DialTimeout = oneOf(p, "scenario.slow-dial", o.DialTimeout, hour)
 	o.WriteStall = oneOf(p, "scenario.slow-write", o.WriteStall, hour)
-	o.Probe = oneOf(p, "scenario.slow-probe", o.Probe, hour)
+	o.ConnectTimeout = oneOf(p, "scenario.slow-connect", o.ConnectTimeout, hour)
 	o.CloseGrace = oneOf(p, "scenario.slow-close", o.CloseGrace, hour)
-	o.LaneSlack = oneOf(p, "scenario.slow-lane", o.LaneSlack, hour)
+	o.LaneTimeout = oneOf(p, "scenario.slow-lane", o.LaneTimeout, hour)
 	o.DialSpacing = oneOf(p, "scenario.slow-spacing", o.DialSpacing, hour)
 
-	healAt := oneOf(p, "scenario.slow-heal-at", 12*time.Second, 5*hour, 5*day)
+	healAt := oneOf(p, "scenario.slow-heal-at", 12*time.Second, 2*hour, 2*day)
 	p.HealAt = healAt
 	p.Nemesis.Every = window(10*ms, healAt/8)
 	p.QuiescentBy = quiescentByMax
@@ -120,7 +128,7 @@ func longUptime(p *builder) {
 	}
 }
 
-// confusableNames draws keys, addresses and owner prefixes from similarNames.
+// confusableNames draws keys, addresses and the secret from similarNames.
 func confusableNames(p *builder) {
 	a := &similarNames[p.choose("scenario.similar-names", len(similarNames))]
 	p.Keys = a.keys[:max(3, len(p.Keys))]
@@ -146,13 +154,14 @@ func crowd(p *builder) {
 	o.MaxClosing = 4
 	o.MaxWrite = 1 << 16
 	p.Keys = crowdKeys(locks, 0)
-	if oneOf(p, "scenario.crowd-keys", false, true) { // 200 such requests exceed 64 KiB
-		p.Keys = crowdKeys(locks, wire.MaxName)
+	if oneOf(p, "scenario.crowd-keys", false, true) { // 200 such requests exceed 16 KiB, and 1,100 exceed 64 KiB
+		p.Keys = crowdKeys(locks, wire.MaxKey)
 		p.Names = cluster.LongNames
 		o.MaxAcquires = 1024
-		o.MaxWrite = oneOf(p, "scenario.crowd-write", 1<<24, 1<<16)
+		o.MaxWrite = oneOf(p, "scenario.crowd-write", 1<<24, 1<<16, 1<<14)
 	}
 	o.Grace = 5 * time.Second
+	o.ConnectTimeout = 10 * time.Second
 	o.DialTimeout = 5 * time.Second
 	o.WriteStall = 5 * time.Second
 
@@ -165,7 +174,7 @@ func crowd(p *builder) {
 
 	w := &p.Workload
 	w.LeaseMin, w.LeaseMax = 1<<11, 1<<14
-	w.WaitsMax = oneOf[uint32](p, "scenario.crowd-wait", 60_000, 0, 0, wire.MaxWait)
+	w.WaitsMax = oneOf[uint32](p, "scenario.crowd-wait", 60_000, 0, 0, millisMax)
 	p.QuiescentBy = quiescentByMax
 	w.Think = window(0, oneOf(p, "scenario.crowd-think", ms, time.Second))
 
@@ -178,8 +187,7 @@ func crowd(p *builder) {
 		p.Nemesis.Every = window(0, 300*ms)
 	}
 	s := &p.Server
-	s.LeaseCap = w.LeaseMax
-	for _, prob := range []*uint16{&w.CancelProb, &w.CancelReleaseProb, &s.DropReplyProb, &s.ExpireCredentialProb,
+	for _, prob := range []*uint16{&w.CancelProb, &w.CancelReleaseProb, &s.DropReplyProb, &s.ExpireSecretProb,
 		&s.Byzantine.Probability} {
 		*prob /= 64
 	}

@@ -13,6 +13,15 @@ import (
 
 const ms = time.Millisecond
 
+// millisMax is the longest wait or lease, in milliseconds.
+const millisMax = wire.MaxSeconds * 1000
+
+// On the wire, every byte of these values equals the line feed that ends a frame.
+const (
+	lineFeeds      = 0x0A0A_0A0A_0A0A_0A0A // an owner or token
+	lineFeedMillis = 0x0A0A * 1000         // a wait or lease
+)
+
 func window(lo, hi time.Duration) cluster.Window {
 	return cluster.Window{Min: lo, Max: hi}
 }
@@ -51,18 +60,25 @@ const keysMax = 12
 
 var keyNames = [keysMax]string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"}
 
-// longKeys have the maximum length and contain the lowest and highest valid bytes. The other two sets include shorter
-// keys, so that a frame that does not fit in a write can be followed by one that would.
+// unusualKeys are valid, although they have multi-byte characters, controls, Unicode spaces or U+FFFD. The first and
+// the third differ only in normalization.
+var unusualKeys = [...]string{"\u00e9", "\x00\t\u0085\u2028", "e\u0301", "열쇠\ufffd\U0010ffff"}
+
+// longKeys have the maximum length in bytes and end in a two-byte character. The other two sets include shorter keys,
+// so that a frame that does not fit in a write can be followed by one that would.
 var (
 	longKeys    = makeKeys([keysMax]int{})
-	oneShortKey = makeKeys([keysMax]int{1: 197})
-	mixedKeys   = makeKeys([keysMax]int{1: 197, 3: 1, 4: 197, 7: 139, 9: 191, 10: 1})
+	oneShortKey = makeKeys([keysMax]int{1: 125})
+	mixedKeys   = makeKeys([keysMax]int{1: 125, 3: 1, 4: 125, 7: 70, 9: 119, 10: 1})
 )
+
+// releaseSizeMax is the size in bytes of a release with the longest key.
+var releaseSizeMax = len(wire.Append(nil, &wire.Message{Op: wire.OpRelease, Key: []byte(longKeys[0])}))
 
 // makeKeys returns distinct keys, where key i is shorter[i] bytes below the maximum length.
 func makeKeys(shorter [keysMax]int) (names [keysMax]string) {
 	for i, k := range keyNames {
-		names[i] = strings.Repeat(k, wire.MaxName-2-shorter[i]) + "!~"
+		names[i] = strings.Repeat(k, wire.MaxKey-2-shorter[i]) + "é"
 	}
 	return names
 }
@@ -90,18 +106,17 @@ type names struct {
 var similarNames = makeSimilarNames()
 
 func makeSimilarNames() (all []names) {
-	for _, pad := range []int{8, 64, wire.MaxName - 1} {
+	for _, pad := range []int{8, 64, wire.MaxKey - 1} {
 		padding := strings.Repeat("~", pad)
-		long := strings.Repeat("-7", min(pad, demux.MaxPrefix-3)/2) // resembles an owner's counter suffix
 		all = append(all,
-			makeNames(func(i int) string { return string(rune('0'+i)) + padding }, cluster.NewPrefixes("", long)),
-			makeNames(func(i int) string { return padding + string(rune('0'+i)) }, cluster.NewPrefixes(long, "")))
+			makeNames(func(i int) string { return string(rune('0'+i)) + padding }),
+			makeNames(func(i int) string { return padding + string(rune('0'+i)) }))
 	}
-	return append(all, makeNames(func(i int) string { return strings.Repeat("~", i+1) }, cluster.NewPrefixes("~", "~")))
+	return append(all, makeNames(func(i int) string { return strings.Repeat("~", i+1) }))
 }
 
-func makeNames(name func(i int) string, prefixes *cluster.Prefixes) names {
-	n := names{Names: cluster.Names{Credential: name(0), Prefixes: prefixes}}
+func makeNames(name func(i int) string) names {
+	n := names{Names: cluster.Names{Secret: name(0)[1:]}} // empty for the shortest names
 	for i := range n.keys {
 		n.keys[i] = name(i)
 	}

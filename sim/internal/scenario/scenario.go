@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -30,6 +31,8 @@ var All = [...]Scenario{
 	{Name: "swarm", draw: swarm},
 	// No faults: contention, queues and lease expiry.
 	{Name: "calm", draw: calm},
+	// The first call of a client with default options, which must find the leader among followers and silent nodes.
+	{Name: "first-call", draw: firstCall},
 	// Frequent leader changes and node crashes.
 	{Name: "leader-storm", draw: leaderStorm},
 	// Leases, waits and holds that end at the same instants.
@@ -88,10 +91,20 @@ func (s *Scenario) Draw(src choice.Source) cluster.Params {
 	s.draw(p)
 
 	// A partitioned client dials once per back-off, so limit the fault phase to about 60 dials.
-	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 5*time.Second)
+	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 2*time.Second)
 	p.HealAt = min(p.HealAt, max(usualHealAt, 60*limit))
-	// A dial takes a round trip. Allow twice that, because the client's clock may run fast.
-	p.Core.DialTimeout = max(p.Core.DialTimeout, 4*p.Net.DelayMax)
+	// A dial with its handshake takes up to five messages and a commit, and the client's clock may run fast.
+	if p.Core.DialTimeout != 0 {
+		p.Core.DialTimeout = max(p.Core.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
+	}
+
+	// A wrong secret outlasts the fault phase. With long waits or short back-offs, it would cause thousands of dials.
+	p.WrongSecret = p.WrongSecret && p.QuiescentBy < quiescentByMax
+	if p.WrongSecret {
+		p.Core.Backoff.Auth = demux.Backoff{}
+	}
+	p.Server.SilentNodes = min(p.Server.SilentNodes, (p.Nodes-1)/2)
+
 	p.Scenario = s.Name
 	p.Net.Conns += p.Clients * (p.Core.MaxClosing + 1)
 	return p.Params
@@ -100,6 +113,18 @@ func (s *Scenario) Draw(src choice.Source) cluster.Params {
 func calm(p *builder) {
 	p.DriftPPM = 0
 	p.ClientPPM = 0
+}
+
+func firstCall(p *builder) {
+	calm(p)
+	p.FirstCall = true
+	p.Core = demux.Options{Jitter: p.Core.Jitter}
+	p.Clients = 1
+	p.Callers = 1
+	p.Ops = 1
+	p.Nodes = oneOf(p, "scenario.first-call-nodes", 3, 5, 5, 2)
+	p.Server.SilentNodes = oneOf(p, "scenario.silent-nodes", 0, 1, 2)
+	p.Net.Conns = 8
 }
 
 func leaderStorm(p *builder) {
@@ -116,10 +141,10 @@ func leaderStorm(p *builder) {
 func leaseEdge(p *builder) {
 	swarm(p)
 	// Durations are multiples of one lease and timers are exact, so many events coincide.
-	lease := oneOf[uint32](p, "scenario.edge", 64, 128, 512)
+	lease := oneOf[uint32](p, "scenario.edge", 1000, 1000, 2000)
 	edge := time.Duration(lease) * ms
 	p.Workload.LeaseMin, p.Workload.LeaseMax = lease, lease
-	p.Workload.WaitsMax = oneOf[uint32](p, "scenario.edge-waits", 2, 1, 8) * lease
+	p.Workload.WaitsMax = oneOf[uint32](p, "scenario.edge-waits", 2, 1, 4) * lease
 	p.Workload.Hold = oneOf(p, "scenario.edge-hold", window(edge, edge),
 		window(edge-ms, edge+ms), window(0, 2*edge))
 	p.Workload.ForgetProb = choice.ProbOne / 4
@@ -139,8 +164,8 @@ func capacity(p *builder) {
 		// Use many keys, so that the holders' releases can fill a write.
 		all := oneOf(p, "scenario.keys-of-all", 8, keysMax)
 		p.Keys = keyNames[:all]
-		// 2232 bytes hold the longest hello, six of the longest releases and a short acquire, but no seventh release.
-		p.Core.MaxWrite = oneOf(p, "scenario.few-bytes", p.Core.MaxWrite, 2232)
+		// This holds three of the longest releases and a short acquire, but no fourth release.
+		p.Core.MaxWrite = oneOf(p, "scenario.few-bytes", p.Core.MaxWrite, 4*releaseSizeMax-1)
 		if p.Names == cluster.LongNames {
 			p.Keys = oneOf(p, "scenario.keys-of-mixed", longKeys[:all], mixedKeys[:all])
 		}
@@ -167,6 +192,7 @@ func releasesAtOnce(p *builder) {
 	p.Core.MaxAcquires = 16
 	p.Core.MaxReleases = 16
 	p.Core.MaxHeld = 16
+	p.Core.MaxWrite = 6*releaseSizeMax - 1
 	p.Core.Grace = 2 * time.Second
 	p.Server.ProposalsMax = 16
 	p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 8
@@ -203,14 +229,23 @@ func halfOpen(p *builder) {
 		network.FaultBlackHole, network.FaultHalfOpen, network.FaultSilentCrash, network.FaultLeftOver} {
 		p.Net.Faults[f] = choice.ProbOne / 16
 	}
+	// A notice makes the client repeat its leader check, which may go unanswered too.
+	p.Nemesis.NoticeProb = choice.ProbOne / 2
 	// Send orphan grants, so that the release lane also faces a silent peer.
-	p.Server.Byzantine.AfterHelloProb = oneOf[uint16](p, "scenario.half-open-after-hello", 0, 0, choice.ProbOne/4)
+	p.Server.Byzantine.AfterDigestProb = oneOf[uint16](p, "scenario.half-open-after-digest", 0, 0, choice.ProbOne/4)
+	if p.rarely("scenario.close-with-orphans", 6) {
+		lateGrants(p)
+		p.Callers = 8
+		p.Net.Faults = network.Faults{network.FaultStallWrote: choice.ProbOne / 4}
+		p.Workload.CloseProb = choice.ProbOne / 16
+		p.Workload.Think = window(p.Net.DelayMax, 4*p.Net.DelayMax)
+	}
 }
 
 func byzantine(p *builder) {
 	swarm(p)
 	p.Server.Byzantine.Probability = oneOf[uint16](p, "scenario.byzantine-replies", choice.ProbOne/16, choice.ProbOne/4)
-	p.Server.Byzantine.AfterHelloProb = oneOf[uint16](p, "scenario.byzantine-after-hello", 0, choice.ProbOne/8,
+	p.Server.Byzantine.AfterDigestProb = oneOf[uint16](p, "scenario.byzantine-after-digest", 0, choice.ProbOne/8,
 		choice.ProbOne/2, choice.ProbOne)
 	p.Nemesis.UnsolicitedProb = choice.ProbOne / 2
 	p.Server.Byzantine.ReleaseReplyProb = oneOf[uint16](p, "scenario.byzantine-release-reply", 0, choice.ProbOne/8)
@@ -222,19 +257,19 @@ func byzantine(p *builder) {
 		p.Keys = oneOf(p, "scenario.flood-keys", longKeys[:len(p.Keys)], mixedKeys[:len(p.Keys)])
 		p.Core.MaxLane = oneOf(p, "scenario.flooded-lane", 12, 12, 64)
 		p.Core.Backoff = shortBackoffs
-		// The longest hello (805 bytes) and seven releases of two-digit tokens (206 each) fill a write exactly.
-		p.Core.MaxWrite = oneOf(p, "scenario.max-write", p.Core.MaxWrite, 805+7*206)
-		p.Server.Byzantine.AfterHelloProb = choice.ProbOne
+		// Seven releases fill a write exactly.
+		p.Core.MaxWrite = oneOf(p, "scenario.max-write", p.Core.MaxWrite, 7*releaseSizeMax)
+		p.Server.Byzantine.AfterDigestProb = choice.ProbOne
 		p.Nemesis.CloseClientProb = choice.ProbOne / 64
 		p.Core.MaxClosing = 16
 		p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 4
-		// With little slack, some orphans expire while others wait for room.
-		p.Core.LaneSlack = oneOf(p, "scenario.flood-slack", p.Core.LaneSlack, 200*ms)
+		// With a short timeout, some orphans expire while others wait for room.
+		p.Core.LaneTimeout = oneOf(p, "scenario.flood-timeout", p.Core.LaneTimeout, 500*ms)
 	}
 
 	p.Nemesis.Budget = 12
 	if p.rarely("scenario.slow-byzantine", 8) {
-		longDurations(p) // gives unsolicited grants long leases
+		longDurations(p) // keeps orphans in the lane for long
 	}
 	if p.rarely("scenario.grants-again", 4) {
 		duplicateGrants(p)
@@ -251,11 +286,11 @@ func duplicateGrants(p *builder) {
 	n := &p.Nemesis
 	b.Probability = choice.ProbOne / 4
 	b.GrantsOnly = true
-	b.AfterHelloProb = 0
+	b.AfterDigestProb = 0
 	b.OwnGrantProb = choice.ProbOne
 	n.UnsolicitedProb = choice.ProbOne
 	n.Budget = 24
-	n.Every = window(64*ms, 512*ms)
+	n.Every = window(125*ms, 500*ms)
 	p.Workload.ForgetProb = choice.ProbOne / 4
 	p.Workload.ReleaseAgainProb = choice.ProbOne / 2
 	if oneOf(p, "scenario.grants-in-one-instant", false, true) {
@@ -276,19 +311,33 @@ func violating(f cluster.AssumptionFault) func(*builder) {
 		p.Server.QueueDies = p.Server.QueueDies && f != cluster.DenialByOldLeader
 		p.Workload.ForgetProb = p.probability("scenario.forget")
 		p.Workload.CancelProb = p.probability("scenario.cancel")
-		p.Workload.Hold = window(0, 500*ms)
+		p.Workload.Hold = window(500*ms, 1500*ms)
 
 		p.Net.Faults[network.FaultWriteError] = choice.ProbOne / 64
 		p.Net.Faults[network.FaultSplit] = choice.ProbOne / 8
 		p.Net.Faults[network.FaultReset] = choice.ProbOne / 128
-		p.Nemesis.Budget = 20
-		p.Nemesis.Every = window(10*ms, 400*ms)
+		p.Nemesis.Budget = 12
+		p.Nemesis.Every = window(100*ms, time.Second)
 		p.Server.Election = window(ms, 50*ms)
 		p.Nemesis.StepDownProb = choice.ProbOne / 2
 		p.Nemesis.ResetProb = choice.ProbOne / 16
-		if f == cluster.UnfinishedExecuted {
-			p.Nemesis.ResetProb = choice.ProbOne / 4
-			p.Net.Faults[network.FaultWriteError] = choice.ProbOne / 8
+
+		switch f {
+		case cluster.UnfinishedExecuted:
+			p.Nemesis.Budget = 2
+			p.Net.Cuts = 2 // after the first byte or before the last
+			p.Net.Faults[network.FaultShortWrite] = choice.ProbOne / 4
+		case cluster.GrantAfterDenial, cluster.LeaseNeverEnds, cluster.HeldGrantNotFound:
+			p.Nemesis.Budget = 2 // these need no leader change
+		case cluster.GrantByOldLeader:
+			// The next request to the old leader must be an acquire: a release or leader check makes it step down.
+			p.Workload.ForgetProb = choice.ProbOne
+			p.Workload.Think = window(100*ms, 500*ms)
+			p.Server.QueueMax = 1
+			p.Server.Election = window(200*ms, 400*ms)
+			p.Server.ViolateProb = choice.ProbOne
+		case cluster.DenialByOldLeader:
+			p.Nodes = 2
 		}
 	}
 }

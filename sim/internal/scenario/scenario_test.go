@@ -64,13 +64,15 @@ func TestParamsAreConsistent(t *testing.T) {
 		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
 		require.Positive(t, p.HealAt)
 		require.Less(t, p.HealAt, p.QuiescentBy)
-		require.Greater(t, p.Core.DialTimeout, 2*p.Net.DelayMax)
+		require.True(t, p.FirstCall || p.Core.DialTimeout > 5*p.Net.DelayMax)
+		require.Less(t, 2*p.Server.SilentNodes, p.Nodes)
+		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
 		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)
 
 		distinct := slices.Compact(slices.Sorted(slices.Values(p.Keys)))
 		require.Len(t, distinct, len(p.Keys))
 		for _, key := range p.Keys {
-			require.LessOrEqual(t, len(key), wire.MaxName)
+			require.NoError(t, wire.CheckKey(key))
 		}
 	})
 }

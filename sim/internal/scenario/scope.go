@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"time"
+
 	"ticketing/network"
 	"ticketing/sim/choice"
 )
@@ -23,6 +25,10 @@ var Scopes = [...]Scenario{
 	{Name: "redirect", draw: redirect},
 	// Two leader notices, right or wrong, and a connection reset.
 	{Name: "notices", draw: notices},
+	// Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset.
+	{Name: "deadlines", draw: deadlines},
+	// One caller, a faulty handshake, and enough resets to use up the tries of a release.
+	{Name: "reconnects", draw: reconnects},
 	// Leader-change with two changes and a reset: the largest.
 	{Name: "leader-changes", draw: leaderChanges},
 }
@@ -49,19 +55,29 @@ func bounded(p *builder, callers int) {
 	p.Core.MaxLane = 2
 	p.Core.MaxHeld = 4
 	p.Core.MaxClosing = 1
+	p.Core.ConnectTimeout = time.Second
+	// Each distinct delay multiplies the states. This one leaves a request time for three dials.
+	p.Core.Backoff = equalBackoffs(400*ms, 400*ms)
 
 	p.Workload.Think = window(0, 10*ms)
 	p.Workload.Hold = window(0, 10*ms)
 	p.Workload.CancelIn = window(0, 10*ms)
-	p.Workload.WaitsMax = 0
-	p.Workload.LeaseMin = 640
-	p.Workload.LeaseMax = 640
+	p.Workload.WaitsMax = 0    // one second on the wire
+	p.Workload.LeaseMin = 1500 // outlasts the wait, so that a waiter behind a lost grant times out
+	p.Workload.LeaseMax = 1500
 
 	p.Nemesis.Every = window(0, 20*ms)
 	p.Server.Election = window(0, 20*ms)
 	p.Nemesis.Restart = window(0, 20*ms)
 	// Leases and waits that end within this lag of each other end in every order.
 	p.Server.TimerLag = 16 * ms
+}
+
+// quickRedial makes the dial after a redirect or a cancellation fall within the windows of the callers and the nemesis,
+// so that they can disturb the second connection too.
+func quickRedial(p *builder) {
+	p.Core.Backoff.Moved = backoff(10, 1000)
+	p.Core.Backoff.Own = backoff(10, 1000)
 }
 
 // once allows each of the faults to occur at most once.
@@ -75,7 +91,12 @@ func once(p *builder, faults ...network.Fault) {
 func oneConnection(p *builder) {
 	bounded(p, 2)
 	p.Workload.CancelProb = enabled
-	p.Net.Cuts = 0 // every byte
+	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
+
+	// A blocked write ends at the deadline of its request, or stalls if it is the handshake.
+	p.Core.WriteStall = 1750 * ms
+	p.Core.ConnectTimeout = 2 * time.Second
+	p.Core.Backoff = equalBackoffs(800*ms, 800*ms)
 	once(p, network.FaultReset, network.FaultShortWrite, network.FaultWriteError, network.FaultZeroWindow)
 }
 
@@ -90,12 +111,14 @@ func leaderChange(p *builder) {
 
 func leaderChanges(p *builder) {
 	leaderChange(p)
+	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
 	p.Nemesis.Budget = 2
 	once(p, network.FaultReset)
 }
 
 func lateGrant(p *builder) {
 	bounded(p, 2)
+	quickRedial(p)
 	p.Workload.CancelProb = enabled
 	p.Workload.CancelReleaseProb = enabled
 	p.Nemesis.Budget = 1
@@ -105,6 +128,7 @@ func lateGrant(p *builder) {
 
 func replies(p *builder) {
 	bounded(p, 2)
+	quickRedial(p)
 	p.Workload.CancelProb = enabled
 	p.Server.Byzantine.Probability = enabled
 	p.Server.Byzantine.Budget = 2
@@ -112,18 +136,40 @@ func replies(p *builder) {
 
 func redirect(p *builder) {
 	bounded(p, 2)
+	quickRedial(p)
 	p.Nodes = 2
 	p.Nemesis.Budget = 2
 	p.Nemesis.StepDownProb = enabled
+	p.Workload.ForgetProb = enabled
 	p.Server.StaleProb = enabled
 	p.Server.NoticeProb = enabled
 }
 
 func notices(p *builder) {
 	bounded(p, 2)
+	quickRedial(p)
 	p.Nodes = 2
 	p.Workload.CancelProb = enabled
 	p.Nemesis.Budget = 2
 	p.Nemesis.NoticeProb = enabled
 	once(p, network.FaultReset)
+}
+
+func deadlines(p *builder) {
+	bounded(p, 2)
+	p.Workload.DeadlineProb = enabled
+	p.Workload.ForgetProb = enabled
+	p.Workload.LeaseMin = 1000
+	p.Workload.LeaseMax = 1000
+	once(p, network.FaultReset)
+}
+
+func reconnects(p *builder) {
+	bounded(p, 1)
+	p.Ops = 2
+	p.Server.NoChallengeProb = enabled
+	p.Server.RefuseSecretProb = enabled
+	p.Core.DialTimeout = 400 * ms
+	p.Net.Faults[network.FaultReset] = enabled
+	p.Net.Budgets[network.FaultReset] = 3
 }

@@ -12,9 +12,9 @@ import (
 // base draws the starting point of every scenario: a small cluster with no faults and a well-behaved workload.
 func base(p *builder) {
 	p.Params = cluster.Params{
-		Nodes:       oneOf(p, "scenario.nodes", 3, 1, 2, 3),
-		Clients:     oneOf(p, "scenario.clients", 1, 2, 3),
-		Callers:     oneOf(p, "scenario.callers", 1, 2, 3, 5),
+		Nodes:       oneOf(p, "scenario.nodes", 3, 1, 2),
+		Clients:     oneOf(p, "scenario.clients", 1, 1, 1, 2, 2, 3),
+		Callers:     oneOf(p, "scenario.callers", 1, 3, 4, 7),
 		Ops:         oneOf(p, "scenario.ops", 2, 4, 6),
 		Keys:        keyNames[:oneOf(p, "scenario.keys", 1, 2, 4)],
 		TimerLag:    oneOf(p, "scenario.timer-lag", 0, 0, 2*ms, 40*ms),
@@ -38,17 +38,18 @@ func base(p *builder) {
 	p.Core.MaxClosing = oneOf(p, "scenario.max-closing", 3, 1)
 	p.Core.MaxWrite = 2048
 	p.Core.Grace = oneOf(p, "scenario.grace", 500*ms, 100*ms, 2*time.Second)
-	p.Core.Probe = oneOf(p, "scenario.probe", 250*ms, 20*ms)
-	p.Core.DialTimeout = 3 * time.Second
-	p.Core.WriteStall = 2 * time.Second
+	p.Core.ConnectTimeout = oneOf(p, "scenario.connect-timeout", 3*time.Second, 1500*ms, 300*ms)
+	p.Core.DialTimeout = 2 * time.Second
+	p.Core.WriteStall = oneOf(p, "scenario.write-stall", 2*time.Second, 500*ms)
 	p.Core.CloseGrace = time.Second
-	p.Core.LaneSlack = time.Second
+	p.Core.LaneTimeout = 3 * time.Second
 	p.Core.DialSpacing = 5 * ms
 
+	// Most of these waits and leases are not whole seconds, so the client must round them.
 	p.Workload = cluster.WorkloadParams{
 		Think:    window(0, 300*ms),
-		Hold:     window(0, oneOf(p, "scenario.hold", 50*ms, 500*ms, 4*time.Second)),
-		WaitsMax: oneOf[uint32](p, "scenario.wait", 2000, 400, 8000),
+		Hold:     oneOf(p, "scenario.hold", window(0, 50*ms), window(0, 4*time.Second), window(900*ms, 1500*ms)),
+		WaitsMax: oneOf[uint32](p, "scenario.wait", 2000, 400, 1001, 8400),
 		LeaseMin: 64,
 		LeaseMax: oneOf[uint32](p, "scenario.lease", 4000, 800),
 		JoinsMax: 1,
@@ -57,10 +58,12 @@ func base(p *builder) {
 		CancelIn:         window(0, oneOf(p, "scenario.cancel-in", 100*ms, 2*time.Second)),
 	}
 	p.Server = cluster.ServerParams{
-		Election: window(ms, 400*ms),
-		Work:     window(0, oneOf(p, "scenario.work", ms, 10*ms)),
+		Election:       window(ms, 400*ms),
+		ChallengeDelay: window(ms, 3*time.Second), // on both sides of the dial timeout
+		Work:           window(0, oneOf(p, "scenario.work", ms, 10*ms)),
 		Options: server.Options{
-			ProposalsMax: 16, QueueMax: 16, LeaseCap: 1 << 30,
+			ProposalsMax: 16, QueueMax: 16,
+			Regrant:       oneOf(p, "scenario.regrant", false, true),
 			QueueDies:     oneOf(p, "scenario.queue-dies", true, false),
 			QueueLost:     oneOf(p, "scenario.queue-lost", true, false),
 			LeaseRestarts: oneOf(p, "scenario.lease-restarts", true, false),
@@ -68,7 +71,8 @@ func base(p *builder) {
 		TimerLag: oneOf(p, "scenario.server-lag", 0, ms),
 	}
 	p.Nemesis = cluster.NemesisParams{
-		Every:   window(10*ms, time.Second),
+		// The longer minimum keeps the nemesis from spending its budget on the first handshake.
+		Every:   window(oneOf(p, "scenario.nemesis-gap", 10*ms, 2*p.Net.DelayMax), time.Second),
 		Restart: window(10*ms, 2*time.Second),
 		Pause:   window(10*ms, oneOf(p, "scenario.pause-length", time.Second, 6*time.Second)),
 	}
@@ -80,6 +84,7 @@ func swarm(p *builder) {
 	networkFaults(p)
 	workloadFaults(p)
 	serverFaults(p)
+	handshakeFaults(p)
 	boundaryValues(p)
 
 	n := &p.Nemesis
@@ -89,7 +94,7 @@ func swarm(p *builder) {
 	n.CrashProb = p.probability("scenario.crash")
 	n.ResetProb = 2 * p.probability("scenario.reset")
 	n.PartitionProb = p.probability("scenario.partition")
-	n.NoticeProb = p.probability("scenario.wrong-notice")
+	n.NoticeProb = 2 * p.probability("scenario.wrong-notice")
 	n.PauseNodeProb = p.probability("scenario.pause-node")
 	n.PauseClientProb = p.probability("scenario.pause-client")
 	n.ClockJumpProb = p.probability("scenario.clock-jump")
@@ -100,7 +105,8 @@ func swarm(p *builder) {
 	if b.Probability > 0 {
 		n.UnsolicitedProb = p.probability("scenario.unsolicited")
 		b.ReleaseReplyProb = p.probability("scenario.release-reply")
-		b.AfterHelloProb = p.probability("scenario.after-hello")
+		b.AfterDigestProb = p.probability("scenario.after-digest")
+		b.FalseLeaderProb = p.probability("scenario.false-leader")
 	}
 
 	timingFaults(p)
@@ -150,13 +156,25 @@ func serverFaults(p *builder) {
 	s := &p.Server
 	s.ProposalsMax = oneOf(p, "scenario.proposals", 16, 16, 2)
 	s.QueueMax = oneOf(p, "scenario.queue", 16, 16, 1)
-	s.LeaseCap = oneOf[uint32](p, "scenario.lease-cap", 1<<30, 1<<30, 1<<30, 500, 500, 1)
 	s.DropReplyProb = p.probability("scenario.drop-reply") / 4
-	s.RefuseCredentialProb = p.probability("scenario.refuse-credential") / 4
-	s.ExpireCredentialProb = p.probability("scenario.expire-credential") / 8
+	s.ExpireSecretProb = p.probability("scenario.expire-secret") / 8
 	s.CloseOnAcceptProb = p.probability("scenario.close-on-accept") / 2
 	s.IgnoreInputProb = p.probability("scenario.ignore-input") / 4
 	s.HideLeaderProb = p.probability("scenario.hide-leader")
 	s.NoticeProb = p.probability("scenario.notice")
 	s.StaleProb = p.probability("scenario.stale-leader")
+	s.KeepAliveProb = p.probability("scenario.keep-alive")
+}
+
+func handshakeFaults(p *builder) {
+	s := &p.Server
+	s.LateChallengeProb = p.probability("scenario.late-challenge") / 2
+	s.NoChallengeProb = p.probability("scenario.no-challenge") / 8
+	s.BadChallengeProb = p.probability("scenario.bad-challenge") / 4
+	s.OddNonceProb = p.probability("scenario.odd-nonce")
+	s.RefuseSecretProb = p.probability("scenario.refuse-secret") / 4
+	p.WrongSecret = p.rarely("scenario.wrong-secret", 50)
+	if p.rarely("scenario.silent-node", 25) {
+		s.SilentNodes = 1
+	}
 }

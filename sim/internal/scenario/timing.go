@@ -25,6 +25,9 @@ func timingFaults(p *builder) {
 		p.Net.Faults[network.FaultLateOpen] = choice.ProbOne / 2
 		p.Server.GreetingProb = choice.ProbOne / 2
 	}
+	if p.rarely("scenario.late-grants", 10) {
+		lateGrants(p)
+	}
 	if p.rarely("scenario.late-timers", 8) {
 		p.TimerLag = 3 * time.Second
 	}
@@ -33,21 +36,34 @@ func timingFaults(p *builder) {
 	}
 }
 
-// longOutage leaves the cluster without a leader for five minutes. The nodes reject the client in the same way each
+// lateGrants gives callers about one round trip until their deadline, so that a correct server fills the lane. Its
+// releases then meet slow writes, resets and Close.
+func lateGrants(p *builder) {
+	w := &p.Workload
+	w.WaitsMax = uint32(4 * p.Net.DelayMax / ms)
+	w.DeadlineProb = choice.ProbOne / 2
+	w.DeadlineQuarters = 1
+	w.CloseProb = choice.ProbOne / 64
+	p.Keys = keyNames[:]
+	p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 16
+	p.Net.Faults[network.FaultReset] = choice.ProbOne / 32
+}
+
+// longOutage leaves the cluster without a leader for two minutes. The nodes reject the client in the same way each
 // time, so that its back-off grows to the cap.
 func longOutage(p *builder) {
 	s := &p.Server
 	n := &p.Nemesis
-	rejectProb := oneOf(p, "scenario.refusing-by", &s.HideLeaderProb, &s.RefuseCredentialProb, &s.CloseOnAcceptProb,
-		&s.IgnoreInputProb, &s.StaleProb)
+	rejectProb := oneOf(p, "scenario.refusing-by", &s.HideLeaderProb, &s.RefuseSecretProb, &s.CloseOnAcceptProb,
+		&s.IgnoreInputProb, &s.NoChallengeProb, &s.BadChallengeProb, &s.StaleProb)
 	*rejectProb = choice.ProbOne
 
-	p.HealAt = 300 * time.Second
+	p.HealAt = 120 * time.Second
 	p.Clients = 1
 	p.Callers = 2
-	p.Ops = 12
+	p.Ops = 6
 	p.Core.Backoff = demux.Backoffs{}
-	p.Workload.WaitsMax = 300_000
+	p.Workload.WaitsMax = 120_000
 	s.Election = window(p.HealAt, p.HealAt)
 	p.QuiescentBy = quiescentByMax
 
@@ -74,19 +90,18 @@ func alignedTimes(p *builder) {
 	p.Net.DelayMax = ms
 	p.Net.WroteMax = ms
 
-	const unit = 64 * ms
+	const unit = 500 * ms
 	w := &p.Workload
 	o := &p.Core
 	w.Think = window(0, unit)
 	w.Hold = window(0, unit)
 	w.CancelIn = window(0, unit)
-	w.LeaseMin = 64
-	w.LeaseMax = 64
-	p.Server.LeaseCap = 64
+	w.LeaseMin = 1000
+	w.LeaseMax = 1000
 
 	o.Grace = unit
 	o.DialTimeout = unit
-	o.Probe = unit
-	o.LaneSlack = unit
+	o.ConnectTimeout = 2 * unit
+	o.LaneTimeout = unit
 	o.WriteStall = oneOf(p, "scenario.one-instant-write", unit, 2*unit)
 }

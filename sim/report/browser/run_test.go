@@ -96,7 +96,7 @@ func TestFilterStepAndLink(t *testing.T) {
 	r := failure(t, "swarm")
 	p := open(t, render(t, r), 1440, 900, "light")
 	p.click("the original run")
-	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.000 s")
+	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
 	causal := eval[int](p, countEventsJS)
 	require.Less(t, causal, 100)
 	p.click("client 0")

@@ -1,11 +1,11 @@
 package timeline
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -94,8 +94,7 @@ func normalize(events []int) []int {
 
 // startsPartialFrame reports whether e delivers the start of a frame, but not its end.
 func (x *causeIndex) startsPartialFrame(e *trace.Event) bool {
-	return e.Kind == trace.BytesReceived && !bytes.HasSuffix(e.Data, []byte("\n")) &&
-		x.get(partialFrame, e.Client, 0) == 0
+	return e.Kind == trace.BytesReceived && e.Partial && x.get(partialFrame, e.Client, 0) == 0
 }
 
 // advance moves the index to the given step.
@@ -122,7 +121,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{x.get(lastGrant, e.Client, e.Token)}
 	case trace.OutcomeReached:
 		if reply := x.replyTo(e); reply > 0 {
-			return []int{call, reply}
+			return []int{call, reply, frame}
 		}
 		return []int{call, x.stepInput, frame, since(call, x.get(lastCancel, e.Client, op))}
 	case trace.DialStarted:
@@ -150,7 +149,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{sent, x.get(partialFrame, e.Client, 0)}
 	case trace.ReplyWritten:
 		return []int{cmp.Or(x.inStep(x.commit(e)), x.stepInput), x.inStep(fault)}
-	case trace.AcquireQueued, trace.AcquireDenied, trace.LockGranted:
+	case trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted:
 		freed := x.inStep(x.get(lastFree, trace.None, uint64(e.Key)))
 		return []int{x.get(ownerCommit, e.Owner.Client, e.Owner.N), freed}
 	case trace.LockFreed, trace.GrantNotFound:
@@ -183,9 +182,9 @@ func (x *causeIndex) replyTo(e *trace.Event) int {
 // commit returns the server's latest action on the owner or token that reply e names, or 0.
 func (x *causeIndex) commit(e *trace.Event) int {
 	switch e.Frame {
-	case 'A', 'T', 'B':
+	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
 		return x.get(ownerCommit, e.Owner.Client, e.Owner.N)
-	case 'R', 'N':
+	case wire.OpReleased, wire.OpNotFound:
 		return x.get(tokenCommit, trace.None, e.Token)
 	}
 	return 0
@@ -217,7 +216,7 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		x.set(lastOrphan, e.Client, 0, n)
 	case trace.FrameWritten, trace.FrameSent, trace.FrameUnsent:
 		x.set(lastFrame, e.Client, op, n)
-		if e.Frame == 'A' {
+		if e.Frame == wire.OpAcquire {
 			x.ids[subject{lastCall, e.Client, op}] = e.Owner.N
 		}
 	case trace.BytesReceived:
@@ -233,12 +232,12 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		c.lastFault = n
 	case trace.ProcessPaused, trace.NodeCrashed, trace.ClockJumped:
 		x.set(lastPause, e.Client, uint64(e.Node+1), n)
-	case trace.RequestRead, trace.AcquireQueued, trace.AcquireDenied, trace.LockGranted, trace.LockFreed,
-		trace.GrantNotFound:
+	case trace.RequestRead, trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted,
+		trace.LockFreed, trace.GrantNotFound:
 		if e.Owner.Client != trace.None {
 			x.set(ownerCommit, e.Owner.Client, e.Owner.N, n)
 		}
-		if e.Token != 0 {
+		if e.Token != 0 && !e.LeaderCheck {
 			x.set(tokenCommit, trace.None, e.Token, n)
 		}
 		if e.Kind == trace.LockFreed {
@@ -256,9 +255,9 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 	}
 
 	switch e.Frame {
-	case 'R', 'N':
+	case wire.OpReleased, wire.OpNotFound:
 		x.set(lastOrphan, e.Client, e.Token, 0)
-	case 'M', 'L':
+	case wire.OpMoved, wire.OpNotice:
 		x.set(unusedHint, e.Client, 0, n)
 		x.recordHint(e.Client, n)
 	}

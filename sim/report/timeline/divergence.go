@@ -170,7 +170,7 @@ func (r *Recorder) inputNote(input *trace.Event) string {
 			return e.raw.Kind == trace.WriteStarted && e.Step < r.index.step &&
 				e.raw.Client == input.Client && e.raw.Conn == input.Conn
 		})
-		if size := len(writes[len(writes)-1].raw.Data); input.Size < size {
+		if size := writes[len(writes)-1].raw.Size; input.Size < size {
 			return fmt.Sprintf(", after %d of the %d bytes of a write were sent", input.Size, size)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -110,9 +111,9 @@ func TestCauses(t *testing.T) {
 	emit := r.Config(sim.Config{}).Event
 	for _, e := range []trace.Event{
 		{Kind: trace.ReleaseCalled},
-		{Kind: trace.FrameWritten, Frame: 'R', Conn: 1},
+		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Conn: 1},
 		{Kind: trace.CancelCalled},
-		{Kind: trace.FrameWritten, Frame: 'R', Conn: 2},
+		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Conn: 2},
 		{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate},
 	} {
 		e.Op, e.Token = 1, 7
@@ -131,8 +132,8 @@ func TestReplyToAnother(t *testing.T) {
 	emit := r.Config(sim.Config{}).Event
 	for _, e := range []trace.Event{
 		{Kind: trace.AcquireCalled},
-		{Kind: trace.FrameWritten, Frame: 'A', Conn: 1},
-		{Kind: trace.ReplyRead, Frame: 'A', Conn: 1, Key: 1, Token: 7},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Conn: 1},
+		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Conn: 1, Key: 1, Token: 7},
 		{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7},
 	} {
 		e.Op, e.Owner.N = 1, 1
@@ -175,7 +176,7 @@ func TestFirstDifference(t *testing.T) {
 		require.Regexp(t, `^The client forgets that node \d is named as the leader$`, s.Run.Title)
 		require.Regexp(t, `: the leader hint is empty; in the reference model: .* node \d$`, s.Evidence[0].String())
 		require.NotEmpty(t, s.Select(func(e *Event) bool {
-			return e.Causal && e.Kind == "reply-read" && regexp.MustCompile("moved|leader").MatchString(e.Text)
+			return e.Causal && e.Kind == "reply-read" && regexp.MustCompile("moved|notice").MatchString(e.Text)
 		}))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -42,7 +43,7 @@ func (d *divergence) headline() string {
 		return fmt.Sprintf("the client dials node %d too early", got.Node)
 	case want.Kind == trace.DialStarted:
 		return fmt.Sprintf("the client does not dial node %d, although a request waits", want.Node)
-	case got.Kind == trace.FrameWritten && got.Frame == 0:
+	case got.Kind == trace.FrameWritten && got.Frame == wire.OpNone:
 		return "the client sends a malformed line"
 	case d.resent:
 		return fmt.Sprintf("the client sends %q twice", got.Label())

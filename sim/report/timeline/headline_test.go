@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 )
 
@@ -14,7 +15,7 @@ func TestHeadline(t *testing.T) {
 	}
 	dials := func(node int16) trace.Event { return trace.Event{Kind: trace.DialStarted, Conn: 1, Node: node} }
 	closes := func(r trace.Reason) trace.Event { return trace.Event{Kind: trace.ConnClosed, Conn: 1, Reason: r} }
-	writes := func(frame byte, wait uint32) trace.Event {
+	writes := func(frame wire.Op, wait uint32) trace.Event {
 		return trace.Event{Kind: trace.FrameWritten, Conn: 1, Frame: frame, Wait: wait}
 	}
 	type effects = []trace.Event
@@ -42,10 +43,11 @@ func TestHeadline(t *testing.T) {
 		{effects{dials(1)}, effects{dials(2)}, "the client dials node 1 instead of node 2"},
 		{effects{dials(1)}, nil, "the client dials node 1 too early"},
 		{nil, effects{closes(trace.ReasonTorn)}, "the client keeps connection 1 open instead of closing it (torn)"},
-		{effects{writes('A', 9)}, effects{writes('A', 8)},
+		{effects{writes(wire.OpAcquire, 9)}, effects{writes(wire.OpAcquire, 8)},
 			`the client sends "acquire a" with wait 9 ms instead of 8 ms`},
-		{effects{writes('H', 0)}, effects{writes('A', 0)}, `the client sends "hello" instead of "acquire a"`},
-		{nil, effects{writes('A', 0)}, `the client does not send "acquire a"`},
+		{effects{writes(wire.OpDigest, 0)}, effects{writes(wire.OpAcquire, 0)},
+			`the client sends "digest" instead of "acquire a"`},
+		{nil, effects{writes(wire.OpAcquire, 0)}, `the client does not send "acquire a"`},
 	} {
 		d := divergence{got: tc.got, want: tc.want, reply: "B"}
 		require.Equal(t, tc.headline, d.headline())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -76,13 +77,13 @@ func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 	return nil
 }
 
-// commitKinds maps the op letter of a reply to the server action that it reports.
-var commitKinds = map[byte]trace.Kind{
-	'A': trace.LockGranted,
-	'T': trace.AcquireDenied,
-	'B': trace.AcquireDenied,
-	'R': trace.LockFreed,
-	'N': trace.GrantNotFound,
+// commitKinds maps a reply to the server action that it reports.
+var commitKinds = map[wire.Op]trace.Kind{
+	wire.OpGranted:  trace.LockGranted,
+	wire.OpTimedOut: trace.AcquireDenied,
+	wire.OpBusy:     trace.AcquireDenied,
+	wire.OpReleased: trace.LockFreed,
+	wire.OpNotFound: trace.GrantNotFound,
 }
 
 // origin classifies reply e for Message.Origin by comparing it with what the server did in this step.
@@ -92,7 +93,7 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 		// Without a commit, a well-formed reply is honest unless it is the first one after a Byzantine fault.
 		fault := r.index.inStep(c.lastFault)
 		forged := fault > 0 && strings.HasPrefix(r.event(fault).Fault, "byzantine.") && !r.replied[fault]
-		if e.Frame != 0 && !forged {
+		if e.Frame != wire.OpNone && !forged {
 			return ""
 		}
 		r.replied[fault] = true
@@ -100,6 +101,8 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	}
 
 	switch commit := &r.event(n).raw; {
+	case commit.Kind == trace.AcquireRegranted && commit.Token == e.Token:
+		return ""
 	case commit.Kind != commitKinds[e.Frame] || commit.Key != e.Key || commit.Token != e.Token:
 		return "forged"
 	case r.replied[n]:

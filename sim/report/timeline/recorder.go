@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/client/wire"
 	"ticketing/model"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -156,7 +157,7 @@ func (r *Recorder) observe(raw trace.Event) {
 		r.deliver(&c.replies, len(e.Data), Late)
 	case e.Kind == trace.BytesReceived:
 		r.deliver(&c.replies, len(e.Data), Ignored)
-	case e.Kind == trace.FrameWritten && e.Frame == 'R':
+	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
 		// If both the client and a caller release a token on one connection, the client goes first (rule order).
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
 			c.orphans = append(c.orphans, e.Token)
@@ -166,6 +167,9 @@ func (r *Recorder) observe(raw trace.Event) {
 
 	v := Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: raw}
 	if e.IsDetail() && !x.startsPartialFrame(e) {
+		if e.Kind == trace.ReplyRead {
+			x.set(partialFrame, e.Client, 0, 0)
+		}
 		r.append(v)
 		return
 	}
@@ -185,9 +189,12 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.append(v)
 
 	r.keys[e.Key] = true
-	r.addToLegend(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
+	if !e.LeaderCheck {
+		r.addToLegend(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
+	}
+	r.addToLegend(trace.NumberText(e.Owner.N), strconv.FormatUint(e.Owner.N, 10))
 	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
-	if e.Frame != 0 {
+	if e.Frame != wire.OpNone {
 		r.addToLegend(trace.Shorten(string(e.Word)), string(e.Word))
 	}
 }

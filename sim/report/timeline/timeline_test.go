@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
 
@@ -19,10 +20,7 @@ func record(t *testing.T, run *sim.Runner, scenario string, seed uint64) *Timeli
 	s := r.Timeline(&res)
 	var text bytes.Buffer
 	require.NoError(t, s.WriteJSON(&text))
-	// Some runs use the credential as a key.
-	if credential := r.params.Core.Credential; !slices.Contains(r.params.Keys, credential) {
-		require.NotContains(t, text.String(), credential[:min(len(credential), 8)])
-	}
+	require.NotContains(t, text.String(), cluster.Secret)
 	return s
 }
 

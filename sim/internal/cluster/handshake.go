@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"strconv"
+
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
+
+// A silence is the way in which a node never answers; see ServerParams.SilentNodes.
+type silence uint8
+
+const (
+	notSilent silence = iota
+	silentOnDial
+	silentOnAccept
+	silentAfterChallenge
+)
+
+// silenceNodes draws the silent nodes from the followers.
+func (s *servers) silenceNodes() {
+	answering := func(n int) bool { return int16(n) != s.server.Leader && s.silence[n] == notSilent }
+	for range s.p.Server.SilentNodes {
+		n := s.chooseWhere("server.silent-node", s.p.Nodes, answering)
+		s.silence[n] = silentOnDial + silence(s.choose("server.silence", 3))
+	}
+}
+
+// inject emits a fault that affects connection c.
+func (s *servers) inject(c int32, fault string) {
+	s.beginOn(trace.FaultInjected, c).Fault = fault
+	s.emit()
+}
+
+// faultOn is like chance, and emits a fault of connection c if the result is true.
+func (s *servers) faultOn(c int32, name string, prob uint16) bool {
+	if !s.chance(name, prob) {
+		return false
+	}
+	s.inject(c, name)
+	return true
+}
+
+// accepted opens session c and usually starts its handshake.
+func (s *servers) accepted(c int32) {
+	p := &s.p.Server
+	node := s.server.Sessions[c].Node
+	silent := s.silence[node]
+	s.server.Open(c)
+	s.written[c] = 0
+	s.deaf[c] = silent != notSilent
+
+	switch {
+	case silent == silentAfterChallenge && !s.paused.node(node):
+		s.server.Challenge(c, s.nonce(c))
+	case silent != notSilent, s.faultOn(c, "server.no-challenge", p.NoChallengeProb):
+	case s.paused.node(node): // the kernel accepts, and the challenge waits for the process
+		s.arm(s.slot[lateChallenge]+int(c), Window{})
+	case s.faultOn(c, "server.close-on-accept", p.CloseOnAcceptProb):
+		s.server.Close(c)
+	case s.faultOn(c, "server.bad-challenge", p.BadChallengeProb):
+		bad := &badChallenges[s.choose("server.challenge", len(badChallenges))]
+		s.scratch = wire.Append(s.scratch[:0], bad)
+		s.send(c, s.scratch)
+	case s.faultOn(c, "server.late-challenge", p.LateChallengeProb):
+		s.arm(s.slot[lateChallenge]+int(c), p.ChallengeDelay)
+	default:
+		s.deaf[c] = s.faultOn(c, "server.ignore-input", p.IgnoreInputProb)
+		s.challenge(c)
+	}
+}
+
+// cancelChallenge withdraws the late challenge of session c, if there is one.
+func (s *servers) cancelChallenge(c int32) {
+	if slot := s.slot[lateChallenge] + int(c); slot < s.slot[lateChallenge+1] {
+		s.queue.Clear(slot)
+	}
+}
+
+// challenge sends the challenge of session c, and sometimes an L after it.
+func (s *servers) challenge(c int32) {
+	s.server.Challenge(c, s.nonce(c))
+
+	node := s.server.Sessions[c].Node
+	if leader := s.server.Nodes[node].KnownLeader; leader >= 0 && s.chance("server.greeting", s.p.Server.GreetingProb) {
+		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Text: []byte(s.p.Core.Addrs[leader])})
+	}
+}
+
+// nonce returns the nonce for session c in s.scratch. Consecutive connections of a client get different ones, except
+// in model checking, where that would only add states.
+func (s *servers) nonce(c int32) []byte {
+	s.scratch = s.scratch[:0]
+	switch {
+	case s.chance("server.odd-nonce", s.p.Server.OddNonceProb):
+		s.clients.probes.Hit(probeOddNonce)
+		s.scratch = append(s.scratch, oddNonces[s.choose("server.nonce", len(oddNonces))]...)
+	case s.p.HealAt == 0:
+		s.scratch = append(s.scratch, '0')
+	default:
+		s.scratch = strconv.AppendUint(s.scratch, uint64(s.clients.dialers[c].gen), 10)
+	}
+	return s.scratch
+}
+
+// maxNonce is the length of the nonce that fills a challenge up to the frame limit.
+const maxNonce = wire.MaxFrame - len(wire.ChallengeName) - 2
+
+// oddNonces lists valid nonces that a client must not trim, split, decode or truncate.
+var oddNonces = [...]string{"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce]}
+
+// badChallenges lists first frames that are not valid challenges.
+var badChallenges = [...]wire.Message{
+	{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName)},
+	{Op: wire.OpChallenge, Text: []byte("nameless")},
+	{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: []byte(padding[:maxNonce+1])},
+	{Op: wire.OpKeepAlive},
+	{Op: wire.OpError, Text: []byte(wire.CodeNoLeader)},
+	{Op: wire.OpMoved, Text: []byte("n1:1")},
+}

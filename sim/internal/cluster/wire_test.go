@@ -1,0 +1,128 @@
+package cluster_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
+	"ticketing/model"
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// playCalm runs the fault-free scenario with edited parameters, and requires that nothing fails.
+func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe func(*trace.Event)) {
+	calm, _ := scenario.Find("calm")
+	var src choice.Seeded
+	src.Reset(seed)
+	p := calm.Draw(&src)
+	edit(&p)
+
+	w := cluster.NewLockstep(cores["machine"])
+	w.SetTrace(observe)
+	for w.Reset(&p, &src); w.Step(); {
+		require.Less(t, w.Steps(), p.StepsMax, "seed %d", seed)
+	}
+	require.Nil(t, w.Failure(), "seed %d", seed)
+}
+
+// TestFailedHandshakeSendsNoRequest checks that each fault keeps all acquires off the wire while it lasts.
+func TestFailedHandshakeSendsNoRequest(t *testing.T) {
+	for fault, edit := range map[string]func(*cluster.Params){
+		"client.wrong-secret": func(p *cluster.Params) {
+			p.Clients = 1
+			p.WrongSecret = true
+		},
+		"server.no-challenge":  func(p *cluster.Params) { p.Server.NoChallengeProb = choice.ProbOne },
+		"server.bad-challenge": func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },
+		"server.late-challenge": func(p *cluster.Params) {
+			p.Server.LateChallengeProb = choice.ProbOne
+			p.Server.ChallengeDelay = cluster.Window{Min: p.HealAt, Max: 2 * p.HealAt}
+		},
+	} {
+		t.Run(fault, func(t *testing.T) {
+			injected := false
+			for seed := range uint64(30) {
+				healed := false
+				playCalm(t, seed, edit, func(e *trace.Event) {
+					injected = injected || e.Fault == fault
+					healed = healed || e.Kind == trace.FaultsEnded
+					require.True(t, healed || e.Frame != wire.OpAcquire, "seed %d: %v", seed, e)
+				})
+			}
+			require.True(t, injected)
+		})
+	}
+}
+
+func TestSilentNodesSendAtMostAChallenge(t *testing.T) {
+	found := 0
+	for seed := range uint64(50) {
+		silent := map[int16]bool{}
+		playCalm(t, seed, func(p *cluster.Params) {
+			p.Nodes = 5
+			p.Server.SilentNodes = 2
+		}, func(e *trace.Event) {
+			if e.Fault == "server.silent" {
+				silent[e.Node] = true
+			}
+			if e.Kind == trace.ReplyWritten && silent[e.Node] {
+				require.Equal(t, wire.OpChallenge, e.Frame)
+			}
+		})
+		require.LessOrEqual(t, len(silent), 2)
+		found += len(silent)
+	}
+	require.Greater(t, found, 10)
+}
+
+// TestEveryForgeryIsTainted checks that a client reads no grant that was neither committed nor declared as forged.
+func TestEveryForgeryIsTainted(t *testing.T) {
+	type grant struct {
+		key          int16
+		owner, token uint64
+	}
+	for seed := range uint64(500) {
+		known := map[grant]bool{}
+		playCalm(t, seed, func(p *cluster.Params) {
+			p.Server.KeepAliveProb = choice.ProbOne / 4
+			p.Server.Byzantine = cluster.ByzantineParams{Probability: choice.ProbOne / 3, NearMisses: true}
+		}, func(e *trace.Event) {
+			switch g := (grant{key: e.Key, owner: e.Owner.N, token: e.Token}); {
+			case e.Kind == trace.LockGranted || e.Kind == trace.ReplyForged:
+				known[g] = true
+			case e.Kind == trace.ReplyRead && e.Frame == wire.OpGranted:
+				require.True(t, known[g], "seed %d: %v", seed, e)
+			}
+		})
+	}
+}
+
+// TestRecorderFollowsKeptWaiter checks that a late grant goes to the acquire that outlived its caller's deadline, and
+// not to the next one with the same operation ID.
+func TestRecorderFollowsKeptWaiter(t *testing.T) {
+	var r cluster.Recorder
+	r.Reset(&cluster.Params{Keys: []string{"a"}})
+	for _, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1, Wait: 0, Lease: 1500},
+		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
+		{Kind: trace.ReplyRead, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
+		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 0}, Lease: 2000},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Indeterminate},
+		{Kind: trace.AcquireCalled, Op: 1, Wait: 2001, Lease: 5000},
+		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 5000},
+		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Owner: trace.Owner{N: 0}, Token: 7},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.TimedOut},
+	} {
+		r.Observe(&e)
+	}
+
+	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq} }
+	require.Equal(t, []model.Op{
+		{Kind: model.Acquire, Outcome: model.Granted, Call: at(1), Return: at(4), Wait: 1000, Lease: 2000, Token: 7},
+		{Kind: model.Acquire, Outcome: model.TimedOut, Call: at(3), Return: at(5), Wait: 3000},
+	}, r.History().Ops)
+}

@@ -1,0 +1,48 @@
+package server
+
+import "slices"
+
+// Waiters iterates over all queued acquires, by key and then oldest first. The loop must not change a queue.
+func (s *Server) Waiters(yield func(*Waiter) bool) {
+	for key := range s.Locks {
+		for i := 0; i < len(s.Locks[key].Queue); i++ {
+			if !yield(&s.Locks[key].Queue[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Enqueue appends a copy of w to the queue of its key, without checking any limit.
+func (s *Server) Enqueue(w *Waiter) {
+	l := &s.Locks[w.Key]
+	l.Queue = append(l.Queue, *w)
+	s.Queued++
+}
+
+// shortQueue is the maximum length at which a queue is shifted when its head leaves. Shifting keeps the capacity, so
+// that simulations do not allocate, but it takes linear time.
+const shortQueue = 256
+
+// dequeue removes and returns the i-th waiter for key.
+func (s *Server) dequeue(key int32, i int) Waiter {
+	l := &s.Locks[key]
+	w := l.Queue[i]
+	if i == 0 && len(l.Queue) > shortQueue {
+		l.Queue = l.Queue[1:]
+	} else {
+		l.Queue = slices.Delete(l.Queue, i, i+1)
+	}
+	s.Queued--
+	return w
+}
+
+// dequeueFunc removes all waiters for which remove returns true, in one pass. remove must not change a queue.
+func (s *Server) dequeueFunc(remove func(Waiter) bool) {
+	for key := range s.Locks {
+		l := &s.Locks[key]
+		before := len(l.Queue)
+		l.Queue = slices.DeleteFunc(l.Queue, remove)
+		s.Queued -= before - len(l.Queue)
+	}
+}
