@@ -109,3 +109,6 @@ func (e *Event) Clone() Event {
 	clone.Data = bytes.Clone(e.Data)
 	return clone
 }
+
+// Error returns the property and the evidence. It lets a client report its own failure as an error.
+func (f *Failure) Error() string { return f.Property + ": " + strings.Join(f.Evidence(), "; ") }

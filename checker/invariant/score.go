@@ -1,0 +1,32 @@
+package invariant
+
+import "slices"
+
+// IDs lists the invariants of a client: one for each basic rule of the protocol, in the order of rule.All, and then
+// those that no single rule implies. An ID is also the Property of a violation. Callers must not modify the list.
+var IDs = [...]string{
+	"match", "no-fifo", "register-first", "values", "busy", "moved", "notice", "backoff", "fatal", "unmatched",
+	"ends-sent", "no-resend", "not-sent", "cancel", "orphan", "lane", "close-proves-nothing",
+	"committed", "holder", "returns", "determinate", "recovers",
+}
+
+// A Set is a set of invariants. Bit i stands for IDs[i].
+type Set uint32
+
+// Every is the set of all invariants.
+const Every Set = 1<<len(IDs) - 1
+
+// SetOf returns the set with the invariant of the given ID. It is empty if there is no such invariant.
+func SetOf(id string) Set {
+	if i := slices.Index(IDs[:], id); i >= 0 {
+		return 1 << i
+	}
+	return 0
+}
+
+// A Score says what one run showed about each invariant.
+type Score struct {
+	Exercised    Set // the client was in a situation in which it could have broken the invariant
+	Broken       Set // a subset of Exercised
+	Unobservable Set // the client's traits rule out such situations
+}

@@ -1,0 +1,29 @@
+package trace
+
+// Traits are what a client declares about itself where the protocol leaves a choice. The workload makes only calls
+// that the client supports, and the invariants hold the client to its own limits. Times are on the client's clock.
+type Traits struct {
+	// Slack is how long the client may take to react to an input. With 0, it reacts within the same step.
+	Slack Time
+	// Overrun is how much longer than its wait an acquire may take, and how long any other call may take.
+	Overrun Time
+	// Patience is how long the client waits at least for a dial, a write, or a reply that is due.
+	Patience Time
+	// BackoffMin is the shortest pause after E no_leader, not_active or auth_failed. With 0, any pause will do.
+	BackoffMin Time
+	// BackoffMax is the longest pause between two dials.
+	BackoffMax Time
+	// Lane is the number of orphan releases that the client has room for, and LaneTimeout how long it keeps trying
+	// each. If Lane is 0, the client does not say.
+	Lane        int
+	LaneTimeout Time
+
+	// EveryNode says that the client connects to every node, rather than to one at a time.
+	EveryNode bool
+
+	// The optional parts of the client's API.
+	Cancel          bool // calls can be cancelled
+	Deadlines       bool // an acquire can have a deadline besides its wait
+	Shutdown        bool // the client can be closed
+	RepeatedRelease bool // a grant can be released more than once, also concurrently
+}

@@ -1,0 +1,135 @@
+// Package adapter defines [Client], the interface through which any lock client enters the simulator. Package sim
+// exports it as sim.Client. The subpackages implement it.
+package adapter
+
+import (
+	"ticketing/model/probe"
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+)
+
+// A Client is one client process in a simulation. Calls, network events and time go in; dials, writes, closes and
+// returns come out. It may use several connections at once and choose its owners freely. It must be deterministic.
+//
+// An error from Start or Step ends the run. A [*trace.Failure] is a failure of the client, such as a panic or a hang.
+// Any other error means that the client could not be tested.
+//
+// A Client that holds resources other than memory also implements io.Closer.
+type Client interface {
+	// Start discards all state and starts the client anew, for a new run or after a simulated crash. The simulator
+	// delivers a Tick at the Deadline, which lets a client dial before its first call.
+	Start(now trace.Time, s *Setup) error
+	// Step handles one input at the given reading of the client's clock, which may drift and jump, also backwards. It
+	// returns once the client is idle. The effects are performed in order, and are valid until the next Step.
+	Step(now trace.Time, in *Input) ([]Effect, error)
+	// Deadline returns the reading of the client's clock at which it needs a Tick, or [trace.Never].
+	Deadline() trace.Time
+}
+
+// An Attributor is a Client that can tell which call an acquire on the wire belongs to. For other clients the
+// simulator infers that: it gives each acquire of a client a different pair of key and lease.
+type Attributor interface {
+	// AcquireOf returns the call for which the latest Step wrote owner, or 0 if there is none.
+	AcquireOf(owner uint64) trace.OpID
+}
+
+// A Cloner is a Client whose state can be copied and fingerprinted. Only model checking needs that.
+type Cloner interface {
+	// CopyFrom makes the receiver a deep copy of src, which comes from the same [Adapter].
+	CopyFrom(src Client)
+	// AppendState appends a canonical encoding of the state to dst, with times relative to now. Clients with equal
+	// encodings behave identically from then on.
+	AppendState(now trace.Time, dst []byte) []byte
+}
+
+// An Adapter describes a client implementation and creates its instances. Concurrent simulations share it.
+type Adapter struct {
+	// Name identifies the implementation in reports and replay files, such as "core" or "./my/client".
+	Name string
+	// Build is a hash of the client's code if that is not compiled into the simulator, and otherwise 0.
+	Build uint64
+	// New returns an instance that has not been started. A simulator reuses it for many runs.
+	New func() Client
+	// Traits returns what the client declares about itself for a run with the given [Setup.Tuning].
+	Traits func(tuning any) trace.Traits
+}
+
+// Setup configures a client for one run. Its fields stay valid until the next Start.
+type Setup struct {
+	Index  int      // the number of this client in the cluster, from 0
+	Addrs  []string // the configured addresses of the nodes, as host:port
+	Secret string
+	// Seed is the client's only entropy. It differs between the clients of a run, and after a crash.
+	Seed uint64
+	// OwnerBase is for clients that count their owners. Those above it are unique in the run and easy to read.
+	OwnerBase uint64
+	// Tuning holds the timeouts and table sizes that the scenario drew for this module's client, as a *demux.Options.
+	// Other clients ignore it.
+	Tuning any
+	// Reference asks a client that has a reference model to run it in lockstep.
+	Reference bool
+	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
+	Source choice.Source
+	// Probes counts the client's coverage probes. It may be nil.
+	Probes *probe.Counts
+}
+
+// An InputKind is the type of an [Input].
+type InputKind uint8
+
+// The kinds of inputs, each with the fields that it sets.
+const (
+	Acquire  InputKind = iota + 1 // Op, Key, Wait, Lease, Deadline: a caller requests a lock
+	Release                       // Op, Grant, Key, Token: a caller releases a grant
+	Cancel                        // Op: a caller cancels a call, which may have returned already
+	Shutdown                      // Op: the client is closed; the first such call returns trace.Closed
+	Opened                        // Conn: the dial succeeded
+	Received                      // Conn, Data: bytes arrived, perhaps after the client's Close
+	Wrote                         // Conn, N, Failed: the write in flight ended, even if Conn was closed meanwhile
+	Ended                         // Conn: the connection is gone, or the dial failed; the last input for Conn
+	Tick                          // the Deadline has passed
+)
+
+// An Input is one event for a client.
+type Input struct {
+	Kind     InputKind
+	Failed   bool       // the write returned an error
+	Op       trace.OpID // identifies the call until it returns
+	Grant    trace.OpID // the acquire whose latest grant is released
+	Conn     trace.ConnID
+	Key      string
+	Token    uint64     // fencing token
+	Wait     uint32     // milliseconds
+	Lease    uint32     // milliseconds
+	Deadline trace.Time // the caller's own deadline on the client's clock, or 0
+	Data     []byte     // read-only, and valid only during the Step
+	N        int        // bytes that the transport accepted; if Ended comes instead of Wrote, all may have been
+}
+
+// An EffectKind is the type of an [Effect].
+type EffectKind uint8
+
+// The kinds of effects, each with the fields that it sets.
+const (
+	Dial   EffectKind = iota + 1 // Conn, Addr: connect; the client numbers its connections in rising order
+	Write                        // Conn, Data: write any part of the stream; at most one write per Conn is in flight
+	Close                        // Conn, Reason: close a connection or abandon a dial, at most once and before Ended
+	Return                       // Op, Outcome, Token, and the optional details: a call returns
+)
+
+// An Effect is one action of a client.
+type Effect struct {
+	Kind    EffectKind
+	Outcome trace.Outcome
+	Op      trace.OpID
+	Conn    trace.ConnID
+	Addr    string // a dial to an address that is not configured fails
+	Token   uint64 // fencing token, if Granted
+	Data    []byte // must stay unchanged until Wrote or Ended
+
+	// Optional details for reports. No invariant depends on them.
+	Reason trace.Reason
+	Cause  trace.Cause
+	Resent bool  // NotFound after more than one try
+	Tries  uint8 // how many times a release was sent
+}
