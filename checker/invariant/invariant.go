@@ -35,6 +35,9 @@ type Config struct {
 	FirstCall bool
 	// WrongSecret says that the last client can never authenticate, and so cannot find the leader.
 	WrongSecret bool
+
+	Traits trace.Traits // what the clients declare about themselves
+	Skip   Set          // invariants whose violations are not reported
 }
 
 // A Monitor checks invariants event by event. Its state is part of the cluster's, so the model checker copies and
