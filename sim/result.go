@@ -35,6 +35,8 @@ type Result struct {
 	Steps int64      `json:"steps"`      // number of steps taken
 	Ops   int64      `json:"operations"` // number of operations in the history
 
+	// Score says which of the selected invariants the run exercised and broke.
+	Score invariant.Score `json:"-"`
 	// Summary says what the run tested.
 	Summary Summary `json:"summary,omitzero"`
 }

@@ -25,6 +25,11 @@ func Run(seed uint64, c Config) (Result, error) { return NewRunner().Run(seed, c
 type Config struct {
 	// Scenario is one of [Scenarios]. The default is [Mix].
 	Scenario string
+	// Checks selects the checks. The default is all that apply to the client.
+	Checks Checks
+	// FailFast ends the run at its first failure. Otherwise it goes on for as long as the client can, so that one
+	// broken rule hides no other in [Result.Score]. The verdict is the same either way.
+	FailFast bool
 	// Source replaces the seed as the source of all draws, if it is not nil. Replay and shrinking use it.
 	Source choice.Source
 	// StepsMax lowers the scenario's step limit, if it is positive. A run that reaches the limit is [Unknown].

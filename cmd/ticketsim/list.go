@@ -16,7 +16,7 @@ type listCmd struct {
 // Run implements "ticketsim list". Scripts rely on the format: one name per line.
 func (c *listCmd) Run(t *tool) error {
 	if c.What == "scenarios" {
-		fmt.Fprintln(t.out, strings.Join(scenarios(), "\n"))
+		fmt.Fprintln(t.out, strings.Join(sim.Scenarios(), "\n"))
 		return nil
 	}
 	for _, s := range explore.Scopes() {
@@ -25,11 +25,9 @@ func (c *listCmd) Run(t *tool) error {
 	return nil
 }
 
-func scenarios() []string { return append(sim.Scenarios(), sim.FullClient) }
-
 // checkScenario validates the value of --scenario.
 func checkScenario(name string) error {
-	if !slices.Contains(scenarios(), name) {
+	if !slices.Contains(sim.Scenarios(), name) {
 		return fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", name)
 	}
 	return nil

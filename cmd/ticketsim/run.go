@@ -57,13 +57,6 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		}
 	}
 
-	if seed, err := sweep.ParseNumber(c.Target); err == nil && c.Scenario == sim.FullClient {
-		return c.runFullClient(t, seed, nil)
-	}
-	if old, err := replay.Load(c.Target); err == nil && old.Scenario == sim.FullClient {
-		return c.runFullClient(t, old.Seed, old)
-	}
-
 	s := sweep.NewSession(t.newRunner)
 	p := t.begin(work{unit: "running the simulation"})
 	file, err := c.load(s, r)

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"time"
 
-	"ticketing/sim"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
@@ -44,11 +43,6 @@ func (c *sweepCmd) Run(t *tool) error {
 	}
 	c.Jobs = cmp.Or(c.Jobs, runtime.GOMAXPROCS(0))
 
-	if c.Scenario == sim.FullClient {
-		if err := t.loadFullClient(); err != nil {
-			return err
-		}
-	}
 	plan, err := c.plan()
 	if err != nil {
 		return err

@@ -48,6 +48,11 @@ type Adapter struct {
 	Name string
 	// Build is a hash of the client's code if that is not compiled into the simulator, and otherwise 0.
 	Build uint64
+	// Cost is roughly how many times longer a run takes than with this module's core; 0 means 1. Batches and search
+	// budgets are divided by it. It is declared rather than measured, so that every machine gets the same results.
+	Cost int
+	// HasReference says that the client honors [Setup.Reference].
+	HasReference bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
 	New func() Client
 	// Traits returns what the client declares about itself for a run with the given [Setup.Tuning].

@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
-	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/scenario"
 )
@@ -74,7 +73,7 @@ func Parse(text []byte) (*File, error) {
 	}
 	f.Comment = comment.String()
 
-	if _, ok := scenario.Find(f.Scenario); !ok && f.Scenario != sim.FullClient {
+	if _, ok := scenario.Find(f.Scenario); !ok {
 		return nil, fmt.Errorf("unknown scenario %.40q", f.Scenario)
 	}
 	if f.Verdict == 0 {

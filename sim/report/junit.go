@@ -48,9 +48,9 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}
 
 	suites := []junitSuite{overall}
-	for _, scenario := range append(sim.Scenarios(), sim.FullClient) {
+	for _, scenario := range sim.Scenarios() {
 		ran := slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
-			return t.Scenario == scenario || t.Scenario == sim.Mix && scenario != sim.FullClient
+			return t.Scenario == scenario || t.Scenario == sim.Mix
 		})
 		// A scenario that did not run can still fail through the replay file of an earlier night.
 		if s := r.junitSuite(scenario); scenario != sim.Mix && (ran || s.Failures+s.Errors > 0) {

@@ -214,7 +214,7 @@ func stateOf(signature string, nights []*night) (state State, evidence *Evidence
 // several scenarios, it uses the scenario with the strongest evidence.
 func findEvidence(signature string, before, after []*night) *Evidence {
 	best := &Evidence{Replay: after[len(after)-1].replays[signature], Needed: math.MaxUint64}
-	for _, scenario := range append(sim.Scenarios(), sim.FullClient) {
+	for _, scenario := range sim.Scenarios() {
 		var failures, seeds, clean uint64
 		for _, n := range before {
 			failures += n.scenarios[scenario].failures[signature]

@@ -45,16 +45,6 @@ type Replayed struct {
 
 // Replay runs f and compares the result with the recorded one. It ignores c.Scenario and c.Source.
 func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
-	// A full-client file has a seed but no draws.
-	if f.Scenario == sim.FullClient && f.Build != Build(f.Scenario) {
-		return Replayed{
-			State:  Diverged,
-			Why:    "its seed is valid only for the build that recorded it",
-			Result: sim.Result{Seed: f.Seed, Scenario: f.Scenario},
-			File:   f,
-		}
-	}
-
 	recorded, res, diverged := f.Replay(s, c)
 	r := Replayed{State: Passes, Result: res, File: recorded}
 	switch {
@@ -67,7 +57,7 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 	case f.Verdict == sim.Pass:
 		r.State = Diverged
 		r.Why = diverged.Error()
-	case f.Scenario != sim.FullClient:
+	default:
 		s.confirmFix(f, &r)
 	}
 	return r

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/fullclient"
 )
 
 // The values of [sim.Result.Property] for the internal errors that a [Session] detects.
@@ -25,10 +24,9 @@ type Session struct {
 	// The total is an upper bound.
 	Progress func(done, total uint64)
 
-	newRunner  func() *sim.Runner
-	runner     *sim.Runner
-	fullClient *fullclient.Runner // created on first use
-	hung       bool               // a run has hung, and its goroutine is still using the CPU
+	newRunner func() *sim.Runner
+	runner    *sim.Runner
+	hung      bool // a run has hung, and its goroutine is still using the CPU
 }
 
 // NewSession returns a Session. It calls newRunner once now, and again whenever a panic or a hang has made the runner
@@ -43,7 +41,7 @@ func (s *Session) progress(done, total int64) {
 	}
 }
 
-// Run is like [sim.Runner.Run], but also accepts the scenario [sim.FullClient]. It reports a step that exceeds
+// Run is like [sim.Runner.Run], but reports a step that exceeds
 // [StepCPU] or [StepMemory] as a hang; the goroutine of that step is leaked.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	var (
@@ -73,14 +71,7 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 		}
 	}()
 
-	if c.Scenario != sim.FullClient {
-		return s.runner.Run(seed, c)
-	}
-	if s.fullClient == nil {
-		s.fullClient = fullclient.NewRunner()
-	}
-	res, _ = s.fullClient.Run(seed)
-	return res, nil
+	return s.runner.Run(seed, c)
 }
 
 // setFailure replaces the verdict of res with a failure that this package has detected.

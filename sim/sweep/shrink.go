@@ -18,11 +18,9 @@ const shrinkSteps = 20_000_000
 // Shrink searches for the shortest run with the same signature as f. If ctx is done or the budget of 20 million steps
 // runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
 //
-// Shrink returns f and an error if f is not a reproducible violation, hangs, or has the scenario [sim.FullClient].
+// Shrink returns f and an error if f is not a reproducible violation, or hangs.
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
 	switch {
-	case f.Scenario == sim.FullClient:
-		return f, false, errors.New("a full-client run cannot be shrunk")
 	case f.Verdict == sim.Pass:
 		return f, false, errors.New("the run passes, so there is nothing to shrink")
 	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:

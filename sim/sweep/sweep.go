@@ -20,19 +20,15 @@ import (
 	"sync/atomic"
 
 	"ticketing/sim"
-	"ticketing/sim/fullclient"
 )
 
-// The number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in progress, so the
-// slow full-client runs get smaller ones.
-const (
-	batchSeeds           = 128
-	batchSeedsFullClient = 8
-)
+// batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
+// progress, so a slow client gets smaller ones.
+const batchSeeds = 128
 
 // Options configure a sweep. Scenario, Seeds, Workers and NewRunner are required.
 type Options struct {
-	Scenario    string             // one of [sim.Scenarios], or [sim.FullClient]; Run panics on an unknown name
+	Scenario    string             // one of [sim.Scenarios]; Run panics on an unknown name
 	Seeds       Range              // seeds to run
 	Skip        Ranges             // seeds to leave out, usually because earlier sweeps ran them
 	Shard       Shard              // restricts the sweep to the chunks of one shard
@@ -90,9 +86,6 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 
 // Build returns a fingerprint of how this build simulates a scenario. A seed is valid only for one fingerprint.
 func Build(scenario string) sim.Hash {
-	if scenario == sim.FullClient {
-		return fullclient.Build()
-	}
 	return fingerprint()
 }
 
@@ -165,9 +158,6 @@ func (s *scheduler) take() (t *task, batch Range) {
 	}
 
 	batch = t.unassigned.head(batchSeeds)
-	if s.Scenario == sim.FullClient {
-		batch = batch.head(batchSeedsFullClient)
-	}
 	t.unassigned.From = batch.To
 	return t, batch
 }

@@ -1,0 +1,83 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ticketing/checker/invariant"
+)
+
+// Checks is a set of checks. The zero value selects all that apply to the client. No selection changes the trace of a
+// seed, and every run detects a broken server assumption and a client that panics or hangs.
+//
+// The text form is a comma-separated list of "linearizability", "invariants", "reference" and IDs of single
+// invariants. Checks(set) selects the invariants of an [invariant.Set].
+type Checks uint64
+
+// The three kinds of checks. Combine them with |.
+const (
+	CheckInvariants             = Checks(invariant.Every)
+	CheckLinearizability Checks = 1 << 62
+	CheckReference       Checks = 1 << 63
+
+	allChecks = CheckLinearizability | CheckInvariants | CheckReference
+)
+
+type namedChecks struct {
+	name   string
+	checks Checks
+}
+
+// checkNames lists the names of the text form, each group before its members.
+var checkNames = func() []namedChecks {
+	names := []namedChecks{
+		{"linearizability", CheckLinearizability}, {"invariants", CheckInvariants}, {"reference", CheckReference},
+	}
+	for _, id := range invariant.IDs {
+		names = append(names, namedChecks{id, Checks(invariant.SetOf(id))})
+	}
+	return names
+}()
+
+// Has reports whether c selects all the given checks.
+func (c Checks) Has(checks Checks) bool { return cmp.Or(c, allChecks)&checks == checks }
+
+// Invariants returns the invariants that c selects.
+func (c Checks) Invariants() invariant.Set {
+	return invariant.Set(cmp.Or(c, allChecks) & CheckInvariants)
+}
+
+// String returns the text form of c.
+func (c Checks) String() string {
+	var names []string
+	left := cmp.Or(c, allChecks)
+	for _, n := range checkNames {
+		if left&n.checks == n.checks {
+			names = append(names, n.name)
+			left &^= n.checks
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+// MarshalText returns the text form of c.
+func (c Checks) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
+
+// UnmarshalText parses the text form, and returns an error for an unknown name. A list of all checks gives zero.
+func (c *Checks) UnmarshalText(text []byte) error {
+	var checks Checks
+	for name := range strings.SplitSeq(string(text), ",") {
+		i := slices.IndexFunc(checkNames, func(n namedChecks) bool { return n.name == name })
+		if i < 0 {
+			return fmt.Errorf("%.40q is not linearizability, invariants, reference or the name of an invariant", name)
+		}
+		checks |= checkNames[i].checks
+	}
+	if checks == allChecks {
+		checks = 0
+	}
+	*c = checks
+	return nil
+}
