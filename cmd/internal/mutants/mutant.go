@@ -93,7 +93,7 @@ func parseHeader(name, text string) (*Mutant, error) {
 		switch {
 		case !ok:
 			return m, nil
-		case i == 0, field == "like": // documentation only
+		case i == 0, field == "like", field == "label": // documentation only
 		case field == "rule":
 			m.Rule = value
 		case field == "scenario":
