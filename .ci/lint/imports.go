@@ -21,6 +21,9 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: "checker", mayImport: "model/..." + porcupine},
 	{packages: "checker/...", mayImport: "checker/... model/... client/wire" + porcupine},
 
+	// The plain client is a control for false alarms only while it is independent of ours.
+	{packages: "sim/adapter/wasm/plain/locks", mayImport: "client/wire"},
+
 	// The simulated network, clocks and choices know nothing about locks.
 	{packages: "network " + leaves, mayImport: leaves + " model/probe"},
 }
