@@ -15,7 +15,7 @@ import (
 
 func TestCorpus(t *testing.T) {
 	require.Equal(t, seeds.Names(), slices.Sorted(maps.Keys(situations)), "each file needs a situation")
-	runner := sim.NewRunner()
+	runner := sim.NewRunner(nil)
 	for _, name := range seeds.Names() {
 		t.Run(name, func(t *testing.T) {
 			file, err := seeds.Load(name)
@@ -42,7 +42,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	_, res, err := file.Replay(sim.NewRunner(), sim.Config{})
+	_, res, err := file.Replay(sim.NewRunner(nil), sim.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}

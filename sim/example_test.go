@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
 func Example() {
@@ -24,7 +25,7 @@ func Example() {
 
 // A failure is a typed value. This core reports Busy for an acquire that timed out.
 func ExampleRunner() {
-	runner := sim.NewRunnerOf(demuxtest.New(demuxtest.BusyForTimedOut))
+	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
 		res, _ := runner.Run(seed, sim.Config{Scenario: "calm"})
 		if f := res.Failure; f != nil {

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/client/demux"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -93,9 +94,9 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
 			runners := [...]*Runner{
-				NewRunnerOf(newFalsifying),
-				NewRunnerWithoutReference(newFalsifying),
-				newRunner(func() *cluster.Cluster { return cluster.New(newFalsifying) }),
+				NewRunner(core.New(newFalsifying)),
+				NewRunner(core.New(newFalsifying)),
+				newRunner(func() *cluster.Cluster { return cluster.New(core.New(newFalsifying)) }),
 			}
 			runs, found := 0, [len(runners)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {

@@ -17,7 +17,7 @@ const goldenRatio = 0x9e3779b97f4a7c15
 // It is safe for concurrent use. The first call takes about a tenth of a second.
 func Fingerprint() Hash { return cachedFingerprint() }
 
-var cachedFingerprint = sync.OnceValue(func() Hash { return fingerprint(NewRunner()) })
+var cachedFingerprint = sync.OnceValue(func() Hash { return fingerprint(NewRunner(nil)) })
 
 func fingerprint(r *Runner) Hash {
 	var sum uint64

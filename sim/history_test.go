@@ -8,6 +8,7 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -25,7 +26,7 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 			return effects
 		})
 
-		r := newRunner(func() *Cluster { return cluster.New(newCore) })
+		r := newRunner(func() *Cluster { return cluster.New(core.New(newCore)) })
 		found := false
 		for seed := uint64(0); seed < 2000 && !found; seed++ {
 			res, err := r.Run(seed, Config{Scenario: "capacity"})

@@ -27,6 +27,9 @@ type Parameter struct {
 func ListParameters(params any) []Parameter {
 	var general, grouped []Parameter
 	for field, v := range reflect.ValueOf(params).Fields() {
+		if v.Kind() == reflect.Interface && !v.IsNil() {
+			v = reflect.Indirect(v.Elem())
+		}
 		if v.Kind() == reflect.Struct {
 			grouped = appendFields(grouped, strings.ToLower(field.Name), "", v)
 		} else {

@@ -5,16 +5,18 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
 
 // The IDs of the properties that the simulator itself checks. [Properties] states each.
 const (
-	Divergence        = cluster.PropertyDivergence
-	Panic             = cluster.PropertyPanic
-	ContractViolation = cluster.PropertyContract
-	Quiescence        = "quiescence"
-	SlotLeak          = "slot-leak"
+	Divergence        = adapter.PropertyDivergence
+	Panic             = adapter.PropertyPanic
+	ContractViolation = adapter.PropertyContract
+	Quiescence        = cluster.PropertyQuiescence
+	SlotLeak          = core.PropertyLeak
 	Hang              = "hang" // detecting it needs a real clock, so package sweep does that
 	Clone             = "clone-differs"
 )
@@ -75,7 +77,7 @@ var properties = []checker.Property{
 	},
 	{
 		ID:        ContractViolation,
-		Statement: "The client keeps the contract of demux.Core.",
+		Statement: "The client keeps the contract of sim.Client.",
 		Rules:     []string{"generations", "order", "torn-stream"},
 		Title:     "The client produced an effect that cannot be performed.",
 	},

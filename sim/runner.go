@@ -7,53 +7,37 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/coverage"
-	"ticketing/sim/internal/reference"
 	"ticketing/sim/internal/scenario"
 )
 
 const (
-	// leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
-	leakCheckInterval = 32
 	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
 	scrambleSteps = 256
 )
 
 // A Runner executes one simulation after another and reuses its memory. It is not safe for concurrent use.
 type Runner struct {
-	newCluster func() *Cluster
-	cluster    *Cluster
-	spare      *Cluster // target of the next copy; nil until Config.CloneEvery is used
-	history    cluster.Recorder
-	checker    *checker.Checker
-	source     choice.Seeded
-	probes     probe.Counts // hits of the current run
-	allProbes  probe.Counts // hits of the finished runs since TakeProbes
+	adapter   *adapter.Adapter
+	cluster   *Cluster
+	spare     *Cluster // target of the next copy; nil until Config.CloneEvery is used
+	history   cluster.Recorder
+	checker   *checker.Checker
+	source    choice.Seeded
+	probes    probe.Counts // hits of the current run
+	allProbes probe.Counts // hits of the finished runs since TakeProbes
 }
 
-// NewRunner returns a Runner for this module's client core.
-func NewRunner() *Runner {
-	return NewRunnerOf(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
-}
-
-// NewRunnerOf returns a Runner for another core, which must match the reference model step by step.
-func NewRunnerOf(newCore NewCore) *Runner {
-	return newRunner(func() *Cluster { return cluster.NewLockstep(newCore) })
-}
-
-// NewRunnerWithoutReference returns a Runner that checks only linearizability and the invariants. It suits a core that
-// makes its own choices where the protocol leaves them open.
-func NewRunnerWithoutReference(newCore NewCore) *Runner {
-	return newRunner(func() *Cluster { return cluster.New(newCore, invariant.All()...) })
-}
-
-func newRunner(newCluster func() *Cluster) *Runner {
-	r := &Runner{newCluster: newCluster, cluster: newCluster(), checker: checker.New()}
+// NewRunner returns a Runner for the clients of a. If a is nil, it runs this module's client core.
+func NewRunner(a *adapter.Adapter) *Runner {
+	a = cmp.Or(a, core.Default)
+	r := &Runner{adapter: a, cluster: cluster.New(a), checker: checker.New()}
 	r.cluster.Listen(&r.history)
 	coverage.Attach(r.cluster, &r.probes)
 	return r
@@ -74,7 +58,7 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		r.source.Reset(seed)
 		c.Source = &r.source
 	}
-	params := s.Draw(c.Source)
+	params := s.Draw(c.Source, r.adapter)
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}
@@ -89,6 +73,9 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	r.probes = probe.Counts{}
 	failure, quiescent := r.simulate(&params, &c)
 	r.allProbes.Add(&r.probes)
+	if err := r.cluster.Err(); err != nil {
+		return Result{}, err
+	}
 
 	// Porcupine checks every history, even that of a run that was cut short.
 	r.history.Stop(r.cluster.Now())
@@ -122,14 +109,7 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 // simulate resets the cluster and steps it until it is quiescent, fails, or reaches a limit. A panic of the client is
 // returned as a failure; any other panic propagates.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (failure *trace.Failure, quiescent bool) {
-	defer func() {
-		if recovered := recover(); recovered != nil {
-			if failure = cluster.PanicFailure(recovered); failure == nil {
-				panic(recovered)
-			}
-		}
-	}()
-
+	r.cluster.SetChecks(invariant.Every&^c.Checks.Invariants(), c.Checks.Has(CheckReference))
 	r.cluster.Reset(p, c.Source)
 	for !quiescent && failure == nil && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy {
 		quiescent = !r.cluster.Step()
@@ -139,9 +119,6 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (failure *trace.Failure,
 
 		steps := r.cluster.Steps()
 		failure = r.cluster.Failure()
-		if failure == nil && (quiescent || steps%leakCheckInterval == 0) {
-			failure = checkLeaks(r.cluster)
-		}
 		if failure == nil && c.CloneEvery > 0 && steps%c.CloneEvery == 0 {
 			failure = r.continueOnCopy()
 		}
@@ -149,22 +126,10 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (failure *trace.Failure,
 	return failure, quiescent
 }
 
-// checkLeaks reports slots of a client's tables that are neither in use nor free. Such a leak has no other symptom
-// until memory runs out.
-func checkLeaks(c *Cluster) *trace.Failure {
-	for i := range c.Params().Clients {
-		if core, ok := reference.ClientOf(c.Core(i)).(interface{ Leaks() int }); ok && core.Leaks() != 0 {
-			note := fmt.Sprintf("client %d has leaked %d slots of its tables", i, core.Leaks())
-			return &trace.Failure{Property: SlotLeak, Notes: []string{note}}
-		}
-	}
-	return nil
-}
-
 // continueOnCopy replaces the cluster with a copy, which must have the same state encoding.
 func (r *Runner) continueOnCopy() *trace.Failure {
 	if r.spare == nil {
-		r.spare = r.newCluster()
+		r.spare = cluster.New(r.adapter)
 	}
 	original, clone := r.cluster, r.spare
 	clone.CopyFrom(original)

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -39,12 +40,12 @@ func newDeaf(o demux.Options) (demux.Core, error) {
 }
 
 func TestFingerprint(t *testing.T) {
-	require.Equal(t, Fingerprint(), fingerprint(NewRunner()))
-	require.NotEqual(t, Fingerprint(), fingerprint(NewRunnerOf(newDeaf)))
+	require.Equal(t, Fingerprint(), fingerprint(NewRunner(nil)))
+	require.NotEqual(t, Fingerprint(), fingerprint(NewRunner(core.New(newDeaf))))
 }
 
 func TestHooksChangeNothing(t *testing.T) {
-	r := NewRunner()
+	r := NewRunner(nil)
 	want, err := r.Run(1, Config{})
 	require.NoError(t, err)
 	var dump bytes.Buffer
@@ -62,7 +63,7 @@ func TestHooksChangeNothing(t *testing.T) {
 }
 
 func TestCounters(t *testing.T) {
-	r := NewRunner()
+	r := NewRunner(nil)
 	none := r.TakeProbes()
 	for seed := range uint64(20) {
 		_, err := r.Run(seed, Config{Scenario: "calm"})
@@ -106,7 +107,7 @@ func (r *restless) Reset(demux.Options)                   { r.now = 0 }
 
 func TestClusterMustBecomeQuiescent(t *testing.T) {
 	r := newRunner(func() *cluster.Cluster {
-		return cluster.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil })
+		return cluster.New(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
 	})
 	res, err := r.Run(1, Config{Scenario: "calm"})
 	require.NoError(t, err)

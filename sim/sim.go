@@ -13,13 +13,14 @@ package sim
 
 import (
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
 
 // Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error
 // is an unknown scenario. To run many seeds, or a core of your own, use a [Runner].
-func Run(seed uint64, c Config) (Result, error) { return NewRunner().Run(seed, c) }
+func Run(seed uint64, c Config) (Result, error) { return NewRunner(nil).Run(seed, c) }
 
 // Config adjusts a simulation. The zero value is what a sweep runs by default.
 type Config struct {
@@ -46,8 +47,8 @@ type Config struct {
 	Step func(*Cluster)
 }
 
-// NewCore makes the client core under test: func(demux.Options) (demux.Core, error).
-type NewCore = cluster.NewCore
+// A Client is the interface through which any lock client enters the simulator.
+type Client = adapter.Client
 
 // Cluster is the state of a running simulation. Its method Dump(io.Writer) prints that state.
 type Cluster = cluster.Cluster

@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
 // seedsOf returns the number of seeds to run per scenario: $SEEDS if it is set, otherwise few.
@@ -27,7 +28,7 @@ func TestScenariosPass(t *testing.T) {
 	for _, name := range sim.Scenarios() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, other := sim.NewRunner(), sim.NewRunner()
+			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
 			for seed := range seedsOf(t, 200) {
 				res, err := r.Run(seed, sim.Config{Scenario: name})
 				require.NoError(t, err)
@@ -90,10 +91,10 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
 		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError,
 	} {
-		r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+		r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
 			return &faulty{Core: core, property: property, inCluster: o.MaxHeld != 4096}, err
-		})
+		}))
 		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})
 		require.NoError(t, err)
 		require.Equal(t, property, res.Property, "%q", res.Evidence)
@@ -103,12 +104,12 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 
 // A client that refuses valid options is a violation, not an internal error.
 func TestRefusedOptions(t *testing.T) {
-	r := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+	r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 		if o.MaxClosing > 0 {
 			return nil, errors.New("too many")
 		}
 		return demux.New(o)
-	})
+	}))
 	for range 2 {
 		res, err := r.Run(1, sim.Config{})
 		require.NoError(t, err)

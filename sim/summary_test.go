@@ -16,7 +16,7 @@ import (
 )
 
 func summaryOf(t *testing.T, seeds uint64, c Config) (sum Summary) {
-	r := NewRunner()
+	r := NewRunner(nil)
 	for seed := range seeds {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
@@ -72,7 +72,7 @@ func TestCalmTestsLess(t *testing.T) {
 
 // Stopping a correct run at any step leaves a linearizable history.
 func TestStoppedRunsAreLinearizable(t *testing.T) {
-	r := NewRunner()
+	r := NewRunner(nil)
 	for seed := range uint64(2000) {
 		res, err := r.Run(seed, Config{Scenario: "swarm", StepsMax: 1 + int64(seed%200)})
 		require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestStoppedRunsAreLinearizable(t *testing.T) {
 }
 
 func TestHistoryFileKeepsVerdict(t *testing.T) {
-	r := NewRunner()
+	r := NewRunner(nil)
 	for seed := range uint64(1000) {
 		_, err := r.Run(seed, Config{})
 		require.NoError(t, err)

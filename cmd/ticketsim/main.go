@@ -27,6 +27,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
 const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock
@@ -53,10 +54,10 @@ type cli struct {
 type tool struct {
 	ctx     context.Context // canceled by the first signal; the cause carries the exit status
 	stdin   io.Reader
-	out     *bufio.Writer // results; run flushes it and reports write errors
-	stderr  *terminal     // progress and errors
-	quiet   bool          // suppresses progress
-	newCore sim.NewCore   // creates the client core under test; tests substitute faulty ones
+	out     *bufio.Writer                           // results; run flushes it and reports write errors
+	stderr  *terminal                               // progress and errors
+	quiet   bool                                    // suppresses progress
+	newCore func(demux.Options) (demux.Core, error) // creates the client core under test; tests substitute faulty ones
 
 	// Only tests set these.
 	chunkSeeds uint64   // overrides the chunk size of sweeps
@@ -65,7 +66,7 @@ type tool struct {
 
 func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
 
-func newTool(newCore sim.NewCore) *tool {
+func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
 	stderr := newTerminal()
 	return &tool{
 		ctx:     untilSignal(),
@@ -78,7 +79,7 @@ func newTool(newCore sim.NewCore) *tool {
 
 func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func (t *tool) newRunner() *sim.Runner { return sim.NewRunnerOf(t.newCore) }
+func (t *tool) newRunner() *sim.Runner { return sim.NewRunner(core.New(t.newCore)) }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.
 func (t *tool) run(args []string) status {

@@ -44,7 +44,7 @@ const (
 
 	// Events of callers also set Client, Incarnation and Op.
 
-	// A caller calls Acquire: Key, Wait, Lease, Deadline. The times are not yet rounded (rule seconds).
+	// A caller calls Acquire: Key, Wait, Lease, Deadline, Recovery. The times are not yet rounded (rule seconds).
 	AcquireCalled // acquire-called
 	// A caller calls Release: Key, Token.
 	ReleaseCalled // release-called
@@ -59,9 +59,10 @@ const (
 
 	// Events of clients also set Client and Incarnation.
 
-	// The client dials: Conn, Node.
+	// The client dials: Conn, Node. If the address is not configured, Node is None and Word has the address.
 	DialStarted // dial-started
-	// The following WriteStarted contains a frame: Conn, the frame.
+	// The following WriteStarted contains a frame, or its end: Conn, the frame. If a short write has cut the frame off,
+	// its rest gets no further events.
 	FrameWritten // frame-written
 	// The client starts a write: Conn, Size.
 	WriteStarted // write-started
@@ -77,7 +78,7 @@ const (
 	WriteEnded // write-ended
 	// A read returns: Conn, Data, Partial. In a [Failure], Word describes the frames that the bytes complete.
 	BytesReceived // bytes-received
-	// A reply is complete, and no earlier frame was fatal to the connection: Conn, the frame.
+	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
 	// A connection is gone, or its dial failed: Conn.
 	ConnEnded // conn-ended
@@ -119,6 +120,8 @@ const (
 
 	// A client crashes and restarts without its state: Client, the old Incarnation.
 	ClientCrashed // client-crashed
+	// A client that cannot be closed exits, because its callers are done: Client, Incarnation. This is no fault.
+	ClientStopped // client-stopped
 	// A process is suspended: Client or Node, Pause.
 	ProcessPaused // process-paused
 	// The pause ends: Client or Node.
@@ -165,8 +168,9 @@ type Event struct {
 	Key         int16 // index, or None
 	Conn        ConnID
 
-	Op       OpID // 0 in a release frame means that the client releases an orphan
-	Deadline Time // time from the call to the caller's own deadline; 0 means none
+	Op       OpID  // 0 in a release frame means that the client releases an orphan
+	Deadline Time  // time from the call to the caller's own deadline; 0 means none
+	Recovery uint8 // attempts left to get a free lock after the faults, including this one; 0 in other calls
 	Outcome  Outcome
 	Cause    Cause
 	Resent   bool  // the release was sent more than once

@@ -43,21 +43,22 @@ func _() {
 	_ = x[NodeCrashed-32]
 	_ = x[NodeRestarted-33]
 	_ = x[ClientCrashed-34]
-	_ = x[ProcessPaused-35]
-	_ = x[ProcessResumed-36]
-	_ = x[ClockJumped-37]
-	_ = x[FaultInjected-38]
-	_ = x[BytesLost-39]
-	_ = x[FaultsEnded-40]
-	_ = x[RunEnded-41]
-	_ = x[GrantOrphaned-42]
-	_ = x[ReplyWritten-43]
-	_ = x[BytesArrived-44]
+	_ = x[ClientStopped-35]
+	_ = x[ProcessPaused-36]
+	_ = x[ProcessResumed-37]
+	_ = x[ClockJumped-38]
+	_ = x[FaultInjected-39]
+	_ = x[BytesLost-40]
+	_ = x[FaultsEnded-41]
+	_ = x[RunEnded-42]
+	_ = x[GrantOrphaned-43]
+	_ = x[ReplyWritten-44]
+	_ = x[BytesArrived-45]
 }
 
-const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedacquire-regrantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-endedrun-endedgrant-orphanedreply-writtenbytes-arrived"
+const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedacquire-regrantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedclient-stoppedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-endedrun-endedgrant-orphanedreply-writtenbytes-arrived"
 
-var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 331, 341, 355, 370, 384, 401, 413, 427, 441, 455, 470, 482, 496, 506, 518, 527, 541, 554, 567}
+var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 331, 341, 355, 370, 384, 401, 413, 427, 441, 455, 469, 484, 496, 510, 520, 532, 541, 555, 568, 581}
 
 func (i Kind) String() string {
 	idx := int(i) - 0

@@ -95,12 +95,18 @@ func (e *Event) clientSentence() string {
 	conn := e.connText()
 	switch e.Kind {
 	case DialStarted:
+		if e.Node == None {
+			return fmt.Sprintf("%s dials %s, which is not configured: %s", client, BytesText(e.Word), conn)
+		}
 		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
 	case FrameWritten:
 		return client + " writes " + e.FrameText() + " on " + conn + e.forText()
 	case WriteStarted:
 		return fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
 	case ConnClosed:
+		if e.Reason == ReasonNone {
+			return client + " closes " + conn
+		}
 		return fmt.Sprintf("%s closes %s (%v)", client, conn, e.Reason)
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
@@ -199,6 +205,8 @@ func (e *Event) faultSentence() string {
 	switch e.Kind {
 	case ClientCrashed:
 		return process + " crashes and restarts"
+	case ClientStopped:
+		return process + " exits"
 	case ProcessPaused:
 		return process + " pauses for " + Span(e.Pause)
 	case ProcessResumed:
@@ -232,7 +240,7 @@ func (e *Event) OutcomeText() string {
 	switch {
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
-	case e.Outcome == NotSent:
+	case e.Outcome == NotSent && e.Cause != CauseNone:
 		return fmt.Sprintf("not-sent (%v)", e.Cause)
 	case e.Resent:
 		return fmt.Sprintf("%v, marked as resent", e.Outcome)

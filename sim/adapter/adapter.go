@@ -27,7 +27,7 @@ type Client interface {
 }
 
 // An Attributor is a Client that can tell which call an acquire on the wire belongs to. For other clients the
-// simulator infers that: it gives each acquire of a client a different pair of key and lease.
+// simulator infers that: it gives the open acquires of a client each a different pair of key and lease.
 type Attributor interface {
 	// AcquireOf returns the call for which the latest Step wrote owner, or 0 if there is none.
 	AcquireOf(owner uint64) trace.OpID
@@ -64,6 +64,7 @@ type Setup struct {
 	Index  int      // the number of this client in the cluster, from 0
 	Addrs  []string // the configured addresses of the nodes, as host:port
 	Secret string
+	Keys   []string // the keys of the workload; the trace names them by index
 	// Seed is the client's only entropy. It differs between the clients of a run, and after a crash.
 	Seed uint64
 	// OwnerBase is for clients that count their owners. Those above it are unique in the run and easy to read.
@@ -71,6 +72,8 @@ type Setup struct {
 	// Tuning holds the timeouts and table sizes that the scenario drew for this module's client, as a *demux.Options.
 	// Other clients ignore it.
 	Tuning any
+	// OpShift asks a client that passes operation IDs on to shift them left by this many bits, to test large ones.
+	OpShift int
 	// Reference asks a client that has a reference model to run it in lockstep.
 	Reference bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
@@ -135,6 +138,7 @@ type Effect struct {
 	// Optional details for reports. No invariant depends on them.
 	Reason trace.Reason
 	Cause  trace.Cause
-	Resent bool  // NotFound after more than one try
-	Tries  uint8 // how many times a release was sent
+	Resent bool   // NotFound after more than one try
+	Tries  uint8  // how many times a release was sent
+	Lease  uint32 // the lease that the client reports for a grant, in milliseconds
 }

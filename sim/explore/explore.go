@@ -11,6 +11,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -113,8 +114,9 @@ func Run(scope string, o Options) (Report, error) {
 		return Report{}, errors.New("explore: Core is nil or a limit is negative")
 	}
 
-	params := scenario.Scopes[i].Draw(&choice.Replay{})
-	newCluster := func() *cluster.Cluster { return cluster.NewLockstep(o.Core) }
+	a := core.New(o.Core)
+	params := scenario.Scopes[i].Draw(&choice.Replay{}, a)
+	newCluster := func() *cluster.Cluster { return cluster.New(a) }
 	return check(newCluster, &params, o), nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -16,7 +17,7 @@ import (
 
 func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func newLockstep() *cluster.Cluster { return cluster.NewLockstep(newDemux) }
+func newLockstep() *cluster.Cluster { return cluster.New(core.Default) }
 
 // notFoundForReleased is a faulty core that reports a successful release as NotFound.
 var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
@@ -32,7 +33,7 @@ var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in
 func paramsOf(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
-	p := s.Draw(&choice.Replay{})
+	p := s.Draw(&choice.Replay{}, core.Default)
 	return &p
 }
 
@@ -64,9 +65,9 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			require.NotNil(t, r.Violation)
 			require.Equal(t, sim.Divergence, r.Violation.Property)
 
-			_, _, err = r.Violation.Replay(sim.NewRunner())
+			_, _, err = r.Violation.Replay(sim.NewRunner(nil))
 			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
-			_, res, err := r.Violation.Replay(sim.NewRunnerOf(notFoundForReleased))
+			_, res, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)))
 			require.NoError(t, err)
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
@@ -89,7 +90,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 			search := func(o Options) (Report, map[string]bool) {
 				all := map[string]bool{}
 				r := check(func() *cluster.Cluster {
-					return cluster.New(newDemux, append(invariant.All(), &outcomes{all: all})...)
+					return cluster.New(core.New(newDemux, append(invariant.All(), &outcomes{all: all})...))
 				}, small(t, name), o)
 				require.Nil(t, r.Violation)
 				require.Equal(t, LimitNone, r.Limit)
@@ -108,7 +109,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 func TestReferenceModelAddsNoStates(t *testing.T) {
 	for _, name := range Scopes() {
 		lockstep := check(newLockstep, small(t, name), Options{})
-		client := func() *cluster.Cluster { return cluster.New(newDemux, invariant.All()...) }
+		client := func() *cluster.Cluster { return cluster.New(core.Default) }
 		alone := check(client, small(t, name), Options{})
 		require.Equal(t, alone.States, lockstep.States, name)
 	}
@@ -188,10 +189,10 @@ func (r spinning) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(spinning).Core
 func TestCycleIsAViolation(t *testing.T) {
 	for _, name := range []string{"replies", "leader-change"} {
 		r := check(func() *cluster.Cluster {
-			return cluster.New(func(o demux.Options) (demux.Core, error) {
+			return cluster.New(core.New(func(o demux.Options) (demux.Core, error) {
 				core, err := demux.New(o)
 				return spinning{Core: core}, err
-			})
+			}))
 		}, small(t, name), Options{})
 		require.NotNil(t, r.Violation, name)
 		require.Equal(t, Livelock, r.Violation.Property)
@@ -221,7 +222,7 @@ func TestLimits(t *testing.T) {
 // BenchmarkStates visits 200,000 states of one scope.
 func BenchmarkStates(b *testing.B) {
 	s, _ := scenario.Find("late-grant")
-	p := s.Draw(&choice.Replay{})
+	p := s.Draw(&choice.Replay{}, core.Default)
 	states := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {

@@ -41,11 +41,14 @@ func (s *search) run() {
 	}
 
 	defer s.summarize()
-	defer s.handlePanic()
 
 	s.grow(0)
 	for c := s.path[0].cluster; s.initial.Next(); {
 		c.Reset(s.params, &s.initial)
+		if f := c.Failure(); f != nil {
+			s.violated(*f, 0)
+			return
+		}
 		s.arrive(c)
 		for s.depth >= 0 {
 			if s.done() {
@@ -151,18 +154,4 @@ func (s *search) violated(f trace.Failure, steps int) {
 	}
 	s.report.Violation = v
 	s.report.Depth = max(s.report.Depth, steps)
-}
-
-// handlePanic turns a panic caused by the client into a violation. It must be deferred.
-func (s *search) handlePanic() {
-	recovered := recover()
-	if recovered == nil {
-		return
-	}
-	f := cluster.PanicFailure(recovered)
-	if f == nil {
-		panic(recovered)
-	}
-	f.At = s.path[s.depth+1].cluster.Now()
-	s.violated(*f, s.depth+1)
 }

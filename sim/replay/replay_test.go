@@ -13,7 +13,7 @@ import (
 )
 
 func TestRecordedSeedReplays(t *testing.T) {
-	r := sim.NewRunner()
+	r := sim.NewRunner(nil)
 	for seed := range uint64(20) {
 		f, want, err := replay.Record(r, seed, sim.Config{})
 		require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestRecordedSeedReplays(t *testing.T) {
 }
 
 func TestReplayDiverges(t *testing.T) {
-	r := sim.NewRunner()
+	r := sim.NewRunner(nil)
 	f, _, err := replay.Record(r, 1, sim.Config{})
 	require.NoError(t, err)
 	short, long := *f, *f

@@ -17,7 +17,7 @@ func Example() {
 		Scenario:  "calm",
 		Seeds:     sweep.Range{To: 20},
 		Workers:   1,
-		NewRunner: sim.NewRunner,
+		NewRunner: func() *sim.Runner { return sim.NewRunner(nil) },
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -35,10 +36,10 @@ func (s *leakyCore) Step(now demux.Time, in *demux.Input) (effects []demux.Effec
 func (s *leakyCore) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*leakyCore).Core) }
 
 func newLeakyRunner() *sim.Runner {
-	return sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+	return sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
 		return &leakyCore{Core: core}, err
-	})
+	}))
 }
 
 // The page of a failing run is small, self-contained and free of the secret. Package browser tests its behavior.

@@ -18,7 +18,9 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
@@ -29,7 +31,7 @@ type Options struct {
 	// Core creates the core under test. It is checked for linearizability and against the invariants, but not against
 	// the reference model, so it may have its own policy where the protocol leaves a choice. If Core is nil, this
 	// module's core runs, with all three checks.
-	Core sim.NewCore
+	Core func(demux.Options) (demux.Core, error)
 	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
 	Scenario string
 	// First is the first seed.
@@ -47,9 +49,9 @@ const (
 
 func (o Options) newRunner() *sim.Runner {
 	if o.Core == nil {
-		return sim.NewRunner()
+		return sim.NewRunner(nil)
 	}
-	return sim.NewRunnerWithoutReference(o.Core)
+	return sim.NewRunner(core.New(o.Core))
 }
 
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".

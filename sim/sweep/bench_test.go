@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"testing"
 
-	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -19,7 +19,7 @@ const benchSeeds = 1024 // seeds per iteration
 func BenchmarkSweep(b *testing.B) {
 	b.ReportAllocs()
 	steps := int64(0)
-	o := sweep.Options{Scenario: "swarm", Seeds: sweep.Range{To: benchSeeds}, Workers: 1, NewRunner: sim.NewRunner}
+	o := sweep.Options{Scenario: "swarm", Seeds: sweep.Range{To: benchSeeds}, Workers: 1, NewRunner: func() *sim.Runner { return sim.NewRunner(nil) }}
 	for b.Loop() {
 		total, _ := sweep.Run(context.Background(), o)
 		steps += total.Steps
@@ -32,14 +32,14 @@ func BenchmarkSweep(b *testing.B) {
 
 // BenchmarkUnchecked runs the same seeds without any checks.
 func BenchmarkUnchecked(b *testing.B) {
-	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	c := cluster.New(core.Default)
 	var src choice.Seeded
 	steps := int64(0)
 	b.ReportAllocs()
 	for b.Loop() {
 		for seed := range uint64(benchSeeds) {
 			src.Reset(seed)
-			p := scenario.All[0].Draw(&src)
+			p := scenario.All[0].Draw(&src, core.Default)
 			c.Reset(&p, &src)
 			for c.Steps() < p.StepsMax && c.Step() {
 			}

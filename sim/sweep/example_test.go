@@ -20,7 +20,7 @@ func Example() {
 			Shard:      shard,
 			ChunkSeeds: 10,
 			Workers:    2,
-			NewRunner:  sim.NewRunner,
+			NewRunner:  func() *sim.Runner { return sim.NewRunner(nil) },
 		})
 		if err != nil {
 			log.Fatal(err)

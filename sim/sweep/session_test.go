@@ -11,6 +11,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
@@ -53,7 +54,7 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 }
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
-	s := sweep.NewSession(sim.NewRunner)
+	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
 	file, _, err := replay.Record(s, 1, sim.Config{})
 	require.NoError(t, err)
 	_, _, err = s.Shrink(context.Background(), file)
@@ -61,7 +62,7 @@ func TestShrinkRejectsPassingRun(t *testing.T) {
 }
 
 func TestReplayStates(t *testing.T) {
-	correct, buggy := sweep.NewSession(sim.NewRunner), sweep.NewSession(buggy)
+	correct, buggy := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) }), sweep.NewSession(buggy)
 	bad := failing(t, buggy)
 	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Scenario: bad.Scenario})
 	require.NoError(t, err)
@@ -110,7 +111,7 @@ func TestInternalErrors(t *testing.T) {
 		},
 	} {
 		o := sweep.Options{Scenario: "calm", Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
-		o.NewRunner = func() *sim.Runner { return sim.NewRunnerOf(demuxtest.New(step)) }
+		o.NewRunner = func() *sim.Runner { return sim.NewRunner(core.New(demuxtest.New(step))) }
 		total, _ := run(o)
 		require.NotEmpty(t, total.Findings, want)
 		require.Equal(t, want, total.Findings[0].Example.Property)
@@ -123,7 +124,7 @@ func TestInternalErrors(t *testing.T) {
 // A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
 func TestSimulatorPanicIsReplayable(t *testing.T) {
 	s := sweep.NewSession(func() *sim.Runner {
-		return sim.NewRunnerOf(func(demux.Options) (demux.Core, error) { panic("simulator bug") })
+		return sim.NewRunner(core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") }))
 	})
 	for _, scenario := range []string{"", sim.Mix, "calm"} {
 		file, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
@@ -156,14 +157,14 @@ func TestHang(t *testing.T) {
 		var release atomic.Bool // lets the hung goroutines finish
 		o := sweep.Options{Scenario: "cancel-storm", Seeds: sweep.Range{To: 4096}, Workers: 1}
 		o.NewRunner = func() *sim.Runner {
-			return sim.NewRunnerOf(demuxtest.New(
+			return sim.NewRunner(core.New(demuxtest.New(
 				func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 					var leak [][]byte
 					for in.Kind == demux.InputCancel && !release.Load() {
 						c.loop(&leak)
 					}
 					return core.Step(now, in)
-				}))
+				})))
 		}
 		total, err := sweep.Run(context.Background(), o)
 		require.ErrorIs(t, err, sweep.ErrHang)
@@ -177,7 +178,7 @@ func TestHang(t *testing.T) {
 		bad, res, err := replay.Record(sweep.NewSession(o.NewRunner), f.Example.Seed, again)
 		require.NoError(t, err)
 		require.Equal(t, f.Example.Step, res.Step)
-		state := sweep.NewSession(sim.NewRunner).Replay(bad, sim.Config{}).State
+		state := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) }).Replay(bad, sim.Config{}).State
 		require.Equal(t, sweep.Passes, state, "the real client does not hang")
 		release.Store(true)
 	}

@@ -30,7 +30,7 @@ func resume(s *Store) error {
 }
 
 func open(t *testing.T, dir string) *Store {
-	s, err := OpenStore(dir, sim.NewRunner, noComment)
+	s, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
 	require.NoError(t, err)
 	return s
 }
@@ -114,7 +114,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 		damaged := append([]byte(nil), text...)
 		damaged[at] ^= 1
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), damaged, 0o666))
-		_, err := OpenStore(dir, sim.NewRunner, noComment)
+		_, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
 		require.ErrorContains(t, err, "is damaged")
 		_, err = ReadResults([]string{dir}, nil)
 		require.ErrorContains(t, err, "is damaged")
@@ -175,7 +175,7 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 func TestStoreLocksDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	_, err := OpenStore(dir, sim.NewRunner, noComment)
+	_, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
 	require.ErrorContains(t, err, "is in use by process ")
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir).Close())

@@ -9,12 +9,13 @@ import (
 
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/sweep"
 )
 
 var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
 
-func buggy() *sim.Runner { return sim.NewRunnerOf(newBuggyCore) }
+func buggy() *sim.Runner { return sim.NewRunner(core.New(newBuggyCore)) }
 
 // run runs a sweep and returns its total and its chunks.
 func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {

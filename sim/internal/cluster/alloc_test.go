@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/probe"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -16,7 +16,7 @@ import (
 // TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
 // allocations are copies of the key of an unmatched grant: one to look it up, and one for the lane.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
-	c := cluster.New(cores["machine"], invariant.All()...)
+	c := cluster.New(core.Default)
 	var rec cluster.Recorder
 	c.Listen(&rec)
 	var probes probe.Counts
@@ -28,7 +28,7 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 			run := func(seed uint64) (mallocs uint64) {
 				var src choice.Seeded
 				src.Reset(seed)
-				p := s.Draw(&src)
+				p := s.Draw(&src, core.Default)
 				p.Nemesis.RestartClientProb = 0
 				c.Reset(&p, &src)
 				var before, after runtime.MemStats

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
-	"ticketing/client/demux"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -20,13 +20,13 @@ import (
 // metric "speedup" is the ratio of their throughputs.
 func BenchmarkAgainstSynctest(b *testing.B) {
 	scenario, _ := scenario.Find("calm") // without faults
-	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	c := cluster.New(core.Default)
 	var src choice.Seeded
 	var simulated, goroutines time.Duration
 	seed := uint64(0)
 	for b.Loop() {
 		src.Reset(seed % 100)
-		p := scenario.Draw(&src)
+		p := scenario.Draw(&src, core.Default)
 		began := time.Now()
 		for c.Reset(&p, &src); c.Steps() < p.StepsMax && c.Step(); {
 		}

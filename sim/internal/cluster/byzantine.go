@@ -94,7 +94,7 @@ func (b *byzantine) reply(conn int32, honest []byte) {
 	b.conn = conn
 	b.frame = append(b.frame[:0], honest...)
 	if n, _ := wire.ParseReply(b.frame, &b.honest); n != len(b.frame) {
-		panic(ContractViolation("package wire encodes a malformed frame"))
+		breach("package wire encodes a malformed frame")
 	}
 	b.forged = b.honest
 

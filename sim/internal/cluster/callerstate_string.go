@@ -12,14 +12,15 @@ func _() {
 	_ = x[acquiring-1]
 	_ = x[holding-2]
 	_ = x[releasing-3]
-	_ = x[closing-4]
-	_ = x[closingAgain-5]
-	_ = x[finished-6]
+	_ = x[recovering-4]
+	_ = x[closing-5]
+	_ = x[closingAgain-6]
+	_ = x[finished-7]
 }
 
-const _callerState_name = "thinkingacquiringholdingreleasingclosingclosingAgainfinished"
+const _callerState_name = "thinkingacquiringholdingreleasingrecoveringclosingclosingAgainfinished"
 
-var _callerState_index = [...]uint8{0, 8, 17, 24, 33, 40, 52, 60}
+var _callerState_index = [...]uint8{0, 8, 17, 24, 33, 43, 50, 62, 70}
 
 func (i callerState) String() string {
 	idx := int(i) - 0

@@ -1,30 +1,31 @@
 package cluster
 
 import (
-	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
 )
 
-// clients runs the client processes. It stands in for the real I/O loop: it connects each core to the simulated network
-// and emits an event for every input and effect.
+// clients runs the client processes. It connects each to the simulated network and emits an event for every input and
+// effect.
 type clients struct {
 	component
-	newCore  NewCore
-	net      *network.Net
-	servers  *servers  // each dial reserves a session there
-	workload *workload // receives the outcomes
-	all      []client
-	dialers  []dialer             // indexed by network connection
-	input    demux.Input          // the input under construction; see newInput
-	orphans  [MaxClients][]uint64 // tokens already reported by traceOrphans
-	frame    wire.Message         // scratch space for parsing
-	lastRead replyStream          // the latest read of any client, from the start of its first frame
-	probes   *probe.Counts
+	adapter   *adapter.Adapter
+	reference bool // see adapter.Setup.Reference
+	net       *network.Net
+	servers   *servers  // each dial reserves a session there
+	workload  *workload // receives the outcomes
+	all       []client
+	dialers   []dialer             // indexed by network connection
+	input     adapter.Input        // the input under construction; see newInput
+	orphans   [MaxClients][]uint64 // tokens already reported by traceOrphans
+	frame     wire.Message         // scratch space for parsing
+	lastRead  replyStream          // the latest read of any client, from the start of its first frame
+	probes    *probe.Counts
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
@@ -32,20 +33,28 @@ type clients struct {
 type dialer struct {
 	client      int16
 	incarnation uint8
-	gen         trace.ConnID
+	id          trace.ConnID
 }
 
-// client is one client process: the core, its clock, and its connections.
+// A process is an instance of the client under test, with the optional interfaces that it implements.
+type process struct {
+	adapter.Client
+	attributor adapter.Attributor
+	checker    adapter.SelfChecker
+	setup      *adapter.Setup
+}
+
+// client is one client process with its clock and its connections.
 type client struct {
-	core    demux.Core
+	process process
 	clock   clock.Local
 	conns   []clientConn
-	seen    demux.Time       // the highest clock reading passed to the core
-	wake    demux.Time       // the deadline of the core after its last step
-	refused demux.Generation // a dial that is about to fail because the network is out of connections
-	closing bool             // Close was called
-	closed  bool             // Close has completed
-	done    int              // callers that have finished
+	seen    clock.Time // the highest clock reading passed to the process
+	wake    clock.Time // the deadline of the process after its last step
+	spin    spin
+	closing bool // Close was called
+	closed  bool // Close has completed
+	done    int  // callers that have finished
 
 	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
 	firstOwner, lastOwner uint64
@@ -64,66 +73,72 @@ func (cs *clients) reset() {
 	cs.all = state.Resize(cs.all, p.Clients)
 	for i := range cs.all {
 		c := &cs.all[i]
-		if c.core == nil {
-			c.core = cs.makeCore(i)
-		} else {
-			c.core.Reset(cs.coreOptions(i))
+		if c.process.Client == nil {
+			c.process = cs.newProcess()
 		}
 
 		offset := p.Uptime
 		if p.HealAt > 0 { // in model checking, the draw would quadruple the states per client
 			offset += clock.Time(cs.choose("clock.offset", 4)) * clock.Second
 		}
-		conns := state.Resize(c.conns, p.Core.MaxClosing+1)
-		for k := range conns {
-			conns[k].clear()
-		}
-		*c = client{
-			core:  c.core,
-			conns: conns,
-			wake:  demux.Never,
-			clock: clock.NewLocal(offset, cs.clockRate(p.ClientPPM)),
-		}
+		*c = client{process: c.process, conns: c.conns[:0], clock: clock.NewLocal(offset, cs.clockRate(p.ClientPPM))}
 	}
 }
 
-// coreOptions returns the options of the scenario with the owner base, secret and jitter seed of client i.
-func (cs *clients) coreOptions(i int) demux.Options {
-	o := cs.p.Core
-	o.OwnerBase = cs.ownerBase(i)
-	o.Secret = cs.secretOf(i)
-	if o.Jitter != 0 {
-		o.Jitter += uint64(i)
-	}
-	return o
+func (cs *clients) newProcess() process {
+	p := process{Client: cs.adapter.New(), setup: new(adapter.Setup)}
+	p.attributor, _ = p.Client.(adapter.Attributor)
+	p.checker, _ = p.Client.(adapter.SelfChecker)
+	cs.probes.Attach(p.Client)
+	return p
 }
 
-func (cs *clients) makeCore(i int) demux.Core {
-	core, err := cs.newCore(cs.coreOptions(i))
-	if err != nil {
-		panic(ContractViolation("the core rejects valid options: " + err.Error()))
+// start starts the current incarnation of client c.
+func (cs *clients) start(c int) {
+	cl := &cs.all[c]
+	*cl.process.setup = adapter.Setup{
+		Index:     c,
+		Addrs:     cs.names.Addrs,
+		Secret:    cs.secretOf(c),
+		Keys:      cs.p.Keys,
+		Seed:      (cs.p.Entropy*MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
+		OwnerBase: cs.ownerBase(c),
+		Tuning:    cs.p.Tuning,
+		OpShift:   cs.p.OpShift,
+		Reference: cs.reference,
+		Source:    cs.env,
+		Probes:    cs.probes,
 	}
-	cs.probes.Attach(core)
-	return core
+	if err := cl.process.Start(cs.local(c), cl.process.setup); err != nil {
+		panic(halt{err})
+	}
+
+	cl.seen = 0
+	cl.hasOwners = false
+	cl.wake = cl.process.Deadline()
+	cs.armTimer(c)
 }
 
 // newInput starts an input, which the caller completes before calling step.
-func (cs *clients) newInput(kind demux.InputKind) *demux.Input {
-	cs.input = demux.Input{}
+func (cs *clients) newInput(kind adapter.InputKind) *adapter.Input {
+	cs.input = adapter.Input{}
 	cs.input.Kind = kind
 	return &cs.input
 }
 
-// step feeds the current input to the core of client c and performs the effects.
+// step feeds the current input to client c and performs the effects.
 func (cs *clients) step(c int) {
 	cl := &cs.all[c]
 	now := cs.local(c)
 	cl.seen = max(cl.seen, now)
-	effects := cl.core.Step(now, &cs.input)
+	effects, err := cl.process.Step(now, &cs.input)
+	if err != nil {
+		panic(halt{err})
+	}
 
 	traced := cs.log.trace == nil
 	for i := range effects {
-		if !traced && effects[i].Kind != demux.EffectComplete { // report orphans after outcomes and before I/O
+		if !traced && effects[i].Kind != adapter.Return { // report orphans after outcomes and before I/O
 			traced = true
 			cs.traceOrphans(c)
 		}
@@ -133,8 +148,10 @@ func (cs *clients) step(c int) {
 		cs.traceOrphans(c)
 	}
 
-	cl.wake = cl.core.Deadline()
-	cs.begin(trace.StepEnded, c).Timer = clock.Time(cl.wake)
+	cs.collectFinding(c)
+
+	cl.wake = cl.process.Deadline()
+	cs.begin(trace.StepEnded, c).Timer = cl.wake
 	cs.emit()
 	cs.armTimer(c)
 }
@@ -148,82 +165,83 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 }
 
 // local reads the clock of client c.
-func (cs *clients) local(c int) demux.Time { return demux.Time(cs.all[c].clock.Local(cs.queue.Now())) }
+func (cs *clients) local(c int) clock.Time { return cs.all[c].clock.Local(cs.queue.Now()) }
 
 func (cs *clients) armTimer(c int) {
 	cl := &cs.all[c]
-	if cl.wake == demux.Never {
+	if cl.wake == clock.Never {
 		cs.queue.Clear(cs.slot[clientTimer] + c)
 		return
 	}
-	at := max(cl.clock.Global(clock.Time(cl.wake)), cs.queue.Now())
+	at := max(cl.clock.Global(cl.wake), cs.queue.Now())
 	cs.queue.Set(cs.slot[clientTimer]+c, at, at+cs.p.TimerLag)
 }
 
 func (cs *clients) tick(c int) {
-	if cs.local(c)-cs.all[c].wake >= demux.Time(clock.Second) {
+	cs.checkSpin(c)
+	if cs.local(c)-cs.all[c].wake >= clock.Second {
 		cs.probes.Hit(probeLateTimer)
 	}
 	cs.begin(trace.TimerFired, c)
 	cs.emit()
-	cs.newInput(demux.InputTick)
+	cs.newInput(adapter.Tick)
 	cs.step(c)
 }
 
-func (cs *clients) perform(c int, e *demux.Effect) {
+func (cs *clients) perform(c int, e *adapter.Effect) {
 	switch e.Kind {
-	case demux.EffectDial:
+	case adapter.Dial:
 		cs.dial(c, e)
-	case demux.EffectWrite:
+	case adapter.Write:
 		cs.write(c, e)
-	case demux.EffectClose:
+	case adapter.Close:
 		cs.close(c, e)
-	case demux.EffectComplete:
+	case adapter.Return:
 		cs.workload.completed(c, e)
 	default:
-		panic(ContractViolation("the core returns an unknown effect"))
+		breach("the client returns an unknown effect")
 	}
 }
 
 // crash replaces client c with a new incarnation that has no state.
 func (cs *clients) crash(c int) {
-	cs.begin(trace.ClientCrashed, c)
+	cs.exit(c, trace.ClientCrashed)
+	cs.incarnations[c]++
+	cs.start(c)
+}
+
+// exit ends the process of client c, with an event of the given kind.
+func (cs *clients) exit(c int, kind trace.Kind) {
+	cs.begin(kind, c)
 	cs.emit()
 
 	cs.net.Crash(&cs.queue, cs.src, cs.clientHost(c))
 	cl := &cs.all[c]
-	for k := range cl.conns {
-		cl.conns[k].clear()
-	}
-	cs.queue.Clear(cs.slot[clientTimer] + c)
+	cl.conns = cl.conns[:0]
+	cl.wake = clock.Never
+	cs.armTimer(c)
 	cs.queue.Clear(cs.slot[refusedDial] + c)
-
-	cl.refused = 0
-	cl.seen = 0
-	cl.wake = demux.Never
-	cl.hasOwners = false
-	cs.incarnations[c]++
-	cl.core.Reset(cs.coreOptions(c))
 }
 
 func (cs *clients) copyFrom(src *clients) {
+	cs.reference = src.reference
 	cs.dialers = append(cs.dialers[:0], src.dialers...)
 	cs.all = state.Resize(cs.all, len(src.all))
 	for i := range cs.all {
 		to := &cs.all[i]
 		from := &src.all[i]
-		core := to.core
+		process := to.process
 		conns := state.Resize(to.conns, len(from.conns))
 		*to = *from
 
-		if core == nil {
-			core = cs.makeCore(i)
+		if process.Client == nil {
+			process = cs.newProcess()
 		}
-		core.CopyFrom(from.core)
+		process.Client.(adapter.Cloner).CopyFrom(from.process.Client)
 		for k := range conns {
 			conns[k].copyFrom(&from.conns[k])
 		}
-		to.core = core
+		to.process = process
 		to.conns = conns
 	}
 }
@@ -235,15 +253,19 @@ func (cs *clients) encode(e *encoder) {
 	for i := range cs.all {
 		c := &cs.all[i]
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
-		e.Dst = c.core.AppendState(cs.local(i), e.Dst)
-		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.refused), uint64(c.done))
+		e.Dst = c.process.Client.(adapter.Cloner).AppendState(cs.local(i), e.Dst)
+		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.done))
 		if cs.p.forgesOwners() {
 			e.Uint(c.firstOwner, c.lastOwner)
 			e.Bool(c.hasOwners)
 		}
 		e.Bool(c.closing, c.closed)
 		for k := range c.conns {
-			c.conns[k].encode(e)
+			if c.conns[k].id != 0 {
+				e.Uint(uint64(k + 1))
+				c.conns[k].encode(e)
+			}
 		}
+		e.Uint(0)
 	}
 }

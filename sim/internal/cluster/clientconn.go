@@ -2,25 +2,33 @@ package cluster
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 
-	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
 )
 
-// A clientConn is a client's view of a connection. A client has a few at a time, most of them closing.
+// connsMax bounds the connections that one client has between dial and end.
+const connsMax = 256
+
+// A clientConn is a client's view of a connection.
 type clientConn struct {
-	gen     demux.Generation // 0 marks a free entry
+	id      trace.ConnID // 0 marks a free entry
 	conn    network.Conn
+	refused bool // the dial never reached the network and is about to fail; conn is not set
 	opened  bool
-	closed  bool   // the core has closed the connection and ignores further replies
+	closed  bool   // the client has closed the connection and ignores further replies
 	writing bool   // a write is in flight
-	data    []byte // the core's buffer for that write, which must stay unchanged; nil in a clone
+	data    []byte // the client's buffer for that write, which must stay unchanged; nil in a clone
 
 	// State for splitting both byte streams into frames.
-	write   []byte                // a copy of data
+	write   []byte                // the accepted start of an incomplete request, and then a copy of data
+	head    int                   // length of that start
+	cut     []byte                // the whole request, if a short write cut it off
 	partial []byte                // the start of an incomplete reply
 	final   bool                  // a frame that is fatal to the connection has been read
 	sent    uint64                // stream offset of write
@@ -29,50 +37,76 @@ type clientConn struct {
 }
 
 // clear frees the entry and keeps its buffers.
-func (k *clientConn) clear() { *k = clientConn{write: k.write[:0], partial: k.partial[:0]} }
+func (k *clientConn) clear() {
+	*k = clientConn{write: k.write[:0], cut: k.cut[:0], partial: k.partial[:0]}
+}
 
 func (k *clientConn) copyFrom(src *clientConn) {
 	write := append(k.write[:0], src.write...)
 	partial := append(k.partial[:0], src.partial...)
+	cut := append(k.cut[:0], src.cut...)
 	*k = *src
+	k.cut = cut
 	k.write = write
 	k.partial = partial
 	k.data = nil
 }
 
 func (k *clientConn) encode(e *encoder) {
-	e.Uint(uint64(k.gen))
-	if k.gen == 0 {
-		return
-	}
-	e.Uint(uint64(k.conn))
-	e.Bool(k.opened, k.closed, k.writing, k.final, !k.closed && k.sent > 0, !k.closed && k.read > 0)
+	e.Uint(uint64(k.id), uint64(k.conn))
+	e.Bool(k.refused, k.opened, k.closed, k.writing, k.final, !k.closed && k.sent > 0, !k.closed && k.read > 0)
 	e.Bytes(k.partial)
-	e.Bytes(k.write)
+	if k.writing || !k.closed {
+		e.Uint(uint64(k.head))
+		e.Bytes(k.write)
+		e.Bytes(k.cut)
+	}
 }
 
-// connOf returns the connection of client c with generation gen, or nil. Generation 0 finds a free entry.
-func (cs *clients) connOf(c int, gen demux.Generation) *clientConn {
+// connOf returns the connection of client c with the given ID, or nil. ID 0 finds a free entry.
+func (cs *clients) connOf(c int, id trace.ConnID) *clientConn {
 	conns := cs.all[c].conns
 	for i := range conns {
-		if conns[i].gen == gen {
+		if conns[i].id == id {
 			return &conns[i]
 		}
 	}
 	return nil
 }
 
-func (cs *clients) dial(c int, e *demux.Effect) {
+// addConn returns a new entry for a connection of client c.
+func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
+	if id == 0 || cs.connOf(c, id) != nil {
+		breach("the client dials with a connection ID that is 0 or in use")
+	}
+
+	k := cs.connOf(c, 0)
+	if cl := &cs.all[c]; k == nil {
+		if len(cl.conns) == connsMax {
+			breach(fmt.Sprintf("the client has more than %d connections", connsMax))
+		}
+		cl.conns = slices.Grow(cl.conns, 1)[:len(cl.conns)+1]
+		k = &cl.conns[len(cl.conns)-1]
+	}
+	k.clear()
+	k.id = id
+	return k
+}
+
+func (cs *clients) dial(c int, e *adapter.Effect) {
+	cs.checkSpin(c)
 	cs.emitFaults() // before the dial reuses a connection that a pending fault refers to
 	v := cs.begin(trace.DialStarted, c)
-	node := int16(e.Addr % cs.p.Nodes)
-	v.Conn = trace.ConnID(e.Gen)
-	v.Node = node
+	v.Conn = e.Conn
+	cs.setAddr(v, e.Addr)
+	node := v.Node
 	cs.emit()
 	cs.probeOverlap(probeDial, c, 0, 2)
 
-	if e.Addr < 0 || e.Addr >= len(cs.p.Core.Addrs) {
-		panic(ContractViolation("the core dials an address that is not configured"))
+	k := cs.addConn(c, e.Conn)
+	if node == trace.None {
+		cs.refuse(c, k)
+		return
 	}
 	dial := (*network.Net).Dial
 	if cs.servers.silence[node] == silentOnDial {
@@ -81,72 +115,88 @@ func (cs *clients) dial(c int, e *demux.Effect) {
 	conn, ok := dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
 	if !ok {
 		v := cs.begin(trace.FaultInjected, c)
-		v.Conn = trace.ConnID(e.Gen)
+		v.Conn = e.Conn
 		v.Fault = "client.no-connection"
 		cs.emit()
-		cs.all[c].refused = e.Gen
-		cs.arm(cs.slot[refusedDial]+c, Window{Max: clock.Millisecond})
+		cs.refuse(c, k)
 		return
 	}
 
 	cs.servers.server.Begin(int32(conn), node)
-	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], gen: trace.ConnID(e.Gen)}
-	k := cs.connOf(c, 0)
-	if k == nil {
-		panic(ContractViolation("the core has more connections than MaxClosing"))
-	}
-	k.clear()
-	k.gen = e.Gen
+	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
 	k.conn = conn
 	if cs.servers.silence[node] != notSilent {
 		cs.servers.inject(int32(conn), "server.silent")
 	}
 }
 
-func (cs *clients) write(c int, e *demux.Effect) {
-	k := cs.connOf(c, e.Gen)
-	if k == nil || k.closed || k.writing {
-		panic(ContractViolation("the core writes on a connection that is not open or has a write in flight"))
+// refuse makes the dial of k fail soon.
+func (cs *clients) refuse(c int, k *clientConn) {
+	k.refused = true
+	if slot := cs.slot[refusedDial] + c; !cs.queue.Armed(slot) {
+		cs.arm(slot, Window{Min: min(cs.p.Net.DelayMin, clock.Millisecond), Max: clock.Millisecond})
+	}
+}
+
+// endRefused reports the failure of the oldest refused dial of client c, and schedules that of the others.
+func (cs *clients) endRefused(c int) {
+	var oldest *clientConn
+	for i := range cs.all[c].conns {
+		k := &cs.all[c].conns[i]
+		if k.refused && oldest != nil {
+			cs.refuse(c, k)
+		}
+		if k.refused && (oldest == nil || k.id < oldest.id) {
+			oldest = k
+		}
+	}
+	cs.ended(c, oldest)
+}
+
+func (cs *clients) write(c int, e *adapter.Effect) {
+	k := cs.connOf(c, e.Conn)
+	if k == nil || !k.opened || k.closed || k.writing {
+		breach("the client writes on a connection that is not open or has a write in flight")
 	}
 
 	k.writing = true
 	k.data = e.Data
-	k.write = append(k.write[:0], e.Data...)
+	k.write = append(k.write, e.Data...)
 	cs.emitFrames(c, k, -1)
 
 	v := cs.begin(trace.WriteStarted, c)
-	v.Conn = trace.ConnID(e.Gen)
+	v.Conn = e.Conn
 	v.Size = len(e.Data)
 	cs.emit()
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
 
-func (cs *clients) close(c int, e *demux.Effect) {
+func (cs *clients) close(c int, e *adapter.Effect) {
 	v := cs.begin(trace.ConnClosed, c)
-	v.Conn = trace.ConnID(e.Gen)
-	v.Reason = trace.Reason(e.Reason)
+	v.Conn = e.Conn
+	v.Reason = e.Reason
 	cs.emit()
 
-	k := cs.connOf(c, e.Gen)
-	switch {
-	case k != nil && !k.closed:
-		node := network.Host(cs.servers.server.Sessions[k.conn].Node)
-		if e.Reason == demux.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
-			cs.probes.Hit(probeCutOff)
-		}
-		k.closed = true
-		cs.net.Close(&cs.queue, cs.src, k.conn, network.Dialer)
-	case k == nil && cs.all[c].refused == e.Gen:
-		// The failure of the dial is already scheduled.
-	default:
-		panic(ContractViolation("the core closes a connection that is not dialing or open"))
+	k := cs.connOf(c, e.Conn)
+	if k == nil || k.id == 0 || k.closed {
+		breach("the client closes a connection that is not dialing or open")
 	}
+	k.closed = true
+	if k.refused {
+		return // its end is already scheduled
+	}
+
+	node := network.Host(cs.servers.server.Sessions[k.conn].Node)
+	if e.Reason == trace.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
+		cs.probes.Hit(probeCutOff)
+	}
+	cs.net.Close(&cs.queue, cs.src, k.conn, network.Dialer)
 }
 
 func (cs *clients) handle(c int, e *network.Event) {
-	k := cs.connOf(c, demux.Generation(cs.dialers[e.Conn].gen))
+	k := cs.connOf(c, cs.dialers[e.Conn].id)
 	if k.closed {
-		cs.probeOverlap(overlapProbes[e.Kind], c, k.gen, 1)
+		cs.probeOverlap(overlapProbes[e.Kind], c, k.id, 1)
 	}
 
 	switch e.Kind {
@@ -157,29 +207,29 @@ func (cs *clients) handle(c int, e *network.Event) {
 	case network.EventReceived:
 		cs.received(c, k, e.Data)
 	case network.EventClosed:
-		cs.ended(c, k.gen)
+		cs.ended(c, k)
 	}
 }
 
 func (cs *clients) opened(c int, k *clientConn) {
 	k.opened = true
-	cs.begin(trace.ConnOpened, c).Conn = trace.ConnID(k.gen)
+	cs.begin(trace.ConnOpened, c).Conn = k.id
 	cs.emit()
 
-	cs.newInput(demux.InputOpened).Gen = k.gen
+	cs.newInput(adapter.Opened).Conn = k.id
 	cs.step(c)
 }
 
 func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 	cs.endWrite(c, k, n)
 	v := cs.begin(trace.WriteEnded, c)
-	v.Conn = trace.ConnID(k.gen)
+	v.Conn = k.id
 	v.Size = n
 	v.Failed = failed
 	cs.emit()
 
-	in := cs.newInput(demux.InputWrote)
-	in.Gen = k.gen
+	in := cs.newInput(adapter.Wrote)
+	in.Conn = k.id
 	in.N = n
 	in.Failed = failed
 	cs.step(c)
@@ -187,40 +237,43 @@ func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 
 // endWrite completes the write in flight on k, given the number of bytes that the transport accepted.
 func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
-	if k.data != nil && !bytes.Equal(k.data, k.write) {
-		panic(ContractViolation("the core changes the bytes of a write in flight"))
+	if k.data != nil && !bytes.Equal(k.data, k.write[k.head:]) {
+		breach("the client changes the bytes of a write in flight")
 	}
-	cs.emitFrames(c, k, accepted)
+	k.consume(cs.emitFrames(c, k, k.head+accepted), k.head+accepted)
 	k.writing = false
 	k.data = nil
-	k.write = k.write[:0]
-	k.sent = k.sent + uint64(accepted)
+}
+
+// consume drops the bytes of k.write before start, which are whole frames, and those from end on, which were not
+// accepted.
+func (k *clientConn) consume(start, end int) {
+	k.write = append(k.write[:0], k.write[start:end]...)
+	k.head = len(k.write)
+	k.sent += uint64(start)
 }
 
 func (cs *clients) received(c int, k *clientConn, data []byte) {
 	cs.readReplies(c, k, data)
 
-	in := cs.newInput(demux.InputReceived)
-	in.Gen = k.gen
+	in := cs.newInput(adapter.Received)
+	in.Conn = k.id
 	in.Data = data
 	cs.step(c)
 }
 
-// ended tells the core that a connection is gone. A write still in flight counts as fully accepted.
-func (cs *clients) ended(c int, gen demux.Generation) {
-	if k := cs.connOf(c, gen); k != nil {
-		if k.writing {
-			cs.endWrite(c, k, len(k.write))
-		}
-		k.clear()
-	} else {
-		cs.all[c].refused = 0
+// ended tells the client that a connection is gone. A write still in flight counts as fully accepted.
+func (cs *clients) ended(c int, k *clientConn) {
+	if k.writing {
+		cs.endWrite(c, k, len(k.write)-k.head)
 	}
+	id := k.id
+	k.clear()
 
-	cs.begin(trace.ConnEnded, c).Conn = trace.ConnID(gen)
+	cs.begin(trace.ConnEnded, c).Conn = id
 	cs.emit()
 
-	cs.newInput(demux.InputClosed).Gen = gen
+	cs.newInput(adapter.Ended).Conn = id
 	cs.step(c)
 }
 
@@ -244,5 +297,5 @@ func (cs *clients) emitFaults() {
 func (d *dialer) describe(v *trace.Event) {
 	v.Client = d.client
 	v.Incarnation = d.incarnation
-	v.Conn = d.gen
+	v.Conn = d.id
 }

@@ -2,20 +2,19 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"math/bits"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
-
-// NewCore creates the client core under test.
-type NewCore func(demux.Options) (demux.Core, error)
 
 // A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.
 //
@@ -34,8 +33,8 @@ type Cluster struct {
 	byzantine byzantine
 }
 
-// New returns a cluster that runs the cores created by newCore and reports its events to monitors.
-func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
+// New returns a cluster that runs the clients of a, with all checks on.
+func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
 
@@ -49,7 +48,8 @@ func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
 	c.servers.server.Driver = &c.servers
 	c.clients = clients{
 		component: e.on(choice.Clocks),
-		newCore:   newCore,
+		adapter:   a,
+		reference: true,
 		net:       &c.net,
 		servers:   &c.servers,
 		workload:  &c.workload,
@@ -66,19 +66,20 @@ func New(newCore NewCore, monitors ...invariant.Monitor) *Cluster {
 		pause:     pause{component: e.on(choice.Clocks), net: &c.net, servers: &c.servers},
 	}
 
-	e.log.subscribe(monitors)
+	e.log = newLog()
 	return c
 }
 
-// Reset starts a run with a copy of p, drawing from src. It panics if p is out of bounds, and with a
-// [ContractViolation] if a core rejects its options.
+// Reset starts a run with a copy of p, drawing from src. It panics if p is out of bounds.
 func (c *Cluster) Reset(p *Params, src choice.Source) {
 	p.check()
+	defer c.recoverClient()
 
 	e := &c.env
 	e.p = *p
 	e.src = src
 	e.healed = false
+	e.ending = ending{}
 	e.owners = e.owners[:0]
 	e.useNames(cmp.Or(p.Names, shortNames))
 
@@ -87,7 +88,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.net.Reset(e.p.Net, e.slot[networkSlot])
 	e.queue.Reset(e.slot[networkSlot]+c.net.Slots(), p.Instants)
 
-	e.log.reset(&e.p) // before the cores, whose Reset may panic
+	e.log.reset(&e.p)
 	c.nemesis.reset()
 	c.byzantine.left = p.Server.Byzantine.Budget
 	c.servers.reset()
@@ -101,6 +102,9 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
 	}
 	c.workload.start()
+	for i := range p.Clients {
+		c.clients.start(i)
+	}
 }
 
 func (p *Params) check() {
@@ -113,11 +117,18 @@ func (p *Params) check() {
 	}
 }
 
-// Step executes the next scheduled action. If there is none, it emits RunEnded and returns false.
+// Step executes the next scheduled action. If there is none, it emits RunEnded and returns false. It also returns
+// false once a client cannot go on; Failures or Err then says why. Other failures do not end the run.
 func (c *Cluster) Step() bool {
+	defer c.recoverClient()
+	return !c.env.ending.halted() && c.step()
+}
+
+func (c *Cluster) step() bool {
 	e := &c.env
 	id, ok := e.queue.Take(e.src)
 	if !ok {
+		e.ending.quiescent = true
 		e.begin(trace.RunEnded)
 		e.emit()
 		return false
@@ -134,7 +145,7 @@ func (c *Cluster) Step() bool {
 	case clientTimer:
 		c.clients.tick(i)
 	case refusedDial:
-		c.clients.ended(i, c.clients.all[i].refused)
+		c.clients.endRefused(i)
 	case callerTurn:
 		c.workload.act(&c.workload.all[i])
 	case nodeWork:
@@ -174,7 +185,7 @@ func (c *Cluster) Listen(l Listener) {
 	c.env.log.listeners = append(c.env.log.listeners, l)
 }
 
-// SetTrace sets a function that receives every event, after the monitors and listeners. Nil turns tracing off.
+// SetTrace sets a function that receives every event, after the invariant checker and listeners. Nil turns tracing off.
 func (c *Cluster) SetTrace(trace func(*trace.Event)) {
 	c.env.log.trace = trace
 }
@@ -191,37 +202,42 @@ func (c *Cluster) Steps() int64 { return c.env.log.step }
 // Hash returns the hash of the events since Reset. Equal runs have equal hashes on every platform.
 func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 
-// SetProbes makes the cluster, its network and its client cores count their coverage probes in counts. Nil turns
+// SetProbes makes the cluster, its network and its clients count their coverage probes in counts. Nil turns
 // counting off. Reset and CopyFrom keep the setting.
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
 	c.clients.probes = counts
-	all := c.clients.all[:cap(c.clients.all)] // Reset reuses the cores beyond the length
+	all := c.clients.all[:cap(c.clients.all)] // Reset reuses the processes beyond the length
 	for i := range all {
-		counts.Attach(all[i].core)
+		counts.Attach(all[i].process.Client)
 	}
 }
 
-// Core returns the core of a client.
-func (c *Cluster) Core(client int) demux.Core { return c.clients.all[client].core }
+// SetChecks selects the checks of later runs: the invariants that are not reported, and whether clients that have a
+// reference model run it.
+func (c *Cluster) SetChecks(skip invariant.Set, reference bool) {
+	c.env.log.skip = skip
+	c.clients.reference = reference
+}
+
+// Client returns the client with the given index.
+func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }
+
+// Close releases the resources of the clients. A later Reset creates new ones.
+func (c *Cluster) Close() error {
+	var errs []error
+	for _, cl := range c.clients.all[:cap(c.clients.all)] {
+		if closer, ok := cl.process.Client.(io.Closer); ok {
+			errs = append(errs, closer.Close())
+		}
+	}
+	c.clients.all = nil
+	return errors.Join(errs...)
+}
 
 // Params returns the parameters of the run, as completed by Reset. The cluster zeroes some probabilities when their
 // faults stop. The caller must not modify them.
 func (c *Cluster) Params() *Params { return &c.env.p }
-
-// Failure returns the first divergence from the reference model or, if there is none, a violated invariant. It returns
-// nil if there is neither.
-func (c *Cluster) Failure() *trace.Failure {
-	if f := c.divergence(); f != nil {
-		return f
-	}
-	for _, m := range c.env.log.monitors {
-		if f := m.Failure(); f != nil {
-			return f
-		}
-	}
-	return nil
-}
 
 // PendingWork describes, for people, what keeps the cluster from being quiescent.
 func (c *Cluster) PendingWork() []string {

@@ -1,10 +1,10 @@
-// Package cluster is the event loop of the simulator. It runs unmodified client cores against a simulated server and
-// network, and emits a trace. Checking the trace is left to its observers.
+// Package cluster is the event loop of the simulator. It runs any adapter.Client against a simulated server and
+// network, and emits a trace. It feeds the trace to the invariant checker and to its listeners.
 //
 // A [Cluster] consists of:
 //
 //   - the workload: callers that acquire, hold and release locks, and sometimes cancel;
-//   - the clients: each runs a core on a clock of its own, standing in for the real I/O loop;
+//   - the clients: each is a process with a clock of its own;
 //   - the network (package network), which delays, splits and loses bytes;
 //   - the nodes of the lock server (package server), with leader election and optional Byzantine replies;
 //   - the nemesis, which pauses and crashes processes, resets and partitions connections, and makes clocks jump.
@@ -44,16 +44,17 @@
 //   - More than 1,100 pending requests, or a full table of held grants at its default size of 4,096. Such a run would
 //     cost as much as 4,000 others.
 //   - Overflow of a token or dial counter, which would take 584 years at one per nanosecond. Owners do wrap around.
-//   - Sockets, goroutines and contexts. Package client has its own tests for them.
+//   - Real sockets, and threads that run in parallel.
 //
 // # Determinism
 //
 // A cluster reads no clock, starts no goroutine and depends on no map order. Every decision is a draw from one
 // choice.Source, and equal draws produce equal runs on every machine.
 //
-// # What is assumed of a core
+// # What is assumed of a client
 //
-// Owners are opaque: the server echoes the number that a client wrote, and demux.Core.AcquireOf says which call it
-// belongs to. If a core breaks the contract of demux.Core, for example by writing to a closed connection, the cluster
-// panics with a [ContractViolation].
+// Only the contract of adapter.Client; a client that breaks it, for example by writing to a closed connection, ends the
+// run. Frames are parsed from the byte stream, however the client divides it into writes. Owners are opaque: the server
+// echoes the number that a client wrote. Either the client says which call an owner belongs to, or the workload makes
+// the key and lease of each call unique.
 package cluster

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"io"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/clock"
-	"ticketing/sim/internal/reference"
+	"ticketing/sim/adapter"
 )
 
 // Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence
@@ -52,18 +50,15 @@ func (c *Cluster) Dump(out io.Writer) {
 
 func (c *Cluster) dumpClient(out io.Writer, i int) {
 	client := &c.clients.all[i]
-	now := trace.Seconds(clock.Time(c.clients.local(i)))
+	now := trace.Seconds(c.clients.local(i))
 	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, client.closing, client.closed)
-	if lockstep, ok := client.core.(*reference.Lockstep); ok {
-		fmt.Fprintf(out, "  the tables of the reference model: %s\n", lockstep.Tables())
-	}
-	if core, ok := client.core.(interface{ Entries(func(demux.Entry)) }); ok {
-		core.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", c.EntryText(i, &e)) })
+	if inspector, ok := client.process.Client.(adapter.Inspector); ok {
+		inspector.Dump(c.clients.local(i), out)
 	}
 
 	for k := range client.conns {
-		if v := &client.conns[k]; v.gen != 0 {
-			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.gen, v.closed, v.writing)
+		if v := &client.conns[k]; v.id != 0 {
+			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.id, v.closed, v.writing)
 		}
 	}
 	for k := range c.env.p.Callers {
@@ -81,7 +76,7 @@ func (c *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trac
 	for i, d := range c.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
 			if n := c.net.InFlight(network.Conn(i), side); n > 0 {
-				yield(d.client, d.incarnation, d.gen, side == network.Dialer, n)
+				yield(d.client, d.incarnation, d.id, side == network.Dialer, n)
 			}
 		}
 	}

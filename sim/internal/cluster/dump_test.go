@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -17,14 +17,14 @@ import (
 func TestDump(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.New(newCore, invariant.All()...)
+			c := cluster.New(core.New(newCore))
 			var seen bytes.Buffer
 			for i := range scenario.All {
 				s := &scenario.All[i]
 				for seed := range uint64(10) {
 					var src choice.Seeded
 					src.Reset(seed)
-					p := s.Draw(&src)
+					p := s.Draw(&src, core.Default)
 					c.Reset(&p, &src)
 					for c.Step() {
 						if c.Steps()%7 != 0 {

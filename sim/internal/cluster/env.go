@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -11,6 +10,7 @@ import (
 // env holds what all parts of a cluster share: parameters, virtual time, the source of draws, and the event log.
 type env struct {
 	p            Params
+	names        Names // the addresses that clients are configured with, and the right secret
 	queue        clock.Queue
 	slot         slots
 	src          choice.Source
@@ -18,6 +18,7 @@ type env struct {
 	incarnations [MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable
 	log          log
+	ending       ending
 	event        trace.Event // the event under construction; see begin
 }
 
@@ -144,8 +145,5 @@ func (e *env) clockRate(bound int64) int64 {
 // clientHost returns the network host of a client. Clients are numbered after the nodes.
 func (e *env) clientHost(client int) network.Host { return network.Host(e.p.Nodes + client) }
 
-// coreOp converts an operation ID of the trace to the ID that the core sees.
-func (e *env) coreOp(op trace.OpID) demux.OpID { return demux.OpID(op << e.p.OpShift) }
-
-// traceOp is the inverse of coreOp.
-func (e *env) traceOp(op demux.OpID) trace.OpID { return trace.OpID(op >> e.p.OpShift) }
+// Choose implements choice.Source for the clients. It follows Cluster.SetSource.
+func (e *env) Choose(l choice.Label, n int) int { return e.src.Choose(l, n) }

@@ -4,17 +4,27 @@ import (
 	"bytes"
 	"slices"
 
-	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 )
 
 // This file turns bytes into frame events.
 
-// emitFrames emits an event for each frame of the write in flight. When the write starts, accepted is -1 and the events
-// are FrameWritten. When it ends, accepted is its byte count and they are FrameSent or FrameUnsent.
-func (cs *clients) emitFrames(c int, k *clientConn, accepted int) {
-	for at := 0; at < len(k.write); {
+// emitFrames emits an event for each frame that the write in flight completes. When the write starts, accepted is -1
+// and the events are FrameWritten. When it ends, accepted counts bytes of k.write, and they are FrameSent or
+// FrameUnsent. It returns the length of the frames that were accepted in full.
+func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int) {
+	at := 0
+	if len(k.cut) > 0 && bytes.HasPrefix(k.write, k.cut) { // this frame has had its events
+		at = len(k.cut)
+	}
+	if at <= accepted {
+		whole = at
+	}
+
+	var cut []byte
+	for at < len(k.write) {
 		e := cs.begin(trace.FrameWritten, c)
 		switch {
 		case accepted > at:
@@ -22,29 +32,47 @@ func (cs *clients) emitFrames(c int, k *clientConn, accepted int) {
 		case accepted >= 0:
 			e.Kind = trace.FrameUnsent
 		}
-		e.Conn = trace.ConnID(k.gen)
+		e.Conn = k.id
 		e.Offset = k.sent + uint64(at)
 		e.Size = cs.readRequest(e, k, k.write[at:])
-		at += e.Size
+		if e.Size == 0 {
+			break
+		}
+
+		end := at + e.Size
+		if end <= accepted {
+			whole = end
+		} else if at < accepted {
+			cut = k.write[at:end]
+		}
+		at = end
 		cs.emit()
 	}
+
+	if whole > 0 || cut != nil {
+		k.cut = append(k.cut[:0], cut...)
+	}
+	return whole
 }
 
-// readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length. If
-// the frame is invalid, incomplete, or the wrong digest, all of data counts as one malformed frame.
+// readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length, or
+// 0 if it is incomplete. If it is invalid or the wrong digest, all of data counts as one malformed frame.
 func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
 	parse := wire.ParseRequest
 	if e.Offset == 0 {
 		parse = wire.ParseDigest
 	}
 	m := &cs.frame
-	n, _ := parse(data, m)
+	n, err := parse(data, m)
+	if n == 0 && err == nil {
+		return 0
+	}
 	if n == 0 || m.Op == wire.OpDigest && !bytes.Equal(m.Text, k.digest[:]) {
 		return len(data)
 	}
 
 	if m.Op == wire.OpAcquire && e.Kind == trace.FrameWritten {
-		cs.wroteOwner(e.Client, m.Owner)
+		cs.wroteOwner(e.Client, m)
 		cs.probeAcquire(m)
 	}
 	cs.setFrame(e, m)
@@ -121,7 +149,7 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 	cs.lastRead = r
 
 	e := cs.begin(trace.BytesReceived, c)
-	e.Conn = trace.ConnID(k.gen)
+	e.Conn = k.id
 	e.Data = data
 	e.Partial = cs.log.trace != nil && r.endsInsideFrame()
 	cs.emit()
@@ -135,7 +163,7 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 		}
 
 		e := cs.begin(trace.ReplyRead, c)
-		e.Conn = trace.ConnID(k.gen)
+		e.Conn = k.id
 		e.Offset = r.offset - uint64(n)
 		e.Size = n
 		cs.setFrame(e, m)
@@ -178,25 +206,21 @@ func (s *servers) traceReplies(c int32, data []byte) {
 	}
 }
 
-// traceOrphans emits GrantOrphaned for each orphan that the core of client c gained in its last step, if the core
-// exposes its state.
+// traceOrphans emits GrantOrphaned for each orphan that client c gained in its last step, if it exposes its state.
 func (cs *clients) traceOrphans(c int) {
-	core, ok := cs.all[c].core.(interface{ Entries(func(demux.Entry)) })
+	inspector, ok := cs.all[c].process.Client.(adapter.Inspector)
 	if !ok {
 		return
 	}
 
 	known := cs.orphans[c]
 	cs.orphans[c] = nil
-	core.Entries(func(o demux.Entry) {
-		if o.Kind != demux.EntryOrphan {
-			return
-		}
-		cs.orphans[c] = append(cs.orphans[c], o.Token)
-		if !slices.Contains(known, o.Token) {
+	inspector.Orphans(func(key string, token uint64) {
+		cs.orphans[c] = append(cs.orphans[c], token)
+		if !slices.Contains(known, token) {
 			e := cs.begin(trace.GrantOrphaned, c)
-			e.Key = cs.keyOf([]byte(o.Key))
-			e.Token = o.Token
+			e.Key = cs.keyOf([]byte(key))
+			e.Token = token
 			cs.emitDetail()
 		}
 	})

@@ -83,7 +83,7 @@ func (s *servers) challenge(c int32) {
 
 	node := s.server.Sessions[c].Node
 	if leader := s.server.Nodes[node].KnownLeader; leader >= 0 && s.chance("server.greeting", s.p.Server.GreetingProb) {
-		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Text: []byte(s.p.Core.Addrs[leader])})
+		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Text: []byte(s.names.Addrs[leader])})
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *servers) nonce(c int32) []byte {
 	case s.p.HealAt == 0:
 		s.scratch = append(s.scratch, '0')
 	default:
-		s.scratch = strconv.AppendUint(s.scratch, uint64(s.clients.dialers[c].gen), 10)
+		s.scratch = strconv.AppendUint(s.scratch, uint64(s.clients.dialers[c].id), 10)
 	}
 	return s.scratch
 }

@@ -5,8 +5,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Listener observes the events of a run, except StepEnded and the kinds that only serve reports. Unlike an
-// invariant.Monitor it is not part of the cluster's state.
+// A Listener observes the events of a run, except StepEnded and the kinds that only serve reports. Unlike the
+// invariant checker it is not part of the cluster's state.
 type Listener interface {
 	// Reset prepares the listener for a run with parameters p.
 	Reset(p *Params)
@@ -14,40 +14,32 @@ type Listener interface {
 	Observe(e *trace.Event)
 }
 
-// A ContractViolation is the value of the panic when a core breaks its contract so that the run cannot continue.
-type ContractViolation string
-
 // log hashes the events of a run and distributes them to their observers.
 type log struct {
 	step      int64
 	hash      uint64
-	monitors  []invariant.Monitor
+	checker   *invariant.Checker
+	skip      invariant.Set
 	listeners []Listener
 	trace     func(*trace.Event)
-	wanted    [trace.NumKinds][]invariant.Monitor // subscribers, indexed by kind
+	wanted    [trace.NumKinds]bool // the kinds that the checker observes
 }
 
 func (l *log) reset(p *Params) {
 	l.step = 0
 	l.hash = 0x9e3779b97f4a7c15
-	for _, m := range l.monitors {
-		m.Reset(p.invariantConfig())
-	}
+	l.checker.Reset(p.invariantConfig(l.skip))
 	for _, o := range l.listeners {
 		o.Reset(p)
 	}
 }
 
-// subscribe installs the monitors. It is called once.
-func (l *log) subscribe(monitors []invariant.Monitor) {
-	l.monitors = monitors
+func newLog() log {
+	l := log{checker: invariant.New()}
 	for k := range l.wanted {
-		for _, m := range monitors {
-			if m.Wants(trace.Kind(k)) {
-				l.wanted[k] = append(l.wanted[k], m)
-			}
-		}
+		l.wanted[k] = l.checker.Wants(trace.Kind(k))
 	}
+	return l
 }
 
 // begin starts an event, which the caller completes and then emits. All events share one variable, which avoids
@@ -80,8 +72,8 @@ func (e *env) emit() {
 		l.hash = v.Hash(l.hash)
 	}
 
-	for _, m := range l.wanted[v.Kind] {
-		m.Observe(v)
+	if l.wanted[v.Kind] {
+		l.checker.Observe(v)
 	}
 	if v.Kind != trace.StepEnded { // no listener needs it, and it makes up a quarter of all events
 		for _, o := range l.listeners {

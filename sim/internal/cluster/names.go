@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 
 	"ticketing/model/trace"
@@ -20,18 +21,18 @@ var shortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"},
 // LongNames has a secret that is longer than a frame and spans several blocks of SHA-256.
 var LongNames = &Names{Addrs: shortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
 
-// useNames completes the options of the cores.
+// useNames sets the addresses and the secret of the run.
 func (e *env) useNames(n *Names) {
 	known := e.p.Nodes
 	if e.p.Aliases {
 		known = len(n.Addrs) / e.p.Nodes * e.p.Nodes
 	}
-	e.p.Core.Addrs = n.Addrs[:known]
-	e.p.Core.Secret = n.Secret
+	e.names.Addrs = n.Addrs[:known]
+	e.names.Secret = n.Secret
 }
 
 // addrs returns the address that each node advertises: the last of its aliases.
-func (e *env) addrs() []string { return e.p.Core.Addrs[len(e.p.Core.Addrs)-e.p.Nodes:] }
+func (e *env) addrs() []string { return e.names.Addrs[len(e.names.Addrs)-e.p.Nodes:] }
 
 // keyOf returns the index of key in Params.Keys, or trace.None.
 func (e *env) keyOf(key []byte) int16 {
@@ -48,5 +49,14 @@ func (e *env) secretOf(c int) string {
 	if e.p.WrongSecret && c == e.p.Clients-1 {
 		return "not " + Secret
 	}
-	return e.p.Core.Secret
+	return e.names.Secret
+}
+
+// setAddr sets the Node of v to the node with the given address or, if there is none, its Word to the address.
+func (e *env) setAddr(v *trace.Event, addr string) {
+	if i := slices.Index(e.names.Addrs, addr); i >= 0 {
+		v.Node = int16(i % e.p.Nodes)
+	} else {
+		v.Word = []byte(addr)
+	}
 }

@@ -1,16 +1,19 @@
 package cluster
 
-import "ticketing/model/trace"
+import (
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
 
 // An ownerTable records which client wrote each owner, and for which acquire. It never interprets an owner.
 //
 // The table is not part of the state encoding: clients use distinct owners, and the operation of a pending acquire is
-// in the state of the core.
+// in the state of the client.
 type ownerTable []ownerEntry
 
 type ownerEntry struct {
 	owner trace.Owner
-	op    trace.OpID // the acquire for which the owner was last written, according to the core
+	op    trace.OpID // the acquire for which the owner was last written
 }
 
 // describe sets the owner of e to n, and returns the acquire for which n was written. If nobody has written n, it is
@@ -26,18 +29,19 @@ func (t ownerTable) describe(e *trace.Event, n uint64) trace.OpID {
 	return 0
 }
 
-// ownerBase returns the demux.Options.OwnerBase of the current incarnation of client c. Bases are a power of ten apart,
+// ownerBase returns the adapter.Setup.OwnerBase of the current incarnation of client c. Bases are a power of ten apart,
 // so that owners are distinct and easy to read.
 func (e *env) ownerBase(c int) uint64 {
 	stride := uint64(100)
-	for stride <= uint64(e.p.Callers*(e.p.Ops+1)) {
+	for stride <= uint64(e.p.Callers*(e.p.Ops+1)+e.p.recoveryAttempts()) {
 		stride *= 10
 	}
-	return e.p.Core.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
+	return e.p.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
 }
 
-// wroteOwner records that client c has written an acquire with owner n.
-func (cs *clients) wroteOwner(c int16, n uint64) {
+// wroteOwner records that client c has written the acquire m.
+func (cs *clients) wroteOwner(c int16, m *wire.Message) {
+	n := m.Owner
 	cl := &cs.all[c]
 	if !cl.hasOwners {
 		cl.hasOwners = true
@@ -45,6 +49,11 @@ func (cs *clients) wroteOwner(c int16, n uint64) {
 	}
 	cl.lastOwner = n
 
-	op := cs.traceOp(cl.core.AcquireOf(n))
+	var op trace.OpID
+	if a := cl.process.attributor; a != nil {
+		op = a.AcquireOf(n)
+	} else {
+		op = cs.workload.acquireOp(tag{client: int(c), key: cs.keyOf(m.Key), lease: uint32(m.Lease) * 1000})
+	}
 	cs.owners = append(cs.owners, ownerEntry{owner: trace.Owner{Client: c, N: n}, op: op})
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
@@ -18,7 +18,7 @@ import (
 // TestOwnersAreOpaque checks that a correct core with other owners satisfies the invariants and is linearizable.
 func TestOwnersAreOpaque(t *testing.T) {
 	calm, _ := scenario.Find("calm")
-	c := cluster.New(newScrambler, invariant.All()...)
+	c := cluster.New(core.New(newScrambler))
 	var recorder cluster.Recorder
 	c.Listen(&recorder)
 

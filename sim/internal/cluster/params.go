@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
@@ -31,13 +30,18 @@ type Params struct {
 	Keys    []string
 	Names   *Names // nil selects short names
 	Aliases bool   // use all of Names.Addrs, giving each node several addresses
-	OpShift int    // cores see operation IDs shifted left by this many bits, 0 to 47
+	OpShift int    // 0 to 47; see adapter.Setup
 
 	WrongSecret bool // the last client has the wrong secret, even after the faults stop, so all its calls time out
 	FirstCall   bool // the first acquire must be granted; see invariant.Config
+	Recovery    bool // client 0 ends with a recovery phase, for which the last key is reserved
 
-	Net  network.Options // the cluster sets Hosts
-	Core demux.Options   // the cluster sets Addrs and Secret, and adds a multiple of 100 to OwnerBase for each client
+	Net network.Options // the cluster sets Hosts
+
+	Traits    trace.Traits // what the clients declare about themselves
+	Tuning    any          // see adapter.Setup
+	OwnerBase uint64       // the cluster adds a multiple of 100 for each client; see adapter.Setup
+	Entropy   uint64       // the seeds of the clients are derived from it
 
 	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
 	ClientPPM int64      // maximum drift of a client's clock, in parts per million
@@ -145,7 +149,7 @@ type NemesisParams struct {
 }
 
 // invariantConfig returns the parameters that the invariants depend on.
-func (p *Params) invariantConfig() invariant.Config {
+func (p *Params) invariantConfig(skip invariant.Set) invariant.Config {
 	return invariant.Config{
 		Nodes:       p.Nodes,
 		Clients:     p.Clients,
@@ -157,6 +161,8 @@ func (p *Params) invariantConfig() invariant.Config {
 		TimerLag:    p.Server.TimerLag,
 		FirstCall:   p.FirstCall,
 		WrongSecret: p.WrongSecret,
+		Traits:      p.Traits,
+		Skip:        skip,
 	}
 }
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/probe"
+	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
 )
@@ -65,10 +65,10 @@ var overlapProbes = [...]probe.Probe{
 	network.EventClosed:   probeEnded,
 }
 
-// probeOverlap hits p if client c has at least conns connections that are newer than generation after.
-func (cs *clients) probeOverlap(p probe.Probe, c int, after demux.Generation, conns int) {
+// probeOverlap hits p if client c has at least conns connections that are newer than connection after.
+func (cs *clients) probeOverlap(p probe.Probe, c int, after trace.ConnID, conns int) {
 	for i := range cs.all[c].conns {
-		if cs.all[c].conns[i].gen > after {
+		if cs.all[c].conns[i].id > after {
 			conns--
 		}
 	}
@@ -86,7 +86,7 @@ func (w *workload) probeGrant(v *caller, lease uint32) {
 			w.clients.probes.Hit(probeLeaseEnd)
 		}
 	}
-	v.until = now + demux.Time(lease)*demux.Time(clock.Millisecond)
+	v.until = now + clock.Time(lease)*clock.Millisecond
 }
 
 // sharedToken returns a caller of client c that received the same grant as another, or nil. It is called when that

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
@@ -17,7 +18,7 @@ import (
 func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
 	var src choice.Seeded
 	src.Reset(seed)
-	p := s.Draw(&src)
+	p := s.Draw(&src, core.Default)
 	c.SetTrace(watch)
 	c.Reset(&p, &src)
 	for c.Step() {
@@ -26,7 +27,7 @@ func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*tra
 
 // TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
 func TestPausedProcessDoesNothing(t *testing.T) {
-	c := cluster.New(cores["machine"])
+	c := cluster.New(core.Default)
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
@@ -63,7 +64,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 // TestCrashedClientStartsFresh checks that a restarted client has new owners and numbers its connections from the
 // start.
 func TestCrashedClientStartsFresh(t *testing.T) {
-	c := cluster.New(cores["machine"])
+	c := cluster.New(core.Default)
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
@@ -93,7 +94,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
 func TestOnlySomeScenariosViolate(t *testing.T) {
-	c := cluster.New(cores["machine"])
+	c := cluster.New(core.Default)
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0

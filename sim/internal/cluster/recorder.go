@@ -89,7 +89,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 		if e.Key != trace.None {
 			r.h.Taints = append(r.h.Taints, model.Taint{Token: e.Token, Key: int32(e.Key)})
 		}
-	case trace.ClientCrashed:
+	case trace.ClientCrashed, trace.ClientStopped:
 		r.crashed(e)
 	case trace.RunEnded:
 		r.end(e.At)

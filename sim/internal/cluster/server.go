@@ -29,7 +29,7 @@ func (s *servers) reset() {
 	v := &s.p.Server
 	o := &v.Options
 	o.Addrs = s.addrs()
-	o.Secret = p.Core.Secret
+	o.Secret = s.names.Secret
 	o.Conns = p.Net.Conns
 	o.Keys = len(p.Keys)
 	o.WaitersMax = len(p.Keys) * v.QueueMax
@@ -197,7 +197,7 @@ func (s *servers) Observe(e *server.Event) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
 	case server.EventRefused:
-		if s.secretOf(int(s.clients.dialers[e.Conn].client)) != s.p.Core.Secret {
+		if s.secretOf(int(s.clients.dialers[e.Conn].client)) != s.names.Secret {
 			s.inject(e.Conn, "client.wrong-secret")
 		}
 	case server.EventMalformed:

@@ -5,13 +5,15 @@ import (
 	"ticketing/sim/state"
 )
 
-// CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same types of cores and monitors. The
-// clone shares the source of src until SetSource. It keeps its own step count, hash, probes, listeners and trace
-// function.
+// CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same adapter, whose clients implement
+// adapter.Cloner. The clone shares the source of src until SetSource. It keeps its own step count, hash, probes,
+// listeners and trace function.
 func (c *Cluster) CopyFrom(src *Cluster) {
 	e := &c.env
 	from := &src.env
 	e.p = from.p
+	e.names = from.names
+	e.ending = from.ending
 	e.slot = from.slot
 	e.src = from.src
 	e.healed = from.healed
@@ -25,12 +27,11 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
 	c.servers.written = append(c.servers.written[:0], src.servers.written...)
 	c.clients.copyFrom(&src.clients)
-	c.workload.all = append(c.workload.all[:0], src.workload.all...)
+	c.workload.copyFrom(&src.workload)
 	c.nemesis.copyFrom(&src.nemesis)
 	c.byzantine.left = src.byzantine.left
-	for i, m := range e.log.monitors {
-		m.CopyFrom(from.log.monitors[i])
-	}
+	e.log.skip = from.log.skip
+	e.log.checker.CopyFrom(from.log.checker)
 }
 
 // TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
@@ -69,10 +70,7 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	}
 	c.clients.encode(&e)
 	c.workload.encode(&e)
-	for _, m := range c.env.log.monitors {
-		e.Dst = m.AppendState(e.now, e.Dst)
-	}
-	return e.Dst
+	return c.env.log.checker.AppendState(e.now, e.Dst)
 }
 
 // OutOfOrder reports whether a client or caller has started before its predecessor. The model checker prunes such

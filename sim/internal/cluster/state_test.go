@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
@@ -25,13 +25,13 @@ func collectTrace(c *cluster.Cluster) *[]string {
 func TestCloneRunsIdentically(t *testing.T) {
 	for name, newCore := range cores {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.New(newCore, invariant.All()...)
-			clone := cluster.New(newCore, invariant.All()...)
+			c := cluster.New(core.New(newCore))
+			clone := cluster.New(core.New(newCore))
 			for i, s := range scenario.All {
 				for seed := range uint64(12) {
 					var src choice.Seeded
 					src.Reset(seed)
-					p := s.Draw(&src)
+					p := s.Draw(&src, core.Default)
 					c.SetTrace(nil)
 					c.Reset(&p, &src)
 					for range 7 * (int(seed) + i) {
@@ -58,7 +58,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 // tiny returns parameters with a small state space: two callers compete for one lock on one node.
 func tiny() *cluster.Params {
 	s, _ := scenario.Find("calm")
-	p := s.Draw(&choice.Replay{})
+	p := s.Draw(&choice.Replay{}, core.Default)
 	p.Nodes = 1
 	p.Clients = 1
 	p.Callers = 2
@@ -101,9 +101,9 @@ func tinyWithProcessFault() *cluster.Params {
 }
 
 func testEqualEncodings(t *testing.T, newCore cluster.NewCore, p *cluster.Params, statesMax int) {
-	root := cluster.New(newCore, invariant.All()...)
+	root := cluster.New(core.New(newCore))
 	root.Reset(p, &choice.Replay{})
-	next := cluster.New(newCore, invariant.All()...)
+	next := cluster.New(core.New(newCore))
 	successors := func(w *cluster.Cluster, visit func(*cluster.Cluster)) (encodings []string) {
 		var o choice.Odometer
 		for o.Next() {
@@ -127,7 +127,7 @@ func testEqualEncodings(t *testing.T, newCore cluster.NewCore, p *cluster.Params
 		var found []*cluster.Cluster
 		now := successors(w, func(n *cluster.Cluster) {
 			if !known && len(seen)+len(queue) < statesMax {
-				c := cluster.New(newCore, invariant.All()...)
+				c := cluster.New(core.New(newCore))
 				c.CopyFrom(n)
 				found = append(found, c)
 			}

@@ -43,12 +43,7 @@ func (b *byzantine) issuedOwner() uint64 {
 	first, last := cl.firstOwner, cl.lastOwner
 	if !cl.hasOwners {
 		// Guess the owner of the acquire that waits for the handshake. A wrong guess is just another foreign owner.
-		first = b.ownerBase(c) + b.p.Core.First + 1
-		last = first
-	}
-
-	if !cl.hasOwners {
-		return b.ownerBase(int(b.clients.dialers[b.conn].client)) + b.p.Core.First + 1 // a guess at the first
+		return b.ownerBase(c) + 1
 	}
 
 	switch b.choose("byzantine.owner", 8) {

@@ -8,6 +8,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -18,10 +19,10 @@ func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe fun
 	calm, _ := scenario.Find("calm")
 	var src choice.Seeded
 	src.Reset(seed)
-	p := calm.Draw(&src)
+	p := calm.Draw(&src, core.Default)
 	edit(&p)
 
-	w := cluster.NewLockstep(cores["machine"])
+	w := cluster.New(core.Default)
 	w.SetTrace(observe)
 	for w.Reset(&p, &src); w.Step(); {
 		require.Less(t, w.Steps(), p.StepsMax, "seed %d", seed)

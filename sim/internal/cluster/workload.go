@@ -3,8 +3,8 @@ package cluster
 import (
 	"math/bits"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
 )
@@ -19,6 +19,7 @@ const (
 	acquiring                       // the turn, if one is scheduled, cancels the acquire
 	holding                         // the turn releases or abandons the lock
 	releasing                       // the turn, if one is scheduled, cancels a release or starts another
+	recovering                      // the turn starts an acquire of the recovery phase
 	closing                         // the turn closes the client, whose callers have all finished
 	closingAgain                    // the turn closes the client again, then tries to acquire
 	finished                        // there are no more turns
@@ -27,8 +28,10 @@ const (
 // workload drives the callers of all clients.
 type workload struct {
 	component
-	clients *clients
-	all     []caller
+	clients  *clients
+	all      []caller
+	retired  []tag // the tags of Indeterminate acquires, if the clients need tags
+	attempts int   // acquires that remain of the recovery phase
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
@@ -38,12 +41,13 @@ type caller struct {
 	state    callerState
 	left     int16 // remaining acquires
 	key      int16
+	lease    uint32     // lease of the latest acquire in milliseconds, rounded up to whole seconds
 	open     uint8      // pending operations, one bit per part (see trace.PartAcquire)
 	again    bool       // release once more when the pending releases have returned
 	repeated bool       // that extra release has been scheduled in this round
 	joins    uint8      // remaining releases to start while the first is pending
 	token    uint64     // token of the latest grant
-	until    demux.Time // end of the lease on the client's clock; used only by probeGrant
+	until    clock.Time // end of the lease on the client's clock; used only by probeGrant
 }
 
 // releaseOp returns a pending release of token by a caller of client c, or 0.
@@ -57,6 +61,8 @@ func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 }
 
 func (w *workload) reset() {
+	w.retired = w.retired[:0]
+	w.attempts = w.p.recoveryAttempts()
 	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
 	for i := range w.all {
 		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Ops)}
@@ -95,6 +101,8 @@ func (w *workload) act(v *caller) {
 		w.endHold(v)
 	case releasing:
 		w.joinOrCancel(v)
+	case recovering:
+		w.attemptRecovery(v)
 	case closing:
 		w.close(v.client)
 	case closingAgain:
@@ -105,34 +113,46 @@ func (w *workload) act(v *caller) {
 func (w *workload) acquire(v *caller) {
 	p := &w.p.Workload
 	v.left--
-	v.state = acquiring
-	v.open |= 1 << trace.PartAcquire
-	v.key = int16(w.choose("caller.key", len(w.p.Keys)))
+	v.key = int16(w.choose("caller.key", w.p.sharedKeys()))
 	wait, lease := w.terms()
 
-	in := w.clients.newInput(demux.InputAcquire)
-	op := trace.OpOf(v.index, trace.PartAcquire)
-	in.Op = w.coreOp(op)
-	in.Key = w.p.Keys[v.key]
-	in.Wait = wait
-	in.Lease = lease
-	timeout := demux.Time(0)
+	e := w.beginAcquire(v, wait, lease)
 	if w.chance("caller.deadline", p.DeadlineProb) {
-		timeout = 1 + demux.Time(wait)*demux.Time(clock.Millisecond)/4*demux.Time(p.DeadlineQuarters)
-		in.Deadline = w.clients.local(v.client) + timeout
+		e.Deadline = 1 + clock.Time(wait)*clock.Millisecond/4*clock.Time(p.DeadlineQuarters)
+		w.clients.input.Deadline = w.clients.local(v.client) + e.Deadline
 	}
 	if w.chance("caller.cancel", p.CancelProb) {
 		w.schedule(v, p.CancelIn)
 	}
+	w.emit()
+	w.clients.step(v.client)
+}
+
+// tagged reports whether acquires must be told apart by their tags.
+func (w *workload) tagged() bool { return w.clients.all[0].process.attributor == nil }
+
+// beginAcquire starts the input and the event for an acquire of v.key.
+func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
+	v.lease = wholeSeconds(lease)
+	if w.tagged() { // how such a client rounds is unknown
+		v.lease = w.uniqueLease(v.tag())
+		wait, lease = wholeSeconds(wait), v.lease
+	}
+	v.state = acquiring
+	v.open |= 1 << trace.PartAcquire
+
+	in := w.clients.newInput(adapter.Acquire)
+	in.Op = trace.OpOf(v.index, trace.PartAcquire)
+	in.Key = w.p.Keys[v.key]
+	in.Wait = wait
+	in.Lease = lease
 
 	e := w.clients.begin(trace.AcquireCalled, v.client)
-	e.Op = op
+	e.Op = in.Op
 	e.Key = v.key
 	e.Wait = wait
 	e.Lease = lease
-	e.Deadline = clock.Time(timeout)
-	w.emit()
-	w.clients.step(v.client)
+	return e
 }
 
 // terms draws the wait and the lease of an acquire, in milliseconds.
@@ -159,7 +179,7 @@ func (w *workload) cancel(v *caller, part int) {
 	w.clients.begin(trace.CancelCalled, v.client).Op = op
 	w.emit()
 
-	w.clients.newInput(demux.InputCancel).Op = w.coreOp(op)
+	w.clients.newInput(adapter.Cancel).Op = op
 	w.clients.step(v.client)
 }
 
@@ -192,9 +212,10 @@ func (w *workload) release(v *caller, part int) {
 	e.Token = v.token
 	w.emit()
 
-	in := w.clients.newInput(demux.InputRelease)
-	in.Op = w.coreOp(op)
+	in := w.clients.newInput(adapter.Release)
+	in.Op = op
 	in.Key = w.p.Keys[v.key]
+	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
 	in.Token = v.token
 	w.clients.step(v.client)
 }
@@ -224,11 +245,11 @@ func (v *caller) isOpenRelease(part int) bool {
 	return part >= trace.PartRelease && v.open&(1<<part) != 0
 }
 
-// setOutcome copies the result in a completion effect to an event. The enumerations of packages demux and trace have
-// equal values, which a test verifies.
-func setOutcome(o *trace.Event, e *demux.Effect) {
-	o.Outcome = trace.Outcome(e.Outcome)
-	o.Cause = trace.Cause(e.Cause)
+// setOutcome copies the result in a Return to an event.
+func setOutcome(o *trace.Event, e *adapter.Effect) {
+	o.Outcome = e.Outcome
+	o.Op = e.Op
+	o.Cause = e.Cause
 	o.Token = e.Token
 	o.Lease = e.Lease
 	o.Resent = e.Resent
@@ -237,33 +258,54 @@ func setOutcome(o *trace.Event, e *demux.Effect) {
 
 // completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
 // reports the error.
-func (w *workload) completed(c int, e *demux.Effect) {
-	op := w.traceOp(e.Op)
+func (w *workload) completed(c int, e *adapter.Effect) {
+	v, part := w.pending(c, e.Op)
 	event := w.clients.begin(trace.OutcomeReached, c)
-	event.Op = op
 	setOutcome(event, e)
+	if v != nil && e.Outcome == trace.Granted && e.Lease == 0 {
+		event.Lease = v.lease
+	}
 	w.emit()
 
-	if op == trace.CloseOp {
+	if e.Op == trace.CloseOp {
 		w.clients.all[c].closed = true
-		return
+	}
+	if v != nil {
+		w.returned(v, part, e)
+	}
+}
+
+// pending returns the caller and the part of an open acquire or release of client c. The caller is nil if there is none.
+func (w *workload) pending(c int, op trace.OpID) (*caller, int) {
+	if op == 0 || op >= trace.OpOf(w.p.Callers, 0) {
+		return nil, 0
 	}
 	k, part := trace.CallerOf(op)
-	if k >= w.p.Callers || w.of(c, k).open&(1<<part) == 0 {
-		return
+	if w.of(c, k).open&(1<<part) == 0 {
+		return nil, 0
+	}
+	return w.of(c, k), part
+}
+
+// returned lets v proceed after a part of its round has returned.
+func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
+	v.open &^= 1 << part
+	if part == trace.PartAcquire && e.Outcome == trace.Indeterminate && w.tagged() {
+		w.retired = append(w.retired, v.tag())
 	}
 
-	v := w.of(c, k)
-	v.open &^= 1 << part
 	switch {
-	case part == trace.PartAcquire && e.Outcome == demux.Granted:
+	case part == trace.PartAcquire && e.Outcome == trace.Granted:
+		if int(v.key) == w.p.sharedKeys() {
+			w.attempts = 0
+		}
 		v.state = holding
 		v.token = e.Token
-		w.probeGrant(v, e.Lease)
+		w.probeGrant(v, v.lease)
 		w.schedule(v, w.p.Workload.Hold)
 	case v.open != 0: // wait for the other releases
 	case part != trace.PartAcquire && v.again:
-		// Release on a later turn: the core is still in its step and cannot take an input.
+		// Release on a later turn: the client is still in its step and cannot take an input.
 		v.again = false
 		v.repeated = true
 		v.state = holding
@@ -281,6 +323,10 @@ func (w *workload) next(v *caller) {
 	if v.left > 0 && !cl.closing {
 		v.state = thinking
 		w.schedule(v, w.p.Workload.Think)
+		return
+	}
+	if v.client == 0 && w.attempts > 0 && cl.done == w.p.Callers-1 && !cl.closing {
+		w.scheduleRecovery(v)
 		return
 	}
 
@@ -304,14 +350,19 @@ func (w *workload) crashed(c int) {
 	}
 }
 
-// close closes client c and stops its idle callers.
+// close closes client c, or ends its process if it cannot be closed, and stops its idle callers.
 func (w *workload) close(c int) {
 	w.clients.all[c].closing = true
 	for k := range w.p.Callers {
-		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == closing {
+		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == recovering || v.state == closing {
 			v.state = finished
 			w.queue.Clear(w.slotOf(v))
 		}
+	}
+	if !w.p.Traits.Shutdown {
+		w.clients.all[c].closed = true
+		w.clients.exit(c, trace.ClientStopped)
+		return
 	}
 	w.callClose(c, trace.CloseCalled)
 
@@ -326,7 +377,7 @@ func (w *workload) callClose(c int, kind trace.Kind) {
 	w.clients.begin(kind, c).Op = trace.CloseOp
 	w.emit()
 
-	w.clients.newInput(demux.InputClose).Op = w.coreOp(trace.CloseOp)
+	w.clients.newInput(adapter.Shutdown).Op = trace.CloseOp
 	w.clients.step(c)
 }
 
@@ -339,7 +390,17 @@ func (w *workload) closeAgain(v *caller) {
 	}
 }
 
+func (w *workload) copyFrom(src *workload) {
+	w.all = append(w.all[:0], src.all...)
+	w.retired = append(w.retired[:0], src.retired...)
+	w.attempts = src.attempts
+}
+
 func (w *workload) encode(e *encoder) {
+	e.Uint(uint64(w.attempts), uint64(len(w.retired)))
+	for _, t := range w.retired {
+		e.Uint(uint64(t.client), uint64(t.key), uint64(t.lease))
+	}
 	for i := range w.all {
 		v := &w.all[i]
 		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins))

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
@@ -25,7 +26,7 @@ var extremes = []extreme{
 	{probe.New("large/lease"), isSlow, trace.OutcomeReached, holdsLong},
 	{probe.New("large/back-off"), isSlow, trace.DialStarted, (*extremeListener).backedOff},
 	{probe.New("large/clock"), func(p *cluster.Params) bool { return p.Uptime > 0 }, trace.AcquireCalled, nil},
-	{probe.New("large/counters"), func(p *cluster.Params) bool { return p.Core.First > 0 }, trace.OutcomeReached, nil},
+	{probe.New("large/counters"), hasLargeCounters, trace.OutcomeReached, nil},
 	{probe.New("large/operations"), func(p *cluster.Params) bool { return p.OpShift > 0 }, trace.OutcomeReached, nil},
 	{probe.New("large/token-steps"), skipsTokens, trace.OutcomeReached, granted},
 	{probe.New("large/addresses"), func(p *cluster.Params) bool { return p.Aliases }, trace.DialStarted, nil},
@@ -42,12 +43,15 @@ var extremes = []extreme{
 const longMillis = math.MaxInt16 * 1000
 
 func isSlow(p *cluster.Params) bool {
-	return p.Workload.WaitsMax > longMillis || p.Workload.LeaseMax > longMillis || p.Core.Grace == time.Hour
+	return p.Workload.WaitsMax > longMillis || p.Workload.LeaseMax > longMillis || tuning(p).Grace == time.Hour
 }
 
-func skipsTokens(p *cluster.Params) bool     { return p.Server.TokenStep > 0 }
-func isCrowd(p *cluster.Params) bool         { return p.Callers > 100 }
-func hasSimilarNames(p *cluster.Params) bool { return p.Names != nil && p.Names != cluster.LongNames }
+func tuning(p *cluster.Params) *demux.Options { return p.Tuning.(*demux.Options) }
+
+func hasLargeCounters(p *cluster.Params) bool { return tuning(p).First > 0 }
+func skipsTokens(p *cluster.Params) bool      { return p.Server.TokenStep > 0 }
+func isCrowd(p *cluster.Params) bool          { return p.Callers > 100 }
+func hasSimilarNames(p *cluster.Params) bool  { return p.Names != nil && p.Names != cluster.LongNames }
 
 func waitsLong(_ *extremeListener, e *trace.Event) bool { return e.Wait > longMillis }
 func holdsLong(_ *extremeListener, e *trace.Event) bool { return e.Lease > longMillis }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/client/demux"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -16,7 +16,7 @@ import (
 
 // Every fault that occurs hits the probe of the same name.
 func TestFaultsAreCounted(t *testing.T) {
-	c := cluster.New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+	c := cluster.New(core.Default)
 	var counts probe.Counts
 	Attach(c, &counts)
 	zeroHits := counts.Take()
@@ -30,7 +30,7 @@ func TestFaultsAreCounted(t *testing.T) {
 		for seed := range uint64(200) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := scenario.All[i].Draw(&src)
+			p := scenario.All[i].Draw(&src, core.Default)
 			c.Reset(&p, &src)
 			for c.Step() {
 			}

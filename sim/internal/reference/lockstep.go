@@ -34,14 +34,6 @@ func NewLockstep(client demux.Core, model *Core) *Lockstep {
 	return &Lockstep{client: client, model: model}
 }
 
-// ClientOf returns the client inside core if core is a Lockstep, and otherwise core itself.
-func ClientOf(core demux.Core) demux.Core {
-	if l, ok := core.(*Lockstep); ok {
-		return l.client
-	}
-	return core
-}
-
 // Divergence returns the first divergence, or nil. After a divergence the reference model takes no more steps.
 func (l *Lockstep) Divergence() *Divergence { return l.divergence }
 

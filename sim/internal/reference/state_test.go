@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/reference"
@@ -38,15 +39,15 @@ func TestStateEncodingsAgree(t *testing.T) {
 	}
 
 	random := rand.New(rand.NewPCG(1, 2))
-	c := cluster.New(func(o demux.Options) (demux.Core, error) {
+	c := cluster.New(core.New(func(o demux.Options) (demux.Core, error) {
 		return &forker{cores: newCores(t, o), fork: newCores(t, o), random: random, compare: compare}, nil
-	})
+	}))
 	for _, s := range scenario.All {
 		for seed := range uint64(150) {
 			run = fmt.Sprintf("scenario %s, seed %d", s.Name, seed)
 			var src choice.Seeded
 			src.Reset(seed)
-			params := s.Draw(&src)
+			params := s.Draw(&src, core.Default)
 			c.Reset(&params, &src)
 			for c.Steps() < 5000 && c.Step() {
 			}

@@ -29,7 +29,8 @@ func window(lo, hi time.Duration) cluster.Window {
 // A builder holds the parameters of one simulation while they are being drawn.
 type builder struct {
 	cluster.Params
-	src choice.Source
+	Core demux.Options // becomes Params.Tuning
+	src  choice.Source
 
 	// A scenario may reach these steps twice, but they must draw only once, because a replay matches draws by name.
 	hasLongDurations bool

@@ -14,6 +14,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
@@ -84,8 +85,11 @@ func Find(name string) (*Scenario, bool) {
 // usualHealAt is the time by which faults stop in most runs.
 const usualHealAt = 12 * time.Second
 
-// Draw draws the parameters of one simulation from the Scenario stream of src.
-func (s *Scenario) Draw(src choice.Source) cluster.Params {
+// usualQuiescentBy is the liveness deadline of most runs. The longest of 500,000 runs of the core took 83 seconds.
+const usualQuiescentBy = 10 * time.Minute
+
+// Draw draws the parameters of one simulation of the clients of a, from the Scenario stream of src.
+func (s *Scenario) Draw(src choice.Source, a *adapter.Adapter) cluster.Params {
 	p := &builder{src: src}
 	base(p)
 	s.draw(p)
@@ -106,7 +110,7 @@ func (s *Scenario) Draw(src choice.Source) cluster.Params {
 	p.Server.SilentNodes = min(p.Server.SilentNodes, (p.Nodes-1)/2)
 
 	p.Scenario = s.Name
-	p.Net.Conns += p.Clients * (p.Core.MaxClosing + 1)
+	fit(p, a)
 	return p.Params
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/network"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
@@ -20,7 +21,7 @@ func forEachRun(t *testing.T, check func(t *testing.T, s Scenario, p cluster.Par
 				var src choice.Seeded
 				src.Reset(seed)
 				recorder := choice.Recorder{Source: &src}
-				p := s.Draw(&recorder)
+				p := s.Draw(&recorder, core.Default)
 				check(t, s, p, recorder.Draws)
 			}
 		})
@@ -52,7 +53,7 @@ func TestDrawsReplay(t *testing.T) {
 
 		var replay choice.Replay
 		replay.Reset(draws)
-		require.Equal(t, p, s.Draw(&replay))
+		require.Equal(t, p, s.Draw(&replay, core.Default))
 		require.Nil(t, replay.Divergence())
 		require.Zero(t, replay.Left())
 	})
@@ -80,7 +81,7 @@ func TestParamsAreConsistent(t *testing.T) {
 // Shrinking moves draws towards 0, which must turn faults off.
 func TestMinimalSwarmHasNoFaults(t *testing.T) {
 	s, _ := Find("swarm")
-	p := s.Draw(&choice.Replay{})
+	p := s.Draw(&choice.Replay{}, core.Default)
 	require.Zero(t, p.Net.Faults)
 	require.Zero(t, p.Nemesis.Budget)
 	require.Zero(t, p.Server.Byzantine)
@@ -89,7 +90,7 @@ func TestMinimalSwarmHasNoFaults(t *testing.T) {
 // Model checking needs a finite state space, and its symmetry reduction needs identical clients.
 func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 	for _, s := range Scopes {
-		p := s.Draw(&choice.Replay{})
+		p := s.Draw(&choice.Replay{}, core.Default)
 		for f, prob := range p.Net.Faults {
 			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, network.Fault(f))
 		}

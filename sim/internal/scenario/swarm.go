@@ -21,11 +21,11 @@ func base(p *builder) {
 		DriftPPM:    oneOf[int64](p, "scenario.drift", 0, 100, 20_000),
 		ClientPPM:   oneOf[int64](p, "scenario.client-drift", 0, 200, 100_000),
 		HealAt:      oneOf(p, "scenario.heal-at", 4*time.Second, 12*time.Second),
-		QuiescentBy: 10 * 60 * time.Second, // the longest of 500,000 runs took 83 seconds
+		QuiescentBy: usualQuiescentBy,
 		StepsMax:    200_000,
 	}
 	p.Net = network.Options{
-		Conns:    4, // spares for lingering connections; Draw adds those that the clients need
+		Conns:    4, // spares for lingering connections; fit adds those that the clients need
 		Cuts:     8,
 		DelayMax: oneOf(p, "scenario.delay", 2*ms, 20*ms, 200*ms),
 	}

@@ -14,6 +14,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
@@ -37,10 +38,10 @@ func (b *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
 func (b *buggy) CopyFrom(from demux.Core) { b.Core.CopyFrom(from.(*buggy).Core) }
 
 func newRunner() *sim.Runner {
-	return sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+	return sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
 		return &buggy{core}, err
-	})
+	}))
 }
 
 // failure returns the page of a failing run of a scenario, with the shrunk and the original timeline.
@@ -128,7 +129,7 @@ func TestFilterStepAndLink(t *testing.T) {
 
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
-	s := sweep.NewSession(sim.NewRunner)
+	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
 	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
 	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
@@ -143,7 +144,7 @@ func TestHistory(t *testing.T) {
 
 // If got and want are similar, the words that differ are bold.
 func TestEvidenceHighlightsDifference(t *testing.T) {
-	s := sweep.NewSession(sim.NewRunner)
+	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
 	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
 	r := report.Explain(s, file)

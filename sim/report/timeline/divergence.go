@@ -7,8 +7,8 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
-	"ticketing/sim/internal/reference"
 )
 
 // stateDivergence is the first difference between the states of a client and its reference model. A sweep compares
@@ -22,15 +22,16 @@ type stateDivergence struct {
 // compareStates adds an event for each client whose state has just begun to differ from its reference model's.
 func (r *Recorder) compareStates(c *cluster.Cluster) {
 	for client := range int16(r.params.Clients) {
-		r.tables[client] = ""
-		if l, ok := c.Core(int(client)).(*reference.Lockstep); ok && l.NearlyFull() {
-			r.tables[client] = l.Tables()
+		own, ok := c.Client(int(client)).(*core.Client)
+		if !ok {
+			return
 		}
+		r.tables[client] = own.FullTables()
 
 		if r.diverged[client].evidence.Event > 0 {
 			continue
 		}
-		d := c.StateDiff(int(client))
+		d := own.StateDiff()
 		if d == nil {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
 // wrongCore gives one outcome in place of another.
@@ -55,9 +56,9 @@ func TestEvidence(t *testing.T) {
 			core, err := demux.New(o)
 			return wrongCore{core, c.from, c.to}, err
 		}
-		run := sim.NewRunnerOf(newCore)
+		run := sim.NewRunner(core.New(newCore))
 		if c.noReference {
-			run = sim.NewRunnerWithoutReference(newCore)
+			run = sim.NewRunner(core.New(newCore))
 		}
 		found := 0
 		for seed := range uint64(200) {
@@ -162,10 +163,10 @@ func (f forgetful) Entries(yield func(demux.Entry)) {
 
 // If the states diverge first, the headline describes that difference, and the forgotten reply is among its causes.
 func TestFirstDifference(t *testing.T) {
-	run := sim.NewRunnerOf(func(o demux.Options) (demux.Core, error) {
+	run := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
 		return forgetful{core}, err
-	})
+	}))
 	found := 0
 	for seed := uint64(0); found < 3; seed++ {
 		s := record(t, run, "leader-storm", seed)

@@ -5,12 +5,13 @@ import (
 
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/report/timeline"
 )
 
 func Example() {
 	// This core reports Busy for an acquire that timed out.
-	runner := sim.NewRunnerOf(demuxtest.New(demuxtest.BusyForTimedOut))
+	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
 		recorder := timeline.NewRecorder()
 		res, _ := runner.Run(seed, recorder.Config(sim.Config{Scenario: "calm"}))

@@ -27,7 +27,7 @@ func record(t *testing.T, run *sim.Runner, scenario string, seed uint64) *Timeli
 // In every scenario, cross-references are consistent, causes precede their effects, and every message has a fate. No
 // message is in flight once the cluster is quiescent.
 func TestTimelinesAreConsistent(t *testing.T) {
-	run := sim.NewRunner()
+	run := sim.NewRunner(nil)
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
 		for seed := range uint64(20) {

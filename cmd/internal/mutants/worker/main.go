@@ -23,8 +23,8 @@ func main() {
 	flag.Parse()
 
 	sweep.StepCPU = 3 * time.Second // bounds the cost of a mutant that hangs
-	session := sweep.NewSession(sim.NewRunner)
-	rerun := sweep.NewSession(sim.NewRunner)
+	session := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
+	rerun := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
 	for i := range *count {
 		seed := *first + uint64(i)
 		r, err := session.Run(seed, sim.Config{Scenario: *scenario})

@@ -1,4 +1,4 @@
-package cluster
+package core
 
 import (
 	"cmp"
@@ -17,26 +17,27 @@ type StateDiff struct {
 	Entry demux.Entry // the variable, with the operation ID that the trace uses
 }
 
-// StateDiff returns the most significant difference between the states of a client and its reference model. It returns
-// nil if they are equal, or if the client runs without the model.
-func (c *Cluster) StateDiff(client int) *StateDiff {
-	if l, ok := c.Core(client).(*reference.Lockstep); ok {
-		if d := l.StateDiff(); d != nil {
-			return c.describeDiff(client, d)
-		}
+// StateDiff returns the most significant difference between the states of the core and its reference model. It returns
+// nil if they are equal, or if the model did not take the latest step.
+func (c *Client) StateDiff() *StateDiff {
+	if d := c.lockstep.Divergence(); !c.setup.Reference || d != nil && d.Step < c.steps {
+		return nil
+	}
+	if d := c.lockstep.StateDiff(); d != nil {
+		return c.describeDiff(d)
 	}
 	return nil
 }
 
-func (c *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
+func (c *Client) describeDiff(d *reference.StateDiff) *StateDiff {
 	entry := *cmp.Or(d.Got, d.Want)
-	v := c.describeEntry(client, &entry)
+	v := c.describeEntry(&entry)
 	diff := trace.StateDiff{Variable: v.name, Got: v.absent, Want: v.absent}
 	if d.Got != nil {
 		diff.Got = v.value
 	}
 	if d.Want != nil {
-		if want := c.describeEntry(client, d.Want); want.name == v.name {
+		if want := c.describeEntry(d.Want); want.name == v.name {
 			diff.Want = want.value
 		} else {
 			diff.Want += ", and " + want.String()
@@ -50,17 +51,17 @@ func (c *Cluster) describeDiff(client int, d *reference.StateDiff) *StateDiff {
 		diff.Want += fmt.Sprintf(" (exact value %d)", d.Want.N)
 	}
 
-	diff.Headline = cmp.Or(c.consequence(client, d), fmt.Sprintf("%s is %s instead of %s", v.name, diff.Got, diff.Want))
+	diff.Headline = cmp.Or(c.consequence(d), fmt.Sprintf("%s is %s instead of %s", v.name, diff.Got, diff.Want))
 	if d.Grace > 0 {
 		diff.Want += fmt.Sprintf(" (wait %s + grace %s)",
 			trace.Span(trace.Time(d.Wait)), trace.Span(trace.Time(d.Grace)))
 	}
-	entry.Op = demux.OpID(c.env.traceOp(entry.Op))
+	entry.Op = demux.OpID(c.traceOp(entry.Op))
 	return &StateDiff{StateDiff: diff, Rule: d.Rule, Entry: entry}
 }
 
 // consequence says what a difference means for the client's behavior. It returns "" if the two values say it best.
-func (c *Cluster) consequence(client int, d *reference.StateDiff) string {
+func (c *Client) consequence(d *reference.StateDiff) string {
 	e := cmp.Or(d.Got, d.Want)
 	token := tokenText(e.Token)
 	missing, extra := d.Got == nil, d.Want == nil && !d.Duplicate
@@ -92,8 +93,8 @@ func (c *Cluster) consequence(client int, d *reference.StateDiff) string {
 	case kind == demux.EntryOrphan && both && e.Token != d.Want.Token:
 		return fmt.Sprintf("the client releases %s as an orphan instead of %s", token, tokenText(d.Want.Token))
 	case kind == demux.EntryJoined && missing:
-		return "the client forgets that " + c.requestText(client, e) + " waits for its outcome"
-	case kind == demux.EntryStage && extra && e.Op == 0 && !c.isKeptWaiter(client, e):
+		return "the client forgets that " + c.requestText(e) + " waits for its outcome"
+	case kind == demux.EntryStage && extra && e.Op == 0 && !c.isKeptWaiter(e):
 		return "the client has an extra release request for " + token
 	case kind == demux.EntryHint && both && d.Got.N < 0:
 		return "the client forgets that " + nodeText(d.Want.N) + " is named as the leader"
@@ -111,16 +112,11 @@ type variable struct {
 
 func (v variable) String() string { return v.name + " is " + v.value }
 
-// EntryText describes a state variable of a client in one sentence.
-func (c *Cluster) EntryText(client int, e *demux.Entry) string {
-	return c.describeEntry(client, e).String()
-}
-
-func (c *Cluster) describeEntry(client int, e *demux.Entry) variable {
+func (c *Client) describeEntry(e *demux.Entry) variable {
 	conn := "connection " + trace.NumberText(uint64(e.Gen))
-	grant := tokenText(e.Token) + " of lock " + trace.KeyText(c.env.keyOf([]byte(e.Key)))
-	request := c.requestText(client, e)
-	when := c.timeText(client, e.N)
+	grant := tokenText(e.Token) + " of lock " + trace.KeyText(int16(slices.Index(c.setup.Keys, e.Key)))
+	request := c.requestText(e)
+	when := c.timeText(e.N)
 	written := "queued for sending"
 	if e.Gen != 0 {
 		written = "written on " + conn
@@ -167,11 +163,11 @@ func (c *Cluster) describeEntry(client int, e *demux.Entry) variable {
 }
 
 // requestText names the request that an entry belongs to.
-func (c *Cluster) requestText(client int, e *demux.Entry) string {
+func (c *Client) requestText(e *demux.Entry) string {
 	switch {
 	case e.Op != 0:
-		return "the " + trace.OperationText(int16(client), c.env.traceOp(e.Op))
-	case c.isKeptWaiter(client, e):
+		return "the " + trace.OperationText(int16(c.setup.Index), c.traceOp(e.Op))
+	case c.isKeptWaiter(e):
 		return "the abandoned acquire of owner " + trace.NumberText(e.Token)
 	case e.Token != 0:
 		return "the release of " + tokenText(e.Token)
@@ -181,15 +177,18 @@ func (c *Cluster) requestText(client int, e *demux.Entry) string {
 
 // isKeptWaiter reports whether an entry without an operation belongs to an acquire that has outlived its caller's
 // deadline, rather than to a release. Its Token is then an owner.
-func (c *Cluster) isKeptWaiter(client int, e *demux.Entry) bool {
-	owner := trace.Owner{Client: int16(client), N: e.Token}
-	written := slices.ContainsFunc(c.env.owners, func(o ownerEntry) bool { return o.owner == owner })
-	return written && e.Key != "" && c.workload.releaseOp(client, c.env.keyOf([]byte(e.Key)), e.Token) == 0
+func (c *Client) isKeptWaiter(e *demux.Entry) bool {
+	issued := e.Token-c.setup.OwnerBase-1 < c.acquires
+	releasing := false
+	c.lockstep.Entries(func(o demux.Entry) {
+		releasing = releasing || o.Kind == demux.EntryJoined && o.Key == e.Key && o.Token == e.Token
+	})
+	return issued && e.Key != "" && !releasing
 }
 
 // timeText describes an instant on a client's clock relative to the present.
-func (c *Cluster) timeText(client int, at int64) string {
-	switch ahead := demux.Time(at) - c.clients.local(client); {
+func (c *Client) timeText(at int64) string {
+	switch ahead := demux.Time(at) - demux.Time(c.now); {
 	case demux.Time(at) == demux.Never:
 		return "never"
 	case ahead > 0:

@@ -1,0 +1,69 @@
+// Package core adapts a [demux.Core], the state machine of this module's client, to the simulator. The simulator then
+// stands in for the client's I/O loop.
+//
+// If [adapter.Setup.Reference] is set, the core runs in lockstep with its reference model, and its tables are checked
+// for leaks.
+package core
+
+import (
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+)
+
+// Default is the adapter of [demux.Machine]. It must not be modified.
+var Default = New(func(o demux.Options) (demux.Core, error) { return demux.New(o) })
+
+// New returns an adapter named "core" whose instances have the type [*Client] and wrap the cores that newCore creates.
+func New(newCore func(demux.Options) (demux.Core, error)) *adapter.Adapter {
+	return &adapter.Adapter{
+		Name:         "core",
+		New:          func() adapter.Client { return &Client{newCore: newCore} },
+		Traits:       Traits,
+		HasReference: true,
+	}
+}
+
+// Options returns the options of the scenario with the addresses, secret, owners and jitter of one client.
+func Options(s *adapter.Setup) demux.Options {
+	o := *s.Tuning.(*demux.Options)
+	o.Addrs = s.Addrs
+	o.Secret = s.Secret
+	o.OwnerBase = s.OwnerBase - o.First
+	if o.Jitter != 0 {
+		o.Jitter += uint64(s.Index)
+	}
+	return o
+}
+
+// anyAddrs makes options valid whose addresses do not matter.
+var anyAddrs = []string{"node:1"}
+
+// Traits returns the traits of a core whose options are tuning, a *demux.Options.
+func Traits(tuning any) trace.Traits {
+	o := *tuning.(*demux.Options)
+	o.Addrs = anyAddrs
+	o, _ = o.WithDefaults() // Start reports invalid options
+	b := &o.Backoff
+
+	backoffMin := min(b.NoLeader.Base, b.NotActive.Base, b.Auth.Base)
+	if o.Jitter != 0 {
+		backoffMin /= 2
+	}
+	backoffMax := max(b.Moved.Cap, b.NoLeader.Cap, b.NotActive.Cap, b.Auth.Cap, b.Broken.Cap, b.Lost.Cap, b.Own.Cap)
+
+	return trace.Traits{
+		// A request may be sent just before ConnectTimeout, and its wait is rounded up at the call and in the frame.
+		Overrun:     max(o.ConnectTimeout+2*trace.Second+o.Grace, o.CloseGrace),
+		Patience:    min(o.Grace, o.ConnectTimeout, o.DialTimeout, o.WriteStall),
+		BackoffMin:  backoffMin,
+		BackoffMax:  max(backoffMax, o.DialSpacing),
+		Lane:        o.MaxLane,
+		LaneTimeout: o.LaneTimeout,
+
+		Cancel:          true,
+		Deadlines:       true,
+		Shutdown:        true,
+		RepeatedRelease: true,
+	}
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import "ticketing/sim/clock"
+
+// In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its other
+// work is done, its last caller requests a lock that nobody else uses, until it is granted or the attempts are used up.
+
+// The terms of an attempt, in milliseconds. The wait outlasts the lease of an earlier attempt whose grant was lost.
+const (
+	recoveryWait  = 20_000
+	recoveryLease = 1000
+)
+
+// recoveryAttempts returns the number of attempts. Each node may cost one for a connection that died silently, and one
+// for not being the leader.
+func (p *Params) recoveryAttempts() int {
+	if !p.Recovery {
+		return 0
+	}
+	return 4 + 2*p.Nodes
+}
+
+// recoveryPause returns the time after a failed attempt, which lets a back-off or a dial run out even on a slow clock.
+// A client may fail at once while it has no connection.
+func (p *Params) recoveryPause() clock.Time {
+	return 2 * max(p.Traits.BackoffMax, p.Traits.Overrun, 5*clock.Second)
+}
+
+// RecoveryTime returns an upper bound on the length of the recovery phase.
+func (p *Params) RecoveryTime() clock.Time {
+	return clock.Time(p.recoveryAttempts()) * 2 * (p.recoveryPause() + recoveryWait*clock.Millisecond)
+}
+
+// sharedKeys returns the number of keys that ordinary acquires use.
+func (p *Params) sharedKeys() int {
+	if p.Recovery {
+		return len(p.Keys) - 1
+	}
+	return len(p.Keys)
+}
+
+// scheduleRecovery schedules the next attempt for v.
+func (w *workload) scheduleRecovery(v *caller) {
+	delay := w.p.recoveryPause()
+	if w.attempts == w.p.recoveryAttempts() {
+		delay = max(0, w.p.HealAt-w.queue.Now()) + clock.Millisecond
+	}
+	v.state = recovering
+	w.schedule(v, Window{Min: delay, Max: delay})
+}
+
+// attemptRecovery makes one attempt.
+func (w *workload) attemptRecovery(v *caller) {
+	v.key = int16(w.p.sharedKeys())
+	w.beginAcquire(v, recoveryWait, recoveryLease).Recovery = uint8(w.attempts)
+	w.attempts--
+	w.emit()
+	w.clients.step(v.client)
+}

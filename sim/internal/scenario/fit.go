@@ -1,0 +1,83 @@
+package scenario
+
+import (
+	"slices"
+	"time"
+
+	"ticketing/network"
+	"ticketing/sim/adapter"
+	"ticketing/sim/internal/cluster"
+)
+
+// fit adjusts the drawn parameters to the client under test.
+func fit(p *builder, a *adapter.Adapter) {
+	p.Tuning = &p.Core
+	p.OwnerBase = p.Core.OwnerBase + p.Core.First
+	p.Traits = a.Traits(p.Tuning)
+	dropUnsupportedCalls(p)
+	if a.Cost > 1 {
+		limitWork(p)
+	}
+	if p.Traits.EveryNode {
+		limitIdleTime(p)
+		p.Aliases = false
+		p.Net.Conns += p.Clients * 2 * p.Nodes
+	}
+	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.Core.MaxClosing+1), network.MaxConns)
+	if p.HealAt == 0 {
+		return // model checking
+	}
+
+	p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
+	mayRecover := !p.FirstCall && !p.WrongSecret && p.Server.AssumptionFault == cluster.NoAssumptionFault
+	if mayRecover && p.rarely("scenario.recovery", 4) {
+		p.Recovery = true
+		p.Keys = append(slices.Clip(p.Keys), "spare")
+	}
+
+	// A round has up to three calls in sequence, and the client's clock may run at about half speed.
+	p.QuiescentBy += time.Duration(p.Ops+1)*6*(p.Traits.Overrun+p.Traits.Slack) + p.RecoveryTime()
+}
+
+// dropUnsupportedCalls limits the workload to the client's API.
+func dropUnsupportedCalls(p *builder) {
+	w := &p.Workload
+	if !p.Traits.Cancel {
+		w.CancelProb, w.LateCancelProb, w.CancelReleaseProb = 0, 0, 0
+	}
+	if !p.Traits.Deadlines {
+		w.DeadlineProb = 0
+	}
+	if !p.Traits.RepeatedRelease {
+		w.JoinProb, w.ReleaseAgainProb = 0, 0
+	}
+	if !p.Traits.Shutdown {
+		w.CloseProb, w.CloseAgainProb, p.Nemesis.CloseClientProb = 0, 0, 0
+	}
+}
+
+// limitWork keeps the runs of a slow client short. It gives up rounds before it gives up concurrency.
+func limitWork(p *builder) {
+	const acquiresMax = 32
+	p.Clients = min(p.Clients, 2)
+	p.Callers = min(p.Callers, acquiresMax/p.Clients)
+	p.Ops = min(p.Ops, acquiresMax/(p.Clients*p.Callers))
+	p.Keys = p.Keys[:min(len(p.Keys), keysMax)]
+	limitIdleTime(p)
+}
+
+// limitIdleTime suits a client for which virtual time is not free, because it redials or polls on timers of its own.
+func limitIdleTime(p *builder) {
+	const limit = 20 * time.Second
+	w := &p.Workload
+	for _, millis := range []*uint32{&w.WaitsMax, &w.LeaseMin, &w.LeaseMax} {
+		*millis = min(*millis, uint32(limit/ms))
+	}
+	w.Hold.Max = min(w.Hold.Max, limit/4)
+	p.HealAt = min(p.HealAt, limit)
+	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)
+	p.QuiescentBy = min(p.QuiescentBy, usualQuiescentBy)
+
+	// With some latency, time passes even if the client redials without a pause.
+	p.Net.DelayMin = max(p.Net.DelayMin, ms)
+}
