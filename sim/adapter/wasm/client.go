@@ -1,0 +1,109 @@
+package wasm
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+// A client is an [adapter.Client] that runs a guest.
+type client struct {
+	program *program
+	tuned   bool     // the guest uses Setup.Tuning
+	machine *machine // nil before Start and after Close
+
+	origin   trace.Time // reading of the client's clock at Start
+	starting bool       // the effects of Start have not been returned yet
+	message  []byte
+}
+
+// Start implements [adapter.Client].
+func (c *client) Start(now trace.Time, s *adapter.Setup) error {
+	message, err := c.setupMessage(s)
+	if err != nil {
+		return err
+	}
+	if c.machine == nil || c.machine.crashed || c.machine.memory.spent() {
+		c.Close()
+		if c.machine, err = newMachine(c.program); err != nil {
+			return err
+		}
+	}
+
+	m := c.machine
+	if err := m.reset(s); err != nil {
+		return err
+	}
+	c.origin = now
+	m.effects = m.effects[:0]
+	err = m.step(message)
+	c.starting = len(m.effects) > 0
+	return err
+}
+
+func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
+	setup := abi.Setup{
+		Addrs:     s.Addrs,
+		Secret:    []byte(s.Secret),
+		Seed:      s.Seed,
+		OwnerBase: s.OwnerBase,
+		Reference: s.Reference,
+	}
+	if c.tuned {
+		if setup.Tuning, err = json.Marshal(s.Tuning); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(setup)
+}
+
+// Step implements [adapter.Client].
+func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	m := c.machine
+	m.now = max(m.now, now-c.origin) // the Go runtime needs a monotonic clock
+	if !c.starting {
+		m.effects = m.effects[:0]
+	}
+	c.starting = false
+
+	relative := *in
+	if in.Deadline != 0 {
+		relative.Deadline = max(1, in.Deadline-c.origin)
+	}
+	c.message = abi.AppendInput(c.message[:0], &relative)
+	err := m.step(c.message)
+
+	if in.Kind == adapter.Ended { // an overdue timer may have used the connection before the guest saw the input
+		m.effects = slices.DeleteFunc(m.effects, func(e adapter.Effect) bool { return e.Conn == in.Conn })
+	}
+	return m.effects, err
+}
+
+// Deadline implements [adapter.Client].
+func (c *client) Deadline() trace.Time {
+	const horizon = 100 * 365 * 24 * time.Hour // a later timer stands for "never", and could overflow
+	switch m := c.machine; {
+	case m == nil:
+		return trace.Never
+	case c.starting:
+		return c.origin
+	case m.sleep > horizon:
+		return trace.Never
+	default:
+		return c.origin + m.now + m.sleep
+	}
+}
+
+// Close frees the memory of the guest. The client can be started again.
+func (c *client) Close() error {
+	m := c.machine
+	if m == nil {
+		return nil
+	}
+	c.machine = nil
+	return m.close()
+}

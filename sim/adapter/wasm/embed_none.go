@@ -1,0 +1,6 @@
+//go:build !guest
+
+package wasm
+
+// embeddedFull is nil, so [Full] is compiled on demand.
+var embeddedFull []byte

@@ -1,0 +1,106 @@
+package wasm
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+const (
+	outputMax = 64 << 10 // bytes of a guest's output that are kept
+	linesMax  = 40       // lines of it in a failure
+)
+
+// errBusy aborts a step that does too much without blocking.
+var errBusy = errors.New("too many actions in one step")
+
+// An exitStatus aborts the step in which the guest exits.
+type exitStatus uint32
+
+func (s exitStatus) Error() string {
+	return fmt.Sprintf("the program exited with status %d", uint32(s))
+}
+
+// output is the end of what a guest has written to its standard output and standard error.
+type output []byte
+
+func (o *output) Write(p []byte) (int, error) {
+	*o = append(*o, p...)
+	*o = (*o)[max(0, len(*o)-outputMax):]
+	return len(p), nil
+}
+
+// Patterns in what the Go runtime prints.
+var (
+	reportStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ \[)`)
+	stackFrame  = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
+	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.)`)
+)
+
+// notes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts each
+// stack frame on one line, and omits those of the runtime.
+func (o output) notes() []string {
+	log, report := string(o), ""
+	if at := reportStart.FindIndex(o); at != nil {
+		log, report = log[:at[0]], log[at[0]:]
+	}
+
+	notes := lines(stackFrame.ReplaceAllStringFunc(report, func(frame string) string {
+		match := stackFrame.FindStringSubmatch(frame)
+		if runtimeFunc.MatchString(match[1]) {
+			return ""
+		}
+		return "  at " + match[1] + ", " + match[2]
+	}))
+	notes = notes[:min(len(notes), linesMax)]
+
+	printed := lines(log)
+	for _, line := range printed[max(0, len(printed)-linesMax/4):] {
+		notes = append(notes, "printed: "+line)
+	}
+	return notes
+}
+
+// site returns the innermost function outside the runtime in the first stack trace, or "".
+func (o output) site() string {
+	for _, match := range stackFrame.FindAllSubmatch(o, -1) {
+		if !runtimeFunc.Match(match[1]) {
+			return string(match[1])
+		}
+	}
+	return ""
+}
+
+// lines returns the lines of text that are not empty.
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+}
+
+// crashFailure describes a call into the guest that ended with err.
+func crashFailure(err error, o output) *trace.Failure {
+	f := &trace.Failure{Property: abi.Panic, Site: o.site(), Notes: o.notes()}
+	if !reportStart.Match(o) {
+		if status, ok := errors.AsType[exitStatus](err); ok {
+			err = status
+		}
+		f.Notes = slices.Insert(f.Notes, 0, lines(err.Error())[0])
+	}
+	return f
+}
+
+// wasmFrame matches a function in the stack trace of an error of wazero.
+var wasmFrame = regexp.MustCompile(`(?m)^\t\.(\S+\.\S+)\(`)
+
+// hangFailure describes a call into the guest that was aborted with err because it did not end.
+func hangFailure(err error, o output) *trace.Failure {
+	notes := []string{"endless loop: the client keeps running without waiting for a timer or the network"}
+	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {
+		notes = append(notes, "  at "+match[1])
+	}
+	return &trace.Failure{Property: abi.Hang, Site: "endless loop", Notes: append(notes, o.notes()...)}
+}

@@ -1,0 +1,14 @@
+package wasm
+
+import "ticketing/model/trace"
+
+// Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
+// from the scenario.
+const Full = "full"
+
+const fullPackage = "ticketing/sim/adapter/wasm/full"
+
+// withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
+func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
+	return t
+}

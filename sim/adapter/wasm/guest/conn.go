@@ -1,0 +1,243 @@
+package guest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+// abortWait is how long a Write that Close interrupts waits for the network to tell how many bytes it accepted.
+const abortWait = 10 * time.Millisecond
+
+// A conn is a connection of the simulated network.
+type conn struct {
+	env     *Env
+	id      trace.ConnID
+	addr    address
+	changed sync.Cond // broadcast after every change to the fields below
+
+	opened bool   // the dial succeeded
+	ended  bool   // the network has ended the connection
+	closed bool   // the client has closed the connection
+	unread []byte // bytes that have arrived
+
+	writer   sync.Mutex // serializes calls to Write
+	writing  bool       // a write is in flight
+	accepted int        // upper bound on the bytes that the network accepted of the latest write
+	failed   bool       // the latest write failed
+
+	readDeadline, writeDeadline time.Time
+}
+
+// Dial connects to addr over the simulated network. The connection behaves like a TCP connection, and supports
+// deadlines. If a Write is interrupted, the count that it returns may be too high, but is never too low.
+func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	e.Yield()
+	defer e.Yield()
+
+	c := &conn{env: e, addr: address(addr), changed: sync.Cond{L: noLock{}}}
+	if ctx.Err() != nil {
+		return nil, c.opError("dial", ctx.Err())
+	}
+	e.lastConn++
+	c.id = e.lastConn
+	e.conns[c.id] = c
+	emit(&adapter.Effect{Kind: adapter.Dial, Conn: c.id, Addr: addr})
+
+	stop := context.AfterFunc(ctx, c.changed.Broadcast)
+	defer stop()
+	for !c.opened {
+		switch {
+		case c.ended:
+			return nil, c.opError("dial", syscall.ECONNREFUSED)
+		case ctx.Err() != nil:
+			c.close()
+			return nil, c.opError("dial", ctx.Err())
+		}
+		c.wait(time.Time{})
+	}
+	e.open++
+	return c, nil
+}
+
+// handle applies an event of the network.
+func (c *conn) handle(in *adapter.Input) {
+	switch in.Kind {
+	case adapter.Opened:
+		c.opened = true
+	case adapter.Received:
+		c.unread = append(c.unread, in.Data...)
+	case adapter.Wrote:
+		c.writing = false
+		c.accepted = in.N
+		c.failed = in.Failed
+	case adapter.Ended:
+		c.ended = true
+		delete(c.env.conns, c.id)
+	}
+	c.changed.Broadcast()
+}
+
+// wait blocks until c changes or the deadline, if any, passes.
+func (c *conn) wait(deadline time.Time) {
+	if !deadline.IsZero() {
+		defer time.AfterFunc(time.Until(deadline), c.changed.Broadcast).Stop()
+	}
+	c.env.blocked++
+	c.changed.Wait()
+	c.env.blocked--
+}
+
+func expired(deadline time.Time) bool { return !deadline.IsZero() && time.Until(deadline) <= 0 }
+
+// Read implements [net.Conn].
+func (c *conn) Read(p []byte) (int, error) {
+	defer c.env.Yield()
+	for {
+		switch {
+		case c.closed:
+			return 0, c.opError("read", net.ErrClosed)
+		case expired(c.readDeadline):
+			return 0, c.opError("read", os.ErrDeadlineExceeded)
+		case len(c.unread) > 0 || len(p) == 0:
+			n := copy(p, c.unread)
+			c.unread = c.unread[n:]
+			return n, nil
+		case c.ended:
+			return 0, io.EOF
+		}
+		c.wait(c.readDeadline)
+	}
+}
+
+// Write implements [net.Conn].
+func (c *conn) Write(p []byte) (int, error) {
+	before := bytes.Clone(p)
+	c.env.Yield()
+	n, err := c.write(before)
+	c.env.Yield()
+
+	if !bytes.Equal(p, before) {
+		c.env.fail(abi.Contract, "write buffer", "the client changed a buffer while Write was using it")
+	}
+	if err != nil {
+		return n, c.opError("write", err)
+	}
+	return n, nil
+}
+
+func (c *conn) write(p []byte) (int, error) {
+	c.writer.Lock()
+	defer c.writer.Unlock()
+
+	c.awaitWrite() // one that missed its deadline may still be in flight
+	if err := c.writeError(); err != nil || len(p) == 0 {
+		return 0, err
+	}
+
+	c.writing = true
+	c.accepted = len(p)
+	emit(&adapter.Effect{Kind: adapter.Write, Conn: c.id, Data: p})
+	c.awaitWrite()
+	if c.closed {
+		for limit := time.Now().Add(abortWait); c.writing && !c.ended && !expired(limit); {
+			c.wait(limit)
+		}
+	}
+
+	if c.writing || c.failed || c.accepted < len(p) {
+		return c.accepted, cmp.Or(c.writeError(), io.ErrShortWrite)
+	}
+	return len(p), nil
+}
+
+// awaitWrite blocks until no write is in flight, or writing is impossible.
+func (c *conn) awaitWrite() {
+	for c.writing && c.writeError() == nil {
+		c.wait(c.writeDeadline)
+	}
+}
+
+// writeError returns why writing is impossible, or nil.
+func (c *conn) writeError() error {
+	switch {
+	case c.closed:
+		return net.ErrClosed
+	case c.ended || c.failed:
+		return syscall.EPIPE
+	case expired(c.writeDeadline):
+		return os.ErrDeadlineExceeded
+	}
+	return nil
+}
+
+// Close implements [net.Conn].
+func (c *conn) Close() error {
+	c.env.Yield()
+	if c.closed {
+		return c.opError("close", net.ErrClosed)
+	}
+	c.close()
+	c.env.Yield()
+	c.env.open--
+	return nil
+}
+
+func (c *conn) close() {
+	if !c.ended {
+		emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
+	}
+	c.closed = true
+	c.changed.Broadcast()
+}
+
+// SetDeadline implements [net.Conn].
+func (c *conn) SetDeadline(t time.Time) error {
+	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+// SetReadDeadline implements [net.Conn].
+func (c *conn) SetReadDeadline(t time.Time) error {
+	c.readDeadline = t
+	c.changed.Broadcast()
+	return nil
+}
+
+// SetWriteDeadline implements [net.Conn].
+func (c *conn) SetWriteDeadline(t time.Time) error {
+	c.writeDeadline = t
+	c.changed.Broadcast()
+	return nil
+}
+
+// LocalAddr implements [net.Conn].
+func (c *conn) LocalAddr() net.Addr { return address("client:0") }
+
+// RemoteAddr implements [net.Conn].
+func (c *conn) RemoteAddr() net.Addr { return c.addr }
+
+func (c *conn) opError(op string, err error) error {
+	return &net.OpError{Op: op, Net: c.addr.Network(), Addr: c.addr, Err: err}
+}
+
+// An address is a [net.Addr].
+type address string
+
+func (a address) Network() string { return "tcp" }
+func (a address) String() string  { return string(a) }
+
+// noLock is a [sync.Locker] for state that needs no lock.
+type noLock struct{}
+
+func (noLock) Lock()   {}
+func (noLock) Unlock() {}

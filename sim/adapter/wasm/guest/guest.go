@@ -1,0 +1,124 @@
+// Package guest connects a lock client written in Go to the simulator. The client must accept a dial function, and
+// compile for GOOS=wasip1. It needs no other change: its goroutines, timers and random numbers become deterministic.
+//
+// Write a main package that calls [Main], as in the example, and pass it to ticketsim:
+//
+//	ticketsim sweep --client ./that/package
+//
+// Every simulated client process starts from a snapshot that is taken when Main is called. Do expensive preparation
+// before that, but draw random identities only afterwards, or all processes will share them.
+//
+// A guest has no files and no real network. What it prints is shown if it crashes.
+package guest
+
+import (
+	"context"
+	"encoding/json"
+	"runtime"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+// A Client maps the calls of the simulated workload to the API of the client under test. Each call runs on its own
+// goroutine. Map an error that makes no claim about the lock to [trace.Indeterminate].
+type Client struct {
+	// Acquire requests a lock, and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant matters only
+	// with Granted. ctx is cancelled or has a deadline only if the client's traits allow that.
+	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
+	// Close shuts the client down. It is required with [trace.Traits.Shutdown], and may be called more than once.
+	Close func()
+	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close.
+	CheckLeaks bool
+}
+
+// A Grant is an acquired lock.
+type Grant struct {
+	Token uint64 // fencing token
+	// Release frees the lock, and returns Released, NotFound, NotSent or Indeterminate.
+	Release func(ctx context.Context) trace.Outcome
+}
+
+// Env is the environment of one client process. Its methods may be called from any goroutine.
+type Env struct {
+	Addrs  []string // the addresses of the nodes, as host:port
+	Secret string
+	// OwnerBase is for clients that count their owners. Those above it are unique in the run and easy to read.
+	OwnerBase uint64
+	// Tuning holds the demux.Options that the scenario drew, as JSON. Only this module's client gets them.
+	Tuning []byte
+	// Reference asks a client that has a reference model to check itself against that.
+	Reference bool
+
+	// A guest has one thread and is never preempted, so the state of this package needs no locks.
+	conns    map[trace.ConnID]*conn // connections that the network has not ended
+	lastConn trace.ConnID
+	open     int // connections that Dial has returned and that have not been closed
+	blocked  int // goroutines that wait for the network
+	paused   int // goroutines that sleep in Yield
+}
+
+// Main serves the simulator and never returns. It calls start once in each client process. start may dial and block;
+// calls wait for it. If it returns an error, the client cannot be tested.
+//
+// traits describe the client alone. The simulator adds the delays that it causes in [Env.Yield].
+//
+// Outside the simulator, Main panics.
+func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
+	sendJSON(abi.KindHello, abi.Hello{Version: abi.Version, Traits: traits})
+	parseSetup([]byte("{}")) // fills the caches of package json before the snapshot
+	awaitIdle()
+
+	setup := parseSetup(receive())
+	seedRuntime(setup.Seed)
+	p := newProcess(&setup)
+	go p.start(start, traits)
+	for {
+		p.check(awaitIdle())
+		p.handle(abi.ParseInput(receive()))
+	}
+}
+
+// Yield marks a point at which a real machine could preempt the calling goroutine. The simulator decides whether it
+// continues, lets other goroutines go first, or sleeps for up to 64ms. Dials, reads, writes and closes call Yield.
+// More calls from inside the client expose more schedules.
+func (e *Env) Yield() {
+	switch pause := time.Duration(hostPause()); {
+	case pause > 0:
+		e.paused++
+		time.Sleep(pause)
+		e.paused--
+	case pause < 0:
+		for range -pause {
+			runtime.Gosched()
+		}
+	}
+}
+
+// Choose draws a value in [0, n), for example to vary the client's options. n must be positive. The draw is recorded in
+// replay files as "guest." + name, which must not contain spaces. Shrinking moves it towards 0.
+func (e *Env) Choose(name string, n int) int {
+	if n < 1 {
+		panic("guest: Choose called with n < 1")
+	}
+	return int(hostChoose(name, int32(n)))
+}
+
+// Fail reports that a check inside the guest has failed. It uses the Property, Rule, Site and Notes of f.
+func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFailure, f) }
+
+func parseSetup(data []byte) (s abi.Setup) {
+	if err := json.Unmarshal(data, &s); err != nil {
+		panic(err)
+	}
+	return s
+}
+
+func sendJSON(kind abi.Kind, v any) {
+	data, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	send(kind, data)
+}

@@ -1,0 +1,175 @@
+package guest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"runtime"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+// A process turns the simulator's inputs into calls of the client.
+type process struct {
+	env        *Env
+	client     *Client
+	started    chan struct{} // closed once client is set
+	origin     time.Time     // the deadlines of inputs count from here
+	goroutines int           // how many there were before the client started
+
+	calls   int // calls in progress
+	cancels map[trace.OpID]context.CancelFunc
+	grants  map[trace.OpID]Grant // the latest grant of each acquire
+	closing bool                 // Close was called
+	closed  bool                 // Close has returned
+}
+
+func newProcess(s *abi.Setup) *process {
+	return &process{
+		env: &Env{
+			Addrs:     s.Addrs,
+			Secret:    string(s.Secret),
+			OwnerBase: s.OwnerBase,
+			Tuning:    s.Tuning,
+			Reference: s.Reference,
+			conns:     map[trace.ConnID]*conn{},
+		},
+		started:    make(chan struct{}),
+		origin:     time.Now(),
+		goroutines: runtime.NumGoroutine(),
+		cancels:    map[trace.OpID]context.CancelFunc{},
+		grants:     map[trace.OpID]Grant{},
+	}
+}
+
+func (p *process) start(start func(*Env) (*Client, error), traits trace.Traits) {
+	client, err := start(p.env)
+	switch {
+	case err != nil:
+	case client == nil || client.Acquire == nil:
+		err = errors.New("guest.Client.Acquire is nil")
+	case traits.Shutdown && client.Close == nil:
+		err = errors.New("guest.Client.Close is nil, although the traits have Shutdown")
+	default:
+		p.client = client
+		close(p.started)
+		return
+	}
+	send(abi.KindError, []byte(err.Error()))
+}
+
+func (p *process) handle(in adapter.Input) {
+	switch in.Kind {
+	case adapter.Acquire:
+		p.acquire(in)
+	case adapter.Release:
+		p.release(in)
+	case adapter.Cancel:
+		if cancel := p.cancels[in.Op]; cancel != nil {
+			cancel()
+		}
+	case adapter.Shutdown:
+		p.shutdown(in.Op)
+	case adapter.Tick: // the runtime fires the timers that are due
+	default:
+		p.env.conns[in.Conn].handle(&in)
+	}
+}
+
+// call runs f on a new goroutine, once the client has started.
+func (p *process) call(f func()) {
+	p.calls++
+	go func() {
+		<-p.started
+		f()
+		p.calls--
+	}()
+}
+
+// context returns the context of a call, and a function to call when that has returned.
+func (p *process) context(in *adapter.Input) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p.cancels[in.Op] = cancel
+	if in.Deadline == 0 {
+		return ctx, func() {} // the workload may still cancel it
+	}
+	return context.WithDeadline(ctx, p.origin.Add(in.Deadline))
+}
+
+func (p *process) acquire(in adapter.Input) {
+	ctx, done := p.context(&in)
+	wait := time.Duration(in.Wait) * time.Millisecond
+	lease := time.Duration(in.Lease) * time.Millisecond
+	p.call(func() {
+		defer done()
+		grant, outcome := p.client.Acquire(ctx, in.Key, wait, lease)
+		e := adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: outcome}
+		if outcome == trace.Granted {
+			p.grants[in.Op] = grant
+			e.Token = grant.Token
+		}
+		emit(&e)
+	})
+}
+
+func (p *process) release(in adapter.Input) {
+	ctx, done := p.context(&in)
+	grant := p.grants[in.Grant]
+	p.call(func() {
+		defer done()
+		emit(&adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: grant.Release(ctx)})
+	})
+}
+
+func (p *process) shutdown(op trace.OpID) {
+	first := !p.closing
+	p.closing = true
+	p.call(func() {
+		p.client.Close()
+		p.closed = true
+		if p.client.CheckLeaks && p.env.open > 0 {
+			p.env.fail(abi.Leak, "connection", "Close returned while a connection was open")
+		}
+		if first {
+			emit(&adapter.Effect{Kind: adapter.Return, Op: op, Outcome: trace.Closed})
+		}
+	})
+}
+
+// check looks for deadlocks and leaks while all goroutines wait.
+func (p *process) check(timerSet bool) {
+	switch {
+	case p.calls > 0 && !timerSet && p.env.blocked == 0:
+		printStacks()
+		p.env.fail(abi.Hang, "deadlock", "deadlock: a call is pending, and nothing waits for a timer or the network")
+	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
+	case runtime.NumGoroutine() > p.goroutines:
+		printStacks()
+		p.env.fail(abi.Leak, "goroutine", "a goroutine is left after Close")
+	case timerSet:
+		p.env.fail(abi.Leak, "timer", "a timer is left after Close")
+	}
+}
+
+func (e *Env) fail(property, site, note string) {
+	e.Fail(&trace.Failure{Property: property, Site: site, Notes: []string{note}})
+}
+
+// printStacks prints the stacks of the client's goroutines. The host attaches them to the failure.
+func printStacks() {
+	buf := make([]byte, 16<<10)
+	stacks := bytes.SplitAfter(buf[:runtime.Stack(buf, true)], []byte("\n\n"))
+	const own = 2 // the calling goroutine, and the one on which the host calls the guest
+	os.Stderr.Write(bytes.Join(stacks[own:], nil))
+}
+
+var effectBuf []byte
+
+func emit(e *adapter.Effect) {
+	effectBuf = abi.AppendEffect(effectBuf[:0], e)
+	send(abi.KindEffect, effectBuf)
+}

@@ -1,0 +1,183 @@
+package wasm
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
+	wasi "github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/internal/abi"
+)
+
+const (
+	// epoch is what a guest's clocks show at its start: a Unix time in 2027.
+	epoch = 500_000 * time.Hour
+	// effectsMax limits the effects of one step.
+	effectsMax = 1 << 14
+)
+
+// An imported is a function that a guest can call. Its result is ignored if it declares none.
+type imported struct {
+	name            string
+	params, results types
+	call            func(m *machine, args []uint64) uint64
+}
+
+type types = []api.ValueType
+
+const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
+
+// guestImports serve package guest.
+var guestImports = []imported{
+	{"receive", types{i32}, nil, (*machine).receive},
+	{"send", types{i32, i32, i32}, nil, (*machine).send},
+	{"pause", nil, types{i64}, (*machine).pause},
+	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
+	{"timer_set", nil, types{i32}, (*machine).timerSet},
+}
+
+// wasiImports replace functions of WASI preview 1, which specifies their arguments. They return 0 for success.
+var wasiImports = []imported{
+	{"clock_time_get", types{i32, i64, i32}, types{i32}, (*machine).clockTimeGet},
+	{"fd_fdstat_get", types{i32, i32}, types{i32}, (*machine).fdstatGet},
+	{"poll_oneoff", types{i32, i32, i32, i32}, types{i32}, (*machine).pollOneoff},
+	{"proc_exit", types{i32}, nil, func(_ *machine, args []uint64) uint64 { panic(exitStatus(args[0])) }},
+	// Descriptors are not part of the snapshot, so they stay open.
+	{"fd_close", types{i32}, types{i32}, func(*machine, []uint64) uint64 { return 0 }},
+}
+
+func defineImports(ctx context.Context, r wazero.Runtime) error {
+	system := r.NewHostModuleBuilder(wasi.ModuleName)
+	wasi.NewFunctionExporter().ExportFunctions(system)
+	return errors.Join(define(ctx, system, wasiImports), define(ctx, r.NewHostModuleBuilder("ticketing"), guestImports))
+}
+
+func define(ctx context.Context, module wazero.HostModuleBuilder, functions []imported) error {
+	for _, f := range functions {
+		call := api.GoFunc(func(ctx context.Context, stack []uint64) {
+			stack[0] = f.call(ctx.Value(machineKey{}).(*machine), stack)
+		})
+		module.NewFunctionBuilder().WithGoFunction(call, f.params, f.results).Export(f.name)
+	}
+	_, err := module.Instantiate(ctx)
+	return err
+}
+
+// at returns size bytes of the guest's memory. Both arguments are of type i32.
+func (m *machine) at(address, size uint64) []byte {
+	return m.memory.data[uint32(address):][:uint32(size)]
+}
+
+// receive(address) copies the message of this step to the guest.
+func (m *machine) receive(args []uint64) uint64 {
+	copy(m.at(args[0], uint64(len(m.message))), m.message)
+	return 0
+}
+
+// send(kind, address, size) takes a message from the guest.
+func (m *machine) send(args []uint64) uint64 {
+	if m.err == nil {
+		m.err = m.handle(abi.Kind(args[0]), m.at(args[1], args[2]))
+	}
+	return 0
+}
+
+func (m *machine) handle(kind abi.Kind, data []byte) error {
+	switch kind {
+	case abi.KindHello:
+		return json.Unmarshal(data, &m.hello)
+	case abi.KindEffect:
+		if len(m.effects) == effectsMax {
+			panic(errBusy)
+		}
+		m.effects = append(m.effects, abi.ParseEffect(bytes.Clone(data)))
+		return nil
+	case abi.KindFailure:
+		f := new(trace.Failure)
+		if err := json.Unmarshal(data, f); err != nil {
+			return err
+		}
+		f.Notes = append(f.Notes, m.output.notes()...)
+		return f
+	}
+	return fmt.Errorf("the client does not start: %s", data)
+}
+
+// pause() decides what happens at a preemption point; see [scheduler.pause].
+func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
+
+// choose(address, size, n) makes a draw with the given name.
+func (m *machine) choose(args []uint64) uint64 {
+	return uint64(m.scheduler.choose("guest."+string(m.at(args[0], args[1])), 0, int(int32(args[2]))))
+}
+
+// timerSet() returns 1 if the guest had a timer when it last became idle.
+func (m *machine) timerSet([]uint64) uint64 {
+	if m.sleep == trace.Never {
+		return 0
+	}
+	return 1
+}
+
+func (m *machine) clockTimeGet(args []uint64) uint64 {
+	binary.LittleEndian.PutUint64(m.at(args[2], 8), uint64(epoch+m.now))
+	return 0
+}
+
+// fdstatGet declares standard input non-blocking, so that the guest's runtime polls it.
+func (m *machine) fdstatGet(args []uint64) uint64 {
+	const size, characterDevice, flagsAt, nonBlocking = 24, 2, 2, 4
+	stat := m.at(args[1], size)
+	clear(stat)
+	stat[0] = characterDevice
+	if uint32(args[0]) == 0 {
+		stat[flagsAt] = nonBlocking
+	}
+	return 0
+}
+
+// pollOneoff detects that the guest is idle. A poll that would block means that all goroutines wait, and its timeout is
+// the next timer. Instead of letting time pass, it reports standard input as readable, on which the guest ends its step.
+func (m *machine) pollOneoff(args []uint64) uint64 {
+	const (
+		subscriptionSize, tagAt, timeoutAt = 48, 8, 24
+		eventSize, typeAt                  = 32, 10
+		clock, read                        = 0, 1
+	)
+
+	var reader []byte // the user data of the subscription to standard input
+	timeout := trace.Never
+	for s := range slices.Chunk(m.at(args[0], args[2]*subscriptionSize), subscriptionSize) {
+		switch s[tagAt] {
+		case clock:
+			timeout = trace.Time(binary.LittleEndian.Uint64(s[timeoutAt:]))
+		case read:
+			reader = s[:tagAt]
+		}
+	}
+
+	var events uint32
+	switch {
+	case timeout == 0:
+	case reader != nil:
+		m.sleep = timeout
+		event := m.at(args[1], eventSize)
+		clear(event)
+		copy(event, reader)
+		event[typeAt] = read
+		events = 1
+	case m.stepFn == nil:
+		panic(errors.New("the program sleeps while time stands still"))
+	}
+	binary.LittleEndian.PutUint32(m.at(args[3], 4), events)
+	return 0
+}

@@ -1,0 +1,127 @@
+// Package abi defines the messages between package wasm, the host, and package guest. Inputs and effects are frequent
+// and have a binary encoding. The other messages are JSON.
+package abi
+
+import (
+	"encoding/binary"
+	"encoding/json"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+)
+
+// Version changes with every incompatible change to this package, or to the functions that a guest imports and exports.
+const Version = 1
+
+// A Kind is the type of a message from the guest.
+type Kind uint32
+
+// The kinds of messages from the guest.
+const (
+	KindHello   Kind = iota // a Hello
+	KindEffect              // the result of AppendEffect
+	KindFailure             // a trace.Failure
+	KindError               // the text of the error that kept the client from starting
+)
+
+// The IDs of the properties that a guest can violate. Package sim states them.
+const (
+	Panic      = "panic"
+	Hang       = "hang"
+	Contract   = "contract"
+	Divergence = "reference-model"
+	Leak       = "client-rest"
+	Driver     = "client-driver"
+	Reports    = "client-reports"
+	Redaction  = "client-redaction"
+)
+
+// Hello is the first message from the guest.
+type Hello struct {
+	Version int
+	Traits  trace.Traits
+}
+
+// Setup is the first message to the guest in each run; see [adapter.Setup]. All further messages are inputs.
+type Setup struct {
+	Addrs     []string
+	Secret    []byte // JSON would alter a string that is not UTF-8
+	Seed      uint64
+	OwnerBase uint64
+	Tuning    json.RawMessage
+	Reference bool
+}
+
+// AppendInput appends the encoding of in to dst.
+func AppendInput(dst []byte, in *adapter.Input) []byte {
+	var failed uint64
+	if in.Failed {
+		failed = 1
+	}
+	dst = appendNumbers(dst, uint64(in.Kind), failed, uint64(in.Op), uint64(in.Grant), uint64(in.Conn), in.Token,
+		uint64(in.Wait), uint64(in.Lease), uint64(in.Deadline), uint64(in.N))
+	return append(appendString(dst, in.Key), in.Data...)
+}
+
+// ParseInput decodes the result of [AppendInput]. The Data of the input refers to data.
+func ParseInput(data []byte) adapter.Input {
+	r := reader(data)
+	return adapter.Input{
+		Kind:     adapter.InputKind(r.number()),
+		Failed:   r.number() != 0,
+		Op:       trace.OpID(r.number()),
+		Grant:    trace.OpID(r.number()),
+		Conn:     trace.ConnID(r.number()),
+		Token:    r.number(),
+		Wait:     uint32(r.number()),
+		Lease:    uint32(r.number()),
+		Deadline: trace.Time(r.number()),
+		N:        int(r.number()),
+		Key:      r.string(),
+		Data:     r.rest(),
+	}
+}
+
+// AppendEffect appends the encoding of e to dst, without the optional details.
+func AppendEffect(dst []byte, e *adapter.Effect) []byte {
+	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token)
+	return append(appendString(dst, e.Addr), e.Data...)
+}
+
+// ParseEffect decodes the result of [AppendEffect]. The Data of the effect refers to data.
+func ParseEffect(data []byte) adapter.Effect {
+	r := reader(data)
+	return adapter.Effect{
+		Kind:    adapter.EffectKind(r.number()),
+		Outcome: trace.Outcome(r.number()),
+		Op:      trace.OpID(r.number()),
+		Conn:    trace.ConnID(r.number()),
+		Token:   r.number(),
+		Addr:    r.string(),
+		Data:    r.rest(),
+	}
+}
+
+func appendNumbers(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.LittleEndian.AppendUint64(dst, n)
+	}
+	return dst
+}
+
+func appendString(dst []byte, s string) []byte {
+	return append(appendNumbers(dst, uint64(len(s))), s...)
+}
+
+// A reader is the unread part of a message.
+type reader []byte
+
+func (r *reader) next(n uint64) []byte {
+	head := (*r)[:n]
+	*r = (*r)[n:]
+	return head
+}
+
+func (r *reader) number() uint64 { return binary.LittleEndian.Uint64(r.next(8)) }
+func (r *reader) string() string { return string(r.next(r.number())) }
+func (r *reader) rest() []byte   { return *r }

@@ -1,0 +1,48 @@
+//go:build amd64 || arm64
+
+package wasm
+
+import (
+	"os"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// A region is the storage of a memory. Its snapshot is a privately mapped file, so a run pays only for the pages that
+// it touches.
+type region struct{ mapped []byte }
+
+func newRegion() (region, error) {
+	mapped, err := unix.Mmap(-1, 0, memoryMax, unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
+	return region{mapped}, err
+}
+
+func (r *region) resize(size int) []byte { return r.mapped[:size:size] }
+
+// snapshot saves the first size bytes.
+func (r *region) snapshot(size int) error {
+	fd, err := unix.MemfdCreate("guest", unix.MFD_CLOEXEC)
+	if err != nil {
+		return err
+	}
+	f := os.NewFile(uintptr(fd), "guest")
+	defer f.Close() // the mapping keeps the file alive
+
+	if _, err := f.Write(r.mapped[:size]); err != nil {
+		return err
+	}
+	_, err = unix.MmapPtr(fd, 0, unsafe.Pointer(&r.mapped[0]), uintptr(size), unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_FIXED)
+	return err
+}
+
+// revert resets the first size bytes to the snapshot, followed by zeros.
+func (r *region) revert(size int) error { return unix.Madvise(r.mapped[:size], unix.MADV_DONTNEED) }
+
+// Free releases the storage. Further calls do nothing.
+func (r *region) Free() {
+	unix.Munmap(r.mapped)
+	r.mapped = nil
+}

@@ -1,0 +1,31 @@
+//go:build !linux || !(amd64 || arm64)
+
+package wasm
+
+import "bytes"
+
+// A region is the storage of a memory. Its snapshot is a copy.
+type region struct{ current, copied []byte }
+
+func newRegion() (region, error) { return region{}, nil }
+
+func (r *region) resize(size int) []byte {
+	r.current = append(r.current, make([]byte, size-len(r.current))...)
+	return r.current
+}
+
+// snapshot saves the first size bytes.
+func (r *region) snapshot(size int) error {
+	r.copied = bytes.Clone(r.current[:size])
+	return nil
+}
+
+// revert resets the first size bytes to the snapshot, followed by zeros.
+func (r *region) revert(size int) error {
+	n := copy(r.current, r.copied)
+	clear(r.current[n:size])
+	return nil
+}
+
+// Free releases the storage. Further calls do nothing.
+func (r *region) Free() { *r = region{} }

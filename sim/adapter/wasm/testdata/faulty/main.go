@@ -1,0 +1,79 @@
+// Command faulty is a guest whose acquires do what their key says.
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/guest"
+)
+
+func main() {
+	if os.Getenv("SKIP_MAIN") != "" {
+		return
+	}
+	guest.Main(trace.Traits{Shutdown: true}, func(env *guest.Env) (*guest.Client, error) {
+		if len(env.Addrs) == 0 {
+			return nil, errors.New("no addresses")
+		}
+		acquire := func(ctx context.Context, key string, _, _ time.Duration) (guest.Grant, trace.Outcome) {
+			println("doing", key)
+			act(ctx, env, key)
+			return guest.Grant{Token: rand.Uint64()}, trace.Granted
+		}
+		return &guest.Client{Acquire: acquire, Close: func() {}, CheckLeaks: true}, nil
+	})
+}
+
+var kept [][]byte
+
+func act(ctx context.Context, env *guest.Env, key string) {
+	switch key {
+	case "panic":
+		panic("a bug")
+	case "exit":
+		os.Exit(3)
+	case "deadlock":
+		select {}
+	case "loop":
+		for {
+		}
+	case "spin":
+		for {
+			runtime.Gosched()
+		}
+	case "memory":
+		for {
+			kept = append(kept, make([]byte, 16<<20))
+		}
+	case "garbage":
+		for range 20 {
+			kept = [][]byte{make([]byte, 8<<20)}
+		}
+	case "goroutine":
+		go func() { select {} }()
+	case "timer":
+		time.AfterFunc(time.Hour, func() {})
+	case "echo":
+		echo(ctx, env)
+	}
+}
+
+// echo returns what it reads, for one second.
+func echo(ctx context.Context, env *guest.Env) {
+	conn, err := env.Dial(ctx, env.Addrs[0])
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(time.Second))
+	if _, err := io.Copy(conn, conn); !errors.Is(err, os.ErrDeadlineExceeded) {
+		panic(err)
+	}
+}

@@ -1,0 +1,165 @@
+package wasm
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/internal/abi"
+	"ticketing/sim/choice"
+)
+
+const faultyPackage = "./testdata/faulty"
+
+var faulty = sync.OnceValues(func() (*adapter.Adapter, error) { return Build(context.Background(), faultyPackage) })
+
+func newFaulty(t *testing.T) adapter.Client {
+	a, err := faulty()
+	require.NoError(t, err)
+	c := a.New()
+	t.Cleanup(func() { require.NoError(t, c.(io.Closer).Close()) })
+	return c
+}
+
+// perform starts c, and makes the acquire that key names.
+func perform(t *testing.T, c adapter.Client, seed uint64, key string) ([]adapter.Effect, error) {
+	require.NoError(t, c.Start(time.Hour, &adapter.Setup{Addrs: []string{"a:1"}, Seed: seed, Source: &choice.Replay{}}))
+	return c.Step(time.Hour, &adapter.Input{Kind: adapter.Acquire, Op: 1, Key: key})
+}
+
+func TestFailures(t *testing.T) {
+	c := newFaulty(t)
+	for _, test := range []struct{ key, property, site, note string }{
+		{"panic", abi.Panic, "main.act", "panic: a bug"},
+		{"exit", abi.Panic, "", "exited with status 3"},
+		{"memory", abi.Panic, "main.act", "out of memory"},
+		{"deadlock", abi.Hang, "deadlock", "at main.act"},
+		{"loop", abi.Hang, "endless loop", "at main.act"},
+		{"spin", abi.Hang, "endless loop", "keeps running"},
+		{"goroutine", abi.Leak, "goroutine", "at main.act.func1"},
+		{"timer", abi.Leak, "timer", "left after Close"},
+	} {
+		t.Run(test.key, func(t *testing.T) {
+			_, err := perform(t, c, 1, test.key)
+			if err == nil {
+				_, err = c.Step(time.Hour, &adapter.Input{Kind: adapter.Shutdown, Op: 2})
+			}
+
+			var f *trace.Failure
+			require.ErrorAs(t, err, &f)
+			t.Log(strings.Join(f.Notes, "\n"))
+			require.Equal(t, test.property, f.Property)
+			require.Equal(t, test.site, f.Site)
+			require.ErrorContains(t, f, test.note)
+			require.Contains(t, f.Notes, "printed: doing "+test.key)
+		})
+	}
+}
+
+func TestGarbageIsNoFailure(t *testing.T) {
+	c := newFaulty(t)
+	for range 4 { // enough to spend the memory of one machine
+		_, err := perform(t, c, 1, "garbage")
+		require.NoError(t, err)
+		_, err = c.Step(time.Hour, &adapter.Input{Kind: adapter.Shutdown, Op: 2})
+		require.NoError(t, err)
+	}
+}
+
+func TestSeedDeterminesRandomNumbers(t *testing.T) {
+	c := newFaulty(t)
+	draw := func(seed uint64) uint64 {
+		effects, err := perform(t, c, seed, "nothing")
+		require.NoError(t, err)
+		return effects[0].Token
+	}
+
+	seeds := map[uint64]uint64{}
+	for bit := range 64 {
+		seeds[draw(1<<bit)] = 1 << bit
+	}
+	require.Len(t, seeds, 64)
+	for number, seed := range seeds {
+		require.Equal(t, number, draw(seed))
+	}
+}
+
+func TestConnection(t *testing.T) {
+	c := newFaulty(t)
+	step := func(now trace.Time, in adapter.Input) []adapter.Effect {
+		effects, err := c.Step(now, &in)
+		require.NoError(t, err)
+		return effects
+	}
+
+	effects, err := perform(t, c, 1, "echo")
+	require.NoError(t, err)
+	require.Equal(t, "a:1", effects[0].Addr)
+	require.Equal(t, trace.Never, c.Deadline())
+
+	require.Empty(t, step(0, adapter.Input{Kind: adapter.Opened, Conn: 1})) // the clock has jumped back
+	effects = step(time.Hour, adapter.Input{Kind: adapter.Received, Conn: 1, Data: []byte("hello")})
+	require.Equal(t, []adapter.Effect{{Kind: adapter.Write, Conn: 1, Data: []byte("hello")}}, effects)
+	require.Equal(t, time.Hour+time.Second, c.Deadline())
+
+	effects = step(c.Deadline(), adapter.Input{Kind: adapter.Tick})
+	require.Equal(t, adapter.Close, effects[0].Kind)
+	require.Equal(t, adapter.Return, effects[1].Kind)
+	require.Equal(t, trace.Never, c.Deadline())
+}
+
+func TestErrors(t *testing.T) {
+	err := newFaulty(t).Start(0, &adapter.Setup{Source: &choice.Replay{}})
+	require.EqualError(t, err, "the client does not start: no addresses")
+
+	_, err = Build(t.Context(), "./missing")
+	require.ErrorContains(t, err, "cannot compile ./missing")
+	_, err = Build(t.Context(), "./guest")
+	require.ErrorContains(t, err, "main package")
+	_, err = Load(t.Context(), "doc", "doc.go")
+	require.ErrorIs(t, err, errMalformed)
+
+	code, err := compileCached(t.Context(), faultyPackage)
+	require.NoError(t, err)
+	_, err = load(t.Context(), "truncated", code[:len(code)/2], nil)
+	require.ErrorIs(t, err, errMalformed)
+	_, err = load(t.Context(), "empty", code[:8], nil)
+	require.ErrorIs(t, err, errNotGuest)
+	_, err = load(t.Context(), faultyPackage, code, []string{"SKIP_MAIN=1"})
+	require.ErrorIs(t, err, errNotGuest)
+}
+
+func TestEvict(t *testing.T) {
+	dir := t.TempDir()
+	for i, name := range []string{"b", "c", "a"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, name, "content"), 0o700))
+		require.NoError(t, os.Chtimes(filepath.Join(dir, name), time.Time{}, time.Unix(1e9+60*int64(i), 0)))
+	}
+
+	evict(dir, 2)
+	left, err := fs.Glob(os.DirFS(dir), "*")
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "c"}, left)
+}
+
+func TestStallBoundsConsecutivePauses(t *testing.T) {
+	var source choice.Seeded
+	source.Reset(1)
+	s := scheduler{source: &source, probability: choice.ProbOne, stall: -stallPeriod}
+
+	var now trace.Time
+	for range 1000 {
+		now += max(0, s.pause(now))
+	}
+	require.Equal(t, stallLength, now)
+}
