@@ -25,21 +25,21 @@ var opposites = map[string]string{"true": "false", "false": "true", "min": "max"
 
 // A target is a package for which generic mutants are generated.
 type target struct {
-	dir       string
-	prefix    string   // prepended to function names; "*" matches no slash and therefore selects only the core
-	excluded  []string // names of files and functions that are not mutated
-	skipSweep bool     // the default sweep does not run this package
-	tests     []string // packages whose tests may kill the mutants
+	dir      string
+	prefix   string   // prepended to function names; "*" matches no slash and therefore selects only the core
+	excluded []string // names of files and functions that are not mutated
+	client   string   // the client that runs this package
+	tests    []string // packages whose tests may kill the mutants
 }
 
 // The excluded parts of the core do not affect the protocol. They format text, count coverage probes, validate
 // arguments, or copy and encode states for model checking.
 var targets = []target{
-	{dir: "client/demux/", tests: []string{"./client/demux"}, excluded: []string{
+	{dir: "client/demux/", client: coreClient, tests: []string{"./client/demux"}, excluded: []string{
 		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},
-	{dir: "client/", prefix: "client/", skipSweep: true, tests: []string{"./sim/fullclient", "./client"}},
+	{dir: "client/", prefix: "client/", client: "full", tests: []string{"./sim/fullclient", "./client"}},
 }
 
 // generate returns the generic mutants of the functions whose names match pattern. Some of them do not compile.
@@ -85,7 +85,7 @@ func (t target) mutate(s *source, pattern string) (all []*Mutant) {
 
 	for _, m := range all {
 		m.Name = t.prefix + m.Name
-		m.skipSweep = t.skipSweep
+		m.client = t.client
 		m.tests = t.tests
 	}
 	return all

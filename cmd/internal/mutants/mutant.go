@@ -14,6 +14,7 @@
 // A patch is the output of git diff, run in the module root, with an optional header:
 //
 //	# A grant for one key completes an acquire of another key.
+//	# label: rule match
 //	# rule: match
 //	# like: H21 tulios/kafkajs#926
 //	# scenario: byzantine
@@ -21,12 +22,21 @@
 //
 // The first line describes the bug. These fields may follow:
 //
-//   - rule: the IDs of the rules that the mutant breaks
+//   - label: "rule ID", "guarantee ID", "policy" or "other" (the default); see [Label]
+//   - rule: the IDs of the rules whose implementation the mutant changes
+//   - note: a remark, such as the reason for the label
 //   - like: reports of similar bugs in other projects
+//   - client: the client to sweep: core (the default), full, or ./package for another guest
 //   - scenario: the scenario to sweep instead of the default one
 //   - tests: the packages whose tests must kill the mutant; no sweep is run
 //
 // A mutant without a tests field is swept first. If it survives, the tests of the packages that it changes are run.
+//
+// # Measuring the invariants
+//
+// The reference model kills nearly every mutant, but only this module's client has one. [Options.Checks] shows what a
+// sweep is worth for any other client: the invariants should kill the mutants that break a rule, and must not kill
+// those that only change policy.
 package mutants
 
 import (
@@ -41,11 +51,18 @@ import (
 // packageDir is the directory of this package, relative to the module root.
 const packageDir = "cmd/internal/mutants"
 
+// coreClient is the only client that is compiled into the worker. All others are WebAssembly guests.
+const coreClient = "core"
+
 // A Mutant is one injected bug.
 type Mutant struct {
 	Name string // patch file name without extension, or a description of a generic mutant's change
-	Rule string // comma-separated IDs of the rules that the mutant breaks; may be empty
+	Rule string // comma-separated IDs of the rules whose implementation the mutant changes; may be empty
 
+	Label     Label  // empty for a generic mutant
+	Invariant string // with the labels Rule and Guarantee, the ID of the invariant that should report the mutant
+
+	client    string            // client to sweep
 	scenario  string            // scenario to sweep; empty selects the default
 	skipSweep bool              // only tests can kill the mutant
 	tests     []string          // packages to test unless a sweep kills the mutant
@@ -86,14 +103,21 @@ func (m module) loadPatches(dir, pattern string) ([]*Mutant, error) {
 
 // parseHeader parses the comment lines that precede the diff.
 func parseHeader(name, text string) (*Mutant, error) {
-	m := &Mutant{Name: name}
+	m := &Mutant{Name: name, Label: Other, client: coreClient}
 	for i, line := range strings.Split(text, "\n") {
 		line, ok := strings.CutPrefix(line, "# ")
 		field, value, _ := strings.Cut(line, ": ")
 		switch {
 		case !ok:
 			return m, nil
-		case i == 0, field == "like", field == "label": // documentation only
+		case i == 0, field == "like", field == "note": // documentation only
+		case field == "label":
+			var err error
+			if m.Label, m.Invariant, err = parseLabel(value); err != nil {
+				return nil, fmt.Errorf("line %d: %w", i+1, err)
+			}
+		case field == "client":
+			m.client = value
 		case field == "rule":
 			m.Rule = value
 		case field == "scenario":

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 
 	"github.com/stretchr/testify/require"
 )
 
-// Every patch applies and compiles, and every protocol rule has a patch that breaks it.
+// Every patch applies and compiles, and every protocol rule and every invariant has a patch that breaks it.
 func TestPatches(t *testing.T) {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
@@ -34,6 +35,9 @@ func TestPatches(t *testing.T) {
 	}
 	for _, rule := range rule.All {
 		require.True(t, broken[rule.ID], "no patch breaks rule %s", rule.ID)
+	}
+	for _, id := range invariant.IDs {
+		require.True(t, slices.ContainsFunc(all, func(m *Mutant) bool { return m.Invariant == id }), "no label has %s", id)
 	}
 }
 
@@ -73,7 +77,7 @@ func TestGeneric(t *testing.T) {
 	}, names)
 }
 
-// The pattern "*" selects only the core, whose mutants are swept. Mutants of package client are left to tests.
+// The pattern "*" selects only the core. Mutants of package client need the whole client.
 func TestGenericPattern(t *testing.T) {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
@@ -82,7 +86,7 @@ func TestGenericPattern(t *testing.T) {
 		require.NoError(t, err)
 		require.Greater(t, len(all), 400)
 		for _, mutant := range all {
-			require.Equal(t, pattern != "*", mutant.skipSweep, mutant.Name)
+			require.Equal(t, pattern == "*", mutant.client == coreClient, mutant.Name)
 		}
 	}
 }
@@ -136,14 +140,20 @@ func TestRender(t *testing.T) {
 }
 
 func TestHeader(t *testing.T) {
-	m, err := parseHeader("a", "# One: a sentence.\n# rule: match, busy\n# scenario: calm\n# tests: ./a ./b\n--- a/f\n")
+	m, err := parseHeader("a", "# One: a sentence.\n# label: rule busy\n# rule: match, busy\n# client: full\n"+
+		"# scenario: calm\n# tests: ./a ./b\n--- a/f\n")
 	require.NoError(t, err)
-	want := &Mutant{Name: "a", Rule: "match, busy", scenario: "calm", skipSweep: true, tests: []string{"./a", "./b"}}
+	want := &Mutant{
+		Name: "a", Rule: "match, busy", Label: Rule, Invariant: "busy",
+		client: "full", scenario: "calm", skipSweep: true, tests: []string{"./a", "./b"},
+	}
 	require.Equal(t, want, m)
 
 	m, err = parseHeader("a", "diff --git a/f b/f\n--- a/f\n")
 	require.NoError(t, err)
-	require.Equal(t, &Mutant{Name: "a"}, m)
-	_, err = parseHeader("a", "# One.\n# rule: a\n# other: b\n--- a/f\n")
-	require.Error(t, err)
+	require.Equal(t, &Mutant{Name: "a", Label: Other, client: coreClient}, m)
+	for _, field := range []string{"other: b", "label: rule", "label: rule holder", "label: policy match", "label: x"} {
+		_, err = parseHeader("a", "# One.\n# "+field+"\n--- a/f\n")
+		require.Error(t, err, field)
+	}
 }

@@ -13,6 +13,9 @@ import (
 	"slices"
 	"sync"
 
+	"ticketing/checker/invariant"
+	"ticketing/sim"
+
 	"golang.org/x/exp/stats"
 )
 
@@ -22,9 +25,32 @@ type Options struct {
 	Only    string // path.Match pattern for patch names or, with Generic, function names
 	Generic bool   // run generic mutants instead of patches
 	Ranges  int    // number of disjoint seed ranges to sweep for each mutant
-	Seeds   int    // maximum number of seeds per range
+	Seeds   int    // maximum number of seeds per range; fewer for a slow client
 	Jobs    int    // number of mutants to run in parallel
+
+	Client string  // if not empty, selects the mutants of this client
+	Labels []Label // if not empty, selects the mutants with these labels
+
+	// Checks, if not zero, are the only checks that may kill a mutant, and no tests are run. Mutants that are left to
+	// tests are then omitted, unless their label names an invariant.
+	Checks sim.Checks
 }
+
+// selects reports whether to run a mutant whose name matches. The others are still compiled, so that different
+// selections share the go command's build cache.
+func (o *Options) selects(m *Mutant) bool {
+	return (o.Client == "" || o.Client == m.client) &&
+		(len(o.Labels) == 0 || slices.Contains(o.Labels, m.Label)) &&
+		(o.Checks == 0 || !m.skipSweep || m.Invariant != "")
+}
+
+// ShouldSurvive reports whether killing m would be a false alarm. Only the reference model may object to a policy.
+func (o *Options) ShouldSurvive(m *Mutant) bool {
+	return m.Label == Policy && !o.Checks.Has(sim.CheckReference)
+}
+
+// survivorShare divides the seeds of a mutant that should survive, because its sweep does not end early.
+const survivorShare = 20
 
 // An Outcome says whether a mutant was killed, and by what.
 type Outcome int
@@ -57,12 +83,24 @@ func costOf(values []float64) Cost {
 	return Cost{Median: stats.Median(values), Max: slices.Max(values)}
 }
 
-// A Kill is the first failing simulation in a seed range. The worker prints it as JSON.
+// A Job is a seed range for the worker, which takes it as JSON in its only argument.
+type Job struct {
+	Client   string
+	Guest    string // the client's WebAssembly file; empty for the core
+	Scenario string // empty selects the default
+	Checks   sim.Checks
+	First    uint64 // first seed
+	Count    int    // number of seeds, to be divided by the cost of the client
+}
+
+// A Kill is the first failing simulation in a seed range, if any. The worker prints it as JSON.
 type Kill struct {
-	Property string // ID of the violated property, or "crash" if the worker crashed
+	Property string // ID of the violated property, "crash" if the worker crashed, or empty if all seeds passed
 	Scenario string // empty after a crash
 	Seed     uint64 // zero after a crash
 	Seeds    int    // number of seeds run, including the failing one; after a crash, the size of the range
+
+	Broken invariant.Set // all invariants that the simulation violated
 }
 
 // rangeStride is the distance between the first seeds of consecutive ranges.
@@ -84,8 +122,11 @@ func Run(ctx context.Context, o Options, report func(r Result, total int)) error
 	} else {
 		all, err = m.loadPatches(cmp.Or(o.Dir, filepath.Join(m.root, packageDir, "patches")), o.Only)
 	}
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(all, o.selects) {
+		return nil
 	}
 
 	dir, err := os.MkdirTemp("", "mutants")
@@ -100,7 +141,7 @@ func Run(ctx context.Context, o Options, report func(r Result, total int)) error
 
 	ids := make(chan int, len(all))
 	for id := 1; id <= len(all); id++ {
-		if !o.Generic || p.compileErrors[id] == "" {
+		if o.selects(all[id-1]) && (!o.Generic || p.compileErrors[id] == "") {
 			ids <- id
 		}
 	}
@@ -141,28 +182,10 @@ func (p *program) try(ctx context.Context, id int, r *Result, o Options) (err er
 		defer os.RemoveAll(mutated.dir)
 	}
 
-	var seeds, cpu []float64
-	for i := 0; !r.skipSweep; i++ {
-		if i == o.Ranges {
-			r.Outcome = KilledBySweep
-			return nil
-		}
-		kill, seconds, err := mutated.sweep(ctx, id, uint64(i)*rangeStride, o.Seeds, r.scenario)
-		if err != nil {
+	if !r.skipSweep || o.Checks != 0 {
+		if r.Outcome, err = p.trySweeps(ctx, mutated, id, r, o); r.Outcome != Survived || o.Checks != 0 {
 			return err
 		}
-
-		seeds = append(seeds, float64(kill.Seeds))
-		cpu = append(cpu, seconds)
-		r.Seeds = costOf(seeds)
-		r.CPU = costOf(cpu)
-		if kill.Property == "" {
-			break
-		}
-		if err := p.checkSeedPasses(ctx, kill); err != nil {
-			return err
-		}
-		r.Kill = cmp.Or(r.Kill, kill)
 	}
 
 	for _, pkg := range r.tests {
@@ -186,13 +209,49 @@ func (p *program) try(ctx context.Context, id int, r *Result, o Options) (err er
 	return nil
 }
 
-// checkSeedPasses returns an error if the simulation of k also fails without a mutant.
-func (p *program) checkSeedPasses(ctx context.Context, k Kill) error {
-	control, _, err := p.sweep(ctx, noMutant, k.Seed, 1, k.Scenario)
-	if control.Property != "" {
-		return fmt.Errorf("seed %d of %s violates %s without the mutant", k.Seed, k.Scenario, control.Property)
+// trySweeps sweeps one seed range after another until the mutant survives one, and records the effort in r.
+func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *Result, o Options) (Outcome, error) {
+	if o.ShouldSurvive(r.Mutant) {
+		o.Ranges = 1
+		o.Seeds = max(1, o.Seeds/survivorShare)
 	}
-	return err
+
+	var seeds, cpu []float64
+	job := Job{Client: r.client, Scenario: r.scenario, Checks: o.Checks, Count: o.Seeds}
+	for i := range o.Ranges {
+		job.First = uint64(i) * rangeStride
+		kill, seconds, err := mutated.sweep(ctx, id, job)
+		if err != nil {
+			return NotRun, err
+		}
+
+		seeds = append(seeds, float64(kill.Seeds))
+		cpu = append(cpu, seconds)
+		r.Seeds = costOf(seeds)
+		r.CPU = costOf(cpu)
+		if kill.Property == "" {
+			return Survived, nil
+		}
+		if err := p.checkSeedPasses(ctx, job, kill); err != nil {
+			return NotRun, err
+		}
+		r.Kill = cmp.Or(r.Kill, kill)
+	}
+	return KilledBySweep, nil
+}
+
+// checkSeedPasses returns an error if the simulation of k also fails without a mutant.
+func (p *program) checkSeedPasses(ctx context.Context, job Job, k Kill) error {
+	job.Scenario = k.Scenario
+	job.First = k.Seed
+	job.Count = 1
+	return p.once(fmt.Sprint(job), func() error {
+		control, _, err := p.sweep(ctx, noMutant, job)
+		if control.Property != "" {
+			return fmt.Errorf("seed %d of %s violates %s without the mutant", k.Seed, k.Scenario, control.Property)
+		}
+		return err
+	})
 }
 
 // checkTestPasses returns an error if a test also fails without a mutant. An empty name stands for all tests of pkg.
@@ -207,17 +266,23 @@ func (p *program) checkTestPasses(ctx context.Context, pkg, test string) error {
 	})
 }
 
-// sweep runs the worker on count seeds, starting at first. If all of them pass, kill.Property is empty.
-func (p *program) sweep(ctx context.Context, id int, first uint64, count int, scenario string) (
-	kill Kill, cpuSeconds float64, err error) {
-	c := p.command(ctx, id, p.worker(), "-first", fmt.Sprint(first), "-count", fmt.Sprint(count), "-scenario", scenario)
+// sweep runs the worker with one mutant enabled.
+func (p *program) sweep(ctx context.Context, id int, job Job) (kill Kill, cpuSeconds float64, err error) {
+	if job.Client != coreClient {
+		if job.Guest, err = p.guest(ctx, job.Client); err != nil {
+			return kill, 0, err
+		}
+	}
+
+	arg, _ := json.Marshal(job) // no field can fail
+	c := p.command(ctx, id, p.worker(), string(arg))
 	c.Env = append(c.Env, "GOMAXPROCS=1")
 	out, err := c.Output()
 	if c.ProcessState == nil {
 		return kill, 0, err
 	}
 
-	kill.Seeds = count
+	kill.Seeds = job.Count
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	switch {
 	case failed && exit.ExitCode() == 1:

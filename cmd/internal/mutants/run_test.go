@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"ticketing/sim"
+
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/stretchr/testify/require"
 )
@@ -19,10 +21,11 @@ func TestOutcomes(t *testing.T) {
 	results := map[string]Result{}
 	outcomes := map[string]Outcome{}
 	o := Options{Dir: "patches", Only: "*", Ranges: 2, Seeds: 10, Jobs: 2}
-	require.NoError(t, Run(t.Context(), o, func(r Result, _ int) {
+	record := func(r Result, _ int) {
 		results[r.Name] = r
 		outcomes[r.Name] = r.Outcome
-	}))
+	}
+	require.NoError(t, Run(t.Context(), o, record))
 
 	require.Equal(t, map[string]Outcome{
 		"swept":       KilledBySweep,
@@ -37,4 +40,11 @@ func TestOutcomes(t *testing.T) {
 	require.Equal(t, Cost{Median: 4, Max: 4}, results["swept"].Seeds)
 	require.Equal(t, "./p TestOne", results["tested"].Test)
 	require.ErrorContains(t, results["broken-test"].Err, "fails without the mutant")
+
+	// With a selection of checks, tests kill nothing.
+	clear(outcomes)
+	o.Checks = sim.CheckInvariants
+	o.Labels = []Label{Rule, Policy}
+	require.NoError(t, Run(t.Context(), o, record))
+	require.Equal(t, map[string]Outcome{"swept": KilledBySweep, "tested": Survived}, outcomes)
 }
