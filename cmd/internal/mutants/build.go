@@ -14,15 +14,16 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"ticketing/sim/adapter/wasm"
 )
 
-// The environment variable selectorEnv holds the ID of the mutant to enable. IDs start at 1.
-const (
-	selectorEnv = "TICKETING_MUTANT"
-	noMutant    = 0
-)
+// SelectorEnv is the environment variable that holds the ID of the mutant to enable. IDs start at 1.
+const SelectorEnv = "TICKETING_MUTANT"
 
-// A program is a build of the module with mutants compiled in: the worker and, on demand, test binaries.
+const noMutant = 0
+
+// A program is a build of the module with mutants compiled in: the worker and, on demand, guests and tests.
 type program struct {
 	module
 	dir           string         // holds the overlay and the binaries
@@ -74,6 +75,23 @@ func (p *program) compile(ctx context.Context, files map[string]string) error {
 	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/worker")
 }
 
+// guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it
+// so that the workers find its machine code in the cache.
+func (p *program) guest(ctx context.Context, client string) (file string, err error) {
+	file = p.path(client + ".wasm")
+	return file, p.once(file, func() error {
+		pkg := client
+		if strings.HasPrefix(pkg, "./") {
+			pkg = filepath.Join(p.root, pkg)
+		}
+		if err := wasm.Compile(ctx, pkg, file, "-overlay", p.overlay()); err != nil {
+			return err
+		}
+		_, err := wasm.Load(ctx, client, file)
+		return err
+	})
+}
+
 // A buildError is a failure of the go command.
 type buildError struct {
 	err    error
@@ -108,7 +126,7 @@ func (p *program) command(ctx context.Context, id int, name string, args ...stri
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = p.root
 	c.WaitDelay = time.Second // children of a killed process may keep its output open
-	c.Env = append(os.Environ(), selectorEnv+"="+strconv.Itoa(id))
+	c.Env = append(os.Environ(), SelectorEnv+"="+strconv.Itoa(id))
 	return c
 }
 

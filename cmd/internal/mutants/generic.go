@@ -39,7 +39,7 @@ var targets = []target{
 		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},
-	{dir: "client/", prefix: "client/", client: "full", tests: []string{"./sim/fullclient", "./client"}},
+	{dir: "client/", prefix: "client/", client: "full", tests: []string{"./client"}},
 }
 
 // generate returns the generic mutants of the functions whose names match pattern. Some of them do not compile.

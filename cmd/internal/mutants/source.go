@@ -196,7 +196,7 @@ import (
 	"strconv"
 )
 
-var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selectorEnv + `"))
+var selectedMutant, _ = strconv.Atoi(os.Getenv("` + SelectorEnv + `"))
 `
 
 // render returns the text of the file with one extra function per variant, and the switches that call them. Line

@@ -1,46 +1,69 @@
 // Command worker sweeps a range of seeds until one fails. Package mutants compiles it with mutants and runs it.
 //
-// It prints the first failure as a JSON [mutants.Kill], or nothing if all seeds pass, and exits with status 0. Status 1
-// means that it could not run the sweep. Any other status is a crash.
+// Its argument is a [mutants.Job] in JSON. It prints a [mutants.Kill] in JSON and exits with status 0. Status 1 means
+// that it could not run the sweep. Any other status is a crash.
 package main
 
 import (
+	"context"
 	"encoding/json"
-	"flag"
 	"log"
 	"os"
 	"time"
 
 	"ticketing/cmd/internal/mutants"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/sweep"
 )
 
 func main() {
-	first := flag.Uint64("first", 0, "first seed")
-	count := flag.Int("count", 1, "number of seeds")
-	scenario := flag.String("scenario", "", "scenario to sweep (default mix)")
-	flag.Parse()
+	var job mutants.Job
+	if len(os.Args) != 2 || json.Unmarshal([]byte(os.Args[1]), &job) != nil {
+		log.Fatal("usage: worker JOB")
+	}
 
 	sweep.StepCPU = 3 * time.Second // bounds the cost of a mutant that hangs
-	session := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
-	rerun := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
-	for i := range *count {
-		seed := *first + uint64(i)
-		r, err := session.Run(seed, sim.Config{Scenario: *scenario})
-		if err != nil {
-			log.Fatal(err)
+	kill, err := run(job)
+	if err == nil {
+		err = json.NewEncoder(os.Stdout).Encode(kill)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(job mutants.Job) (kill mutants.Kill, err error) {
+	client := core.Default
+	if job.Guest != "" {
+		selector := mutants.SelectorEnv + "=" + os.Getenv(mutants.SelectorEnv)
+		if client, err = wasm.Load(context.Background(), job.Client, job.Guest, selector); err != nil {
+			return kill, err
 		}
-		if sweep.RunsTwice(seed) {
+	}
+
+	newRunner := func() *sim.Runner { return sim.NewRunner(client) }
+	session := sweep.NewSession(newRunner)
+	rerun := sweep.NewSession(newRunner)
+	// With a selection of checks, a failing run continues, to show all invariants that report the mutant.
+	config := sim.Config{Scenario: job.Scenario, Checks: job.Checks, FailFast: job.Checks == 0}
+	count := max(1, job.Count/max(1, client.Cost))
+	for i := range count {
+		seed := job.First + uint64(i)
+		r, err := session.Run(seed, config)
+		if err != nil {
+			return kill, err
+		}
+		if sweep.RunsTwice(seed) && !sweep.Fails(&r) {
 			r = rerun.CheckDeterminism(r)
 		}
 
 		if sweep.Fails(&r) {
-			kill := mutants.Kill{Property: r.Property, Scenario: r.Scenario, Seed: seed, Seeds: i + 1}
-			if err := json.NewEncoder(os.Stdout).Encode(kill); err != nil {
-				log.Fatal(err)
-			}
-			return
+			return mutants.Kill{
+				Property: r.Property, Scenario: r.Scenario, Seed: seed, Seeds: i + 1, Broken: r.Score.Broken,
+			}, nil
 		}
 	}
+	return mutants.Kill{Seeds: count}, nil
 }
