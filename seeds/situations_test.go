@@ -50,7 +50,7 @@ type run struct {
 // config returns a configuration that fills in r.
 func (r *run) config() sim.Config {
 	return sim.Config{Event: r.add, Step: func(c *sim.Cluster) {
-		r.options = c.Params().Core
+		r.options = *c.Params().Tuning.(*demux.Options)
 		r.drifts = c.Params().ClientPPM != 0
 	}}
 }

@@ -85,4 +85,4 @@ jobs:
         with:
           go-version-file: go.mod
       - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends redis-server etcd-server
-      - run: .ci/nightly client explore mutants oracle otherlocks interop platforms
+      - run: .ci/nightly client policy explore mutants oracle otherlocks interop platforms

@@ -5,7 +5,8 @@ package trace
 type Traits struct {
 	// Slack is how long the client may take to react to an input. With 0, it reacts within the same step.
 	Slack Time
-	// Overrun is how much longer than its wait an acquire may take, and how long any other call may take.
+	// Overrun is how much longer than its wait an acquire may take, and how long any other call may take. A
+	// thousandth of the wait is allowed on top, for clock drift.
 	Overrun Time
 	// Patience is how long the client waits at least for a dial, a write, or a reply that is due.
 	Patience Time

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
@@ -90,7 +89,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 			search := func(o Options) (Report, map[string]bool) {
 				all := map[string]bool{}
 				r := check(func() *cluster.Cluster {
-					return cluster.New(core.New(newDemux, append(invariant.All(), &outcomes{all: all})...))
+					return collectOutcomes(all)
 				}, small(t, name), o)
 				require.Nil(t, r.Violation)
 				require.Equal(t, LimitNone, r.Limit)
@@ -109,7 +108,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 func TestReferenceModelAddsNoStates(t *testing.T) {
 	for _, name := range Scopes() {
 		lockstep := check(newLockstep, small(t, name), Options{})
-		client := func() *cluster.Cluster { return cluster.New(core.Default) }
+		client := func() *cluster.Cluster { return withoutReference(core.Default) }
 		alone := check(client, small(t, name), Options{})
 		require.Equal(t, alone.States, lockstep.States, name)
 	}
@@ -189,7 +188,7 @@ func (r spinning) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(spinning).Core
 func TestCycleIsAViolation(t *testing.T) {
 	for _, name := range []string{"replies", "leader-change"} {
 		r := check(func() *cluster.Cluster {
-			return cluster.New(core.New(func(o demux.Options) (demux.Core, error) {
+			return withoutReference(core.New(func(o demux.Options) (demux.Core, error) {
 				core, err := demux.New(o)
 				return spinning{Core: core}, err
 			}))

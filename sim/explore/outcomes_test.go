@@ -4,44 +4,61 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/trace"
-	"ticketing/sim/clock"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/cluster"
 )
 
-// outcomes is a monitor that collects the combinations of outcomes that callers can get. It ignores which caller got
-// which, because symmetry reduction does not preserve that.
-type outcomes struct {
-	all     map[string]bool // shared by all clusters of a search
-	callers int             // callers per client
-	got     []string        // outcomes so far, indexed by caller
+// remembering is a client whose state includes the outcomes that its callers got.
+type remembering struct {
+	*core.Client
+	got [2]string // indexed by caller
 }
 
-func (o *outcomes) Reset(p invariant.Config) {
-	o.callers, o.got = p.Callers, make([]string, p.Clients*p.Callers)
-}
-
-func (o *outcomes) Observe(e *trace.Event) {
-	switch {
-	case e.Kind == trace.OutcomeReached && e.Outcome != trace.Closed:
-		caller, _ := trace.CallerOf(e.Op)
-		o.got[int(e.Client)*o.callers+caller] += e.Outcome.String() + " " + e.Cause.String() + ", "
-	case e.Kind == trace.RunEnded:
-		o.all[strings.Join(slices.Sorted(slices.Values(o.got)), "; ")] = true
+func (r *remembering) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	effects, err := r.Client.Step(now, in)
+	for _, e := range effects {
+		if e.Kind == adapter.Return && e.Op != trace.CloseOp {
+			caller, _ := trace.CallerOf(e.Op)
+			r.got[caller] += e.Outcome.String() + " " + e.Cause.String() + ", "
+		}
 	}
+	return effects, err
 }
 
-func (o *outcomes) Wants(k trace.Kind) bool {
-	return k == trace.OutcomeReached || k == trace.RunEnded
+func (r *remembering) CopyFrom(src adapter.Client) {
+	from := src.(*remembering)
+	r.Client.CopyFrom(from.Client)
+	r.got = from.got
 }
 
-func (o *outcomes) Failure() *trace.Failure { return nil }
-
-func (o *outcomes) CopyFrom(src invariant.Monitor) {
-	from := src.(*outcomes)
-	o.callers, o.got = from.callers, append(o.got[:0], from.got...)
+func (r *remembering) AppendState(now trace.Time, dst []byte) []byte {
+	return append(r.Client.AppendState(now, dst), strings.Join(r.got[:], "\x00")...)
 }
 
-func (o *outcomes) AppendState(_ clock.Time, dst []byte) []byte {
-	return append(dst, strings.Join(o.got, "\x00")...)
+// collectOutcomes returns a cluster that adds the combination of outcomes of each complete run to all. It ignores which
+// caller got which, because symmetry reduction does not preserve that.
+func collectOutcomes(all map[string]bool) *cluster.Cluster {
+	a := *core.Default
+	a.New = func() adapter.Client { return &remembering{Client: core.Default.New().(*core.Client)} }
+	c := withoutReference(&a)
+	c.SetTrace(func(e *trace.Event) {
+		if e.Kind != trace.RunEnded {
+			return
+		}
+		var got []string
+		for i := range c.Params().Clients {
+			got = append(got, c.Client(i).(*remembering).got[:]...)
+		}
+		slices.Sort(got)
+		all[strings.Join(got, "; ")] = true
+	})
+	return c
+}
+
+func withoutReference(a *adapter.Adapter) *cluster.Cluster {
+	c := cluster.New(a)
+	c.SetChecks(0, false)
+	return c
 }

@@ -20,7 +20,7 @@ import (
 // metric "speedup" is the ratio of their throughputs.
 func BenchmarkAgainstSynctest(b *testing.B) {
 	scenario, _ := scenario.Find("calm") // without faults
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	var src choice.Seeded
 	var simulated, goroutines time.Duration
 	seed := uint64(0)

@@ -1,22 +1,15 @@
 package cluster_test
 
 import (
-	"ticketing/client/demux"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
-	"ticketing/sim/internal/reference"
 )
 
-// newLockstep returns the core in lockstep with the reference model.
-func newLockstep(o demux.Options) (demux.Core, error) {
-	client, err := demux.New(o)
-	if err != nil {
-		return nil, err
-	}
-	model, err := reference.New(o)
-	return reference.NewLockstep(client, model), err
-}
+// cores says for each way to run the core whether it has the reference model beside it.
+var cores = map[string]bool{"machine": false, "lockstep": true}
 
-var cores = map[string]cluster.NewCore{
-	"machine":  func(o demux.Options) (demux.Core, error) { return demux.New(o) },
-	"lockstep": newLockstep,
+func newCluster(reference bool) *cluster.Cluster {
+	c := cluster.New(core.Default)
+	c.SetChecks(0, reference)
+	return c
 }

@@ -15,9 +15,9 @@ import (
 
 // TestDump checks that a dump shows every part of the cluster, leaves the state unchanged and omits the secret.
 func TestDump(t *testing.T) {
-	for name, newCore := range cores {
+	for name, reference := range cores {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.New(core.New(newCore))
+			c := newCluster(reference)
 			var seen bytes.Buffer
 			for i := range scenario.All {
 				s := &scenario.All[i]

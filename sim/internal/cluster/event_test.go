@@ -6,10 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
@@ -19,7 +17,7 @@ import (
 func TestEveryKindHappens(t *testing.T) {
 	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	for i := range scenario.All {
 		for seed := range uint64(12) {
 			play(c, &scenario.All[i], 12+seed, func(e *trace.Event) {
@@ -36,8 +34,9 @@ func TestEveryKindHappens(t *testing.T) {
 		}
 	}
 	for kind, n := range kinds[trace.Nothing+1:] {
-		// Two kinds need a faulty client.
-		if k := trace.Kind(kind + 1); k != trace.MalformedRead && k != trace.AcquireRegranted {
+		// Two kinds need a faulty client, and one a client that cannot be closed.
+		k := trace.Kind(kind + 1)
+		if k != trace.MalformedRead && k != trace.AcquireRegranted && k != trace.ClientStopped {
 			require.Positive(t, n, "kind %d never happens", k)
 		}
 	}
@@ -51,7 +50,7 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 		conn        uint64
 		offset      uint64
 	}
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	requests := 0
 	replies := 0
 	for seed := range uint64(300) {
@@ -79,17 +78,4 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 	}
 	require.Greater(t, requests, 3000)
 	require.Greater(t, replies, 3000)
-}
-
-// TestEnumerationsMatchCore justifies the numeric conversions from package demux to package trace.
-func TestEnumerationsMatchCore(t *testing.T) {
-	for o := range demux.Closed + 1 {
-		require.Equal(t, o.String(), trace.Outcome(o).String())
-	}
-	for c := range demux.CauseClosed + 1 {
-		require.Equal(t, c.String(), trace.Cause(c).String())
-	}
-	for r := range demux.ReasonLost + 1 {
-		require.Equal(t, r.String(), trace.Reason(r).String())
-	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
@@ -27,7 +28,7 @@ func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*tra
 
 // TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
 func TestPausedProcessDoesNothing(t *testing.T) {
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
@@ -64,7 +65,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 // TestCrashedClientStartsFresh checks that a restarted client has new owners and numbers its connections from the
 // start.
 func TestCrashedClientStartsFresh(t *testing.T) {
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
@@ -78,7 +79,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 				incarnations[e.Client]++
 				fresh[e.Client] = true
 			case e.Kind == trace.DialStarted && fresh[e.Client]:
-				require.EqualValues(t, c.Params().Core.First+1, e.Conn)
+				require.EqualValues(t, c.Params().Tuning.(*demux.Options).First+1, e.Conn)
 				fresh[e.Client] = false
 			case e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire:
 				writer := [2]int{int(e.Client), int(incarnations[e.Client])}
@@ -94,7 +95,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
 func TestOnlySomeScenariosViolate(t *testing.T) {
-	c := cluster.New(core.Default)
+	c := newCluster(false)
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"ticketing/client/wire"
@@ -12,25 +14,43 @@ import (
 // A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the
 // callers and their sockets could see, and marks forged tokens as tainted. The zero value is ready to use.
 //
-// Release calls that share one request form one operation. If the grant for an Indeterminate acquire is read later, the
-// acquire is recorded as granted at that moment. Lane releases, which the client sends for orphans, are operations too.
-// Leader checks are not. Waits and leases are recorded in whole seconds (rule seconds).
+// It assumes no policy of the client, nor that the client reacts at once. Overlapping release calls for one grant form
+// one operation, and every R for that grant written meanwhile is one of its tries. Any other R belongs to a lane
+// release, which is an operation too; a leader check is not. If the grant for an Indeterminate acquire is delivered
+// later, the acquire is recorded as granted at that moment. Waits and leases are recorded in whole seconds.
 type Recorder struct {
 	h      model.History
 	seq    int64
+	ended  bool
 	open   []openOp
 	calls  []openCall
+	tries  []openTry
 	owners []ownerOp // every acquire that was written
+	grants []uint64  // the token of every delivered grant
 }
 
 // An openOp is an operation of the history that has not returned.
 type openOp struct {
-	client  int16
-	index   int32        // position in the history
-	calls   int32        // number of calls waiting for the outcome; 0 for a lane release
-	writing trace.ConnID // the connection on which its R is being written, or 0
-	conn    trace.ConnID // the last connection on which its R was written
-	offset  uint64       // stream offset of the R on conn
+	client int16
+	index  int32        // position in the history
+	calls  int32        // number of calls waiting for the outcome; 0 for a lane release
+	conn   trace.ConnID // the last connection on which its R was written
+}
+
+// An openTry is an R whose write is in flight. It counts as a try unless it turns out to be unsent.
+type openTry struct {
+	frame framePosition
+	index int32
+}
+
+// A framePosition identifies a frame that a client writes.
+type framePosition struct {
+	dialer
+	offset uint64
+}
+
+func positionOf(e *trace.Event) framePosition {
+	return framePosition{dialer{client: e.Client, incarnation: e.Incarnation, id: e.Conn}, e.Offset}
 }
 
 // An openCall is a call that has not returned. Several can share one release operation.
@@ -53,6 +73,9 @@ func (r *Recorder) Reset(p *Params) {
 	r.h.Ops = r.h.Ops[:0]
 	r.h.Taints = r.h.Taints[:0]
 	r.seq = 0
+	r.ended = false
+	r.tries = r.tries[:0]
+	r.grants = r.grants[:0]
 	r.open = r.open[:0]
 	r.calls = r.calls[:0]
 	r.owners = r.owners[:0]
@@ -60,7 +83,7 @@ func (r *Recorder) Reset(p *Params) {
 	r.h.Header = model.Header{DriftPPM: uint32(p.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
 
-// History returns the history recorded so far. It is valid until the next Reset.
+// History returns the history, which is complete after RunEnded or Stop. It is valid until the next Reset.
 func (r *Recorder) History() *model.History { return &r.h }
 
 // Observe updates the history with e.
@@ -69,7 +92,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 	case trace.AcquireCalled:
 		r.call(e, model.Acquire)
 	case trace.ReleaseCalled:
-		if o := r.release(e, func(o *openOp) bool { return o.calls > 0 }); o != nil {
+		if o := r.release(e, false); o != nil {
 			o.calls++
 			r.calls = append(r.calls, openCall{client: e.Client, index: o.index, op: e.Op})
 			return
@@ -81,7 +104,7 @@ func (r *Recorder) Observe(e *trace.Event) {
 		r.written(e)
 	case trace.FrameSent, trace.FrameUnsent:
 		if e.Frame == wire.OpRelease {
-			r.tried(e, e.Kind == trace.FrameSent, func(o *openOp) bool { return o.offset == e.Offset })
+			r.tried(e)
 		}
 	case trace.ReplyRead:
 		r.reply(e)
@@ -92,15 +115,25 @@ func (r *Recorder) Observe(e *trace.Event) {
 	case trace.ClientCrashed, trace.ClientStopped:
 		r.crashed(e)
 	case trace.RunEnded:
-		r.end(e.At)
+		r.Stop(e.At)
 	}
 }
 
 // Stop completes the history of a run that was cut short, as if every client had crashed at the given time. It does
 // nothing if the run has ended.
 func (r *Recorder) Stop(at clock.Time) {
+	if r.ended {
+		return
+	}
+	r.ended = true
+
 	for len(r.open) > 0 {
 		r.crashed(&trace.Event{Client: r.open[0].client, At: at})
+	}
+	for i := range r.h.Ops {
+		if op := &r.h.Ops[i]; op.Kind == model.Release && (op.Outcome == model.NotSent) != (op.Tries == 0) {
+			r.reconcile(op)
+		}
 	}
 }
 
@@ -124,9 +157,6 @@ func (r *Recorder) crashed(e *trace.Event) {
 		}
 
 		op := &r.h.Ops[o.index]
-		if o.writing != 0 {
-			op.Tries++ // a byte may have been accepted
-		}
 		switch {
 		case op.Outcome != 0 && op.Outcome != model.NotSent: // another caller of this release got its outcome
 		case op.Kind == model.Release && op.Tries == 0:
@@ -197,23 +227,25 @@ func (r *Recorder) drop(o *openOp) {
 	r.open = r.open[:last]
 }
 
-// tried records the end of the write that carried a release.
-func (r *Recorder) tried(e *trace.Event, sent bool, fits func(*openOp) bool) {
-	if o := r.release(e, func(o *openOp) bool { return o.writing == e.Conn && fits(o) }); o != nil {
-		o.writing = 0
-		if sent {
-			r.h.Ops[o.index].Tries++
-		}
+// tried records the end of the write that carried an R.
+func (r *Recorder) tried(e *trace.Event) {
+	at := slices.IndexFunc(r.tries, func(t openTry) bool { return t.frame == positionOf(e) })
+	if at < 0 {
+		return
 	}
+	if e.Kind == trace.FrameUnsent {
+		r.h.Ops[r.tries[at].index].Tries--
+	}
+	r.tries = slices.Delete(r.tries, at, at+1)
 }
 
-// release returns an open release that has the client, key and token of e and satisfies fits, or nil.
-func (r *Recorder) release(e *trace.Event, fits func(*openOp) bool) *openOp {
+// release returns the open release of the lane or of a caller that has the client, key and token of e, or nil.
+func (r *Recorder) release(e *trace.Event, lane bool) *openOp {
 	for i := range r.open {
 		o := &r.open[i]
 		op := &r.h.Ops[o.index]
 		same := op.Kind == model.Release && op.Token == e.Token && op.Key == int32(e.Key)
-		if same && o.client == e.Client && fits(o) {
+		if same && o.client == e.Client && op.Lane == lane {
 			return o
 		}
 	}
@@ -231,27 +263,17 @@ func (r *Recorder) written(e *trace.Event) {
 			}
 		}
 	case e.Frame == wire.OpRelease:
-		o := r.release(e, func(o *openOp) bool { return o.calls > 0 && o.writing == 0 })
-		if o == nil {
-			o = r.release(e, func(o *openOp) bool { return o.calls == 0 })
-		}
+		o := cmp.Or(r.release(e, false), r.release(e, true))
 		if o == nil {
 			r.open = append(r.open, openOp{client: e.Client, index: int32(len(r.h.Ops))})
 			r.h.Ops = append(r.h.Ops, model.Op{Kind: model.Release, Call: r.stamp(e.At), Client: int32(e.Client),
 				Key: int32(e.Key), Token: e.Token, Lane: true})
 			o = &r.open[len(r.open)-1]
 		}
-		if o.writing != 0 {
-			// The lane does not wait for the result of its write on an older connection, which may have been sent.
-			r.h.Ops[o.index].Tries++
-		}
-		o.writing = e.Conn
 		o.conn = e.Conn
-		o.offset = e.Offset
-
-		other := r.release(e, func(o *openOp) bool { return o.calls > 0 && o.writing == e.Conn })
-		if o.calls == 0 && other != nil {
-			o.offset, other.offset = other.offset, o.offset // the lane release comes first (rule order)
+		if op := &r.h.Ops[o.index]; op.Tries < math.MaxUint8 {
+			op.Tries++
+			r.tries = append(r.tries, openTry{frame: positionOf(e), index: o.index})
 		}
 	}
 }
@@ -260,16 +282,9 @@ func (r *Recorder) written(e *trace.Event) {
 func (r *Recorder) reply(e *trace.Event) {
 	switch e.Frame {
 	case wire.OpReleased, wire.OpNotFound:
-		// A reply proves that the R was sent. A caller's release takes precedence over the lane's.
-		callers := func(o *openOp) bool { return o.calls > 0 && o.conn == e.Conn }
-		if r.release(e, callers) != nil {
-			r.tried(e, true, callers)
-			return
-		}
-
-		r.tried(e, true, func(*openOp) bool { return true })
-		o := r.release(e, func(o *openOp) bool { return o.conn == e.Conn && r.h.Ops[o.index].Tries > 0 })
-		if o == nil {
+		// If the reply may answer another release of the grant, the lane release stays open and ends Indeterminate.
+		o := r.release(e, true)
+		if o == nil || o.conn != e.Conn || r.release(e, false) != nil || r.sentByOther(&r.h.Ops[o.index]) {
 			return
 		}
 
@@ -281,6 +296,7 @@ func (r *Recorder) reply(e *trace.Event) {
 		}
 		r.drop(o)
 	case wire.OpGranted:
+		r.grants = append(r.grants, e.Token)
 		for _, g := range r.owners {
 			op := &r.h.Ops[g.index]
 			if g.owner == e.Owner && op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
@@ -293,20 +309,29 @@ func (r *Recorder) reply(e *trace.Event) {
 	}
 }
 
-// end closes the history. An open lane release that was never sent becomes NotSent, and other open operations
-// Indeterminate.
-func (r *Recorder) end(at clock.Time) {
-	for i := range r.open {
-		op := &r.h.Ops[r.open[i].index]
-		if r.open[i].calls == 0 && op.Tries == 0 {
-			op.Outcome = model.NotSent
-			op.Return = r.stamp(at)
-			continue
-		}
-		if op.Outcome == 0 || op.Outcome == model.NotSent {
-			op.Outcome = model.Indeterminate
-			op.Return = r.stamp(at)
+// sentByOther reports whether the client has sent an R for the grant of the release op in another operation.
+func (r *Recorder) sentByOther(op *model.Op) bool {
+	for i := range r.h.Ops {
+		o := &r.h.Ops[i]
+		if o != op && o.Tries > 0 && o.Client == op.Client && o.Key == op.Key && o.Token == op.Token {
+			return true
 		}
 	}
-	r.open = r.open[:0]
+	return false
+}
+
+// reconcile handles a release whose outcome does not fit its number of tries. Unless there is an innocent explanation,
+// the history records what the caller was told, and the checker decides whether that can be true.
+func (r *Recorder) reconcile(op *model.Op) {
+	first := slices.Index(r.grants, op.Token)
+	switch grantedTwice := slices.Contains(r.grants[first+1:], op.Token); {
+	case op.Outcome == model.NotSent && grantedTwice:
+		op.Outcome = model.Indeterminate // the R may be the lane's, for the second copy of the grant
+	case op.Outcome == model.NotSent:
+		op.Tries = 0
+	case r.sentByOther(op):
+		op.Outcome = model.NotSent // the call only learned the result of that other R
+	default:
+		op.Tries = 1
+	}
 }

@@ -23,10 +23,10 @@ func collectTrace(c *cluster.Cluster) *[]string {
 }
 
 func TestCloneRunsIdentically(t *testing.T) {
-	for name, newCore := range cores {
+	for name, reference := range cores {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.New(core.New(newCore))
-			clone := cluster.New(core.New(newCore))
+			c := newCluster(reference)
+			clone := newCluster(reference)
 			for i, s := range scenario.All {
 				for seed := range uint64(12) {
 					var src choice.Seeded
@@ -75,9 +75,9 @@ func tiny() *cluster.Params {
 // TestEqualEncodingsBehaveIdentically explores a small state space. Whenever two paths reach the same encoding, their
 // successors must have the same encodings too.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
-	for name, newCore := range cores {
-		t.Run(name, func(t *testing.T) { testEqualEncodings(t, newCore, tiny(), 2500) })
-		t.Run(name+"/processes", func(t *testing.T) { testEqualEncodings(t, newCore, tinyWithProcessFault(), 1000) })
+	for name, reference := range cores {
+		t.Run(name, func(t *testing.T) { testEqualEncodings(t, reference, tiny(), 2500) })
+		t.Run(name+"/processes", func(t *testing.T) { testEqualEncodings(t, reference, tinyWithProcessFault(), 1000) })
 	}
 }
 
@@ -100,10 +100,10 @@ func tinyWithProcessFault() *cluster.Params {
 	return p
 }
 
-func testEqualEncodings(t *testing.T, newCore cluster.NewCore, p *cluster.Params, statesMax int) {
-	root := cluster.New(core.New(newCore))
+func testEqualEncodings(t *testing.T, reference bool, p *cluster.Params, statesMax int) {
+	root := newCluster(reference)
 	root.Reset(p, &choice.Replay{})
-	next := cluster.New(core.New(newCore))
+	next := newCluster(reference)
 	successors := func(w *cluster.Cluster, visit func(*cluster.Cluster)) (encodings []string) {
 		var o choice.Odometer
 		for o.Next() {
@@ -127,7 +127,7 @@ func testEqualEncodings(t *testing.T, newCore cluster.NewCore, p *cluster.Params
 		var found []*cluster.Cluster
 		now := successors(w, func(n *cluster.Cluster) {
 			if !known && len(seen)+len(queue) < statesMax {
-				c := cluster.New(core.New(newCore))
+				c := newCluster(reference)
 				c.CopyFrom(n)
 				found = append(found, c)
 			}

@@ -259,6 +259,10 @@ func setOutcome(o *trace.Event, e *adapter.Effect) {
 // completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
 // reports the error.
 func (w *workload) completed(c int, e *adapter.Effect) {
+	if e.Outcome < trace.Granted || e.Outcome > trace.Closed {
+		breach("a call returns an unknown outcome")
+	}
+
 	v, part := w.pending(c, e.Op)
 	event := w.clients.begin(trace.OutcomeReached, c)
 	setOutcome(event, e)

@@ -42,6 +42,7 @@ func TestStateEncodingsAgree(t *testing.T) {
 	c := cluster.New(core.New(func(o demux.Options) (demux.Core, error) {
 		return &forker{cores: newCores(t, o), fork: newCores(t, o), random: random, compare: compare}, nil
 	}))
+	c.SetChecks(0, false)
 	for _, s := range scenario.All {
 		for seed := range uint64(150) {
 			run = fmt.Sprintf("scenario %s, seed %d", s.Name, seed)

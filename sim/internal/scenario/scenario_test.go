@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/network"
 	"ticketing/sim/adapter/core"
@@ -65,7 +66,7 @@ func TestParamsAreConsistent(t *testing.T) {
 		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
 		require.Positive(t, p.HealAt)
 		require.Less(t, p.HealAt, p.QuiescentBy)
-		require.True(t, p.FirstCall || p.Core.DialTimeout > 5*p.Net.DelayMax)
+		require.True(t, p.FirstCall || p.Tuning.(*demux.Options).DialTimeout > 5*p.Net.DelayMax)
 		require.Less(t, 2*p.Server.SilentNodes, p.Nodes)
 		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
 		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)
@@ -95,7 +96,7 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, network.Fault(f))
 		}
 		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
-		require.Zero(t, p.Core.Jitter, s.Name)
+		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)
 		require.Zero(t, p.ClientPPM, s.Name)
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/shrink"
 )
@@ -56,7 +55,7 @@ func TestShrinkFindsTheShortest(t *testing.T) {
 	}
 	for seed := range uint64(50) {
 		draws := record(t, seed)
-		before := append([]choice.Draw(nil, core.Default), draws...)
+		before := append([]choice.Draw(nil), draws...)
 		got, err := shrink.Shrink(draws, toy, shrink.Options{})
 		require.NoError(t, err)
 		require.Equal(t, want, got.Draws, "seed %d", seed)

@@ -1,0 +1,26 @@
+package core_test
+
+import (
+	"fmt"
+	"log"
+
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+)
+
+// This core reports Busy where the server said that the wait timed out.
+func ExampleNew() {
+	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
+	for seed := range uint64(100) {
+		res, err := runner.Run(seed, sim.Config{Scenario: "calm", Checks: sim.CheckReference})
+		if err != nil {
+			log.Fatal(err)
+		}
+		if res.Verdict != sim.Pass {
+			fmt.Println(res.Property)
+			break
+		}
+	}
+	// Output: reference-model
+}

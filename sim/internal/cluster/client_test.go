@@ -1,0 +1,106 @@
+package cluster_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+)
+
+// scripted is a client that reacts to its ticks alone, always in the same way. Its first tick comes at its start.
+type scripted struct {
+	effects []adapter.Effect
+	err     error
+	ticks   int
+	closed  bool
+}
+
+func (s *scripted) Start(trace.Time, *adapter.Setup) error { return nil }
+
+func (s *scripted) Step(_ trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	if in.Kind != adapter.Tick {
+		return nil, nil
+	}
+	s.ticks--
+	return s.effects, s.err
+}
+
+func (s *scripted) Deadline() trace.Time {
+	if s.ticks == 0 {
+		return trace.Never
+	}
+	return 0
+}
+
+func (s *scripted) Close() error {
+	s.closed = true
+	return nil
+}
+
+// run runs s without faults, and returns the cluster and the number of events of each kind.
+func (s *scripted) run() (*cluster.Cluster, map[trace.Kind]int) {
+	a := &adapter.Adapter{
+		New:    func() adapter.Client { return s },
+		Traits: func(any) trace.Traits { return trace.Traits{} },
+	}
+	calm, _ := scenario.Find("calm")
+	p := calm.Draw(&choice.Replay{}, a)
+	c := cluster.New(a)
+	events := map[trace.Kind]int{}
+	c.SetTrace(func(e *trace.Event) { events[e.Kind]++ })
+	for c.Reset(&p, &choice.Replay{}); c.Step(); {
+	}
+	return c, events
+}
+
+func dials(n int, addr string) (effects []adapter.Effect) {
+	for i := range n {
+		effects = append(effects, adapter.Effect{Kind: adapter.Dial, Conn: trace.ConnID(i + 1), Addr: addr})
+	}
+	return effects
+}
+
+func TestEveryDialIsAnswered(t *testing.T) {
+	c, events := (&scripted{ticks: 1, effects: dials(40, "n0:1")}).run()
+	require.Equal(t, c.Params().Net.Conns, events[trace.ConnOpened])
+	require.Equal(t, 40-c.Params().Net.Conns, events[trace.ConnEnded])
+
+	_, events = (&scripted{ticks: 1, effects: dials(3, "elsewhere:1")}).run()
+	require.Zero(t, events[trace.ConnOpened])
+	require.Equal(t, 3, events[trace.ConnEnded])
+}
+
+func TestClientThatCannotGoOn(t *testing.T) {
+	write := adapter.Effect{Kind: adapter.Write, Conn: 1, Data: []byte("x")}
+	for want, s := range map[string]*scripted{
+		"busy loop":                 {ticks: -1},
+		"more than 256 connections": {ticks: 1, effects: dials(300, "n0:1")},
+		"0 or in use":               {ticks: 2, effects: dials(1, "n0:1")},
+		"writes on a connection":    {ticks: 1, effects: append(dials(1, "n0:1"), write)},
+		"closes a connection":       {ticks: 1, effects: []adapter.Effect{{Kind: adapter.Close, Conn: 1}}},
+		"unknown outcome":           {ticks: 1, effects: []adapter.Effect{{Kind: adapter.Return, Op: 1}}},
+		"hang":                      {ticks: 1, err: &trace.Failure{Property: "hang"}},
+	} {
+		c, _ := s.run()
+		require.False(t, c.Quiescent(), want)
+		require.NoError(t, c.Err())
+		require.ErrorContains(t, c.Failure(), want)
+		require.Equal(t, c.Steps(), c.Failure().Step)
+	}
+}
+
+func TestClientThatCannotBeTested(t *testing.T) {
+	s := &scripted{ticks: 1, err: errors.New("out of memory")}
+	c, _ := s.run()
+	require.Equal(t, s.err, c.Err())
+	require.Nil(t, c.Failure())
+
+	require.NoError(t, c.Close())
+	require.True(t, s.closed)
+}

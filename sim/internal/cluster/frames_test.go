@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
+
+// However a stream is divided into writes, and wherever these are cut short, each frame is reported as sent once.
+func TestWritesAreParsedAsAStream(t *testing.T) {
+	const start = 100 // past the digest
+	var stream []byte
+	var want []string
+	for token := range uint64(3) {
+		want = append(want, fmt.Sprint(wire.OpRelease, token, start+len(stream)))
+		stream = wire.Append(stream, &wire.Message{Op: wire.OpRelease, Key: []byte("a"), Token: token})
+	}
+
+	for size := 1; size <= len(stream); size++ {
+		for accepted := 1; accepted <= size; accepted++ {
+			c := New(nil)
+			clear(c.env.log.wanted[:])
+			var got []string
+			c.SetTrace(func(e *trace.Event) {
+				if e.Kind == trace.FrameSent {
+					got = append(got, fmt.Sprint(e.Frame, e.Token, e.Offset))
+				}
+			})
+
+			k := &clientConn{id: 1, sent: start}
+			for at := 0; at < len(stream); at += accepted {
+				data := stream[at:min(at+size, len(stream))]
+				k.write = append(k.write, data...)
+				c.clients.endWrite(0, k, min(accepted, len(data)))
+			}
+			require.Equal(t, want, got, "writes of %d bytes, of which %d are accepted", size, accepted)
+			require.Empty(t, k.write)
+		}
+	}
+}
