@@ -13,21 +13,19 @@ func Example() {
 	owner := trace.Owner{N: 1}
 	events := []trace.Event{
 		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.DialStarted, Conn: 1},
 		{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
 		{Kind: trace.FrameSent, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
 		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent},
 	}
 
-	for _, m := range invariant.All() {
-		m.Reset(invariant.Config{Nodes: 1, Clients: 1, Keys: 1})
-		for _, e := range events {
-			if m.Wants(e.Kind) {
-				m.Observe(&e)
-			}
-		}
-		if f := m.Failure(); f != nil {
-			fmt.Printf("%s (rule %s)\n", f.Property, f.Rule)
-		}
+	c := invariant.New()
+	c.Reset(invariant.Config{Nodes: 1, Clients: 1, Keys: 1})
+	for _, e := range events {
+		c.Observe(&e)
 	}
-	// Output: not-sent-after-byte (rule not-sent)
+	for _, f := range c.Failures() {
+		fmt.Printf("%s: %s\n", f.Property, f.Notes[0])
+	}
+	// Output: not-sent: the transport has accepted a byte of its request
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ticketing/checker"
+	"ticketing/model/rule"
 )
 
 // The IDs of the assumptions about the server, as in client/PROTOCOL.md.
@@ -15,38 +16,19 @@ const (
 	LineWhole  = "a-line"
 )
 
-// The IDs of the invariants of the client. [Properties] states each.
-const (
-	SettledTwice     = "settled-twice"
-	NeverSettled     = "never-settled"
-	NotSentAfterByte = "not-sent-after-byte"
-	ReplyIgnored     = "reply-ignored"
-	NoSuchReply      = "no-such-reply"
-	NotCommitted     = "granted-not-committed"
-	DeniedAfterGrant = "denied-after-grant"
-	OwnerSentAgain   = "owner-sent-again"
-	LeaderNotFound   = "leader-not-found"
-	FirstCallFails   = "first-call-fails"
-	TimerAfterClose  = "timer-after-close"
-)
-
 // IsAssumption reports whether a property ID names an assumption about the server rather than a duty of the client.
 func IsAssumption(id string) bool { return strings.HasPrefix(id, "a-") }
 
-// Properties returns the properties that the monitors check.
-func Properties() []checker.Property { return slices.Clone(properties) }
-
-// ruleOf returns the protocol rule that a client invariant enforces, which is the first of its Rules. It returns "" for
-// an assumption.
-func ruleOf(id string) string {
-	if IsAssumption(id) {
-		return ""
+// Properties returns the assumptions about the server, and then the invariants in the order of [IDs].
+func Properties() []checker.Property {
+	all := slices.Clone(assumptions)
+	for i, r := range rule.All[:rule.NumBasic] {
+		all = append(all, checker.Property{ID: r.ID, Statement: r.Text, Rules: []string{r.ID}, Title: ruleTitles[i]})
 	}
-	i := slices.IndexFunc(properties, func(p checker.Property) bool { return p.ID == id })
-	return properties[i].Rules[0]
+	return append(all, general...)
 }
 
-var properties = []checker.Property{
+var assumptions = []checker.Property{
 	{
 		ID:        TokenGrows,
 		Statement: "Tokens increase across all keys, and none is committed twice.",
@@ -71,70 +53,57 @@ var properties = []checker.Property{
 		Rules:     []string{"a-line"},
 		Title:     "The server executed a request that it did not receive, or executed it twice.",
 	},
+}
+
+var ruleTitles = [rule.NumBasic]string{
+	match:              "The outcome of a call is not that of the reply to its request.",
+	noFIFO:             "The client mishandled a reply that arrived out of order.",
+	registerFirst:      "The client missed a reply that arrived before its write had ended.",
+	values:             "The client did not treat “timed out” or “not found” as a result.",
+	busy:               "The client did not report a “busy” reply at once.",
+	moved:              "The client mishandled a redirect to another node.",
+	notice:             "The client mishandled the notice of a new leader.",
+	backoff:            "The client did not close and back off when a node refused it.",
+	fatal:              "The client confused valid and invalid frames, or ignored an error.",
+	unmatched:          "The client kept a connection after a reply that nobody waited for.",
+	endsSent:           "A sent acquire lost its connection and did not become Indeterminate.",
+	noResend:           "The same acquire was sent twice.",
+	notSent:            "The client was wrong about whether a request was sent.",
+	cancel:             "The client mishandled a cancelled call.",
+	orphaned:           "The client did not release exactly the grant that no caller got.",
+	lane:               "The release of a grant that no caller got was delayed, lost or over the limit.",
+	closeProvesNothing: "The client took the end of a connection for a release.",
+}
+
+var general = []checker.Property{
 	{
-		ID:        SettledTwice,
-		Statement: "An operation gets at most one outcome, and only after it was called.",
-		Rules:     []string{"one-release", "shut-down"},
-		Title:     "A caller got two outcomes for one call, or an outcome without a call.",
+		ID:        IDs[committed],
+		Statement: "An outcome never contradicts what the server committed.",
+		Rules:     []string{"match", "not-sent"},
+		Title:     "A caller got an outcome that contradicts what the server did.",
 	},
 	{
-		ID:        NeverSettled,
-		Statement: "Every operation gets an outcome.",
+		ID:        IDs[holder],
+		Statement: "A lock in use is never released behind its holder.",
+		Rules:     []string{"orphan", "held-grant"},
+		Title:     "The client gave up a lock that its caller relies on.",
+	},
+	{
+		ID:        IDs[returns],
+		Statement: "Every call returns once, within the time that the client declares.",
 		Rules:     []string{"deadline", "ends-sent", "shut-down"},
-		Title:     "A caller never got an outcome.",
+		Title:     "A call returned too late, twice or never.",
 	},
 	{
-		ID:        NotSentAfterByte,
-		Statement: "A request never ends as NotSent once the transport has accepted a byte of it.",
-		Rules:     []string{"not-sent", "sent-per-frame", "no-resend"},
-		Title:     "The client reported a request as not sent, but it was sent.",
+		ID:        IDs[determinate],
+		Statement: "Without faults, cancellations and short deadlines, no call is Indeterminate.",
+		Rules:     []string{"handshake", "deadline"},
+		Title:     "A call was Indeterminate although nothing had gone wrong.",
 	},
 	{
-		ID:        ReplyIgnored,
-		Statement: "A request whose reply was read ends with the outcome in that reply.",
-		Rules:     []string{"match", "values", "grant-wins", "register-first"},
-		Title:     "The client read the reply to a request and reported a different outcome.",
-	},
-	{
-		ID:        NoSuchReply,
-		Statement: "Granted, TimedOut, Busy, Released and NotFound each require a matching reply.",
-		Rules:     []string{"match", "no-fifo", "wrong-key"},
-		Title:     "The client reported a reply that the server never sent.",
-	},
-	{
-		ID:        NotCommitted,
-		Statement: "Granted reports a grant that the server committed for this acquire.",
-		Rules:     []string{"match"},
-		Title:     "The client reported a lock that the server did not grant.",
-	},
-	{
-		ID:        DeniedAfterGrant,
-		Statement: "An acquire that the server granted never ends as TimedOut or Busy.",
-		Rules:     []string{"match", "busy"},
-		Title:     "The client reported a denial, but the server had granted the lock.",
-	},
-	{
-		ID:        OwnerSentAgain,
-		Statement: "An owner is never sent again once the transport has accepted a byte of its acquire.",
-		Rules:     []string{"no-resend", "owners"},
-		Title:     "The same acquire was sent twice.",
-	},
-	{
-		ID:        LeaderNotFound,
-		Statement: "Once the faults have stopped, a client finds the leader within one pass over its addresses.",
-		Rules:     []string{"one-hint", "proven", "pacing"},
-		Title:     "The client does not find the leader.",
-	},
-	{
-		ID:        FirstCallFails,
-		Statement: "A new client's first acquire gets a free lock, despite followers and a silent minority of nodes.",
-		Rules:     []string{"handshake", "deadline", "one-hint"},
-		Title:     "A new client did not get a free lock.",
-	},
-	{
-		ID:        TimerAfterClose,
-		Statement: "A closed client sets no timer.",
-		Rules:     []string{"shut-down"},
-		Title:     "A closed client still has a timer.",
+		ID:        IDs[recovers],
+		Statement: "A client gets a free lock when it is new, and again after the faults have stopped.",
+		Rules:     []string{"handshake", "one-hint", "pacing"},
+		Title:     "The client did not get a free lock from a healthy cluster.",
 	},
 }

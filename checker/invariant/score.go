@@ -10,6 +10,36 @@ var IDs = [...]string{
 	"committed", "holder", "returns", "determinate", "recovers",
 }
 
+// An id is an index into IDs.
+type id uint8
+
+const (
+	match id = iota
+	noFIFO
+	registerFirst
+	values
+	busy
+	moved
+	notice
+	backoff
+	fatal
+	unmatched
+	endsSent
+	noResend
+	notSent
+	cancel
+	orphaned
+	lane
+	closeProvesNothing
+	committed
+	holder
+	returns
+	determinate
+	recovers
+)
+
+func (i id) set() Set { return 1 << i }
+
 // A Set is a set of invariants. Bit i stands for IDs[i].
 type Set uint32
 

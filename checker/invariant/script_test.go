@@ -18,6 +18,7 @@ var phrases = map[string]trace.Event{
 	"acquire": {Kind: trace.AcquireCalled, Op: 1, Wait: 1008, Lease: 1008},
 	"release": {Kind: trace.ReleaseCalled, Op: 2, Token: 7},
 	"close":   {Kind: trace.CloseCalled, Op: trace.CloseOp},
+	"cancel":  {Kind: trace.CancelCalled, Op: 1},
 	"crash":   {Kind: trace.ClientCrashed},
 
 	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7, Lease: 1008},
@@ -31,7 +32,7 @@ var phrases = map[string]trace.Event{
 
 	"dial":    {Kind: trace.DialStarted, Conn: 1},
 	"open":    {Kind: trace.ConnOpened, Conn: 1},
-	"hang up": {Kind: trace.ConnClosed, Conn: 1, Reason: trace.ReasonCancel},
+	"hang up": {Kind: trace.ConnClosed, Conn: 1},
 	"lose":    {Kind: trace.ConnEnded, Conn: 1},
 	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}, Lease: 1008},
 	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7},
@@ -42,11 +43,19 @@ var phrases = map[string]trace.Event{
 	"read B":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpBusy, Owner: trace.Owner{N: 1}},
 	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpReleased, Token: 7},
 	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Token: 7},
-	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice},
+	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice, Key: trace.None, Word: []byte("n1:1")},
+	"read M":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpMoved, Key: trace.None, Word: []byte("n1:1")},
+	"read E":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpError, Key: trace.None, Word: []byte("no_leader")},
+	"read ?":  {Kind: trace.ReplyRead, Conn: 1},
+	"write ?": {Kind: trace.FrameWritten, Conn: 1},
+	"bytes":   {Kind: trace.BytesReceived, Conn: 1},
+	"unsent":  {Kind: trace.FrameUnsent, Conn: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}},
 	"check":   {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
 	"checked": {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
 	"step":    {Kind: trace.StepEnded, Timer: trace.Never},
-	"timer":   {Kind: trace.StepEnded, Timer: 5},
+	"sleep":   {Kind: trace.ProcessPaused, Pause: trace.Second},
+	"skip":    {Kind: trace.ClockJumped, Jump: trace.Second},
+	"rewind":  {Kind: trace.ClockJumped, Jump: -trace.Second},
 
 	"leader":    {Kind: trace.LeaderChanged},
 	"request A": {Kind: trace.RequestRead, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 1008},
@@ -69,11 +78,16 @@ var phrases = map[string]trace.Event{
 }
 
 var macros = map[string]string{
-	"[sent]":      "acquire, dial, open, write A, sent A, step",
-	"[held]":      "[sent], grant, read A, granted, step",
-	"[releasing]": "[held], release, write R, step, sent R, step",
-	"[fails]":     "dial, open, lose", // a connection without a reply
+	"[writing]":   "acquire, dial, open, write A, step",
+	"[sent]":      "[writing], sent A, step",
+	"[two]":       "[sent], acquire op=6, write A op=6 owner=2, sent A owner=2, step",
 	"[granted]":   "leader, request A, grant",
+	"[held]":      "[sent], [granted], read A, granted, step",
+	"[releasing]": "[held], release, write R, step, sent R, step",
+	"[left]":      "acquire deadline=1, dial, open, write A, sent A, step, indeterminate at=1ms, step",
+	"[orphan]":    "[sent], read T, timed-out, step, read A, hang up, step, lose, step",
+	"[again]":     "dial conn=2, open conn=2, check conn=2, step, checked conn=2",
+	"[refused]":   "dial, open, read E, hang up, step",
 }
 
 func events(t *testing.T, script string) (all []trace.Event) {
@@ -99,6 +113,10 @@ func events(t *testing.T, script string) (all []trace.Event) {
 
 func set(t *testing.T, e *trace.Event, field string) {
 	name, value, _ := strings.Cut(field, "=")
+	if name == "word" {
+		e.Word = []byte(value)
+		return
+	}
 	if name == "at" {
 		at, err := time.ParseDuration(value)
 		require.NoError(t, err)
@@ -116,8 +134,10 @@ func set(t *testing.T, e *trace.Event, field string) {
 		e.Node = int16(n)
 	case "key":
 		e.Key = int16(n)
-	case "client":
-		e.Owner.Client = int16(n)
+	case "deadline":
+		e.Deadline = millis(uint32(n))
+	case "tries":
+		e.Recovery = uint8(n)
 	case "owner":
 		e.Owner.N = uint64(n)
 	case "token":
@@ -131,28 +151,67 @@ func set(t *testing.T, e *trace.Event, field string) {
 	}
 }
 
-// check runs a script and returns the first failure of a monitor.
-func check(t *testing.T, script string, monitors ...Monitor) *trace.Failure {
-	p := Config{Clients: 2, Nodes: 2, Keys: 2, DriftPPM: 1000}
-	p.QueueMax = 4
-	script, p.FirstCall = strings.CutPrefix(script, "first call: ")
-	for _, a := range monitors {
-		a.Reset(p)
+// options are the prefixes of a script, such as "slack: ", that change the configuration.
+var options = map[string]func(*Config){
+	"first call": func(c *Config) { c.FirstCall = true },
+	"slack":      func(c *Config) { c.Traits.Slack = 10 * trace.Millisecond },
+	"every node": func(c *Config) { c.Traits.EveryNode = true },
+	"no check":   func(c *Config) { c.Traits.ChecksLeader = false },
+	"drift":      func(c *Config) { c.ClientDriftPPM = 100_000 },
+	"lag":        func(c *Config) { c.ClientTimerLag = trace.Second },
+	"skip busy":  func(c *Config) { c.Skip = SetOf("busy") },
+}
+
+// parse returns the configuration and the events of a script. An event without a time has that of the one before.
+func parse(t *testing.T, script string) (Config, []trace.Event) {
+	config := Config{
+		Clients: 2, Nodes: 3, Keys: 2, QueueMax: 4, DriftPPM: 1000,
+		Addrs: []string{"n0:1", "n1:1", "n2:1"},
+		Traits: trace.Traits{
+			Overrun: trace.Second, Patience: 500 * trace.Millisecond,
+			BackoffMin: 100 * trace.Millisecond, BackoffMax: trace.Second,
+			Lane: 1, LaneTimeout: 5 * trace.Second,
+			ChecksLeader: true, Cancel: true,
+		},
 	}
-	step := int64(1)
-	for _, e := range events(t, script) {
-		e.Step = step
+	parts := strings.Split(script, ": ")
+	for _, option := range parts[:len(parts)-1] {
+		options[option](&config)
+	}
+
+	all := events(t, parts[len(parts)-1])
+	step, now := int64(1), trace.Time(0)
+	for i := range all {
+		e := &all[i]
+		now = max(now, e.At)
+		e.Step, e.At = step, now
 		if e.Kind == trace.StepEnded {
 			step++
 		}
-		for _, a := range monitors {
-			if a.Wants(e.Kind) {
-				a.Observe(&e)
-			}
-			if f := a.Failure(); f != nil {
-				return f
-			}
-		}
 	}
-	return nil
+	return config, all
+}
+
+// check runs a script.
+func check(t *testing.T, script string) *Checker {
+	config, all := parse(t, script)
+	c := New()
+	c.Reset(config)
+	feed(c, all)
+	return c
+}
+
+func feed(c *Checker, all []trace.Event) {
+	for i := range all {
+		c.Observe(&all[i])
+	}
+}
+
+// broken returns the violated properties, earliest first, separated by spaces.
+func broken(c *Checker) string {
+	var ids []string
+	for _, f := range c.Failures() {
+		ids = append(ids, f.Property)
+	}
+	return strings.Join(ids, " ")
 }

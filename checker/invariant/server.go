@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // It measures waits and leases in simulated time, allowing for the drift of the nodes' clocks. Each new leader may
 // restart a lease, and no lease has to expire while there is no leader or the leader is paused.
 type serverMonitor struct {
-	firstFailure
+	failure  *trace.Failure // the first broken assumption
 	driftPPM trace.Time
 	maxLag   trace.Time // total lateness of all timers that can be due at the same instant
 
@@ -44,7 +45,7 @@ type acquire struct {
 	timeout         trace.Time // T must not be sent before this time
 }
 
-func (s *serverMonitor) Reset(c Config) {
+func (s *serverMonitor) reset(c Config) {
 	timers := c.Keys * (1 + c.QueueMax) // one lease and a full queue of waiters per key
 	*s = serverMonitor{
 		driftPPM:   trace.Time(c.DriftPPM),
@@ -61,9 +62,18 @@ func (s *serverMonitor) Reset(c Config) {
 	}
 }
 
-func (s *serverMonitor) Wants(kind trace.Kind) bool { return !kind.OfFrame() }
+func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Kind, format string, args ...any) {
+	if s.failure == nil {
+		s.failure = newFailure(e, assumption, related, fmt.Sprintf(format, args...))
+	}
+}
 
-func (s *serverMonitor) Observe(e *trace.Event) {
+// holds reports whether a release with this name would free a lock.
+func (s *serverMonitor) holds(release name) bool {
+	return release.key >= 0 && s.locks[release.key].held && s.locks[release.key].token == release.id
+}
+
+func (s *serverMonitor) observe(e *trace.Event) {
 	if e.At > s.nextExpiry {
 		s.checkExpired(e, s.nextExpiry)
 	}
@@ -238,8 +248,6 @@ func (s *serverMonitor) checkExpired(e *trace.Event, by trace.Time) {
 	}
 }
 
-const million = 1_000_000
-
 // minDuration returns the simulated time in which the fastest allowed clock advances by ms milliseconds.
 func (s *serverMonitor) minDuration(ms uint32) trace.Time {
 	return trace.Time(ms) * (million * million / (million + s.driftPPM))
@@ -263,15 +271,15 @@ func (s *serverMonitor) acquire(owner trace.Owner) *acquire {
 	return &s.acquires[len(s.acquires)-1]
 }
 
-func (s *serverMonitor) CopyFrom(src Monitor) {
-	clone := *src.(*serverMonitor)
+func (s *serverMonitor) copyFrom(src *serverMonitor) {
+	clone := *src
 	clone.locks = append(s.locks[:0], clone.locks...)
 	clone.acquires = append(s.acquires[:0], clone.acquires...)
 	clone.releases = append(s.releases[:0], clone.releases...)
 	*s = clone
 }
 
-func (s *serverMonitor) AppendState(now trace.Time, dst []byte) []byte {
+func (s *serverMonitor) appendState(now trace.Time, dst []byte) []byte {
 	dst = appendFlags(dst, s.failure != nil)
 	dst = appendFlags(dst, s.paused[:]...)
 	dst = appendUints(dst, uint64(s.leader+1), s.maxToken, uint64(len(s.acquires)), uint64(len(s.releases)))

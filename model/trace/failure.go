@@ -16,11 +16,14 @@ type Failure struct {
 	At       Time   `json:"at_ns"`          // simulated time at which the failure was detected
 	Step     int64  `json:"step"`           // step in which the failure was detected
 
-	// Event is the event that violates the invariant, or the input on which the client diverges.
+	// Event is the event that violates the invariant, or the input on which the client diverges. If the client
+	// failed to react, it is the event that required the reaction, and may be older than Step.
 	Event Event `json:"-"`
 	// Related is the kind of the earlier event that Event contradicts. If the violation is that something never
 	// happened, it is the kind of the event that required it.
 	Related Kind `json:"-"`
+	// RelatedStep is the step of that event, or 0 if only its kind is known.
+	RelatedStep int64 `json:"-"`
 
 	Got   []Event    `json:"-"` // effects that only the client produced
 	Want  []Event    `json:"-"` // effects that only the reference model produced

@@ -21,6 +21,8 @@ type Traits struct {
 
 	// EveryNode says that the client connects to every node, rather than to one at a time.
 	EveryNode bool
+	// ChecksLeader says that the client sends the requests of callers only to a node that has shown that it leads.
+	ChecksLeader bool
 
 	// The optional parts of the client's API.
 	Cancel          bool // calls can be cancelled

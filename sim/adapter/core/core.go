@@ -61,6 +61,8 @@ func Traits(tuning any) trace.Traits {
 		Lane:        o.MaxLane,
 		LaneTimeout: o.LaneTimeout,
 
+		ChecksLeader: true,
+
 		Cancel:          true,
 		Deadlines:       true,
 		Shutdown:        true,

@@ -88,7 +88,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.net.Reset(e.p.Net, e.slot[networkSlot])
 	e.queue.Reset(e.slot[networkSlot]+c.net.Slots(), p.Instants)
 
-	e.log.reset(&e.p)
+	e.log.reset(&e.p, e.names.Addrs)
 	c.nemesis.reset()
 	c.byzantine.left = p.Server.Byzantine.Budget
 	c.servers.reset()

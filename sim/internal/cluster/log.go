@@ -25,10 +25,10 @@ type log struct {
 	wanted    [trace.NumKinds]bool // the kinds that the checker observes
 }
 
-func (l *log) reset(p *Params) {
+func (l *log) reset(p *Params, addrs []string) {
 	l.step = 0
 	l.hash = 0x9e3779b97f4a7c15
-	l.checker.Reset(p.invariantConfig(l.skip))
+	l.checker.Reset(p.invariantConfig(addrs, l.skip))
 	for _, o := range l.listeners {
 		o.Reset(p)
 	}

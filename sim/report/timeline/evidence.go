@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -42,27 +41,12 @@ func (r *Recorder) explain(res *sim.Result) {
 // invariantEvidence returns the event that violates an invariant and the earlier event that it contradicts.
 func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	x := &r.index
-	n := x.inStep(r.findLast(x.count, func(e *trace.Event) bool { return sameEffect(e, &f.Event) }))
+	n := r.findLast(x.count, func(e *trace.Event) bool { return e.Step == f.Event.Step && sameEffect(e, &f.Event) })
 	violation := Evidence{Text: f.Event.String(), Event: cmp.Or(n, x.count)}
 	e := r.event(violation.Event)
 	related := Evidence{Text: f.Notes[0], Event: r.findRelated(e, f.Related)}
-
-	switch f.Property {
-	case invariant.NeverSettled:
-		// Show how far the first pending call got.
-		for client := range int16(r.params.Clients) {
-			if calls := r.pendingCalls(client); len(calls) > 0 {
-				related.Event = max(calls[0], x.get(lastFrame, client, uint64(r.event(calls[0]).raw.Op)))
-				break
-			}
-		}
-	case invariant.NoSuchReply:
-		// Show the reply that the client mistook for the matching one, if there is one.
-		for _, cause := range e.Causes {
-			if reply := r.event(cause); reply.raw.Kind == trace.ReplyRead && reply.Lock != "" {
-				related = Evidence{Text: "this reply does not match its request: " + reply.Text, Event: cause}
-			}
-		}
+	if f.RelatedStep > 0 {
+		related.Event = r.findLast(e.N, func(o *trace.Event) bool { return o.Kind == f.Related && o.Step == f.RelatedStep })
 	}
 	return []Evidence{violation, related}
 }

@@ -1,0 +1,281 @@
+package invariant
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// scripts has, for each invariant, traces that it allows and traces that violate it and no other. The first of those
+// that it allows exercises it.
+var scripts = map[string]struct{ pass, fail []string }{
+	"match": {
+		pass: []string{
+			"[releasing], request R, free, read R, released, close, lose, closed, step, end",
+			"[sent], dial conn=2, open conn=2, [granted], read A, granted, step",
+			"slack: [sent], read T, step, timed-out at=10ms, end",
+			"slack: [sent], read T, step, sleep, timed-out at=1010ms, end",
+			"slack: [sent], read A, step, cancel, hang up, indeterminate, end",
+			"slack: [sent], read A, step, lose, indeterminate, end",
+			"[releasing], forge, release op=3, read N, not-found, not-found op=3, step",
+		},
+		fail: []string{
+			"[sent], timed-out",
+			"[sent], read T owner=2, timed-out",
+			"[sent], read T key=1, timed-out",
+			"[sent], read N token=1, timed-out",
+			"[sent], dial conn=2, read T conn=2, timed-out",
+			"[sent], forge, read A, granted token=8",
+			"[sent], read A, indeterminate",
+			"[sent], read A, step, lose, step, indeterminate",
+			"slack: [sent], [granted], read A, step, granted at=11ms",
+		},
+	},
+	"no-fifo": {
+		pass: []string{
+			"[two], read T owner=2, timed-out op=6, step",
+		},
+		fail: []string{
+			"[two], read T owner=2, timed-out, step",
+			"[two], read A owner=2, step",
+		},
+	},
+	"register-first": {
+		pass: []string{
+			"[writing], read T, timed-out, step, sent A, end",
+		},
+		fail: []string{
+			"[writing], read A, hang up, step, sent A, indeterminate",
+		},
+	},
+	"values": {
+		pass: []string{
+			"[sent], read T, timed-out, hang up, step",
+		},
+		fail: []string{
+			"[sent], read T, indeterminate",
+			"[sent], read T, busy",
+			"[two], read T, timed-out, hang up",
+		},
+	},
+	"busy": {
+		pass: []string{
+			"[sent], read B, busy, end",
+		},
+		fail: []string{
+			"[sent], read B, timed-out",
+			"[sent], read B, write A owner=2, step",
+		},
+	},
+	"moved": {
+		pass: []string{
+			"dial, read M, hang up, step, dial conn=2 node=1",
+			"dial, read M word=other, hang up, step, dial conn=2 node=2",
+			"dial, read M, hang up, dial conn=2 node=1, read M conn=2 word=n0:1, hang up conn=2, dial conn=3 node=2",
+			"every node: dial, read M, hang up, step, dial conn=2",
+			"no check: [sent], read M, hang up, indeterminate, end",
+		},
+		fail: []string{
+			"dial, read M, step",
+			"dial, read M, hang up, step, dial conn=2 node=2",
+			"dial, read M word=other, hang up, step, dial conn=2 node=-1",
+			"[sent], read M, timed-out",
+		},
+	},
+	"notice": {
+		pass: []string{
+			"dial, read L, step, hang up, step, dial conn=2 node=1",
+			"[sent], read L at=2s, hang up, indeterminate",
+		},
+		fail: []string{
+			"dial, read L, hang up",
+			"dial, read L, step, lose, step, dial conn=2 node=2",
+		},
+	},
+	"backoff": {
+		pass: []string{
+			"[refused], dial conn=2 at=100ms",
+			"[refused], skip, dial conn=2",
+			"drift: [refused], dial conn=2 at=90ms",
+			"every node: [refused], dial conn=2 node=1",
+		},
+		fail: []string{
+			"dial, read E, step",
+			"[refused], dial conn=2 node=1 at=99ms",
+			"every node: [refused], dial conn=2 at=99ms",
+		},
+	},
+	"fatal": {
+		pass: []string{
+			"dial, read ?, hang up, step",
+			"slack: lag: dial, read E word=other, step, hang up at=1s",
+		},
+		fail: []string{
+			"dial, read ?, step",
+			"slack: dial, read E word=other, step, end",
+			"[sent], bytes, hang up",
+			"dial, write ?",
+		},
+	},
+	"unmatched": {
+		pass: []string{
+			"[sent], read T owner=2, read T, hang up, indeterminate, end",
+			"slack: acquire, dial, open, read T, step, write A, timed-out, end",
+		},
+		fail: []string{
+			"[sent], read T owner=2, step",
+			"[sent], read T, read T, timed-out, step",
+		},
+	},
+	"ends-sent": {
+		pass: []string{
+			"[sent], lose, indeterminate, end",
+			"[writing], hang up, step, forge, sent A, indeterminate, end",
+		},
+		fail: []string{
+			"[sent], lose, step, end",
+			"[sent], lose, not-sent",
+			"[writing], hang up, step, sent A, step",
+		},
+	},
+	"no-resend": {
+		pass: []string{
+			"[sent], lose, indeterminate, acquire, dial conn=2, write A conn=2 owner=2",
+		},
+		fail: []string{
+			"[sent], lose, dial conn=2, write A conn=2",
+			"[sent], lose, dial conn=2, write A conn=2 owner=2",
+			"[held], acquire, write A",
+		},
+	},
+	"not-sent": {
+		pass: []string{
+			"[writing], unsent, lose, step, dial conn=2, write A conn=2, sent A conn=2",
+			"slack: [writing], unsent, lose, indeterminate",
+			"[releasing], release op=3, not-sent op=3",
+		},
+		fail: []string{
+			"[sent], not-sent",
+			"[writing], not-sent, step, sent A",
+			"[writing], unsent, indeterminate",
+			"slack: acquire, dial, indeterminate",
+			"acquire, dial, not-sent, write A op=0, sent A",
+		},
+	},
+	"cancel": {
+		pass: []string{
+			"acquire, cancel, not-sent, step",
+			"[sent], cancel, hang up, indeterminate, step",
+			"[writing], cancel, step, sent A, hang up, indeterminate, step",
+			"[releasing], release op=3, cancel op=2, indeterminate op=2, step",
+			"slack: [sent], cancel, step, read T, timed-out, end",
+		},
+		fail: []string{
+			"acquire, cancel, step",
+			"[sent], cancel, indeterminate, step",
+			"[sent], cancel, hang up, not-sent",
+			"[sent], acquire op=6, cancel op=6, not-sent op=6, hang up",
+		},
+	},
+	"orphan": {
+		pass: []string{
+			"[left], read A, write R, step, read R, end",
+		},
+		fail: []string{
+			"[left], read A, step",
+			"[left], read A, write R token=8, step",
+			"[orphan], [again], step",
+		},
+	},
+	"lane": {
+		pass: []string{
+			"[orphan], acquire, [again], write R conn=2, write A conn=2 owner=2, step",
+			"[orphan], [again], write R conn=2, step, lose conn=2 at=5s, step, end",
+		},
+		fail: []string{
+			"[orphan], end",
+			"[orphan], acquire, [again], write A conn=2 owner=2, write R conn=2",
+			"[left], read A, write R, step, lose, step, [again], step",
+			"dial, read A, read A token=8, hang up, [again], write R conn=2, write R conn=2 token=8",
+		},
+	},
+	"close-proves-nothing": {
+		pass: []string{
+			"[releasing], lose, step, [again], write R conn=2, request R, free, read N conn=2, not-found",
+		},
+		fail: []string{
+			"[releasing], request R, free, lose, released",
+		},
+	},
+	"committed": {
+		pass: []string{
+			"[held], forge, release, write R, read R, released",
+		},
+		fail: []string{
+			"[sent], read A, granted",
+			"[sent], [granted], read T, timed-out",
+			"[releasing], read R, released",
+		},
+	},
+	"holder": {
+		pass: []string{
+			"[held], read A, hang up, step, [again], step",
+		},
+		fail: []string{
+			"[held], read A, hang up, step, [again], write R conn=2",
+			"[sent], [granted], read A, write R, granted",
+			"acquire, dial, write A lease=1000",
+		},
+	},
+	"returns": {
+		pass: []string{
+			"acquire, not-sent at=2009ms, acquire, crash, end",
+			"acquire, rewind, not-sent at=3s",
+			"drift: acquire, not-sent at=2.2s",
+			"close, dial, hang up, step, lose at=9s, closed",
+		},
+		fail: []string{
+			"acquire, not-sent at=2010ms",
+			"[sent], end",
+			"[held], granted",
+		},
+	},
+	"determinate": {
+		pass: []string{
+			"[two], read T, timed-out, step, hang up at=2s, indeterminate op=6",
+		},
+		fail: []string{
+			"[sent], hang up, indeterminate",
+			"[sent], read M, hang up, indeterminate",
+		},
+	},
+	"recovers": {
+		pass: []string{
+			"first call: [held], acquire, not-sent",
+			"heal, acquire tries=2, not-sent, acquire tries=1, dial, write A, [granted], read A, granted",
+		},
+		fail: []string{
+			"first call: acquire, not-sent",
+			"heal, acquire tries=1, not-sent",
+		},
+	},
+}
+
+func TestInvariants(t *testing.T) {
+	for _, id := range IDs {
+		t.Run(id, func(t *testing.T) {
+			s := scripts[id]
+			require.NotEmpty(t, s.fail)
+			require.NotZero(t, check(t, s.pass[0]).Score().Exercised&SetOf(id))
+			for _, script := range s.pass {
+				require.Empty(t, check(t, script).Failures(), script)
+			}
+			for _, script := range s.fail {
+				c := check(t, script)
+				require.Equal(t, id, broken(c), "%s: %v", script, c.Failures())
+				require.Equal(t, SetOf(id), c.Score().Broken&c.Score().Exercised)
+				require.Len(t, c.Failures()[0].Evidence(), 2)
+			}
+		})
+	}
+}
