@@ -9,11 +9,14 @@ import (
 // TakeProbes returns the hits of every coverage probe since the last call, by name, including the probes with none.
 func (r *Runner) TakeProbes() map[string]uint64 { return r.allProbes.Take() }
 
-// Covered returns the number of seeds of a scenario within which a coverage probe must be hit. If it is not, the
+// Covered returns the number of seeds of a sweep within which a coverage probe must be hit. If it is not, the
 // simulations no longer test what the probe stands for. Covered returns 0 if another scenario covers the probe.
-func Covered(scenario, probe string) (seeds uint64) {
+//
+// It also returns 0 for every client but the core, with which the floors were measured. Another client lacks the core's
+// probes and may never reach some stages of a request; the [Scorecard] says what it did not exercise.
+func Covered(s Spec, probe string) (seeds uint64) {
 	floor := coverage.FloorOf(probe)
-	if cmp.Or(floor.Scenario, Mix) != scenario {
+	if s.Client != "" || cmp.Or(floor.Scenario, Mix) != s.Scenario {
 		return 0
 	}
 	return floor.Seeds

@@ -8,7 +8,6 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/cluster"
 )
 
 // change changes one outcome that a client reports.
@@ -93,17 +92,14 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				core, err := demux.New(o)
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
-			runners := [...]*Runner{
-				NewRunner(core.New(newFalsifying)),
-				NewRunner(core.New(newFalsifying)),
-				newRunner(func() *cluster.Cluster { return cluster.New(core.New(newFalsifying)) }),
-			}
-			runs, found := 0, [len(runners)]int{}
+			r := NewRunner(core.New(newFalsifying))
+			selections := [...]Checks{CheckReference, CheckLinearizability | CheckInvariants, CheckLinearizability}
+			runs, found := 0, [len(selections)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
 				for seed := range uint64(50) {
-					for k, r := range runners {
+					for k, checks := range selections {
 						applied = false
-						res, err := r.Run(seed, Config{Scenario: scenario})
+						res, err := r.Run(seed, Config{Scenario: scenario, Checks: checks, FailFast: true})
 						require.NoError(t, err)
 						switch {
 						case !applied:

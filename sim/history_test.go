@@ -9,7 +9,6 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/cluster"
 )
 
 // With the invariants and the reference model off, the history alone exposes a client that claims to know too much.
@@ -26,10 +25,10 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 			return effects
 		})
 
-		r := newRunner(func() *Cluster { return cluster.New(core.New(newCore)) })
+		r := NewRunner(core.New(newCore))
 		found := false
 		for seed := uint64(0); seed < 2000 && !found; seed++ {
-			res, err := r.Run(seed, Config{Scenario: "capacity"})
+			res, err := r.Run(seed, Config{Scenario: "capacity", Checks: CheckLinearizability})
 			require.NoError(t, err)
 			found = res.Property == checker.TimedOutWhileFree
 		}

@@ -14,9 +14,9 @@ import (
 
 // Result is the verdict on one simulation, with its reasons.
 type Result struct {
-	Seed     uint64  `json:"seed"`
-	Scenario string  `json:"scenario"` // the scenario that ran; never Mix
-	Verdict  Verdict `json:"verdict"`
+	Seed    uint64  `json:"seed"`
+	Spec            // what ran; the scenario is never Mix
+	Verdict Verdict `json:"verdict"`
 
 	// Property is the ID of the violated property or, if the verdict is Unknown, of the limit that was reached.
 	Property string `json:"property,omitempty"`
@@ -26,7 +26,7 @@ type Result struct {
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
 	Evidence []string `json:"evidence,omitempty"`
-	// Failure is the failure that stopped the run. It is nil if the verdict has another reason.
+	// Failure is the first failure of the run. It is nil if the verdict has another reason.
 	Failure *trace.Failure `json:"-"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
@@ -35,6 +35,8 @@ type Result struct {
 	Steps int64      `json:"steps"`      // number of steps taken
 	Ops   int64      `json:"operations"` // number of operations in the history
 
+	// FailFast says that the run had [Config.FailFast] set.
+	FailFast bool `json:"-"`
 	// Score says which of the selected invariants the run exercised and broke.
 	Score invariant.Score `json:"-"`
 	// Summary says what the run tested.
@@ -50,7 +52,7 @@ func (r *Result) Signature() string {
 	return signature
 }
 
-// setFailure records a failure that stopped the run.
+// setFailure records the first failure of the run.
 func (r *Result) setFailure(f *trace.Failure) {
 	switch {
 	case invariant.IsAssumption(f.Property):
@@ -63,6 +65,8 @@ func (r *Result) setFailure(f *trace.Failure) {
 
 	f.At = cmp.Or(f.At, r.At)
 	f.Step = cmp.Or(f.Step, r.Step)
+	r.At = f.At
+	r.Step = f.Step
 	r.Failure = f
 	r.Property = f.Property
 	r.Rule = f.Rule

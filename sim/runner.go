@@ -3,7 +3,9 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
@@ -43,13 +45,18 @@ func NewRunner(a *adapter.Adapter) *Runner {
 	return r
 }
 
-// Run is like the function [Run], for the Runner's core.
-func (r *Runner) Run(seed uint64, c Config) (Result, error) {
-	name := cmp.Or(c.Scenario, Mix)
-	if name == Mix {
-		name = Mixed(seed)
+// Close releases the resources of the Runner's clients. The core has none. A later Run creates new clients.
+func (r *Runner) Close() error {
+	if r.spare == nil {
+		return r.cluster.Close()
 	}
-	s, ok := scenario.Find(name)
+	return errors.Join(r.cluster.Close(), r.spare.Close())
+}
+
+// Run is like the function [Run], for the Runner's client. It also returns an error if the client could not be tested.
+func (r *Runner) Run(seed uint64, c Config) (Result, error) {
+	spec := r.Spec(c).ForSeed(seed)
+	s, ok := scenario.Find(spec.Scenario)
 	if !ok {
 		return Result{}, fmt.Errorf("there is no scenario %q", c.Scenario)
 	}
@@ -71,63 +78,98 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	}
 
 	r.probes = probe.Counts{}
-	failure, quiescent := r.simulate(&params, &c)
+	failure := r.simulate(&params, &c)
 	r.allProbes.Add(&r.probes)
 	if err := r.cluster.Err(); err != nil {
 		return Result{}, err
 	}
 
-	// Porcupine checks every history, even that of a run that was cut short.
-	r.history.Stop(r.cluster.Now())
-	h := r.history.History()
-	checked := r.checker.Check(h)
-
 	res := Result{
 		Seed:     seed,
-		Scenario: name,
+		Spec:     spec,
 		At:       r.cluster.Now(),
 		Step:     r.cluster.Steps(),
 		Hash:     Hash(r.cluster.Hash()),
 		Steps:    r.cluster.Steps(),
-		Ops:      int64(len(h.Ops)),
+		FailFast: c.FailFast,
+		Score:    r.cluster.Score(),
 	}
 	switch {
 	case failure != nil:
 		res.setFailure(failure)
-	case !quiescent && res.Steps >= params.StepsMax:
+	case r.cluster.Quiescent():
+	case res.Steps >= params.StepsMax:
 		res.Verdict = Unknown
 		res.Property = "steps"
 		res.Evidence = []string{"the simulation reached its step limit"}
-	case !quiescent:
+	default:
 		res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
 	}
-	res.addChecked(h, &checked)
-	res.Summarize(r.cluster.Now(), h, &checked, &r.probes)
+	r.checkHistory(&res)
 	return res, nil
 }
 
-// simulate resets the cluster and steps it until it is quiescent, fails, or reaches a limit. A panic of the client is
-// returned as a failure; any other panic propagates.
-func (r *Runner) simulate(p *cluster.Params, c *Config) (failure *trace.Failure, quiescent bool) {
+// checkHistory completes res with what the history shows, even if the run was cut short.
+func (r *Runner) checkHistory(res *Result) {
+	r.history.Stop(r.cluster.Now())
+	h := r.history.History()
+	res.Ops = int64(len(h.Ops))
+
+	var checked *checker.Result
+	if res.Checks.Has(CheckLinearizability) {
+		checked = new(r.checker.Check(h))
+		res.addChecked(h, checked)
+	}
+	res.Verdict = cmp.Or(res.Verdict, Pass)
+	res.summarize(r.cluster.Now(), h, checked, &r.probes)
+}
+
+// simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
+// first failure.
+func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SetChecks(invariant.Every&^c.Checks.Invariants(), c.Checks.Has(CheckReference))
 	r.cluster.Reset(p, c.Source)
-	for !quiescent && failure == nil && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy {
-		quiescent = !r.cluster.Step()
+	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
+		more = r.cluster.Step()
 		if c.Step != nil {
 			c.Step(r.cluster)
 		}
 
-		steps := r.cluster.Steps()
-		failure = r.cluster.Failure()
-		if failure == nil && c.CloneEvery > 0 && steps%c.CloneEvery == 0 {
-			failure = r.continueOnCopy()
+		switch failures := r.cluster.Failures(); {
+		case len(failures) > 0:
+			if first == nil {
+				first = headline(failures)
+			}
+			// Once the server has broken an assumption, nothing can be demanded of the client.
+			more = more && !c.FailFast && !slices.ContainsFunc(failures, isAssumption)
+		case more && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
+			first = r.continueOnCopy()
+			more = first == nil
 		}
 	}
-	return failure, quiescent
+	return first
 }
 
-// continueOnCopy replaces the cluster with a copy, which must have the same state encoding.
+func isAssumption(f *trace.Failure) bool { return invariant.IsAssumption(f.Property) }
+
+// headline returns the first of the failures of one step. If the client also diverged in that step, it notes what the
+// reference model did instead.
+func headline(failures []*trace.Failure) *trace.Failure {
+	first := *failures[0]
+	for _, f := range failures[1:] {
+		if f.EffectsDiffer() && !isAssumption(&first) {
+			first.Notes = append(slices.Clip(first.Notes), trace.WantLabel+": "+trace.EffectsText(f.Want))
+		}
+	}
+	return &first
+}
+
+// continueOnCopy replaces the cluster with a copy, which must have the same state encoding. It does nothing if the
+// client cannot be copied.
 func (r *Runner) continueOnCopy() *trace.Failure {
+	if _, ok := r.cluster.Client(0).(adapter.Cloner); !ok {
+		return nil
+	}
 	if r.spare == nil {
 		r.spare = cluster.New(r.adapter)
 	}

@@ -71,10 +71,10 @@ func TestCounters(t *testing.T) {
 	}
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
 	require.Equal(t, none, r.TakeProbes())
-	require.EqualValues(t, 10_000, Covered(Mix, "server.drop-reply"))
-	require.Zero(t, Covered("calm", "server.drop-reply"))
-	require.Zero(t, Covered(Mix, "held-grant/below-mark"))
-	require.EqualValues(t, 10_000, Covered("byzantine", "held-grant/below-mark"))
+	require.EqualValues(t, 10_000, Covered(Spec{Scenario: Mix}, "server.drop-reply"))
+	require.Zero(t, Covered(Spec{Scenario: "calm"}, "server.drop-reply"))
+	require.Zero(t, Covered(Spec{Scenario: Mix}, "held-grant/below-mark"))
+	require.EqualValues(t, 10_000, Covered(Spec{Scenario: "byzantine"}, "held-grant/below-mark"))
 }
 
 func TestText(t *testing.T) {
@@ -106,10 +106,8 @@ func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
 func (r *restless) Reset(demux.Options)                   { r.now = 0 }
 
 func TestClusterMustBecomeQuiescent(t *testing.T) {
-	r := newRunner(func() *cluster.Cluster {
-		return cluster.New(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
-	})
-	res, err := r.Run(1, Config{Scenario: "calm"})
+	r := NewRunner(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
+	res, err := r.Run(1, Config{Scenario: "calm", Checks: CheckLinearizability})
 	require.NoError(t, err)
 	require.Equal(t, Violation, res.Verdict)
 	require.Equal(t, Quiescence, res.Property)

@@ -36,7 +36,7 @@ type Config struct {
 	// StepsMax lowers the scenario's step limit, if it is positive. A run that reaches the limit is [Unknown].
 	StepsMax int64
 	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
-	// not change; this tests the copying that model checking relies on.
+	// not change; this tests the copying that model checking relies on. It is ignored if the client is no Cloner.
 	CloneEvery int64
 
 	// Start, if not nil, is called before the run with the parameters that were drawn.

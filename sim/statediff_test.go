@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
-	"ticketing/sim/internal/reference"
 )
 
 // The run page shows the step at which the states of the client and the reference model begin to differ, so the
@@ -16,7 +16,7 @@ func TestClientStateMatchesReferenceModel(t *testing.T) {
 	for seed := range uint64(400) {
 		_, err := r.Run(seed, Config{Step: func(c *cluster.Cluster) {
 			for i := range c.Params().Clients {
-				require.Nil(t, c.Core(i).(*reference.Lockstep).StateDiff(), "seed %d, step %d", seed, c.Steps())
+				require.Nil(t, c.Client(i).(*core.Client).StateDiff(), "seed %d, step %d", seed, c.Steps())
 			}
 		}})
 		require.NoError(t, err)

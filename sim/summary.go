@@ -6,15 +6,16 @@ import (
 	"ticketing/checker"
 	"ticketing/model"
 	"ticketing/model/probe"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
 // A Summary says what one or more runs tested. The zero value is the summary of no runs.
 //
-// In JSON it is an object with a member for each [Section], which maps names to counts and omits zeros.
+// In JSON it is an object with a member for each [Section], which maps names to counts and omits zeros, and the
+// member "scorecard".
 type Summary struct {
-	counts [maxCounters]uint64 // indexed like counters
+	Scorecard Scorecard
+	counts    [maxCounters]uint64 // indexed like counters
 }
 
 // A Section is a group of counts in a [Summary].
@@ -30,9 +31,6 @@ const (
 	Faults Section = "faults"
 	// Histories counts histories by the verdict of the linearizability check.
 	Histories Section = "histories"
-	// Rules counts, for each basic rule of the protocol, the runs in which a client had to apply it. Only a core with
-	// coverage probes contributes.
-	Rules Section = "rules"
 )
 
 // A Count is one number of a [Summary].
@@ -48,7 +46,7 @@ type counter struct {
 	probes  []probe.Probe
 }
 
-const maxCounters = 56
+const maxCounters = 40
 
 // counters is in the order of presentation. It changes only during package initialization.
 var counters []counter
@@ -88,30 +86,26 @@ func init() {
 	}
 
 	// A reply is reordered if it overtakes the reply to an older request of the same kind on its connection.
-	newCounter(Faults, "reordered-reply", "no-fifo/overtook")
+	newCounter(Faults, "reordered-reply", "reordered-reply")
 	// A drop is an injected loss of data in flight, or of a reply. Bytes sent to a closed socket do not count.
 	newCounter(Faults, "drop", "net.black-hole", "net.reset", "server.drop-reply", "byzantine.drop")
 	newCounter(Faults, "leader-change", "leader-change")
 	newCounter(Faults, "lease-expiry", "lease-expiry")
 	newCounter(Faults, "partition", "nemesis.partition")
-	newCounter(Faults, "lost-connection", "generations/lost")
-	newCounter(Faults, "failed-write", "torn-stream/failed")
+	newCounter(Faults, "lost-connection", "lost-connection")
+	newCounter(Faults, "failed-write", "failed-write")
 	newCounter(Faults, "stall", "net.stall", "net.stall-wrote", "net.zero-window")
 	newCounter(Faults, "crash", "node-crash", "client-crash")
 	newCounter(Faults, "pause", "pause")
 	newCounter(Faults, "clock-jump", "clock-jump")
 	newCounter(Faults, "byzantine-fault", "byzantine.*")
-	newCounter(Faults, "cancelled-request", "cancel/queued", "cancel/writing", "cancel/sent")
-
-	for _, r := range rule.All[:rule.NumBasic] {
-		newCounter(Rules, r.ID, r.ID+"/*")
-	}
+	newCounter(Faults, "cancellation", "cancel")
 }
 
-// Summarize sets r.Summary for a run of the given length, from its history, the verdict on that history, and the
-// coverage probes that the run hit. A [Runner] does this itself.
-func (r *Result) Summarize(length trace.Time, h *model.History, checked *checker.Result, hits *probe.Counts) {
-	r.Summary = Summary{}
+// summarize sets r.Summary for a run of the given length, from its history, the verdict on that history, and the
+// coverage probes that the run hit. The verdict is nil if the history was not checked.
+func (r *Result) summarize(length trace.Time, h *model.History, checked *checker.Result, hits *probe.Counts) {
+	r.Summary = Summary{Scorecard: scorecardOf(r.Seed, r.Checks.Invariants(), r.Score)}
 	counts := &r.Summary.counts
 	counts[countMillis] = uint64(length.Milliseconds())
 	for i := range h.Ops {
@@ -121,6 +115,7 @@ func (r *Result) Summarize(length trace.Time, h *model.History, checked *checker
 	}
 
 	switch {
+	case checked == nil:
 	case checked.Verdict == checker.Pass && checked.Grants == 0:
 		counts[countVacuous]++
 	case checked.Verdict == checker.Violation && Declares(r.Scenario, r.Property):
@@ -133,14 +128,12 @@ func (r *Result) Summarize(length trace.Time, h *model.History, checked *checker
 		for _, p := range c.probes {
 			counts[i] += hits.Hits(p)
 		}
-		if c.section == Rules {
-			counts[i] = min(counts[i], 1)
-		}
 	}
 }
 
 // Add adds other to s. Addition is commutative and associative.
 func (s *Summary) Add(other *Summary) {
+	s.Scorecard.add(&other.Scorecard)
 	for i, n := range &other.counts {
 		s.counts[i] += n
 	}
@@ -157,6 +150,8 @@ func (s *Summary) Counts(section Section) (counts []Count, total uint64) {
 	return counts, total
 }
 
+const scorecardMember = "scorecard"
+
 // MarshalJSON encodes s as described at [Summary].
 func (s Summary) MarshalJSON() ([]byte, error) {
 	sections := map[Section]map[string]uint64{}
@@ -168,15 +163,32 @@ func (s Summary) MarshalJSON() ([]byte, error) {
 			sections[c.section][c.name] = s.counts[i]
 		}
 	}
-	return json.Marshal(sections)
+
+	members := map[Section]any{scorecardMember: s.Scorecard}
+	for _, c := range counters {
+		members[c.section] = sections[c.section]
+	}
+	return json.Marshal(members)
 }
 
 // UnmarshalJSON decodes the output of MarshalJSON. It ignores counts that only other builds have.
 func (s *Summary) UnmarshalJSON(data []byte) error {
-	var sections map[Section]map[string]uint64
-	err := json.Unmarshal(data, &sections)
+	var members map[Section]json.RawMessage
+	err := json.Unmarshal(data, &members)
+	decode := func(member Section, into any) {
+		if err == nil && members[member] != nil {
+			err = json.Unmarshal(members[member], into)
+		}
+	}
+
+	decode(scorecardMember, &s.Scorecard)
+	var counts map[string]uint64
 	for i, c := range counters {
-		s.counts[i] = sections[c.section][c.name]
+		if i == 0 || c.section != counters[i-1].section {
+			clear(counts)
+			decode(c.section, &counts)
+		}
+		s.counts[i] = counts[c.name]
 	}
 	return err
 }

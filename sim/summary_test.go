@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
+	"ticketing/checker/invariant"
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/probe"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -50,7 +50,7 @@ func TestSummaryOfMix(t *testing.T) {
 
 	histories := nonzero(mix, Histories)
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
-	require.Len(t, nonzero(mix, Rules), rule.NumBasic)
+	require.Equal(t, invariant.IDs[:], mix.Scorecard.With(Held))
 	faults, _ := mix.Counts(Faults)
 	require.Len(t, nonzero(mix, Faults), len(faults))
 	require.Equal(t, expiries, nonzero(mix, Faults)["lease-expiry"])
@@ -64,8 +64,8 @@ func TestSummaryOfMix(t *testing.T) {
 
 func TestCalmTestsLess(t *testing.T) {
 	calm := summaryOf(t, 200, Config{Scenario: "calm"})
-	require.Contains(t, nonzero(calm, Rules), "match")
-	require.NotContains(t, nonzero(calm, Rules), "fatal")
+	require.Contains(t, calm.Scorecard.With(Held), "match")
+	require.Contains(t, calm.Scorecard.With(NotExercised), "fatal")
 	require.NotContains(t, nonzero(calm, Faults), "leader-change")
 	require.NotContains(t, nonzero(calm, Faults), "drop")
 }
@@ -120,8 +120,8 @@ func TestFirstFailureStands(t *testing.T) {
 
 func TestViolationIsExpectedOnlyIfDeclared(t *testing.T) {
 	for scenario, want := range map[string]string{"grants-lost": "expected-violation", "calm": "violation"} {
-		res := Result{Scenario: scenario, Verdict: Assumption, Property: "a-lease"}
-		res.Summarize(0, &model.History{}, &checker.Result{Verdict: checker.Violation}, &probe.Counts{})
+		res := Result{Spec: Spec{Scenario: scenario}, Verdict: Assumption, Property: "a-lease"}
+		res.summarize(0, &model.History{}, &checker.Result{Verdict: checker.Violation}, &probe.Counts{})
 		require.Equal(t, map[string]uint64{want: 1}, nonzero(res.Summary, Histories))
 	}
 }

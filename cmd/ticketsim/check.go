@@ -240,11 +240,11 @@ func (c *checkCmd) flags() (flags []string) {
 
 // printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags.
 func printVerdict(w io.Writer, v *fileResult, flags ...string) {
-	grants := fmt.Sprintf("%d grants", v.Grants)
+	grants := report.Plural(v.Grants, "grant")
 	if v.Grants == 0 {
 		grants = "no checkable grant"
 	}
-	fmt.Fprintf(w, "%s: %v; %d operations, %s\n", cmp.Or(v.File, "live"), v.Verdict, v.Ops, grants)
+	fmt.Fprintf(w, "%s: %v; %s, %s\n", cmp.Or(v.File, "live"), v.Verdict, report.Plural(v.Ops, "operation"), grants)
 	for _, f := range v.Violations {
 		where := "key " + f.Key
 		if f.Key == "" {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/explore"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
@@ -115,7 +116,7 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 		return failed // an infinite run cannot be replayed
 	}
 
-	session := sweep.NewSession(t.newRunner)
+	session := sweep.NewSession(core.New(t.newCore))
 	file, res, err := v.Replay(session)
 	if err != nil {
 		return exitWith(statusInternal, "%s: %v", x.Scope, err)

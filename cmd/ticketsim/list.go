@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"ticketing/sim"
@@ -21,14 +20,6 @@ func (c *listCmd) Run(t *tool) error {
 	}
 	for _, s := range explore.Scopes() {
 		fmt.Fprintln(t.out, s)
-	}
-	return nil
-}
-
-// checkScenario validates the value of --scenario.
-func checkScenario(name string) error {
-	if !slices.Contains(sim.Scenarios(), name) {
-		return fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", name)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
-	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter"
 )
 
 const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock
@@ -52,12 +52,15 @@ type cli struct {
 
 // A tool is the environment in which a command runs.
 type tool struct {
-	ctx     context.Context // canceled by the first signal; the cause carries the exit status
-	stdin   io.Reader
-	out     *bufio.Writer                           // results; run flushes it and reports write errors
-	stderr  *terminal                               // progress and errors
-	quiet   bool                                    // suppresses progress
-	newCore func(demux.Options) (demux.Core, error) // creates the client core under test; tests substitute faulty ones
+	ctx    context.Context // canceled by the first signal; the cause carries the exit status
+	stdin  io.Reader
+	out    *bufio.Writer      // results; run flushes it and reports write errors
+	stderr *terminal          // progress and errors
+	quiet  bool               // suppresses progress
+	guests []*adapter.Adapter // the clients that have been compiled
+
+	// newCore creates the client core under test. Tests substitute faulty ones.
+	newCore func(demux.Options) (demux.Core, error)
 
 	// Only tests set these.
 	chunkSeeds uint64   // overrides the chunk size of sweeps
@@ -78,8 +81,6 @@ func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
 }
 
 func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
-
-func (t *tool) newRunner() *sim.Runner { return sim.NewRunner(core.New(t.newCore)) }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.
 func (t *tool) run(args []string) status {

@@ -15,10 +15,12 @@ import (
 
 // reportCmd merges the results of sweeps. If a directory has results from several builds, only the latest counts.
 type reportCmd struct {
-	Dirs   []string `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
-	Out    string   `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
-	Probes bool     `help:"Print the hit count of every coverage probe."`
-	JSON   bool     `name:"json" help:"Print one JSON object per scenario."`
+	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
+	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
+	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
+	Rules  bool       `help:"Print the scorecard: the status of every rule."`
+	Probes bool       `help:"Print the hit count of every coverage probe."`
+	JSON   bool       `name:"json" help:"Print one JSON object per scenario."`
 }
 
 // Run implements "ticketsim report".
@@ -27,9 +29,16 @@ func (c *reportCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	r := report.New(results, sweep.NewSession(t.newRunner))
+	r := report.New(results, nil)
 	if len(r.Totals) == 0 {
 		return exitWith(statusUnknown, "nothing ran")
+	}
+
+	if spec := r.Totals[0].Spec; len(r.Findings) > 0 && (c.Client != "" || isBuiltIn(spec.ClientName())) {
+		// If this fails, the report is still written, without diagrams.
+		if r.Session, err = t.session(spec, c.Client); err == nil {
+			defer r.Session.Close()
+		}
 	}
 
 	var ran []sweep.Finding
@@ -41,7 +50,7 @@ func (c *reportCmd) Run(t *tool) error {
 			t.encode(total)
 			continue
 		}
-		summary.print(t.out)
+		summary.print(t.out, c.Rules)
 		if len(total.Repeated) > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, counted once: %s\n", formatList(total.Repeated))
 		}
@@ -55,7 +64,7 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 	if c.Probes && !c.JSON {
 		for _, total := range r.Totals {
-			fmt.Fprintf(t.out, "\n%s:\n", total.Scenario)
+			fmt.Fprintf(t.out, "\n%s:\n", total.Label())
 			printProbes(t.out, total.Probes)
 		}
 	}
@@ -120,11 +129,11 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 // missingError returns an error if shards or seeds of a sweep are missing from the results.
 func missingError(t *sweep.Total) (err error) {
 	if len(t.Absent) > 0 {
-		err = exitWith(statusUnknown, "%s: no results for shard %s", t.Scenario, formatList(t.Absent))
+		err = exitWith(statusUnknown, "%s: no results for shard %s", t.Label(), formatList(t.Absent))
 	}
 	if len(t.Missing) > 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "%s: %s seeds are missing: %s",
-			t.Scenario, report.FormatNumber(t.Missing.Seeds()), formatList(t.Missing)))
+			t.Label(), report.FormatNumber(t.Missing.Seeds()), formatList(t.Missing)))
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,24 +18,24 @@ import (
 )
 
 type runCmd struct {
-	Target   string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
-	Scenario string `placeholder:"NAME" help:"Scenario of the seed (default mix). See 'ticketsim list scenarios'."`
-	Trace    bool   `help:"Print every event."`
-	At       *int64 `placeholder:"STEP" help:"Print the state of the whole cluster after this step."`
-	Shrink   bool   `help:"Shrink the failure and print the minimal counterexample."`
-	Why      bool   `help:"Find the step that makes the failure likely."`
-	Record   string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
-	History  string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
-	Bisect   bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
-	HTML     string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
-	JSON     bool   `name:"json" help:"Print JSON lines (go doc ./sim/report/timeline), or one object per file."`
+	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
+	specFlags
+	Trace   bool   `help:"Print every event."`
+	At      *int64 `placeholder:"STEP" help:"Print the state of the whole cluster after this step."`
+	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
+	Why     bool   `help:"Find the step that makes the failure likely."`
+	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
+	Bisect  bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
+	HTML    string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
+	JSON    bool   `name:"json" help:"Print JSON lines (go doc ./sim/report/timeline), or one object per file."`
 }
 
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
-		if *c != (runCmd{Target: c.Target, JSON: c.JSON}) {
-			return fmt.Errorf("%s is a directory: only --json is supported", c.Target)
+		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: specFlags{Client: c.Client}}) {
+			return fmt.Errorf("%s is a directory: only --json and --client are supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
@@ -57,14 +56,12 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		}
 	}
 
-	s := sweep.NewSession(t.newRunner)
-	p := t.begin(work{unit: "running the simulation"})
-	file, err := c.load(s, r)
-	p.end()
+	s, file, err := c.load(t, r)
 	if err != nil {
 		return err
 	}
-	r.Build = sweep.Build("")
+	defer s.Close()
+	r.Build = s.Build()
 
 	if c.HTML != "" {
 		if err := c.writePage(t, s, file, r.Command); err != nil {
@@ -133,42 +130,61 @@ func (t *tool) findCause(s *sweep.Session, f *replay.File) []timeline.Estimate {
 	return s.FindCause(t.ctx, f)
 }
 
-// load reads the target replay file or, if the target is a seed, records one in memory.
-func (c *runCmd) load(s *sweep.Session, r *runReport) (*replay.File, error) {
-	seed, seedErr := sweep.ParseNumber(c.Target)
-	if seedErr == nil && c.Bisect {
-		return nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
+// load reads the target replay file or, if the target is a seed, records one in memory. It also returns a session for
+// the file's client.
+func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, error) {
+	if seed, err := sweep.ParseNumber(c.Target); err == nil {
+		return c.recordSeed(t, seed, r)
 	}
-	if seedErr != nil {
-		if c.Scenario != "" {
-			return nil, errors.New("--scenario: a replay file specifies its own scenario")
-		}
-		r.File = c.Target
-		r.Command = report.Command("run", c.Target)
-		if replay.IsLine(c.Target) {
-			r.File = "inline replay"
-			return replay.ParseLine(c.Target)
-		}
-		file, err := replay.Load(c.Target)
-		if err != nil {
-			err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
-		}
-		return file, err
+	file, err := c.readFile(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.Command = report.ReplayCommand(c.Target, file.Spec)
+	s, err := t.session(file.Spec, c.Client)
+	return s, file, err
+}
+
+func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
+	if c.specFlags != (specFlags{Client: c.Client}) {
+		return nil, errors.New("a replay file specifies its own --scenario and --checks")
+	}
+	if replay.IsLine(c.Target) {
+		r.File = "inline replay"
+		return replay.ParseLine(c.Target)
+	}
+	r.File = c.Target
+	file, err := replay.Load(c.Target)
+	if err != nil {
+		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
+	}
+	return file, err
+}
+
+func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session, *replay.File, error) {
+	if c.Bisect {
+		return nil, nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
+	}
+	spec, err := c.spec()
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := t.session(spec, c.Client)
+	if err != nil {
+		return nil, nil, err
 	}
 
-	scenario := cmp.Or(c.Scenario, sim.Mix)
-	if err := checkScenario(scenario); err != nil {
-		return nil, err
-	}
-	file, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
+	p := t.begin(work{unit: "running the simulation"})
+	defer p.end()
+	file, res, err := replay.Record(s, seed, spec.Apply(sim.Config{}))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if again := s.CheckDeterminism(res); again.Property != res.Property {
-		return nil, exitWith(statusInternal, "%s", report.Describe(&again))
+		return nil, nil, exitWith(statusInternal, "%s", report.Describe(&again))
 	}
-	r.Command = report.SeedCommand(&res)
-	return file, nil
+	r.Command = report.SeedCommand(seed, spec)
+	return s, file, nil
 }
 
 // replay runs file and collects the events and the state that the flags ask for.

@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// unreadable is the state of a file that cannot be loaded.
+// unreadable is the state of a file that cannot be loaded, or whose client cannot.
 const unreadable sweep.ReplayState = "unreadable"
 
 // runDirectory replays every replay file under the target directory and prints one line for each.
@@ -32,7 +32,6 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return exitWith(statusUnknown, "%s contains no *.replay files", c.Target)
 	}
 
-	s := sweep.NewSession(t.newRunner)
 	var failed error
 	states := map[sweep.ReplayState]int{}
 	p := t.begin(work{unit: "replay files"})
@@ -44,11 +43,8 @@ func (c *runCmd) runDirectory(t *tool) error {
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
 
 		r := runReport{File: file, Command: report.Command("run", file), Replayed: sweep.Replayed{State: unreadable}}
-		recorded, err := replay.Load(file)
-		if err == nil {
-			r.Replayed = s.Replay(recorded, sim.Config{})
-			err = replayError(&r.Replayed)
-		} else {
+		err := c.replayFile(t, &r)
+		if r.State == unreadable {
 			r.Why = err.Error()
 		}
 
@@ -61,13 +57,30 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 	}
 
-	summary := fmt.Sprintf("%d replay files: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
-		len(files), states[sweep.StillFails], states[sweep.FailsDifferently], states[sweep.Passes],
-		states[sweep.Diverged], states[unreadable])
+	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
+		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
+		states[sweep.Passes], states[sweep.Diverged], states[unreadable])
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)
 		return context.Cause(t.ctx)
 	}
 	status, _ := statusOf(failed)
 	return errors.Join(exitWith(status, "%s", summary), context.Cause(t.ctx))
+}
+
+// replayFile replays r.File and fills in r.
+func (c *runCmd) replayFile(t *tool, r *runReport) error {
+	file, err := replay.Load(r.File)
+	if err != nil {
+		return err
+	}
+	s, err := t.session(file.Spec, c.Client)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+
+	r.Command = report.ReplayCommand(r.File, file.Spec)
+	r.Replayed = s.Replay(file, sim.Config{})
+	return replayError(&r.Replayed)
 }

@@ -59,14 +59,14 @@ func (r *runReport) record(file string) error {
 	if err := saveNew(file, r.Replayed.File); err != nil {
 		return fmt.Errorf("--record: %w", err)
 	}
-	r.Command = report.Command("run", file)
+	r.Command = report.ReplayCommand(file, r.Result.Spec)
 	return nil
 }
 
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
 func (r *runReport) print(w io.Writer) {
-	fmt.Fprintf(w, "%s, %d steps, %d operations, hash %v, build %v\n",
-		r.verdict(), r.Result.Steps, r.Result.Ops, r.Result.Hash, r.Build)
+	fmt.Fprintf(w, "%s, %s, %s, hash %v, build %v\n", r.verdict(),
+		report.Plural(r.Result.Steps, "step"), report.Plural(r.Result.Ops, "operation"), r.Result.Hash, r.Build)
 	failed := r.State.Fails()
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
@@ -80,7 +80,8 @@ func (r *runReport) print(w io.Writer) {
 		if !r.minimal {
 			caveat = "; there may be a shorter run"
 		}
-		fmt.Fprintf(w, "shrunk from %d steps to %d%s:\n%s", r.originalSteps, r.Result.Step, caveat, r.timeline.Text())
+		fmt.Fprintf(w, "shrunk from %s to %d%s:\n%s",
+			report.Plural(r.originalSteps, "step"), r.Result.Step, caveat, r.timeline.Text())
 	} else {
 		printEvents(w, r.shown)
 	}
@@ -95,7 +96,7 @@ func (r *runReport) print(w io.Writer) {
 // verdict names the seed or replay file and its outcome.
 func (r *runReport) verdict() string {
 	if r.File == "" {
-		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Scenario, r.Result.Verdict)
+		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Label(), r.Result.Verdict)
 	}
 	if r.Why == "" {
 		return fmt.Sprintf("%s: %s", r.File, r.State)

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 			os.Exit(int(t.run(os.Args[1:])))
 		},
 		"tickethang": func() {
-			sweep.Build(sim.Mix) // computing the fingerprint can take longer than the limit below
+			sim.Fingerprint() // computing the fingerprint can take longer than the limit below
 			sweep.StepCPU = 50 * time.Millisecond
 			loop := func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 				for rounds := 0; in.Kind == demux.InputCancel; rounds++ {

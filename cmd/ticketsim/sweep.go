@@ -13,25 +13,29 @@ import (
 	"strconv"
 	"time"
 
+	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
 type sweepCmd struct {
-	Seeds       *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
-	For         *time.Duration `placeholder:"DURATION" help:"Stop after this time, for example 10m."`
-	Scenario    string         `placeholder:"NAME" default:"mix" help:"See 'ticketsim list scenarios' (default mix)."`
-	Jobs        int            `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
-	MaxFindings int            `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
-	Out         string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
-	Shard       *sweep.Shard   `placeholder:"I/N" help:"Run shard I of N (default: from JOB_COMPLETION_INDEX)."`
-	Probes      bool           `help:"Print the hit count of every coverage probe."`
-	JSON        bool           `name:"json" help:"Print the result as one JSON object."`
+	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
+	For   *time.Duration `placeholder:"DURATION" help:"Stop after this time, for example 10m."`
+	specFlags
+	Jobs        int          `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
+	MaxFindings int          `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
+	Out         string       `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
+	Shard       *sweep.Shard `placeholder:"I/N" help:"Run shard I of N (default: from JOB_COMPLETION_INDEX)."`
+	Rules       bool         `help:"Print the scorecard: the status of every rule."`
+	Probes      bool         `help:"Print the hit count of every coverage probe."`
+	JSON        bool         `name:"json" help:"Print the result as one JSON object."`
 }
 
 // Run implements "ticketsim sweep".
 func (c *sweepCmd) Run(t *tool) error {
-	switch err := checkScenario(c.Scenario); {
+	spec, err := c.spec()
+	switch {
 	case err != nil:
 		return err
 	case c.For != nil && *c.For <= 0:
@@ -43,25 +47,33 @@ func (c *sweepCmd) Run(t *tool) error {
 	}
 	c.Jobs = cmp.Or(c.Jobs, runtime.GOMAXPROCS(0))
 
-	plan, err := c.plan()
+	plan, err := c.plan(spec)
 	if err != nil {
 		return err
 	}
+	client, err := t.client(spec, c.Client)
+	if err != nil {
+		return err
+	}
+	plan.Build = sweep.NewSession(client).Build()
 
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
 	}
-	r, err := c.sweep(t, plan)
+	r, err := c.sweep(t, plan, client)
 	if r == nil {
 		return err
 	}
 	err = errors.Join(err, r.check(t.ctx))
 
 	if c.JSON {
-		t.encode(&r.Chunk)
+		t.encode(struct {
+			*sweep.Chunk
+			Commands map[string]string `json:"rule_commands,omitempty"`
+		}{r.Chunk, report.RuleCommands(r.Chunk)})
 		return err
 	}
-	r.print(t.out)
+	r.print(t.out, c.Rules)
 	report.WriteFindings(t.out, r.found)
 	if c.Probes {
 		printProbes(t.out, r.Probes)
@@ -70,8 +82,8 @@ func (c *sweepCmd) Run(t *tool) error {
 }
 
 // plan selects the seeds to run, according to the flags and the environment.
-func (c *sweepCmd) plan() (sweep.Plan, error) {
-	p := sweep.Plan{Build: sweep.Build(c.Scenario), Scenario: c.Scenario, Seeds: sweep.Range{To: 10_000}}
+func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
+	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}}
 	p.Timed = c.For != nil
 	if p.Timed {
 		p.Seeds.To = math.MaxUint64
@@ -103,17 +115,17 @@ const shrinkDivisor = 10
 
 // sweep runs a plan. It returns an error if the sweep stopped early or the output directory failed. The report is nil
 // if the sweep could not start.
-func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
+func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sweepReport, error) {
 	o := sweep.Options{
-		Scenario: plan.Scenario, Seeds: plan.Seeds, Shard: plan.Shard, ChunkSeeds: t.chunkSeeds,
-		Workers: c.Jobs, FindingsMax: c.MaxFindings, NewRunner: t.newRunner,
+		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard, ChunkSeeds: t.chunkSeeds,
+		Workers: c.Jobs, FindingsMax: c.MaxFindings, Adapter: client,
 	}
 
 	var store *sweep.Store
 	if c.Out != "" {
 		p := t.begin(work{unit: "replaying the findings of earlier sweeps"})
 		var err error
-		if store, err = sweep.OpenStore(c.Out, t.newRunner, report.Comment); err == nil {
+		if store, err = sweep.OpenStore(c.Out, client, report.Comment); err == nil {
 			defer store.Close()
 			plan.Program, err = sweep.ProgramHash()
 			plan.Program += t.program
@@ -169,7 +181,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan) (*sweepReport, error) {
 		// Report everything in the directory, including the results of earlier sweeps.
 		r.Chunk = &store.Total(&plan).Chunk
 		if err == nil {
-			p := t.begin(work{unit: fmt.Sprintf("shrinking %d findings", len(r.Findings))})
+			p := t.begin(work{unit: "shrinking " + report.Plural(len(r.Findings), "finding")})
 			err = store.AddReplayFiles(ctx, r.Findings, c.Jobs)
 			p.end()
 		}

@@ -31,12 +31,7 @@ var verdictPhrases = map[sim.Verdict]string{
 	sim.InternalError: "hit an internal error",
 }
 
-func formatSeeds(n uint64) string {
-	if n == 1 {
-		return "1 seed"
-	}
-	return report.FormatNumber(n) + " seeds"
-}
+func formatSeeds(n uint64) string { return report.Plural(n, "seed") }
 
 // check returns every reason why the sweep did not pass, or nil if it did.
 func (r *sweepReport) check(ctx context.Context) (err error) {
@@ -46,7 +41,7 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	if err == nil { // a failure matters more than coverage, and may be why a probe was missed
 		for _, name := range r.NotCovered() {
 			err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
-				name, formatSeeds(r.Seeds), r.Scenario))
+				name, formatSeeds(r.Seeds), r.Label()))
 		}
 	}
 	if r.Seeds == 0 {
@@ -80,8 +75,9 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
-// print writes the verdict of the sweep and, unless findings need the room, what it tested.
-func (r *sweepReport) print(w io.Writer) {
+// print writes the verdict of the sweep and, unless findings need the room, what it tested. It names every broken
+// rule, in the whole scorecard if rules is set.
+func (r *sweepReport) print(w io.Writer, rules bool) {
 	verdict := "passed"
 	if r.Seeds == 0 {
 		verdict = "nothing ran"
@@ -90,7 +86,7 @@ func (r *sweepReport) print(w io.Writer) {
 		verdict = report.FormatNumber(failed) + " failed"
 	}
 
-	name := r.Scenario
+	name := r.Label()
 	if r.shard.Count > 0 {
 		name += fmt.Sprintf(", shard %v", r.shard)
 	}
@@ -106,6 +102,11 @@ func (r *sweepReport) print(w io.Writer) {
 	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, verdict, speed, r.Hash)
 	if r.Seeds > 0 && r.Failed() == 0 {
 		fmt.Fprint(w, report.SummaryText(&r.Summary))
+	}
+	if rules {
+		fmt.Fprint(w, report.ScorecardText(r.Chunk))
+	} else {
+		fmt.Fprint(w, report.BrokenText(&r.Summary.Scorecard))
 	}
 }
 

@@ -35,7 +35,7 @@ func TestSweepStatus(t *testing.T) {
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
 		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0}}, statusPassed, ""},
 	} {
-		r := sweepReport{Chunk: &sweep.Chunk{Scenario: sim.Mix, Sum: c.sum}}
+		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix}, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)

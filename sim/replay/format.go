@@ -89,8 +89,6 @@ func Parse(text []byte) (*File, error) {
 func (f *File) parseField(line string) (err error) {
 	name, value, _ := strings.Cut(line, " ")
 	switch name {
-	case "scenario":
-		f.Scenario = value
 	case "seed":
 		f.Seed, err = strconv.ParseUint(value, 10, 64)
 	case "build":
@@ -102,7 +100,7 @@ func (f *File) parseField(line string) (err error) {
 	case "shrunk":
 		f.Shrunk = true
 	default:
-		err = errors.New("unknown field")
+		err = f.Set(name, value)
 	}
 
 	if e, ok := errors.AsType[*strconv.NumError](err); ok {
@@ -131,7 +129,10 @@ func (f *File) Text() []byte {
 		fmt.Fprintf(&b, "# %s\n", strings.TrimSuffix(line, "\n"))
 	}
 
-	fmt.Fprintf(&b, "scenario %s\nseed %d\n", f.Scenario, f.Seed)
+	for _, s := range f.Settings() {
+		fmt.Fprintf(&b, "%s %s\n", s.Name, s.Value)
+	}
+	fmt.Fprintf(&b, "seed %d\n", f.Seed)
 	if f.Build != 0 {
 		fmt.Fprintf(&b, "build %v\n", f.Build)
 	}

@@ -7,6 +7,7 @@
 //	# Two grants arrive in one read. The request for the first was canceled.
 //	# The second must still be reported.
 //	scenario swarm
+//	client full
 //	seed 4711
 //	build 0123456789abcdef
 //	verdict violation reference-model: rule match
@@ -30,9 +31,9 @@ import (
 // A File is a recorded run with its expected result.
 type File struct {
 	Comment  string   // free text, without the leading "# " of each line
-	Scenario string   // the scenario that ran; never [sim.Mix]
+	sim.Spec          // what ran; the scenario is never [sim.Mix]
 	Seed     uint64   // where the run came from; a replay uses only Draws
-	Build    sim.Hash // [sim.Fingerprint] of the recording build, or 0 if unknown
+	Build    sim.Hash // identifies the recording simulator and client, or 0 if unknown
 
 	Verdict  sim.Verdict
 	Property string // ID of the violated property; empty if the run passed
@@ -49,8 +50,8 @@ type Runner interface {
 	Run(seed uint64, c sim.Config) (sim.Result, error)
 }
 
-// Record runs a simulation on r and records its draws, which come from c.Source or, if that is nil, from seed. It
-// fails only if r does. The caller sets Comment and Build.
+// Record runs a simulation on r and records its draws, which come from c.Source or, if that is nil, from seed. The
+// run ends at its first failure. Record fails only if r does. The caller sets Comment and Build.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	if c.Source == nil {
 		var seeded choice.Seeded
@@ -59,6 +60,7 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	}
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
+	c.FailFast = true
 
 	res, err := r.Run(seed, c)
 	if err != nil {
@@ -66,7 +68,7 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	}
 
 	f := &File{
-		Scenario: res.Scenario,
+		Spec:     res.Spec,
 		Seed:     seed,
 		Verdict:  res.Verdict,
 		Property: res.Property,
@@ -79,7 +81,8 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	return f, res, nil
 }
 
-// Replay runs f on r and returns a new recording of that run. It ignores c.Scenario and c.Source.
+// Replay runs f on r and returns a new recording of that run. The file's Spec and draws override c. The caller
+// chooses an r for the file's client.
 //
 // The error is a [*choice.Divergence] if the simulation makes a draw that f does not have, and another error if it
 // leaves draws unused. In both cases recorded and res describe a similar run (see [choice.Replay]), which can show
@@ -88,9 +91,8 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	var src choice.Replay
 	src.Reset(f.Draws)
 	c.Source = &src
-	c.Scenario = f.Scenario
 
-	recorded, res, err = Record(r, f.Seed, c)
+	recorded, res, err = Record(r, f.Seed, f.Apply(c))
 	if err != nil {
 		return nil, res, err
 	}

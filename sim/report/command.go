@@ -9,7 +9,7 @@ import (
 )
 
 // shellSafe lists the characters that need no quoting.
-const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,"
 
 // Command returns a POSIX shell command that runs ticketsim with args from the root of this module.
 func Command(args ...string) string {
@@ -23,11 +23,24 @@ func Command(args ...string) string {
 	return line
 }
 
-// SeedCommand returns the command that reproduces r from its seed. It is valid only for the build that produced r.
-func SeedCommand(r *sim.Result) string {
-	args := []string{"run", strconv.FormatUint(r.Seed, 10)}
-	if sim.Mixed(r.Seed) != r.Scenario {
-		args = append(args, "--scenario", r.Scenario)
+// SeedCommand returns the command that runs a seed. It reproduces a result only on the build that produced it.
+func SeedCommand(seed uint64, s sim.Spec) string {
+	if s.ForSeed(seed).Scenario == sim.Mixed(seed) {
+		s.Scenario = ""
+	}
+	return runCommand(strconv.FormatUint(seed, 10), s)
+}
+
+// ReplayCommand returns the command that replays a file of the given Spec, named by its path or its one-line form. The
+// command repeats the client, because ticketsim compiles no package that only a file names.
+func ReplayCommand(file string, s sim.Spec) string {
+	return runCommand(file, sim.Spec{Client: s.Client})
+}
+
+func runCommand(target string, s sim.Spec) string {
+	args := []string{"run", target}
+	for _, setting := range s.Settings() {
+		args = append(args, "--"+setting.Name, setting.Value)
 	}
 	return Command(args...)
 }
@@ -36,7 +49,7 @@ func SeedCommand(r *sim.Result) string {
 // not have the replay file.
 func findingCommand(f *sweep.Finding) string {
 	if f.Stale && f.ReplayFile != "" {
-		return Command("run", f.ReplayFile)
+		return ReplayCommand(f.ReplayFile, f.Example.Spec)
 	}
-	return SeedCommand(&f.Example)
+	return SeedCommand(f.Example.Seed, f.Example.Spec)
 }

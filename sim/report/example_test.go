@@ -14,10 +14,9 @@ import (
 // This example sweeps 20 seeds and writes the summary for a CI job.
 func Example() {
 	total, err := sweep.Run(context.Background(), sweep.Options{
-		Scenario:  "calm",
-		Seeds:     sweep.Range{To: 20},
-		Workers:   1,
-		NewRunner: func() *sim.Runner { return sim.NewRunner(nil) },
+		Spec:    sim.Spec{Scenario: "calm"},
+		Seeds:   sweep.Range{To: 20},
+		Workers: 1,
 	})
 	if err != nil {
 		log.Fatal(err)

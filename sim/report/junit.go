@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 
+	"ticketing/checker"
+	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/sweep"
 )
@@ -15,6 +17,7 @@ type junitSuite struct {
 	Tests    int         `xml:"tests,attr"`
 	Failures int         `xml:"failures,attr"`
 	Errors   int         `xml:"errors,attr"`
+	Skipped  int         `xml:"skipped,attr"`
 	Cases    []junitCase `xml:"testcase"`
 	Output   string      `xml:"system-out,omitempty"`
 }
@@ -25,6 +28,8 @@ type junitCase struct {
 	Name     string        `xml:"name,attr"`
 	Failure  *junitProblem `xml:"failure"` // violations by the client
 	Error    *junitProblem `xml:"error"`   // findings with any other verdict
+	Skipped  *junitProblem `xml:"skipped"` // why the sweep says nothing about an invariant
+	Output   string        `xml:"system-out,omitempty"`
 }
 
 // A junitProblem holds all failures or all errors of a test case, because many viewers show only the first element.
@@ -35,7 +40,8 @@ type junitProblem struct {
 }
 
 // WriteJUnit writes the report as JUnit XML, with a test suite per scenario and a test case per property. An
-// additional suite, "sweep", holds the overall verdict and, as its output, what was tested.
+// additional suite, "sweep", holds the overall verdict and, as its output, what was tested. The scorecard of each sweep
+// is a suite too.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	passed := overall.testCase("passed")
@@ -44,10 +50,13 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {
-		overall.Output += t.Scenario + ":\n" + SummaryText(&t.Summary)
+		overall.Output += t.Label() + ":\n" + SummaryText(&t.Summary)
 	}
 
 	suites := []junitSuite{overall}
+	for _, t := range r.Totals {
+		suites = append(suites, scorecardSuite(&t.Chunk))
+	}
 	for _, scenario := range sim.Scenarios() {
 		ran := slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
 			return t.Scenario == scenario || t.Scenario == sim.Mix
@@ -72,7 +81,9 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 func (r *Report) junitSuite(scenario string) junitSuite {
 	s := junitSuite{Name: scenario}
 	for _, p := range sim.Properties() {
-		s.testCase(p.ID)
+		if r.shownByFindings(p.ID) {
+			s.testCase(p.ID)
+		}
 	}
 
 	for _, f := range r.Findings {
@@ -86,6 +97,21 @@ func (r *Report) junitSuite(scenario string) junitSuite {
 		}
 	}
 	return s
+}
+
+// shownByFindings reports whether a property may be listed as passed if no finding names it. That is not so for one
+// that was not checked, or for an invariant, which the scorecard covers.
+func (r *Report) shownByFindings(id string) bool {
+	var needs sim.Checks
+	switch {
+	case invariant.SetOf(id) != 0:
+		return false
+	case id == sim.Divergence:
+		needs = sim.CheckReference
+	case slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id }):
+		needs = sim.CheckLinearizability
+	}
+	return slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool { return t.Checks.Has(needs) })
 }
 
 // testCase returns the named test case, adding it if necessary.

@@ -20,7 +20,7 @@ const (
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the throughput, the shortest
-// failure as a sequence diagram, what was tested, and as many findings as fit into 900 kB.
+// failure as a sequence diagram, what was tested, the scorecard, and as many findings as fit into 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -31,7 +31,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 
 	b.WriteString("| scenario | runs | failed | build |\n|---|--:|--:|---|\n")
 	for _, t := range r.Totals {
-		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n", t.Scenario, FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
+		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n",
+			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
 	}
 	b.WriteString(throughput(r.Nights))
 
@@ -40,7 +41,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	}
 
 	for _, t := range r.Totals {
-		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", t.Scenario, rowsMarkdown(summaryRows(&t.Summary)))
+		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(summaryRows(&t.Summary)))
+		b.WriteString(scorecardMarkdown(&t.Chunk))
 	}
 
 	if len(r.Findings) > 0 {
@@ -93,6 +95,9 @@ func (r *Report) shortest() (best *sweep.Finding, bestFile *replay.File) {
 // counterexample renders the run of a replay file with a sequence diagram. If this build does not reproduce the run,
 // it falls back on the file's comment.
 func (r *Report) counterexample(f *replay.File) string {
+	if r.Session == nil {
+		return codeBlock(f.Comment)
+	}
 	recorder := timeline.NewRecorder()
 	_, res, diverged := f.Replay(r.Session, recorder.Config(sim.Config{}))
 	if diverged != nil || !f.Expects(res) {

@@ -69,6 +69,16 @@ function drawFinding(f, i) {
       more > 0 && html('li', `and ${count(more, 'more scenario')}`)));
 }
 
+// drawScorecard draws the status of every invariant in one sweep. Only the first, which failed most, starts unfolded.
+function drawScorecard({label, rows}, i) {
+  const lines = rows.map(row => html('tr', {class: {broken: 'broken', held: ''}[row.status] ?? 'untested'},
+    html('th', {scope: 'row'}, row.rule),
+    html('td', html('b', row.status), ' ', row.detail),
+    html('td', row.statement, row.command && command(row.command))));
+  return html('details.scorecard', {open: i === 0}, html('summary', label),
+    table(['rule', 'result', 'what it requires'], lines));
+}
+
 function drawScenarios() {
   const rate = s => s.failed / s.runs;
   const max = Math.max(...night.scenarios.map(rate)) || 1;
@@ -96,7 +106,7 @@ function drawFaults() {
 function drawRules() {
   const rules = Object.entries(night.probes).filter(([name]) => /^[a-z-]+\/[a-z-]+$/.test(name));
   const max = Math.log(1 + Math.max(1, ...rules.map(([, n]) => n)));
-  return html('section', title('Rule coverage', 'rarest probe first, on a logarithmic scale'),
+  return html('section', title('Coverage of the core', 'rarest probe first, on a logarithmic scale'),
     html('ul.rules', rules.sort((a, b) => a[1] - b[1]).map(([name, n]) => {
       const [rule, branch] = name.split('/');
       const missing = night.missing?.includes(name);
@@ -125,6 +135,7 @@ fill(document.getElementById('night-page'),
   drawHeadline(),
   html('ol.findings', night.findings.map(drawFinding)),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
+  html('section', title('Scorecard', 'with the seeds that exercised each rule'), night.scorecards?.map(drawScorecard)),
   drawNights(),
   html('div.halves', drawScenarios(), drawFaults()),
-  drawRules());
+  night.core && drawRules());

@@ -18,11 +18,18 @@ type nightData struct {
 	Steps      int64             `json:"steps"`
 	Operations int64             `json:"operations"`
 	Summary    []row             `json:"summary"`
+	Scorecards []scorecard       `json:"scorecards"`
 	Findings   []findingRow      `json:"findings"`
 	Scenarios  []scenarioRow     `json:"scenarios"`
+	Core       bool              `json:"core"` // the client is the core, whose probes are worth showing
 	Probes     map[string]uint64 `json:"probes"`
 	Missing    []string          `json:"missing"` // coverage probes that should have been hit and were not
 	Nights     []sweep.Night     `json:"nights"`
+}
+
+type scorecard struct {
+	Label string     `json:"label"`
+	Rows  []scoreRow `json:"rows"`
 }
 
 type findingRow struct {
@@ -50,8 +57,10 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	var sum sweep.Sum
 	for _, t := range r.Totals {
 		data.Build = t.Build
+		data.Core = t.ClientName() == sim.CoreClient
 		data.Missing = append(data.Missing, t.NotCovered()...)
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
+		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
 		sum.Add(&t.Sum)
 	}
 	data.Runs = sum.Seeds
@@ -67,9 +76,9 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			Finding: &f,
 			Title:   cmp.Or(property.Title, f.Signature),
 			Rule:    property.Statement,
-			Steps:   f.Example.Steps,
+			Steps:   f.Example.Step,
 		}
-		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax {
+		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax && r.Session != nil {
 			if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, file), &row); err != nil {
 				return err
 			}
@@ -99,7 +108,7 @@ func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 // so their numbers are extrapolated from a sample of seeds.
 func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
 	if t.Scenario != sim.Mix {
-		return []scenarioRow{{Name: t.Scenario, Runs: t.Seeds, Failed: t.Failed()}}
+		return []scenarioRow{{Name: t.Label(), Runs: t.Seeds, Failed: t.Failed()}}
 	}
 
 	const sampleSeeds = 1 << 16

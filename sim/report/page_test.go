@@ -35,16 +35,14 @@ func (s *leakyCore) Step(now demux.Time, in *demux.Input) (effects []demux.Effec
 
 func (s *leakyCore) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*leakyCore).Core) }
 
-func newLeakyRunner() *sim.Runner {
-	return sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
-		core, err := demux.New(o)
-		return &leakyCore{Core: core}, err
-	}))
-}
+var leaky = core.New(func(o demux.Options) (demux.Core, error) {
+	core, err := demux.New(o)
+	return &leakyCore{Core: core}, err
+})
 
 // The page of a failing run is small, self-contained and free of the secret. Package browser tests its behavior.
 func TestRunPage(t *testing.T) {
-	s := sweep.NewSession(newLeakyRunner)
+	s := sweep.NewSession(leaky)
 	var whole *replay.File
 	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
 		var err error

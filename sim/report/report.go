@@ -26,10 +26,10 @@ import (
 // A Report holds the results of sweeps, ready to be written in several formats.
 type Report struct {
 	Failed   string          // why the sweeps did not pass; empty if they did
-	Totals   []*sweep.Total  // one total per scenario, most failures first
+	Totals   []*sweep.Total  // one total per Spec, most failures first
 	Findings []sweep.Finding // ordered by [SortFindings]
 	Nights   []sweep.Night   // oldest first
-	Session  *sweep.Session  // replays the findings for their diagrams and pages
+	Session  *sweep.Session  // replays the findings for their diagrams and pages; if nil, there are none
 }
 
 // inlineBytesMax is the size of the largest replay file that is inlined in a command.
@@ -50,7 +50,7 @@ func New(results *sweep.Results, s *sweep.Session) *Report {
 		f.Command = findingCommand(f)
 		// An inlined replay needs no file and, unlike a seed, also works on later builds.
 		if file, err := replay.Load(f.ReplayFile); err == nil && len(file.Line()) <= inlineBytesMax {
-			f.Command = Command("run", file.Line())
+			f.Command = ReplayCommand(file.Line(), file.Spec)
 		}
 	}
 	return r
@@ -73,15 +73,16 @@ func SortFindings(findings []sweep.Finding) []sweep.Finding {
 }
 
 // WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (an
-// abridged [sweep.Total] per scenario) and "findings" (see [sweep.Finding]).
+// abridged [sweep.Total] per Spec, with its [RuleCommands]) and "findings" (see [sweep.Finding]).
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
-		Scenario string                 `json:"scenario"`
+		sim.Spec
 		Build    sim.Hash               `json:"build"`
 		Seeds    uint64                 `json:"seeds"`
 		Verdicts map[sim.Verdict]uint64 `json:"verdicts"`
 		Hash     sim.Hash               `json:"hash"`
 		Summary  sim.Summary            `json:"summary"`
+		Commands map[string]string      `json:"rule_commands,omitempty"`
 		Missing  sweep.Ranges           `json:"missing,omitempty"`
 		Absent   []sweep.Shard          `json:"absent,omitempty"`
 	}
@@ -93,12 +94,13 @@ func (r *Report) WriteJSON(w io.Writer) error {
 
 	for _, t := range r.Totals {
 		doc.Sweeps = append(doc.Sweeps, total{
-			Scenario: t.Scenario,
+			Spec:     t.Spec,
 			Build:    t.Build,
 			Seeds:    t.Seeds,
 			Verdicts: t.Verdicts,
 			Hash:     t.Hash,
 			Summary:  t.Summary,
+			Commands: RuleCommands(&t.Chunk),
 			Missing:  t.Missing,
 			Absent:   t.Absent,
 		})

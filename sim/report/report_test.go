@@ -20,11 +20,11 @@ const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31
 
 // hostileReport returns a report whose texts contain markup and try to close every kind of block.
 func hostileReport(findings int) *Report {
-	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Scenario: sim.Mix}}}}
+	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix}}}}}
 	for i := range findings {
 		r.Findings = append(r.Findings, sweep.Finding{
 			Signature: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1}, State: sweep.New,
-			Example: sim.Result{Verdict: sim.Violation, Property: sim.Panic, Scenario: "calm",
+			Example: sim.Result{Verdict: sim.Violation, Property: sim.Panic, Spec: sim.Spec{Scenario: "calm"},
 				Evidence: []string{strings.Repeat(hostile, 1000)}},
 			Command: "go run ./cmd/ticketsim run 7",
 		})
@@ -33,7 +33,7 @@ func hostileReport(findings int) *Report {
 }
 
 func TestStaleFindingUsesReplayFile(t *testing.T) {
-	f := &sweep.Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Scenario: sim.Mixed(7)}}
+	f := &sweep.Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: sim.Mixed(7)}}}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Stale = true
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))

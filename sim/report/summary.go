@@ -10,7 +10,8 @@ import (
 	"ticketing/sim"
 )
 
-// A row is a labeled list. Every format renders summaries and parameters from rows, so that all say the same.
+// A row is a labeled list. Every format renders summaries and parameters from rows, so that all say the same. A
+// row without a label continues the previous one.
 type row struct {
 	Label string   `json:"label"`
 	Items []string `json:"items"`
@@ -26,13 +27,13 @@ func summaryRows(s *sim.Summary) []row {
 	_, millis := s.Counts(sim.SimulatedTime)
 	operations, total := s.Counts(sim.Operations)
 	faults, _ := s.Counts(sim.Faults)
-	return []row{
+	rows := []row{
 		{Label: "simulated", Items: []string{formatMillis(millis)}},
 		{Label: "operations", Items: withHeading(FormatNumber(total), countItems(operations, adjective))},
 		{Label: "faults", Items: countItems(faults, noun)},
 		{Label: "Porcupine", Items: historyItems(s)},
-		{Label: "rules", Items: ruleItems(s)},
 	}
+	return append(rows, ruleRows(&s.Scorecard)...)
 }
 
 // countItems formats the counts that are not zero.
@@ -59,34 +60,15 @@ var historyPhrases = map[string]string{
 // historyItems always includes the number of unknown verdicts, because a zero there is good news.
 func historyItems(s *sim.Summary) (items []string) {
 	counts, total := s.Counts(sim.Histories)
+	if total == 0 {
+		return []string{string(sim.NotChecked)}
+	}
 	for _, c := range counts {
 		if c.N > 0 || c.Name == checker.Unknown.String() {
 			items = append(items, FormatNumber(c.N)+" "+cmp.Or(historyPhrases[c.Name], c.Name))
 		}
 	}
-	return withHeading(noun(sim.Count{Name: "history", N: total})+" checked", items)
-}
-
-// ruleItems names the rules that were exercised or, if all were, the rarest.
-func ruleItems(s *sim.Summary) []string {
-	counts, _ := s.Counts(sim.Rules)
-	var names []string
-	rarest := counts[0]
-	for _, c := range counts {
-		if c.N > 0 {
-			names = append(names, c.Name)
-		}
-		if c.N < rarest.N {
-			rarest = c
-		}
-	}
-
-	heading := fmt.Sprintf("%d of %d basic rules exercised", len(names), len(counts))
-	if rarest.N > 0 {
-		runs := noun(sim.Count{Name: "run", N: rarest.N})
-		return []string{heading, fmt.Sprintf("the rarest (%s) in %s", rarest.Name, runs)}
-	}
-	return withHeading(heading, names)
+	return withHeading(Plural(total, "history")+" checked", items)
 }
 
 func withHeading(heading string, items []string) []string {
@@ -103,18 +85,7 @@ func adjective(c sim.Count) string {
 }
 
 // noun formats a count such as "2 lease expiries".
-func noun(c sim.Count) string {
-	text := adjective(c)
-	switch {
-	case c.N == 1:
-		return text
-	case strings.HasSuffix(text, "y"):
-		return strings.TrimSuffix(text, "y") + "ies"
-	case strings.HasSuffix(text, "sh"):
-		return text + "es"
-	}
-	return text + "s"
-}
+func noun(c sim.Count) string { return Plural(c.N, strings.ReplaceAll(c.Name, "-", " ")) }
 
 // formatMillis formats a time that may be too long for a time.Duration.
 func formatMillis(millis uint64) string {
@@ -159,7 +130,11 @@ func rowsText(rows []row) string {
 func rowsMarkdown(rows []row) string {
 	var b strings.Builder
 	for _, r := range rows {
-		fmt.Fprintf(&b, "- **%s** %s\n", r.Label, strings.Join(r.Items, ", "))
+		bullet := "  -"
+		if r.Label != "" {
+			bullet = "- **" + r.Label + "**"
+		}
+		fmt.Fprintf(&b, "%s %s\n", bullet, strings.Join(r.Items, ", "))
 	}
 	return b.String()
 }

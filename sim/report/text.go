@@ -54,12 +54,12 @@ func WriteFindings(w io.Writer, findings []sweep.Finding) {
 
 		command := findingCommand(&f)
 		if filepath.IsLocal(f.ReplayFile) {
-			command = Command("run", f.ReplayFile)
+			command = ReplayCommand(f.ReplayFile, f.Example.Spec)
 		}
 
 		switch {
 		case i == textFindingsMax:
-			fmt.Fprintf(w, "%d more findings: --json prints all\n", len(findings)-i)
+			fmt.Fprintf(w, "%s: --json prints all\n", Plural(len(findings)-i, "more finding"))
 			return
 		case i == 0 && f.State.Fails():
 			fmt.Fprintf(w, "%s:\n%s    runs by scenario: %s\n%s\n",
@@ -118,4 +118,18 @@ func FormatNumber(n uint64) string {
 		s = s[:i] + "," + s[i:]
 	}
 	return s
+}
+
+// Plural formats a count with a regular noun, as in "1 seed" and "2,000 lease expiries". n must not be negative.
+func Plural[N int | int64 | uint64](n N, noun string) string {
+	text := FormatNumber(uint64(n)) + " " + noun
+	switch {
+	case n == 1:
+		return text
+	case strings.HasSuffix(text, "y"):
+		return strings.TrimSuffix(text, "y") + "ies"
+	case strings.HasSuffix(text, "sh"):
+		return text + "es"
+	}
+	return text + "s"
 }

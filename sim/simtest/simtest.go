@@ -20,6 +20,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -47,11 +48,11 @@ const (
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
 )
 
-func (o Options) newRunner() *sim.Runner {
+func (o Options) adapter() *adapter.Adapter {
 	if o.Core == nil {
-		return sim.NewRunner(nil)
+		return nil
 	}
-	return sim.NewRunner(core.New(o.Core))
+	return core.New(o.Core)
 }
 
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
@@ -66,14 +67,14 @@ func Run(t *testing.T, o Options) {
 	}
 
 	for _, res := range failures {
-		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, sweep.NewSession(o.newRunner), res) })
+		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, sweep.NewSession(o.adapter()), res) })
 	}
 }
 
 // Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
 // expects a core to fail. The only error is an unknown scenario.
 func Failures(o Options) (failures []sim.Result, err error) {
-	s := sweep.NewSession(o.newRunner)
+	s := sweep.NewSession(o.adapter())
 	seen := map[string]bool{}
 	for i := range cmp.Or(o.Seeds, seedsDefault) {
 		res, err := s.Run(o.First+i, sim.Config{Scenario: o.Scenario})

@@ -19,7 +19,7 @@ const benchSeeds = 1024 // seeds per iteration
 func BenchmarkSweep(b *testing.B) {
 	b.ReportAllocs()
 	steps := int64(0)
-	o := sweep.Options{Scenario: "swarm", Seeds: sweep.Range{To: benchSeeds}, Workers: 1, NewRunner: func() *sim.Runner { return sim.NewRunner(nil) }}
+	o := sweep.Options{Spec: sim.Spec{Scenario: "swarm"}, Seeds: sweep.Range{To: benchSeeds}, Workers: 1}
 	for b.Loop() {
 		total, _ := sweep.Run(context.Background(), o)
 		steps += total.Steps

@@ -13,8 +13,11 @@ import (
 
 const (
 	branchRuns     = 64 // random continuations per estimate
+	branchRunsMin  = 16 // the same for a slow client; with fewer, hardly any rise would be significant
 	causeIntervals = 16 // equal intervals into which FindCause divides a run before it bisects one
 )
+
+func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsMin) }
 
 // FindCause searches for the step that makes the failure in f likely. It estimates the probability of the failure
 // after evenly spaced steps, by replaying up to the step and continuing at random, and then bisects the interval in
@@ -25,7 +28,7 @@ const (
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []timeline.Estimate) {
 	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))
 	insert := func(i int, step int64) {
-		s.progress(int64(len(estimates)*branchRuns), int64(estimatesMax*branchRuns))
+		s.progress(int64(len(estimates)*s.branchRuns()), int64(estimatesMax*s.branchRuns()))
 		estimates = slices.Insert(estimates, i, s.estimate(f, step))
 	}
 
@@ -52,7 +55,7 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []ti
 
 // estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
 func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
-	e := timeline.Estimate{Step: step, Runs: branchRuns}
+	e := timeline.Estimate{Step: step, Runs: s.branchRuns()}
 	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
 	if step > 0 {
 		partial, res, _ := f.Replay(s, sim.Config{StepsMax: step})
@@ -61,9 +64,9 @@ func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
 	}
 
 	var src choice.Branch
-	for i := range uint64(branchRuns) {
+	for i := range uint64(e.Runs) {
 		src.Reset(prefix, uint64(step)<<32|i)
-		res, err := s.Run(f.Seed, sim.Config{Scenario: f.Scenario, Source: &src})
+		res, err := s.Run(f.Seed, f.Apply(sim.Config{Source: &src, FailFast: true}))
 		if err == nil && f.Expects(res) {
 			e.Failures++
 		}
@@ -80,7 +83,7 @@ func largestRise(estimates []timeline.Estimate) (index int) {
 	largest := 0
 	for i := 1; i < len(estimates); i++ {
 		from, to := estimates[i-1].Failures, estimates[i].Failures
-		if to-from > largest && significant(from, to) {
+		if to-from > largest && significant(from, to, estimates[i].Runs) {
 			index = i
 			largest = to - from
 		}
@@ -88,9 +91,9 @@ func largestRise(estimates []timeline.Estimate) (index int) {
 	return index
 }
 
-// significant reports whether two failure counts, each out of branchRuns, differ by at least three standard errors.
+// significant reports whether two failure counts, each out of runs, differ by at least three standard errors.
 // It is the pooled two-proportion z-test, squared so that it needs only integers.
-func significant(a, b int) bool {
+func significant(a, b, runs int) bool {
 	diff, sum := a-b, a+b
-	return 2*branchRuns*diff*diff >= 9*sum*(2*branchRuns-sum)
+	return 2*runs*diff*diff >= 9*sum*(2*runs-sum)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/choice"
 )
@@ -12,12 +13,12 @@ import (
 // ChunkSeeds is the number of seeds in a full chunk. A full chunk starts at a multiple of ChunkSeeds.
 const ChunkSeeds = 4096
 
-// A Chunk is the result of consecutive seeds of one scenario on one build. It has fewer than [ChunkSeeds] seeds if
+// A Chunk is the result of consecutive seeds of one Spec on one build. It has fewer than [ChunkSeeds] seeds if
 // the sweep was interrupted or its range covers only a part of the chunk.
 type Chunk struct {
-	Build    sim.Hash `json:"build"` // see [Build]
-	Scenario string   `json:"scenario"`
-	First    uint64   `json:"first"` // lowest seed
+	Build sim.Hash `json:"build"` // see [Session.Build]
+	sim.Spec
+	First uint64 `json:"first"` // lowest seed
 	Sum
 }
 
@@ -38,7 +39,7 @@ type Finding struct {
 	Signature  string            `json:"signature"`             // see [sim.Result.Signature]
 	Runs       uint64            `json:"runs"`                  // number of failing runs
 	Scenarios  map[string]uint64 `json:"scenarios"`             // failing runs by scenario
-	Example    sim.Result        `json:"example"`               // the shortest run; the lowest seed breaks ties
+	Example    sim.Result        `json:"example"`               // the earliest failure; the lowest seed breaks ties
 	ReplayFile string            `json:"replay_file,omitempty"` // path of the recorded example, if there is one
 
 	// Only [Results.Findings] sets the next three fields.
@@ -87,7 +88,7 @@ func (s *Sum) addFindings(findings ...Finding) {
 		old := &s.Findings[i]
 		old.Runs += f.Runs
 		old.Scenarios = addCounts(old.Scenarios, f.Scenarios)
-		if cmp.Or(cmp.Compare(f.Example.Steps, old.Example.Steps), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
+		if cmp.Or(cmp.Compare(f.Example.Step, old.Example.Step), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
 			old.Example = f.Example
 			old.ReplayFile = f.ReplayFile
 		}
@@ -113,8 +114,12 @@ func (s *Sum) addResult(r *sim.Result) {
 
 	f := Finding{Signature: r.Signature(), Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, Example: *r}
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
-	f.Example.Failure = nil                       // It is not encoded, and a stored sum must equal a fresh one.
 	f.Example.Summary = sim.Summary{}             // It would only bloat the log.
+
+	// These fields are not encoded, and a stored sum must equal a fresh one.
+	f.Example.Failure = nil
+	f.Example.FailFast = false
+	f.Example.Score = invariant.Score{}
 	s.addFindings(f)
 }
 
@@ -135,7 +140,7 @@ func (s *Sum) Signatures() (n int) {
 // reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
 func (c *Chunk) NotCovered() (names []string) {
 	for name, hits := range c.Probes {
-		if seeds := sim.Covered(c.Scenario, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
+		if seeds := sim.Covered(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
 			names = append(names, name)
 		}
 	}

@@ -15,12 +15,11 @@ func Example() {
 	for i := range uint64(2) {
 		shard := sweep.Shard{Number: i + 1, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
-			Scenario:   sim.Mix,
+			Spec:       sim.Spec{Scenario: sim.Mix},
 			Seeds:      sweep.Range{To: 50},
 			Shard:      shard,
 			ChunkSeeds: 10,
 			Workers:    2,
-			NewRunner:  func() *sim.Runner { return sim.NewRunner(nil) },
 		})
 		if err != nil {
 			log.Fatal(err)

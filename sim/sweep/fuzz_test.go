@@ -27,7 +27,7 @@ func (a *byteSource) Choose(_ choice.Label, n int) int {
 // FuzzSimulation lets code coverage guide the draws. A failure prints a replay file: save it and inspect it with
 // "ticketsim run FILE --shrink".
 func FuzzSimulation(f *testing.F) {
-	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
+	s := sweep.NewSession(nil)
 	var random choice.Generator
 	for seed := range uint64(8) {
 		random.Reset(seed)

@@ -119,10 +119,10 @@ func compact(name string) error {
 	return maybe.WriteFile(name, text, 0o666)
 }
 
-// merge adds next to e if both hold chunks of the same build and scenario. It reports whether it did.
+// merge adds next to e if both hold chunks of the same build and Spec. It reports whether it did.
 func (e *entry) merge(next entry) bool {
 	a, b := e.Chunk, next.Chunk
-	if a == nil || b == nil || a.Build != b.Build || a.Scenario != b.Scenario {
+	if a == nil || b == nil || a.Build != b.Build || a.Spec != b.Spec {
 		return false
 	}
 	e.Ranges = e.seeds()

@@ -52,12 +52,12 @@ type Night struct {
 
 // A sweepID identifies a sweep. Shards that start in the same second share an ID.
 type sweepID struct {
-	build    build
-	scenario string
-	began    int64 // Unix time
+	build build
+	spec  sim.Spec
+	began int64 // Unix time
 }
 
-// A tally counts the seeds and failures of one scenario.
+// A tally counts the seeds and failures of one Spec.
 type tally struct {
 	seeds    Ranges
 	failures map[string]uint64 // failing runs by signature
@@ -73,11 +73,11 @@ type sweepRecord struct {
 
 // A night is the sum of the sweepRecords that make up a [Night].
 type night struct {
-	build     build
-	began     int64
-	scenarios map[string]tally
-	failures  map[string]uint64      // failing runs by signature, over all scenarios
-	replays   map[string]ReplayState // outcomes of the replay files by signature
+	build    build
+	began    int64
+	specs    map[sim.Spec]tally
+	failures map[string]uint64      // failing runs by signature, over all scenarios
+	replays  map[string]ReplayState // outcomes of the replay files by signature
 }
 
 // nights groups the sweeps into nights, ordered by the start of their last sweep.
@@ -86,11 +86,11 @@ func (r *Results) nights() (nights []*night) {
 		return cmp.Or(
 			cmp.Compare(a.began, b.began),
 			cmp.Compare(a.build.String(), b.build.String()),
-			cmp.Compare(a.scenario, b.scenario),
+			cmp.Compare(a.spec.Label(), b.spec.Label()),
 		)
 	})
 	for _, s := range sweeps {
-		n := &night{build: s.build, began: s.began, scenarios: map[string]tally{}, replays: map[string]ReplayState{}}
+		n := &night{build: s.build, began: s.began, specs: map[sim.Spec]tally{}, replays: map[string]ReplayState{}}
 		i := slices.IndexFunc(nights, func(n *night) bool {
 			return n.build == s.build && s.began-n.began < nightSeconds
 		})
@@ -102,26 +102,26 @@ func (r *Results) nights() (nights []*night) {
 		nights = append(nights, n)
 	}
 
-	seen := map[string]Ranges{}
+	seen := map[sim.Spec]Ranges{}
 	for _, n := range nights {
-		for scenario, t := range n.scenarios {
-			all := seen[scenario]
+		for spec, t := range n.specs {
+			all := seen[spec]
 			before := all.Seeds()
 			all.add(t.seeds...)
-			seen[scenario] = all
+			seen[spec] = all
 
 			t.fresh = all.Seeds() - before
-			n.scenarios[scenario] = t
+			n.specs[spec] = t
 		}
 	}
 	return nights
 }
 
 func (n *night) add(s *sweepRecord) {
-	t := n.scenarios[s.scenario]
+	t := n.specs[s.spec]
 	t.seeds.add(s.seeds...)
 	t.failures = addCounts(t.failures, s.failures)
-	n.scenarios[s.scenario] = t
+	n.specs[s.spec] = t
 
 	n.failures = addCounts(n.failures, s.failures)
 	for _, e := range s.replays {
@@ -135,7 +135,7 @@ func (n *night) add(s *sweepRecord) {
 func (r *Results) Nights() (nights []Night) {
 	for _, n := range r.nights() {
 		summary := Night{Build: n.build.fingerprint, Began: n.began, Findings: len(n.failures)}
-		for _, t := range n.scenarios {
+		for _, t := range n.specs {
 			summary.Runs += t.seeds.Seeds()
 		}
 		for _, runs := range n.failures {
@@ -211,17 +211,17 @@ func stateOf(signature string, nights []*night) (state State, evidence *Evidence
 }
 
 // findEvidence compares the nights up to the last occurrence of a failure with the nights after it. If they swept
-// several scenarios, it uses the scenario with the strongest evidence.
+// several Specs, it uses the one with the strongest evidence.
 func findEvidence(signature string, before, after []*night) *Evidence {
 	best := &Evidence{Replay: after[len(after)-1].replays[signature], Needed: math.MaxUint64}
-	for _, scenario := range sim.Scenarios() {
+	for _, spec := range specsOf(before) {
 		var failures, seeds, clean uint64
 		for _, n := range before {
-			failures += n.scenarios[scenario].failures[signature]
-			seeds += n.scenarios[scenario].seeds.Seeds()
+			failures += n.specs[spec].failures[signature]
+			seeds += n.specs[spec].seeds.Seeds()
 		}
 		for _, n := range after {
-			clean += n.scenarios[scenario].fresh
+			clean += n.specs[spec].fresh
 		}
 		if failures == 0 {
 			continue
@@ -236,4 +236,13 @@ func findEvidence(signature string, before, after []*night) *Evidence {
 		}
 	}
 	return best
+}
+
+// specsOf returns what the nights swept, sorted by label.
+func specsOf(nights []*night) (specs []sim.Spec) {
+	for _, n := range nights {
+		specs = slices.AppendSeq(specs, maps.Keys(n.specs))
+	}
+	slices.SortFunc(specs, func(a, b sim.Spec) int { return cmp.Compare(a.Label(), b.Label()) })
+	return slices.Compact(specs)
 }

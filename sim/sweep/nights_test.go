@@ -46,7 +46,7 @@ var testNights = []testNight{
 // addNight adds the log entries of one shard of testNights[i].
 func addNight(r *Results, i int, shard Shard) {
 	n := testNights[i]
-	p := Plan{Build: n.build, Scenario: sim.Mix, Shard: shard, Timed: true}
+	p := Plan{Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, Shard: shard, Timed: true}
 	r.add("", entry{Plan: &p, Began: n.hour*3600 + int64(shard.Number)})
 	if n.replay != "" && shard.Number < 2 { // The second shard has no replay file.
 		r.add("", entry{Replay: &replayEntry{Signature: "bug", State: n.replay}})
@@ -55,7 +55,7 @@ func addNight(r *Results, i int, shard Shard) {
 		if !shard.has(chunk) {
 			continue
 		}
-		c := Chunk{Build: n.build, Scenario: sim.Mix, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100}}
+		c := Chunk{Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100}}
 		if failures := min(n.failures, 100); failures > 0 && (chunk == 1 || n.failures == 1000) {
 			f := Finding{Signature: "bug", Runs: failures, Scenarios: map[string]uint64{"calm": failures}}
 			f.Example.Seed = c.First

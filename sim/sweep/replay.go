@@ -43,8 +43,14 @@ type Replayed struct {
 	File   *replay.File `json:"-"` // a new recording of the run
 }
 
-// Replay runs f and compares the result with the recorded one. It ignores c.Scenario and c.Source.
+// Replay runs f and compares the result with the recorded one. The file's Spec and draws override c. A file of
+// another client is not run, and counts as [Diverged].
 func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
+	if s.runner.Spec(c).Client != f.Client {
+		why := "it was recorded with the client " + f.ClientName()
+		return Replayed{State: Diverged, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
+	}
+
 	recorded, res, diverged := f.Replay(s, c)
 	r := Replayed{State: Passes, Result: res, File: recorded}
 	switch {

@@ -13,11 +13,11 @@ import (
 
 // A Plan records what a sweep was asked to run, so that a report can tell which seeds are missing.
 type Plan struct {
-	Build    sim.Hash `json:"build"` // see [Build]
-	Scenario string   `json:"scenario"`
-	Seeds    Range    `json:"seeds"`
-	Shard    Shard    `json:"shard,omitzero"`
-	Timed    bool     `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
+	Build sim.Hash `json:"build"` // see [Session.Build]
+	sim.Spec
+	Seeds Range `json:"seeds"`
+	Shard Shard `json:"shard,omitzero"`
+	Timed bool  `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
 
 	// Program is the [ProgramHash]. Unlike Build, it also changes with an edit that affects only rare seeds.
 	Program sim.Hash `json:"program,omitzero"`
@@ -40,7 +40,7 @@ func ProgramHash() (sim.Hash, error) {
 	return sim.Hash(crc32.Checksum(program, castagnoli)), err
 }
 
-// A Total is the sum of all stored chunks of one scenario on one build. Its seeds need not be consecutive.
+// A Total is the sum of all stored chunks of one Spec on one build. Its seeds need not be consecutive.
 type Total struct {
 	Chunk
 	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; only the first result counts
@@ -95,8 +95,8 @@ func ReadResults(dirs []string, progress func(bytes uint64)) (*Results, error) {
 func (r *Results) add(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
-		r.current = sweepID{build: e.Plan.build(), scenario: e.Plan.Scenario, began: e.Began}
-		r.record(e.Plan.Scenario)
+		r.current = sweepID{build: e.Plan.build(), spec: e.Plan.Spec, began: e.Began}
+		r.record(e.Plan.Spec)
 		if t := r.Total(e.Plan); !slices.Contains(t.plans, *e.Plan) {
 			t.plans = append(t.plans, *e.Plan)
 		}
@@ -112,7 +112,7 @@ func (r *Results) add(dir string, e entry) {
 // addChunk adds c to its total. A sum cannot be split, so c is dropped entirely if any of its seeds already counts.
 func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	t := r.totalOf(c)
-	s := r.record(c.Scenario)
+	s := r.record(c.Spec)
 	if slices.ContainsFunc(seeds, func(x Range) bool { return t.done.gap(x) != x }) {
 		t.Repeated.add(seeds...)
 		return
@@ -134,11 +134,11 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	t.Add(&sum)
 }
 
-// record returns the record of the current sweep, creating it if necessary. The scenario differs from that of the
+// record returns the record of the current sweep, creating it if necessary. The Spec differs from that of the
 // current plan only if somebody has deleted a damaged plan from the log.
-func (r *Results) record(scenario string) *sweepRecord {
+func (r *Results) record(spec sim.Spec) *sweepRecord {
 	id := r.current
-	id.scenario = scenario
+	id.spec = spec
 	if r.sweeps == nil {
 		r.sweeps = map[sweepID]*sweepRecord{}
 	}
@@ -148,25 +148,25 @@ func (r *Results) record(scenario string) *sweepRecord {
 	return r.sweeps[id]
 }
 
-// Total returns the total for the scenario and build of p, which is empty if nothing has run. Only [Results.Totals]
+// Total returns the total for the Spec and build of p, which is empty if nothing has run. Only [Results.Totals]
 // fills in Missing and Absent.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
-		if t.build == p.build() && t.Scenario == p.Scenario {
+		if t.build == p.build() && t.Spec == p.Spec {
 			return t
 		}
 	}
-	t := &Total{Chunk: Chunk{Build: p.Build, Scenario: p.Scenario}, build: p.build()}
+	t := &Total{Chunk: Chunk{Build: p.Build, Spec: p.Spec}, build: p.build()}
 	r.totals = append(r.totals, t)
 	return t
 }
 
 // totalOf returns the total to which a chunk of the current sweep belongs.
 func (r *Results) totalOf(c *Chunk) *Total {
-	return r.Total(&Plan{Build: c.Build, Scenario: c.Scenario, Program: r.current.build.program})
+	return r.Total(&Plan{Build: c.Build, Spec: c.Spec, Program: r.current.build.program})
 }
 
-// Totals returns a total for each scenario that the latest build ran, sorted by scenario.
+// Totals returns a total for each Spec that the latest build ran, sorted by label.
 func (r *Results) Totals() (totals []*Total) {
 	for _, t := range r.totals {
 		if t.build == r.current.build {
@@ -175,7 +175,7 @@ func (r *Results) Totals() (totals []*Total) {
 			totals = append(totals, t)
 		}
 	}
-	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Scenario, b.Scenario) })
+	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Label(), b.Label()) })
 	return totals
 }
 

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"runtime/debug"
@@ -8,6 +9,9 @@ import (
 	"strings"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/scenario"
 )
 
 // The values of [sim.Result.Property] for the internal errors that a [Session] detects.
@@ -15,6 +19,7 @@ const (
 	SimulatorPanic = "simulator-panic" // code outside the client panicked
 	SimulatorHang  = "simulator-hang"  // code outside the client hung
 	Nondeterminism = "nondeterminism"  // two runs of one seed differed
+	AdapterError   = "adapter-error"   // the client could not be tested
 )
 
 // A Session wraps a [sim.Runner] and turns panics and hangs into results, so that their seeds are not lost. It also
@@ -24,16 +29,25 @@ type Session struct {
 	// The total is an upper bound.
 	Progress func(done, total uint64)
 
-	newRunner func() *sim.Runner
-	runner    *sim.Runner
-	hung      bool // a run has hung, and its goroutine is still using the CPU
+	adapter *adapter.Adapter
+	runner  *sim.Runner
+	hung    bool // a run has hung, and its goroutine is still using the CPU
 }
 
-// NewSession returns a Session. It calls newRunner once now, and again whenever a panic or a hang has made the runner
-// unusable.
-func NewSession(newRunner func() *sim.Runner) *Session {
-	return &Session{newRunner: newRunner, runner: newRunner()}
+// NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
+func NewSession(a *adapter.Adapter) *Session {
+	return &Session{adapter: cmp.Or(a, core.Default), runner: sim.NewRunner(a)}
 }
+
+// Close is like [sim.Runner.Close].
+func (s *Session) Close() error { return s.runner.Close() }
+
+// Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
+// Computing it runs only the core, so it is cheap for any client.
+func (s *Session) Build() sim.Hash { return fingerprint() ^ sim.Hash(s.adapter.Build) }
+
+// cost returns how many times slower the session's client is than the core.
+func (s *Session) cost() int { return max(1, s.adapter.Cost) }
 
 func (s *Session) progress(done, total int64) {
 	if s.Progress != nil {
@@ -41,8 +55,8 @@ func (s *Session) progress(done, total int64) {
 	}
 }
 
-// Run is like [sim.Runner.Run], but reports a step that exceeds
-// [StepCPU] or [StepMemory] as a hang; the goroutine of that step is leaked.
+// Run is like [sim.Runner.Run], but reports a step that exceeds [StepCPU] or [StepMemory] as a hang. The goroutine of
+// that step is leaked. The only error is an unknown scenario.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	var (
 		res sim.Result
@@ -52,9 +66,9 @@ func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	c = m.instrument(c)
 	stack, ok := watch(&m.progress, func() { res, err = s.run(seed, c) })
 	if !ok {
-		s.runner = s.newRunner()
+		s.runner = sim.NewRunner(s.adapter)
 		s.hung = true
-		return m.hangResult(seed, c, stack), nil
+		return m.hangResult(seed, s.runner.Spec(c), stack), nil
 	}
 	return res, err
 }
@@ -63,15 +77,25 @@ func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			s.runner = s.newRunner()
-			res = sim.Result{Seed: seed, Scenario: scenarioOf(seed, c)}
+			_ = s.runner.Close() // The panic is the error to report.
+			s.runner = sim.NewRunner(s.adapter)
+			res = sim.Result{Seed: seed, Spec: s.runner.Spec(c).ForSeed(seed)}
 			site := panicSite()
 			setFailure(&res, sim.InternalError, SimulatorPanic, fmt.Sprint(v), "at "+site)
 			res.Symptom, _, _ = strings.Cut(path.Base(site), ":") // Unlike the line, the file name survives edits.
 		}
 	}()
 
-	return s.runner.Run(seed, c)
+	res, err = s.runner.Run(seed, c)
+	if err == nil {
+		return res, nil
+	}
+	res = sim.Result{Seed: seed, Spec: s.runner.Spec(c).ForSeed(seed)}
+	if _, ok := scenario.Find(res.Scenario); !ok {
+		return res, err
+	}
+	setFailure(&res, sim.InternalError, AdapterError, err.Error())
+	return res, nil
 }
 
 // setFailure replaces the verdict of res with a failure that this package has detected.
@@ -82,14 +106,6 @@ func setFailure(res *sim.Result, v sim.Verdict, property string, evidence ...str
 	res.Rule = ""
 	res.Symptom = ""
 	res.Failure = nil
-}
-
-// scenarioOf returns the scenario that a seed runs, resolving the mix.
-func scenarioOf(seed uint64, c sim.Config) string {
-	if c.Scenario == "" || c.Scenario == sim.Mix {
-		return sim.Mixed(seed)
-	}
-	return c.Scenario
 }
 
 // panicSite returns the file and line of this module's innermost frame in the panic that is being recovered.
@@ -112,17 +128,18 @@ const (
 // seeds, so that a very short sweep does not pay for warming up a second runner.
 func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
 
-// CheckDeterminism runs the seed of first again, cloning the cluster along the way. It returns first if the two runs
-// agree, and an internal error otherwise. To also detect state that leaks from one run into the next, call it on a
-// different Session from the one that produced first.
+// CheckDeterminism runs the seed of first again, cloning the cluster along the way if the client allows that. It
+// returns first if the two runs agree, and an internal error otherwise. To also detect state that leaks from one run
+// into the next, call it on a different Session from the one that produced first.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	if Hangs(&first) {
 		return first
 	}
 
-	second, err := s.Run(first.Seed, sim.Config{Scenario: first.Scenario, CloneEvery: first.Steps/clonesPerRun + 1})
+	again := sim.Config{FailFast: first.FailFast, CloneEvery: first.Steps/clonesPerRun + 1}
+	second, err := s.Run(first.Seed, first.Apply(again))
 	if err == nil && first.Signature() == second.Signature() && first.Hash == second.Hash &&
-		first.Steps == second.Steps && slices.Equal(first.Evidence, second.Evidence) {
+		first.Steps == second.Steps && first.Score == second.Score && slices.Equal(first.Evidence, second.Evidence) {
 		return first
 	}
 	if second.Property == sim.Clone {

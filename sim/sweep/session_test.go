@@ -54,7 +54,7 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 }
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
-	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
+	s := sweep.NewSession(nil)
 	file, _, err := replay.Record(s, 1, sim.Config{})
 	require.NoError(t, err)
 	_, _, err = s.Shrink(context.Background(), file)
@@ -62,7 +62,7 @@ func TestShrinkRejectsPassingRun(t *testing.T) {
 }
 
 func TestReplayStates(t *testing.T) {
-	correct, buggy := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) }), sweep.NewSession(buggy)
+	correct, buggy := sweep.NewSession(nil), sweep.NewSession(buggy)
 	bad := failing(t, buggy)
 	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Scenario: bad.Scenario})
 	require.NoError(t, err)
@@ -110,8 +110,8 @@ func TestInternalErrors(t *testing.T) {
 			return core.Step(now, in)
 		},
 	} {
-		o := sweep.Options{Scenario: "calm", Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
-		o.NewRunner = func() *sim.Runner { return sim.NewRunner(core.New(demuxtest.New(step))) }
+		o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
+		o.Adapter = core.New(demuxtest.New(step))
 		total, _ := run(o)
 		require.NotEmpty(t, total.Findings, want)
 		require.Equal(t, want, total.Findings[0].Example.Property)
@@ -123,9 +123,7 @@ func TestInternalErrors(t *testing.T) {
 
 // A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
 func TestSimulatorPanicIsReplayable(t *testing.T) {
-	s := sweep.NewSession(func() *sim.Runner {
-		return sim.NewRunner(core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") }))
-	})
+	s := sweep.NewSession(core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") }))
 	for _, scenario := range []string{"", sim.Mix, "calm"} {
 		file, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
@@ -155,17 +153,15 @@ func TestHang(t *testing.T) {
 	} {
 		sweep.StepCPU, sweep.StepMemory = c.cpu, c.memory
 		var release atomic.Bool // lets the hung goroutines finish
-		o := sweep.Options{Scenario: "cancel-storm", Seeds: sweep.Range{To: 4096}, Workers: 1}
-		o.NewRunner = func() *sim.Runner {
-			return sim.NewRunner(core.New(demuxtest.New(
-				func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-					var leak [][]byte
-					for in.Kind == demux.InputCancel && !release.Load() {
-						c.loop(&leak)
-					}
-					return core.Step(now, in)
-				})))
-		}
+		o := sweep.Options{Spec: sim.Spec{Scenario: "cancel-storm"}, Seeds: sweep.Range{To: 4096}, Workers: 1}
+		o.Adapter = core.New(demuxtest.New(
+			func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+				var leak [][]byte
+				for in.Kind == demux.InputCancel && !release.Load() {
+					c.loop(&leak)
+				}
+				return core.Step(now, in)
+			}))
 		total, err := sweep.Run(context.Background(), o)
 		require.ErrorIs(t, err, sweep.ErrHang)
 		require.Equal(t, 1, total.Signatures())
@@ -175,10 +171,10 @@ func TestHang(t *testing.T) {
 		require.Contains(t, f.Example.Evidence[1], "at ticketing/client/demux")
 
 		again := sim.Config{Scenario: "cancel-storm"}
-		bad, res, err := replay.Record(sweep.NewSession(o.NewRunner), f.Example.Seed, again)
+		bad, res, err := replay.Record(sweep.NewSession(o.Adapter), f.Example.Seed, again)
 		require.NoError(t, err)
 		require.Equal(t, f.Example.Step, res.Step)
-		state := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) }).Replay(bad, sim.Config{}).State
+		state := sweep.NewSession(nil).Replay(bad, sim.Config{}).State
 		require.Equal(t, sweep.Passes, state, "the real client does not hang")
 		release.Store(true)
 	}

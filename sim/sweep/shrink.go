@@ -12,10 +12,10 @@ import (
 )
 
 // shrinkSteps is the budget of one Shrink, about 15 seconds of CPU time. It counts simulation steps so that every
-// machine gets the same result.
+// machine gets the same result. For a slow client it is divided by the cost.
 const shrinkSteps = 20_000_000
 
-// Shrink searches for the shortest run with the same signature as f. If ctx is done or the budget of 20 million steps
+// Shrink searches for the shortest run with the same signature as f. If ctx is done or its budget of steps
 // runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
 //
 // Shrink returns f and an error if f is not a reproducible violation, or hangs.
@@ -30,15 +30,16 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	}
 
 	var steps int64
+	budget := int64(shrinkSteps / s.cost())
 	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
-		res, err := s.Run(f.Seed, sim.Config{Scenario: f.Scenario, Source: src, StepsMax: stepsMax + 1})
+		res, err := s.Run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
 		steps += res.Steps
-		s.progress(steps, shrinkSteps)
+		s.progress(steps, budget)
 		return err == nil && f.Expects(res), res.Steps
 	}
 	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
-		Steps: shrinkSteps,
+		Steps: budget,
 		Stop:  func() bool { return ctx.Err() != nil || s.hung },
 	})
 	if err != nil {
@@ -48,7 +49,9 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	// Confirm on a new runner: a client that leaks state between runs may fail only after other runs.
 	candidate := *f
 	candidate.Draws = best.Draws
-	short, res, diverged := candidate.Replay(NewSession(s.newRunner), sim.Config{})
+	fresh := NewSession(s.adapter)
+	defer fresh.Close()
+	short, res, diverged := candidate.Replay(fresh, sim.Config{})
 	if diverged != nil || !f.Expects(res) {
 		return f, false, errors.New("the failure depends on earlier runs, so it cannot be shrunk")
 	}

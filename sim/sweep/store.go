@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/replay"
 )
 
@@ -35,10 +36,10 @@ const (
 // A Store is not safe for concurrent use.
 type Store struct {
 	Results
-	dir       string
-	newRunner func() *sim.Runner
-	comment   CommentFunc
-	lock      *flock.Flock
+	dir     string
+	adapter *adapter.Adapter
+	comment CommentFunc
+	lock    *flock.Flock
 
 	logName string
 	log     logFile
@@ -57,14 +58,15 @@ type logFile interface {
 }
 
 // OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error names that
-// process. The Store uses newRunner to record and replay findings, and comment to annotate their files.
-func OpenStore(dir string, newRunner func() *sim.Runner, comment CommentFunc) (*Store, error) {
+// process. The Store records and replays findings with the client a (nil for the core), and annotates their files
+// with comment.
+func OpenStore(dir string, a *adapter.Adapter, comment CommentFunc) (*Store, error) {
 	s := &Store{
-		dir:       dir,
-		newRunner: newRunner,
-		comment:   comment,
-		lock:      flock.New(filepath.Join(dir, "lock")),
-		logName:   filepath.Join(dir, ChunkFile),
+		dir:     dir,
+		adapter: a,
+		comment: comment,
+		lock:    flock.New(filepath.Join(dir, "lock")),
+		logName: filepath.Join(dir, ChunkFile),
 	}
 	err := s.lockDir()
 	if err == nil {
@@ -136,13 +138,21 @@ func (s *Store) openLog() (err error) {
 }
 
 // Begin replays the findings of earlier sweeps and logs their outcomes along with p. It returns the seeds of the
-// scenario that the sweep should skip: those that this build has run or, if newSeeds is set, that any build has run.
+// Spec that the sweep should skip: those that this build has run or, if newSeeds is set, that any build has run.
+//
+// A directory tracks the findings of one client, so Begin returns an error if it holds those of another.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
+	if last := s.current.spec; last != (sim.Spec{}) && last.Client != p.Client {
+		return nil, fmt.Errorf("%s holds the results of the client %q; use another directory", s.dir, last.ClientName())
+	}
+
 	// Start times order the sweeps, so they must increase even if the clock does not.
 	entries := []entry{{Plan: &p, Began: max(time.Now().Unix(), s.current.began+1)}}
 	for _, f := range s.Findings() {
 		if file, err := replay.Load(f.ReplayFile); err == nil {
-			state := NewSession(s.newRunner).Replay(file, sim.Config{}).State
+			session := NewSession(s.adapter)
+			state := session.Replay(file, sim.Config{}).State
+			session.Close()
 			entries = append(entries, entry{Replay: &replayEntry{Signature: f.Signature, State: state}})
 		}
 	}
@@ -153,18 +163,18 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	}
 
 	for _, t := range s.totals {
-		if t.Scenario == p.Scenario && (newSeeds || t.build == p.build()) {
+		if t.Spec == p.Spec && (newSeeds || t.build == p.build()) {
 			skip.add(t.done...)
 		}
 	}
 	return skip, nil
 }
 
-// Tonight returns the findings of p's scenario in the current [Night]. Call it after Begin(p). Findings of earlier
+// Tonight returns the findings of p's Spec in the current [Night]. Call it after Begin(p). Findings of earlier
 // nights are left out: if they counted toward Options.FindingsMax, they would stop every sweep until they were fixed.
 func (s *Store) Tonight(p Plan) []Finding {
 	nights := s.nights()
-	failures := nights[len(nights)-1].scenarios[p.Scenario].failures
+	failures := nights[len(nights)-1].specs[p.Spec].failures
 	return slices.DeleteFunc(slices.Clone(s.Total(&p).Findings), func(f Finding) bool {
 		return failures[f.Signature] == 0
 	})
@@ -221,13 +231,15 @@ func (s *Store) addReplayFile(ctx context.Context, f *Finding) error {
 	if f.ReplayFile == "" || keepOld() {
 		return nil
 	}
+	session := NewSession(s.adapter)
+	defer session.Close()
 	old, err := replay.Load(f.ReplayFile)
-	if err == nil && old.Shrunk && old.Build == Build(old.Scenario) && old.Seed == f.Example.Seed {
+	if err == nil && old.Shrunk && old.Build == session.Build() &&
+		old.Seed == f.Example.Seed && old.Spec == f.Example.Spec {
 		return nil
 	}
 
-	session := NewSession(s.newRunner)
-	file, res, err := replay.Record(session, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
+	file, res, err := replay.Record(session, f.Example.Seed, f.Example.Apply(sim.Config{}))
 	if err != nil || res.Signature() != f.Signature {
 		f.ReplayFile = ""
 		return err
@@ -239,7 +251,7 @@ func (s *Store) addReplayFile(ctx context.Context, f *Finding) error {
 		return nil
 	}
 
-	file.Build = Build(file.Scenario)
+	file.Build = session.Build()
 	file.Shrunk = ctx.Err() == nil
 	file.Comment = s.comment(session, file, &res)
 	return file.Save(f.ReplayFile)

@@ -14,7 +14,7 @@ import (
 )
 
 // testPlan asks for four chunks of ten seeds.
-var testPlan = Plan{Build: 7, Scenario: "swarm", Seeds: Range{From: 0, To: 40}}
+var testPlan = Plan{Build: 7, Spec: sim.Spec{Scenario: "swarm"}, Seeds: Range{From: 0, To: 40}}
 
 // resume imitates a sweep of testPlan: it adds the chunks that the store lacks, and stops at the first error.
 func resume(s *Store) error {
@@ -24,13 +24,13 @@ func resume(s *Store) error {
 			continue
 		}
 		sum := Sum{Seeds: 10, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10}, Hash: sim.Hash(first * first)}
-		err = s.AddChunk(&Chunk{Build: 7, Scenario: "swarm", First: first, Sum: sum})
+		err = s.AddChunk(&Chunk{Build: 7, Spec: sim.Spec{Scenario: "swarm"}, First: first, Sum: sum})
 	}
 	return err
 }
 
 func open(t *testing.T, dir string) *Store {
-	s, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
+	s, err := OpenStore(dir, nil, noComment)
 	require.NoError(t, err)
 	return s
 }
@@ -114,7 +114,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 		damaged := append([]byte(nil), text...)
 		damaged[at] ^= 1
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), damaged, 0o666))
-		_, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
+		_, err := OpenStore(dir, nil, noComment)
 		require.ErrorContains(t, err, "is damaged")
 		_, err = ReadResults([]string{dir}, nil)
 		require.ErrorContains(t, err, "is damaged")
@@ -125,7 +125,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	for build := sim.Hash(1); build <= 3; build++ {
-		p := Plan{Build: build, Scenario: "swarm", Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100}}
+		p := Plan{Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100}}
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
 		for first := uint64(0); first < 100; first += 20 {
@@ -134,7 +134,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 			if build == 2 && first == 40 {
 				s.written = compactEveryBytes // Force a compaction in the middle of a sweep.
 			}
-			require.NoError(t, s.AddChunk(&Chunk{Build: build, Scenario: "swarm", First: first, Sum: sum}))
+			require.NoError(t, s.AddChunk(&Chunk{Build: build, Spec: sim.Spec{Scenario: "swarm"}, First: first, Sum: sum}))
 		}
 	}
 	require.NoError(t, s.Close())
@@ -144,7 +144,9 @@ func TestCompactionPreservesResults(t *testing.T) {
 		return r
 	}
 	whole := read()
-	sum := func(build sim.Hash) Sum { return whole.Total(&Plan{Build: build, Scenario: "swarm"}).Sum }
+	sum := func(build sim.Hash) Sum {
+		return whole.Total(&Plan{Build: build, Spec: sim.Spec{Scenario: "swarm"}}).Sum
+	}
 	require.Equal(t, sum(1), sum(2))
 	for range 2 {
 		require.NoError(t, compact(filepath.Join(dir, ChunkFile)))
@@ -160,8 +162,8 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 	_, err := s.Begin(testPlan, true)
 	require.NoError(t, err)
 	sum := Sum{}
-	sum.addResult(&sim.Result{Seed: 3, Scenario: "swarm", Verdict: sim.Violation})
-	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Scenario: testPlan.Scenario, First: 3, Sum: sum}))
+	sum.addResult(&sim.Result{Seed: 3, Spec: sim.Spec{Scenario: "swarm"}, Verdict: sim.Violation})
+	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Spec: sim.Spec{Scenario: testPlan.Scenario}, First: 3, Sum: sum}))
 	require.Len(t, s.Tonight(testPlan), 1)
 
 	s.sweeps[s.current].began -= nightSeconds + 60
@@ -175,7 +177,7 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 func TestStoreLocksDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	_, err := OpenStore(dir, func() *sim.Runner { return sim.NewRunner(nil) }, noComment)
+	_, err := OpenStore(dir, nil, noComment)
 	require.ErrorContains(t, err, "is in use by process ")
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir).Close())
@@ -189,7 +191,7 @@ func TestMerge(t *testing.T) {
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
 		for _, first := range firsts {
-			c := Chunk{Build: p.Build, Scenario: p.Scenario, First: first, Sum: Sum{Seeds: 10}}
+			c := Chunk{Build: p.Build, Spec: sim.Spec{Scenario: p.Scenario}, First: first, Sum: Sum{Seeds: 10}}
 			require.NoError(t, s.AddChunk(&c))
 		}
 		require.NoError(t, s.Close())

@@ -1,6 +1,6 @@
 // Package sweep runs many seeds in parallel and aggregates their results.
 //
-// The unit of work is the [Chunk]: 4,096 consecutive seeds of one scenario on one build. The result of a sweep is the
+// The unit of work is the [Chunk]: 4,096 consecutive seeds of one Spec on one build. The result of a sweep is the
 // sum of its chunks in any order, so a sweep can be stopped, resumed, sharded across machines and merged.
 //
 //   - [Run] runs a sweep and groups its failures by signature into findings.
@@ -20,23 +20,24 @@ import (
 	"sync/atomic"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 )
 
 // batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
 // progress, so a slow client gets smaller ones.
 const batchSeeds = 128
 
-// Options configure a sweep. Scenario, Seeds, Workers and NewRunner are required.
+// Options configure a sweep. Seeds and Workers are required.
 type Options struct {
-	Scenario    string             // one of [sim.Scenarios]; Run panics on an unknown name
-	Seeds       Range              // seeds to run
-	Skip        Ranges             // seeds to leave out, usually because earlier sweeps ran them
-	Shard       Shard              // restricts the sweep to the chunks of one shard
-	ChunkSeeds  uint64             // size of a full chunk; 0 means [ChunkSeeds]
-	Workers     int                // number of concurrent simulations
-	FindingsMax int                // stop once [Sum.Signatures] reaches this number; 0 means no limit
-	Known       []Finding          // findings of earlier sweeps that count toward FindingsMax
-	NewRunner   func() *sim.Runner // creates the runners of each worker, for example [sim.NewRunner]
+	sim.Spec                     // what to run; Adapter determines the client, and an unknown scenario panics
+	Seeds       Range            // seeds to run
+	Skip        Ranges           // seeds to leave out, usually because earlier sweeps ran them
+	Shard       Shard            // restricts the sweep to the chunks of one shard
+	ChunkSeeds  uint64           // size of a full chunk; 0 means [ChunkSeeds]
+	Workers     int              // number of concurrent simulations
+	FindingsMax int              // stop once [Sum.Signatures] reaches this number; 0 means no limit
+	Known       []Finding        // findings of earlier sweeps that count toward FindingsMax
+	Adapter     *adapter.Adapter // the client; nil means the core
 
 	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
 	// error, the sweep stops, and neither that chunk nor a later one is added to the result. Calls do not overlap.
@@ -59,10 +60,13 @@ var (
 // cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
+	session := NewSession(o.Adapter)
+	o.Spec = session.runner.Spec(o.Apply(sim.Config{}))
 	s := &scheduler{
-		Options:   o,
-		remaining: o.Seeds,
-		total:     Chunk{Build: Build(o.Scenario), Scenario: o.Scenario, First: o.Seeds.From},
+		Options:    o,
+		batchSeeds: uint64(max(1, batchSeeds/session.cost())),
+		remaining:  o.Seeds,
+		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
 	}
 	s.seen.addFindings(o.Known...)
 
@@ -84,11 +88,6 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	return &s.total, cmp.Or(s.err, early)
 }
 
-// Build returns a fingerprint of how this build simulates a scenario. A seed is valid only for one fingerprint.
-func Build(scenario string) sim.Hash {
-	return fingerprint()
-}
-
 // fingerprint caches sim.Fingerprint. It is 0 if the client hangs in one of the runs from which the fingerprint is
 // computed; a sweep will then hit that hang too, and report it.
 var fingerprint = sync.OnceValue(func() sim.Hash {
@@ -100,6 +99,7 @@ var fingerprint = sync.OnceValue(func() sim.Hash {
 // A scheduler splits a sweep into tasks, hands batches of them to the workers, and joins the results into chunks.
 type scheduler struct {
 	Options
+	batchSeeds uint64
 
 	// commitMu serializes the calls of Options.Chunk. It is separate from mu so that a slow disk blocks only the
 	// workers that have a chunk to commit.
@@ -136,6 +136,7 @@ func (t *task) add(c Chunk) {
 // work is the loop of a worker goroutine.
 func (s *scheduler) work(ctx context.Context) {
 	w := newWorker(&s.Options)
+	defer w.close()
 	for ctx.Err() == nil {
 		t, batch := s.take()
 		if t == nil {
@@ -157,7 +158,7 @@ func (s *scheduler) take() (t *task, batch Range) {
 		return nil, Range{}
 	}
 
-	batch = t.unassigned.head(batchSeeds)
+	batch = t.unassigned.head(s.batchSeeds)
 	t.unassigned.From = batch.To
 	return t, batch
 }
@@ -208,7 +209,7 @@ func (s *scheduler) finish(t *task, batch Range, sum Sum) bool {
 		s.Progress(s.seen.Seeds, s.seen.Signatures())
 	}
 
-	t.add(Chunk{Build: s.total.Build, Scenario: s.Scenario, First: batch.From, Sum: sum})
+	t.add(Chunk{Build: s.total.Build, Spec: s.Spec, First: batch.From, Sum: sum})
 	if t.done[0].Seeds < t.size {
 		return false
 	}

@@ -15,7 +15,7 @@ import (
 
 var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
 
-func buggy() *sim.Runner { return sim.NewRunner(core.New(newBuggyCore)) }
+var buggy = core.New(newBuggyCore)
 
 // run runs a sweep and returns its total and its chunks.
 func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
@@ -28,7 +28,7 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 }
 
 func TestSumIsIndependentOfOrder(t *testing.T) {
-	o := sweep.Options{Scenario: "capacity", Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, NewRunner: buggy}
+	o := sweep.Options{Spec: sim.Spec{Scenario: "capacity"}, Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, Adapter: buggy}
 	one, chunks := run(o)
 	require.Equal(t, uint64(300), one.Seeds)
 	require.Len(t, chunks, 2)

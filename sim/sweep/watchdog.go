@@ -139,9 +139,9 @@ var clientFrame = regexp.MustCompile(`\t(ticketing/client/\S+)\+0x\S+\t.*:(\d+)`
 
 // hangResult returns the result of a run that hung: a violation if the client is on the stack, and an internal error
 // otherwise.
-func (m *monitor) hangResult(seed uint64, c sim.Config, stack string) sim.Result {
+func (m *monitor) hangResult(seed uint64, spec sim.Spec, stack string) sim.Result {
 	step := m.steps.Load() + 1
-	res := sim.Result{Seed: seed, Scenario: scenarioOf(seed, c), At: trace.Time(m.now.Load()), Step: step, Steps: step}
+	res := sim.Result{Seed: seed, Spec: spec.ForSeed(seed), At: trace.Time(m.now.Load()), Step: step, Steps: step}
 
 	const evidence = "the step does not return"
 	if frame := clientFrame.FindStringSubmatch(stack); frame != nil {

@@ -14,7 +14,12 @@ type worker struct {
 }
 
 func newWorker(o *Options) worker {
-	return worker{Options: o, primary: NewSession(o.NewRunner), verifier: NewSession(o.NewRunner)}
+	return worker{Options: o, primary: NewSession(o.Adapter), verifier: NewSession(o.Adapter)}
+}
+
+func (w *worker) close() {
+	w.primary.Close()
+	w.verifier.Close()
 }
 
 // run runs a batch up to and including its first hang. One watchdog covers the whole batch, because one per seed
@@ -43,7 +48,7 @@ func (w *worker) run(batch Range) Sum {
 func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 	for seed := batch.From; seed < batch.To; seed++ {
 		current.Store(seed)
-		res, err := w.primary.run(seed, sim.Config{Scenario: w.Scenario})
+		res, err := w.primary.run(seed, w.Apply(sim.Config{}))
 		if err != nil {
 			panic(err) // Options.Scenario is unknown.
 		}
@@ -56,10 +61,11 @@ func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 	return sum
 }
 
-// confirmHang reruns a seed that hung, this time monitoring each step to find the one that hangs.
+// confirmHang reruns a seed that hung, this time monitoring each step to find the one that hangs. If a check fails
+// before that step, that failure is the result.
 func (w *worker) confirmHang(seed uint64) *sim.Result {
-	res, _ := NewSession(w.NewRunner).Run(seed, sim.Config{Scenario: w.Scenario})
-	if !Hangs(&res) {
+	res, _ := w.verifier.Run(seed, w.Apply(sim.Config{FailFast: true}))
+	if !Fails(&res) {
 		setFailure(&res, sim.InternalError, Nondeterminism, "the first run hangs", "the second run finishes")
 	}
 	return &res

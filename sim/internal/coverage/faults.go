@@ -16,6 +16,8 @@ type faultListener struct {
 	callers int     // callers per client
 	stages  []stage // the stage of each caller's request
 	leader  int16   // the latest leader, or trace.None before the first
+
+	conns [trace.MaxClients]connections
 }
 
 // A stage says how far a caller's request has progressed.
@@ -90,6 +92,9 @@ func (l *faultListener) Reset(p *cluster.Params) {
 	l.callers = p.Callers
 	l.stages = slices.Grow(l.stages[:0], n)[:n]
 	clear(l.stages)
+	for i := range l.conns {
+		l.conns[i].reset()
+	}
 }
 
 func (l *faultListener) Observe(e *trace.Event) {
@@ -97,6 +102,9 @@ func (l *faultListener) Observe(e *trace.Event) {
 		l.fault(name, e.Client)
 	} else if e.Fault != "" {
 		l.fault(e.Fault, e.Client)
+	}
+	if e.Client != trace.None {
+		l.conns[e.Client].observe(e, l.counts)
 	}
 
 	switch e.Kind {

@@ -39,10 +39,10 @@ func TestNight(t *testing.T) {
 
 // night returns the report of a failing sweep, with a history of three nights.
 func night(t *testing.T) *report.Report {
-	chunk, err := sweep.Run(context.Background(), sweep.Options{Scenario: sim.Mix, Seeds: sweep.Range{To: 1000},
-		Workers: 1, NewRunner: newRunner})
+	chunk, err := sweep.Run(context.Background(), sweep.Options{Spec: sim.Spec{Scenario: sim.Mix}, Seeds: sweep.Range{To: 1000},
+		Workers: 1, Adapter: faulty})
 	require.NoError(t, err)
-	s := sweep.NewSession(newRunner)
+	s := sweep.NewSession(faulty)
 	for i := range chunk.Findings {
 		f := &chunk.Findings[i]
 		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})

@@ -37,16 +37,14 @@ func (b *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
 
 func (b *buggy) CopyFrom(from demux.Core) { b.Core.CopyFrom(from.(*buggy).Core) }
 
-func newRunner() *sim.Runner {
-	return sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
-		core, err := demux.New(o)
-		return &buggy{core}, err
-	}))
-}
+var faulty = core.New(func(o demux.Options) (demux.Core, error) {
+	core, err := demux.New(o)
+	return &buggy{core}, err
+})
 
 // failure returns the page of a failing run of a scenario, with the shrunk and the original timeline.
 func failure(t testing.TB, scenario string) *report.Run {
-	s := sweep.NewSession(newRunner)
+	s := sweep.NewSession(faulty)
 	for seed := range uint64(1000) {
 		file, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
@@ -129,7 +127,7 @@ func TestFilterStepAndLink(t *testing.T) {
 
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
-	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
+	s := sweep.NewSession(nil)
 	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
 	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
@@ -144,7 +142,7 @@ func TestHistory(t *testing.T) {
 
 // If got and want are similar, the words that differ are bold.
 func TestEvidenceHighlightsDifference(t *testing.T) {
-	s := sweep.NewSession(func() *sim.Runner { return sim.NewRunner(nil) })
+	s := sweep.NewSession(nil)
 	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
 	r := report.Explain(s, file)

@@ -58,9 +58,11 @@ func NewRecorder() *Recorder {
 	}
 }
 
-// Config returns base with callbacks that record the run. The callbacks of base are still called.
+// Config returns base with callbacks that record the run. The callbacks of base are still called. The run ends at
+// its first failure, which is the one that the timeline explains.
 func (r *Recorder) Config(base sim.Config) sim.Config {
 	config := base
+	config.FailFast = true
 	config.Start = func(p sim.Params) {
 		r.drawn = p
 		r.history.Reset(&p)
@@ -97,7 +99,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	t.Run = Run{
 		Version:   Version,
 		Seed:      strconv.FormatUint(res.Seed, 10),
-		Scenario:  res.Scenario,
+		Spec:      res.Spec,
 		Verdict:   res.Verdict.String(),
 		Property:  res.Property,
 		Title:     property.Title,

@@ -44,9 +44,9 @@ type Timeline struct {
 
 // Run identifies a run and gives its verdict.
 type Run struct {
-	Version   int      `json:"version"`
-	Seed      string   `json:"seed"`
-	Scenario  string   `json:"scenario"`
+	Version int    `json:"version"`
+	Seed    string `json:"seed"`
+	sim.Spec
 	Verdict   string   `json:"verdict"`             // see sim.Verdict
 	Property  string   `json:"property,omitempty"`  // ID of the violated property
 	Title     string   `json:"title,omitempty"`     // headline that says what went wrong

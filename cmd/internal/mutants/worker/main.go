@@ -43,9 +43,8 @@ func run(job mutants.Job) (kill mutants.Kill, err error) {
 		}
 	}
 
-	newRunner := func() *sim.Runner { return sim.NewRunner(client) }
-	session := sweep.NewSession(newRunner)
-	rerun := sweep.NewSession(newRunner)
+	session := sweep.NewSession(client)
+	rerun := sweep.NewSession(client)
 	// With a selection of checks, a failing run continues, to show all invariants that report the mutant.
 	config := sim.Config{Scenario: job.Scenario, Checks: job.Checks, FailFast: job.Checks == 0}
 	count := max(1, job.Count/max(1, client.Cost))

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"go/build"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/sweep"
+)
+
+// specFlags are the flags that say what to run. There is one for each [sim.Setting].
+type specFlags struct {
+	Scenario string     `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
+	Client   clientFlag `placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or your own."`
+	Checks   sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants,reference (default all), or rule names."`
+}
+
+// spec validates the flags and returns their values.
+func (f *specFlags) spec() (sim.Spec, error) {
+	s := sim.Spec{Scenario: cmp.Or(f.Scenario, sim.Mix), Checks: f.Checks}
+	if !slices.Contains(sim.Scenarios(), s.Scenario) {
+		return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
+	}
+	if err := s.Set("client", string(f.Client)); err != nil {
+		return s, fmt.Errorf("--client: %w", err)
+	}
+	return s, nil
+}
+
+// A clientFlag is the value of --client. It is empty if the flag is absent.
+type clientFlag string
+
+// UnmarshalText accepts a built-in client or a directory. It cleans the path, which names the client in files.
+func (c *clientFlag) UnmarshalText(text []byte) error {
+	name := filepath.ToSlash(string(text))
+	switch {
+	case isBuiltIn(name):
+	case filepath.IsAbs(name):
+		name = path.Clean(name)
+	case build.IsLocalImport(name):
+		if name = path.Clean(name); !build.IsLocalImport(name) {
+			name = "./" + name
+		}
+	default:
+		return fmt.Errorf("%.60q is not core, full, or a directory such as ./my/client", name)
+	}
+	*c = clientFlag(name)
+	return nil
+}
+
+func isBuiltIn(client string) bool { return client == sim.CoreClient || client == wasm.Full }
+
+// client returns the client of s, which it compiles if necessary. A Spec may come from
+// anybody's file, so a package is compiled only if the user has named it too.
+func (t *tool) client(s sim.Spec, named clientFlag) (*adapter.Adapter, error) {
+	name := s.ClientName()
+	switch {
+	case named == "" && !isBuiltIn(name):
+		return nil, fmt.Errorf("recorded with the client %.200q: to compile and run it, name it with --client", name)
+	case named != "" && string(named) != name:
+		return nil, fmt.Errorf("--client: recorded with %.200q, not %q", name, named)
+	}
+
+	a, err := t.adapter(name)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(t.ctx), fmt.Errorf("--client %s: %w", name, err))
+	}
+	if s.Checks == sim.CheckReference && !a.HasReference {
+		return nil, errors.New("--checks: this client has no reference model, so nothing would be checked")
+	}
+	return a, nil
+}
+
+// adapter returns the named client. It compiles each guest only once.
+func (t *tool) adapter(name string) (*adapter.Adapter, error) {
+	if name == sim.CoreClient {
+		return core.New(t.newCore), nil
+	}
+	if i := slices.IndexFunc(t.guests, func(a *adapter.Adapter) bool { return a.Name == name }); i >= 0 {
+		return t.guests[i], nil
+	}
+
+	p := t.begin(work{unit: "compiling the client: the first time takes half a minute"})
+	defer p.end()
+	a, err := wasm.Build(t.ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	t.guests = append(t.guests, a)
+	return a, nil
+}
+
+// session is like client, but returns a session, which the caller closes.
+func (t *tool) session(s sim.Spec, named clientFlag) (*sweep.Session, error) {
+	a, err := t.client(s, named)
+	if err != nil {
+		return nil, err
+	}
+	return sweep.NewSession(a), nil
+}

@@ -1,0 +1,147 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"ticketing/checker/invariant"
+	"ticketing/sim"
+	"ticketing/sim/sweep"
+)
+
+// A scoreRow is one line of a scorecard. Every format renders the same rows.
+type scoreRow struct {
+	Rule      string     `json:"rule"`
+	Statement string     `json:"statement"`
+	Status    sim.Status `json:"status"`
+	Detail    string     `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
+	Command   string     `json:"command"` // shows the first violation; empty unless the rule is broken
+}
+
+func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
+
+func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
+	for i, t := range c.Summary.Scorecard {
+		id := invariant.IDs[i]
+		property, _ := sim.FindProperty(id)
+		row := scoreRow{Rule: id, Statement: property.Statement, Status: t.Status()}
+		switch row.Status {
+		case sim.Held:
+			row.Detail = "in " + Plural(t.Exercised, "seed")
+		case sim.NotObservable:
+			row.Detail = "for this kind of client"
+		case sim.Broken:
+			row.Detail = fmt.Sprintf("in %s of %s, first in seed %d",
+				FormatNumber(t.Broken), Plural(t.Exercised, "seed"), t.FirstSeed)
+			alone := c.Spec // Another check may fail earlier in that seed.
+			alone.Checks = sim.Checks(invariant.SetOf(id))
+			row.Command = SeedCommand(t.FirstSeed, alone)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// RuleCommands maps each invariant that a seed of c broke to the command that shows its first violation.
+func RuleCommands(c *sweep.Chunk) map[string]string {
+	commands := map[string]string{}
+	for _, row := range scoreRows(c) {
+		if row.Status == sim.Broken {
+			commands[row.Rule] = row.Command
+		}
+	}
+	return commands
+}
+
+// ScorecardText returns a table with the status of every invariant in c, and a command for each broken one.
+func ScorecardText(c *sweep.Chunk) string {
+	const format = "  %-20s  %s\n"
+	var b strings.Builder
+	b.WriteString("rules, with the seeds that exercised them:\n")
+	for _, row := range scoreRows(c) {
+		fmt.Fprintf(&b, format, row.Rule, row.result())
+		if row.Command != "" {
+			fmt.Fprintf(&b, format, "", row.Command)
+		}
+	}
+	return b.String()
+}
+
+// BrokenText returns indented lines that name all broken invariants, or "" if there is none.
+func BrokenText(s *sim.Scorecard) string {
+	var items []string
+	for i, t := range s {
+		if t.Broken > 0 {
+			items = append(items, invariant.IDs[i]+" in "+Plural(t.Broken, "seed"))
+		}
+	}
+	if items == nil {
+		return ""
+	}
+	return rowsText([]row{{Label: "rules", Items: withHeading(fmt.Sprintf("%d broken", len(items)), items)}})
+}
+
+// ruleRows condenses a scorecard for a summary. It names the invariants that did not hold, and the rarest that did.
+func ruleRows(s *sim.Scorecard) []row {
+	if len(s.With(sim.NotChecked)) == len(s) {
+		return []row{{Label: "rules", Items: []string{string(sim.NotChecked)}}}
+	}
+
+	held := []string{fmt.Sprintf("%d of %d held", len(s.With(sim.Held)), len(s))}
+	rarest := -1
+	for i, t := range s {
+		if t.Status() == sim.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
+			rarest = i
+		}
+	}
+	if rarest >= 0 {
+		seeds := Plural(s[rarest].Exercised, "seed")
+		held = append(held, fmt.Sprintf("the rarest (%s) in %s", invariant.IDs[rarest], seeds))
+	}
+	if n := len(s.With(sim.NotChecked)); n > 0 {
+		held = append(held, fmt.Sprintf("%d %s", n, sim.NotChecked))
+	}
+
+	rows := []row{{Label: "rules", Items: held}}
+	for _, status := range []sim.Status{sim.Broken, sim.NotExercised, sim.NotObservable} {
+		if ids := s.With(status); ids != nil {
+			rows = append(rows, row{Items: withHeading(string(status), ids)})
+		}
+	}
+	return rows
+}
+
+// scorecardMarkdown renders the scorecard as a table, which is folded unless a rule is broken.
+func scorecardMarkdown(c *sweep.Chunk) string {
+	var b strings.Builder
+	b.WriteString("| rule | result | to see it |\n|---|---|---|\n")
+	for _, row := range scoreRows(c) {
+		if row.Status == sim.Broken {
+			fmt.Fprintf(&b, "| **%s** | %s | <code>%s</code> |\n", row.Rule, row.result(), escapeMarkdown(row.Command))
+		} else {
+			fmt.Fprintf(&b, "| %s | %s | |\n", row.Rule, row.result())
+		}
+	}
+	if c.Summary.Scorecard.With(sim.Broken) != nil {
+		return "\n" + b.String()
+	}
+	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
+}
+
+// scorecardSuite renders the scorecard with a test case per invariant. Those without evidence are skipped.
+func scorecardSuite(c *sweep.Chunk) junitSuite {
+	s := junitSuite{Name: "rules of " + c.Label()}
+	for _, row := range scoreRows(c) {
+		switch test := s.testCase(row.Rule); row.Status {
+		case sim.Held:
+			test.Output = row.result()
+		case sim.Broken:
+			test.Failure = &junitProblem{Message: row.Command, Text: row.Statement + "\n" + row.result()}
+			s.Failures++
+		default:
+			test.Skipped = &junitProblem{Message: row.result()}
+			s.Skipped++
+		}
+	}
+	return s
+}

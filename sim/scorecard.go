@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"encoding/json"
+	"slices"
+
+	"ticketing/checker/invariant"
+)
+
+// A Scorecard says what runs showed about each invariant. It is indexed like [invariant.IDs].
+//
+// In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
+type Scorecard [len(invariant.IDs)]Tally
+
+// A Tally counts runs for one invariant.
+type Tally struct {
+	Checked      uint64 `json:"checked,omitempty"`      // runs whose checks included the invariant
+	Unobservable uint64 `json:"unobservable,omitempty"` // those whose client cannot exercise it
+	Exercised    uint64 `json:"exercised"`              // those in which the client could have broken it
+	Broken       uint64 `json:"broken"`                 // those in which it did
+	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
+}
+
+// A Status is the conclusion from a [Tally].
+type Status string
+
+// The statuses. Only Held is evidence that the client obeys the rule.
+const (
+	Held          Status = "held"
+	Broken        Status = "broken"
+	NotExercised  Status = "not exercised"
+	NotObservable Status = "not observable"
+	NotChecked    Status = "not checked"
+)
+
+// Status returns the conclusion from t.
+func (t Tally) Status() Status {
+	switch {
+	case t.Broken > 0:
+		return Broken
+	case t.Exercised > 0:
+		return Held
+	case t.Checked == 0:
+		return NotChecked
+	case t.Unobservable == t.Checked:
+		return NotObservable
+	}
+	return NotExercised
+}
+
+// With returns the IDs of the invariants that have the given status.
+func (s *Scorecard) With(status Status) (ids []string) {
+	for i, t := range s {
+		if t.Status() == status {
+			ids = append(ids, invariant.IDs[i])
+		}
+	}
+	return ids
+}
+
+// scorecardOf returns the scorecard of one run.
+func scorecardOf(seed uint64, checked invariant.Set, score invariant.Score) (s Scorecard) {
+	for i := range s {
+		count := func(set invariant.Set) uint64 { return uint64(set&checked) >> i & 1 }
+		s[i] = Tally{
+			Checked:      count(checked),
+			Unobservable: count(score.Unobservable),
+			Exercised:    count(score.Exercised),
+			Broken:       count(score.Broken),
+		}
+		if s[i].Broken > 0 {
+			s[i].FirstSeed = seed
+		}
+	}
+	return s
+}
+
+// add adds other to s. Addition is commutative and associative.
+func (s *Scorecard) add(other *Scorecard) {
+	for i := range s {
+		t, o := &s[i], &other[i]
+		if o.Broken > 0 && (t.Broken == 0 || o.FirstSeed < t.FirstSeed) {
+			t.FirstSeed = o.FirstSeed
+		}
+		t.Checked += o.Checked
+		t.Unobservable += o.Unobservable
+		t.Exercised += o.Exercised
+		t.Broken += o.Broken
+	}
+}
+
+type tallyJSON struct {
+	Rule   string `json:"rule"`
+	Status Status `json:"status"`
+	Tally
+}
+
+// MarshalJSON encodes s as described at [Scorecard].
+func (s Scorecard) MarshalJSON() ([]byte, error) {
+	rows := make([]tallyJSON, len(s))
+	for i, t := range s {
+		rows[i] = tallyJSON{Rule: invariant.IDs[i], Status: t.Status(), Tally: t}
+	}
+	return json.Marshal(rows)
+}
+
+// UnmarshalJSON decodes the output of MarshalJSON. It ignores invariants that only other builds have.
+func (s *Scorecard) UnmarshalJSON(data []byte) error {
+	var rows []tallyJSON
+	err := json.Unmarshal(data, &rows)
+	*s = Scorecard{}
+	for _, row := range rows {
+		if i := slices.Index(invariant.IDs[:], row.Rule); i >= 0 {
+			s[i] = row.Tally
+		}
+	}
+	return err
+}

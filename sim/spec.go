@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"unicode"
+)
+
+// CoreClient is the name of the default client: this module's core, without its I/O loop.
+const CoreClient = "core"
+
+// A Spec says what to run. Together with a seed and a build, it determines a [Result]. Results, replay files and
+// checkpoints embed it, and only the results of equal Specs are added up.
+type Spec struct {
+	Scenario string `json:"scenario"`         // one of [Scenarios]
+	Client   string `json:"client,omitempty"` // the name of the client's adapter; empty for [CoreClient]
+	Checks   Checks `json:"checks,omitzero"`
+}
+
+// A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
+// replay file.
+type Setting struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+}
+
+// Settings returns the fields of s that are not zero.
+func (s Spec) Settings() (settings []Setting) {
+	if s.Scenario != "" {
+		settings = append(settings, Setting{"scenario", s.Scenario})
+	}
+	if s.Client != "" {
+		settings = append(settings, Setting{"client", s.Client})
+	}
+	if s.Checks != 0 {
+		settings = append(settings, Setting{"checks", s.Checks.String()})
+	}
+	return settings
+}
+
+// Set is the inverse of [Spec.Settings]. It returns an error for an unknown name or a malformed value, but does not
+// check that a scenario or a client exists.
+func (s *Spec) Set(name, value string) error {
+	if strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return errors.New("unprintable value")
+	}
+	switch name {
+	case "scenario":
+		s.Scenario = value
+	case "client":
+		s.setClient(value)
+	case "checks":
+		return s.Checks.UnmarshalText([]byte(value))
+	default:
+		return errors.New("unknown field")
+	}
+	return nil
+}
+
+func (s *Spec) setClient(name string) {
+	s.Client = name
+	if name == CoreClient {
+		s.Client = ""
+	}
+}
+
+// ClientName returns s.Client or, if that is empty, [CoreClient].
+func (s Spec) ClientName() string { return cmp.Or(s.Client, CoreClient) }
+
+// Label names s in reports, as in "swarm" or "mix, client full".
+func (s Spec) Label() string {
+	label := cmp.Or(s.Scenario, Mix)
+	s.Scenario = ""
+	for _, setting := range s.Settings() {
+		label += ", " + setting.Name + " " + setting.Value
+	}
+	return label
+}
+
+// ForSeed returns s with [Mix] replaced by the scenario that the seed selects.
+func (s Spec) ForSeed(seed uint64) Spec {
+	if cmp.Or(s.Scenario, Mix) == Mix {
+		s.Scenario = Mixed(seed)
+	}
+	return s
+}
+
+// Apply returns c changed to run s, on a [Runner] for the client of s.
+func (s Spec) Apply(c Config) Config {
+	c.Scenario = s.Scenario
+	c.Checks = s.Checks
+	return c
+}
+
+// Spec returns what r runs when it is given c.
+func (r *Runner) Spec(c Config) Spec {
+	s := Spec{Scenario: cmp.Or(c.Scenario, Mix), Checks: c.Checks}
+	s.setClient(r.adapter.Name)
+	return s
+}

@@ -1,0 +1,46 @@
+package sim
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker/invariant"
+)
+
+func TestChecksText(t *testing.T) {
+	var c Checks
+	for text, want := range map[string]string{
+		"reference":                  "reference",
+		"orphan,invariants":          "invariants",
+		"lane,match,linearizability": "linearizability,match,lane",
+	} {
+		require.NoError(t, c.UnmarshalText([]byte(text)))
+		require.Equal(t, want, c.String())
+	}
+	for _, text := range []string{"", "match,", "all"} {
+		require.Error(t, c.UnmarshalText([]byte(text)))
+	}
+
+	require.NoError(t, c.UnmarshalText([]byte("reference,invariants,linearizability")))
+	require.Zero(t, c)
+	require.Equal(t, invariant.Every, c.Invariants())
+	require.False(t, CheckInvariants.Has(CheckReference))
+}
+
+func TestSettingsCoverSpec(t *testing.T) {
+	want := Spec{Scenario: "calm", Client: "./my/client", Checks: CheckInvariants}
+	require.Len(t, want.Settings(), reflect.TypeFor[Spec]().NumField())
+	require.Equal(t, "calm, client ./my/client, checks invariants", want.Label())
+
+	var got Spec
+	for _, s := range want.Settings() {
+		require.NoError(t, got.Set(s.Name, s.Value))
+	}
+	require.Equal(t, want, got)
+
+	require.Error(t, got.Set("client", "\x1b[31m"))
+	require.NoError(t, got.Set("client", CoreClient))
+	require.Empty(t, got.Client, "equal Specs must compare equal")
+}
