@@ -26,6 +26,9 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.hooks.Tune != nil {
+		o.hooks.Tune(&core)
+	}
 	machine, err := demux.New(core)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ type step struct {
 	effects string
 }
 
-func (r *recorder) step(_ *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect) {
+func (r *recorder) step(_ *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
 	s := step{now: now, in: *in, effects: render(effects)}
 	s.in.Data = bytes.Clone(in.Data)
 	r.steps = append(r.steps, s)

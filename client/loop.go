@@ -259,7 +259,7 @@ func (l *loop) step(in demux.Input) {
 	now := l.now()
 	effects := l.core.Step(now, &l.in)
 	if l.hooks.Step != nil {
-		l.hooks.Step(&l.opts, now, &l.in, effects)
+		l.hooks.Step(l.core, now, &l.in, effects)
 	}
 
 	for i := range effects {

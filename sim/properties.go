@@ -17,18 +17,8 @@ const (
 	ContractViolation = adapter.PropertyContract
 	Quiescence        = cluster.PropertyQuiescence
 	SlotLeak          = core.PropertyLeak
-	Hang              = "hang" // detecting it needs a real clock, so package sweep does that
+	Hang              = adapter.PropertyHang // for a client in this process, the watchdog of package sweep detects it
 	Clone             = "clone-differs"
-)
-
-// The IDs of the properties that only the scenario [FullClient] checks.
-const (
-	ClientCrash     = "client-crash"
-	ClientHang      = "client-hang"
-	ClientRest      = "client-rest"
-	ClientDriver    = "client-driver"
-	ClientReports   = "client-reports"
-	ClientRedaction = "client-redaction"
 )
 
 // Properties returns every property that a run can violate: those of the simulator, the invariants, and those of the
@@ -72,7 +62,7 @@ var properties = []checker.Property{
 	},
 	{
 		ID:        Hang,
-		Statement: "Each step of the client returns.",
+		Statement: "The client neither loops endlessly nor deadlocks.",
 		Title:     "The client hangs.",
 	},
 	{
@@ -87,36 +77,25 @@ var properties = []checker.Property{
 		Title:     "The simulator copied the cluster incorrectly.",
 	},
 	{
-		ID:        ClientCrash,
-		Statement: "No goroutine of the client panics.",
-		Title:     "The client crashed.",
-	},
-	{
-		ID:        ClientHang,
-		Statement: "Every call of the client returns in time.",
-		Rules:     []string{"deadline"},
-		Title:     "A call of the client did not return in time.",
-	},
-	{
-		ID:        ClientRest,
+		ID:        adapter.PropertyCloseLeak,
 		Statement: "After Close, no goroutine, connection or timer of the client is left.",
 		Rules:     []string{"shut-down"},
 		Title:     "The client left something running after it was closed.",
 	},
 	{
-		ID:        ClientDriver,
+		ID:        adapter.PropertyDriver,
 		Statement: "The I/O loop feeds the core every event once, in order and in time, and performs its effects.",
 		Rules:     []string{"sent-per-frame", "generations"},
 		Title:     "The I/O loop broke its contract with the core.",
 	},
 	{
-		ID:        ClientReports,
-		Statement: "Callers get what the core decided and the server committed.",
+		ID:        adapter.PropertyReports,
+		Statement: "Callers get what the core decided.",
 		Rules:     []string{"match"},
 		Title:     "The client reported something that did not happen.",
 	},
 	{
-		ID:        ClientRedaction,
+		ID:        adapter.PropertyRedaction,
 		Statement: "No log or error contains the secret.",
 		Rules:     []string{"redact"},
 		Title:     "The client leaked its secret.",

@@ -5,10 +5,6 @@ import "ticketing/sim/internal/scenario"
 // Mix is the default scenario. It lets each seed select one of the others, so that a single sweep covers them all.
 const Mix = "mix"
 
-// FullClient is the scenario that runs the whole client, with its goroutines. Package fullclient implements it, so
-// [Scenarios] does not list it and [Run] does not accept it.
-const FullClient = "full-client"
-
 // Scenarios returns the names of all scenarios, starting with [Mix].
 func Scenarios() []string {
 	names := []string{Mix}

@@ -6,11 +6,12 @@ import (
 	"ticketing/client/internal/testhook"
 )
 
-// Hooks instrument a client's I/O loop, for tests of the client itself. Either field may be nil.
+// Hooks instrument a client's I/O loop, for tests of the client itself. Any field may be nil.
 type Hooks struct {
-	// Step is called after every step of the core. It also receives the core's options, without the secret.
-	// It must not retain in or effects.
-	Step func(core *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect)
+	// Tune is called before the core is created. It may change the core's options, most of which client.Options lacks.
+	Tune func(core *demux.Options)
+	// Step is called after every step of the core. It must not modify core, or retain in or effects.
+	Step func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)
 	// Pause is called at each preemption point. It may sleep to let other goroutines run.
 	Pause func()
 }

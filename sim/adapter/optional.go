@@ -12,6 +12,11 @@ const (
 	PropertyDivergence = "reference-model" // the client differs from its reference model
 	PropertyPanic      = "panic"
 	PropertyContract   = "contract" // the client breaks the contract of [Client]
+	PropertyHang       = "hang"
+	PropertyCloseLeak  = "close-leak"       // something is left after Shutdown
+	PropertyDriver     = "client-driver"    // the I/O loop breaks its contract with the core
+	PropertyReports    = "client-reports"   // a caller does not get what the core decided
+	PropertyRedaction  = "client-redaction" // the secret appears in a log or an error
 )
 
 // ContractViolation returns a violation of [PropertyContract]. The text must not vary with the seed.

@@ -5,7 +5,8 @@ import "ticketing/client/demux"
 
 // Hooks instrument the I/O loop. See clienttest.Hooks for the meaning of the fields.
 type Hooks struct {
-	Step  func(core *demux.Options, now demux.Time, in *demux.Input, effects []demux.Effect)
+	Tune  func(core *demux.Options)
+	Step  func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)
 	Pause func()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
@@ -54,7 +55,7 @@ func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
 		Reference: s.Reference,
 	}
 	if c.tuned {
-		if setup.Tuning, err = json.Marshal(s.Tuning); err != nil {
+		if setup.Tuning, err = json.Marshal(core.Options(s)); err != nil {
 			return nil, err
 		}
 	}
@@ -97,6 +98,9 @@ func (c *client) Deadline() trace.Time {
 		return c.origin + m.now + m.sleep
 	}
 }
+
+// Finding implements [adapter.SelfChecker].
+func (c *client) Finding() *adapter.Finding { return c.machine.finding }
 
 // Close frees the memory of the guest. The client can be started again.
 func (c *client) Close() error {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ticketing/model/trace"
-	"ticketing/sim/adapter/wasm/internal/abi"
+	"ticketing/sim/adapter"
 )
 
 const (
@@ -39,7 +39,7 @@ func (o *output) Write(p []byte) (int, error) {
 var (
 	reportStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ \[)`)
 	stackFrame  = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
-	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.)`)
+	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.|ticketing/sim/adapter/wasm/guest\.)`)
 )
 
 // notes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts each
@@ -66,7 +66,7 @@ func (o output) notes() []string {
 	return notes
 }
 
-// site returns the innermost function outside the runtime in the first stack trace, or "".
+// site returns the innermost function outside the runtime and package guest in the first stack trace, or "".
 func (o output) site() string {
 	for _, match := range stackFrame.FindAllSubmatch(o, -1) {
 		if !runtimeFunc.Match(match[1]) {
@@ -83,7 +83,7 @@ func lines(text string) []string {
 
 // crashFailure describes a call into the guest that ended with err.
 func crashFailure(err error, o output) *trace.Failure {
-	f := &trace.Failure{Property: abi.Panic, Site: o.site(), Notes: o.notes()}
+	f := &trace.Failure{Property: adapter.PropertyPanic, Site: o.site(), Notes: o.notes()}
 	if !reportStart.Match(o) {
 		if status, ok := errors.AsType[exitStatus](err); ok {
 			err = status
@@ -102,5 +102,5 @@ func hangFailure(err error, o output) *trace.Failure {
 	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {
 		notes = append(notes, "  at "+match[1])
 	}
-	return &trace.Failure{Property: abi.Hang, Site: "endless loop", Notes: append(notes, o.notes()...)}
+	return &trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: append(notes, o.notes()...)}
 }

@@ -11,7 +11,7 @@ import (
 // watchdog. The code of a guest is therefore rewritten to count its jumps, and to trap when it runs out of fuel.
 const (
 	fuelAddress = 32      // of a uint32 in the guest's memory; Go leaves the first 4 KiB unused
-	stepFuel    = 1 << 27 // enough for hundreds of TLS handshakes
+	stepFuel    = 1 << 26 // about a second of computation
 	bootFuel    = 1 << 31
 )
 

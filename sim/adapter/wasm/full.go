@@ -1,6 +1,9 @@
 package wasm
 
-import "ticketing/model/trace"
+import (
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+)
 
 // Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
 // from the scenario.
@@ -10,5 +13,10 @@ const fullPackage = "ticketing/sim/adapter/wasm/full"
 
 // withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
-	return t
+	limits := core.Traits(tuning)
+	limits.Slack += t.Slack
+	limits.Overrun += t.Slack
+	limits.DetachedRelease = t.DetachedRelease
+	limits.RepeatedRelease = t.RepeatedRelease
+	return limits
 }

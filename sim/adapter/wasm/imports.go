@@ -15,6 +15,7 @@ import (
 	wasi "github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
@@ -101,6 +102,12 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		}
 		m.effects = append(m.effects, abi.ParseEffect(bytes.Clone(data)))
 		return nil
+	case abi.KindFinding:
+		if m.finding != nil {
+			return nil
+		}
+		m.finding = new(adapter.Finding)
+		return json.Unmarshal(data, &m.finding.Failure)
 	case abi.KindFailure:
 		f := new(trace.Failure)
 		if err := json.Unmarshal(data, f); err != nil {

@@ -37,6 +37,7 @@ type machine struct {
 	random    rand.ChaCha8
 	scheduler scheduler
 	output    output
+	finding   *adapter.Finding // the first that the guest reported
 
 	// The state of the step.
 	message []byte
@@ -95,6 +96,7 @@ func (m *machine) reset(s *adapter.Setup) error {
 	binary.LittleEndian.PutUint64(key[:], s.Seed)
 	m.random.Seed(key)
 	m.now = 0
+	m.finding = nil
 	m.scheduler = newScheduler(s.Source)
 	m.output = m.output[:0]
 	return m.memory.restore()

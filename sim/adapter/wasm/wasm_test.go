@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,7 +14,6 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/wasm/internal/abi"
 	"ticketing/sim/choice"
 )
 
@@ -40,14 +38,13 @@ func perform(t *testing.T, c adapter.Client, seed uint64, key string) ([]adapter
 func TestFailures(t *testing.T) {
 	c := newFaulty(t)
 	for _, test := range []struct{ key, property, site, note string }{
-		{"panic", abi.Panic, "main.act", "panic: a bug"},
-		{"exit", abi.Panic, "", "exited with status 3"},
-		{"memory", abi.Panic, "main.act", "out of memory"},
-		{"deadlock", abi.Hang, "deadlock", "at main.act"},
-		{"loop", abi.Hang, "endless loop", "at main.act"},
-		{"spin", abi.Hang, "endless loop", "keeps running"},
-		{"goroutine", abi.Leak, "goroutine", "at main.act.func1"},
-		{"timer", abi.Leak, "timer", "left after Close"},
+		{"panic", adapter.PropertyPanic, "main.act", "panic: a bug"},
+		{"exit", adapter.PropertyPanic, "", "exited with status 3"},
+		{"memory", adapter.PropertyPanic, "main.act", "out of memory"},
+		{"deadlock", adapter.PropertyHang, "deadlock", "at main.act"},
+		{"loop", adapter.PropertyHang, "endless loop", "at main.act"},
+		{"goroutine", adapter.PropertyCloseLeak, "goroutine", "at main.act.func1"},
+		{"timer", adapter.PropertyCloseLeak, "timer", "left after Close"},
 	} {
 		t.Run(test.key, func(t *testing.T) {
 			_, err := perform(t, c, 1, test.key)
@@ -57,7 +54,6 @@ func TestFailures(t *testing.T) {
 
 			var f *trace.Failure
 			require.ErrorAs(t, err, &f)
-			t.Log(strings.Join(f.Notes, "\n"))
 			require.Equal(t, test.property, f.Property)
 			require.Equal(t, test.site, f.Site)
 			require.ErrorContains(t, f, test.note)

@@ -53,7 +53,7 @@ var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write"
 	"nemesis.partition", "nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump",
 	"byzantine-reply", "cancel", "close"}
 
-// The probes of faults that are not injected directly. The full-client scenario counts them too.
+// The probes of faults that are not injected directly.
 var (
 	// LeaderChange counts the elections that a node other than the previous leader wins.
 	LeaderChange = probe.New("leader-change")

@@ -13,7 +13,6 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
 // abortWait is how long a Write that Close interrupts waits for the network to tell how many bytes it accepted.
@@ -128,7 +127,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	c.env.Yield()
 
 	if !bytes.Equal(p, before) {
-		c.env.fail(abi.Contract, "write buffer", "the client changed a buffer while Write was using it")
+		abort(adapter.PropertyContract, "write buffer", "the client changed a buffer while Write was using it")
 	}
 	if err != nil {
 		return n, c.opError("write", err)

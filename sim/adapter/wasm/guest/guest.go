@@ -105,8 +105,9 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports that a check inside the guest has failed. It uses the Property, Rule, Site and Notes of f.
-func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFailure, f) }
+// Fail reports that a check inside the guest has failed. It uses the Property, Rule, Site and Notes of f. The run
+// continues, and only the first report counts.
+func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFinding, f) }
 
 func parseSetup(data []byte) (s abi.Setup) {
 	if err := json.Unmarshal(data, &s); err != nil {

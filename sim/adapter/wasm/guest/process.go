@@ -132,7 +132,7 @@ func (p *process) shutdown(op trace.OpID) {
 		p.client.Close()
 		p.closed = true
 		if p.client.CheckLeaks && p.env.open > 0 {
-			p.env.fail(abi.Leak, "connection", "Close returned while a connection was open")
+			abort(adapter.PropertyCloseLeak, "connection", "Close returned while a connection was open")
 		}
 		if first {
 			emit(&adapter.Effect{Kind: adapter.Return, Op: op, Outcome: trace.Closed})
@@ -145,18 +145,19 @@ func (p *process) check(timerSet bool) {
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
 		printStacks()
-		p.env.fail(abi.Hang, "deadlock", "deadlock: a call is pending, and nothing waits for a timer or the network")
+		abort(adapter.PropertyHang, "deadlock", "deadlock: a call is pending, and nothing waits for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:
 		printStacks()
-		p.env.fail(abi.Leak, "goroutine", "a goroutine is left after Close")
+		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is left after Close")
 	case timerSet:
-		p.env.fail(abi.Leak, "timer", "a timer is left after Close")
+		abort(adapter.PropertyCloseLeak, "timer", "a timer is left after Close")
 	}
 }
 
-func (e *Env) fail(property, site, note string) {
-	e.Fail(&trace.Failure{Property: property, Site: site, Notes: []string{note}})
+// abort ends the run with a failure of the client.
+func abort(property, site, note string) {
+	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: []string{note}})
 }
 
 // printStacks prints the stacks of the client's goroutines. The host attaches them to the failure.

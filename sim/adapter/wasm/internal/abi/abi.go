@@ -20,20 +20,9 @@ type Kind uint32
 const (
 	KindHello   Kind = iota // a Hello
 	KindEffect              // the result of AppendEffect
-	KindFailure             // a trace.Failure
+	KindFailure             // a trace.Failure that ends the run
+	KindFinding             // a trace.Failure after which the client can go on
 	KindError               // the text of the error that kept the client from starting
-)
-
-// The IDs of the properties that a guest can violate. Package sim states them.
-const (
-	Panic      = "panic"
-	Hang       = "hang"
-	Contract   = "contract"
-	Divergence = "reference-model"
-	Leak       = "client-rest"
-	Driver     = "client-driver"
-	Reports    = "client-reports"
-	Redaction  = "client-redaction"
 )
 
 // Hello is the first message from the guest.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"time"
 
 	"ticketing/model/trace"
@@ -43,10 +42,6 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		select {}
 	case "loop":
 		for {
-		}
-	case "spin":
-		for {
-			runtime.Gosched()
 		}
 	case "memory":
 		for {

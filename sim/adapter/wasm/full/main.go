@@ -1,0 +1,212 @@
+// Command full is the guest that runs this module's whole client, with its goroutines, contexts and timers:
+//
+//	ticketsim sweep --client full
+//
+// The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
+//
+//   - The core agrees with its reference model, and the I/O loop keeps the contract of demux.Core.
+//   - Callers get what the core decided, and concurrent releases of a grant agree.
+//   - Nothing is left after Close.
+//   - No log or error contains the secret.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/guest"
+)
+
+// traits describe the I/O loop, and package wasm adds the limits of the core. The workload neither cancels nor repeats
+// releases, because Release outlives its context and caches its result. [process.release] does both instead.
+var traits = trace.Traits{
+	Slack:           250 * time.Millisecond, // after a failed write, the loop keeps reading for this long
+	Shutdown:        true,
+	DetachedRelease: true,
+}
+
+// TLS and logging are slow, so only one process in this many has them.
+const (
+	tlsOneIn = 128
+	logOneIn = 4
+)
+
+func main() {
+	// Do once, before the snapshot, what would otherwise slow down every run.
+	tlsConfigs()
+	json.Unmarshal([]byte("{}"), new(demux.Options))
+
+	guest.Main(traits, start)
+}
+
+// A process is one client and the checks around it.
+type process struct {
+	env     *guest.Env
+	client  *client.Client
+	monitor *monitor
+}
+
+func start(env *guest.Env) (*guest.Client, error) {
+	var tuning demux.Options
+	if err := json.Unmarshal(env.Tuning, &tuning); err != nil {
+		return nil, fmt.Errorf("this guest runs only as the client named full: %w", err)
+	}
+	tuning.Secret = env.Secret
+	m, err := newMonitor(env, tuning)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &process{env: env, monitor: m}
+	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2), tls: p.oneIn("tls", tlsOneIn)}
+	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial}
+	if t.tls {
+		o.TLS, _ = tlsConfigs()
+	}
+	if p.oneIn("log", logOneIn) {
+		o.Logger = slog.New(slog.NewTextHandler(p, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	}
+	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
+
+	p.client, err = client.New(o)
+	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
+}
+
+func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
+
+func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
+	p.monitor.acquireCalled()
+	// The client must round the lease up again.
+	g, ok, err := p.client.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease - time.Microsecond})
+	if !ok {
+		outcome := p.outcomeOf(err)
+		p.monitor.acquireReturned(decision{key: key, outcome: outcome})
+		return guest.Grant{}, outcome
+	}
+
+	p.monitor.acquireReturned(decision{key: g.Key(), outcome: trace.Granted, token: g.Token(), lease: g.Lease()})
+	release := func(ctx context.Context) trace.Outcome { return p.release(ctx, g) }
+	return guest.Grant{Token: g.Token(), Release: release}, trace.Granted
+}
+
+// release releases g with one call, or with several concurrent ones that count as one operation.
+func (p *process) release(ctx context.Context, g *client.Grant) trace.Outcome {
+	ending, outcome := client.NotEnded, trace.NotSent
+	call := func(ctx context.Context) {
+		switch got, err := g.Release(ctx); {
+		case err != nil:
+			if p.outcomeOf(err) != trace.NotSent {
+				outcome = trace.Indeterminate
+			}
+		case ending != client.NotEnded && got != ending:
+			fail(p.env, adapter.PropertyReports, "releases of one grant end differently", ending, got)
+		default:
+			ending = got
+		}
+	}
+
+	var calls sync.WaitGroup
+	if p.oneIn("concurrent-releases", 4) {
+		impatient, cancel := p.shortly(ctx)
+		defer cancel()
+		calls.Go(func() { call(impatient) })
+		calls.Go(func() { call(ctx) })
+	}
+	call(ctx)
+	calls.Wait()
+
+	switch ending {
+	case client.NotEnded:
+		return outcome
+	case client.Released:
+		return trace.Released
+	}
+	if ending == client.Lost && p.monitor.resent[g.Token()] {
+		fail(p.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g)
+	}
+	return trace.NotFound
+}
+
+// shortly returns a context that expires within 16ms.
+func (p *process) shortly(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Millisecond<<p.env.Choose("timeout", 5))
+}
+
+// close closes the client while another goroutine uses it, and checks that it is empty afterwards.
+func (p *process) close() {
+	ctx := context.Background()
+	var others sync.WaitGroup
+	defer others.Wait()
+	if p.oneIn("busy-close", 2) {
+		others.Go(func() {
+			for range 8 {
+				p.client.Stats()
+			}
+		})
+		impatient, cancel := p.shortly(ctx)
+		p.client.Close(impatient) // may give up
+		cancel()
+	}
+
+	if err := p.client.Close(ctx); err != nil {
+		fail(p.env, adapter.PropertyCloseLeak, "Close fails", err)
+	}
+	p.monitor.closed()
+	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
+		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", s)
+	}
+	_, _, err := p.client.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Second})
+	if !errors.Is(err, client.ErrClosed) {
+		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", err)
+	}
+}
+
+// outcomeOf returns the outcome of a call that was neither granted nor released.
+func (p *process) outcomeOf(err error) trace.Outcome {
+	if err == nil {
+		return trace.TimedOut
+	}
+
+	p.Write([]byte(err.Error()))
+	switch {
+	case errors.Is(err, client.ErrBusy):
+		return trace.Busy
+	case errors.Is(err, client.ErrNotSent):
+		return trace.NotSent
+	case !errors.Is(err, client.ErrIndeterminate):
+		fail(p.env, adapter.PropertyReports, "an error has no outcome", err)
+	}
+	return trace.Indeterminate
+}
+
+// Write checks a log record or an error message for the secret.
+func (p *process) Write(text []byte) (int, error) {
+	const distinctive = 6 // a shorter secret can occur by chance
+	if len(p.env.Secret) >= distinctive && bytes.Contains(text, []byte(p.env.Secret)) {
+		redacted := strings.ReplaceAll(strings.TrimSpace(string(text)), p.env.Secret, "<secret>")
+		fail(p.env, adapter.PropertyRedaction, "a log or an error contains the secret", redacted)
+	}
+	return len(text), nil
+}
+
+// fail reports a violation of property. Only the details may vary with the seed.
+func fail(env *guest.Env, property, problem string, details ...any) {
+	notes := []string{problem}
+	for _, d := range details {
+		notes = append(notes, fmt.Sprintf("%+v", d))
+	}
+	env.Fail(&trace.Failure{Property: property, Site: strconv.Quote(problem), Notes: notes})
+}

@@ -1,0 +1,202 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/guest"
+	"ticketing/sim/internal/reference"
+)
+
+// A monitor watches the steps of a client's core, and checks the core and the I/O loop against each other. It needs no
+// locks, since a guest is never preempted.
+type monitor struct {
+	env      *guest.Env
+	core     steppedCore
+	lockstep *reference.Lockstep // nil without a reference model, or after a divergence
+
+	origin  time.Time   // time zero of the core's clock
+	due     demux.Time  // the core's deadline
+	alarm   *time.Timer // fires at due, as the loop's timer should; the simulator may deliver both late
+	alarmAt demux.Time  // when it fired, if no step has followed yet, and otherwise demux.Never
+
+	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
+	writes  map[string]int                  // writes that the core asked for and the transport has not seen
+	streams int                             // connections of the transport that are dialing or open
+
+	callers   int                   // calls to Acquire in progress
+	acquires  map[demux.OpID]string // the keys of the acquires that the core has not completed
+	decisions []decision            // results that the core has produced and no caller has returned
+	resent    map[uint64]bool       // tokens whose release was not found after more than one try
+	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
+}
+
+type connState struct{ opened, writing bool }
+
+// A decision is the result of an acquire.
+type decision struct {
+	key     string
+	outcome trace.Outcome
+	token   uint64
+	lease   time.Duration
+}
+
+func (d decision) String() string {
+	return fmt.Sprintf("acquire of %q: %v, token %d, lease %v", d.key, d.outcome, d.token, d.lease)
+}
+
+// A steppedCore presents a step that the machine has already taken to a [reference.Lockstep].
+type steppedCore struct {
+	*demux.Machine
+	effects []demux.Effect
+}
+
+func (c *steppedCore) Step(demux.Time, *demux.Input) []demux.Effect { return c.effects }
+
+func newMonitor(env *guest.Env, o demux.Options) (*monitor, error) {
+	m := &monitor{
+		env:      env,
+		origin:   time.Now(),
+		due:      demux.Never,
+		alarmAt:  demux.Never,
+		conns:    map[demux.Generation]*connState{},
+		writes:   map[string]int{},
+		acquires: map[demux.OpID]string{},
+		resent:   map[uint64]bool{},
+		releases: map[demux.OpID]uint64{},
+	}
+	m.alarm = time.AfterFunc(0, func() {
+		if now := demux.Time(time.Since(m.origin)); now >= m.due {
+			m.alarmAt = now
+		}
+	})
+
+	if env.Reference {
+		model, err := reference.New(o)
+		if err != nil {
+			return nil, err
+		}
+		m.lockstep = reference.NewLockstep(&m.core, model)
+	}
+	return m, nil
+}
+
+// step is the client's step hook.
+func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
+	m.core = steppedCore{core, effects}
+	m.checkTime(now)
+	if problem := m.checkInput(in); problem != "" {
+		fail(m.env, adapter.PropertyDriver, problem, reference.FormatInput(in))
+	}
+	for i := range effects {
+		m.noteEffect(&effects[i])
+	}
+
+	if m.lockstep == nil {
+		return
+	}
+	m.lockstep.Step(now, in)
+	if d := m.lockstep.Divergence(); d != nil {
+		m.env.Fail(&trace.Failure{Property: adapter.PropertyDivergence, Rule: d.Rule, Notes: strings.Split(d.String(), "\n")})
+		m.lockstep = nil
+	}
+}
+
+// checkTime checks that the loop has not slept through the core's deadline, and sets the alarm for the next.
+func (m *monitor) checkTime(now demux.Time) {
+	if now > m.alarmAt {
+		fail(m.env, adapter.PropertyDriver, "the core gets a tick late", time.Duration(now-m.alarmAt))
+	}
+	m.alarmAt = demux.Never
+
+	m.due = m.core.Deadline()
+	if m.due == demux.Never {
+		m.alarm.Stop()
+	} else {
+		m.alarm.Reset(time.Duration(m.due - now))
+	}
+}
+
+// checkInput records an input, and returns how it breaks the contract of [demux.Core], or "".
+func (m *monitor) checkInput(in *demux.Input) string {
+	switch c := m.conns[in.Gen]; {
+	case in.Kind == demux.InputAcquire:
+		m.acquires[in.Op] = in.Key
+	case in.Kind == demux.InputRelease:
+		m.releases[in.Op] = in.Token
+	case in.Gen == 0:
+	case c == nil:
+		return "the core gets an input for a connection that has ended"
+	case in.Kind == demux.InputOpened && c.opened:
+		return "a connection opens twice"
+	case in.Kind == demux.InputOpened:
+		c.opened = true
+	case in.Kind == demux.InputReceived && !c.opened:
+		return "the core gets bytes before their connection opens"
+	case in.Kind == demux.InputWrote && !c.writing:
+		return "a write ends that the core did not ask for"
+	case in.Kind == demux.InputWrote:
+		c.writing = false
+	case in.Kind == demux.InputClosed && c.writing:
+		return "a connection ends without the result of its write"
+	case in.Kind == demux.InputClosed:
+		delete(m.conns, in.Gen)
+	}
+	return ""
+}
+
+func (m *monitor) noteEffect(e *demux.Effect) {
+	switch e.Kind {
+	case demux.EffectDial:
+		m.conns[e.Gen] = &connState{}
+	case demux.EffectWrite:
+		m.conns[e.Gen].writing = true
+		m.writes[string(e.Data)]++
+	case demux.EffectComplete:
+		if key, ok := m.acquires[e.Op]; ok && e.Outcome != demux.NotSent {
+			lease := time.Duration(e.Lease) * time.Millisecond
+			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
+		}
+		if token, ok := m.releases[e.Op]; ok {
+			m.resent[token] = e.Resent
+		}
+		delete(m.acquires, e.Op)
+		delete(m.releases, e.Op)
+	}
+}
+
+// writing checks that the core asked for a write that has reached the transport.
+func (m *monitor) writing(data []byte) {
+	if m.writes[string(data)] == 0 {
+		fail(m.env, adapter.PropertyDriver, "the transport gets a write that the core did not ask for")
+	}
+	m.writes[string(data)]--
+}
+
+func (m *monitor) acquireCalled() { m.callers++ }
+
+// acquireReturned checks that callers get exactly the results of the core. Only NotSent can arise outside the core.
+func (m *monitor) acquireReturned(d decision) {
+	if i := slices.Index(m.decisions, d); i >= 0 {
+		m.decisions = slices.Delete(m.decisions, i, i+1)
+	} else if d.outcome != trace.NotSent {
+		fail(m.env, adapter.PropertyReports, "a caller gets a result that the core did not produce", d)
+	}
+
+	m.callers--
+	if len(m.decisions) > m.callers {
+		fail(m.env, adapter.PropertyReports, "a result of the core reaches no caller", m.decisions)
+	}
+}
+
+// closed checks the state in which Close has returned.
+func (m *monitor) closed() {
+	if len(m.conns) > 0 || m.streams > 0 {
+		fail(m.env, adapter.PropertyCloseLeak, "Close returns before all connections have ended")
+	}
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/guest"
+)
+
+// A transport provides no more than client.Options.Dial requires.
+type transport struct {
+	env     *guest.Env
+	monitor *monitor
+	kernel  bool // a failed write reports how many bytes were sent; otherwise it reports none
+	tls     bool
+}
+
+func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
+	t.monitor.streams++
+	conn, err := t.env.Dial(ctx, addr)
+	if err != nil {
+		t.monitor.streams--
+		return nil, err
+	}
+
+	s := &stream{Conn: conn, transport: t}
+	if t.tls {
+		return terminateTLS(s), nil
+	}
+	return s, nil
+}
+
+// A stream is a connection of a transport.
+type stream struct {
+	net.Conn
+	*transport
+}
+
+// KernelStream tells the client whether it can trust the count of a failed write.
+func (s *stream) KernelStream() bool { return s.kernel }
+
+func (s *stream) Write(p []byte) (int, error) {
+	s.monitor.writing(p)
+	n, err := s.Conn.Write(p)
+	if err != nil && !s.kernel {
+		n = 0
+	}
+	return n, err
+}
+
+func (s *stream) Close() error {
+	err := s.Conn.Close()
+	if err == nil {
+		s.monitor.streams--
+	}
+	return err
+}
+
+func (s *stream) SetDeadline(time.Time) error {
+	fail(s.env, adapter.PropertyDriver, "the client sets a deadline, which a transport need not support")
+	return nil
+}
+
+func (s *stream) SetReadDeadline(t time.Time) error  { return s.SetDeadline(t) }
+func (s *stream) SetWriteDeadline(t time.Time) error { return s.SetDeadline(t) }
