@@ -16,7 +16,7 @@ const (
 	deterministic patterns = "client/demux/... client/wire network/... model/... checker/... sim/..."
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or run WebAssembly.
-	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest sim/replay sim/fullclient/... sim/wasm/..."
+	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest sim/replay sim/adapter/wasm/..."
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

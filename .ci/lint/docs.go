@@ -8,9 +8,6 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// docsOptional lists the packages that checkDocs skips.
-const docsOptional patterns = "sim/fullclient/... sim/wasm/..."
-
 // checkDocs reports packages and exported names without a doc comment. A comment on a group of constants or variables
 // covers its members. Unlike golint and its successors, it does not exempt common methods such as String.
 func checkDocs(r *report, p *packages.Package) {

@@ -75,9 +75,7 @@ func lint(root string) ([]string, error) {
 			return nil, fmt.Errorf("%s: %w", p.PkgPath, p.Errors[0])
 		}
 		checkImports(r, p)
-		if !docsOptional.match(local(p)) {
-			checkDocs(r, p)
-		}
+		checkDocs(r, p)
 		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) {
 			checkDeterministic(r, p)
 		}
