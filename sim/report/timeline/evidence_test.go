@@ -35,22 +35,10 @@ func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 // The evidence is two events that contradict each other. Their causes are marked, back to the call.
 func TestEvidence(t *testing.T) {
 	for _, c := range []struct {
-		from, to           demux.Outcome
-		noReference        bool
-		property, rules    string
-		got, against, text string
-	}{
-		{demux.Granted, demux.Busy, false, sim.Divergence, "match register-first grant-wins no-fifo sent-per-frame",
-			"outcome-reached", KindWant,
-			"the acquire of caller"},
-		{demux.Granted, demux.Busy, true, invariant.ReplyIgnored, "match", "outcome-reached", "reply-read",
-			"its reply was read: granted"},
-		{demux.Indeterminate, demux.NotSent, true, invariant.NotSentAfterByte, "not-sent",
-			"outcome-reached", "frame-sent",
-			"a byte of it was accepted"},
-		{demux.Indeterminate, demux.TimedOut, true, invariant.NoSuchReply, "match", "outcome-reached",
-			"frame-written reply-read",
-			"reply"},
+from, to demux.Outcome
+checks sim.Checks
+property, rules string
+got, against, text string
 	} {
 		newCore := func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
