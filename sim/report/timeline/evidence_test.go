@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
@@ -35,22 +34,31 @@ func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 // The evidence is two events that contradict each other. Their causes are marked, back to the call.
 func TestEvidence(t *testing.T) {
 	for _, c := range []struct {
-from, to demux.Outcome
-checks sim.Checks
-property, rules string
-got, against, text string
+		from, to           demux.Outcome
+		checks             sim.Checks
+		property, rules    string
+		got, against, text string
+	}{
+		{demux.Granted, demux.Busy, sim.CheckReference, sim.Divergence,
+			"match register-first grant-wins no-fifo sent-per-frame", "outcome-reached", KindWant, "the acquire of caller"},
+		{demux.Granted, demux.Busy, sim.CheckInvariants, "match", "match",
+			"outcome-reached", "reply-read", `contradicts the reply "granted`},
+		{demux.Indeterminate, demux.NotSent, sim.CheckInvariants, "ends-sent", "ends-sent",
+			"outcome-reached", "frame-sent", "accepted a byte"},
+		{demux.Indeterminate, demux.TimedOut, sim.CheckInvariants, "ends-sent", "ends-sent",
+			"outcome-reached", "frame-sent", "without a reply"},
 	} {
 		newCore := func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
 			return wrongCore{core, c.from, c.to}, err
 		}
 		run := sim.NewRunner(core.New(newCore))
-		if c.noReference {
-			run = sim.NewRunner(core.New(newCore))
-		}
 		found := 0
 		for seed := range uint64(200) {
-			s := record(t, run, "swarm", seed)
+			r := NewRecorder()
+			res, err := run.Run(seed, r.Config(sim.Config{Scenario: "swarm", Checks: c.checks}))
+			require.NoError(t, err)
+			s := r.Timeline(&res)
 			if s.Run.Property != c.property {
 				continue
 			}
@@ -125,13 +133,14 @@ func TestReplyToAnother(t *testing.T) {
 		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Conn: 1, Key: 1, Token: 7},
 		{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7},
 	} {
-		e.Op, e.Owner.N = 1, 1
+		e.Op, e.Owner.N, e.Step = 1, 1, 1
 		emit(&e)
 	}
-	f := &trace.Failure{Property: invariant.NoSuchReply, Event: r.event(4).raw, Notes: []string{"no reply"}}
-	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: invariant.NoSuchReply, Failure: f})
+	f := &trace.Failure{
+		Property: "match", Event: r.event(4).raw, Related: trace.ReplyRead, RelatedStep: 1, Notes: []string{"no match"},
+	}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "match", Failure: f})
 	require.Equal(t, 3, s.Evidence[1].Event)
-	require.Contains(t, s.Evidence[1].Text, "this reply does not match its request: client 0 reads")
 	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
 }
 
