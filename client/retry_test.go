@@ -109,3 +109,15 @@ func TestRetryBackoff(t *testing.T) {
 		}
 	})
 }
+
+// The first acquire may still be granted (rule no-resend).
+func TestRetryStopsAtIndeterminate(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		acquire(t, c, "key")
+		time.AfterFunc(time.Second, s.Network.Reset)
+
+		_, _, err := client.Retry{}.Acquire(background, c, "key", minute)
+		require.ErrorIs(t, err, client.ErrIndeterminate)
+		require.EqualValues(t, 1, c.Stats().Dials)
+	})
+}
