@@ -135,6 +135,7 @@ func (c *client) cancelCalled(e *trace.Event) {
 		return
 	}
 	k.cancelled = true
+	k.ambiguous = k.ambiguous || k.release && c.config.Traits.DetachedRelease
 	if k.writing || k.sent || k.ambiguous || c.hasSlack() {
 		c.excuseAll()
 	}

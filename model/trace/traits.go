@@ -28,6 +28,6 @@ type Traits struct {
 	Cancel          bool // calls can be cancelled
 	Deadlines       bool // an acquire can have a deadline besides its wait
 	Shutdown        bool // the client can be closed
-	DetachedRelease bool // a release goes on after it is cancelled, so the workload cancels only acquires
+	DetachedRelease bool // cancelling a release at most ends the call, and its request goes on
 	RepeatedRelease bool // a grant can be released more than once, also concurrently
 }

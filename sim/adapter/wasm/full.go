@@ -17,6 +17,5 @@ func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits.Slack += t.Slack
 	limits.Overrun += t.Slack
 	limits.DetachedRelease = t.DetachedRelease
-	limits.RepeatedRelease = t.RepeatedRelease
 	return limits
 }

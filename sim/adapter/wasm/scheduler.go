@@ -62,6 +62,5 @@ func withPauses(t trace.Traits) trace.Traits {
 	t.Slack += delay
 	t.Overrun += delay
 	t.BackoffMax += delay
-	t.Patience = max(0, t.Patience-delay)
 	return t
 }

@@ -45,9 +45,6 @@ func dropUnsupportedCalls(p *builder) {
 	if !p.Traits.Cancel {
 		w.CancelProb, w.LateCancelProb, w.CancelReleaseProb = 0, 0, 0
 	}
-	if p.Traits.DetachedRelease {
-		w.CancelReleaseProb = 0
-	}
 	if !p.Traits.Deadlines {
 		w.DeadlineProb = 0
 	}

@@ -30,8 +30,7 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// traits describe the I/O loop, and package wasm adds the limits of the core. The workload neither cancels nor repeats
-// releases, because Release outlives its context and caches its result. [process.release] does both instead.
+// traits describe the I/O loop, and package wasm adds the limits of the core.
 var traits = trace.Traits{
 	Slack:           250 * time.Millisecond, // after a failed write, the loop keeps reading for this long
 	Shutdown:        true,
@@ -57,6 +56,8 @@ type process struct {
 	env     *guest.Env
 	client  *client.Client
 	monitor *monitor
+
+	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 }
 
 func start(env *guest.Env) (*guest.Client, error) {
@@ -71,6 +72,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	}
 
 	p := &process{env: env, monitor: m}
+	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2), tls: p.oneIn("tls", tlsOneIn)}
 	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial}
 	if t.tls {
@@ -88,8 +90,10 @@ func start(env *guest.Env) (*guest.Client, error) {
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
 func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
+	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
 	p.monitor.acquireCalled()
-	// The client must round the lease up again.
+
+	// The workload asks for whole seconds. With slightly less, the client has to round.
 	g, ok, err := p.client.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease - time.Microsecond})
 	if !ok {
 		outcome := p.outcomeOf(err)
@@ -98,51 +102,33 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	}
 
 	p.monitor.acquireReturned(decision{key: g.Key(), outcome: trace.Granted, token: g.Token(), lease: g.Lease()})
-	release := func(ctx context.Context) trace.Outcome { return p.release(ctx, g) }
-	return guest.Grant{Token: g.Token(), Release: release}, trace.Granted
+	held := &grant{process: p, Grant: g}
+	return guest.Grant{Token: g.Token(), Release: held.release}, trace.Granted
 }
 
-// release releases g with one call, or with several concurrent ones that count as one operation.
-func (p *process) release(ctx context.Context, g *client.Grant) trace.Outcome {
-	ending, outcome := client.NotEnded, trace.NotSent
-	call := func(ctx context.Context) {
-		switch got, err := g.Release(ctx); {
-		case err != nil:
-			if p.outcomeOf(err) != trace.NotSent {
-				outcome = trace.Indeterminate
-			}
-		case ending != client.NotEnded && got != ending:
-			fail(p.env, adapter.PropertyReports, "releases of one grant end differently", ending, got)
-		default:
-			ending = got
-		}
+// A grant is a lock that the workload may release several times.
+type grant struct {
+	*process
+	*client.Grant
+	ending client.Ending // the result of its releases so far
+}
+
+func (g *grant) release(ctx context.Context) trace.Outcome {
+	ending, err := g.Release(ctx)
+	switch {
+	case err != nil:
+		return g.outcomeOf(err)
+	case g.ending != client.NotEnded && ending != g.ending:
+		fail(g.env, adapter.PropertyReports, "releases of one grant end differently", g.ending, ending)
+	case ending == client.Lost && g.monitor.resent[g.Token()]:
+		fail(g.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g.Grant)
 	}
 
-	var calls sync.WaitGroup
-	if p.oneIn("concurrent-releases", 4) {
-		impatient, cancel := p.shortly(ctx)
-		defer cancel()
-		calls.Go(func() { call(impatient) })
-		calls.Go(func() { call(ctx) })
-	}
-	call(ctx)
-	calls.Wait()
-
-	switch ending {
-	case client.NotEnded:
-		return outcome
-	case client.Released:
+	g.ending = ending
+	if ending == client.Released {
 		return trace.Released
 	}
-	if ending == client.Lost && p.monitor.resent[g.Token()] {
-		fail(p.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g)
-	}
 	return trace.NotFound
-}
-
-// shortly returns a context that expires within 16ms.
-func (p *process) shortly(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, time.Millisecond<<p.env.Choose("timeout", 5))
 }
 
 // close closes the client while another goroutine uses it, and checks that it is empty afterwards.
@@ -156,7 +142,7 @@ func (p *process) close() {
 				p.client.Stats()
 			}
 		})
-		impatient, cancel := p.shortly(ctx)
+		impatient, cancel := context.WithTimeout(ctx, time.Millisecond)
 		p.client.Close(impatient) // may give up
 		cancel()
 	}
@@ -194,8 +180,7 @@ func (p *process) outcomeOf(err error) trace.Outcome {
 
 // Write checks a log record or an error message for the secret.
 func (p *process) Write(text []byte) (int, error) {
-	const distinctive = 6 // a shorter secret can occur by chance
-	if len(p.env.Secret) >= distinctive && bytes.Contains(text, []byte(p.env.Secret)) {
+	if p.secretUnique && bytes.Contains(text, []byte(p.env.Secret)) {
 		redacted := strings.ReplaceAll(strings.TrimSpace(string(text)), p.env.Secret, "<secret>")
 		fail(p.env, adapter.PropertyRedaction, "a log or an error contains the secret", redacted)
 	}
