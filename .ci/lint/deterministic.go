@@ -103,7 +103,7 @@ func (c *fileChecker) use(n *ast.Ident) {
 	case o.Pkg().Path() == "time" && !slices.Contains(clockFree, o.Name()):
 		c.add(n, "a deterministic package must not use %s", name)
 	case name == modulePath+"client/demux.New" || name == modulePath+"client/demux.Machine":
-		if at := local(c.Package); strings.HasPrefix(at, "sim/") {
+		if at := local(c.Package); strings.HasPrefix(at, "sim/") && at != "sim/adapter/core" {
 			c.add(n, "%s must not use %s: it has to work with any core", at, name)
 		}
 	}

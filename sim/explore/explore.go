@@ -85,7 +85,7 @@ func (v *Violation) Verdict() sim.Verdict {
 // [Livelock], which only the model checker detects, and is an internal error otherwise.
 func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
 	file := &replay.File{Spec: sim.Spec{Scenario: v.scope}, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws}
-	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1})
+	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1, FailFast: true})
 	if diverged != nil || !file.Expects(res) {
 		return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
 			v.Property, res.Verdict, res.Property)

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -62,7 +63,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			r, err := Run(name, Options{Core: notFoundForReleased, StatesMax: 10_000})
 			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
-			require.Equal(t, sim.Divergence, r.Violation.Property)
+			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
 
 			_, _, err = r.Violation.Replay(sim.NewRunner(nil))
 			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")

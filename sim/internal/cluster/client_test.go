@@ -6,8 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
@@ -103,4 +106,48 @@ func TestClientThatCannotBeTested(t *testing.T) {
 
 	require.NoError(t, c.Close())
 	require.True(t, s.closed)
+}
+
+// The recovery phase follows the faults, has a key of its own, and ends with a grant or when the attempts are used up.
+func TestRecoveryPhase(t *testing.T) {
+	calm, _ := scenario.Find("calm")
+	for lockedOut, want := range map[bool][]uint8{false: {6}, true: {6, 5, 4, 3, 2, 1}} {
+		p := calm.Draw(&choice.Replay{}, core.Default)
+		p.Nodes = 1
+		p.Keys = []string{"a", "spare"}
+		p.Recovery = true
+		p.WrongSecret = lockedOut
+
+		var healed bool
+		var attempts []uint8
+		c := newCluster(false)
+		c.SetTrace(func(e *trace.Event) {
+			healed = healed || e.Kind == trace.FaultsEnded
+			if e.Kind == trace.AcquireCalled && e.Key == 1 {
+				require.True(t, healed)
+				attempts = append(attempts, e.Recovery)
+			}
+		})
+		for c.Reset(&p, &choice.Replay{}); c.Step(); {
+		}
+		require.Equal(t, want, attempts)
+		require.Equal(t, lockedOut, c.Score().Broken == invariant.SetOf("recovers"))
+	}
+}
+
+// Tags tie each acquire to the same call as the core does.
+func TestTagsFindTheCall(t *testing.T) {
+	type opaque struct{ adapter.Client }
+	a := *core.Default
+	a.New = func() adapter.Client { return opaque{core.Default.New()} }
+	c := cluster.New(&a)
+	storm, _ := scenario.Find("cancel-storm")
+	for seed := range uint64(100) {
+		play(c, storm, seed, func(e *trace.Event) {
+			if e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire {
+				inner := c.Client(int(e.Client)).(opaque).Client.(adapter.Attributor)
+				require.Equal(t, inner.AcquireOf(e.Owner.N), e.Op, "seed %d", seed)
+			}
+		})
+	}
 }

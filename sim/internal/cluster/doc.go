@@ -12,7 +12,8 @@
 // # What varies
 //
 // Package scenario draws the [Params] of each run. The faults stop at Params.HealAt, and the cluster must then become
-// quiescent.
+// quiescent. In one run of eight, a client must first show that it can get a free lock again. Slow clients get smaller
+// and shorter runs than those described here.
 //
 //   - Sizes: 1 to 5 nodes, 1 to 3 clients, 1 to 12 keys and a few callers, so that most runs take less than a
 //     millisecond and counterexamples are short. Occasionally a client has 200 or 1,100 callers, as many keys, and

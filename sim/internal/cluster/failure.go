@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -40,13 +39,19 @@ func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 // client found itself, and then what ended the run. The caller must not modify the slice.
 func (c *Cluster) Failures() []*trace.Failure {
 	all := c.env.log.checker.Failures()
-	for _, f := range [...]*trace.Failure{c.env.ending.finding, c.env.ending.fatal} {
-		if f != nil {
-			all = append(slices.Clip(all), f)
-			slices.SortStableFunc(all, func(a, b *trace.Failure) int { return cmp.Compare(a.Step, b.Step) })
-		}
+	return withFailure(withFailure(all, c.env.ending.finding), c.env.ending.fatal)
+}
+
+// withFailure returns a copy of all that has f last in its step, or all itself if f is nil.
+func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
+	if f == nil {
+		return all
 	}
-	return all
+	at := len(all)
+	for at > 0 && all[at-1].Step > f.Step {
+		at--
+	}
+	return slices.Insert(slices.Clip(all), at, f)
 }
 
 // Failure returns the first of [Cluster.Failures], or nil.

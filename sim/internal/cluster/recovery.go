@@ -2,8 +2,9 @@ package cluster
 
 import "ticketing/sim/clock"
 
-// In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its other
-// work is done, its last caller requests a lock that nobody else uses, until it is granted or the attempts are used up.
+// In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its
+// other work is done, its last caller requests a lock that nobody else uses, until that is granted or the attempts are
+// used up.
 
 // The terms of an attempt, in milliseconds. The wait outlasts the lease of an earlier attempt whose grant was lost.
 const (

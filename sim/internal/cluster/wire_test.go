@@ -36,6 +36,7 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 		"client.wrong-secret": func(p *cluster.Params) {
 			p.Clients = 1
 			p.WrongSecret = true
+			p.Recovery = false
 		},
 		"server.no-challenge":  func(p *cluster.Params) { p.Server.NoChallengeProb = choice.ProbOne },
 		"server.bad-challenge": func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },

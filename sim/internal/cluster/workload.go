@@ -279,7 +279,7 @@ func (w *workload) completed(c int, e *adapter.Effect) {
 	}
 }
 
-// pending returns the caller and the part of an open acquire or release of client c. The caller is nil if there is none.
+// pending returns the caller and the part of an open acquire or release of client c, or nil if there is none.
 func (w *workload) pending(c int, op trace.OpID) (*caller, int) {
 	if op == 0 || op >= trace.OpOf(w.p.Callers, 0) {
 		return nil, 0
@@ -409,6 +409,9 @@ func (w *workload) encode(e *encoder) {
 		v := &w.all[i]
 		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins))
 		e.Bool(v.again, v.repeated)
+		if v.state == acquiring && w.tagged() {
+			e.Uint(uint64(v.key), uint64(v.lease))
+		}
 		if v.state == holding || v.state == releasing {
 			e.Uint(uint64(v.key), v.token)
 		}

@@ -30,7 +30,7 @@ func fit(p *builder, a *adapter.Adapter) {
 
 	p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 	mayRecover := !p.FirstCall && !p.WrongSecret && p.Server.AssumptionFault == cluster.NoAssumptionFault
-	if mayRecover && p.rarely("scenario.recovery", 4) {
+	if mayRecover && p.rarely("scenario.recovery", 8) {
 		p.Recovery = true
 		p.Keys = append(slices.Clip(p.Keys), "spare")
 	}

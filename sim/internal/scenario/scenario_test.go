@@ -3,12 +3,15 @@ package scenario
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -98,5 +101,25 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
 		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)
 		require.Zero(t, p.ClientPPM, s.Name)
+	}
+}
+
+// A slow client with the smallest API gets short runs of every scenario, and only the calls that it supports.
+func TestScenariosFitTheClient(t *testing.T) {
+	a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return trace.Traits{EveryNode: true} }}
+	var src choice.Seeded
+	for _, s := range All {
+		for seed := range uint64(300) {
+			src.Reset(seed)
+			p := s.Draw(&src, a)
+			w := &p.Workload
+			require.Zero(t, w.CancelProb|w.LateCancelProb|w.CancelReleaseProb|w.DeadlineProb)
+			require.Zero(t, w.JoinProb|w.ReleaseAgainProb|w.CloseProb|w.CloseAgainProb|p.Nemesis.CloseClientProb)
+			require.Positive(t, p.Ops)
+			require.LessOrEqual(t, p.Clients*p.Callers*p.Ops, 32)
+			require.Less(t, p.QuiescentBy, time.Hour)
+			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
+			require.Positive(t, p.Net.DelayMin)
+		}
 	}
 }
