@@ -10,6 +10,8 @@ type Traits struct {
 	Overrun Time
 	// Patience is how long the client waits at least for a dial, a write, or a reply that is due.
 	Patience Time
+	// PatienceMax is how long it waits at most for a dial with its handshake, or for a write. If 0, Overrun applies.
+	PatienceMax Time
 	// BackoffMin is the shortest pause after E no_leader, not_active or auth_failed. With 0, any pause will do.
 	BackoffMin Time
 	// BackoffMax is the longest pause between two dials.

@@ -56,6 +56,7 @@ func Traits(tuning any) trace.Traits {
 		// A request may be sent just before ConnectTimeout, and its wait is rounded up at the call and in the frame.
 		Overrun:     max(o.ConnectTimeout+2*trace.Second+o.Grace, o.CloseGrace),
 		Patience:    min(o.Grace, o.ConnectTimeout, o.DialTimeout, o.WriteStall),
+		PatienceMax: max(o.DialTimeout, o.WriteStall),
 		BackoffMin:  backoffMin,
 		BackoffMax:  max(backoffMax, o.DialSpacing),
 		Lane:        o.MaxLane,

@@ -24,7 +24,7 @@ func (p *Params) recoveryAttempts() int {
 // recoveryPause returns the time after a failed attempt, which lets a back-off or a dial run out even on a slow clock.
 // A client may fail at once while it has no connection.
 func (p *Params) recoveryPause() clock.Time {
-	return 2 * max(p.Traits.BackoffMax, p.Traits.Overrun, 5*clock.Second)
+	return 2 * max(p.Traits.BackoffMax, p.Traits.PatienceMax, p.Traits.Overrun, 5*clock.Second)
 }
 
 // RecoveryTime returns an upper bound on the length of the recovery phase.
