@@ -81,6 +81,9 @@ func (c *client) stepEnded() {
 	}
 	if !c.hasSlack() {
 		c.checkDuties(c.slow + 1)
+		for i := range c.conns {
+			c.conns[i].excused = false // the client has not used the excuse
+		}
 	}
 }
 
@@ -194,10 +197,11 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 
 func (c *client) dialed(e *trace.Event) {
 	c.checkHint(e)
-	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0), excused: c.closing}
+	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0)}
 	if e.Node != trace.None {
 		n.hinted = c.named&(1<<e.Node) != 0
-		c.redundant = c.redundant || slices.ContainsFunc(c.conns, func(o conn) bool { return o.node == n.node && !o.down })
+		c.redundant = c.redundant ||
+			slices.ContainsFunc(c.conns, func(o conn) bool { return o.node == n.node && !o.down })
 		c.checkBackedOff(e)
 	}
 	c.hint = cause{}

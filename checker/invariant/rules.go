@@ -74,6 +74,7 @@ func (c *client) checkReply(k *call, n *conn, rules Set) {
 	k.writing = false
 	k.sent = true
 	if k.cancelled {
+		c.excuse(n)
 		c.waive(cancel, n.id) // the client may see the reply first
 	} else if !k.unread && !k.ambiguous {
 		c.score.Exercised |= rules
@@ -236,7 +237,7 @@ func (c *client) checkFatal(n *conn) {
 
 // checkWellFormed forbids the client to write such a frame itself.
 func (c *client) checkWellFormed(e *trace.Event, n *conn) {
-	if e.Frame == wire.OpNone && !(n.spoiled && n.excused) {
+	if e.Frame == wire.OpNone && !n.spoiled {
 		c.fail(fatal, some(trace.ConnOpened), "a client writes the digest of the challenge, then only valid requests")
 	}
 }
@@ -420,7 +421,8 @@ func (c *client) checkLaneFirst(k *call) {
 func (c *client) checkLaneWritten(o *orphan, r *request) {
 	if o.owed {
 		c.exercise(orphaned)
-		if r.conn != o.event.Conn || slices.ContainsFunc(c.calls, func(k call) bool { return !k.release && k.conn == 0 }) {
+		contested := slices.ContainsFunc(c.calls, func(k call) bool { return !k.release && k.conn == 0 })
+		if contested || r.conn != o.event.Conn {
 			c.exercise(lane)
 		}
 	}

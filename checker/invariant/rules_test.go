@@ -27,6 +27,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 			"[sent], dial conn=2, read T conn=2, timed-out",
 			"[sent], forge, read A, granted token=8",
 			"[sent], read A, indeterminate",
+			"[left], read T, step, acquire, write A owner=2, sent A owner=2, step, read A owner=2, indeterminate",
 			"[sent], read A, step, lose, step, indeterminate",
 			"slack: [sent], [granted], read A, step, granted at=11ms",
 		},

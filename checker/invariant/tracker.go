@@ -109,7 +109,7 @@ type conn struct {
 	hinted  bool // its dial may have followed a hint
 	proven  bool // it has delivered a matching reply
 	spoiled bool // it has delivered a frame after which the client need not read on
-	excused bool // the client may close it at any moment, because of a timeout, a cancel or a failed write
+	excused bool // the client may close it, because of a timeout, a cancel or a failed write
 }
 
 // A request is a written frame that has no reply yet.
@@ -267,7 +267,7 @@ func (c *client) ready(n *conn) bool {
 		!slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id && r.key < 0 })
 }
 
-// excuse allows the client to close n from now on.
+// excuse allows the client to close n: in this step or, if it has slack, from now on.
 func (c *client) excuse(n *conn) {
 	n.excused = true
 	c.troubled = true

@@ -46,7 +46,9 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	e := r.event(violation.Event)
 	related := Evidence{Text: f.Notes[0], Event: r.findRelated(e, f.Related)}
 	if f.RelatedStep > 0 {
-		related.Event = r.findLast(e.N, func(o *trace.Event) bool { return o.Kind == f.Related && o.Step == f.RelatedStep })
+		related.Event = r.findLast(e.N, func(o *trace.Event) bool {
+			return o.Kind == f.Related && o.Step == f.RelatedStep
+		})
 	}
 	return []Evidence{violation, related}
 }

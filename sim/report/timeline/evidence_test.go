@@ -40,7 +40,8 @@ func TestEvidence(t *testing.T) {
 		got, against, text string
 	}{
 		{demux.Granted, demux.Busy, sim.CheckReference, sim.Divergence,
-			"match register-first grant-wins no-fifo sent-per-frame", "outcome-reached", KindWant, "the acquire of caller"},
+			"match register-first grant-wins no-fifo sent-per-frame",
+			"outcome-reached", KindWant, "the acquire of caller"},
 		{demux.Granted, demux.Busy, sim.CheckInvariants, "match", "match",
 			"outcome-reached", "reply-read", `contradicts the reply "granted`},
 		{demux.Indeterminate, demux.NotSent, sim.CheckInvariants, "ends-sent", "ends-sent",
