@@ -5,6 +5,7 @@ import (
 	"log"
 
 	"ticketing/client/demux"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest"
 )
 
@@ -26,14 +27,14 @@ func Example() {
 	failures, err := simtest.Failures(simtest.Options{
 		Scenario: "calm",
 		Seeds:    20,
-		Core: func(o demux.Options) (demux.Core, error) {
-			core, err := demux.New(o)
-			return buggyCore{Core: core}, err
-		},
+		Adapter: core.New(func(o demux.Options) (demux.Core, error) {
+			c, err := demux.New(o)
+			return buggyCore{Core: c}, err
+		}),
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(failures[0].Verdict, "of rule", failures[0].Rule)
-	// Output: violation of rule match
+	// Output: violation of rule values
 }

@@ -1,16 +1,19 @@
-// Package simtest runs a small sweep inside go test, on this module's client core or on one of your own:
+// Package simtest runs a small sweep inside go test, on this module's client or on your own:
 //
 //	func TestSeeds(t *testing.T) {
-//		simtest.Run(t, simtest.Options{Core: newCore})
+//		simtest.Run(t, simtest.Options{Package: "./simguest"})
 //	}
 //
 // Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
 // that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
+//
+// See sim/adapter/README.md for how to connect a client.
 package simtest
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -18,10 +21,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
@@ -29,37 +31,60 @@ import (
 
 // Options configure a sweep. The zero value tests this module's core on a mix of all scenarios.
 type Options struct {
-	// Core creates the core under test. It is checked for linearizability and against the invariants, but not against
-	// the reference model, so it may have its own policy where the protocol leaves a choice. If Core is nil, this
-	// module's core runs, with all three checks.
-	Core func(demux.Options) (demux.Core, error)
+	// Package is the main package that connects a Go client to the simulator, as an import path or relative to the
+	// directory of the test. See [wasm.Build]. go test does not know that the test depends on it, so pass -count=1
+	// unless the test imports the code that you have changed.
+	Package string
+	// Adapter is the client under test if it is not a Package. For a changed core, see package sim/adapter/core.
+	Adapter *adapter.Adapter
+	// Checks selects the checks. The default is all that apply to the client. A core with a policy of its own has to
+	// leave out [sim.CheckReference].
+	Checks sim.Checks
 	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
 	Scenario string
 	// First is the first seed.
 	First uint64
-	// Seeds is the number of seeds. The default of 2,000 takes about a second; under go test -short, [Run] uses 200.
+	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a Package.
+	// Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 }
 
 const (
 	seedsDefault  = 2000
-	seedsShort    = 200
+	seedsSlow     = 200
 	failuresMax   = 5
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
 )
 
-func (o Options) adapter() *adapter.Adapter {
-	if o.Core == nil {
-		return nil
+// resolve returns o with its Package compiled to an Adapter, and with the default number of seeds if it has none.
+func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
+	if o.Package != "" {
+		if o.Adapter != nil {
+			return o, errors.New("simtest: both Package and Adapter are set")
+		}
+		if o.Adapter, err = wasm.Build(ctx, o.Package); err != nil {
+			return o, fmt.Errorf("simtest: %w", err)
+		}
+		o.Package = ""
 	}
-	return core.New(o.Core)
+
+	seeds := uint64(seedsDefault)
+	if o.Adapter != nil && o.Adapter.Cost > 1 {
+		seeds = seedsSlow
+	}
+	if short {
+		seeds /= 10
+	}
+	o.Seeds = cmp.Or(o.Seeds, seeds)
+	return o, nil
 }
 
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
 func Run(t *testing.T, o Options) {
 	t.Helper()
-	if o.Seeds == 0 && testing.Short() {
-		o.Seeds = seedsShort
+	o, err := o.resolve(t.Context(), testing.Short())
+	if err != nil {
+		t.Fatal(err)
 	}
 	failures, err := Failures(o)
 	if err != nil {
@@ -67,17 +92,22 @@ func Run(t *testing.T, o Options) {
 	}
 
 	for _, res := range failures {
-		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, sweep.NewSession(o.adapter()), res) })
+		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, o.Adapter, res) })
 	}
 }
 
 // Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
-// expects a core to fail. The only error is an unknown scenario.
+// expects a client to fail. It returns an error if the options are invalid, or the client cannot be built or started.
 func Failures(o Options) (failures []sim.Result, err error) {
-	s := sweep.NewSession(o.adapter())
+	if o, err = o.resolve(context.Background(), false); err != nil {
+		return nil, err
+	}
+	s := sweep.NewSession(o.Adapter)
+	defer s.Close()
+
 	seen := map[string]bool{}
-	for i := range cmp.Or(o.Seeds, seedsDefault) {
-		res, err := s.Run(o.First+i, sim.Config{Scenario: o.Scenario})
+	for i := range o.Seeds {
+		res, err := s.Run(o.First+i, sim.Config{Scenario: o.Scenario, Checks: o.Checks})
 		if err != nil {
 			return nil, err
 		}
@@ -95,9 +125,12 @@ func Failures(o Options) (failures []sim.Result, err error) {
 }
 
 // explain shrinks a failing run, writes its page, and fails t with the counterexample.
-func explain(t *testing.T, s *sweep.Session, res sim.Result) {
+func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	t.Helper()
-	original, _, err := replay.Record(s, res.Seed, sim.Config{Scenario: res.Scenario})
+	s := sweep.NewSession(a)
+	defer s.Close()
+
+	original, _, err := replay.Record(s, res.Seed, res.Spec.Apply(sim.Config{}))
 	if err != nil {
 		t.Fatal(err)
 	}

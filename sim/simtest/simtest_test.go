@@ -8,17 +8,48 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
-// The real core passes, both with and without the reference model.
-func TestSeeds(t *testing.T) {
-	Run(t, Options{Seeds: 300})
-	Run(t, Options{Seeds: 300, Core: func(o demux.Options) (demux.Core, error) { return demux.New(o) }})
+func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 300}) }
+
+// A correct client of another design raises no alarm.
+func TestPlainClient(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a guest")
+	}
+	Run(t, Options{Package: "../adapter/wasm/plain", Seeds: 100})
+}
+
+func TestInvalidOptions(t *testing.T) {
+	for want, o := range map[string]Options{
+		"both Package and Adapter": {Package: ".", Adapter: core.Default},
+		"cannot compile ./missing": {Package: "./missing"},
+		"no-such-scenario":         {Scenario: "no-such-scenario"},
+	} {
+		_, err := Failures(o)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestChecks(t *testing.T) {
+	committed := sim.Checks(invariant.SetOf("committed"))
+	failures, err := Failures(Options{Adapter: core.New(newWrongCore), Scenario: "calm", Seeds: 20, Checks: committed})
+	require.NoError(t, err)
+	require.NotEmpty(t, failures)
+	require.Equal(t, "committed", failures[0].Property)
 }
 
 // wrongCore reports every denied acquire as granted.
 type wrongCore struct{ demux.Core }
+
+func newWrongCore(o demux.Options) (demux.Core, error) {
+	c, err := demux.New(o)
+	return wrongCore{Core: c}, err
+}
 
 func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	effects := c.Core.Step(now, in)
@@ -40,10 +71,7 @@ func TestWrongCore(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
 		t.Skip("TestFailure runs this test, which fails")
 	}
-	Run(t, Options{Seeds: 50, Core: func(o demux.Options) (demux.Core, error) {
-		core, err := demux.New(o)
-		return wrongCore{Core: core}, err
-	}})
+	Run(t, Options{Seeds: 50, Adapter: core.New(newWrongCore)})
 }
 
 // A failing seed becomes a subtest with a counterexample, a command that reproduces it, and a page.
@@ -56,7 +84,7 @@ func TestFailure(t *testing.T) {
 
 	out := string(log)
 	require.Regexp(t, `--- FAIL: TestWrongCore/seed=\d+ `, out)
-	require.Contains(t, out, "The client read the reply to a request and reported a different outcome.")
+	require.Contains(t, out, "The client did not treat “timed out” or “not found” as a result.")
 	require.Regexp(t, `\n +\d+\. [0-9.]+ s: the acquire of caller \d of client \d ends: granted`, out)
 	require.Regexp(t, `go test -artifacts -run '\^TestWrongCore\$/\^seed=\d+\$'`, out)
 
