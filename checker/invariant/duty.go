@@ -105,14 +105,33 @@ func (c *client) waive(rule id, conn trace.ConnID) {
 	})
 }
 
-// checkDuties reports what was due before a time on the slow clock. The oldest duty is the first to be due.
+// checkDuties reports what was due before a time on the slow clock.
 func (c *client) checkDuties(now trace.Time) {
-	if len(c.duties) > 0 && c.duties[0].due < now {
-		c.neglected(&c.duties[0])
+	for i := range c.duties {
+		if d := &c.duties[i]; d.due < now && !c.behindWrite(d) {
+			c.neglected(d)
+			break
+		}
 	}
 	for i := range c.orphans {
 		if o := &c.orphans[i]; o.owed && o.next != toWait && o.due < now {
 			c.orphanOverdue(o)
+		}
+	}
+}
+
+// behindWrite reports whether d comes from a reply that the client may not get to before a write has ended. A client
+// with slack may read and write a connection on one thread, as most do during the handshake.
+func (c *client) behindWrite(d *duty) bool {
+	n := c.conn(d.event.Conn)
+	return c.hasSlack() && d.event.Kind == trace.ReplyRead && n != nil && n.writing
+}
+
+// postponeDuties extends the duties behind the write on n, which is ending, by the time that it took.
+func (c *client) postponeDuties(n *conn) {
+	for i := range c.duties {
+		if d := &c.duties[i]; d.event.Conn == n.id && c.behindWrite(d) {
+			d.due = min(d.due+c.slow-n.writeStart, c.soon())
 		}
 	}
 }

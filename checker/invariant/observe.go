@@ -48,11 +48,13 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 		c.frameWritten(e, n)
 	case trace.WriteStarted:
 		n.writing = true
+		n.writeStart = c.slow
 		n.writeSize = e.Size
 		n.writePatience = c.patience(0)
 	case trace.FrameSent, trace.FrameUnsent:
 		c.frameEnded(e, n)
 	case trace.WriteEnded:
+		c.postponeDuties(n)
 		n.writing = false
 		if e.Failed || e.Size < n.writeSize || c.fast >= n.writePatience {
 			c.excuse(n)

@@ -372,7 +372,7 @@ func (c *client) checkOrphan(e *trace.Event, n *conn) {
 func (c *client) scheduleOrphan(o *orphan) {
 	next, due := toWait, c.soon()
 	switch n := c.conn(c.leader); {
-	case !o.owed || c.inFlight(o.name):
+	case !o.owed || c.inFlight(o.name) || c.mayBeUnread(o):
 	case o.overtaken, n != nil && c.ready(n):
 		next = toRelease
 	case len(c.conns) == 0 && c.config.Traits.Lane > 0:
@@ -381,6 +381,12 @@ func (c *client) scheduleOrphan(o *orphan) {
 	if next != o.next {
 		o.next, o.due = next, due
 	}
+}
+
+// mayBeUnread reports whether a client with slack has yet to close the connection on which o came unmatched.
+func (c *client) mayBeUnread(o *orphan) bool {
+	n := c.conn(o.event.Conn)
+	return c.hasSlack() && n != nil && n.spoiled && !n.down
 }
 
 func (c *client) orphanOverdue(o *orphan) {
@@ -412,7 +418,8 @@ func (c *client) checkTokenKnown(r *request, g *grant) {
 func (c *client) checkLaneFirst(k *call) {
 	for i := range c.orphans {
 		o := &c.orphans[i]
-		if o.owed && c.fast < o.expiry && !c.inFlight(o.name) && (!c.hasSlack() || k.start > o.since) {
+		known := !c.hasSlack() || k.start > o.since && !c.mayBeUnread(o)
+		if o.owed && c.fast < o.expiry && !c.inFlight(o.name) && known {
 			o.overtaken = true
 		}
 	}

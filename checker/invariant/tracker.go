@@ -101,6 +101,7 @@ type conn struct {
 	dialPatience  trace.Time // fast clock: from when the client may give up waiting for the first reply
 	writePatience trace.Time // fast clock: from when it may give up the write in flight
 	writeSize     int        // bytes in that write
+	writeStart    trace.Time // slow clock: when it began
 	downAt        trace.Time // slow clock: when it was closed
 
 	open    bool
