@@ -29,9 +29,9 @@ func ExampleRunner() {
 	for seed := range uint64(100) {
 		res, _ := runner.Run(seed, sim.Config{Scenario: "calm"})
 		if f := res.Failure; f != nil {
-			fmt.Printf("%s, rule %s: got %v, want %v\n", f.Property, f.Rule, f.Got[0].Outcome, f.Want[0].Outcome)
+			fmt.Printf("%s: the outcome %v contradicts a %v event\n", f.Property, f.Event.Outcome, f.Related)
 			break
 		}
 	}
-	// Output: reference-model, rule values: got busy, want timed-out
+	// Output: values: the outcome busy contradicts a reply-read event
 }

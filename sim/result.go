@@ -71,7 +71,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Property = f.Property
 	r.Rule = f.Rule
 	r.Symptom = f.Site
-	if f.Rule != "" {
+	if f.Rule != "" && f.Rule != f.Property { // the invariant of a rule already has its name and text
 		r.Symptom = "rule " + f.Rule
 		r.Evidence = []string{r.Symptom + ": " + rule.Find(f.Rule).Text}
 	}

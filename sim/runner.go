@@ -157,7 +157,7 @@ func isAssumption(f *trace.Failure) bool { return invariant.IsAssumption(f.Prope
 func headline(failures []*trace.Failure) *trace.Failure {
 	first := *failures[0]
 	for _, f := range failures[1:] {
-		if f.EffectsDiffer() && !isAssumption(&first) {
+		if len(f.Want) > 0 && !isAssumption(&first) {
 			first.Notes = append(slices.Clip(first.Notes), trace.WantLabel+": "+trace.EffectsText(f.Want))
 		}
 	}

@@ -157,7 +157,11 @@ func (c *client) omitted(rule id, e *trace.Event, related cause, note string) {
 	if c.hasSlack() {
 		note += " (its slack is " + trace.Span(c.config.Traits.Slack) + ")"
 	}
+	before := len(c.failures)
 	c.report(rule, e, related, note)
+	if len(c.failures) > before {
+		c.failures[before].Omission = true
+	}
 	c.suspend()
 }
 

@@ -19,6 +19,8 @@ type Failure struct {
 	// Event is the event that violates the invariant, or the input on which the client diverges. If the client
 	// failed to react, it is the event that required the reaction, and may be older than Step.
 	Event Event `json:"-"`
+	// Omission says that the client failed to react to Event. The first note says what it had to do.
+	Omission bool `json:"-"`
 	// Related is the kind of the earlier event that Event contradicts. If the violation is that something never
 	// happened, it is the kind of the event that required it.
 	Related Kind `json:"-"`

@@ -10,7 +10,7 @@ function lanesOf(timeline, rows) {
     const {at, from, to} = placeOf(event);
     const connection = event.message && connectionOf(timeline, event.message);
     for (const lane of [at, from, to]) if (lane) lanes.add(lane);
-    if (connection) lanes.add(laneOf('client', connection.client)).add(laneOf('node', connection.node));
+    if (connection?.node) lanes.add(laneOf('client', connection.client)).add(laneOf('node', connection.node));
   }
   return [...lanes].sort((a, b) => laneOrder(a) - laneOrder(b));
 }

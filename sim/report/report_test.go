@@ -66,7 +66,7 @@ func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 		Suites []junitSuite `xml:"testsuite"`
 	}
 	require.NoError(t, xml.Unmarshal([]byte(b.String()), &junit))
-	require.Len(t, junit.Suites, len(sim.Scenarios()))
+	require.Len(t, junit.Suites, len(sim.Scenarios())+1)
 	failures := 0
 	for _, s := range junit.Suites {
 		require.Len(t, s.Cases, s.Tests)

@@ -14,12 +14,15 @@ import (
 type causeIndex struct {
 	count  int // number of events so far
 	latest map[subject]int
-	ids    map[subject]uint64 // for each lastCall subject, the request's owner number or token
+	ids    map[subject]uint64 // for lastCall, the request's owner number or token; for lastFrame, its connection
 
 	step      int64
 	stepStart int // number of the first event of the current step
 	stepInput int // the step's first event that is not an effect of the client
 	lastReply int // the latest reply that any client read
+
+	// recentStart is the first event to which the client may still be reacting. It is stepStart unless it has slack.
+	recentStart int
 }
 
 // subject is a key of the index. Its topic defines the meaning of id.
@@ -50,10 +53,10 @@ const (
 
 	lastFree     // the lock with key id was freed
 	lastPause    // the process paused, crashed or had its clock set; id is the node's index plus 1, or 0 for a client
-	lastConnEnd  // a connection of the client was closed or ended
+	lastConnEnd  // connection id of the client was closed or ended; id 0 stands for any
 	unusedHint   // the client got a leader hint and has not dialed since
 	recentHints  // the latest (id 0) and the previous (id 1) event that set or used the leader hint
-	partialFrame // the client received the start of a frame whose end is outstanding
+	partialFrame // the client received the start of a frame on connection id, but not yet its end
 )
 
 func (x *causeIndex) get(t topic, client int16, id uint64) int {
@@ -78,6 +81,9 @@ func (x *causeIndex) all(t topic, client int16) []int {
 // inStep returns n if that event belongs to the current step, and 0 otherwise.
 func (x *causeIndex) inStep(n int) int { return since(x.stepStart, n) }
 
+// recent returns n if the client may still be reacting to that event, and 0 otherwise.
+func (x *causeIndex) recent(n int) int { return since(x.recentStart, n) }
+
 // since returns n if that event is not earlier than event start, and 0 otherwise.
 func since(start, n int) int {
 	if n < start {
@@ -94,7 +100,7 @@ func normalize(events []int) []int {
 
 // startsPartialFrame reports whether e delivers the start of a frame, but not its end.
 func (x *causeIndex) startsPartialFrame(e *trace.Event) bool {
-	return e.Kind == trace.BytesReceived && e.Partial && x.get(partialFrame, e.Client, 0) == 0
+	return e.Kind == trace.BytesReceived && e.Partial && x.get(partialFrame, e.Client, uint64(e.Conn)) == 0
 }
 
 // advance moves the index to the given step.
@@ -123,14 +129,14 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		if reply := x.replyTo(e); reply > 0 {
 			return []int{call, reply, frame}
 		}
-		return []int{call, x.stepInput, frame, since(call, x.get(lastCancel, e.Client, op))}
+		return []int{call, x.stepInput, x.recentLoss(e, frame), frame, since(call, x.get(lastCancel, e.Client, op))}
 	case trace.DialStarted:
 		demand := append(x.all(pendingCall, e.Client), anyOrphan)[0]
 		return []int{x.stepInput, demand, x.get(lastConnEnd, e.Client, 0), x.get(unusedHint, e.Client, 0)}
 	case trace.ConnOpened:
 		return []int{c.Dialled}
 	case trace.ConnClosed:
-		return []int{max(x.inStep(x.lastReply), x.stepInput), c.Opened, x.inStep(anyOrphan)}
+		return []int{max(x.inStep(x.lastReply), x.stepInput), x.recent(c.lastReply), c.Opened, x.inStep(anyOrphan)}
 	case trace.ConnEnded:
 		if c.Closed > 0 {
 			return []int{c.Closed}
@@ -138,7 +144,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{cmp.Or(c.Opened, c.Dialled), fault}
 	case trace.FrameWritten:
 		if e.Op == 0 {
-			return []int{x.get(lastOrphan, e.Client, e.Token), c.Opened}
+			return []int{cmp.Or(x.get(lastOrphan, e.Client, e.Token), x.get(tokenReply, e.Client, e.Token)), c.Opened}
 		}
 		return []int{call, c.Opened, frame}
 	case trace.FrameSent, trace.FrameUnsent:
@@ -146,7 +152,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 	case trace.RequestRead, trace.MalformedRead:
 		return []int{sent}
 	case trace.ReplyRead:
-		return []int{sent, x.get(partialFrame, e.Client, 0)}
+		return []int{sent, x.get(partialFrame, e.Client, uint64(e.Conn))}
 	case trace.ReplyWritten:
 		return []int{cmp.Or(x.inStep(x.commit(e)), x.stepInput), x.inStep(fault)}
 	case trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted:
@@ -168,15 +174,25 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 	return nil
 }
 
-// replyTo returns the reply in the current step that produced outcome e, or 0.
+// replyTo returns the recent reply that produced outcome e, or 0.
 func (x *causeIndex) replyTo(e *trace.Event) int {
 	id := x.ids[subject{lastCall, e.Client, uint64(e.Op)}]
-	byOwner := x.inStep(x.get(ownerReply, e.Client, id))
-	byToken := x.inStep(x.get(tokenReply, e.Client, cmp.Or(e.Token, id)))
+	byOwner := x.recent(x.get(ownerReply, e.Client, id))
+	byToken := x.recent(x.get(tokenReply, e.Client, cmp.Or(e.Token, id)))
 	if e.Outcome == trace.Released || e.Outcome == trace.NotFound {
 		return byToken
 	}
 	return cmp.Or(byOwner, byToken)
+}
+
+// recentLoss returns the end of the connection that carried the request of outcome e, if a client with slack may be
+// reacting to that in a later step. frame is the latest event about writing the request.
+func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
+	end := x.get(lastConnEnd, e.Client, x.ids[subject{lastFrame, e.Client, uint64(e.Op)}])
+	if frame == 0 || end >= x.stepStart {
+		return 0
+	}
+	return x.recent(end)
 }
 
 // commit returns the server's latest action on the owner or token that reply e names, or 0.
@@ -216,18 +232,21 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		x.set(lastOrphan, e.Client, 0, n)
 	case trace.FrameWritten, trace.FrameSent, trace.FrameUnsent:
 		x.set(lastFrame, e.Client, op, n)
+		x.ids[subject{lastFrame, e.Client, op}] = uint64(e.Conn)
 		if e.Frame == wire.OpAcquire {
 			x.ids[subject{lastCall, e.Client, op}] = e.Owner.N
 		}
 	case trace.BytesReceived:
-		x.set(partialFrame, e.Client, 0, n)
+		x.set(partialFrame, e.Client, uint64(e.Conn), n)
 	case trace.ReplyRead:
+		c.lastReply = n
 		x.recordReply(e, n)
 	case trace.DialStarted:
 		x.set(unusedHint, e.Client, 0, 0)
 		x.recordHint(e.Client, n)
 	case trace.ConnClosed, trace.ConnEnded:
 		x.set(lastConnEnd, e.Client, 0, n)
+		x.set(lastConnEnd, e.Client, uint64(e.Conn), n)
 	case trace.FaultInjected, trace.BytesLost:
 		c.lastFault = n
 	case trace.ProcessPaused, trace.NodeCrashed, trace.ClockJumped:
@@ -248,7 +267,7 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 
 func (x *causeIndex) recordReply(e *trace.Event, n int) {
 	x.lastReply = n
-	x.set(partialFrame, e.Client, 0, 0)
+	x.set(partialFrame, e.Client, uint64(e.Conn), 0)
 	x.set(tokenReply, e.Client, e.Token, n)
 	if x.inStep(x.get(ownerReply, e.Client, e.Owner.N)) == 0 {
 		x.set(ownerReply, e.Client, e.Owner.N, n)

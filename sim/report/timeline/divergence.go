@@ -35,8 +35,9 @@ func (r *Recorder) compareStates(c *cluster.Cluster) {
 		if d == nil {
 			continue
 		}
-		// Wrong effects in this step explain the wrong state, unless a wrong clock explains both.
-		if f := c.Failure(); f != nil && f.EffectsDiffer() && d.Entry.Kind != demux.EntryClock {
+		// Wrong effects or a violation in this step explain the wrong state, unless a wrong clock explains all.
+		if f := c.Failure(); f != nil && f.Event.Kind != trace.Nothing && f.State == nil &&
+			d.Entry.Kind != demux.EntryClock {
 			continue
 		}
 
@@ -58,7 +59,7 @@ func (r *Recorder) stateCauses(client int16, e demux.Entry) []int {
 	connEnd := x.get(lastConnEnd, client, 0)
 	causes := []int{
 		cmp.Or(x.inStep(x.lastReply), r.stepInput(client)),
-		x.get(partialFrame, client, 0),
+		slices.Max(append(x.all(partialFrame, client), 0)),
 		x.get(lastGrant, client, e.Token),
 		call,
 		x.inStep(x.get(lastFrame, client, uint64(e.Op))),

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/checker"
+	"ticketing/checker/invariant"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -14,60 +15,85 @@ func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
 	ofHistory := slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == res.Property })
 	switch f := res.Failure; {
-	case f != nil && f.Property == sim.Divergence:
+	case f != nil && f.Property == sim.Divergence && (f.EffectsDiffer() || f.State != nil):
 		r.explainDivergence(f)
 		return
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
 	case ofHistory && len(r.stamps) > 0:
 		t.Evidence = r.historyEvidence()
-	case len(res.Evidence) > 0:
-		for _, text := range res.Evidence {
-			t.Evidence = append(t.Evidence, Evidence{Text: text})
-		}
-		t.Evidence[0].Event = r.index.count
+	default:
+		t.Evidence = r.plainEvidence(res.Evidence)
 	}
 
 	// A state that diverged before another check failed is the likely root cause.
 	for _, d := range r.diverged {
-		if d.evidence.Event > 0 {
+		if d.evidence.Event > 0 && d.evidence.Event < r.index.stepStart {
 			t.Evidence = slices.Insert(t.Evidence, 0, d.evidence)
-			t.Run.Rule = cmp.Or(t.Run.Rule, d.rule)
+			if invariant.SetOf(res.Property) == 0 {
+				t.Run.Rule = cmp.Or(t.Run.Rule, d.rule)
+			}
 			return
 		}
 	}
 }
 
-// invariantEvidence returns the event that violates an invariant and the earlier event that it contradicts.
-func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
-	x := &r.index
-	n := r.findLast(x.count, func(e *trace.Event) bool { return e.Step == f.Event.Step && sameEffect(e, &f.Event) })
-	violation := Evidence{Text: f.Event.String(), Event: cmp.Or(n, x.count)}
-	e := r.event(violation.Event)
-	related := Evidence{Text: f.Notes[0], Event: r.findRelated(e, f.Related)}
-	if f.RelatedStep > 0 {
-		related.Event = r.findLast(e.N, func(o *trace.Event) bool {
-			return o.Kind == f.Related && o.Step == f.RelatedStep
-		})
+// plainEvidence attaches lines of text to the last event.
+func (r *Recorder) plainEvidence(lines []string) (evidence []Evidence) {
+	for _, text := range lines {
+		evidence = append(evidence, Evidence{Text: text})
 	}
-	return []Evidence{violation, related}
+	if len(evidence) > 0 {
+		evidence[0].Event = r.index.count
+	}
+	return evidence
 }
 
-// findRelated returns the earlier event of the given kind that is most closely related to e, or 0. In order of
-// preference, that is a direct cause, or the latest one with the same owner, operation or key, or simply the latest.
-func (r *Recorder) findRelated(e *Event, kind trace.Kind) int {
+// invariantEvidence returns the event that violates an invariant and the earlier event that it contradicts. For an
+// omission, it returns the event that required a reaction, and adds an event where the reaction was overdue.
+func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
+	n := r.findLast(r.index.count, func(e *trace.Event) bool {
+		return e.Step == f.Event.Step && e.Offset == f.Event.Offset && sameEffect(e, &f.Event)
+	})
+	evidence := []Evidence{{Text: f.Event.String(), Event: cmp.Or(n, r.index.count)}}
+	for _, note := range f.Notes {
+		evidence = append(evidence, Evidence{Text: note})
+	}
+	if len(f.Notes) == 0 || r.index.count == 0 {
+		return evidence
+	}
+
+	related := r.findRelated(r.event(evidence[0].Event), f)
+	if f.Omission {
+		related = r.add(KindWant, f.Notes[0], f.Event.Client, []int{evidence[0].Event, related})
+	}
+	evidence[1].Event = related
+	return evidence
+}
+
+// findRelated returns the event before e that f.Related and f.RelatedStep describe, or 0. Among several, it prefers a
+// direct cause of e, and then the latest with the same owner, token, operation, connection, key or client.
+func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
+	described := func(o *trace.Event) bool {
+		return o.Kind == f.Related && (f.RelatedStep == 0 || o.Step == f.RelatedStep)
+	}
 	for _, n := range e.Causes {
-		if r.event(n).raw.Kind == kind {
+		if described(&r.event(n).raw) {
 			return n
 		}
 	}
+
+	sameClient := func(o *trace.Event) bool { return clientOf(o) == e.raw.Client }
 	for _, related := range []func(*trace.Event) bool{
 		func(o *trace.Event) bool { return e.Owner != "" && o.Owner == e.raw.Owner },
-		func(o *trace.Event) bool { return e.Node == "" && clientOf(o) == e.raw.Client && o.Op == e.raw.Op },
+		func(o *trace.Event) bool { return e.Token != "" && o.Token == e.raw.Token },
+		func(o *trace.Event) bool { return e.Node == "" && sameClient(o) && o.Op == e.raw.Op },
+		func(o *trace.Event) bool { return e.Connection != 0 && sameClient(o) && o.Conn == e.raw.Conn },
 		func(o *trace.Event) bool { return e.Lock != "" && o.Key == e.raw.Key },
+		sameClient,
 		func(*trace.Event) bool { return true },
 	} {
-		if n := r.findLast(e.N-1, func(o *trace.Event) bool { return o.Kind == kind && related(o) }); n > 0 {
+		if n := r.findLast(e.N-1, func(o *trace.Event) bool { return described(o) && related(o) }); n > 0 {
 			return n
 		}
 	}
@@ -102,16 +128,17 @@ func (r *Recorder) historyEvidence() []Evidence {
 	return evidence
 }
 
-// markCausal marks the evidence and, transitively, its causes. If the states diverged first, later evidence is only a
-// consequence, so just its direct causes are marked.
+// markCausal marks the evidence and, transitively, its causes. If the states diverged first, diverging effects are only
+// a consequence, so just its direct causes are marked.
 func (r *Recorder) markCausal() {
 	var roots, consequences []int
 	for i, evidence := range r.timeline.Evidence {
 		if evidence.Event == 0 {
 			continue
 		}
+		r.event(evidence.Event).isEvidence = true
 		events := append([]int{evidence.Event}, r.event(evidence.Event).Causes...)
-		if i > 0 && r.timeline.Evidence[0].Want != "" {
+		if i > 0 && r.timeline.Evidence[0].Want != "" && r.timeline.Run.Property == sim.Divergence {
 			consequences = append(consequences, events...)
 		} else {
 			roots = append(roots, events...)

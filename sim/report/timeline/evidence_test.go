@@ -167,7 +167,7 @@ func TestFirstDifference(t *testing.T) {
 	}))
 	found := 0
 	for seed := uint64(0); found < 3; seed++ {
-		s := record(t, run, "leader-storm", seed)
+		s := record(t, run, sim.Config{Scenario: "leader-storm"}, seed)
 		if s.Run.Verdict != "violation" {
 			continue
 		}
@@ -178,4 +178,24 @@ func TestFirstDifference(t *testing.T) {
 			return e.Causal && e.Kind == "reply-read" && regexp.MustCompile("moved|notice").MatchString(e.Text)
 		}))
 	}
+}
+
+// An omission shows the event that required a reaction, on the right connection, and when the reaction was overdue.
+func TestOmission(t *testing.T) {
+	r := NewRecorder()
+	emit := r.Config(sim.Config{}).Event
+	for i, e := range []trace.Event{
+		{Kind: trace.ConnOpened, Conn: 1},
+		{Kind: trace.ConnOpened, Conn: 2},
+		{Kind: trace.ReplyRead, Frame: wire.OpMoved, Conn: 1},
+		{Kind: trace.ConnEnded, Conn: 2},
+	} {
+		e.Step, e.Owner.Client = int64(i+1), trace.None
+		emit(&e)
+	}
+	f := &trace.Failure{Event: r.event(3).raw, Omission: true, Related: trace.ConnOpened, Notes: []string{"must close"}}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "moved", Failure: f})
+	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
+	require.Equal(t, []int{1, 3}, r.event(5).Causes)
+	require.Regexp(t, `\n> +3\. .*\n +4\. .*\n> +5\. .*must close\n$`, s.Text())
 }

@@ -51,7 +51,7 @@ type connKey struct {
 // NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
 	return &Recorder{
-		index:   causeIndex{stepStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
+		index:   causeIndex{stepStart: 1, recentStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
 		conns:   map[connKey]int{},
 		keys:    map[int16]bool{},
 		replied: map[int]bool{},
@@ -151,6 +151,7 @@ func (r *Recorder) observe(raw trace.Event) {
 	e := &raw
 	x := &r.index
 	x.advance(e.Step)
+	r.advanceRecent(e.At)
 	c := r.connection(e)
 	switch {
 	case e.Kind == trace.BytesArrived:
@@ -170,7 +171,7 @@ func (r *Recorder) observe(raw trace.Event) {
 	v := Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: raw}
 	if e.IsDetail() && !x.startsPartialFrame(e) {
 		if e.Kind == trace.ReplyRead {
-			x.set(partialFrame, e.Client, 0, 0)
+			x.set(partialFrame, e.Client, uint64(e.Conn), 0)
 		}
 		r.append(v)
 		return
@@ -198,6 +199,14 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
 	if e.Frame != wire.OpNone {
 		r.addToLegend(trace.Shorten(string(e.Word)), string(e.Word))
+	}
+}
+
+// advanceRecent moves the start of the recent events past those that are older than the client's slack.
+func (r *Recorder) advanceRecent(now trace.Time) {
+	x := &r.index
+	for x.recentStart < x.stepStart && r.event(x.recentStart).At <= int64(now-r.drawn.Traits.Slack) {
+		x.recentStart++
 	}
 }
 

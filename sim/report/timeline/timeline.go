@@ -85,7 +85,7 @@ type Connection struct {
 	Client      string `json:"client"`
 	Incarnation int    `json:"incarnation,omitempty"` // how many times the client had crashed before
 	Number      string `json:"number"`                // the 2 in "connection 2"; each incarnation counts anew
-	Node        string `json:"node"`
+	Node        string `json:"node"`                  // empty if the dialled address is not configured
 
 	// These are event numbers, or 0 if the event did not happen.
 	Dialled int `json:"dialled"`
@@ -95,13 +95,14 @@ type Connection struct {
 
 	requests, replies stream
 	lastFault         int      // number of the latest fault event
+	lastReply         int      // number of the latest reply that the client read
 	orphans           []uint64 // tokens whose orphan release was written
 }
 
-// A timeline adds events of these kinds to the trace of a run that diverges from the reference model.
+// A timeline adds events of these kinds to the trace of a run that fails.
 const (
 	KindGot           = "got"            // what the client did, if no event of the trace shows it
-	KindWant          = "want"           // what the reference model did instead
+	KindWant          = "want"           // what the reference model did instead, or what an invariant required
 	KindStateDiverged = "state-diverged" // the states first differ, possibly long before the effects do
 )
 
@@ -136,7 +137,8 @@ type Event struct {
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
 	Causal bool  `json:"causal,omitempty"` // whether the event shows the failure or led to it
 
-	raw trace.Event // the event as it was emitted; zero for the kinds that a timeline adds
+	isEvidence bool
+	raw        trace.Event // the event as it was emitted; zero for the kinds that a timeline adds
 }
 
 // Message is one request or reply.

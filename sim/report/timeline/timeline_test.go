@@ -12,10 +12,10 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-func record(t *testing.T, run *sim.Runner, scenario string, seed uint64) *Timeline {
+func record(t *testing.T, run *sim.Runner, c sim.Config, seed uint64) *Timeline {
 	t.Helper()
 	r := NewRecorder()
-	res, err := run.Run(seed, r.Config(sim.Config{Scenario: scenario}))
+	res, err := run.Run(seed, r.Config(c))
 	require.NoError(t, err)
 	s := r.Timeline(&res)
 	var text bytes.Buffer

@@ -13,7 +13,7 @@ import (
 const maxTextEvents = 200
 
 // Text renders the events as numbered lines. For a run of more than 200 events it shows only those that led to the
-// failure.
+// failure. The events that are evidence are marked with ">".
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
 	if len(events) > maxTextEvents {
@@ -22,7 +22,7 @@ func (t *Timeline) Text() string {
 
 	var b strings.Builder
 	for _, e := range events {
-		fmt.Fprintf(&b, "%3d. %s s: %s\n", e.N, trace.Seconds(trace.Time(e.At)), e.Text)
+		fmt.Fprintf(&b, "%s%3d. %s s: %s\n", e.mark(), e.N, trace.Seconds(trace.Time(e.At)), e.Text)
 	}
 	return b.String()
 }
@@ -38,9 +38,16 @@ func (t *Timeline) Select(keep func(e *Event) bool) []*Event {
 	return events
 }
 
-// Line renders the event in three columns: the step, the time in seconds, and the sentence.
+// Line renders the event in three columns: the step, the time in seconds, and the sentence. Evidence is marked.
 func (e *Event) Line() string {
-	return fmt.Sprintf("%5d %12s  %s", e.Step, trace.Seconds(trace.Time(e.At)), e.Text)
+	return fmt.Sprintf("%s%4d %12s  %s", e.mark(), e.Step, trace.Seconds(trace.Time(e.At)), e.Text)
+}
+
+func (e *Event) mark() string {
+	if e.isEvidence {
+		return ">"
+	}
+	return " "
 }
 
 // String renders the evidence as one line.
