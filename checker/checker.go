@@ -139,7 +139,7 @@ func (c *Checker) runLinearPass() {
 // whyUnknown names the limit that kept Porcupine from deciding a key.
 func (c *Checker) whyUnknown(key string) string {
 	if !c.search.outOfMemory {
-		return fmt.Sprintf("Porcupine ran out of its budget of %d steps on key %s: raise the budget", c.Budget, key)
+		return fmt.Sprintf("Porcupine ran out of its step budget of %d on key %s: raise the budget", c.Budget, key)
 	}
 	return fmt.Sprintf("the grants of key %s have too many possible orders to search: record ordered tokens", key)
 }

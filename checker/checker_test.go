@@ -137,7 +137,7 @@ func TestBudgetExhausted(t *testing.T) {
 	h := longHistory(100, 1)
 	r := c.Check(h)
 	require.Equal(t, Unknown, r.Verdict)
-	require.Contains(t, r.Evidence[0], "Porcupine ran out of its budget of 1 steps")
+	require.Contains(t, r.Evidence[0], "Porcupine ran out of its step budget of 1")
 	addOverlap(h)
 	require.Equal(t, Violation, c.Check(h).Verdict, "the linear pass needs no steps")
 }
