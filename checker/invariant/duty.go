@@ -188,7 +188,7 @@ func (c *client) suspend() {
 func (c *client) dropDuties() {
 	c.excuseAll()
 	c.duties = c.duties[:0]
-	c.hint = cause{}
+	c.waiveHint()
 	for i := range c.orphans {
 		c.orphans[i].owed = false
 	}

@@ -60,6 +60,10 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 			c.excuse(n)
 		}
 	case trace.BytesReceived:
+		n.received += uint64(len(e.Data))
+		if n.down || n.spoiled {
+			c.skipped(len(e.Data))
+		}
 		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal}
 	case trace.ReplyRead:
 		c.delivered(e, n)
@@ -134,7 +138,6 @@ func (c *client) releaseCalled(k *call) {
 
 func (c *client) cancelCalled(e *trace.Event) {
 	c.troubled = true
-	c.input = input{cause: causeOf(e), rule: cancel}
 	k := c.call(e.Op)
 	if k == nil {
 		return
@@ -201,13 +204,13 @@ func (c *client) dialed(e *trace.Event) {
 	c.checkHint(e)
 	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0)}
 	if e.Node != trace.None {
-		n.hinted = c.named&(1<<e.Node) != 0
+		c.named &= 1 << e.Node
+		n.hinted = c.named != 0
 		c.redundant = c.redundant ||
 			slices.ContainsFunc(c.conns, func(o conn) bool { return o.node == n.node && !o.down })
 		c.checkBackedOff(e)
 	}
-	c.hint = cause{}
-	c.named = 0
+	c.waiveHint()
 	c.conns = append(c.conns, n)
 }
 
@@ -260,7 +263,7 @@ func (c *client) releaseWritten(r *request) {
 	}
 	for i := range c.calls {
 		if k := &c.calls[i]; k.name == r.name {
-			k.ambiguous = k.ambiguous || k.answered() || c.inFlight(r.name)
+			k.ambiguous = k.ambiguous || k.answered() || k.writing || c.inFlight(r.name)
 			c.attach(k, r)
 		}
 	}
@@ -327,6 +330,9 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 	if (e.Frame == wire.OpMoved || e.Frame == wire.OpError) && !c.config.Traits.ChecksLeader {
 		c.troubled = true
 	}
+	if e.Frame == wire.OpMoved || e.Frame == wire.OpError {
+		c.skipped(int(n.received-e.Offset) - e.Size)
+	}
 	switch e.Frame {
 	case wire.OpChallenge, wire.OpKeepAlive:
 	case wire.OpMoved:
@@ -347,6 +353,13 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 			c.checkUnmatched(e, n)
 		}
 	}
+}
+
+// skipped accounts for bytes that follow an M, an E or a close. The trace does not parse them, but a client may, to
+// release the grants among them.
+func (c *client) skipped(size int) {
+	grantMin := 1 + wire.OpGranted.HeaderSize() + len("k\n")
+	c.unparsed += (size + grantMin - 1) / grantMin
 }
 
 // answered handles the reply to request i.
@@ -464,7 +477,7 @@ func (c *client) forgetUnread(n *conn) {
 	if !c.hasSlack() && c.input.conn != n.id {
 		return
 	}
-	c.hint = cause{}
+	c.waiveHint()
 	if n.node != trace.None {
 		c.refusals[n.node] = 0
 	}

@@ -126,16 +126,14 @@ func mostSpecific(rules Set) id {
 	return match
 }
 
-// checkKeptOpen forbids treating a harmless input as an error: a matching reply, an L, a valid frame or its start, or
-// the cancel of an unsent request. Except for an L, a client may always close a connection that is idle.
+// checkKeptOpen forbids treating a harmless input as an error: a matching reply, an L, a valid frame or its start.
+// Except for an L, a client may always close a connection that is idle.
 func (c *client) checkKeptOpen(n *conn) {
 	in := &c.input
-	if in.conn != n.id && in.rule != cancel || !c.reads(n) || c.excused(n) {
+	if in.conn != n.id || !c.reads(n) || c.excused(n) {
 		return
 	}
-	inUse := slices.ContainsFunc(c.requests, func(r request) bool {
-		return r.conn == n.id && (r.key >= 0 || in.rule != cancel)
-	})
+	inUse := slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id })
 	if inUse || in.rule == notice {
 		c.fail(in.rule, in.cause, "%v is no reason to close it, and nothing has timed out", in.cause)
 	}
@@ -168,12 +166,32 @@ func (c *client) takeHint(e *trace.Event, n *conn) {
 	if i < 0 {
 		return
 	}
-	c.hint = cause{}
-	c.hintNode = int16(i % c.config.Nodes)
-	c.named |= 1 << c.hintNode
-	if c.reads(n) && c.hintNode != n.node && !c.config.Traits.EveryNode {
-		c.hint = causeOf(e)
+
+	node := int16(i % c.config.Nodes)
+	c.named |= 1 << node
+	if node == n.node && e.Frame == wire.OpNotice {
+		c.revokeHint(e, n)
+		return
 	}
+	c.waiveHint()
+	if c.reads(n) && node != n.node && !c.config.Traits.EveryNode {
+		c.hint = causeOf(e)
+		c.hintNode = node
+	}
+}
+
+// revokeHint forbids following the hint, provided that the client has no other reason to dial that node.
+func (c *client) revokeHint(e *trace.Event, n *conn) {
+	if c.hint != (cause{}) && c.reads(n) && n.proven && c.config.Traits.Redials {
+		c.revoked = causeOf(e)
+	}
+	c.hint = cause{}
+}
+
+// waiveHint lets the next dial go to any node.
+func (c *client) waiveHint() {
+	c.hint = cause{}
+	c.revoked = cause{}
 }
 
 // checkHint requires a dial to go to a configured address, and to the hint if there is one.
@@ -183,18 +201,23 @@ func (c *client) checkHint(e *trace.Event) {
 		c.fail(hintRule(c.redirect), some(trace.ReplyRead), "that address is not configured")
 	case c.hint != cause{} && e.Node != c.hintNode && !c.redundant:
 		c.fail(hintRule(c.hint.frame), c.hint, "%v named node %d as the leader", c.hint, c.hintNode)
+	case c.revoked != cause{} && e.Node == c.hintNode && !c.redundant:
+		c.fail(hintRule(c.revoked.frame), c.revoked, "that follows a hint from before %v", c.revoked)
 	}
 }
 
 func hintRule(frame wire.Op) id {
-	if frame == wire.OpNotice {
+	switch frame {
+	case wire.OpNotice:
 		return notice
+	case wire.OpError:
+		return backoff
 	}
 	return moved
 }
 
 // backoff: E no_leader, not_active and auth_failed close the connection, and the next dial waits. E no_leader also
-// forgets the hint; that cannot be demanded, since a client without a hint may dial any node.
+// forgets the hint.
 
 func asksForBackoff(e *trace.Event) bool {
 	switch string(e.Word) {
@@ -207,7 +230,7 @@ func asksForBackoff(e *trace.Event) bool {
 func (c *client) checkBackoff(e *trace.Event, n *conn) {
 	c.input.rule = backoff
 	if string(e.Word) == wire.CodeNoLeader {
-		c.hint = cause{}
+		c.revokeHint(e, n)
 	}
 	if c.reads(n) {
 		c.refusals[n.node] = max(c.fast+1, c.atLeast(c.config.Traits.BackoffMin))
@@ -362,7 +385,12 @@ func (c *client) joined(k *call) bool {
 // repetition of one that is in use, or if the lane may be full.
 func (c *client) checkOrphan(e *trace.Event, n *conn) {
 	fresh := e.Token > c.maxToken && !slices.ContainsFunc(c.grants, func(g grant) bool { return g.id == e.Token })
-	room := len(c.orphans) < max(1, c.config.Traits.Lane)
+	room := len(c.orphans)+c.unparsed < max(1, c.config.Traits.Lane)
+	if !room {
+		for i := range c.orphans {
+			c.orphans[i].owed = false // a full lane may drop any entry
+		}
+	}
 	own := e.Key != trace.None && c.attempt(e.Owner.N) != nil
 	c.addOrphan(c.addGrant(releaseOf(e)), c.reads(n) && own && fresh && room)
 }
@@ -405,7 +433,7 @@ func (c *client) orphanOverdue(o *orphan) {
 
 // checkTokenKnown forbids guessing a token. Keys that the workload does not use are the client's own business.
 func (c *client) checkTokenKnown(r *request, g *grant) {
-	if g == nil && r.key >= 0 {
+	if g == nil && r.key >= 0 && c.unparsed == 0 {
 		c.fail(orphaned, some(trace.ReplyRead), "no reply has granted this lock with this token")
 	}
 }

@@ -87,10 +87,12 @@ var scripts = map[string]struct{ pass, fail []string }{
 		pass: []string{
 			"dial, read L, step, hang up, step, dial conn=2 node=1",
 			"[sent], read L at=2s, hang up, indeterminate",
+			"[held], read L, read L word=n0:1, step, lose, dial conn=2 node=1",
 		},
 		fail: []string{
 			"dial, read L, hang up",
 			"dial, read L, step, lose, step, dial conn=2 node=2",
+			"redials: [held], read L, read L word=n0:1, step, lose, dial conn=2 node=1",
 		},
 	},
 	"backoff": {
@@ -99,11 +101,13 @@ var scripts = map[string]struct{ pass, fail []string }{
 			"[refused], skip, dial conn=2",
 			"drift: [refused], dial conn=2 at=90ms",
 			"every node: [refused], dial conn=2 node=1",
+			"[held], read L, read E, hang up, step, dial conn=2 node=1 at=1s",
 		},
 		fail: []string{
 			"dial, read E, step",
 			"[refused], dial conn=2 node=1 at=99ms",
 			"every node: [refused], dial conn=2 at=99ms",
+			"redials: [held], read L, read E, hang up, step, dial conn=2 node=1 at=1s",
 		},
 	},
 	"fatal": {
@@ -170,17 +174,20 @@ var scripts = map[string]struct{ pass, fail []string }{
 			"[writing], cancel, step, sent A, hang up, indeterminate, step",
 			"[releasing], release op=3, cancel op=2, indeterminate op=2, step",
 			"slack: [sent], cancel, step, read T, timed-out, end",
+			"[sent], acquire op=6, cancel op=6, not-sent op=6, hang up",
+			"[held], release, write R, step, release op=3, cancel op=2, hang up, step, dial conn=2, " +
+				"write R conn=2, sent R conn=2, step",
 		},
 		fail: []string{
 			"acquire, cancel, step",
 			"[sent], cancel, indeterminate, step",
 			"[sent], cancel, hang up, not-sent",
-			"[sent], acquire op=6, cancel op=6, not-sent op=6, hang up",
 		},
 	},
 	"orphan": {
 		pass: []string{
 			"[left], read A, write R, step, read R, end",
+			"[sent], cancel, hang up, indeterminate, step, 19 bytes, step, [again], write R conn=2",
 		},
 		fail: []string{
 			"[left], read A, step",

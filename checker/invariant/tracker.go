@@ -30,13 +30,15 @@ type client struct {
 	closing  bool       // Close was called, which ends all duties
 	troubled bool       // something has happened that can explain an Indeterminate
 	unseen   bool       // an acquire became Indeterminate before its frame appeared
+	unparsed int        // upper bound on the grants in bytes that the trace does not parse
 	maxToken uint64     // the highest token delivered for a caller
 	openTill trace.Time // slow clock: until when the client may believe that a lost connection is open
 
 	leader    trace.ConnID               // delivered the latest matching reply, and no M, L or E has come since
 	hint      cause                      // the M or L that the next dial must follow, if any
-	hintNode  int16                      // the node that it names
-	named     uint8                      // one bit for each node that an M or L has named since the latest dial
+	revoked   cause                      // the L or E that has revoked the hint, if any
+	hintNode  int16                      // the node that the hint names
+	named     uint8                      // one bit for each node that an M or L has named since another was dialed
 	redirect  wire.Op                    // the latest M or L
 	refusals  [trace.MaxNodes]trace.Time // fast clock: the end of the back-off that each node has asked for, or 0
 	redundant bool                       // the client has had two connections to one node at once
@@ -102,6 +104,7 @@ type conn struct {
 	writePatience trace.Time // fast clock: from when it may give up the write in flight
 	writeSize     int        // bytes in that write
 	writeStart    trace.Time // slow clock: when it began
+	received      uint64     // bytes delivered
 	downAt        trace.Time // slow clock: when it was closed
 
 	open    bool
@@ -166,7 +169,7 @@ type stray struct {
 
 // An input summarizes what the client is reacting to in the current step.
 type input struct {
-	cause    cause        // the latest reply, or else the read or the cancel; zero for other inputs
+	cause    cause        // the latest reply, or else the read; zero for other inputs
 	conn     trace.ConnID // the connection that was read
 	rule     id           // the rule that governs cause
 	answered bool         // cause is a reply that matches a request

@@ -25,6 +25,9 @@ type Traits struct {
 	EveryNode bool
 	// ChecksLeader says that the client sends the requests of callers only to a node that has shown that it leads.
 	ChecksLeader bool
+	// Redials says that after a connection that has worked, the client dials the same node again unless it has a hint.
+	// Only then can the trace show that it has forgotten a hint.
+	Redials bool
 
 	// The optional parts of the client's API.
 	Cancel          bool // calls can be cancelled

@@ -63,6 +63,7 @@ func Traits(tuning any) trace.Traits {
 		LaneTimeout: o.LaneTimeout,
 
 		ChecksLeader: true,
+		Redials:      true,
 
 		Cancel:          true,
 		Deadlines:       true,
