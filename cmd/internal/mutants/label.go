@@ -14,7 +14,7 @@ type Label string
 
 // The labels. A mutant gets the first one that applies.
 const (
-	Other     Label = "other"     // it is not about pairing replies with requests: codec, API helpers, checkers, server
+	Other     Label = "other"     // it is not about pairing replies with requests: codec, API, checkers, simulator
 	Rule      Label = "rule"      // it breaks a basic rule, which binds every client
 	Guarantee Label = "guarantee" // it breaks another invariant, or a limit that the client declares in its traits
 	Policy    Label = "policy"    // it changes only details that another client may decide differently

@@ -58,7 +58,8 @@ func run(job mutants.Job) (kill mutants.Kill, err error) {
 			r = rerun.CheckDeterminism(r)
 		}
 
-		if sweep.Fails(&r) {
+		// A run that reaches a limit fails a sweep, but none of the selected checks has objected to it.
+		if sweep.Fails(&r) && (job.Checks == 0 || r.Verdict != sim.Unknown) {
 			return mutants.Kill{
 				Property: r.Property, Scenario: r.Scenario, Seed: seed, Seeds: i + 1, Broken: r.Score.Broken,
 			}, nil
