@@ -66,6 +66,7 @@ func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied boo
 		return true
 	default:
 		w.Ends = s.waitEnds(now, n, p.Wait)
+		w.excess = p.Wait - min(p.Wait, s.opts.WaitRestart)
 		s.emit(Event{Kind: EventQueued, Node: n, Key: p.Key, Owner: p.Owner, Ends: w.Ends})
 		s.Enqueue(&w)
 	}

@@ -128,7 +128,7 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 	}
 	for w := range s.Waiters {
 		if w.Ends != clock.Never {
-			w.Ends = local + clock.Time(s.opts.WaitRestart)*clock.Millisecond
+			w.Ends = local + clock.Time(s.opts.WaitRestart+w.excess)*clock.Millisecond
 		}
 	}
 }

@@ -23,7 +23,7 @@ type Options struct {
 	QueueDies     bool   // a queued acquire is dropped when its connection closes
 	QueueLost     bool   // a new leader starts with an empty queue
 	LeaseRestarts bool   // a new leader restarts the leases in full
-	WaitRestart   uint32 // a new leader resets each finite wait to this many milliseconds
+	WaitRestart   uint32 // a new leader resets each finite wait to this many milliseconds, or in full if longer
 	DriftPPM      int64  // maximum drift of a node's clock, in parts per million
 	FirstToken    uint64 // initial value of Server.Token; all granted tokens are higher
 }
@@ -71,6 +71,8 @@ type Waiter struct {
 	Owner uint64
 	Reply ReplyTo
 	Ends  clock.Time // when the wait expires, on the leader's clock, or clock.Never
+
+	excess uint32 // milliseconds by which the wait is longer than Options.WaitRestart
 }
 
 // Reset reinitializes s, reusing its memory. Afterwards all nodes are up with exact clocks, and there are no sessions,

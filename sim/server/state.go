@@ -46,7 +46,7 @@ func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
 
 	e.Uint(uint64(s.Queued))
 	for w := range s.Waiters {
-		e.Uint(uint64(w.Key), uint64(w.Lease), w.Owner)
+		e.Uint(uint64(w.Key), uint64(w.Lease), uint64(w.excess), w.Owner)
 		e.replyTo(w.Reply)
 		e.end(w.Ends)
 	}
