@@ -182,6 +182,7 @@ func (c *client) suspend() {
 	}
 	for i := range c.conns {
 		c.conns[i].spoiled = true
+		c.conns[i].suspect = true
 	}
 }
 

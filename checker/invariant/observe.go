@@ -276,6 +276,7 @@ func (c *client) attach(k *call, r *request) {
 	k.patience = min(k.patience, r.patience)
 	k.writing = true
 	k.lost = false
+	k.suspect = k.suspect || c.conn(r.conn).suspect
 	c.discharge(toReturn, uint64(k.op))
 	if k.cancelled {
 		c.excuseAll()

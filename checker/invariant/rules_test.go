@@ -78,6 +78,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 		},
 		fail: []string{
 			"dial, read M, step",
+			"dial, read M, step, acquire, write A, sent A, step, timed-out",
 			"dial, read M, hang up, step, dial conn=2 node=2",
 			"dial, read M word=other, hang up, step, dial conn=2 node=-1",
 			"[sent], read M, timed-out",

@@ -113,6 +113,7 @@ type conn struct {
 	hinted  bool // its dial may have followed a hint
 	proven  bool // it has delivered a matching reply
 	spoiled bool // it has delivered a frame after which the client need not read on
+	suspect bool // it was open during a violation, and the trace may not show its further replies
 	excused bool // the client may close it, because of a timeout, a cancel or a failed write
 }
 
