@@ -9,8 +9,8 @@ import (
 // decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
 type Driver interface {
 	// Resolve is called for each message from a client, except keep-alives, before the server acts on it. It returns
-	// the index of the message's key, or NoKey to make the server reply E. The result is ignored for a digest and for
-	// the leader check.
+	// the index of the message's key, or NoKey to make the server reply E to an acquire and N to a release. The result
+	// is ignored for a digest and for the leader check.
 	Resolve(c int32, m *wire.Message) (key int32)
 	// AppendKey appends the name of a key that Resolve returned.
 	AppendKey(dst []byte, key int32) []byte

@@ -120,6 +120,8 @@ func (s *Server) handle(c int32, m *wire.Message) {
 		s.redirect(c)
 	case m.IsLeaderCheck():
 		s.Propose(c, NoKey, m)
+	case key < 0 && m.Op == wire.OpRelease: // no such lock is ever held, so there is nothing to commit
+		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token})
 	case key < 0:
 		s.SendError(c, "unknown_key")
 	default:
