@@ -263,7 +263,7 @@ func (c *client) releaseWritten(r *request) {
 	}
 	for i := range c.calls {
 		if k := &c.calls[i]; k.name == r.name {
-			k.ambiguous = k.ambiguous || k.answered() || k.writing || c.inFlight(r.name)
+			k.ambiguous = k.ambiguous || k.answered() || k.writing || g.orphaned || c.inFlight(r.name)
 			c.attach(k, r)
 		}
 	}
@@ -361,6 +361,9 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 func (c *client) skipped(size int) {
 	grantMin := 1 + wire.OpGranted.HeaderSize() + len("k\n")
 	c.unparsed += (size + grantMin - 1) / grantMin
+	for i := range c.orphans {
+		c.orphans[i].repeated()
+	}
 }
 
 // answered handles the reply to request i.
@@ -431,7 +434,8 @@ func (c *client) addGrant(what name) *grant {
 
 func (c *client) addOrphan(g *grant, owed bool) {
 	g.orphaned = true
-	if c.orphan(g.name) != nil {
+	if o := c.orphan(g.name); o != nil {
+		o.repeated()
 		return
 	}
 	timeout := c.config.Traits.LaneTimeout
@@ -444,6 +448,9 @@ func (c *client) addOrphan(g *grant, owed bool) {
 		name: g.name, event: event, since: c.soon(), expiry: c.atLeast(timeout), owed: owed,
 	})
 }
+
+// repeated notes that o may have been delivered again. Unless it is owed, the client may take it only now.
+func (o *orphan) repeated() { o.overtaken = o.overtaken && o.owed }
 
 // wentDown handles the end of n, whichever side caused it.
 func (c *client) wentDown(n *conn) {

@@ -447,7 +447,7 @@ func (c *client) checkLaneFirst(k *call) {
 	for i := range c.orphans {
 		o := &c.orphans[i]
 		known := !c.hasSlack() || k.start > o.since && !c.mayBeUnread(o)
-		if o.owed && c.fast < o.expiry && !c.inFlight(o.name) && known {
+		if c.fast < o.expiry && !c.inFlight(o.name) && known {
 			o.overtaken = true
 		}
 	}
@@ -469,8 +469,10 @@ func (c *client) checkLaneWritten(o *orphan, r *request) {
 	}
 
 	size, grant := c.config.Traits.Lane, causeOf(&o.event)
+	// A release that the client could have omitted shows that it had taken the orphan.
+	taken := o.owed || r.lane && !o.tried && !c.hasSlack()
 	switch {
-	case o.owed && o.overtaken:
+	case taken && o.overtaken:
 		c.fail(lane, grant, "an acquire was written first, although this release was due since %v", grant)
 	case r.lane && size > 0 && others >= size && c.reads(c.conn(r.conn)):
 		c.fail(lane, grant, "the lane is full already: it has room for %d", size)

@@ -204,6 +204,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 		fail: []string{
 			"[orphan], end",
 			"[orphan], acquire, [again], write A conn=2 owner=2, write R conn=2",
+			"acquire, dial, read A, hang up, step, [again], write A conn=2, write R conn=2",
 			"[left], read A, write R, step, lose, step, [again], step",
 			"dial, read A, read A token=8, hang up, [again], write R conn=2, write R conn=2 token=8",
 		},
