@@ -39,7 +39,7 @@ var changes = []change{
 	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, true},
 	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), true, false},
 	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true, true},
-	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true, true},
+	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, false, true},
 	{"granted instead of timed out", demux.TimedOut, inventing(3), true, true},
 	{"granted instead of busy", demux.Busy, inventing(3), true, true},
 	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), true, false},
@@ -49,9 +49,9 @@ var changes = []change{
 	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},
 	{"released instead of not found", demux.NotFound, to(demux.Released), true, true},
 	{"resent instead of once", demux.NotFound, func(e *demux.Effect) { e.Resent = !e.Resent }, false, false},
-	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, true},
+	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, false},
 	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
-	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), false, true},
+	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), true, false},
 	{"busy instead of not sent", demux.NotSent, to(demux.Busy), true, true},
 }
 

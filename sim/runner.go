@@ -20,6 +20,9 @@ import (
 )
 
 const (
+	// stepsAfterFailure bounds how long a run goes on after its first failure. Nearly all runs are shorter, but a
+	// broken client may never become quiescent.
+	stepsAfterFailure = 4096
 	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
 	scrambleSteps = 256
 )
@@ -141,7 +144,8 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 				first = headline(failures)
 			}
 			// Once the server has broken an assumption, nothing can be demanded of the client.
-			more = more && !c.FailFast && !slices.ContainsFunc(failures, isAssumption)
+			more = more && !c.FailFast && !slices.ContainsFunc(failures, isAssumption) &&
+				r.cluster.Steps() < first.Step+stepsAfterFailure
 		case more && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
 			first = r.continueOnCopy()
 			more = first == nil

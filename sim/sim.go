@@ -28,7 +28,7 @@ type Config struct {
 	Scenario string
 	// Checks selects the checks. The default is all that apply to the client.
 	Checks Checks
-	// FailFast ends the run at its first failure. Otherwise it goes on for as long as the client can, so that one
+	// FailFast ends the run at its first failure. Otherwise it goes on for up to 4,096 steps, so that one
 	// broken rule hides no other in [Result.Score]. The verdict is the same either way.
 	FailFast bool
 	// Source replaces the seed as the source of all draws, if it is not nil. Replay and shrinking use it.

@@ -95,11 +95,12 @@ function drawBand(timeline, band, x, from, to, step) {
   const height = Math.max(2, to - from);
   const color = lockClass(timeline, band.lock);
   if (band.kind === 'waits') return svg('path', {class: 'band waits ' + color, d: `M${x} ${from}V${to}`});
+  const namePlace = band.slot > 0 ? {x: left + 3, y: from - 3} : {x: left - 5, y: from + 4, 'text-anchor': 'end'};
   const fits = band.label && width > 9 && height > 20 + band.label.length * 6;
   return svg('g', {class: `band ${band.kind} ${color}`},
     svg('rect', {x: left, y: from, width, height, rx: 2}),
     fits && svg('text', {transform: `translate(${left + width / 2 - 3.5} ${from + 7}) rotate(90)`}, band.label),
-    band.name && step > 40 && svg('text', {x: left - 5, y: from + 4, 'text-anchor': 'end'}, band.name));
+    band.name && step > 40 && svg('text', namePlace, band.name));
 }
 
 // drawEvent draws the dot or the badges of an event, and its arrow if it has one.

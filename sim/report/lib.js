@@ -58,7 +58,8 @@ function command(line) {
     click.target.textContent = 'copied';
     setTimeout(() => (click.target.textContent = 'copy'), 1500);
   };
-  return html('div.command', html('code', line), button('copy', copy));
+  const parts = line.split(/(--[a-z]+)/).map((part, i) => i % 2 ? html('span.flag', part) : part);
+  return html('div.command', html('code', parts), button('copy', copy));
 }
 
 // drawSummary draws labeled lists: what was tested, or the parameters of a run.

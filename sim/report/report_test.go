@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,17 @@ func hostileReport(findings int) *Report {
 		})
 	}
 	return r
+}
+
+func TestBrokenRuleInEveryFormat(t *testing.T) {
+	total := &sweep.Total{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix, Client: "./my/client"}}}
+	total.Summary.Scorecard[0] = sim.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
+	r := &Report{Totals: []*sweep.Total{total}}
+	for _, write := range []func(io.Writer) error{r.WriteSummary, r.WriteJUnit, r.WriteJSON} {
+		var b strings.Builder
+		require.NoError(t, write(&b))
+		require.Contains(t, b.String(), "ticketsim run 7 --client ./my/client --checks match")
+	}
 }
 
 func TestStaleFindingUsesReplayFile(t *testing.T) {

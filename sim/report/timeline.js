@@ -121,18 +121,23 @@ function bandsOf(timeline) {
         end('leader', event);
         if (event.node) start('leader', 'leads', laneOf('node', event.node), event, {label: 'leads'});
         break;
-      case 'client-crashed':
+      case 'client-crashed': case 'client-stopped':
         for (const [key, band] of open) if (band.lane.client === event.client) end(key, event);
     }
   }
 
+  const busy = new Map(); // client, incarnation and slot -> the close of the last connection there
   for (const c of timeline.connections) {
     const lane = laneOf('client', c.client);
     const ended = c.ended || Infinity;
     const closed = c.closed || ended;
-    all.push({kind: 'dials', lane, from: c.dialled, to: c.opened || closed, name: c.number});
-    if (c.opened) all.push({kind: 'open', lane, from: c.opened, to: closed});
-    if (closed < ended) all.push({kind: 'dials', lane, from: closed, to: ended});
+    const place = slot => [c.client, c.incarnation, slot].join();
+    let slot = 0;
+    while (busy.get(place(slot)) > c.dialled) slot++;
+    busy.set(place(slot), closed);
+    all.push({kind: 'dials', lane, slot, from: c.dialled, to: c.opened || closed, name: c.number});
+    if (c.opened) all.push({kind: 'open', lane, slot, from: c.opened, to: closed});
+    if (closed < ended) all.push({kind: 'dials', lane, slot, from: closed, to: ended});
   }
   return placeSideBySide(all.sort((a, b) => a.from - b.from));
 }
@@ -141,7 +146,7 @@ function bandsOf(timeline) {
 function placeSideBySide(bands) {
   const last = new Map(); // lane and slot -> end of the last band there
   for (const band of bands) {
-    band.slot = 0;
+    band.slot ??= 0;
     if (!['holds', 'releases', 'held'].includes(band.kind)) continue;
     while (last.get(band.lane.title + band.slot) > band.from) band.slot++;
     if (band.slot > 0 && band.kind === 'held') { // the lock is granted twice

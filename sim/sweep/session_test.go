@@ -179,3 +179,16 @@ func TestHang(t *testing.T) {
 		release.Store(true)
 	}
 }
+
+func TestSessionsOfOtherClients(t *testing.T) {
+	guest := *core.Default
+	guest.Name, guest.Build = "./guest", 1
+	ours, theirs := sweep.NewSession(nil), sweep.NewSession(&guest)
+	require.NotEqual(t, ours.Build(), theirs.Build())
+
+	file, _, err := replay.Record(theirs, 1, sim.Config{})
+	require.NoError(t, err)
+	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
+	require.Equal(t, sweep.Passes, theirs.Replay(file, sim.Config{}).State)
+	require.Equal(t, sweep.Diverged, ours.Replay(file, sim.Config{}).State)
+}

@@ -15,6 +15,9 @@ import (
 // machine gets the same result. For a slow client it is divided by the cost.
 const shrinkSteps = 20_000_000
 
+// startSteps is what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
+const startSteps = 32
+
 // Shrink searches for the shortest run with the same signature as f. If ctx is done or its budget of steps
 // runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
 //
@@ -34,13 +37,14 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res, err := s.Run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
-		steps += res.Steps
+		steps += startSteps + res.Steps
 		s.progress(steps, budget)
 		return err == nil && f.Expects(res), res.Steps
 	}
 	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
-		Steps: budget,
-		Stop:  func() bool { return ctx.Err() != nil || s.hung },
+		Steps:      budget,
+		StartSteps: startSteps,
+		Stop:       func() bool { return ctx.Err() != nil || s.hung },
 	})
 	if err != nil {
 		return f, false, err

@@ -280,3 +280,16 @@ func TestOpenStoreRemovesTemporaryFiles(t *testing.T) {
 		require.Equal(t, kept, exists(name), name)
 	}
 }
+
+func TestStoreHoldsOneClient(t *testing.T) {
+	s, err := OpenStore(t.TempDir(), nil, noComment)
+	require.NoError(t, err)
+	defer s.Close()
+
+	p := Plan{Spec: sim.Spec{Scenario: sim.Mix}}
+	_, err = s.Begin(p, false)
+	require.NoError(t, err)
+	p.Client = "full"
+	_, err = s.Begin(p, false)
+	require.ErrorContains(t, err, `holds the results of the client "core"`)
+}

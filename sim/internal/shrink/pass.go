@@ -6,6 +6,8 @@ import "ticketing/sim/choice"
 // progress.
 func (s *search) round() {
 	before := s.best
+	s.scaleDown(500)
+	s.zeroByName()
 	s.restart(2000)
 	s.truncate()
 	s.spans(remove)
@@ -32,6 +34,28 @@ func (s *search) truncate() {
 	for size := len(s.draws) / 2; size > 0; size = min(size, len(s.draws)) {
 		if rest := len(s.draws) - size; rest < s.scenarioLen() || !s.try(s.draws[:rest]) {
 			size /= 2
+		}
+	}
+}
+
+// zeroByName zeroes all draws of one name at a time. One run can thus remove every delay, or every fault of a kind.
+func (s *search) zeroByName() {
+	tried := map[string]bool{}
+	for i := s.scenarioLen(); i < len(s.draws); i++ {
+		name := s.draws[i].Name
+		if s.draws[i].Value == 0 || tried[name] {
+			continue
+		}
+		tried[name] = true
+
+		draws := s.edit()
+		for k := range draws {
+			if draws[k].Name == name {
+				draws[k].Value = 0
+			}
+		}
+		if s.try(draws) {
+			i = s.scenarioLen() - 1 // the draws have moved
 		}
 	}
 }
@@ -86,6 +110,25 @@ func (s *search) mutate() {
 		if s.try(draws) {
 			tries = -1 // progress renews the budget
 		}
+	}
+}
+
+// scaleDown lowers up to half of the scenario draws at once, and continues at random. It reaches a small cluster within
+// the few runs that the budget of a slow client allows.
+func (s *search) scaleDown(times int) {
+	random := newRandom(s.branchSeed)
+	for ; times > 0 && !s.stopped(); times-- {
+		s.branchSeed++
+		prefix := s.edit()[:s.scenarioLen()]
+		oneIn := 2 << random(3)
+		for i := range prefix {
+			if d := &prefix[i]; d.Value > 0 && random(oneIn) == 0 {
+				d.Value = random(d.Value)
+			}
+		}
+
+		s.branch.Reset(prefix, s.branchSeed)
+		s.run(&s.branch)
 	}
 }
 

@@ -20,8 +20,9 @@ type Run func(src choice.Source, stepsMax int64) (fails bool, steps int64)
 
 // Options limits the effort spent on shrinking.
 type Options struct {
-	Steps int64       // budget of steps over all runs; 0 means unlimited
-	Stop  func() bool // optional; polled between runs, and stops the search by returning true
+	Steps      int64       // budget of steps over all runs; 0 means unlimited
+	StartSteps int64       // charged to the budget for each run, besides its steps
+	Stop       func() bool // optional; polled between runs, and stops the search by returning true
 }
 
 // Result is the smallest failing run found.
@@ -107,7 +108,7 @@ func (s *search) run(src choice.Source) bool {
 
 	s.record.Reset(src)
 	fails, steps := s.simulate(&s.record, s.best.steps)
-	s.steps += steps
+	s.steps += s.StartSteps + steps
 	if !fails {
 		return false
 	}
