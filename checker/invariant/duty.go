@@ -148,7 +148,8 @@ func (c *client) neglected(d *duty) {
 	case d.rule == unmatched:
 		c.omitted(d.rule, &e, some(trace.ConnOpened), "no request waits for this reply, but the connection stays open")
 	default:
-		c.omitted(d.rule, &e, some(trace.ConnOpened), "the client must close the connection now, and does not")
+		note := "the client must close connection " + trace.NumberText(d.subject) + " now, and does not"
+		c.omitted(d.rule, &e, some(trace.ConnOpened), note)
 	}
 }
 

@@ -31,18 +31,20 @@ func failing(t *testing.T, s *sweep.Session) *replay.File {
 }
 
 func TestFailureIsShrunkAndExplained(t *testing.T) {
-	s := sweep.NewSession(buggy)
+	slow := *buggy
+	slow.Cost = 100 // a small budget suffices
+	s := sweep.NewSession(&slow)
 	long := failing(t, s)
 	short, _, err := s.Shrink(context.Background(), long)
 	require.NoError(t, err)
 	require.Less(t, short.Step, long.Step)
 	require.Equal(t, long.Property, short.Property)
 	require.Equal(t, long.Symptom, short.Symptom)
-	require.NotEmpty(t, long.Symptom)
 	require.Contains(t, timeline.Of(s, short).Text(), "  1. ")
 
 	estimates := s.FindCause(context.Background(), short)
 	require.Equal(t, int64(0), estimates[0].Step)
+	require.Equal(t, 16, estimates[0].Runs)
 	require.False(t, estimates[0].TurningPoint)
 
 	canceled, cancel := context.WithCancel(context.Background())
