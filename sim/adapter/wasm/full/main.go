@@ -2,7 +2,8 @@
 //
 //	ticketsim sweep --client full
 //
-// The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
+// The simulator checks it from the outside like any other client. With the check "reference", the guest adds what is
+// visible only inside:
 //
 //   - The core agrees with its reference model, and the I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
@@ -84,7 +85,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
 
 	p.client, err = client.New(o)
-	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
+	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: env.Reference}, err
 }
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
@@ -187,8 +188,11 @@ func (p *process) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// fail reports a violation of property. Only the details may vary with the seed.
+// fail reports a violation of property, if checks from the inside are selected. Only the details may vary with the seed.
 func fail(env *guest.Env, property, problem string, details ...any) {
+	if !env.Reference {
+		return
+	}
 	notes := []string{problem}
 	for _, d := range details {
 		notes = append(notes, fmt.Sprintf("%+v", d))
