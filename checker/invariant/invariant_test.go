@@ -95,7 +95,7 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
 		`client 0 reads "moved node 1" on connection 1`,
-		"the client must close the connection now, and does not (its slack is 10 ms)",
+		"the client must close connection 1 now, and does not (its slack is 10 ms)",
 	}, f.Evidence())
 }
 
