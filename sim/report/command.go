@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,9 +12,13 @@ import (
 // shellSafe lists the characters that need no quoting.
 const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,"
 
-// Command returns a POSIX shell command that runs ticketsim with args from the root of this module.
+// Command returns a POSIX shell command that runs ticketsim with args from the root of this module. If args
+// name the package of a client, the command also works in another module that has ticketsim as a tool.
 func Command(args ...string) string {
 	line := "go run ./cmd/ticketsim"
+	if i := slices.Index(args, "--client"); i >= 0 && i+1 < len(args) && strings.ContainsAny(args[i+1], "./") {
+		line = "go run ticketing/cmd/ticketsim"
+	}
 	for _, a := range args {
 		if a == "" || strings.Trim(a, shellSafe) != "" {
 			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
