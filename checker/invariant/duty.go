@@ -89,6 +89,16 @@ func (c *client) demand(rule id, a action, subject uint64) {
 	c.duties[len(c.duties)-1].event.Word = nil
 }
 
+// closingFrame returns the unfulfilled duty to close a connection because of a frame, or nil.
+func (c *client) closingFrame(conn trace.ConnID) *duty {
+	for i := range c.duties {
+		if d := &c.duties[i]; d.action == toClose && d.subject == uint64(conn) && d.event.Kind == trace.ReplyRead {
+			return d
+		}
+	}
+	return nil
+}
+
 // discharge removes the duties that are fulfilled or no longer apply.
 func (c *client) discharge(a action, subject uint64) {
 	for i := len(c.duties) - 1; i >= 0; i-- {

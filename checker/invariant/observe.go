@@ -435,6 +435,7 @@ func (c *client) addGrant(what name) *grant {
 func (c *client) addOrphan(g *grant, owed bool) {
 	g.orphaned = true
 	if o := c.orphan(g.name); o != nil {
+		o.repeats++
 		o.repeated()
 		return
 	}

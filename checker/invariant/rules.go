@@ -13,10 +13,14 @@ import (
 
 // checkMatch requires a matching reply for an outcome that reports one.
 func (c *client) checkMatch(e *trace.Event, k *call) {
+	closer := c.closingFrame(k.conn)
 	switch in := &c.input; {
 	case k.reply.reports(e), c.sharesReply(e, k), c.tookStray(e, k):
 	case k.answered():
 		c.fail(k.replyRule, k.reply, "that contradicts %v", k.reply)
+	case closer != nil && closer.rule != unmatched:
+		frame := causeOf(&closer.event)
+		c.fail(closer.rule, frame, "nothing counts as a reply from %v on", frame)
 	case in.answered && k.conn == in.conn:
 		c.fail(noFIFO, in.cause, "%v answers another request", in.cause)
 	case in.cause.kind == trace.ReplyRead && !k.lost:
@@ -385,7 +389,7 @@ func (c *client) joined(k *call) bool {
 // repetition of one that is in use, or if the lane may be full.
 func (c *client) checkOrphan(e *trace.Event, n *conn) {
 	fresh := e.Token > c.maxToken && !slices.ContainsFunc(c.grants, func(g grant) bool { return g.id == e.Token })
-	room := len(c.orphans)+c.unparsed < max(1, c.config.Traits.Lane)
+	room := c.laneUsed() < max(1, c.config.Traits.Lane)
 	if !room {
 		for i := range c.orphans {
 			c.orphans[i].owed = false // a full lane may drop any entry
@@ -393,6 +397,15 @@ func (c *client) checkOrphan(e *trace.Event, n *conn) {
 	}
 	own := e.Key != trace.None && c.attempt(e.Owner.N) != nil
 	c.addOrphan(c.addGrant(releaseOf(e)), c.reads(n) && own && fresh && room)
+}
+
+// laneUsed returns an upper bound on the places that are taken in the lane.
+func (c *client) laneUsed() int {
+	used := c.unparsed
+	for i := range c.orphans {
+		used += 1 + c.orphans[i].repeats
+	}
+	return used
 }
 
 // scheduleOrphan requires the release of o once there is an idle connection to the leader, and a dial if there is no

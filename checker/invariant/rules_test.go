@@ -118,6 +118,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 		},
 		fail: []string{
 			"dial, read ?, step",
+			"slack: [sent], read ?, step, bytes, timed-out",
 			"slack: dial, read E word=other, step, end",
 			"[sent], bytes, hang up",
 			"dial, write ?",
@@ -126,10 +127,13 @@ var scripts = map[string]struct{ pass, fail []string }{
 	"unmatched": {
 		pass: []string{
 			"[sent], read T owner=2, read T, hang up, indeterminate, end",
+			"slack: dial, open, block, read T, step, unblock at=1s, hang up at=1010ms, end",
 			"slack: acquire, dial, open, read T, step, write A, timed-out, end",
 		},
 		fail: []string{
 			"[sent], read T owner=2, step",
+			"dial, open, block, read T, step",
+			"slack: dial, open, block, read T, step, unblock at=1s, hang up at=1011ms",
 			"[sent], read T, read T, timed-out, step",
 		},
 	},
@@ -199,10 +203,12 @@ var scripts = map[string]struct{ pass, fail []string }{
 	"lane": {
 		pass: []string{
 			"[orphan], acquire, [again], write R conn=2, write A conn=2 owner=2, step",
+			"lane of 2: [orphan], dial conn=2, read A conn=2, read A conn=2 token=8, lose conn=2, step, end",
 			"[orphan], [again], write R conn=2, step, lose conn=2 at=5s, step, end",
 		},
 		fail: []string{
 			"[orphan], end",
+			"lane of 2: [orphan], dial conn=2, read A conn=2 token=8, lose conn=2, step, end",
 			"[orphan], acquire, [again], write A conn=2 owner=2, write R conn=2",
 			"acquire, dial, read A, hang up, step, [again], write A conn=2, write R conn=2",
 			"[left], read A, write R, step, lose, step, [again], step",

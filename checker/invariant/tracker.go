@@ -153,6 +153,7 @@ type orphan struct {
 	since  trace.Time  // slow clock: from when the client knows that it has to write the release
 	expiry trace.Time  // fast clock: from when the client may drop it
 
+	repeats   int        // further deliveries of the grant, each of which may take up another place
 	owed      bool       // the client has to release it
 	tried     bool       // a release was written
 	overtaken bool       // an acquire was written while it was waiting
