@@ -231,3 +231,40 @@ func TestWallClockSteps(t *testing.T) {
 	require.Greater(t, c.Deadline(forever), time.Duration(1<<61))
 	require.Zero(t, c.Deadline(context.Background()))
 }
+
+// A stuckStream blocks in the write of the key "stuck" until resume is closed, even if the stream is closed first.
+type stuckStream struct {
+	net.Conn
+	resume chan struct{}
+	sent   chan string // what that write finds in its buffer afterwards
+}
+
+func (s stuckStream) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte("stuck")) {
+		<-s.resume
+		s.sent <- string(p)
+	}
+	return s.Conn.Write(p)
+}
+
+// A write that outlives its connection must not pick up the requests of a later one (rule no-resend).
+func TestStuckWriteKeepsItsBytes(t *testing.T) {
+	var resume chan struct{}
+	sent := make(chan string, 1)
+	stuck := func(o *client.Options) {
+		resume = make(chan struct{}) // must be made in the bubble, or waiting for it stops the clock
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, addr)
+			return stuckStream{conn, resume, sent}, err
+		}
+	}
+	inBubble(t, stuck, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		_, _, err := c.Acquire(background, "stuck", minute)
+		require.ErrorIs(t, err, client.ErrIndeterminate)
+		acquire(t, c, "other")
+
+		close(resume)
+		require.Contains(t, <-sent, "stuck")
+	})
+}
