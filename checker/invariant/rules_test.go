@@ -179,6 +179,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 			"[writing], cancel, step, sent A, hang up, indeterminate, step",
 			"[releasing], release op=3, cancel op=2, indeterminate op=2, step",
 			"slack: [sent], cancel, step, read T, timed-out, end",
+			"detached: [releasing], cancel op=2, indeterminate op=2, step",
 			"[sent], acquire op=6, cancel op=6, not-sent op=6, hang up",
 			"[held], release, write R, step, release op=3, cancel op=2, hang up, step, dial conn=2, " +
 				"write R conn=2, sent R conn=2, step",
@@ -186,6 +187,8 @@ var scripts = map[string]struct{ pass, fail []string }{
 		fail: []string{
 			"acquire, cancel, step",
 			"[sent], cancel, indeterminate, step",
+			"[releasing], cancel op=2, indeterminate op=2, step",
+			"detached: [sent], cancel, indeterminate, step",
 			"[sent], cancel, hang up, not-sent",
 		},
 	},
