@@ -84,7 +84,9 @@ func (v *Violation) Verdict() sim.Verdict {
 // that was checked. Replay returns an error if the simulation does not fail in the same way. That is expected for a
 // [Livelock], which only the model checker detects, and is an internal error otherwise.
 func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
-	file := &replay.File{Spec: sim.Spec{Scenario: v.scope}, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws}
+	file := &replay.File{
+		Spec: sim.Spec{Scenario: v.scope}, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
+	}
 	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1, FailFast: true})
 	if diverged != nil || !file.Expects(res) {
 		return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",

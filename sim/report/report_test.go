@@ -45,7 +45,9 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 }
 
 func TestStaleFindingUsesReplayFile(t *testing.T) {
-	f := &sweep.Finding{ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: sim.Mixed(7)}}}
+	f := &sweep.Finding{
+		ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: sim.Mixed(7)}},
+	}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Stale = true
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))

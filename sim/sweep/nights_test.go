@@ -55,7 +55,9 @@ func addNight(r *Results, i int, shard Shard) {
 		if !shard.has(chunk) {
 			continue
 		}
-		c := Chunk{Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100}}
+		c := Chunk{
+			Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100},
+		}
 		if failures := min(n.failures, 100); failures > 0 && (chunk == 1 || n.failures == 1000) {
 			f := Finding{Signature: "bug", Runs: failures, Scenarios: map[string]uint64{"calm": failures}}
 			f.Example.Seed = c.First

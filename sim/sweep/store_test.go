@@ -125,7 +125,9 @@ func TestCompactionPreservesResults(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	for build := sim.Hash(1); build <= 3; build++ {
-		p := Plan{Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100}}
+		p := Plan{
+			Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100},
+		}
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
 		for first := uint64(0); first < 100; first += 20 {
@@ -163,7 +165,7 @@ func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
 	require.NoError(t, err)
 	sum := Sum{}
 	sum.addResult(&sim.Result{Seed: 3, Spec: sim.Spec{Scenario: "swarm"}, Verdict: sim.Violation})
-	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Spec: sim.Spec{Scenario: testPlan.Scenario}, First: 3, Sum: sum}))
+	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Spec: testPlan.Spec, First: 3, Sum: sum}))
 	require.Len(t, s.Tonight(testPlan), 1)
 
 	s.sweeps[s.current].began -= nightSeconds + 60

@@ -28,7 +28,9 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 }
 
 func TestSumIsIndependentOfOrder(t *testing.T) {
-	o := sweep.Options{Spec: sim.Spec{Scenario: "capacity"}, Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, Adapter: buggy}
+	o := sweep.Options{
+		Spec: sim.Spec{Scenario: "capacity"}, Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, Adapter: buggy,
+	}
 	one, chunks := run(o)
 	require.Equal(t, uint64(300), one.Seeds)
 	require.Len(t, chunks, 2)

@@ -2,12 +2,18 @@ package shrink
 
 import "ticketing/sim/choice"
 
+// smallBudget is the budget, in steps, below which a round starts with coarse passes. They make progress in few runs,
+// but tend to switch off faults that a shorter failure needs.
+const smallBudget = 1_000_000
+
 // round runs each pass once, the most productive first. The expensive random passes run only if the others made no
 // progress.
 func (s *search) round() {
 	before := s.best
-	s.scaleDown(500)
-	s.zeroByName()
+	if 0 < s.Steps && s.Steps < smallBudget {
+		s.scaleDown(500)
+		s.zeroByName()
+	}
 	s.restart(2000)
 	s.truncate()
 	s.spans(remove)

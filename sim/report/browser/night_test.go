@@ -39,7 +39,7 @@ func TestNight(t *testing.T) {
 
 // night returns the report of a failing sweep, with a history of three nights.
 func night(t *testing.T) *report.Report {
-	chunk, err := sweep.Run(context.Background(), sweep.Options{Spec: sim.Spec{Scenario: sim.Mix}, Seeds: sweep.Range{To: 1000},
+	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
 	require.NoError(t, err)
 	s := sweep.NewSession(faulty)
