@@ -55,6 +55,10 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 		c.frameEnded(e, n)
 	case trace.WriteEnded:
 		c.postponeDuties(n)
+		if n.hinting && c.config.Traits.EveryNode {
+			c.doubtLeader() // the client may get to the hint only now
+		}
+		n.hinting = false
 		n.writing = false
 		if e.Failed || e.Size < n.writeSize || c.fast >= n.writePatience {
 			c.excuse(n)
@@ -219,7 +223,7 @@ func (c *client) frameWritten(e *trace.Event, n *conn) {
 	if e.Frame != wire.OpAcquire && e.Frame != wire.OpRelease {
 		return
 	}
-	r := request{name: nameOf(e), conn: n.id, patience: c.patience(millis(e.Wait))}
+	r := request{name: nameOf(e), conn: n.id, writtenAt: c.slow, patience: c.patience(millis(e.Wait))}
 	if r.release {
 		c.releaseWritten(&r)
 	} else if r.key >= 0 {
@@ -341,7 +345,7 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 	case wire.OpNotice:
 		c.checkNotice(e, n)
 	case wire.OpError, wire.OpNone:
-		c.leader = 0
+		c.doubtLeader()
 		if asksForBackoff(e) {
 			c.checkBackoff(e, n)
 		} else {
@@ -366,6 +370,15 @@ func (c *client) skipped(size int) {
 	}
 }
 
+// doubtLeader forgets which connection the client takes for the leader's. A client that connects to every node may turn
+// to another one and keep this one open, so replies to its earlier requests no longer show its choice.
+func (c *client) doubtLeader() {
+	c.leader = 0
+	if c.config.Traits.EveryNode {
+		c.doubtTill = c.soon() + 1
+	}
+}
+
 // answered handles the reply to request i.
 func (c *client) answered(e *trace.Event, n *conn, i int) {
 	r := c.requests[i]
@@ -383,7 +396,9 @@ func (c *client) answered(e *trace.Event, n *conn, i int) {
 	}
 	if c.reads(n) {
 		n.proven = true
-		c.leader = n.id
+		if r.writtenAt >= c.doubtTill {
+			c.leader = n.id
+		}
 	}
 
 	claimed := false
@@ -402,6 +417,10 @@ func (c *client) answered(e *trace.Event, n *conn, i int) {
 		c.releaseAnswered(e, n)
 	case e.Frame == wire.OpGranted && claimed:
 		c.addGrant(releaseOf(e)).claimed = true
+		if o := c.orphan(releaseOf(e)); o != nil {
+			o.owed = false // a caller will hold it after all
+			o.overtaken = false
+		}
 		c.maxToken = max(c.maxToken, e.Token)
 	case e.Frame == wire.OpGranted:
 		c.checkOrphan(e, n)

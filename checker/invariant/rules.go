@@ -164,7 +164,8 @@ func (c *client) checkNotice(e *trace.Event, n *conn) {
 
 // takeHint notes where an M or L sends the next dial. A node that names itself leaves that open.
 func (c *client) takeHint(e *trace.Event, n *conn) {
-	c.leader = 0
+	c.doubtLeader()
+	n.hinting = true
 	c.redirect = e.Frame
 	i := slices.IndexFunc(c.config.Addrs, func(addr string) bool { return addr == string(e.Word) })
 	if i < 0 {
@@ -279,12 +280,20 @@ func (c *client) checkUnmatched(e *trace.Event, n *conn) {
 		c.strays = append(c.strays, stray{name: nameOf(e), conn: n.id, reply: causeOf(e)})
 	}
 	if e.Frame == wire.OpGranted {
-		if g := c.grant(releaseOf(e)); g == nil || !g.claimed || g.givenUp || g.orphaned {
+		if g := c.grant(releaseOf(e)); g == nil || !g.claimed || g.givenUp || g.orphaned || c.mayOvertake(g, n) {
 			c.checkOrphan(e, n)
 		}
 	}
 	c.mustClose(unmatched, n)
 	n.spoiled = true
+}
+
+// mayOvertake reports whether the client may handle a repetition of g on n before the reply that g came with. Slack
+// leaves open the order of frames on different connections.
+func (c *client) mayOvertake(g *grant, n *conn) bool {
+	return c.hasSlack() && slices.ContainsFunc(c.calls, func(k call) bool {
+		return !k.release && k.key == g.key && k.reply.token == g.id && k.conn != n.id
+	})
 }
 
 // ends-sent: However a connection ends, every acquire sent on it without a reply becomes Indeterminate.

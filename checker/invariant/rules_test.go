@@ -196,8 +196,11 @@ var scripts = map[string]struct{ pass, fail []string }{
 		pass: []string{
 			"[left], read A, write R, step, read R, end",
 			"[sent], cancel, hang up, indeterminate, step, 19 bytes, step, [again], write R conn=2",
+			"every node: [left], read L, read A, step, end",
+			"slack: [sent], [granted], dial conn=2, read A conn=2, read A, granted, hang up conn=2, step, step at=1s",
 		},
 		fail: []string{
+			"every node: [left], read A, step, end",
 			"[left], read A, step",
 			"[left], read A, write R token=8, step",
 			"[orphan], [again], step",
@@ -239,8 +242,10 @@ var scripts = map[string]struct{ pass, fail []string }{
 	"holder": {
 		pass: []string{
 			"[held], read A, hang up, step, [again], step",
+			"slack: [sent], [granted], dial conn=2, read A, read A conn=2, write R, granted",
 		},
 		fail: []string{
+			"slack: [sent], [granted], read A, read A, write R, granted",
 			"[held], read A, hang up, step, [again], write R conn=2",
 			"[sent], [granted], read A, write R, granted",
 			"acquire, dial, write A lease=1000",

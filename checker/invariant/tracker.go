@@ -35,6 +35,7 @@ type client struct {
 	openTill trace.Time // slow clock: until when the client may believe that a lost connection is open
 
 	leader    trace.ConnID               // delivered the latest matching reply, and no M, L or E has come since
+	doubtTill trace.Time                 // slow clock: a reply to a request from before then does not set leader
 	hint      cause                      // the M or L that the next dial must follow, if any
 	revoked   cause                      // the L or E that has revoked the hint, if any
 	hintNode  int16                      // the node that the hint names
@@ -111,6 +112,7 @@ type conn struct {
 	writing bool
 	down    bool // it was closed, by either side
 	hinted  bool // its dial may have followed a hint
+	hinting bool // it has delivered an M or L since its latest write ended
 	proven  bool // it has delivered a matching reply
 	spoiled bool // it has delivered a frame after which the client need not read on
 	suspect bool // it was open during a violation, and the trace may not show its further replies
@@ -121,6 +123,7 @@ type conn struct {
 type request struct {
 	name
 	conn      trace.ConnID
+	writtenAt trace.Time // slow clock
 	patience  trace.Time // fast clock: from when the client may give up waiting for the reply
 	sent      bool
 	withdrawn bool // its caller was told NotSent
