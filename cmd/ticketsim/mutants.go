@@ -173,7 +173,9 @@ func (t *mutantTable) printByLabel(w io.Writer) {
 		}
 	}
 
-	fmt.Fprintf(w, "\n%-20s  mutants  killed  under this name\n", "invariant")
+	if slices.ContainsFunc(t.rows, func(r mutants.Result) bool { return r.Invariant != "" }) {
+		fmt.Fprintf(w, "\n%-20s  mutants  killed  under this name\n", "invariant")
+	}
 	for _, id := range invariant.IDs {
 		if n := t.ofInvariant(id); n.Total > 0 {
 			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", id, n.Total, n.Killed, n.Named)

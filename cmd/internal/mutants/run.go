@@ -50,7 +50,7 @@ func (o *Options) ShouldSurvive(m *Mutant) bool {
 }
 
 // survivorShare divides the seeds of a mutant that should survive, because its sweep does not end early.
-const survivorShare = 20
+const survivorShare = 100
 
 // An Outcome says whether a mutant was killed, and by what.
 type Outcome int
