@@ -60,7 +60,8 @@ func hashesOfNewProcess(t *testing.T) string {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "hashes")
-	out, err := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(*seeds), "-hashes", file).CombinedOutput()
+	cmd := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(*seeds), "-hashes", file)
+	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
 	hashes, err := os.ReadFile(file)

@@ -153,7 +153,7 @@ func (m *machine) fdstatGet(args []uint64) uint64 {
 }
 
 // pollOneoff detects that the guest is idle. A poll that would block means that all goroutines wait, and its timeout is
-// the next timer. Instead of letting time pass, it reports standard input as readable, on which the guest ends its step.
+// the next timer. Instead of letting time pass, it reports standard input as readable, which ends the step.
 func (m *machine) pollOneoff(args []uint64) uint64 {
 	const (
 		subscriptionSize, tagAt, timeoutAt = 48, 8, 24

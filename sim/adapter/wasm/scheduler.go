@@ -15,8 +15,8 @@ const (
 // pauseProbabilities are the chances, one of which each process draws, that a preemption point has an effect.
 var pauseProbabilities = [...]uint16{0, choice.ProbOne / 32, choice.ProbOne / 8, choice.ProbOne / 2}
 
-// pauses lists the effects. A negative value is a number of yields. A positive one is a sleep until the stall has lasted
-// for a multiple of it, which makes goroutines wake at the same instant.
+// pauses lists the effects. A negative value is a number of yields. A positive one is a sleep until the stall has
+// lasted for a multiple of it, which makes goroutines wake at the same instant.
 var pauses = [...]trace.Time{0, -1, -2, -8, trace.Millisecond, 8 * trace.Millisecond, stallLength}
 
 // A scheduler makes the scheduling decisions of one process.

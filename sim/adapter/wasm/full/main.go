@@ -188,7 +188,8 @@ func (p *process) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// fail reports a violation of property, if checks from the inside are selected. Only the details may vary with the seed.
+// fail reports a violation of property, if checks from the inside are selected. Only the details may vary with the
+// seed.
 func fail(env *guest.Env, property, problem string, details ...any) {
 	if !env.Reference {
 		return

@@ -102,7 +102,8 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	}
 	m.lockstep.Step(now, in)
 	if d := m.lockstep.Divergence(); d != nil {
-		m.env.Fail(&trace.Failure{Property: adapter.PropertyDivergence, Rule: d.Rule, Notes: strings.Split(d.String(), "\n")})
+		notes := strings.Split(d.String(), "\n")
+		m.env.Fail(&trace.Failure{Property: adapter.PropertyDivergence, Rule: d.Rule, Notes: notes})
 		m.lockstep = nil
 	}
 }

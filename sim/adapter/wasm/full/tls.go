@@ -46,15 +46,16 @@ func terminateTLS(plain net.Conn) net.Conn {
 	_, config := tlsConfigs()
 	server := tls.Server(&pipeConn{Conn: plain, in: fromClient, out: toClient}, config)
 
-	go func() {
+	c := &clientEnd{pipeConn: pipeConn{Conn: plain, in: fromServer, out: toServer}}
+	c.server.Go(func() {
 		_, err := io.Copy(plain, server)
 		fromClient.CloseWithError(err)
-	}()
-	go func() {
+	})
+	c.server.Go(func() {
 		_, err := io.Copy(server, plain)
 		toClient.CloseWithError(err)
-	}()
-	return &clientEnd{pipeConn: pipeConn{Conn: plain, in: fromServer, out: toServer}}
+	})
+	return c
 }
 
 // A pipeConn is a connection whose reads and writes are diverted to pipes.
@@ -72,6 +73,7 @@ type clientEnd struct {
 	pipeConn
 	greeted bool // the ClientHello has been written
 	closing sync.Once
+	server  sync.WaitGroup // the goroutines that forward
 }
 
 // Write returns only once the server has forwarded p, so that stalls and errors of the network reach the client.
@@ -90,6 +92,7 @@ func (c *clientEnd) Close() error {
 		c.Conn.Close()
 		c.in.Close()
 		c.out.Close()
+		c.server.Wait() // or they would count as leaks of the client
 	})
 	return nil
 }

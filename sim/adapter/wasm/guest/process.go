@@ -145,7 +145,8 @@ func (p *process) check(timerSet bool) {
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
 		printStacks()
-		abort(adapter.PropertyHang, "deadlock", "deadlock: a call is pending, and nothing waits for a timer or the network")
+		abort(adapter.PropertyHang, "deadlock",
+			"deadlock: a call is pending, and nothing waits for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:
 		printStacks()
