@@ -278,6 +278,9 @@ func (c *client) checkUnmatched(e *trace.Event, n *conn) {
 	c.troubled = true
 	if c.hasSlack() {
 		c.strays = append(c.strays, stray{name: nameOf(e), conn: n.id, reply: causeOf(e)})
+		if o := c.orphan(nameOf(e)); o != nil {
+			o.owed = false // the client may take this for the reply to a release that it is about to write
+		}
 	}
 	if e.Frame == wire.OpGranted {
 		if g := c.grant(releaseOf(e)); g == nil || !g.claimed || g.givenUp || g.orphaned || c.mayOvertake(g, n) {

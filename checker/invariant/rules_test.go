@@ -209,6 +209,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 	"lane": {
 		pass: []string{
 			"[orphan], acquire, [again], write R conn=2, write A conn=2 owner=2, step",
+			"slack: [orphan], dial conn=2, read N conn=2, write R conn=2, lose conn=2, step, end",
 			"lane of 2: [orphan], dial conn=2, read A conn=2, read A conn=2 token=8, lose conn=2, step, end",
 			"[orphan], [again], write R conn=2, step, lose conn=2 at=5s, step, end",
 		},
