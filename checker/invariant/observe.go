@@ -205,13 +205,12 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 }
 
 func (c *client) dialed(e *trace.Event) {
+	c.redundant = c.redundant || slices.ContainsFunc(c.conns, func(n conn) bool { return n.node == e.Node && !n.down })
 	c.checkHint(e)
 	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0)}
 	if e.Node != trace.None {
 		c.named &= 1 << e.Node
 		n.hinted = c.named != 0
-		c.redundant = c.redundant ||
-			slices.ContainsFunc(c.conns, func(o conn) bool { return o.node == n.node && !o.down })
 		c.checkBackedOff(e)
 	}
 	c.waiveHint()
@@ -330,7 +329,7 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 		return
 	}
 	if e.Frame != wire.OpKeepAlive || c.input.cause.kind != trace.ReplyRead {
-		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal}
+		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal, settled: c.input.settled || c.input.answered}
 	}
 	if (e.Frame == wire.OpMoved || e.Frame == wire.OpError) && !c.config.Traits.ChecksLeader {
 		c.troubled = true

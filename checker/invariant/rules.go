@@ -131,14 +131,14 @@ func mostSpecific(rules Set) id {
 }
 
 // checkKeptOpen forbids treating a harmless input as an error: a matching reply, an L, a valid frame or its start.
-// Except for an L, a client may always close a connection that is idle.
+// A client may close a connection that is idle, unless an L is all that can have prompted it.
 func (c *client) checkKeptOpen(n *conn) {
 	in := &c.input
 	if in.conn != n.id || !c.reads(n) || c.excused(n) {
 		return
 	}
 	inUse := slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id })
-	if inUse || in.rule == notice {
+	if inUse || in.rule == notice && !in.settled {
 		c.fail(in.rule, in.cause, "%v is no reason to close it, and nothing has timed out", in.cause)
 	}
 }
@@ -451,6 +451,9 @@ func (c *client) orphanOverdue(o *orphan) {
 		c.omitted(lane, &o.event, written, "no caller gets this grant, and the client does not dial to release it")
 	case o.tried:
 		c.omitted(lane, &o.event, written, "no caller gets this grant, and its release is lost with a connection")
+	case o.overtaken:
+		c.omitted(orphaned, &o.event, written, "no caller gets this grant, and the client writes a later acquire "+
+			"without releasing it first")
 	default:
 		c.omitted(orphaned, &o.event, written, "no caller gets this grant, and the client does not release it")
 	}

@@ -74,6 +74,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 			"dial, read M word=other, hang up, step, dial conn=2 node=2",
 			"dial, read M, hang up, dial conn=2 node=1, read M conn=2 word=n0:1, hang up conn=2, dial conn=3 node=2",
 			"every node: dial, read M, hang up, step, dial conn=2",
+			"slack: dial, read M, step, dial conn=2, hang up",
 			"no check: [sent], read M, hang up, indeterminate, end",
 		},
 		fail: []string{
@@ -88,6 +89,7 @@ var scripts = map[string]struct{ pass, fail []string }{
 		pass: []string{
 			"dial, read L, step, hang up, step, dial conn=2 node=1",
 			"[sent], read L at=2s, hang up, indeterminate",
+			"[sent], read T, read L, hang up, timed-out",
 			"[held], read L, read L word=n0:1, step, lose, dial conn=2 node=1",
 		},
 		fail: []string{

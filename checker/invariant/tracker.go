@@ -178,6 +178,7 @@ type input struct {
 	conn     trace.ConnID // the connection that was read
 	rule     id           // the rule that governs cause
 	answered bool         // cause is a reply that matches a request
+	settled  bool         // an earlier frame of this read was such a reply
 }
 
 func (c *client) call(op trace.OpID) *call {
