@@ -73,7 +73,7 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}
 	if c.Start != nil {
-		c.Start(params)
+		c.Start(r.inEffect(params))
 	}
 	if c.Event != nil {
 		r.cluster.SetTrace(c.Event)
@@ -112,6 +112,14 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	return res, nil
 }
 
+// inEffect returns p without the parameters that the client ignores.
+func (r *Runner) inEffect(p Params) Params {
+	if !r.adapter.Tuned {
+		p.Tuning = nil
+	}
+	return p
+}
+
 // checkHistory completes res with what the history shows, even if the run was cut short.
 func (r *Runner) checkHistory(res *Result) {
 	r.history.Stop(r.cluster.Now())
@@ -125,6 +133,9 @@ func (r *Runner) checkHistory(res *Result) {
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
 	res.summarize(r.cluster.Now(), h, checked, &r.probes)
+	if r.adapter.HasReference && res.Checks.Has(CheckReference) {
+		res.Summary.counts[countCompared]++
+	}
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the

@@ -31,6 +31,8 @@ const (
 	Faults Section = "faults"
 	// Histories counts histories by the verdict of the linearizability check.
 	Histories Section = "histories"
+	// Reference has one count: the runs in which the client was compared with a reference model.
+	Reference Section = "reference"
 )
 
 // A Count is one number of a [Summary].
@@ -62,7 +64,8 @@ func newCounter(section Section, name string, patterns ...string) int {
 }
 
 var (
-	countMillis = newCounter(SimulatedTime, "ms")
+	countMillis   = newCounter(SimulatedTime, "ms")
+	countCompared = newCounter(Reference, "runs")
 
 	countVerdict = map[checker.Verdict]int{}
 	countOutcome [model.NotFound + 1]int

@@ -53,6 +53,8 @@ type Adapter struct {
 	Cost int
 	// HasReference says that the client honors [Setup.Reference].
 	HasReference bool
+	// Tuned says that the client honors [Setup.Tuning].
+	Tuned bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
 	New func() Client
 	// Traits returns what the client declares about itself for a run with the given [Setup.Tuning].

@@ -107,7 +107,10 @@ func (r *Report) shownByFindings(id string) bool {
 	case invariant.SetOf(id) != 0:
 		return false
 	case id == sim.Divergence:
-		needs = sim.CheckReference
+		return slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
+			_, runs := t.Summary.Counts(sim.Reference)
+			return runs > 0
+		})
 	case slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id }):
 		needs = sim.CheckLinearizability
 	}

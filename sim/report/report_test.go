@@ -13,6 +13,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
@@ -41,6 +42,23 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 		var b strings.Builder
 		require.NoError(t, write(&b))
 		require.Contains(t, b.String(), "ticketsim run 7 --client ./my/client --checks match")
+	}
+}
+
+func TestReportsOmitWhatClientLacks(t *testing.T) {
+	for _, has := range []bool{false, true} {
+		a := *core.Default
+		a.HasReference, a.Tuned = has, has
+		res, err := sim.NewRunner(&a).Run(1, sim.Config{Scenario: "calm", Start: func(p sim.Params) {
+			require.Equal(t, has, strings.Contains(ParametersText(sim.ListParameters(p)), "tuning"))
+		}})
+		require.NoError(t, err)
+
+		total := &sweep.Total{Chunk: sweep.Chunk{Spec: res.Spec, Sum: sweep.Sum{Summary: res.Summary}}}
+		r := &Report{Totals: []*sweep.Total{total}}
+		var b strings.Builder
+		require.NoError(t, r.WriteJUnit(&b))
+		require.Equal(t, has, strings.Contains(b.String(), sim.Divergence))
 	}
 }
 

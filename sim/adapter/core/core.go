@@ -21,6 +21,7 @@ func New(newCore func(demux.Options) (demux.Core, error)) *adapter.Adapter {
 		New:          func() adapter.Client { return &Client{newCore: newCore} },
 		Traits:       Traits,
 		HasReference: true,
+		Tuned:        true,
 	}
 }
 
