@@ -56,9 +56,9 @@ func TestKilledSweeps(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var shards []string
 	for i := range 3 {
-		name := fmt.Sprint("shard-", i+1)
+		name := fmt.Sprint("shard-", i)
 		shards = append(shards, filepath.Join(dir, name))
-		shard := fmt.Sprintf("%d/3", i+1)
+		shard := fmt.Sprintf("%d/3", i)
 		for range 5 {
 			c := command(name, "--shard", shard)
 			require.NoError(t, c.Start())

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"time"
 
 	"ticketing/sim"
@@ -26,7 +25,7 @@ type sweepCmd struct {
 	Jobs        int          `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
 	MaxFindings int          `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
 	Out         string       `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
-	Shard       *sweep.Shard `placeholder:"I/N" help:"Run shard I of N (default: from JOB_COMPLETION_INDEX)."`
+	Shard       *sweep.Shard `placeholder:"I/N" help:"Run shard I of N, from 0 (default: JOB_COMPLETION_INDEX)."`
 	Rules       bool         `help:"Print the scorecard: the status of every rule."`
 	Probes      bool         `help:"Print the hit count of every coverage probe."`
 	JSON        bool         `name:"json" help:"Print the result as one JSON object."`
@@ -96,14 +95,11 @@ func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 		p.Shard = *c.Shard
 		return p, nil
 	}
-	index := os.Getenv("JOB_COMPLETION_INDEX") // zero-based; Kubernetes sets it in the pods of an Indexed Job
+	index := os.Getenv("JOB_COMPLETION_INDEX") // Kubernetes sets it in the pods of an Indexed Job
 	if index == "" {
 		return p, nil
 	}
-	number, err := strconv.ParseUint(index, 10, 32)
-	if err == nil {
-		err = p.Shard.UnmarshalText(fmt.Appendf(nil, "%d/%s", number+1, os.Getenv("JOB_COMPLETIONS")))
-	}
+	err := p.Shard.UnmarshalText([]byte(index + "/" + os.Getenv("JOB_COMPLETIONS")))
 	if err != nil {
 		err = fmt.Errorf("JOB_COMPLETION_INDEX is set: set JOB_COMPLETIONS as well, or --shard: %w", err)
 	}

@@ -13,7 +13,7 @@ import (
 func Example() {
 	var total sweep.Sum
 	for i := range uint64(2) {
-		shard := sweep.Shard{Number: i + 1, Count: 2}
+		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
 			Spec:       sim.Spec{Scenario: sim.Mix},
 			Seeds:      sweep.Range{To: 50},
@@ -29,7 +29,7 @@ func Example() {
 	}
 	fmt.Printf("%d seeds, %d failed\n", total.Seeds, total.Failed())
 	// Output:
-	// shard 1/2: 30 seeds
-	// shard 2/2: 20 seeds
+	// shard 0/2: 30 seeds
+	// shard 1/2: 20 seeds
 	// 50 seeds, 0 failed
 }

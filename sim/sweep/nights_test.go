@@ -48,7 +48,7 @@ func addNight(r *Results, i int, shard Shard) {
 	n := testNights[i]
 	p := Plan{Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, Shard: shard, Timed: true}
 	r.add("", entry{Plan: &p, Began: n.hour*3600 + int64(shard.Number)})
-	if n.replay != "" && shard.Number < 2 { // The second shard has no replay file.
+	if n.replay != "" && shard.Number == 0 { // The second shard has no replay file.
 		r.add("", entry{Replay: &replayEntry{Signature: "bug", State: n.replay}})
 	}
 	for chunk := range uint64(10) {
@@ -80,7 +80,7 @@ func TestStatesOverNights(t *testing.T) {
 		var two Results
 		for shard := range uint64(2) {
 			for j := range i + 1 {
-				addNight(&two, j, Shard{Number: shard + 1, Count: 2})
+				addNight(&two, j, Shard{Number: shard, Count: 2})
 			}
 		}
 		got := one.Findings()

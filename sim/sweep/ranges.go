@@ -85,8 +85,8 @@ func (r Ranges) Seeds() (n uint64) {
 
 const shardsMax = 10_000
 
-// A Shard is one machine's share of a sweep. Chunks are dealt round-robin to Count shards, numbered from 1. The zero
-// Shard has all chunks.
+// A Shard is one machine's share of a sweep. Chunks are dealt round-robin to Count shards, numbered from 0 like the
+// pods of a Kubernetes Job. The zero Shard has all chunks.
 type Shard struct{ Number, Count uint64 }
 
 // String formats s as "Number/Count".
@@ -95,15 +95,15 @@ func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) 
 // MarshalText encodes s like [Shard.String].
 func (s Shard) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText parses "Number/Count", where 1 <= Number <= Count <= 10,000.
+// UnmarshalText parses "Number/Count", where 0 <= Number < Count <= 10,000.
 func (s *Shard) UnmarshalText(text []byte) error {
 	number, count, ok := parsePair(text, "/")
-	if !ok || number < 1 || count > shardsMax {
-		return fmt.Errorf("%q is not I/N with 1 <= I <= N <= %d", text, shardsMax)
+	if !ok || number == count || count > shardsMax {
+		return fmt.Errorf("%q is not I/N with 0 <= I < N <= %d", text, shardsMax)
 	}
 	s.Number, s.Count = number, count
 	return nil
 }
 
 // has reports whether the chunk with the given index belongs to the shard.
-func (s Shard) has(chunk uint64) bool { return s.Count == 0 || chunk%s.Count == s.Number-1 }
+func (s Shard) has(chunk uint64) bool { return s.Count == 0 || chunk%s.Count == s.Number }

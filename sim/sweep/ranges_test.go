@@ -51,7 +51,7 @@ func TestUnmarshalRangeAndShard(t *testing.T) {
 	var s Shard
 	require.NoError(t, s.UnmarshalText([]byte("3/8")))
 	require.Equal(t, Shard{Number: 3, Count: 8}, s)
-	for _, bad := range []string{"", "3", "0/8", "9/8", "1/10001", "-1/8", "1/2/3"} {
+	for _, bad := range []string{"", "3", "0/0", "8/8", "9/8", "1/10001", "-1/8", "1/2/3"} {
 		require.Error(t, s.UnmarshalText([]byte(bad)), bad)
 	}
 }

@@ -214,7 +214,7 @@ func (t *Total) findMissing() {
 		}
 
 		for i := range p.Shard.Count {
-			shard := Shard{Number: i + 1, Count: p.Shard.Count}
+			shard := Shard{Number: i, Count: p.Shard.Count}
 			if !known[shard] {
 				known[shard] = true
 				t.Absent = append(t.Absent, shard)

@@ -126,7 +126,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	s := open(t, dir)
 	for build := sim.Hash(1); build <= 3; build++ {
 		p := Plan{
-			Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 1, Count: 2}, Seeds: Range{From: 0, To: 100},
+			Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 0, Count: 2}, Seeds: Range{From: 0, To: 100},
 		}
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
@@ -206,11 +206,11 @@ func TestMerge(t *testing.T) {
 		return r.Totals()[0]
 	}
 	one, two := testPlan, testPlan
-	one.Shard, two.Shard = Shard{Number: 1, Count: 2}, Shard{Number: 2, Count: 2}
+	one.Shard, two.Shard = Shard{Number: 0, Count: 2}, Shard{Number: 1, Count: 2}
 	a, b := store(one, 0, 20), store(two, 10)
 	require.Equal(t, Ranges{{From: 30, To: 40}}, read(a, b).Missing)
 	require.Empty(t, read(a, b).Absent)
-	require.Equal(t, []Shard{{Number: 2, Count: 2}}, read(a).Absent)
+	require.Equal(t, []Shard{{Number: 1, Count: 2}}, read(a).Absent)
 	twice := read(a, b, a)
 	require.Equal(t, Ranges{{From: 0, To: 10}, {From: 20, To: 30}}, twice.Repeated)
 	require.EqualValues(t, 30, twice.Seeds)
@@ -219,7 +219,7 @@ func TestMerge(t *testing.T) {
 	one.Seeds.To = 1 << 63
 	timed := read(store(one, 0))
 	require.Empty(t, timed.Missing)
-	require.Equal(t, []Shard{{Number: 2, Count: 2}}, timed.Absent)
+	require.Equal(t, []Shard{{Number: 1, Count: 2}}, timed.Absent)
 
 	two.Build = 8
 	other := store(two, 30)
