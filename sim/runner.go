@@ -63,12 +63,16 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	if !ok {
 		return Result{}, fmt.Errorf("there is no scenario %q", c.Scenario)
 	}
+	overrides, err := spec.overrides()
+	if err != nil {
+		return Result{}, err
+	}
 
 	if c.Source == nil {
 		r.source.Reset(seed)
 		c.Source = &r.source
 	}
-	params := s.Draw(c.Source, r.adapter)
+	params := s.DrawWith(c.Source, r.adapter, overrides)
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}

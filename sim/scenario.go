@@ -1,6 +1,10 @@
 package sim
 
-import "ticketing/sim/internal/scenario"
+import (
+	"slices"
+
+	"ticketing/sim/internal/scenario"
+)
 
 // Mix is the default scenario. It lets each seed select one of the others, so that a single sweep covers them all.
 const Mix = "mix"
@@ -12,6 +16,36 @@ func Scenarios() []string {
 		names = append(names, s.Name)
 	}
 	return names
+}
+
+// DescribeScenario returns one line on a scenario or on a scope of package explore, or "" for an unknown name.
+func DescribeScenario(name string) string {
+	switch s, ok := scenario.Find(name); {
+	case name == Mix:
+		return "The default: each seed selects one of the other scenarios."
+	case !ok:
+		return ""
+	case s.Breaks != "":
+		return s.About + " The server cheats (" + s.Breaks + "), for the checker to catch."
+	default:
+		return s.About
+	}
+}
+
+// FaultNames returns the names that [Config.Faults] accepts. The section [Faults] of a [Summary] has the same.
+func FaultNames() (names []string) {
+	for _, f := range &scenario.Faults {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// DescribeFault returns one line on the event whose probability is the rate of a fault, or "" for an unknown name.
+func DescribeFault(name string) string {
+	if i := slices.Index(FaultNames(), name); i >= 0 {
+		return scenario.Faults[i].About
+	}
+	return ""
 }
 
 // Declares reports whether the named scenario breaks the given assumption on purpose. Detecting that violation is then

@@ -19,13 +19,23 @@ import (
 )
 
 // Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error
-// is an unknown scenario. To run many seeds, or a core of your own, use a [Runner].
+// is an invalid Config. To run many seeds, or a core of your own, use a [Runner].
 func Run(seed uint64, c Config) (Result, error) { return NewRunner(nil).Run(seed, c) }
 
 // Config adjusts a simulation. The zero value is what a sweep runs by default.
 type Config struct {
 	// Scenario is one of [Scenarios]. The default is [Mix].
 	Scenario string
+	// Nodes (1 to 5), Clients (1 to 4) and Keys (1 to 1,000) fix the size of the cluster. The seed draws those that
+	// are zero. A run that ends with a recovery phase uses one more key for it.
+	Nodes, Clients, Keys int
+	// Faults is a comma-separated list of [FaultNames] or unique prefixes of them. The seed draws whatever it omits.
+	//
+	//	drop=0.2   on in every run, at this rate from 0 to 1; see DescribeFault
+	//	drop       on in every run, at a rate that the seed draws
+	//	drop=0     never injected, although one fault can still result from another
+	//	others=0   nothing is injected but the list, and the assumption that the scenario Declares
+	Faults string
 	// Checks selects the checks. The default is all that apply to the client.
 	Checks Checks
 	// FailFast ends the run at its first failure. Otherwise it goes on for up to 4,096 steps, so that one

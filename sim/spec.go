@@ -3,8 +3,12 @@ package sim
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"strconv"
 	"strings"
 	"unicode"
+
+	"ticketing/sim/internal/scenario"
 )
 
 // CoreClient is the name of the default client: this module's core, without its I/O loop.
@@ -16,6 +20,12 @@ type Spec struct {
 	Scenario string `json:"scenario"`         // one of [Scenarios]
 	Client   string `json:"client,omitempty"` // the name of the client's adapter; empty for [CoreClient]
 	Checks   Checks `json:"checks,omitzero"`
+
+	// These are as in [Config].
+	Nodes   int    `json:"nodes,omitempty"`
+	Clients int    `json:"clients,omitempty"`
+	Keys    int    `json:"keys,omitempty"`
+	Faults  string `json:"faults,omitempty"`
 }
 
 // A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
@@ -36,10 +46,22 @@ func (s Spec) Settings() (settings []Setting) {
 	if s.Checks != 0 {
 		settings = append(settings, Setting{"checks", s.Checks.String()})
 	}
+	if s.Nodes != 0 {
+		settings = append(settings, Setting{"nodes", strconv.Itoa(s.Nodes)})
+	}
+	if s.Clients != 0 {
+		settings = append(settings, Setting{"clients", strconv.Itoa(s.Clients)})
+	}
+	if s.Keys != 0 {
+		settings = append(settings, Setting{"keys", strconv.Itoa(s.Keys)})
+	}
+	if s.Faults != "" {
+		settings = append(settings, Setting{"faults", s.Faults})
+	}
 	return settings
 }
 
-// Set is the inverse of [Spec.Settings]. It returns an error for an unknown name or a malformed value, but does not
+// Set is the inverse of [Spec.Settings]. It returns an error for an unknown name or an invalid value, but does not
 // check that a scenario or a client exists.
 func (s *Spec) Set(name, value string) error {
 	if strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
@@ -52,10 +74,44 @@ func (s *Spec) Set(name, value string) error {
 		s.setClient(value)
 	case "checks":
 		return s.Checks.UnmarshalText([]byte(value))
+	case "nodes":
+		return s.setSize(&s.Nodes, value)
+	case "clients":
+		return s.setSize(&s.Clients, value)
+	case "keys":
+		return s.setSize(&s.Keys, value)
+	case "faults":
+		s.setFaults(value)
+		_, err := s.overrides()
+		return err
 	default:
 		return errors.New("unknown field")
 	}
 	return nil
+}
+
+// setSize sets size, which is a field of s.
+func (s *Spec) setSize(size *int, value string) (err error) {
+	if *size, err = strconv.Atoi(value); err != nil || *size < 1 {
+		return fmt.Errorf("%.40q is not a positive number", value)
+	}
+	_, err = s.overrides()
+	return err
+}
+
+// setFaults stores a valid list in its canonical form, so that Specs with the same meaning are equal.
+func (s *Spec) setFaults(list string) {
+	s.Faults = list
+	if rates, err := scenario.ParseRates(list); err == nil {
+		s.Faults = rates.String()
+	}
+}
+
+// overrides validates and returns the parameters that s does not leave to the seed.
+func (s Spec) overrides() (scenario.Overrides, error) {
+	rates, err := scenario.ParseRates(s.Faults)
+	o := scenario.Overrides{Nodes: s.Nodes, Clients: s.Clients, Keys: s.Keys, Rates: rates}
+	return o, cmp.Or(err, o.Validate())
 }
 
 func (s *Spec) setClient(name string) {
@@ -90,12 +146,15 @@ func (s Spec) ForSeed(seed uint64) Spec {
 func (s Spec) Apply(c Config) Config {
 	c.Scenario = s.Scenario
 	c.Checks = s.Checks
+	c.Nodes, c.Clients, c.Keys = s.Nodes, s.Clients, s.Keys
+	c.Faults = s.Faults
 	return c
 }
 
 // Spec returns what r runs when it is given c.
 func (r *Runner) Spec(c Config) Spec {
-	s := Spec{Scenario: cmp.Or(c.Scenario, Mix), Checks: c.Checks}
+	s := Spec{Scenario: cmp.Or(c.Scenario, Mix), Checks: c.Checks, Nodes: c.Nodes, Clients: c.Clients, Keys: c.Keys}
+	s.setFaults(c.Faults)
 	s.setClient(r.adapter.Name)
 	return s
 }

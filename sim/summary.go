@@ -7,6 +7,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
+	"ticketing/sim/internal/scenario"
 )
 
 // A Summary says what one or more runs tested. The zero value is the summary of no runs.
@@ -33,6 +34,9 @@ const (
 	Histories Section = "histories"
 	// Reference has one count: the runs in which the client was compared with a reference model.
 	Reference Section = "reference"
+	// Cheating counts the runs of scenarios whose server breaks an assumption on purpose. The first count has those in
+	// which the checker caught it, and the second the rest: not every run gives the server an opportunity.
+	Cheating Section = "cheating"
 )
 
 // A Count is one number of a [Summary].
@@ -66,6 +70,8 @@ func newCounter(section Section, name string, patterns ...string) int {
 var (
 	countMillis   = newCounter(SimulatedTime, "ms")
 	countCompared = newCounter(Reference, "runs")
+	countCaught   = newCounter(Cheating, "caught")
+	countUnseen   = newCounter(Cheating, "not-observed")
 
 	countVerdict = map[checker.Verdict]int{}
 	countOutcome [model.NotFound + 1]int
@@ -125,6 +131,12 @@ func (r *Result) summarize(length trace.Time, h *model.History, checked *checker
 		counts[countExpected]++
 	default:
 		counts[countVerdict[checked.Verdict]]++
+	}
+
+	if Declares(r.Scenario, r.Property) {
+		counts[countCaught]++
+	} else if s, ok := scenario.Find(r.Scenario); ok && s.Breaks != "" {
+		counts[countUnseen]++
 	}
 
 	for i, c := range counters {

@@ -2,24 +2,63 @@ package main
 
 import (
 	"fmt"
-	"strings"
+	"text/tabwriter"
 
+	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/explore"
 )
 
 type listCmd struct {
-	What string `arg:"" name:"scenarios|scopes" enum:"scenarios,scopes" help:"Scenarios to sweep or scopes to explore."`
+	What  string `arg:"" name:"scenarios|faults|rules|scopes" enum:"scenarios,faults,rules,scopes" help:"What to list."`
+	Names bool   `help:"Print only the names, one per line, for scripts."`
 }
 
-// Run implements "ticketsim list". Scripts rely on the format: one name per line.
+const faultsHelp = `
+--faults takes a list of these names, or of unique prefixes such as "reorder":
+  drop=0.2   on in every run; the rate is the probability of the event above, from 0 to 1
+  drop       on in every run; the seed draws a rate of 0.05, 0.2 or 0.5
+  drop=0     never injected
+  others=0   inject nothing but the list, not even minor faults such as bad handshakes
+The seed draws whatever is not given. Where a line offers alternatives, it picks one for the run.
+
+Turns are typically half a second apart, and a run has at most 30. Faults of the network, the server and the
+processes stop after 4 or 12 simulated seconds in most runs, so that the client has to recover.
+
+The summary also counts faults that were not injected: a crash changes the leader, a lost release lets a lease
+expire, a queued acquire is overtaken. A server that cheats belongs to its scenario; --scenario swarm has none.
+`
+
+// Run implements "ticketsim list".
 func (c *listCmd) Run(t *tool) error {
-	if c.What == "scenarios" {
-		fmt.Fprintln(t.out, strings.Join(sim.Scenarios(), "\n"))
-		return nil
+	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+	names, describe := c.items()
+	for _, name := range names {
+		if c.Names {
+			fmt.Fprintln(w, name)
+		} else {
+			fmt.Fprintf(w, "%s\t%s\n", name, describe(name))
+		}
 	}
-	for _, s := range explore.Scopes() {
-		fmt.Fprintln(t.out, s)
+	if c.What == "faults" && !c.Names {
+		fmt.Fprint(w, faultsHelp)
 	}
-	return nil
+	return w.Flush()
+}
+
+func (c *listCmd) items() (names []string, describe func(name string) string) {
+	switch c.What {
+	case "scenarios":
+		return sim.Scenarios(), sim.DescribeScenario
+	case "faults":
+		return sim.FaultNames(), sim.DescribeFault
+	case "rules":
+		return invariant.IDs[:], describeRule
+	}
+	return explore.Scopes(), sim.DescribeScenario
+}
+
+func describeRule(id string) string {
+	p, _ := sim.FindProperty(id)
+	return p.Statement
 }

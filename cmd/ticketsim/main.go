@@ -8,7 +8,7 @@
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
 //	ticketsim mutants                                 run mutation tests
-//	ticketsim list scenarios | scopes                 list the values of --scenario or --scope
+//	ticketsim list scenarios|faults|rules|scopes      describe the values of the flags
 //
 // Results go to stdout; progress and errors go to stderr. If the exit status is not 0, the last line gives the reason.
 package main
@@ -47,7 +47,7 @@ type cli struct {
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
 	Mutants mutantsCmd `cmd:"" help:"Run mutation tests: inject known bugs and check that they are caught."`
-	List    listCmd    `cmd:"" help:"List the scenarios or scopes."`
+	List    listCmd    `cmd:"" help:"Describe the scenarios, faults, rules or scopes."`
 }
 
 // A tool is the environment in which a command runs.
@@ -100,7 +100,7 @@ func (t *tool) command(args []string) error {
 	var flags cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
+		kong.Vars{"faults": faultsFlagHelp}, kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := kong.Must(&flags, options...).Parse(args)
 	if exited {
 		return nil

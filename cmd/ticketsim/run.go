@@ -147,7 +147,7 @@ func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, erro
 
 func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	if c.specFlags != (specFlags{Client: c.Client}) {
-		return nil, errors.New("a replay file specifies its own --scenario and --checks")
+		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
 	if replay.IsLine(c.Target) {
 		r.File = "inline replay"

@@ -71,7 +71,7 @@ func (r *runReport) print(w io.Writer) {
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {
-		fmt.Fprintf(w, "passed: this scenario makes the server break %s on purpose\n", r.Result.Property)
+		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the checker caught it\n", r.Result.Property)
 	}
 	if r.File == "" && r.originalSteps == 0 {
 		printTested(w, &r.Result, r.timeline.Run.Parameters)

@@ -22,7 +22,16 @@ type specFlags struct {
 	Scenario string     `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	Client   clientFlag `placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or your own."`
 	Checks   sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants,reference (default all), or rule names."`
+
+	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
+	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
+	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: drawn from the seed)."`
+	Faults  string `placeholder:"LIST" help:"${faults}"`
 }
+
+const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns a fault on, =RATE sets its " +
+	"probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and others=0 turns off " +
+	"all the rest. What is not given is drawn from the seed."
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {
@@ -30,8 +39,19 @@ func (f *specFlags) spec() (sim.Spec, error) {
 	if !slices.Contains(sim.Scenarios(), s.Scenario) {
 		return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 	}
-	if err := s.Set("client", string(f.Client)); err != nil {
-		return s, fmt.Errorf("--client: %w", err)
+	for _, flag := range []sim.Setting{
+		{Name: "client", Value: string(f.Client)},
+		{Name: "nodes", Value: f.Nodes},
+		{Name: "clients", Value: f.Clients},
+		{Name: "keys", Value: f.Keys},
+		{Name: "faults", Value: f.Faults},
+	} {
+		if flag.Value == "" {
+			continue
+		}
+		if err := s.Set(flag.Name, flag.Value); err != nil {
+			return s, fmt.Errorf("--%s: %w", flag.Name, err)
+		}
 	}
 	return s, nil
 }

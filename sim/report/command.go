@@ -10,7 +10,7 @@ import (
 )
 
 // shellSafe lists the characters that need no quoting.
-const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,"
+const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,="
 
 // Command returns a POSIX shell command that runs ticketsim with args from the root of this module. If args
 // name the package of a client, the command also works in another module that has ticketsim as a tool.

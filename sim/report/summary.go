@@ -33,6 +33,12 @@ func summaryRows(s *sim.Summary) []row {
 		{Label: "faults", Items: countItems(faults, noun)},
 		{Label: "Porcupine", Items: historyItems(s)},
 	}
+	if counts, runs := s.Counts(sim.Cheating); runs > 0 {
+		rows = append(rows, row{Label: "cheating", Items: []string{
+			"the server was allowed to cheat in " + Plural(runs, "seed"),
+			"the checker caught it in " + FormatNumber(counts[0].N),
+		}})
+	}
 	return append(rows, ruleRows(&s.Scorecard)...)
 }
 

@@ -42,6 +42,10 @@ type Options struct {
 	Checks sim.Checks
 	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
 	Scenario string
+	// Nodes, Clients and Keys fix the size of the cluster, as in [sim.Config]. The seed draws those that are zero.
+	Nodes, Clients, Keys int
+	// Faults is a list such as "drop=0.2,leader-change,others=0"; see [sim.Config]. The seed draws whatever it omits.
+	Faults string
 	// First is the first seed.
 	First uint64
 	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a Package.
@@ -79,6 +83,12 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 	return o, nil
 }
 
+func (o Options) config() sim.Config {
+	return sim.Config{
+		Scenario: o.Scenario, Checks: o.Checks, Nodes: o.Nodes, Clients: o.Clients, Keys: o.Keys, Faults: o.Faults,
+	}
+}
+
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
 func Run(t *testing.T, o Options) {
 	t.Helper()
@@ -107,7 +117,7 @@ func Failures(o Options) (failures []sim.Result, err error) {
 
 	seen := map[string]bool{}
 	for i := range o.Seeds {
-		res, err := s.Run(o.First+i, sim.Config{Scenario: o.Scenario, Checks: o.Checks})
+		res, err := s.Run(o.First+i, o.config())
 		if err != nil {
 			return nil, err
 		}

@@ -90,6 +90,7 @@ type ServerParams struct {
 	TokenGapMax int        // maximum number of tokens skipped at random before a grant
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
+	ReorderProb       uint16 // the leader commits a later proposal before its oldest
 	DropReplyProb     uint16 // a node closes the connection instead of replying to a committed request
 	RefuseSecretProb  uint16 // a valid digest gets auth_failed
 	ExpireSecretProb  uint16 // a request after the digest gets auth_failed

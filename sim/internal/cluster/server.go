@@ -70,6 +70,7 @@ func (s *servers) handle(e *network.Event) {
 func (s *servers) work(n int16) {
 	switch {
 	case s.server.Leader == n:
+		s.reorder(n)
 		if p, denied := s.server.CommitNext(s.queue.Now(), n); denied {
 			s.queueDenied(n, p.Key, p.Owner, p.Lease, p.Reply)
 		}
@@ -78,6 +79,15 @@ func (s *servers) work(n int16) {
 		s.server.CommitNext(s.queue.Now(), n)
 	}
 	s.armNode(n)
+}
+
+// reorder may swap the oldest proposal of node n with a later one, whose reply then overtakes.
+func (s *servers) reorder(n int16) {
+	pending := s.server.Nodes[n].Proposals
+	if len(pending) > 1 && !s.healed && s.chance("server.reorder", s.p.Server.ReorderProb) {
+		i := 1 + s.choose("server.overtaker", len(pending)-1)
+		pending[0], pending[i] = pending[i], pending[0]
+	}
 }
 
 func (s *servers) armNode(n int16) {

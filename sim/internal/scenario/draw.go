@@ -29,8 +29,9 @@ func window(lo, hi time.Duration) cluster.Window {
 // A builder holds the parameters of one simulation while they are being drawn.
 type builder struct {
 	cluster.Params
-	Core demux.Options // becomes Params.Tuning
-	src  choice.Source
+	Core  demux.Options // becomes Params.Tuning
+	src   choice.Source
+	given Overrides
 
 	// A scenario may reach these steps twice, but they must draw only once, because a replay matches draws by name.
 	hasLongDurations bool

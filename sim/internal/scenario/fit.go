@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -59,10 +60,10 @@ func dropUnsupportedCalls(p *builder) {
 // limitWork keeps the runs of a slow client short. It gives up rounds before it gives up concurrency.
 func limitWork(p *builder) {
 	const acquiresMax = 32
-	p.Clients = min(p.Clients, 2)
+	p.Clients = cmp.Or(p.given.Clients, min(p.Clients, 2))
 	p.Callers = min(p.Callers, acquiresMax/p.Clients)
 	p.Ops = min(p.Ops, acquiresMax/(p.Clients*p.Callers))
-	p.Keys = p.Keys[:min(len(p.Keys), keysMax)]
+	p.Keys = p.Keys[:cmp.Or(p.given.Keys, min(len(p.Keys), keysMax))]
 	limitIdleTime(p)
 }
 

@@ -22,52 +22,53 @@ import (
 // A Scenario is a named distribution of simulation parameters.
 type Scenario struct {
 	Name   string
+	About  string // one line for users
 	Breaks string // the assumption that the server violates on purpose, such as "a-token"; usually empty
 	draw   func(*builder)
 }
 
 // All lists the scenarios for random simulation.
 var All = [...]Scenario{
-	// Every network, server and workload fault, each enabled at random.
-	{Name: "swarm", draw: swarm},
-	// No faults: contention, queues and lease expiry.
-	{Name: "calm", draw: calm},
-	// The first call of a client with default options, which must find the leader among followers and silent nodes.
-	{Name: "first-call", draw: firstCall},
-	// Frequent leader changes and node crashes.
-	{Name: "leader-storm", draw: leaderStorm},
-	// Leases, waits and holds that end at the same instants.
-	{Name: "lease-edge", draw: leaseEdge},
-	// Full client tables and server queues.
-	{Name: "capacity", draw: capacity},
-	// Callers that cancel at every stage, and close their client.
-	{Name: "cancel-storm", draw: cancelStorm},
-	// Clocks that drift and jump; clients and leaders that pause for longer than a lease.
-	{Name: "clocks", draw: clocks},
-	// Peers that go silent: stalls, black holes, zero windows.
-	{Name: "half-open", draw: halfOpen},
-	// A server that sends forged replies and malformed frames.
-	{Name: "byzantine", draw: byzantine},
-	// A new leader restores its fencing token counter from a stale backup.
-	{Name: "token-from-backup", Breaks: "a-token", draw: violating(cluster.TokenFromBackup)},
-	// The leader's clock jumps ahead.
-	{Name: "lease-ends-early", Breaks: "a-lease", draw: violating(cluster.LeaseEndsEarly)},
-	// Leases that never end.
-	{Name: "lease-never-ends", Breaks: "a-lease", draw: violating(cluster.LeaseNeverEnds)},
-	// An old leader still grants locks.
-	{Name: "grant-by-old-leader", Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader)},
-	// A new leader loses committed grants.
-	{Name: "grants-lost", Breaks: "a-lease", draw: violating(cluster.GrantsLost)},
-	// An acquire is granted after a timed-out or busy reply.
-	{Name: "grant-after-denial", Breaks: "a-final", draw: violating(cluster.GrantAfterDenial)},
-	// An acquire times out before its wait is over.
-	{Name: "denial-too-early", Breaks: "a-final", draw: violating(cluster.DenialTooEarly)},
-	// A release of a held grant gets a not-found reply.
-	{Name: "held-grant-not-found", Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound)},
-	// An old leader times out a queued acquire.
-	{Name: "denial-by-old-leader", Breaks: "a-final", draw: violating(cluster.DenialByOldLeader)},
-	// A truncated request is executed.
-	{Name: "unfinished-line", Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted)},
+	{Name: "swarm", draw: swarm,
+		About: "Every network, server and workload fault, each enabled at random."},
+	{Name: "calm", draw: calm,
+		About: "No faults: contention, queues and lease expiry."},
+	{Name: "first-call", draw: firstCall,
+		About: "The first call, with default options, must find the leader among followers and silent nodes."},
+	{Name: "leader-storm", draw: leaderStorm,
+		About: "Frequent leader changes and node crashes."},
+	{Name: "lease-edge", draw: leaseEdge,
+		About: "Leases, waits and holds that end at the same instants."},
+	{Name: "capacity", draw: capacity,
+		About: "Full client tables and server queues."},
+	{Name: "cancel-storm", draw: cancelStorm,
+		About: "Callers that cancel at every stage, and close their client."},
+	{Name: "clocks", draw: clocks,
+		About: "Clocks that drift and jump; clients and leaders that pause for longer than a lease."},
+	{Name: "half-open", draw: halfOpen,
+		About: "Peers that go silent: stalls, black holes, zero windows."},
+	{Name: "byzantine", draw: byzantine,
+		About: "A server that sends forged replies and malformed frames."},
+	{Name: "token-from-backup", Breaks: "a-token", draw: violating(cluster.TokenFromBackup),
+		About: "A new leader restores its fencing token counter from a stale backup."},
+	{Name: "lease-ends-early", Breaks: "a-lease", draw: violating(cluster.LeaseEndsEarly),
+		About: "The leader's clock jumps ahead."},
+	{Name: "lease-never-ends", Breaks: "a-lease", draw: violating(cluster.LeaseNeverEnds),
+		About: "Leases that never end."},
+	{Name: "grant-by-old-leader", Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader),
+		About: "An old leader still grants locks."},
+	{Name: "grants-lost", Breaks: "a-lease", draw: violating(cluster.GrantsLost),
+		About: "A new leader loses committed grants."},
+	{Name: "grant-after-denial", Breaks: "a-final", draw: violating(cluster.GrantAfterDenial),
+		About: "An acquire is granted after a timed-out or busy reply."},
+	{Name: "denial-too-early", Breaks: "a-final", draw: violating(cluster.DenialTooEarly),
+		About: "An acquire times out before its wait is over."},
+	{Name: "held-grant-not-found", Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound),
+		About: "A release of a held grant gets a not-found reply."},
+	{Name: "denial-by-old-leader", Breaks: "a-final", draw: violating(cluster.DenialByOldLeader),
+		About: "An old leader times out a queued acquire."},
+	{Name: "unfinished-line", Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted),
+		About: "A truncated request is executed."},
 }
 
 // Find returns the entry of All or Scopes with the given name, and whether there is one.
@@ -90,9 +91,16 @@ const usualQuiescentBy = 10 * time.Minute
 
 // Draw draws the parameters of one simulation of the clients of a, from the Scenario stream of src.
 func (s *Scenario) Draw(src choice.Source, a *adapter.Adapter) cluster.Params {
-	p := &builder{src: src}
+	return s.DrawWith(src, a, Overrides{})
+}
+
+// DrawWith is like Draw, but applies o, which must be valid.
+func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, o Overrides) cluster.Params {
+	p := &builder{src: src, given: o}
 	base(p)
 	s.draw(p)
+	overrideFaults(p)
+	overrideSizes(p)
 
 	// A partitioned client dials once per back-off, so limit the fault phase to about 60 dials.
 	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 2*time.Second)

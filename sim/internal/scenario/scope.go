@@ -13,24 +13,24 @@ import (
 // Every event happens as early as possible and the minimum latency is zero. Messages can therefore arrive in every
 // order without time advancing.
 var Scopes = [...]Scenario{
-	// One connection, two acquires: cancelled, reset, or cut at any byte.
-	{Name: "one-connection", draw: oneConnection},
-	// Two clients want one key and may cancel, and the leader changes once.
-	{Name: "leader-change", draw: leaderChange},
-	// A late or unsolicited grant, callers that cancel, and the release lane.
-	{Name: "late-grant", draw: lateGrant},
-	// Two acquires that may be cancelled, and two forged or lost replies.
-	{Name: "replies", draw: replies},
-	// Two nodes that redirect a client to each other.
-	{Name: "redirect", draw: redirect},
-	// Two leader notices, right or wrong, and a connection reset.
-	{Name: "notices", draw: notices},
-	// Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset.
-	{Name: "deadlines", draw: deadlines},
-	// One caller, a faulty handshake, and enough resets to use up the tries of a release.
-	{Name: "reconnects", draw: reconnects},
-	// Leader-change with two changes and a reset: the largest.
-	{Name: "leader-changes", draw: leaderChanges},
+	{Name: "one-connection", draw: oneConnection,
+		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
+	{Name: "leader-change", draw: leaderChange,
+		About: "Two clients want one key and may cancel, and the leader changes once."},
+	{Name: "late-grant", draw: lateGrant,
+		About: "A late or unsolicited grant, callers that cancel, and the release lane."},
+	{Name: "replies", draw: replies,
+		About: "Two acquires that may be cancelled, and two forged or lost replies."},
+	{Name: "redirect", draw: redirect,
+		About: "Two nodes that redirect a client to each other."},
+	{Name: "notices", draw: notices,
+		About: "Two leader notices, right or wrong, and a connection reset."},
+	{Name: "deadlines", draw: deadlines,
+		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
+	{Name: "reconnects", draw: reconnects,
+		About: "One caller, a faulty handshake, and enough resets to use up the tries of a release."},
+	{Name: "leader-changes", draw: leaderChanges,
+		About: "Leader-change with two changes and a reset: the largest."},
 }
 
 // enabled is the probability of a fault in a scope. Any nonzero value would do: the search takes both branches.
