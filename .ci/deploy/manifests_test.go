@@ -1,4 +1,4 @@
-// Package deploy checks the manifests in cmd/deploy with kubeconform.
+// Package deploy checks the manifests in cmd/deploy with kubeconform, and runs them on a Kubernetes control plane.
 package deploy
 
 import (

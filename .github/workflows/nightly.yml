@@ -12,6 +12,21 @@ permissions:
   contents: read
 concurrency: nightly # an unfinished run delays the next one
 jobs:
+  cluster:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version-file: go.mod
+      - run: |
+          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
+          echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the pods run in user namespaces
+      - run: micromamba --version && .ci/nightly cluster
   sweep:
     runs-on: ubuntu-24.04
     timeout-minutes: 350

@@ -1,9 +1,6 @@
 # A nightly sweep in eight shards. Each shard has a directory on the volume and runs seeds that it has not run before.
 # A pod exits with status 1 if it finds a violation. In the morning, a second job merges the directories into a report.
-#
-#   kubectl apply -f cmd/deploy/sweep.yaml
-#   kubectl create job --from=cronjob/sweep sweep-now
-#   kubectl create job --from=cronjob/sweep-report report-now && kubectl logs -f job/report-now
+# README.md says how to build the image, start a sweep and get the report.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

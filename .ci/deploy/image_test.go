@@ -1,0 +1,49 @@
+package deploy
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// An image is a stage of the Containerfile.
+type image struct {
+	files      map[string]string // from the path in the image to the path on this machine
+	entrypoint []string
+}
+
+// buildImages runs the Containerfile's commands in a copy of the repository. It returns the images by their names in
+// the manifests.
+func buildImages(t *testing.T) map[string]*image {
+	text, err := os.ReadFile(root + "/cmd/deploy/Containerfile")
+	require.NoError(t, err)
+	src, out := t.TempDir(), t.TempDir()
+	require.NoError(t, os.CopyFS(src, os.DirFS(root)))
+
+	images := map[string]*image{}
+	var stage *image
+	for line := range strings.Lines(strings.NewReplacer("\\\n", "", "/out/", out+"/").Replace(string(text))) {
+		instruction, rest, _ := strings.Cut(line, " ")
+		switch words := strings.Fields(rest); instruction {
+		case "FROM":
+			stage = &image{files: map[string]string{}}
+			images["ticketing/"+words[2]+":dev"] = stage
+		case "RUN":
+			cmd := exec.Command("sh", "-c", rest)
+			cmd.Dir = src
+			output(t, cmd)
+		case "COPY":
+			if words[0] == "--from=build" {
+				stage.files[words[2]] = filepath.Clean(words[1])
+			}
+		case "ENTRYPOINT":
+			require.NoError(t, json.Unmarshal([]byte(rest), &stage.entrypoint))
+		}
+	}
+	return images
+}
