@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/sim/adapter/core"
 )
@@ -108,7 +107,7 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 							runs++
 							require.Equal(t, Divergence, res.Property, "%s seed %d", scenario, seed)
 						}
-						if res.Verdict == Violation || res.Property == checker.Invalid.String() {
+						if res.Verdict == Violation {
 							found[k]++
 						}
 					}

@@ -19,6 +19,9 @@ const (
 	SlotLeak          = core.PropertyLeak
 	Hang              = adapter.PropertyHang // for a client in this process, the watchdog of package sweep detects it
 	Clone             = "clone-differs"
+	ClientDeterminism = adapter.PropertyDeterminism
+	Nondeterminism    = "nondeterminism"
+	ValidHistory      = "valid-history"
 )
 
 // Properties returns every property that a run can violate: those of the simulator, the invariants, and those of the
@@ -70,6 +73,21 @@ var properties = []checker.Property{
 		Statement: "The client keeps the contract of sim.Client.",
 		Rules:     []string{"generations", "order", "torn-stream"},
 		Title:     "The client produced an effect that cannot be performed.",
+	},
+	{
+		ID:        ClientDeterminism,
+		Statement: "Given the same inputs, the client does the same.",
+		Title:     "The client behaves differently in two runs of one seed.",
+	},
+	{
+		ID:        ValidHistory,
+		Statement: "The calls and returns of the client form a well-formed history.",
+		Title:     "A call returned something that it cannot return.",
+	},
+	{
+		ID:        Nondeterminism,
+		Statement: "Given the same seed, the simulator does the same.",
+		Title:     "The simulator behaves differently in two runs of one seed.",
 	},
 	{
 		ID:        Clone,

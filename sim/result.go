@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"ticketing/checker"
@@ -52,12 +53,34 @@ func (r *Result) Signature() string {
 	return signature
 }
 
+// Apply returns c with the settings that show r again, given its seed.
+func (r *Result) Apply(c Config) Config {
+	c.Repeat = c.Repeat || NeedsRepeat(r.Property)
+	return r.Spec.Apply(c)
+}
+
+// NeedsRepeat reports whether a property is about several runs, so that checking it takes [Config.Repeat].
+func NeedsRepeat(property string) bool {
+	return property == ClientDeterminism || property == Nondeterminism || property == Clone
+}
+
+// SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
+func (r *Result) SameRun(other *Result) bool {
+	return r.Signature() == other.Signature() && r.Hash == other.Hash && r.Steps == other.Steps &&
+		r.Score == other.Score && slices.Equal(r.Evidence, other.Evidence)
+}
+
+// ClientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
+func (r *Result) ClientAtFault() bool {
+	return slices.Contains([]string{Divergence, SlotLeak, Panic, Hang, ContractViolation, ClientDeterminism}, r.Property)
+}
+
 // setFailure records the first failure of the run.
 func (r *Result) setFailure(f *trace.Failure) {
 	switch {
 	case invariant.IsAssumption(f.Property):
 		r.Verdict = Assumption
-	case f.Property == Clone:
+	case f.Property == Clone, f.Property == Nondeterminism:
 		r.Verdict = InternalError
 	default:
 		r.Verdict = Violation
@@ -71,6 +94,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Property = f.Property
 	r.Rule = f.Rule
 	r.Symptom = f.Site
+	r.Evidence = nil
 	if f.Rule != "" && f.Rule != f.Property { // the invariant of a rule already has its name and text
 		r.Symptom = "rule " + f.Rule
 		r.Evidence = []string{r.Symptom + ": " + rule.Find(f.Rule).Text}
@@ -108,6 +132,9 @@ func (r *Result) setChecked(h *model.History, checked *checker.Result) {
 	case checker.Violation:
 		r.Verdict = Violation
 		r.Property = checked.Property
+	case checker.Invalid:
+		r.Verdict = Violation
+		r.Property = ValidHistory
 	case checker.Unknown:
 		r.Verdict = Unknown
 		r.Property = "history-steps"

@@ -72,6 +72,9 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		r.source.Reset(seed)
 		c.Source = &r.source
 	}
+	if c.Repeat {
+		return r.runRepeatedly(seed, c)
+	}
 	params := s.DrawWith(c.Source, r.adapter, overrides)
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
@@ -146,6 +149,7 @@ func (r *Runner) checkHistory(res *Result) {
 // first failure.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SetChecks(invariant.Every&^c.Checks.Invariants(), c.Checks.Has(CheckReference))
+	r.cluster.KeepReads(c.keepReads)
 	r.cluster.Reset(p, c.Source)
 	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
 		more = r.cluster.Step()
@@ -193,7 +197,9 @@ func (r *Runner) continueOnCopy() *trace.Failure {
 		r.spare = cluster.New(r.adapter)
 	}
 	original, clone := r.cluster, r.spare
-	clone.CopyFrom(original)
+	if !original.CopyTo(clone) {
+		return original.Failure()
+	}
 	clone.TakeLog(original)
 	clone.SetProbes(&r.probes)
 	original.SetProbes(nil)

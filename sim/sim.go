@@ -48,6 +48,10 @@ type Config struct {
 	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
 	// not change; this tests the copying that model checking relies on. It is ignored if the client is no Cloner.
 	CloneEvery int64
+	// Repeat runs the simulation with new clients, and then up to a hundred times more in ways that must not change
+	// it: as it is, without reusing read buffers, after other simulations, and on copies. The first difference violates
+	// [ClientDeterminism] or [Nondeterminism]. Repeat implies FailFast. The callbacks see only the first run.
+	Repeat bool
 
 	// Start, if not nil, is called before the run with the parameters that were drawn.
 	Start func(Params)
@@ -55,6 +59,8 @@ type Config struct {
 	Event func(*trace.Event)
 	// Step, if not nil, is called after every step. It must not change the cluster.
 	Step func(*Cluster)
+
+	keepReads bool // see Cluster.KeepReads
 }
 
 // A Client is the interface through which any lock client enters the simulator.

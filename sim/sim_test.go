@@ -80,7 +80,7 @@ func (f *faulty) CopyFrom(from demux.Core) {
 }
 
 func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
-	if f.property == sim.Clone && f.copied {
+	if f.property == sim.ClientDeterminism && f.copied {
 		dst = append(dst, 1)
 	}
 	return f.Core.AppendState(now, dst)
@@ -89,7 +89,7 @@ func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
 func TestFaultyClientsAreDetected(t *testing.T) {
 	for property, verdict := range map[string]sim.Verdict{
 		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
-		sim.ContractViolation: sim.Violation, sim.Clone: sim.InternalError,
+		sim.ContractViolation: sim.Violation, sim.ClientDeterminism: sim.Violation,
 	} {
 		r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)

@@ -107,7 +107,7 @@ func TestFirstFailureStands(t *testing.T) {
 	}{
 		{first: Assumption, checked: checker.Pass, want: Assumption},
 		{first: Assumption, checked: checker.Violation, want: Assumption},
-		{first: Assumption, checked: checker.Invalid, want: InternalError, shown: true},
+		{first: Assumption, checked: checker.Invalid, want: Violation, shown: true},
 		{first: Unknown, checked: checker.InternalError, want: InternalError, shown: true},
 		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},
 	} {

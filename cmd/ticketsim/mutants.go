@@ -27,6 +27,8 @@ type mutantsCmd struct {
 	All     bool   `help:"List all mutants, not only the hardest to kill."`
 	Table   string `placeholder:"FILE" help:"Also write the list of all mutants to FILE."`
 
+	Reproduce bool `help:"Require that the command that a sweep prints shows the same failure in a new process."`
+
 	Client string          `placeholder:"CLIENT" help:"Select the mutants of one client: core, full or ./package."`
 	Label  []mutants.Label `enum:"rule,guarantee,policy,other" help:"Select mutants by label: ${enum}."`
 	Checks sim.Checks      `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
@@ -51,7 +53,7 @@ func (c *mutantsCmd) Run(t *tool) error {
 
 	o := mutants.Options{
 		Dir: c.Dir, Only: c.Only, Generic: c.Generic, Client: c.Client, Labels: c.Label,
-		Checks: c.Checks, Ranges: c.Ranges, Seeds: c.Seeds, Jobs: c.Jobs,
+		Checks: c.Checks, Ranges: c.Ranges, Seeds: c.Seeds, Jobs: c.Jobs, Reproduce: c.Reproduce,
 	}
 	table := mutantTable{options: o, count: map[mutants.Outcome]int{}}
 	p := t.begin(work{unit: "mutants"})

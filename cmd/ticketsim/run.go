@@ -176,13 +176,11 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 	p := t.begin(work{unit: "running the simulation"})
 	defer p.end()
-	file, res, err := replay.Record(s, seed, spec.Apply(sim.Config{}))
+	file, res, err := replay.Record(s, seed, spec.Apply(sim.Config{Repeat: true}))
 	if err != nil {
 		return nil, nil, err
 	}
-	if again := s.CheckDeterminism(res); again.Property != res.Property {
-		return nil, nil, exitWith(statusInternal, "%s", report.Describe(&again))
-	}
+	r.Result = res
 	r.Command = report.SeedCommand(seed, spec)
 	return s, file, nil
 }
@@ -200,7 +198,11 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	}
 
 	recorder := timeline.NewRecorder()
+	recorded := r.Result
 	r.Replayed = s.Replay(file, recorder.Config(config))
+	if sim.NeedsRepeat(recorded.Property) && !r.State.Fails() { // runs that have differed need not differ again
+		r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: recorded, File: file}
+	}
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
 	r.dump = dump.String()

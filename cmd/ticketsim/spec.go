@@ -100,6 +100,9 @@ func (t *tool) client(s sim.Spec, named clientFlag) (*adapter.Adapter, error) {
 	return a, nil
 }
 
+// buildGuest compiles a client. Package mutants replaces it in the ticketsim that it builds.
+var buildGuest = wasm.Build
+
 // adapter returns the named client. It compiles each guest only once.
 func (t *tool) adapter(name string) (*adapter.Adapter, error) {
 	if name == sim.CoreClient {
@@ -111,7 +114,7 @@ func (t *tool) adapter(name string) (*adapter.Adapter, error) {
 
 	p := t.begin(work{unit: "compiling the client: the first time takes half a minute"})
 	defer p.end()
-	a, err := wasm.Build(t.ctx, name)
+	a, err := buildGuest(t.ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,8 @@ const (
 	PropertyDriver     = "client-driver"    // the I/O loop breaks its contract with the core
 	PropertyReports    = "client-reports"   // a caller does not get what the core decided
 	PropertyRedaction  = "client-redaction" // the secret appears in a log or an error
+
+	PropertyDeterminism = "client-determinism" // the same inputs lead to different effects
 )
 
 // ContractViolation returns a violation of [PropertyContract]. The text must not vary with the seed.

@@ -107,6 +107,12 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	return recorded, res, err
 }
 
+// Apply returns c with the settings that show the recorded result again, given the draws.
+func (f *File) Apply(c sim.Config) sim.Config {
+	c.Repeat = c.Repeat || sim.NeedsRepeat(f.Property)
+	return f.Spec.Apply(c)
+}
+
 // Expects reports whether res has the recorded verdict, property and symptom.
 func (f *File) Expects(res sim.Result) bool {
 	return res.Verdict == f.Verdict && res.Property == f.Property && (f.Symptom == "" || res.Symptom == f.Symptom)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"runtime/debug"
-	"slices"
 	"strings"
 
 	"ticketing/sim"
@@ -18,7 +17,6 @@ import (
 const (
 	SimulatorPanic = "simulator-panic" // code outside the client panicked
 	SimulatorHang  = "simulator-hang"  // code outside the client hung
-	Nondeterminism = "nondeterminism"  // two runs of one seed differed
 	AdapterError   = "adapter-error"   // the client could not be tested
 )
 
@@ -32,6 +30,8 @@ type Session struct {
 	adapter *adapter.Adapter
 	runner  *sim.Runner
 	hung    bool // a run has hung, and its goroutine is still using the CPU
+
+	examined map[string]examination // by signature; see CheckDeterminism
 }
 
 // NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
@@ -117,37 +117,4 @@ func panicSite() string {
 	site, _, _ = strings.Cut(site, "\n")
 	site, _, _ = strings.Cut(site, " +0x")
 	return site
-}
-
-const (
-	determinismEvery = 128 // a sweep checks the determinism of one seed in this many
-	clonesPerRun     = 8   // how often a determinism check replaces the cluster with a clone
-)
-
-// RunsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed. It selects the last of every 128
-// seeds, so that a very short sweep does not pay for warming up a second runner.
-func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
-
-// CheckDeterminism runs the seed of first again, cloning the cluster along the way if the client allows that. It
-// returns first if the two runs agree, and an internal error otherwise. To also detect state that leaks from one run
-// into the next, call it on a different Session from the one that produced first.
-func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
-	if Hangs(&first) {
-		return first
-	}
-
-	again := sim.Config{FailFast: first.FailFast, CloneEvery: first.Steps/clonesPerRun + 1}
-	second, err := s.Run(first.Seed, first.Apply(again))
-	if err == nil && first.Signature() == second.Signature() && first.Hash == second.Hash &&
-		first.Steps == second.Steps && first.Score == second.Score && slices.Equal(first.Evidence, second.Evidence) {
-		return first
-	}
-	if second.Property == sim.Clone {
-		return second
-	}
-
-	setFailure(&first, sim.InternalError, Nondeterminism,
-		fmt.Sprintf("first run: %s %s, hash %v", first.Verdict, first.Property, first.Hash),
-		fmt.Sprintf("second run: %s %s, hash %v", second.Verdict, second.Property, second.Hash))
-	return first
 }

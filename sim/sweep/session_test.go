@@ -94,33 +94,13 @@ func TestReplayStates(t *testing.T) {
 	require.Contains(t, ran.Why, "the recording has")
 }
 
-func TestInternalErrors(t *testing.T) {
-	dropped := false
-	for want, step := range map[string]demuxtest.Step{
-		// Only the first run drops an acquire.
-		sweep.Nondeterminism: func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-			if in.Kind == demux.InputAcquire && !dropped {
-				dropped = true
-				return nil
-			}
-			return core.Step(now, in)
-		},
-		sweep.SimulatorPanic: func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-			if in.Kind == demux.InputOpened {
-				panic("simulator bug")
-			}
-			return core.Step(now, in)
-		},
-	} {
-		o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
-		o.Adapter = core.New(demuxtest.New(step))
-		total, _ := run(o)
-		require.NotEmpty(t, total.Findings, want)
-		require.Equal(t, want, total.Findings[0].Example.Property)
-		require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
-		require.Equal(t, 1, total.Signatures())
-		require.Len(t, total.Findings[0].Example.Evidence, 2)
-	}
+func TestSimulatorPanicIsInternalError(t *testing.T) {
+	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
+	o.Adapter = core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") })
+	total, _ := run(o)
+	require.Len(t, total.Findings, 1)
+	require.Equal(t, sweep.SimulatorPanic, total.Findings[0].Example.Property)
+	require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
 }
 
 // A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.

@@ -28,6 +28,8 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, errors.New("the run passes, so there is nothing to shrink")
 	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:
 		return f, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
+	case sim.NeedsRepeat(f.Property):
+		return f, false, errors.New("a difference between two runs cannot be shrunk")
 	case f.Property == sim.Hang:
 		return f, false, errors.New("a run that hangs cannot be shrunk")
 	}

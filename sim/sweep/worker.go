@@ -52,7 +52,7 @@ func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 		if err != nil {
 			panic(err) // Options.Scenario is unknown.
 		}
-		if RunsTwice(seed) {
+		if RunsTwice(seed) || Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
 		}
 		sum.addResult(&res)
@@ -66,7 +66,7 @@ func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 func (w *worker) confirmHang(seed uint64) *sim.Result {
 	res, _ := w.verifier.Run(seed, w.Apply(sim.Config{FailFast: true}))
 	if !Fails(&res) {
-		setFailure(&res, sim.InternalError, Nondeterminism, "the first run hangs", "the second run finishes")
+		setFailure(&res, sim.InternalError, sim.Nondeterminism, "the first run hangs", "the second run finishes")
 	}
 	return &res
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -60,6 +61,8 @@ func (p *program) buildSeparately(ctx context.Context, m *Mutant) (*program, err
 
 // compile writes an overlay with the given file contents, keyed by path, and builds the worker.
 func (p *program) compile(ctx context.Context, files map[string]string) error {
+	files = maps.Clone(files)
+	files["cmd/ticketsim/mutant_guest.go"] = guestLoader
 	replace := map[string]string{}
 	for name, text := range files {
 		replace[filepath.Join(p.root, name)] = p.path(name)
@@ -78,7 +81,7 @@ func (p *program) compile(ctx context.Context, files map[string]string) error {
 // guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it
 // so that the workers find its machine code in the cache.
 func (p *program) guest(ctx context.Context, client string) (file string, err error) {
-	file = p.path(client + ".wasm")
+	file = p.guestFile(client)
 	return file, p.once(file, func() error {
 		pkg := client
 		if strings.HasPrefix(pkg, "./") {
@@ -102,10 +105,10 @@ type buildError struct {
 func (e buildError) Error() string { return fmt.Sprintf("go: %v: %s", e.err, e.output) }
 
 // goBuild runs a go subcommand with the overlay. All builds use the same flags so that they share compiled packages.
-// The compiler flag -e reports all errors instead of the first ten.
+// The compiler flag -e reports all errors instead of the first ten. Omitting debug information saves time.
 func (p *program) goBuild(ctx context.Context, subcommand string, args ...string) error {
-	c := p.command(ctx, noMutant, "go", subcommand, "-buildvcs=false", "-gcflags=ticketing/...=-e",
-		"-overlay", p.overlay())
+	c := p.command(ctx, noMutant, "go", subcommand, "-buildvcs=false", "-gcflags=ticketing/...=-e -dwarf=false",
+		"-ldflags=-s -w", "-overlay", p.overlay())
 	c.Args = append(c.Args, args...)
 	if out, err := c.CombinedOutput(); err != nil {
 		return buildError{err: err, output: string(out)}
@@ -117,6 +120,8 @@ func (p *program) goBuild(ctx context.Context, subcommand string, args ...string
 func (p *program) path(name string) string {
 	return filepath.Join(p.dir, strings.ReplaceAll(name, "/", "-"))
 }
+
+func (p *program) guestFile(client string) string { return p.path(client + ".wasm") }
 
 func (p *program) overlay() string { return p.path("overlay.json") }
 func (p *program) worker() string  { return p.path("worker") }

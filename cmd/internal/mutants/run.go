@@ -28,6 +28,10 @@ type Options struct {
 	Seeds   int    // maximum number of seeds per range; fewer for a slow client
 	Jobs    int    // number of mutants to run in parallel
 
+	// Reproduce runs the command that a sweep prints for the kill in the first range. Unless it shows the same failure,
+	// the outcome is NotRun.
+	Reproduce bool
+
 	Client string  // if not empty, selects the mutants of this client
 	Labels []Label // if not empty, selects the mutants with these labels
 
@@ -95,10 +99,11 @@ type Job struct {
 
 // A Kill is the first failing simulation in a seed range, if any. The worker prints it as JSON.
 type Kill struct {
-	Property string // ID of the violated property, "crash" if the worker crashed, or empty if all seeds passed
-	Scenario string // empty after a crash
-	Seed     uint64 // zero after a crash
-	Seeds    int    // number of seeds run, including the failing one; after a crash, the size of the range
+	Property  string // ID of the violated property, "crash" if the worker crashed, or empty if all seeds passed
+	Signature string // see [sim.Result.Signature]; empty after a crash
+	sim.Spec         // empty after a crash
+	Seed      uint64 // zero after a crash
+	Seeds     int    // number of seeds run, including the failing one; after a crash, the size of the range
 
 	Broken invariant.Set // all invariants that the simulation violated
 }
@@ -236,6 +241,12 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *Re
 			return NotRun, err
 		}
 		r.Kill = cmp.Or(r.Kill, kill)
+	}
+
+	if o.Reproduce {
+		if err := mutated.reproduce(ctx, id, r.Kill); err != nil {
+			return NotRun, err
+		}
 	}
 	return KilledBySweep, nil
 }

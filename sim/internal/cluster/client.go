@@ -16,6 +16,7 @@ type clients struct {
 	component
 	adapter   *adapter.Adapter
 	reference bool // see adapter.Setup.Reference
+	keepReads bool // see Cluster.KeepReads
 	net       *network.Net
 	servers   *servers  // each dial reserves a session there
 	workload  *workload // receives the outcomes
@@ -42,6 +43,7 @@ type process struct {
 	attributor adapter.Attributor
 	checker    adapter.SelfChecker
 	setup      *adapter.Setup
+	read       []byte // the buffer that is lent to the client as Input.Data
 }
 
 // client is one client process with its clock and its connections.

@@ -253,13 +253,35 @@ func (k *clientConn) consume(start, end int) {
 	k.sent += uint64(start)
 }
 
+// poison overwrites a read buffer once the client has had it. No frame starts with this byte.
+const poison = 0xdb
+
+// KeepReads says whether the bytes that a client has received stay intact after its step. By default they are
+// overwritten at once, so that a client that keeps the buffer fails.
+func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
+
+// received lends client c a copy of data, so that it cannot reach the memory of the network.
 func (cs *clients) received(c int, k *clientConn, data []byte) {
 	cs.readReplies(c, k, data)
 
+	p := &cs.all[c].process
+	p.read = append(p.read[:0], data...)
+	lent := slices.Clip(p.read)
 	in := cs.newInput(adapter.Received)
 	in.Conn = k.id
-	in.Data = data
+	in.Data = lent
 	cs.step(c)
+
+	if !bytes.Equal(lent, data) {
+		breach("the client overwrites Input.Data, which is read-only")
+	}
+	if cs.keepReads {
+		p.read = nil
+		return
+	}
+	for i := range lent {
+		lent[i] = poison
+	}
 }
 
 // ended tells the client that a connection is gone. A write still in flight counts as fully accepted.

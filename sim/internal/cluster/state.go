@@ -1,6 +1,11 @@
 package cluster
 
 import (
+	"bytes"
+	"fmt"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
 )
@@ -32,6 +37,22 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	c.byzantine.left = src.byzantine.left
 	e.log.skip = from.log.skip
 	e.log.checker.CopyFrom(from.log.checker)
+}
+
+// CopyTo calls clone.CopyFrom(c) and checks the copies of the clients. If a client panics or its copy has another
+// encoding, CopyTo ends the run of c with a failure and returns false.
+func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
+	defer c.recoverClient()
+	clone.CopyFrom(c)
+	for i := range c.clients.all {
+		now := c.clients.local(i)
+		want := c.Client(i).(adapter.Cloner).AppendState(now, nil)
+		if !bytes.Equal(clone.Client(i).(adapter.Cloner).AppendState(now, nil), want) {
+			note := fmt.Sprintf("the copy of client %d has another state encoding than the original", i)
+			panic(halt{&trace.Failure{Property: adapter.PropertyDeterminism, Notes: []string{note}}})
+		}
+	}
+	return true
 }
 
 // TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.

@@ -54,14 +54,15 @@ func run(job mutants.Job) (kill mutants.Kill, err error) {
 		if err != nil {
 			return kill, err
 		}
-		if sweep.RunsTwice(seed) && !sweep.Fails(&r) {
+		if sweep.RunsTwice(seed) || sweep.Fails(&r) {
 			r = rerun.CheckDeterminism(r)
 		}
 
 		// A run that reaches a limit fails a sweep, but none of the selected checks has objected to it.
 		if sweep.Fails(&r) && (job.Checks == 0 || r.Verdict != sim.Unknown) {
 			return mutants.Kill{
-				Property: r.Property, Scenario: r.Scenario, Seed: seed, Seeds: i + 1, Broken: r.Score.Broken,
+				Property: r.Property, Signature: r.Signature(), Spec: r.Spec,
+				Seed: seed, Seeds: i + 1, Broken: r.Score.Broken,
 			}, nil
 		}
 	}

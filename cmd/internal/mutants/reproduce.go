@@ -1,0 +1,62 @@
+package mutants
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+)
+
+// guestEnv is the environment variable that holds the WebAssembly file for guestLoader.
+const guestEnv = "TICKETING_MUTANT_GUEST"
+
+// guestLoader is added to ticketsim, which would otherwise compile its guests without mutants.
+const guestLoader = `package main
+
+import (
+	"context"
+	"os"
+
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm"
+)
+
+func init() {
+	buildGuest = func(ctx context.Context, pkg string) (*adapter.Adapter, error) {
+		const selector = "` + SelectorEnv + `"
+		return wasm.Load(ctx, pkg, os.Getenv("` + guestEnv + `"), selector+"="+os.Getenv(selector))
+	}
+}
+`
+
+// reproduce runs the command that a sweep prints for k in a new process, and returns an error unless that fails in the
+// same way. A binary with the mutants stands in for "go run PACKAGE", and --record yields the result.
+func (p *program) reproduce(ctx context.Context, id int, k Kill) error {
+	binary := p.path("ticketsim")
+	err := p.once(binary, func() error { return p.goBuild(ctx, "build", "-o", binary, "./cmd/ticketsim") })
+	if err != nil {
+		return err
+	}
+
+	printed := report.SeedCommand(k.Seed, k.Spec)
+	record := p.path(fmt.Sprintf("%d-%d.replay", id, k.Seed))
+	c := p.command(ctx, id, binary, append(strings.Fields(printed)[3:], "--record", record)...)
+	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))
+	out, exit := c.CombinedOutput()
+	if exit == nil {
+		return fmt.Errorf("the sweep finds %s, but %q passes", k.Signature, printed)
+	}
+
+	f, err := replay.Load(record)
+	if err != nil {
+		return fmt.Errorf("%q records no failure: %w: %.300s", printed, exit, out)
+	}
+	got := sim.Result{Verdict: f.Verdict, Property: f.Property, Symptom: f.Symptom}
+	if got.Signature() != k.Signature || f.Verdict == sim.Violation && c.ProcessState.ExitCode() != 1 {
+		return fmt.Errorf("the sweep finds %s, but %q finds %s: %w", k.Signature, printed, got.Signature(), exit)
+	}
+	return nil
+}

@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"ticketing/model/trace"
+	"ticketing/sim/choice"
+)
+
+const (
+	// variationSteps bounds the steps that the repetitions of one variation take, unless a single one is longer.
+	variationSteps = 100_000
+	// copiesPerRun is how often a run of [Result.CloneInterval] replaces the cluster with a copy.
+	copiesPerRun = 8
+)
+
+// A variation is a way to repeat a run that must not change it.
+type variation struct {
+	runs    int    // number of repetitions; fewer for a slow client or a long run
+	how     string // completes "the second run ..."
+	cause   string // what is wrong with a client that behaves differently
+	prepare func(r *Runner, c *Config, first *Result, i int) error
+}
+
+// variations returns all variations, ordered so that each rules out a cause for those that follow.
+func variations() []variation {
+	return []variation{
+		{
+			runs:    64, // a map of two entries changes its order only one time in eight
+			how:     "is an exact repetition, with new clients",
+			cause:   "the client depends on more than its inputs, such as map order, real time or a package variable",
+			prepare: func(r *Runner, _ *Config, _ *Result, _ int) error { return r.Close() },
+		},
+		{
+			runs:  1,
+			how:   "does not reuse the buffer of a read",
+			cause: "the client keeps Input.Data after Step has returned; it must copy the bytes",
+			prepare: func(r *Runner, c *Config, _ *Result, _ int) error {
+				c.keepReads = true
+				return r.Close()
+			},
+		},
+		{
+			runs:    18,
+			how:     "follows other simulations",
+			cause:   "the client carries state into the next simulation: an incomplete Reset, or a package variable",
+			prepare: runPredecessor,
+		},
+		{
+			runs:  3,
+			how:   "continues on copies of the cluster",
+			cause: "the client's CopyFrom omits some state, or shares memory with the original",
+			prepare: func(_ *Runner, c *Config, first *Result, i int) error {
+				c.CloneEvery = max(1, first.CloneInterval()>>i)
+				return nil
+			},
+		},
+	}
+}
+
+// CloneInterval returns a [Config.CloneEvery] that spreads a few copies over the run of r.
+func (r *Result) CloneInterval() int64 { return r.Step/copiesPerRun + 1 }
+
+// runPredecessor runs a seed shortly before that of first. In turn it does so like a sweep of the mix, like a sweep of
+// one scenario, and only halfway, which leaves the clients' tables filled.
+func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
+	c := first.Spec.Apply(Config{})
+	switch i % 3 {
+	case 0:
+		c.Scenario = Mix
+	case 2:
+		c.StepsMax = first.Steps/2 + 1
+	}
+	_, err := r.Run(first.Seed-1-uint64(i/3), c)
+	return err
+}
+
+// A baseline is a run with which its repetitions are compared.
+type baseline struct {
+	result Result
+	config Config // without callbacks
+	draws  []choice.Draw
+	events []trace.Event
+}
+
+// runRepeatedly implements [Config.Repeat].
+func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
+	b, err := r.runBaseline(seed, c)
+	if err != nil || b.result.Property == Hang {
+		return b.result, err
+	}
+
+	other := NewRunner(r.adapter)
+	defer other.Close()
+	for _, v := range variations() {
+		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)
+		for i := range max(1, runs) {
+			again := b.config
+			if err := v.prepare(other, &again, &b.result, i); err != nil {
+				return Result{}, err
+			}
+			d, err := b.compare(other, again)
+			if err != nil {
+				return Result{}, err
+			}
+			if d != nil {
+				b.result.setFailure(d.failure(&v))
+				return b.result, nil
+			}
+		}
+	}
+	return b.result, nil
+}
+
+// runBaseline runs a simulation with new clients and records it.
+func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
+	if err := r.Close(); err != nil {
+		return b, err
+	}
+	c.Repeat = false
+	c.FailFast = true
+	b.config = r.Spec(c).Apply(Config{FailFast: true, StepsMax: c.StepsMax})
+
+	recorder := choice.Recorder{Source: c.Source}
+	c.Source = &recorder
+	observe := c.Event
+	c.Event = func(e *trace.Event) {
+		if isCompared(e) {
+			b.events = append(b.events, e.Clone())
+		}
+		if observe != nil {
+			observe(e)
+		}
+	}
+	b.result, err = r.Run(seed, c)
+	b.draws = recorder.Draws
+	return b, err
+}
+
+// isCompared reports whether e must recur in a repetition. The later kinds only serve reports, and a copy of the
+// cluster may emit them differently.
+func isCompared(e *trace.Event) bool { return e.Kind <= trace.RunEnded }
+
+// A difference is where two runs first differ.
+type difference struct {
+	results [2]Result
+	events  [2]*trace.Event // nil for a run that has ended by then
+}
+
+// compare repeats the run of b on r. It returns nil if nothing changes.
+func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
+	var (
+		d      difference
+		source choice.Replay
+		rest   = b.events
+	)
+	source.Reset(b.draws)
+	c.Source = &source
+	c.Event = func(e *trace.Event) {
+		switch {
+		case d.events[1] != nil || !isCompared(e):
+		case len(rest) > 0 && rest[0].Hash(0) == e.Hash(0):
+			rest = rest[1:]
+		default:
+			d.events[1] = new(e.Clone())
+		}
+	}
+	second, err := r.Run(b.result.Seed, c)
+	if err != nil || b.result.SameRun(&second) {
+		return nil, err
+	}
+
+	d.results = [2]Result{b.result, second}
+	if len(rest) > 0 {
+		d.events[0] = &rest[0]
+	}
+	return &d, nil
+}
+
+// blamesClient reports whether the client was the first to deviate. Up to then it had the same inputs in both runs.
+func (d *difference) blamesClient() bool {
+	for i, e := range d.events {
+		if e == nil && d.results[i].ClientAtFault() || e != nil && slices.Contains(clientOutputs, e.Kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// clientOutputs are the kinds of events that the effects and the deadline of a client determine.
+var clientOutputs = []trace.Kind{
+	trace.DialStarted, trace.FrameWritten, trace.WriteStarted, trace.ConnClosed, trace.OutcomeReached, trace.StepEnded,
+}
+
+// failure describes a difference that v has brought out. It has no Site, because a client that behaves randomly may
+// differ anywhere and in any variation.
+func (d *difference) failure(v *variation) *trace.Failure {
+	f := &trace.Failure{Property: Nondeterminism}
+	if d.blamesClient() {
+		f.Property = ClientDeterminism
+		f.Notes = []string{v.cause}
+	} else if second := d.results[1]; second.Property == Clone {
+		return second.Failure
+	}
+
+	var lines []string
+	for i, name := range []string{"first run:  ", "second run: "} {
+		res := &d.results[i]
+		step, at, text := res.Step, res.At, "ends with "+res.Signature()
+		details := res.Evidence
+		if e := d.events[i]; e != nil {
+			step, at, text, details = e.Step, e.At, e.String(), nil
+		}
+		if i == 0 || step < f.Step {
+			f.Step, f.At = step, at
+		}
+		lines = append(lines, name+text)
+		for _, detail := range details {
+			lines = append(lines, "    "+detail)
+		}
+	}
+	f.Notes = append(f.Notes, fmt.Sprintf("two runs first differ in step %d; the second %s", f.Step, v.how))
+	f.Notes = append(f.Notes, lines...)
+	return f
+}

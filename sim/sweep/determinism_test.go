@@ -1,0 +1,96 @@
+package sweep_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
+)
+
+// An unruly core ignores acquires once its bug has struck.
+type unruly struct {
+	demux.Core
+	bug        string
+	struck     bool
+	kept, read []byte
+}
+
+func (u *unruly) Reset(o demux.Options) {
+	u.Core.Reset(o)
+	u.struck = u.bug == "Reset"
+}
+
+func (u *unruly) CopyFrom(src demux.Core) {
+	u.Core.CopyFrom(src.(*unruly).Core)
+	u.struck = u.bug == "CopyFrom"
+}
+
+func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	switch u.bug {
+	case "keeps Input.Data":
+		u.struck = u.struck || !bytes.Equal(u.kept, u.read)
+		u.kept, u.read = in.Data, bytes.Clone(in.Data)
+	case "overwrites Input.Data":
+		defer clear(in.Data)
+	}
+	if u.struck && in.Kind == demux.InputAcquire {
+		return nil
+	}
+	return u.Core.Step(now, in)
+}
+
+func TestClientIsBlamed(t *testing.T) {
+	for _, bug := range []string{"Reset", "CopyFrom", "keeps Input.Data", "overwrites Input.Data"} {
+		t.Run(bug, func(t *testing.T) {
+			a := core.New(func(o demux.Options) (demux.Core, error) {
+				m, err := demux.New(o)
+				return &unruly{Core: m, bug: bug}, err
+			})
+			seeds := sweep.Range{From: 124, To: 128}
+			total, _ := run(sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: seeds, Workers: 1, Adapter: a})
+			require.Len(t, total.Findings, 1)
+			found := total.Findings[0].Example
+			require.Equal(t, sim.Violation, found.Verdict)
+			require.Contains(t, strings.Join(found.Evidence, "\n"), bug)
+
+			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, found.Apply(sim.Config{}))
+			require.NoError(t, err)
+			require.Equal(t, found.Evidence, res.Evidence)
+			require.Equal(t, sweep.StillFails, sweep.NewSession(a).Replay(file, sim.Config{}).State)
+		})
+	}
+}
+
+func TestSimulatorIsBlamed(t *testing.T) {
+	s := sweep.NewSession(nil)
+	res, err := s.Run(1, sim.Config{})
+	require.NoError(t, err)
+	res.Hash++
+	require.Equal(t, sim.InternalError, s.CheckDeterminism(res).Verdict)
+
+	// Only the first of the repetitions has a callback, which upsets the simulator.
+	upset := func(c *sim.Cluster) { c.Params().Workload.Hold.Min, c.Params().Workload.Hold.Max = 1, 1 }
+	res, err = s.Run(1, sim.Config{Scenario: "calm", Repeat: true, Step: upset})
+	require.NoError(t, err)
+	require.Equal(t, "internal-error nondeterminism", res.Signature(), res.Evidence)
+}
+
+func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
+	slow := *core.Default
+	slow.Cost = 100 // one repetition of each kind
+	s := sweep.NewSession(&slow)
+	for seed, scenario := range sim.Scenarios() {
+		once, err := s.Run(uint64(seed), sim.Config{Scenario: scenario, FailFast: true})
+		require.NoError(t, err)
+		repeated, err := s.Run(uint64(seed), sim.Config{Scenario: scenario, Repeat: true})
+		require.NoError(t, err)
+		require.Equal(t, once, repeated)
+	}
+}
