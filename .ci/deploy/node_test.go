@@ -48,7 +48,6 @@ type volume struct {
 	Name                  string
 	PersistentVolumeClaim *struct{ ClaimName string }
 	Secret                *struct{ SecretName string }
-	EmptyDir              *struct{}
 }
 
 // A node stands in for the scheduler and a kubelet. It runs the command of each pod with bwrap: as process 1, without
@@ -174,15 +173,12 @@ func (n *node) directory(v volume) string {
 		require.NoError(n.t, os.MkdirAll(dir, 0o700))
 		return dir
 	}
-	dir := n.t.TempDir()
-	if v.EmptyDir != nil {
-		return dir
-	}
 
 	require.NotNil(n.t, v.Secret, "volume %s is of an unsupported kind", v.Name)
 	reply := n.must(http.MethodGet, namespacePath+"/secrets/"+v.Secret.SecretName, "")
 	var secret struct{ Data map[string][]byte }
 	require.NoError(n.t, json.Unmarshal(reply, &secret))
+	dir := n.t.TempDir()
 	for name, data := range secret.Data {
 		require.NoError(n.t, os.WriteFile(filepath.Join(dir, name), data, 0o400))
 	}

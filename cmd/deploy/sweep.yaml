@@ -39,8 +39,8 @@ spec:
               env:
                 - {name: JOB_COMPLETIONS, value: "8"}
               resources:
-                requests: {cpu: "2"}
-                limits: {cpu: "4", memory: 2Gi}
+                requests: {cpu: "2", memory: 2Gi}
+                limits: {cpu: "4", memory: 6Gi} # one worker process per CPU, each with a heap of up to 1 GiB
               securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
               volumeMounts:
                 - {name: findings, mountPath: /findings}
@@ -68,7 +68,7 @@ spec:
               image: ticketing/ticketsim:dev
               args: [report, /findings]
               resources:
-                limits: {cpu: "1", memory: 1Gi}
+                limits: {cpu: "1", memory: 2Gi}
               securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
               volumeMounts:
                 - {name: findings, mountPath: /findings}
