@@ -22,7 +22,10 @@ func (s *search) round() {
 		s.mutate()
 	}
 	if s.best == before {
-		s.restart(1000 * min(s.best.steps, 64))
+		s.restart(500 * min(s.best.steps, 64))
+	}
+	if s.best == before {
+		s.redraw(500 * min(s.best.steps, 64))
 	}
 }
 
@@ -130,6 +133,27 @@ func (s *search) scaleDown(times int) {
 		for i := range prefix {
 			if d := &prefix[i]; d.Value > 0 && random(oneIn) == 0 {
 				d.Value = random(d.Value)
+			}
+		}
+
+		s.branch.Reset(prefix, s.branchSeed)
+		s.run(&s.branch)
+	}
+}
+
+// redraw gives some scenario draws any value, even a higher one, and continues at random. Earlier passes switch off
+// every fault that the best run lacks. This one brings them back, since another fault may show the failure sooner.
+func (s *search) redraw(times int64) {
+	random := newRandom(s.branchSeed)
+	for ; times > 0 && !s.stopped(); times-- {
+		s.branchSeed++
+		prefix := s.edit()[:s.scenarioLen()]
+		oneIn := 4 << random(3)
+		for i := range prefix {
+			if d := &prefix[i]; d.Value > 0 && random(2) == 0 {
+				d.Value = 0
+			} else if random(oneIn) == 0 {
+				d.Value = random(d.N)
 			}
 		}
 

@@ -161,3 +161,20 @@ func TestRestartEscapesLocalMinimum(t *testing.T) {
 		return
 	}
 }
+
+// The shorter failure needs a fault that is switched off, and more new draws than an edit makes.
+func TestShrinkTradesOneFaultForAnother(t *testing.T) {
+	run := func(src choice.Source, _ int64) (bool, int64) {
+		if src.Choose(choice.Label{Stream: choice.Scenario, Name: "resets"}, 2) == 0 {
+			return true, 9
+		}
+		sum := 0
+		for range 5 {
+			sum += src.Choose(choice.Label{Stream: choice.Schedule, Name: "reset"}, 2)
+		}
+		return sum == 5, 5
+	}
+	best, err := shrink.Shrink(nil, run, shrink.Options{})
+	require.NoError(t, err)
+	require.EqualValues(t, 5, best.Steps)
+}
