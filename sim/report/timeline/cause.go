@@ -185,11 +185,11 @@ func (x *causeIndex) replyTo(e *trace.Event) int {
 	return cmp.Or(byOwner, byToken)
 }
 
-// recentLoss returns the end of the connection that carried the request of outcome e, if a client with slack may be
-// reacting to that in a later step. frame is the latest event about writing the request.
+// recentLoss returns the end of the connection that carried the request of outcome e, if the client may be reacting
+// to that. frame is the latest event about writing the request.
 func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
 	end := x.get(lastConnEnd, e.Client, x.ids[subject{lastFrame, e.Client, uint64(e.Op)}])
-	if frame == 0 || end >= x.stepStart {
+	if frame == 0 {
 		return 0
 	}
 	return x.recent(end)

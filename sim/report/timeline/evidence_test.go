@@ -124,6 +124,21 @@ func TestCauses(t *testing.T) {
 	require.Equal(t, [][]int{{}, {1}, {1}, {1, 2}, {1, 3, 4}}, causes)
 }
 
+func TestCloseIsCauseOfOutcomeInSameStep(t *testing.T) {
+	r := NewRecorder()
+	emit := r.Config(sim.Config{}).Event
+	for _, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1, Step: 1},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1, Step: 1},
+		{Kind: trace.ConnClosed, Conn: 1, Step: 2},
+		{Kind: trace.ConnClosed, Conn: 2, Step: 2},
+		{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate, Op: 1, Step: 2},
+	} {
+		emit(&e)
+	}
+	require.Equal(t, []int{1, 2, 3}, r.event(5).Causes)
+}
+
 // If the client matched a reply with the wrong request, that reply is part of the evidence.
 func TestReplyToAnother(t *testing.T) {
 	r := NewRecorder()
