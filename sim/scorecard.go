@@ -18,15 +18,17 @@ type Tally struct {
 	Unobservable uint64 `json:"unobservable,omitempty"` // those whose client cannot exercise it
 	Exercised    uint64 `json:"exercised"`              // those in which the client could have broken it
 	Broken       uint64 `json:"broken"`                 // those in which it did
+	Partial      uint64 `json:"partial,omitempty"`      // exercised runs in which a part of it could not be checked
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 }
 
 // A Status is the conclusion from a [Tally].
 type Status string
 
-// The statuses. Only Held is evidence that the client obeys the rule.
+// The statuses. Only Held is evidence that the client obeys the whole rule.
 const (
 	Held          Status = "held"
+	PartlyChecked Status = "partly checked"
 	Broken        Status = "broken"
 	NotExercised  Status = "not exercised"
 	NotObservable Status = "not observable"
@@ -38,8 +40,10 @@ func (t Tally) Status() Status {
 	switch {
 	case t.Broken > 0:
 		return Broken
-	case t.Exercised > 0:
+	case t.Exercised > t.Partial:
 		return Held
+	case t.Exercised > 0:
+		return PartlyChecked
 	case t.Checked == 0:
 		return NotChecked
 	case t.Unobservable == t.Checked:
@@ -67,6 +71,7 @@ func scorecardOf(seed uint64, checked invariant.Set, score invariant.Score) (s S
 			Unobservable: count(score.Unobservable),
 			Exercised:    count(score.Exercised),
 			Broken:       count(score.Broken),
+			Partial:      count(score.Partial & score.Exercised),
 		}
 		if s[i].Broken > 0 {
 			s[i].FirstSeed = seed
@@ -86,6 +91,7 @@ func (s *Scorecard) add(other *Scorecard) {
 		t.Unobservable += o.Unobservable
 		t.Exercised += o.Exercised
 		t.Broken += o.Broken
+		t.Partial += o.Partial
 	}
 }
 

@@ -35,6 +35,15 @@ func TestScorecardAddsInAnyOrder(t *testing.T) {
 	require.Equal(t, forward, decoded)
 }
 
+func TestHeldNeedsOneFullCheck(t *testing.T) {
+	sum := scorecardOf(1, 0b111, invariant.Score{Exercised: 0b011, Partial: 0b111})
+	other := scorecardOf(2, 0b111, invariant.Score{Exercised: 0b011, Partial: 0b110})
+	sum.add(&other)
+	for i, want := range []Status{Held, PartlyChecked, NotExercised} {
+		require.Equal(t, want, sum[i].Status())
+	}
+}
+
 // Going on after a failure finds more broken rules and keeps the verdict. Each of them can be shown alone.
 func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 	hidden := 0

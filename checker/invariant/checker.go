@@ -50,6 +50,9 @@ func (c *Checker) Reset(config Config) {
 	if !config.Traits.Cancel {
 		c.run.score.Unobservable = cancel.set()
 	}
+	if config.Traits.EveryNode {
+		c.run.score.Partial = moved.set() | notice.set()
+	}
 	for i := range config.Clients {
 		c.clients[i].copyFrom(&client{})
 	}

@@ -90,6 +90,17 @@ func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
 	require.Equal(t, Score{Unobservable: SetOf("cancel")}, c.Score())
 }
 
+func TestScoreAdmitsUncheckedParts(t *testing.T) {
+	hints := SetOf("moved") | SetOf("notice")
+	require.Zero(t, check(t, "dial, dial conn=2 node=1").Score().Partial)
+	require.Equal(t, hints, check(t, "every node: dial").Score().Partial)
+	partial := check(t, "dial, dial conn=2").Score().Partial
+	require.Equal(t, hints|SetOf("backoff"), partial)
+	for _, id := range IDs {
+		require.Equal(t, partial&SetOf(id) != 0, UncheckedPart(id) != "", id)
+	}
+}
+
 func TestOmissionNamesItsEvent(t *testing.T) {
 	f := check(t, "slack: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)

@@ -205,7 +205,10 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 }
 
 func (c *client) dialed(e *trace.Event) {
-	c.redundant = c.redundant || slices.ContainsFunc(c.conns, func(n conn) bool { return n.node == e.Node && !n.down })
+	if slices.ContainsFunc(c.conns, func(n conn) bool { return n.node == e.Node && !n.down }) {
+		c.redundant = true
+		c.score.Partial |= moved.set() | notice.set() | backoff.set()
+	}
 	c.checkHint(e)
 	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0)}
 	if e.Node != trace.None {

@@ -59,4 +59,17 @@ type Score struct {
 	Exercised    Set // the client was in a situation in which it could have broken the invariant
 	Broken       Set // a subset of Exercised
 	Unobservable Set // the client's traits rule out such situations
+	Partial      Set // the client's design kept a part of the invariant from being checked; see [UncheckedPart]
+}
+
+// UncheckedPart names what is not checked if the invariant of the given ID is in [Score.Partial]. It returns "" for an
+// invariant that never is.
+func UncheckedPart(id string) string {
+	switch id {
+	case IDs[moved], IDs[notice]:
+		return "following the hint"
+	case IDs[backoff]:
+		return "the next dial"
+	}
+	return ""
 }

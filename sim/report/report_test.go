@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -43,6 +44,16 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 		require.NoError(t, write(&b))
 		require.Contains(t, b.String(), "ticketsim run 7 --client ./my/client --checks match")
 	}
+}
+
+func TestScorecardNamesUncheckedParts(t *testing.T) {
+	var c sweep.Chunk
+	s := &c.Summary.Scorecard
+	s[slices.Index(invariant.IDs[:], "moved")] = sim.Tally{Checked: 9, Exercised: 5, Partial: 5}
+	s[slices.Index(invariant.IDs[:], "backoff")] = sim.Tally{Checked: 9, Exercised: 5, Partial: 2}
+	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds: following the hint could not be checked")
+	require.Contains(t, ScorecardText(&c), "held in 3 seeds; in 2 more, the next dial could not be checked")
+	require.Contains(t, SummaryText(&c.Summary), "partly checked: moved")
 }
 
 func TestReportsOmitWhatClientLacks(t *testing.T) {

@@ -25,9 +25,15 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		id := invariant.IDs[i]
 		property, _ := sim.FindProperty(id)
 		row := scoreRow{Rule: id, Statement: property.Statement, Status: t.Status()}
+		unchecked := invariant.UncheckedPart(id) + " could not be checked"
 		switch row.Status {
 		case sim.Held:
-			row.Detail = "in " + Plural(t.Exercised, "seed")
+			row.Detail = "in " + Plural(t.Exercised-t.Partial, "seed")
+			if t.Partial > 0 {
+				row.Detail += fmt.Sprintf("; in %s more, %s", FormatNumber(t.Partial), unchecked)
+			}
+		case sim.PartlyChecked:
+			row.Detail = fmt.Sprintf("in %s: %s, the rest held", Plural(t.Partial, "seed"), unchecked)
 		case sim.NotObservable:
 			row.Detail = "for this kind of client"
 		case sim.Broken:
@@ -103,7 +109,7 @@ func ruleRows(s *sim.Scorecard) []row {
 	}
 
 	rows := []row{{Label: "rules", Items: held}}
-	for _, status := range []sim.Status{sim.Broken, sim.NotExercised, sim.NotObservable} {
+	for _, status := range []sim.Status{sim.Broken, sim.PartlyChecked, sim.NotExercised, sim.NotObservable} {
 		if ids := s.With(status); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})
 		}
@@ -128,7 +134,7 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
 }
 
-// scorecardSuite renders the scorecard with a test case per invariant. Those without evidence are skipped.
+// scorecardSuite renders the scorecard with a test case per invariant. Those not fully tested are skipped.
 func scorecardSuite(c *sweep.Chunk) junitSuite {
 	s := junitSuite{Name: "rules of " + c.Label()}
 	for _, row := range scoreRows(c) {
