@@ -8,7 +8,7 @@ import (
 )
 
 // writePage writes the HTML page of a run. For a failure, the page also shows the shrunk counterexample and how the
-// probability of failing grows from step to step.
+// probability of failing grows from step to step. With --why, it marks the cause in the shrunk run too.
 func (c *runCmd) writePage(t *tool, s *sweep.Session, original *replay.File, command string) error {
 	files := []*replay.File{original}
 	commands := []string{command}
@@ -23,9 +23,9 @@ func (c *runCmd) writePage(t *tool, s *sweep.Session, original *replay.File, com
 	r := report.Explain(s, files...)
 	for i, tl := range r.Timelines {
 		tl.Run.Command = commands[i]
-	}
-	if fails {
-		r.Timelines[len(r.Timelines)-1].Estimates = t.findCause(s, original)
+		if fails && (c.Why || files[i] == original) {
+			tl.Estimates = t.findCause(s, files[i])
+		}
 	}
 	return report.WriteFile(c.HTML, r.Write)
 }

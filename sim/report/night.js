@@ -32,7 +32,8 @@ const compact = n => n >= 1e6 ? (n / 1e6).toPrecision(3) + ' M' : n >= 1e4 ? Mat
 const percent = (n, all) => Math.round(100 * n / all) + ' %';
 const share = (n, all) => n === 0 ? 'none' : n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
 const bad = n => ({class: n > 0 ? 'bad' : ''});
-const bar = (part, kind = '') => html('i', {class: 'bar ' + kind}, html('b', {style: `width:${100 * part}%`}));
+const bar = (part, kind = '') =>
+  html('i', {class: 'bar ' + kind}, part > 0 && html('b', {style: `width:max(1px, ${100 * part}%)`}));
 const title = (text, more) => html('h2', text, html('small', ' ' + more));
 const table = (heads, rows) => html('table',
   html('thead', html('tr', heads.map(head => html('th', {scope: 'col'}, head)))), html('tbody', rows));

@@ -23,6 +23,8 @@ const page = {
 
 const idOf = n => `${page.timeline.id}-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
+const turningPointOf = ({estimates}) => estimates.find(estimate => estimate.turning_point);
+const nameOf = timeline => timeline === timelines.at(-1) ? 'the original run' : 'the shrunk run';
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
 // viewsOf returns the filters of a timeline. The last one shows everything.
@@ -35,7 +37,9 @@ function viewsOf(timeline) {
       ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
   }
   if (timeline.causal.length > 0) {
-    views.unshift({name: `what led to it: ${count(timeline.causal.length, 'event')}`, shows: event => event.causal});
+    const turn = turningPointOf(timeline)?.step;
+    const shows = event => event.causal || event.step === turn;
+    views.unshift({name: `what led to it: ${count(timeline.events.filter(shows).length, 'event')}`, shows});
   }
   return views;
 }
@@ -65,6 +69,21 @@ function compare(text, other) {
 
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
 
+// drawCause gives the result of the search for the turning point, if there was one, with a link to its step.
+function drawCause(timeline) {
+  const {estimates, events} = timeline;
+  if (estimates.length === 0) return '';
+  const where = timelines.length > 1 ? ' of ' + nameOf(timeline) : '';
+  const after = turningPointOf(timeline);
+  if (!after) return html('p.cause', `No step${where} stands out as the cause.`);
+  const before = estimates[estimates.indexOf(after) - 1];
+  const event = events.find(event => event.step >= after.step) ?? events.at(-1);
+  return html('p.cause',
+    html('b', 'The cause is ', html('a', {href: `#${timeline.id}-${event.n}`}, `step ${after.step}`), where),
+    `: of ${after.runs} random continuations, ${after.failures} fail this way after it`,
+    ` and ${before.failures} before it.`);
+}
+
 function drawHeader() {
   const {run} = page.timeline;
   const verdict = {assumption: 'broken assumption: '}[run.verdict] ?? run.verdict + ': ';
@@ -79,6 +98,7 @@ function drawHeader() {
     html('div.evidence',
       drawEvidence(page.timeline),
       run.command && command(run.command)),
+    timelines.map(drawCause),
     html('details.tested', html('summary', 'What this run tested, and its parameters'),
       drawSummary(summaries[timelines.indexOf(page.timeline)])));
 }
@@ -97,13 +117,12 @@ function drawViews() {
     select(page.current);
   };
 
-  const name = other === timelines[0] ? 'the shrunk run' : 'the original run';
   fill(byId('views'), html('span', 'Show'),
     viewsOf(page.timeline).map(view =>
       button(view.name, choose(view), {'aria-pressed': String(view.name === page.view.name)})),
     html('span.others',
       picture && button('the history, drawn by Porcupine', () => openPage(picture)),
-      other && button(`${name}: ${count(other.events.length, 'event')}`, change)));
+      other && button(`${nameOf(other)}: ${count(other.events.length, 'event')}`, change)));
 }
 
 // drawLines draws the list of events, and the diagram beside it.
@@ -114,7 +133,7 @@ function drawLines() {
   page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
   const lanes = lanesOf(timeline, page.rows);
   const places = placeLanes(lanes, list.clientWidth);
-  const turn = timeline.estimates.find(estimate => estimate.turning_point)?.step;
+  const turn = turningPointOf(timeline)?.step;
   const items = page.rows.map(row => (row.item = drawRow(row, turn)));
   const blocks = [];
   for (let i = 0; i < items.length; i += 100) blocks.push(html('ol', items.slice(i, i + 100)));
@@ -139,12 +158,12 @@ function drawRow(row, turn) {
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
     numbers.map(badge), html('span', keepUnits(text)),
     showTables && html('small', ` Tables of the reference model: ${event.tables}.`),
-    starts && event.step === turn && html('em', {title: turningPointHelp}, 'turning point'));
+    starts && event.step === turn && html('em', {title: turningPointHelp}, 'the cause'));
   item.classList.toggle('starts', starts);
   item.classList.toggle('cited', numbers.length > 0);
   item.classList.toggle('want', event.kind === 'want');
   item.classList.toggle('fault', event.fault !== undefined);
-  item.classList.toggle('aside', !event.causal && timeline.causal.length > 0);
+  item.classList.toggle('aside', !event.causal && event.step !== turn && timeline.causal.length > 0);
   return item;
 }
 

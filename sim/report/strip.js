@@ -68,7 +68,7 @@ function drawEstimates(timeline, x, y, width) {
     const text = {x: place + (early ? 7 : -7), y: 13, 'text-anchor': early ? 'start' : 'end'};
     const rise = `Failures rise from ${timeline.estimates[turn - 1].failures} to ${failures} in ${runs} continuations.`;
     shapes.push(svg('path.turn', {d: `M${place} 4V${base}`}),
-      svg('text.name', text, svg('tspan.strong', `Step ${step} is the turning point.`), width > 700 && ' ' + rise));
+      svg('text.name', text, svg('tspan.strong', `Step ${step} is the cause.`), width > 700 && ' ' + rise));
   }
   return shapes;
 }

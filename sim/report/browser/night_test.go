@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
@@ -34,6 +35,30 @@ func TestNight(t *testing.T) {
 				require.Equal(t, 3, eval[int](p, `document.querySelectorAll('#nights tbody tr').length`))
 			})
 		}
+	}
+}
+
+// redOrCut is a script that lists the elements that are drawn in red or whose text is cut off.
+const redOrCut = `(() => {
+	document.head.style.color = 'var(--red)';
+	const red = getComputedStyle(document.head).color;
+	return [...document.querySelectorAll('#night-page *')].filter(e => {
+		const {color, backgroundColor, overflowX} = getComputedStyle(e);
+		return e.innerText && color === red || backgroundColor === red ||
+			overflowX === 'hidden' && e.scrollWidth > e.clientWidth;
+	}).map(e => e.outerHTML);
+})()`
+
+func TestGreenNight(t *testing.T) {
+	chunk, err := sweep.Run(t.Context(), sweep.Options{Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: core.Default})
+	require.NoError(t, err)
+	r := &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Nights: []sweep.Night{{Runs: 50}, {Runs: 100}}}
+	var b bytes.Buffer
+	require.NoError(t, r.WriteHTML(&b))
+	for _, width := range []int64{1440, 390} {
+		p := open(t, b.Bytes(), width, 900, "light")
+		p.screenshot(fmt.Sprint("green-", width))
+		require.Empty(t, eval[[]string](p, redOrCut))
 	}
 }
 

@@ -82,6 +82,8 @@ func TestRun(t *testing.T) {
 				p := open(t, text, width, 900, scheme)
 				p.requireReadable()
 				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
+				require.Equal(t, "ticketsim run 1 --shrink",
+					eval[string](p, `document.querySelector('header code').innerText`))
 				p.screenshot(name + "-short")
 				p.click("the original run")
 				p.requireReadable()
@@ -89,6 +91,19 @@ func TestRun(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The page links to the cause and shows it, even if no causal link leads there.
+func TestCauseIsMarked(t *testing.T) {
+	r := failure(t, "swarm")
+	original := r.Timelines[1]
+	aside := original.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step > 0 && !e.Causal })
+	step := aside[len(aside)/2].Step
+	original.Estimates = []timeline.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 9, TurningPoint: true}}
+	p := open(t, render(t, r), 1440, 900, "light")
+	require.Equal(t, fmt.Sprint("step ", step), eval[string](p, `document.querySelector('.cause a').innerText`))
+	p.click("the original run")
+	require.Equal(t, fmt.Sprint(step), eval[string](p, `document.querySelector('.line:has(em) a').textContent`))
 }
 
 func TestFilterStepAndLink(t *testing.T) {
