@@ -50,6 +50,9 @@ func (c *checkCmd) Run(t *tool) error {
 	if c.HTML != "" && len(c.Files) > 1 {
 		return errors.New("--html: give one history at a time")
 	}
+	if err := t.checkOutputs(c.Files, output{flag: "--html", name: c.HTML}); err != nil {
+		return err
+	}
 
 	chk := checker.New()
 	chk.Budget = c.Budget

@@ -31,6 +31,9 @@ func (c *exploreCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
+	if err := t.checkOutputs(nil, output{flag: "--record", name: c.Record, isNew: true}); err != nil {
+		return err
+	}
 	for _, s := range scopes {
 		if t.ctx.Err() == nil {
 			err = errors.Join(err, c.explore(t, s))
@@ -51,10 +54,6 @@ func (c *exploreCmd) scopes() ([]string, error) {
 		return nil, fmt.Errorf("--max-depth: %d is not in 1..%d", c.MaxDepth, explore.MaxDepth)
 	case c.Record != "" && c.Scope == "":
 		return nil, errors.New("--record: needs --scope")
-	case c.Record != "":
-		if err := checkNew(c.Record); err != nil {
-			return nil, fmt.Errorf("--record: %w", err)
-		}
 	}
 
 	if c.Scope != "" {

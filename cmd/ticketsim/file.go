@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"ticketing/sim/replay"
 )
@@ -21,11 +22,80 @@ func readFile(name string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// checkNew returns an error if the named file exists or its directory does not.
-func checkNew(name string) error {
-	if _, err := os.Stat(filepath.Dir(name)); err != nil {
+// An output is a file that a command is going to write.
+type output struct {
+	flag  string // such as "--html"
+	name  string // empty if the flag is absent
+	isNew bool   // the file must not exist yet
+}
+
+// checkOutputs returns an error if an output has no directory, or would overwrite an input or another output. Commands
+// call it before they do any work. The input "-" stands for stdin, and inputs that name no file are ignored.
+func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
+	for i, o := range outputs {
+		if o.name == "" {
+			continue
+		}
+		for _, in := range inputs {
+			if sameFile(in, o.name) || in == "-" && t.isStdin(o.name) {
+				return fmt.Errorf("%s: %s would overwrite the input %s", o.flag, o.name, in)
+			}
+		}
+		for _, other := range outputs[:i] {
+			if other.name != "" && sameDestination(other.name, o.name) {
+				return fmt.Errorf("%s: %s is also the output of %s", o.flag, o.name, other.flag)
+			}
+		}
+		if err := o.check(); err != nil {
+			return fmt.Errorf("%s: %w", o.flag, err)
+		}
+	}
+	return nil
+}
+
+func (o output) check() error {
+	if _, err := os.Stat(filepath.Dir(o.name)); err != nil {
 		return err
 	}
+	switch info, err := os.Stat(o.name); {
+	case o.isNew:
+		return checkNew(o.name)
+	case err == nil && info.IsDir():
+		return fmt.Errorf("%s is a directory", o.name)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	default:
+		return err
+	}
+}
+
+// sameFile reports whether two names lead to one existing file, by any path or link.
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+// sameDestination is like sameFile for files that need not exist yet. It ignores case, as some file systems do.
+func sameDestination(a, b string) bool {
+	dirA, baseA := filepath.Split(a)
+	dirB, baseB := filepath.Split(b)
+	return sameFile(a, b) || strings.EqualFold(baseA, baseB) && sameFile(dirA+".", dirB+".")
+}
+
+// isStdin reports whether stdin is redirected from the named file.
+func (t *tool) isStdin(name string) bool {
+	f, ok := t.stdin.(*os.File)
+	if !ok {
+		return false
+	}
+	in, inErr := f.Stat()
+	named, err := os.Stat(name)
+	return inErr == nil && err == nil && os.SameFile(in, named)
+}
+
+// checkNew returns an error if the named file exists.
+func checkNew(name string) error {
 	if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
 		return errors.Join(err, fmt.Errorf("%s: %w", name, fs.ErrExist))
 	}

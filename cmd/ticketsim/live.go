@@ -55,6 +55,12 @@ func (c *liveCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
+	if err := t.checkOutputs([]string{c.SecretFile, c.CA}, output{flag: "--out", name: c.Out, isNew: true}); err != nil {
+		return err
+	}
+	if err := c.checkService(t, o); err != nil {
+		return err
+	}
 
 	var out *os.File
 	if c.Out != "" { // fail now rather than after hours of recording
@@ -86,6 +92,34 @@ func (c *liveCmd) Run(t *tool) error {
 		err = errors.Join(history.WriteText(out, h), out.Close())
 	}
 	return errors.Join(c.check(t, h, r), err, context.Cause(t.ctx))
+}
+
+// reachTimeout limits the wait for a first connection to the service.
+const reachTimeout = 3 * time.Second
+
+// checkService returns an error if no request can be sent to the service. It tries to acquire a key of its own, without
+// faults. A service that is only electing a leader passes.
+func (c *liveCmd) checkService(t *tool, o client.Options) error {
+	o.Dial = nil
+	o.Logger = slog.New(slog.DiscardHandler)
+	o.ConnectTimeout = max(o.ConnectTimeout, min(c.For, reachTimeout))
+	probe, err := client.New(o)
+	if err != nil {
+		return err
+	}
+	defer probe.Close(t.ctx)
+
+	key := fmt.Sprintf("live-%x", time.Now().UnixNano())
+	_, _, err = probe.Acquire(t.ctx, key, client.AcquireOptions{Wait: time.Second, Lease: time.Second})
+	switch {
+	case t.ctx.Err() != nil:
+		return context.Cause(t.ctx)
+	case errors.Is(err, client.ErrAuthFailed):
+		return exitWith(statusUnknown, "the service rejects the secret: check --secret-file or TICKETSIM_SECRET")
+	case errors.Is(err, client.ErrNotSent) && !errors.Is(err, client.ErrNoLeader):
+		return exitWith(statusUnknown, "cannot reach the service at %s: %v", strings.Join(c.Addr, ","), err)
+	}
+	return nil
 }
 
 // checkFlags rejects numbers that are out of range and addresses that do not resolve.

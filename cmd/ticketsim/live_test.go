@@ -108,18 +108,18 @@ func writeJepsen(t *testing.T, file string) {
 	require.NoError(t, os.WriteFile(file+".edn", []byte(edn.String()), 0o600))
 }
 
-// A run without grants is unknown rather than a pass, and reports the cause.
-func TestLiveWithoutGrants(t *testing.T) {
+// If the service cannot be used, the only line of output says why.
+func TestLiveWithoutService(t *testing.T) {
 	server := clienttest.New(clienttest.Options{TCP: true})
 	t.Setenv("TICKETSIM_SECRET", "another-one")
 	s, output := runLive(server, "--callers", "40", "--for", "1s")
 	require.Equal(t, statusUnknown, s, output)
-	require.Contains(t, output, "authentication failed")
+	require.Regexp(t, `^ticketsim: the service rejects the secret.*\n$`, output)
 	require.NotContains(t, output, "another-one")
 	server.Close()
 	s, output = runLive(server, "--for", "100ms")
 	require.Equal(t, statusUnknown, s, output)
-	require.Contains(t, output, "refused")
+	require.Regexp(t, `^ticketsim: cannot reach the service at .*refused.*\n$`, output)
 }
 
 func TestLiveOverTLS(t *testing.T) {

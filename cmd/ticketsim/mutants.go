@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"path/filepath"
 	"runtime"
 	"slices"
 
@@ -50,6 +51,9 @@ func (c *mutantsCmd) Run(t *tool) error {
 	if _, err := path.Match(c.Only, ""); err != nil {
 		return fmt.Errorf("--only: %w", err)
 	}
+	if err := c.checkFiles(t); err != nil {
+		return err
+	}
 
 	o := mutants.Options{
 		Dir: c.Dir, Only: c.Only, Generic: c.Generic, Client: c.Client, Labels: c.Label,
@@ -78,6 +82,26 @@ func (c *mutantsCmd) Run(t *tool) error {
 	}
 
 	return errors.Join(err, table.verdict(c.Min))
+}
+
+// checkFiles returns an error if --dir cannot be read, or if --table cannot be written or may overwrite a patch.
+func (c *mutantsCmd) checkFiles(t *tool) error {
+	if filepath.Ext(c.Table) == ".patch" {
+		return fmt.Errorf("--table: %s has the name of a patch", c.Table)
+	}
+	var patches []string
+	if c.Dir != "" {
+		entries, err := os.ReadDir(c.Dir)
+		if err != nil {
+			return fmt.Errorf("--dir: %w", err)
+		}
+		for _, e := range entries {
+			if filepath.Ext(e.Name()) == ".patch" {
+				patches = append(patches, filepath.Join(c.Dir, e.Name()))
+			}
+		}
+	}
+	return t.checkOutputs(patches, output{flag: "--table", name: c.Table})
 }
 
 type mutantTable struct {

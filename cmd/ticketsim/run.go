@@ -50,10 +50,12 @@ func (c *runCmd) Run(t *tool) error {
 
 // runOne runs a single seed or replay file, fills in r and prints it.
 func (c *runCmd) runOne(t *tool, r *runReport) error {
-	if c.Record != "" {
-		if err := checkNew(c.Record); err != nil {
-			return fmt.Errorf("--record: %w", err)
-		}
+	if err := t.checkOutputs([]string{c.Target, string(c.Client)},
+		output{flag: "--record", name: c.Record, isNew: true},
+		output{flag: "--history", name: c.History},
+		output{flag: "--html", name: c.HTML},
+	); err != nil {
+		return err
 	}
 
 	s, file, err := c.load(t, r)
