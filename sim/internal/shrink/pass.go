@@ -158,7 +158,19 @@ func (s *search) redraw(times int64) {
 		}
 
 		s.branch.Reset(prefix, s.branchSeed)
-		s.run(&s.branch)
+		if s.run(&s.branch) {
+			s.zeroScenario()
+			return // the cheaper passes go on from here
+		}
+	}
+}
+
+// zeroScenario zeroes each scenario draw that the failure does not need.
+func (s *search) zeroScenario() {
+	for i := 0; i < s.scenarioLen(); i++ {
+		if s.draws[i].Value != 0 {
+			s.try(zero(s.edit(), i, i+1))
+		}
 	}
 }
 

@@ -165,7 +165,7 @@ func TestRestartEscapesLocalMinimum(t *testing.T) {
 // The shorter failure needs a fault that is switched off, and more new draws than an edit makes.
 func TestShrinkTradesOneFaultForAnother(t *testing.T) {
 	run := func(src choice.Source, _ int64) (bool, int64) {
-		if src.Choose(choice.Label{Stream: choice.Scenario, Name: "resets"}, 2) == 0 {
+		if src.Choose(choice.Label{Stream: choice.Scenario, Name: "scenario.resets"}, 2) == 0 {
 			return true, 9
 		}
 		sum := 0
