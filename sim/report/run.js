@@ -158,7 +158,7 @@ function drawRow(row, turn) {
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
     numbers.map(badge), html('span', keepUnits(text)),
     showTables && html('small', ` Tables of the reference model: ${event.tables}.`),
-    starts && event.step === turn && html('em', {title: turningPointHelp}, 'the cause'));
+    starts && event.step === turn && html('em', {title: turningPointHelp}, 'this step is the cause'));
   item.classList.toggle('starts', starts);
   item.classList.toggle('cited', numbers.length > 0);
   item.classList.toggle('want', event.kind === 'want');
