@@ -123,8 +123,9 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n a deep copy of src, reusing n's memory. Probes and incidents are not copied.
+// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps its probes and has no incidents.
 func (n *Net) CopyFrom(src *Net) {
+	n.incidents = n.incidents[:0]
 	n.opts = src.opts
 	n.base = src.base
 	n.healed = src.healed

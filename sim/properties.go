@@ -72,7 +72,7 @@ var properties = []checker.Property{
 		ID:        ContractViolation,
 		Statement: "The client keeps the contract of sim.Client.",
 		Rules:     []string{"generations", "order", "torn-stream"},
-		Title:     "The client produced an effect that cannot be performed.",
+		Title:     "The client produced an effect that cannot be performed, or misused a buffer.",
 	},
 	{
 		ID:        ClientDeterminism,

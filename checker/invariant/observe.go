@@ -198,7 +198,7 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 		g.held = true
 		c.checkHolder(g)
 	case k.reply.frame == wire.OpGranted:
-		c.addOrphan(c.grant(name{id: k.reply.token, key: k.key, release: true}), false)
+		c.addOrphan(c.addGrant(name{id: k.reply.token, key: k.key, release: true}), false)
 	case e.Outcome != trace.NotSent && !k.sent || k.suspect:
 		c.unseen = true
 	}

@@ -48,8 +48,11 @@ func (s *Session) checkFailure(first sim.Result) sim.Result {
 	e, ok := s.examined[signature]
 	if !ok || first.Seed < e.before.Seed || first.Step < e.before.Step {
 		e = examination{before: first, after: s.repeat(&first)}
-		if e.after.Signature() != signature && !sim.NeedsRepeat(e.after.Property) {
+		switch {
+		case !Fails(&e.after):
 			return unrepeatable(first, e.after)
+		case e.after.Signature() != signature && !sim.NeedsRepeat(e.after.Property):
+			return e.after // This is what the seed shows by itself.
 		}
 		if s.examined == nil || len(s.examined) == examinedMax {
 			s.examined = map[string]examination{}
