@@ -17,7 +17,8 @@ const (
 	ContractViolation = adapter.PropertyContract
 	Quiescence        = cluster.PropertyQuiescence
 	SlotLeak          = core.PropertyLeak
-	Hang              = adapter.PropertyHang // for a client in this process, the watchdog of package sweep detects it
+	Hang              = adapter.PropertyHang
+	Crash             = "crash" // see sweep.Isolate
 	Clone             = "clone-differs"
 	ClientDeterminism = adapter.PropertyDeterminism
 	Nondeterminism    = "nondeterminism"
@@ -62,6 +63,11 @@ var properties = []checker.Property{
 		ID:        Panic,
 		Statement: "The client does not panic.",
 		Title:     "The client panicked.",
+	},
+	{
+		ID:        Crash,
+		Statement: "The client does not end the process, as a stack overflow, a fatal error or os.Exit does.",
+		Title:     "The client crashed the process.",
 	},
 	{
 		ID:        Hang,

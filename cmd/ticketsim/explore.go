@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/sim"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/explore"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
@@ -115,7 +113,8 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 		return failed // an infinite run cannot be replayed
 	}
 
-	session := sweep.NewSession(core.New(t.newCore))
+	session := sweep.NewSession(t.core)
+	defer session.Close()
 	file, res, err := v.Replay(session)
 	if err != nil {
 		return exitWith(statusInternal, "%s: %v", x.Scope, err)
@@ -127,7 +126,7 @@ func (c *exploreCmd) violation(t *tool, x *exploration) error {
 		return failed
 	}
 
-	file.Build = sim.Fingerprint()
+	file.Build = session.Build()
 	file.Comment = x.Counterexample
 	x.Command = report.Command("run", c.Record)
 	return errors.Join(failed, saveNew(c.Record, file))

@@ -28,6 +28,8 @@ import (
 	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/sweep"
 )
 
 const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock
@@ -61,6 +63,7 @@ type tool struct {
 
 	// newCore creates the client core under test. Tests substitute faulty ones.
 	newCore func(demux.Options) (demux.Core, error)
+	core    *adapter.Adapter // the adapter for newCore
 
 	// Only tests set these.
 	chunkSeeds uint64   // overrides the chunk size of sweeps
@@ -70,6 +73,7 @@ type tool struct {
 func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
 
 func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
+	isolated := sweep.Isolate(core.New(newCore)) // does not return in a worker process
 	stderr := newTerminal()
 	return &tool{
 		ctx:     untilSignal(),
@@ -77,6 +81,7 @@ func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
 		out:     bufio.NewWriter(results{terminal: stderr, stdout: os.Stdout}),
 		stderr:  stderr,
 		newCore: newCore,
+		core:    isolated,
 	}
 }
 

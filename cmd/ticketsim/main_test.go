@@ -9,12 +9,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/adapter/core"
 )
 
 // testTool returns a tool with the given output streams.
 func testTool(stdout, stderr io.Writer) *tool {
 	return &tool{
 		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr}, newCore: newCore,
+		core: core.Default,
 	}
 }
 

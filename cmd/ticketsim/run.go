@@ -81,8 +81,8 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	c.replay(s, file, r)
 	err = replayError(&r.Replayed)
 	switch {
-	case c.Why && r.Result.Property == sim.Hang:
-		err = errors.Join(err, errors.New("--why: the cause is the step that hangs"))
+	case c.Why && sweep.Crashed(&r.Result):
+		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
 	case c.Why && r.State.Fails():
 		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
 	case c.Why:

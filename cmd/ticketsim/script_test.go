@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,14 +11,12 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
-	"ticketing/sim"
 	"ticketing/sim/sweep"
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
-// outcome; and tickethang, whose core loops forever on a cancellation.
+// outcome; and ticketcrash, whose core is crashingStep.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": main,
@@ -27,15 +26,9 @@ func TestMain(m *testing.M) {
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
 			os.Exit(int(t.run(os.Args[1:])))
 		},
-		"tickethang": func() {
-			sim.Fingerprint() // computing the fingerprint can take longer than the limit below
-			sweep.StepCPU = 50 * time.Millisecond
-			loop := func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-				for rounds := 0; in.Kind == demux.InputCancel; rounds++ {
-				}
-				return core.Step(now, in)
-			}
-			os.Exit(int(newTool(demuxtest.New(loop)).run(os.Args[1:])))
+		"ticketcrash": func() {
+			sweep.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
+			os.Exit(int(newTool(demuxtest.New(crashingStep)).run(os.Args[1:])))
 		},
 	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/sweep"
 )
@@ -106,7 +105,7 @@ var buildGuest = wasm.Build
 // adapter returns the named client. It compiles each guest only once.
 func (t *tool) adapter(name string) (*adapter.Adapter, error) {
 	if name == sim.CoreClient {
-		return core.New(t.newCore), nil
+		return t.core, nil
 	}
 	if i := slices.IndexFunc(t.guests, func(a *adapter.Adapter) bool { return a.Name == name }); i >= 0 {
 		return t.guests[i], nil

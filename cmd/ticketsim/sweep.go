@@ -166,7 +166,10 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	case errors.Is(err, sweep.ErrFindingsMax):
 		early = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 		err = nil
-	case errors.Is(err, sweep.ErrHang):
+	case errors.Is(err, sweep.ErrWorker):
+		early = exitWith(statusInternal, "%v", err)
+		err = nil
+	case errors.Is(err, sweep.ErrCrashesMax):
 		early = exitWith(statusUnknown, "%v", err)
 		err = nil
 	}

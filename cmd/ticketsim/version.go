@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 // versionFlag prints the version instead of running a command.
@@ -20,7 +20,7 @@ func (versionFlag) BeforeReset(k *kong.Kong) error {
 		version = build.Main.Version // includes the commit if the build had VCS information
 	}
 	fmt.Fprintf(k.Stdout, "ticketsim %s, build %v, %s %s/%s\n",
-		version, sim.Fingerprint(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		version, sweep.NewSession(nil).Build(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	k.Exit(0)
 	return nil
 }

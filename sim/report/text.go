@@ -32,7 +32,7 @@ func Describe(r *sim.Result) string {
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
-	if sweep.Hangs(res) { // Recording a timeline would hang again.
+	if sweep.Crashed(res) { // Recording a timeline would repeat the crash, which can take seconds.
 		return Describe(res)
 	}
 	return timeline.Of(s, f).Text() + Describe(res)

@@ -90,8 +90,14 @@ func (o Options) config() sim.Config {
 }
 
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
+//
+// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest, the test
+// binary is started again as a worker process, in which the test runs up to this call.
 func Run(t *testing.T, o Options) {
 	t.Helper()
+	if !isolate(t, &o) {
+		return
+	}
 	o, err := o.resolve(t.Context(), testing.Short())
 	if err != nil {
 		t.Fatal(err)
@@ -108,6 +114,9 @@ func Run(t *testing.T, o Options) {
 
 // Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
 // expects a client to fail. It returns an error if the options are invalid, or the client cannot be built or started.
+//
+// Unlike [Run], it survives a crash or hang only if the client is a guest or comes from [sweep.Isolate]. It then
+// stops.
 func Failures(o Options) (failures []sim.Result, err error) {
 	if o, err = o.resolve(context.Background(), false); err != nil {
 		return nil, err
@@ -127,7 +136,7 @@ func Failures(o Options) (failures []sim.Result, err error) {
 			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
 			failures = append(failures, res)
 		}
-		if len(failures) == failuresMax {
+		if len(failures) == failuresMax || sweep.Crashed(&res) {
 			break
 		}
 	}

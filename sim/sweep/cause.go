@@ -24,8 +24,11 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 // which the probability rises most.
 //
 // The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
-// is done, FindCause returns the estimates so far.
+// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed].
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []timeline.Estimate) {
+	if isCrash(f.Property) {
+		return nil
+	}
 	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))
 	insert := func(i int, step int64) {
 		s.progress(int64(len(estimates)*s.branchRuns()), int64(estimatesMax*s.branchRuns()))
@@ -70,8 +73,8 @@ func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
 		if err == nil && f.Expects(res) {
 			e.Failures++
 		}
-		if Hangs(&res) {
-			break // Each further hang would leak another busy goroutine.
+		if Crashed(&res) {
+			break // Each further crash could take seconds.
 		}
 	}
 	return e

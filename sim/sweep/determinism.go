@@ -22,7 +22,7 @@ func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEv
 // the one that produced first. Failures that are like one that it has examined cost nothing.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	switch {
-	case Hangs(&first):
+	case Crashed(&first):
 		return first
 	case Fails(&first):
 		return s.checkFailure(first)

@@ -16,11 +16,12 @@ import (
 // The values of [sim.Result.Property] for the internal errors that a [Session] detects.
 const (
 	SimulatorPanic = "simulator-panic" // code outside the client panicked
+	SimulatorCrash = "simulator-crash" // code outside the client ended a worker process
 	SimulatorHang  = "simulator-hang"  // code outside the client hung
 	AdapterError   = "adapter-error"   // the client could not be tested
 )
 
-// A Session wraps a [sim.Runner] and turns panics and hangs into results, so that their seeds are not lost. It also
+// A Session wraps a [sim.Runner] and turns panics and crashes into results, so that their seeds are not lost. It also
 // replays, shrinks and analyzes failures. A Session is not safe for concurrent use.
 type Session struct {
 	// Progress, if not nil, is called periodically by Shrink, which counts steps, and by FindCause, which counts runs.
@@ -29,18 +30,23 @@ type Session struct {
 
 	adapter *adapter.Adapter
 	runner  *sim.Runner
-	hung    bool // a run has hung, and its goroutine is still using the CPU
+	process *process           // nil unless the client is isolated
+	onStep  func(*sim.Cluster) // if not nil, called after each step of every run
+	crashed bool               // a run has crashed the process
 
 	examined map[string]examination // by signature; see CheckDeterminism
 }
 
 // NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
 func NewSession(a *adapter.Adapter) *Session {
-	return &Session{adapter: cmp.Or(a, core.Default), runner: sim.NewRunner(a)}
+	return &Session{adapter: cmp.Or(a, core.Default), runner: sim.NewRunner(a), process: newProcess(a)}
 }
 
-// Close is like [sim.Runner.Close].
-func (s *Session) Close() error { return s.runner.Close() }
+// Close is like [sim.Runner.Close], and also ends the worker process.
+func (s *Session) Close() error {
+	s.process.stop()
+	return s.runner.Close()
+}
 
 // Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
 // Computing it runs only the core, so it is cheap for any client.
@@ -55,25 +61,19 @@ func (s *Session) progress(done, total int64) {
 	}
 }
 
-// Run is like [sim.Runner.Run], but reports a step that exceeds [StepCPU] or [StepMemory] as a hang. The goroutine of
-// that step is leaked. The only error is an unknown scenario.
+// Run is like [sim.Runner.Run], but the only error is an invalid c.
+//
+// If the client comes from [Isolate], Run first tries the run in a worker process, which doubles its cost. If that
+// crashes or hangs, the callbacks of c see the run up to that point, and the result is [Crashed]. This requires that
+// c.Source is nil or supported by choice.TakeSnapshot.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
-	var (
-		res sim.Result
-		err error
-		m   monitor
-	)
-	c = m.instrument(c)
-	stack, ok := watch(&m.progress, func() { res, err = s.run(seed, c) })
-	if !ok {
-		s.runner = sim.NewRunner(s.adapter)
-		s.hung = true
-		return m.hangResult(seed, s.runner.Spec(c), stack), nil
+	if s.process != nil {
+		return s.runIsolated(seed, c)
 	}
-	return res, err
+	return s.run(seed, c)
 }
 
-// run is Run without the watchdog.
+// run is Run without the worker process.
 func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -86,6 +86,9 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 		}
 	}()
 
+	if s.onStep != nil {
+		c.Step = chain(c.Step, s.onStep)
+	}
 	res, err = s.runner.Run(seed, c)
 	if err == nil {
 		return res, nil

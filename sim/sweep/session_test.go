@@ -2,14 +2,11 @@ package sweep_test
 
 import (
 	"context"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
@@ -115,50 +112,6 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)
 		require.Equal(t, sweep.StillFails, s.Replay(again, sim.Config{}).State)
-	}
-}
-
-func TestHang(t *testing.T) {
-	defer func(cpu time.Duration, memory uint64) {
-		sweep.StepCPU, sweep.StepMemory = cpu, memory
-	}(sweep.StepCPU, sweep.StepMemory)
-	for name, c := range map[string]struct {
-		cpu    time.Duration
-		memory uint64
-		loop   func(leak *[][]byte)
-	}{
-		"time": {cpu: 50 * time.Millisecond, memory: 1 << 40, loop: func(*[][]byte) {}},
-		"memory": {cpu: time.Hour, memory: 32 << 20, loop: func(leak *[][]byte) {
-			*leak = append(*leak, make([]byte, 1<<18))
-			time.Sleep(time.Millisecond)
-		}},
-	} {
-		sweep.StepCPU, sweep.StepMemory = c.cpu, c.memory
-		var release atomic.Bool // lets the hung goroutines finish
-		o := sweep.Options{Spec: sim.Spec{Scenario: "cancel-storm"}, Seeds: sweep.Range{To: 4096}, Workers: 1}
-		o.Adapter = core.New(demuxtest.New(
-			func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-				var leak [][]byte
-				for in.Kind == demux.InputCancel && !release.Load() {
-					c.loop(&leak)
-				}
-				return core.Step(now, in)
-			}))
-		total, err := sweep.Run(context.Background(), o)
-		require.ErrorIs(t, err, sweep.ErrHang)
-		require.Equal(t, 1, total.Signatures())
-		f := total.Findings[0]
-		require.Equal(t, "violation hang", f.Signature, name)
-		require.Equal(t, "cancel-storm", f.Example.Scenario)
-		require.Contains(t, f.Example.Evidence[1], "at ticketing/client/demux")
-
-		again := sim.Config{Scenario: "cancel-storm"}
-		bad, res, err := replay.Record(sweep.NewSession(o.Adapter), f.Example.Seed, again)
-		require.NoError(t, err)
-		require.Equal(t, f.Example.Step, res.Step)
-		state := sweep.NewSession(nil).Replay(bad, sim.Config{}).State
-		require.Equal(t, sweep.Passes, state, "the real client does not hang")
-		release.Store(true)
 	}
 }
 

@@ -21,7 +21,7 @@ const startSteps = 32
 // Shrink searches for the shortest run with the same signature as f. If ctx is done or its budget of steps
 // runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
 //
-// Shrink returns f and an error if f is not a reproducible violation, or hangs.
+// Shrink returns f and an error if f is not a reproducible violation, or is [Crashed].
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
 	switch {
 	case f.Verdict == sim.Pass:
@@ -30,8 +30,8 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
 	case sim.NeedsRepeat(f.Property):
 		return f, false, errors.New("a difference between two runs cannot be shrunk")
-	case f.Property == sim.Hang:
-		return f, false, errors.New("a run that hangs cannot be shrunk")
+	case isCrash(f.Property):
+		return f, false, errors.New("a run that crashes or hangs cannot be shrunk")
 	}
 
 	var steps int64
@@ -46,7 +46,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
 		Steps:      budget,
 		StartSteps: startSteps,
-		Stop:       func() bool { return ctx.Err() != nil || s.hung },
+		Stop:       func() bool { return ctx.Err() != nil || s.crashed },
 	})
 	if err != nil {
 		return f, false, err

@@ -6,7 +6,8 @@
 //   - [Run] runs a sweep and groups its failures by signature into findings.
 //   - A [Store] checkpoints the chunks in a directory and keeps a replay file for each finding.
 //   - [ReadResults] merges such directories and tracks each finding from night to night.
-//   - A [Session] runs, replays and shrinks a single simulation, and survives panics and hangs.
+//   - A [Session] runs, replays and shrinks a single simulation.
+//   - [Isolate] moves the client into worker processes, so that all of these survive its crashes and hangs.
 //
 // Package [ticketing/sim/report] renders the results.
 package sweep
@@ -17,7 +18,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -26,6 +26,9 @@ import (
 // batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
 // progress, so a slow client gets smaller ones.
 const batchSeeds = 128
+
+// crashesMax is the number of crashed runs at which a sweep stops. Each can take seconds.
+const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
 type Options struct {
@@ -49,15 +52,15 @@ type Options struct {
 
 // The errors with which [Run] stops before it has run all seeds.
 var (
-	// ErrHang means that a run hung. Its goroutine cannot be killed and would compete with the workers for the CPU.
-	ErrHang = errors.New("a run hangs, so the sweep ended early")
+	// ErrCrashesMax means that five runs have crashed or hung their worker process.
+	ErrCrashesMax = errors.New("too many runs crash or hang, so the sweep ended early")
 	// ErrFindingsMax means that the sweep reached Options.FindingsMax.
 	ErrFindingsMax = errors.New("the sweep reached its limit of findings and ended early")
 )
 
 // Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. The sum is valid even
-// with an error, which is the first error of o.Chunk, [ErrHang] or [ErrFindingsMax]. Neither failing seeds nor
-// cancellation are errors.
+// with an error, which is the first error of o.Chunk, [ErrWorker], [ErrCrashesMax] or [ErrFindingsMax]. Neither failing
+// seeds nor cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
 	session := NewSession(o.Adapter)
@@ -77,7 +80,7 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	workers.Wait()
 
 	var early error
-	if ctx.Err() == nil && s.openTask() != nil {
+	if ctx.Err() == nil && (len(s.tasks) > 0 || s.openTask() != nil) {
 		early = s.stopReason()
 	}
 	for _, t := range s.tasks {
@@ -87,14 +90,6 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	}
 	return &s.total, cmp.Or(s.err, early)
 }
-
-// fingerprint caches sim.Fingerprint. It is 0 if the client hangs in one of the runs from which the fingerprint is
-// computed; a sweep will then hit that hang too, and report it.
-var fingerprint = sync.OnceValue(func() sim.Hash {
-	var hash, progress atomic.Uint64
-	watch(&progress, func() { hash.Store(uint64(sim.Fingerprint())) })
-	return sim.Hash(hash.Load())
-})
 
 // A scheduler splits a sweep into tasks, hands batches of them to the workers, and joins the results into chunks.
 type scheduler struct {
@@ -110,7 +105,8 @@ type scheduler struct {
 	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
 	seen      Sum     // seed count and findings of all finished batches, plus Options.Known
 	total     Chunk   // sum of the committed chunks
-	hung      bool    // a run has hung
+	crashes   int     // runs that have crashed a worker process
+	workerErr error   // first error of a worker
 	err       error   // first error of Options.Chunk; written under both mutexes
 }
 
@@ -135,17 +131,34 @@ func (t *task) add(c Chunk) {
 
 // work is the loop of a worker goroutine.
 func (s *scheduler) work(ctx context.Context) {
-	w := newWorker(&s.Options)
+	w := newWorker(s.Adapter)
 	defer w.close()
+	var t *task
+	var seeds Range // a crash leaves the rest of a batch here
 	for ctx.Err() == nil {
-		t, batch := s.take()
-		if t == nil {
-			return
+		if seeds.len() == 0 {
+			if t, seeds = s.take(); t == nil {
+				return
+			}
 		}
-		if s.finish(t, batch, w.run(batch)) {
+		sum, crashed, err := w.run(s.Spec, batch{First: seeds.From, End: seeds.To})
+		if sum.Seeds > 0 && s.finish(t, seeds, sum) {
 			s.commit(&t.done[0])
 		}
+		seeds.From += sum.Seeds
+		if (crashed || err != nil) && !s.tolerate(err) {
+			return
+		}
 	}
+}
+
+// tolerate records the error of a worker or, if err is nil, a crashed run. It reports whether the sweep goes on.
+func (s *scheduler) tolerate(err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.crashes++
+	s.workerErr = cmp.Or(s.workerErr, err)
+	return s.stopReason() == nil
 }
 
 // take returns the next batch and its task. The task is nil when the sweep is over.
@@ -166,8 +179,10 @@ func (s *scheduler) take() (t *task, batch Range) {
 // stopReason returns the reason to stop the sweep early, or nil.
 func (s *scheduler) stopReason() error {
 	switch {
-	case s.hung:
-		return ErrHang
+	case s.workerErr != nil:
+		return s.workerErr
+	case s.crashes >= crashesMax:
+		return ErrCrashesMax
 	case s.FindingsMax > 0 && s.seen.Signatures() >= s.FindingsMax:
 		return ErrFindingsMax
 	}
@@ -200,9 +215,6 @@ func (s *scheduler) finish(t *task, batch Range, sum Sum) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if sum.Seeds < batch.len() { // Only a hang cuts a batch short.
-		s.hung = true
-	}
 	s.seen.Seeds += sum.Seeds
 	s.seen.addFindings(sum.Findings...)
 	if s.Progress != nil {

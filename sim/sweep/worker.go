@@ -1,56 +1,70 @@
 package sweep
 
 import (
-	"sync/atomic"
+	"fmt"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 )
 
-// A worker runs batches of seeds, one at a time.
+// A batch is the consecutive seeds from First up to, but not including, End.
+type batch struct {
+	First, End   uint64
+	UntilFailure bool // stop after the first seed that fails
+}
+
+// A worker runs batches, one at a time.
 type worker struct {
-	*Options
+	process  *process // nil unless the client is isolated
 	primary  *Session
 	verifier *Session // reruns seeds for the determinism check
 }
 
-func newWorker(o *Options) worker {
-	return worker{Options: o, primary: NewSession(o.Adapter), verifier: NewSession(o.Adapter)}
+func newWorker(a *adapter.Adapter) *worker {
+	return &worker{process: newProcess(a), primary: NewSession(a), verifier: NewSession(a)}
 }
 
 func (w *worker) close() {
+	w.process.stop()
 	w.primary.Close()
 	w.verifier.Close()
 }
 
-// run runs a batch up to and including its first hang. One watchdog covers the whole batch, because one per seed
-// would cost a few percent.
-func (w *worker) run(batch Range) Sum {
-	var hang *sim.Result
-	for {
-		var sum Sum
-		var current atomic.Uint64
-		snapshot := *w // A hung goroutine must not see the sessions that replace its own.
-		if _, ok := watch(&current, func() { sum = snapshot.runSeeds(batch, &current) }); ok {
-			if hang != nil {
-				sum.addResult(hang)
-			}
-			return sum
-		}
-
-		// The partial sum is lost with the hung goroutine, so the seeds before the hang run again.
-		*w = newWorker(w.Options)
-		batch.To = current.Load()
-		hang = w.confirmHang(batch.To)
+// run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
+// error, which wraps ErrWorker.
+func (w *worker) run(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) {
+	if w.process == nil {
+		return w.runSeeds(spec, b), false, nil
 	}
+	r, crash, err := w.process.do(job{Spec: spec.Settings(), Batch: &b})
+	switch {
+	case err != nil:
+		return sum, false, err
+	case crash == nil:
+		return *r.Sum, false, nil
+	case b.End-b.First == 1:
+		sum = w.runSeeds(spec, b) // The sessions confirm the crash in processes of their own.
+	default:
+		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
+		for seed := b.First; seed < b.End && !crashed && err == nil; seed++ {
+			var one Sum
+			one, crashed, err = w.run(spec, batch{First: seed, End: seed + 1})
+			sum.Add(&one)
+		}
+	}
+	if err == nil && sum.Failed() == 0 {
+		return Sum{}, false, fmt.Errorf("%w in seeds %d..%d, but not when they ran again: %s",
+			ErrWorker, b.First, b.End, crash.reason)
+	}
+	return sum, true, err
 }
 
-// runSeeds runs a batch and publishes the running seed in current.
-func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
-	for seed := batch.From; seed < batch.To; seed++ {
-		current.Store(seed)
-		res, err := w.primary.run(seed, w.Apply(sim.Config{}))
+// runSeeds runs a batch on the sessions.
+func (w *worker) runSeeds(spec sim.Spec, b batch) (sum Sum) {
+	for seed := b.First; seed < b.End && !(b.UntilFailure && sum.Failed() > 0); seed++ {
+		res, err := w.primary.Run(seed, spec.Apply(sim.Config{}))
 		if err != nil {
-			panic(err) // Options.Scenario is unknown.
+			panic(err) // The scenario is unknown.
 		}
 		if RunsTwice(seed) || Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
@@ -61,12 +75,20 @@ func (w *worker) runSeeds(batch Range, current *atomic.Uint64) (sum Sum) {
 	return sum
 }
 
-// confirmHang reruns a seed that hung, this time monitoring each step to find the one that hangs. If a check fails
-// before that step, that failure is the result.
-func (w *worker) confirmHang(seed uint64) *sim.Result {
-	res, _ := w.verifier.Run(seed, w.Apply(sim.Config{FailFast: true}))
-	if !Fails(&res) {
-		setFailure(&res, sim.InternalError, sim.Nondeterminism, "the first run hangs", "the second run finishes")
+// FirstFailure runs seeds in order, as a sweep of client a does, and returns the first run that [Fails] in the form of
+// [Finding.Example]. It returns nil if all pass. The error wraps [ErrWorker]. The scenario must exist.
+func FirstFailure(a *adapter.Adapter, spec sim.Spec, seeds Range) (*sim.Result, error) {
+	w := newWorker(a)
+	defer w.close()
+	for seeds.len() > 0 {
+		sum, _, err := w.run(spec, batch{First: seeds.From, End: seeds.head(batchSeeds).To, UntilFailure: true})
+		if err != nil {
+			return nil, err
+		}
+		if len(sum.Findings) > 0 {
+			return &sum.Findings[0].Example, nil
+		}
+		seeds.From += sum.Seeds
 	}
-	return &res
+	return nil, nil
 }

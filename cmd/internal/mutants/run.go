@@ -99,11 +99,11 @@ type Job struct {
 
 // A Kill is the first failing simulation in a seed range, if any. The worker prints it as JSON.
 type Kill struct {
-	Property  string // ID of the violated property, "crash" if the worker crashed, or empty if all seeds passed
-	Signature string // see [sim.Result.Signature]; empty after a crash
-	sim.Spec         // empty after a crash
-	Seed      uint64 // zero after a crash
-	Seeds     int    // number of seeds run, including the failing one; after a crash, the size of the range
+	Property  string // ID of the violated property, or empty if all seeds passed
+	Signature string // see [sim.Result.Signature]; empty if the mutant crashes the program before any seed
+	sim.Spec         // valid with Signature
+	Seed      uint64 // valid with Signature
+	Seeds     int    // number of seeds run, including the failing one; without Signature, the size of the range
 
 	Broken invariant.Set // all invariants that the simulation violated
 }
@@ -299,7 +299,7 @@ func (p *program) sweep(ctx context.Context, id int, job Job) (kill Kill, cpuSec
 	case failed && exit.ExitCode() == 1:
 		err = fmt.Errorf("worker: %s", exit.Stderr)
 	case failed:
-		kill.Property = "crash"
+		kill.Property = sim.Crash
 		err = nil
 	case len(out) > 0:
 		err = json.Unmarshal(out, &kill)

@@ -1,7 +1,7 @@
 // Command worker sweeps a range of seeds until one fails. Package mutants compiles it with mutants and runs it.
 //
 // Its argument is a [mutants.Job] in JSON. It prints a [mutants.Kill] in JSON and exits with status 0. Status 1 means
-// that it could not run the sweep. Any other status is a crash.
+// that it could not run the sweep. Any other status is a crash before the first seed.
 package main
 
 import (
@@ -9,10 +9,11 @@ import (
 	"encoding/json"
 	"log"
 	"os"
-	"time"
 
+	"ticketing/checker/invariant"
 	"ticketing/cmd/internal/mutants"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/sweep"
@@ -24,7 +25,6 @@ func main() {
 		log.Fatal("usage: worker JOB")
 	}
 
-	sweep.StepCPU = 3 * time.Second // bounds the cost of a mutant that hangs
 	kill, err := run(job)
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(kill)
@@ -35,7 +35,7 @@ func main() {
 }
 
 func run(job mutants.Job) (kill mutants.Kill, err error) {
-	client := core.Default
+	client := sweep.Isolate(core.Default, os.Args[1:]...)
 	if job.Guest != "" {
 		selector := mutants.SelectorEnv + "=" + os.Getenv(mutants.SelectorEnv)
 		if client, err = wasm.Load(context.Background(), job.Client, job.Guest, selector); err != nil {
@@ -43,28 +43,33 @@ func run(job mutants.Job) (kill mutants.Kill, err error) {
 		}
 	}
 
-	session := sweep.NewSession(client)
-	rerun := sweep.NewSession(client)
-	// With a selection of checks, a failing run continues, to show all invariants that report the mutant.
-	config := sim.Config{Scenario: job.Scenario, Checks: job.Checks, FailFast: job.Checks == 0}
+	spec := sim.Spec{Scenario: job.Scenario, Checks: job.Checks}
 	count := max(1, job.Count/max(1, client.Cost))
-	for i := range count {
-		seed := job.First + uint64(i)
-		r, err := session.Run(seed, config)
-		if err != nil {
-			return kill, err
+	seeds := sweep.Range{From: job.First, To: job.First + uint64(count)}
+	for {
+		r, err := sweep.FirstFailure(client, spec, seeds)
+		if r == nil {
+			return mutants.Kill{Seeds: count}, err
 		}
-		if sweep.RunsTwice(seed) || sweep.Fails(&r) {
-			r = rerun.CheckDeterminism(r)
-		}
+		seeds.From = r.Seed + 1
 
 		// A run that reaches a limit fails a sweep, but none of the selected checks has objected to it.
-		if sweep.Fails(&r) && (job.Checks == 0 || r.Verdict != sim.Unknown) {
+		if job.Checks == 0 || r.Verdict != sim.Unknown {
 			return mutants.Kill{
 				Property: r.Property, Signature: r.Signature(), Spec: r.Spec,
-				Seed: seed, Seeds: i + 1, Broken: r.Score.Broken,
+				Seed: r.Seed, Seeds: int(seeds.From - job.First), Broken: broken(client, r),
 			}, nil
 		}
 	}
-	return mutants.Kill{Seeds: count}, nil
+}
+
+// broken repeats the run of r, and returns all invariants that report the mutant.
+func broken(client *adapter.Adapter, r *sim.Result) (none invariant.Set) {
+	if sweep.Crashed(r) {
+		return none
+	}
+	session := sweep.NewSession(client)
+	defer session.Close()
+	again, _ := session.Run(r.Seed, r.Spec.Apply(sim.Config{})) // The scenario has run before.
+	return again.Score.Broken
 }

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim/adapter/core"
+)
+
+var crashKind = os.Getenv("CRASH")
+
+// crashingStep does what $CRASH says when a call is canceled.
+func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	if in.Kind != demux.InputCancel {
+		return core.Step(now, in)
+	}
+	switch crashKind {
+	case "recurse":
+		return crashingStep(core, now, in)
+	case "allocate":
+		for kept := [][]byte{}; ; {
+			kept = append(kept, bytes.Repeat([]byte{1}, 1<<20))
+		}
+	case "exit":
+		os.Exit(0)
+	case "fatal":
+		new(sync.Mutex).Unlock()
+	case "block":
+		select {}
+	case "loop":
+		for rounds := 0; ; rounds++ {
+		}
+	case "announce":
+		announce()
+	}
+	return core.Step(now, in)
+}
+
+// announce sends the process ID to $ADDR and hangs, unless nobody listens there.
+var announce = sync.OnceFunc(func() {
+	if conn, err := net.Dial("tcp", os.Getenv("ADDR")); err == nil {
+		defer conn.Close()
+		fmt.Fprintln(conn, os.Getpid())
+		for rounds := 0; ; rounds++ {
+		}
+	}
+})
+
+var shortSweep = []string{"sweep", "--scenario=cancel-storm", "--seeds=0..20", "--jobs=1", "--json"}
+
+// startHungSweep starts a sweep and waits until its first worker process hangs. Later ones do not. The connection ends
+// when that process does.
+func startHungSweep(t *testing.T, stdout io.Writer) (sweep *exec.Cmd, worker *os.Process, conn net.Conn) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	sweep = exec.Command("ticketcrash", shortSweep...)
+	sweep.Env = append(os.Environ(), "CRASH=announce", "ADDR="+l.Addr().String())
+	sweep.Stdout = stdout
+	require.NoError(t, sweep.Start())
+
+	conn, err = l.Accept()
+	require.NoError(t, err)
+	t.Cleanup(func() { conn.Close() })
+	var pid int
+	_, err = fmt.Fscanln(conn, &pid)
+	require.NoError(t, err)
+	worker, err = os.FindProcess(pid)
+	require.NoError(t, err)
+	return sweep, worker, conn
+}
+
+func TestKilledSweepLeavesNoOrphan(t *testing.T) {
+	sweep, _, conn := startHungSweep(t, nil)
+	require.NoError(t, sweep.Process.Kill())
+	require.Error(t, sweep.Wait())
+
+	// An orphan would end by itself only at its limit of 30 CPU-seconds.
+	require.NoError(t, conn.SetReadDeadline(time.Now().Add(25*time.Second)))
+	_, err := io.ReadAll(conn)
+	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+}
+
+// The result must be that of a sweep without worker processes.
+func TestKilledWorkerBlamesNoSeed(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a killed process has an ordinary exit status")
+	}
+	var got, want bytes.Buffer
+	sweep, worker, _ := startHungSweep(t, &got)
+	require.NoError(t, worker.Kill())
+	require.NoError(t, sweep.Wait())
+
+	direct := testTool(&want, io.Discard)
+	direct.core = core.New(demuxtest.New(demux.Core.Step))
+	require.Equal(t, statusPassed, direct.run(shortSweep))
+	require.JSONEq(t, want.String(), got.String())
+}
