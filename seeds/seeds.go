@@ -1,5 +1,11 @@
-// Package seeds is the regression corpus: recorded simulations that reach rare interleavings. The test of this package
-// replays all of them.
+// Package seeds is the regression corpus: seeds that once failed, and recorded simulations that reach rare
+// interleavings. The test of this package runs all of them.
+//
+// To add a seed, append it to seeds.txt with the flags of the command that the failure printed, and a comment:
+//
+//	16690 --scenario byzantine  # what went wrong
+//
+// A seed gives another run once the simulator draws differently. To keep the run itself, add a replay file.
 //
 // Each *.replay file is in the format of package [replay]. Its comment says what the run shows and cites the rules of
 // client/PROTOCOL.md that apply. To add a run, record it and then write that comment:
