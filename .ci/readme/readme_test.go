@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "rewrite the output shown in README.md")
 
 var (
 	codeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```\n")
-	timing    = regexp.MustCompile(`\([\d.]+ s, [\d,]+/s`)
+	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,]+/s| at commit [0-9a-f]+(-dirty)?`)
 	reproduce = regexp.MustCompile(`(?m)^(?:\$ )?go run ./cmd/ticketsim run (\d+)`)
 )
 
@@ -56,7 +56,7 @@ func TestExamples(t *testing.T) {
 	if *update {
 		require.NoError(t, os.WriteFile(readmeFile, []byte(got), 0o644))
 	} else {
-		require.Equal(t, timing.ReplaceAllString(readme, ""), timing.ReplaceAllString(got, ""))
+		require.Equal(t, varying.ReplaceAllString(readme, ""), varying.ReplaceAllString(got, ""))
 	}
 
 	seeds := reproduce.FindAllStringSubmatch(got, 2)

@@ -27,6 +27,13 @@ jobs:
           echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the pods run in user namespaces
       - run: micromamba --version && .ci/nightly cluster
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: results-cluster
+          path: findings
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact
   sweep:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
@@ -64,7 +71,7 @@ jobs:
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
   report:
-    needs: sweep
+    needs: [cluster, sweep, mutants] # every other job; each uploads its directory "findings" as results-*
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -80,6 +87,14 @@ jobs:
           pattern: results-*
           path: findings
           merge-multiple: true
+      - name: Record failed jobs, which may have uploaded nothing
+        if: contains(needs.*.result, 'failure') || contains(needs.*.result, 'cancelled')
+        env:
+          NEEDS: ${{ toJSON(needs) }}
+        run: |
+          mkdir -p findings/steps/jobs
+          echo "$NEEDS" >findings/steps/jobs/stdout
+          echo 3 >findings/steps/jobs/exit-status
       - run: .ci/nightly report
       - run: cat findings/summary.md >>"$GITHUB_STEP_SUMMARY"
         if: always()
@@ -100,4 +115,21 @@ jobs:
         with:
           go-version-file: go.mod
       - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends redis-server etcd-server
-      - run: .ci/nightly client policy explore mutants oracle otherlocks interop platforms
+      - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        with:
+          path: findings
+          key: results-mutants-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-mutants-
+      - run: exec .ci/nightly client policy explore mutants oracle otherlocks interop platforms
+      - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        if: always()
+        with:
+          path: findings
+          key: results-mutants-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: results-mutants
+          path: findings
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact

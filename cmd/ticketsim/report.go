@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"ticketing/sim/report"
@@ -25,18 +26,17 @@ type reportCmd struct {
 
 // Run implements "ticketsim report".
 func (c *reportCmd) Run(t *tool) error {
-	results, err := c.read(t)
+	r, err := c.read(t)
 	if err != nil {
 		return err
 	}
-	r := report.New(results, nil)
-	if len(r.Totals) == 0 {
+	if len(r.Totals)+len(r.Steps) == 0 {
 		return exitWith(statusUnknown, "nothing ran")
 	}
 
-	if spec := r.Totals[0].Spec; len(r.Findings) > 0 && (c.Client != "" || isBuiltIn(spec.ClientName())) {
+	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If this fails, the report is still written, without diagrams.
-		if r.Session, err = t.session(spec, c.Client); err == nil {
+		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.Client); err == nil {
 			defer r.Session.Close()
 		}
 	}
@@ -56,6 +56,13 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
+	for _, step := range r.Steps {
+		err = errors.Join(err, stepError(step))
+		if !c.JSON {
+			fmt.Fprintln(t.out, step)
+		}
+	}
+
 	err = errors.Join(err, checkRegressions(r.Findings, ran))
 	_, r.Failed = statusOf(err)
 
@@ -71,35 +78,74 @@ func (c *reportCmd) Run(t *tool) error {
 	return errors.Join(err, c.write(t, r))
 }
 
-// read loads the results under the given directories. It searches recursively because every shard has a subdirectory.
-func (c *reportCmd) read(t *tool) (*sweep.Results, error) {
-	var dirs []string
-	size := uint64(0)
+// canRun reports whether the client of f is the one that the user has named or, by default, a built-in one.
+func (c *reportCmd) canRun(f sweep.Finding) bool {
+	name := f.Example.ClientName()
+	return name == string(c.Client) || c.Client == "" && isBuiltIn(name)
+}
+
+// stepError returns an error unless the step has passed.
+func stepError(step report.Step) error {
+	switch s := status(step.Status); s {
+	case statusPassed:
+		return nil
+	case statusViolation:
+		return exitWith(s, "%v", step)
+	case report.Unfinished, statusUnknown, statusInterrupt, statusTerminated:
+		return exitWith(statusUnknown, "%v", step)
+	}
+	return exitWith(statusInternal, "%v", step)
+}
+
+// find returns the directories of all sweeps, and all steps, at any depth under the given directories.
+func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 	for _, dir := range c.Dirs {
-		before := len(dirs)
+		before := len(sweeps) + len(steps)
 		// The trailing slash makes WalkDir follow dir if it is a symbolic link.
 		err := filepath.WalkDir(dir+"/", func(file string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.Name() != sweep.ChunkFile {
-				return err
-			}
-			dirs = append(dirs, filepath.Dir(file))
-			info, err := entry.Info()
-			if err == nil {
-				size += uint64(info.Size())
+			switch {
+			case err != nil:
+			case entry.Name() == sweep.ChunkFile:
+				sweeps = append(sweeps, filepath.Dir(file))
+			case entry.Name() == report.StepFile:
+				var step report.Step
+				step, err = report.ReadStep(filepath.Dir(file))
+				steps = append(steps, step)
 			}
 			return err
 		})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if len(dirs) == before {
-			return nil, fmt.Errorf("%s contains no results of sweep --out", dir)
+		if len(sweeps)+len(steps) == before {
+			return nil, nil, fmt.Errorf("%s contains no results of sweep --out", dir)
 		}
+	}
+	return sweeps, steps, nil
+}
+
+// read loads the results under the given directories.
+func (c *reportCmd) read(t *tool) (*report.Report, error) {
+	dirs, steps, err := c.find()
+	if err != nil {
+		return nil, err
 	}
 
 	p := t.begin(work{unit: "bytes of results"})
 	defer p.end()
-	return sweep.ReadResults(dirs, func(bytes uint64) { p.track(bytes, size) })
+	groups, err := sweep.SplitByClient(dirs)
+	if err != nil {
+		return nil, err
+	}
+	clients := make([]*sweep.Results, len(groups))
+	for i, group := range groups {
+		if clients[i], err = sweep.ReadResults(group, func(bytes uint64) { p.track(bytes, 0) }); err != nil {
+			return nil, err
+		}
+	}
+	r := report.New(clients...)
+	r.Steps = steps
+	return r, nil
 }
 
 // write saves the report in all formats.

@@ -65,9 +65,13 @@ func (r *runReport) record(file string) error {
 
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
 func (r *runReport) print(w io.Writer) {
-	fmt.Fprintf(w, "%s, %s, %s, hash %v, build %v\n", r.verdict(),
-		report.Plural(r.Result.Steps, "step"), report.Plural(r.Result.Ops, "operation"), r.Result.Hash, r.Build)
 	failed := r.State.Fails()
+	verdict := r.verdict()
+	if failed {
+		verdict += report.AtCommit(report.Commit())
+	}
+	fmt.Fprintf(w, "%s, %s, %s, hash %v, build %v\n", verdict,
+		report.Plural(r.Result.Steps, "step"), report.Plural(r.Result.Ops, "operation"), r.Result.Hash, r.Build)
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {

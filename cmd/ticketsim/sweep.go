@@ -83,6 +83,7 @@ func (c *sweepCmd) Run(t *tool) error {
 // plan selects the seeds to run, according to the flags and the environment.
 func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}}
+	p.Commit = report.Commit()
 	p.Timed = c.For != nil
 	if p.Timed {
 		p.Seeds.To = math.MaxUint64
@@ -175,17 +176,21 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	}
 
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
-	r.found = report.SortFindings(total.Findings)
+	for i := range total.Findings {
+		total.Findings[i].Commit = plan.Commit
+	}
+	r.found = sweep.Group(total.Findings)
 	if store != nil {
 		// Report everything in the directory, including the results of earlier sweeps.
 		r.Chunk = &store.Total(&plan).Chunk
 		if err == nil {
-			p := t.begin(work{unit: "shrinking " + report.Plural(len(r.Findings), "finding")})
-			err = store.AddReplayFiles(ctx, r.Findings, c.Jobs)
+			best := sweep.Group(r.Findings)
+			p := t.begin(work{unit: "shrinking " + report.Plural(len(best), "finding")})
+			err = store.AddReplayFiles(ctx, best, c.Jobs)
 			p.end()
 		}
 		fixed := func(f sweep.Finding) bool { return !f.State.Fails() }
-		r.found = slices.DeleteFunc(report.SortFindings(store.Findings()), fixed)
+		r.found = slices.DeleteFunc(sweep.Group(store.Findings()), fixed)
 		if err != nil {
 			err = fmt.Errorf("--out: %w", err)
 		}

@@ -54,6 +54,9 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}
 
 	suites := []junitSuite{overall}
+	if len(r.Steps) > 0 {
+		suites = append(suites, stepsSuite(r.Steps))
+	}
 	for _, t := range r.Totals {
 		suites = append(suites, scorecardSuite(&t.Chunk))
 	}
@@ -86,7 +89,11 @@ func (r *Report) junitSuite(scenario string) junitSuite {
 		}
 	}
 
+	var symptoms []sweep.Finding
 	for _, f := range r.Findings {
+		symptoms = append(symptoms, f.Symptoms()...)
+	}
+	for _, f := range symptoms {
 		if !f.State.Fails() || f.Scenarios[scenario] == 0 {
 			continue
 		}

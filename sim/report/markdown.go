@@ -35,6 +35,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
 	}
 	b.WriteString(throughput(r.Nights))
+	b.WriteString(stepsMarkdown(r.Steps))
 
 	if f, file := r.shortest(); f != nil {
 		b.WriteString("\n### The shortest failure\n\n" + r.counterexample(file) + commandBlock(f))
@@ -51,7 +52,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	for i, f := range r.Findings {
 		section := fmt.Sprintf("\n<details><summary>%s: %s</summary>\n\nRuns by scenario: %s.\n\n%s%s\n</details>\n",
 			headline(&f), escapeMarkdown(f.Signature), runsByScenario(&f),
-			codeBlock(Describe(&f.Example)), commandBlock(&f))
+			codeBlock(Describe(&f.Example)+relatedText(&f)), commandBlock(&f))
 		if b.Len()+len(section) > summaryBytesMax {
 			fmt.Fprintf(&b, "\n%d more findings are in findings.json.\n", len(r.Findings)-i)
 			break
@@ -95,7 +96,7 @@ func (r *Report) shortest() (best *sweep.Finding, bestFile *replay.File) {
 // counterexample renders the run of a replay file with a sequence diagram. If this build does not reproduce the run,
 // it falls back on the file's comment.
 func (r *Report) counterexample(f *replay.File) string {
-	if r.Session == nil {
+	if !r.Session.Runs(f.Spec) {
 		return codeBlock(f.Comment)
 	}
 	recorder := timeline.NewRecorder()

@@ -38,6 +38,25 @@ const title = (text, more) => html('h2', text, html('small', ' ' + more));
 const table = (heads, rows) => html('table',
   html('thead', html('tr', heads.map(head => html('th', {scope: 'col'}, head)))), html('tbody', rows));
 
+const jobSteps = night.job_steps ?? [];
+const failedSteps = jobSteps.filter(s => s.status !== 0);
+
+// drawSteps lists the outcomes of other programs, with the output of those that failed.
+function drawSteps() {
+  if (jobSteps.length === 0) return '';
+  const outcome = s => s.status < 0 ? 'did not finish' : `failed with status ${s.status}`;
+  const passed = jobSteps.filter(s => s.status === 0).map(s => s.name);
+  return html('section', title('Steps', `passed: ${passed.join(', ') || 'none'}`),
+    failedSteps.map(s => html('details', html('summary', html('b.bad', s.name), ' ', outcome(s)),
+      html('pre', {style: 'white-space:pre-wrap'}, s.output ?? ''))));
+}
+
+// drawRelated draws another symptom of a finding.
+function drawRelated(f) {
+  return html('details', html('summary', `Probably the same bug: ${f.signature} (${count(f.runs, 'run')})`),
+    command(f.command));
+}
+
 function drawHeadline() {
   const {findings, runs, failed, steps, operations, missing} = night;
   const n = findings.length;
@@ -45,7 +64,8 @@ function drawHeadline() {
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
       html('span', 'build ', html('b', night.build))),
-    html('h1', n === 0 ? 'No failures.' : headline),
+    html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
+      'No failures.'),
     html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
       ` fail: ${share(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));
@@ -62,7 +82,9 @@ function drawFinding(f, i) {
       html('h2', hasData(page) ? button(f.title, async () => openPage(await data(page))) : f.title,
         f.state && html('em', f.state)),
       html('p.rule', f.rule),
-      f.command && command(f.command)),
+      f.commit && html('p.rule', `Found at commit ${f.commit}.`),
+      f.command && command(f.command),
+      f.related?.map(drawRelated)),
     html('p.figure', html('b', grouped(f.runs)), f.runs === 1 ? 'run' : 'runs'),
     html('p.figure', html('b', grouped(f.steps)), 'steps, shortest run'),
     html('ul',
@@ -135,6 +157,7 @@ function drawNights() {
 fill(document.getElementById('night-page'),
   drawHeadline(),
   html('ol.findings', night.findings.map(drawFinding)),
+  drawSteps(),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
   html('section', title('Scorecard', 'with the seeds that exercised each rule'), night.scorecards?.map(drawScorecard)),
   drawNights(),

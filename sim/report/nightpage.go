@@ -25,6 +25,7 @@ type nightData struct {
 	Probes     map[string]uint64 `json:"probes"`
 	Missing    []string          `json:"missing"` // coverage probes that should have been hit and were not
 	Nights     []sweep.Night     `json:"nights"`
+	JobSteps   []Step            `json:"job_steps"`
 }
 
 type scorecard struct {
@@ -52,12 +53,12 @@ const runPagesMax = 20
 // page for each of the first 20 findings.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := nightData{Nights: r.Nights, Findings: []findingRow{}}
+	data := nightData{Nights: r.Nights, JobSteps: r.Steps, Findings: []findingRow{}}
 
 	var sum sweep.Sum
 	for _, t := range r.Totals {
 		data.Build = t.Build
-		data.Core = t.ClientName() == sim.CoreClient
+		data.Core = data.Core || t.ClientName() == sim.CoreClient
 		data.Missing = append(data.Missing, t.NotCovered()...)
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
@@ -78,7 +79,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			Rule:    property.Statement,
 			Steps:   f.Example.Step,
 		}
-		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax && r.Session != nil {
+		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax && r.Session.Runs(file.Spec) {
 			if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, file), &row); err != nil {
 				return err
 			}
@@ -121,7 +122,7 @@ func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
 		if sample[name] == 0 {
 			continue
 		}
-		row := scenarioRow{Name: name}
+		row := scenarioRow{Name: sim.Spec{Scenario: name, Client: t.Client}.Label()}
 		for _, f := range t.Findings {
 			row.Failed += f.Scenarios[name]
 		}

@@ -27,21 +27,24 @@ import (
 type Report struct {
 	Failed   string          // why the sweeps did not pass; empty if they did
 	Totals   []*sweep.Total  // one total per Spec, most failures first
-	Findings []sweep.Finding // ordered by [SortFindings]
-	Nights   []sweep.Night   // oldest first
-	Session  *sweep.Session  // replays the findings for their diagrams and pages; if nil, there are none
+	Findings []sweep.Finding // see [sweep.Group]
+	Steps    []Step          // the outcomes of other programs
+	Nights   []sweep.Night   // of the first client, oldest first
+	Session  *sweep.Session  // replays the findings of its client for their diagrams and pages; may be nil
 }
 
 // inlineBytesMax is the size of the largest replay file that is inlined in a command.
 const inlineBytesMax = 2000
 
-// New returns a report of results, which uses s to replay the findings. The caller sets Failed.
-func New(results *sweep.Results, s *sweep.Session) *Report {
-	r := &Report{
-		Totals:   results.Totals(),
-		Findings: SortFindings(results.Findings()),
-		Nights:   results.Nights(),
-		Session:  s,
+// New returns a report of the results of any number of clients. The caller sets Failed, Steps and Session.
+func New(clients ...*sweep.Results) *Report {
+	r := &Report{}
+	for i, results := range clients {
+		r.Totals = append(r.Totals, results.Totals()...)
+		r.Findings = append(r.Findings, results.Findings()...)
+		if i == 0 {
+			r.Nights = results.Nights()
+		}
 	}
 	slices.SortStableFunc(r.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
 
@@ -53,27 +56,12 @@ func New(results *sweep.Results, s *sweep.Session) *Report {
 			f.Command = ReplayCommand(file.Line(), file.Spec)
 		}
 	}
+	r.Findings = sweep.Group(r.Findings)
 	return r
 }
 
-// SortFindings returns a copy of findings with the most urgent first: current failures before past ones, then by the
-// severity of the verdict, then by the number of failing runs.
-func SortFindings(findings []sweep.Finding) []sweep.Finding {
-	severity := []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
-	rank := func(f sweep.Finding) int {
-		i := slices.Index(severity, f.Example.Verdict)
-		if !f.State.Fails() {
-			i += len(severity)
-		}
-		return i
-	}
-	return slices.SortedStableFunc(slices.Values(findings), func(a, b sweep.Finding) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(b.Runs, a.Runs))
-	})
-}
-
 // WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (an
-// abridged [sweep.Total] per Spec, with its [RuleCommands]) and "findings" (see [sweep.Finding]).
+// abridged [sweep.Total] per Spec, with its [RuleCommands]), "findings" (see [sweep.Finding]) and "steps" (see [Step]).
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
 		sim.Spec
@@ -90,7 +78,8 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Failed   string          `json:"failed,omitempty"`
 		Sweeps   []total         `json:"sweeps"`
 		Findings []sweep.Finding `json:"findings"`
-	}{Failed: r.Failed, Findings: r.Findings}
+		Steps    []Step          `json:"steps,omitempty"`
+	}{Failed: r.Failed, Steps: r.Steps, Findings: r.Findings}
 
 	for _, t := range r.Totals {
 		doc.Sweeps = append(doc.Sweeps, total{

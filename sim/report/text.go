@@ -66,9 +66,26 @@ func WriteFindings(w io.Writer, findings []sweep.Finding) {
 				headline(&f), Describe(&f.Example), runsByScenario(&f), command)
 			separator = "\n"
 		default:
-			fmt.Fprintf(w, "%s\n    %s\n", truncate(headline(&f)+": "+f.Signature, textColumnsMax), command)
+			fmt.Fprintf(w, "%s\n    %s\n", headline(&f)+": "+truncate(f.Signature, textColumnsMax), command)
 		}
+		fmt.Fprint(w, relatedText(&f))
 	}
+}
+
+// relatedText lists the other symptoms of a finding, one on each line.
+func relatedText(f *sweep.Finding) string {
+	if len(f.Related) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("    probably the same bug:\n")
+	for _, r := range f.Related {
+		if r.Commit == f.Commit {
+			r.Commit = ""
+		}
+		fmt.Fprintf(&b, "      %s: %s\n", headline(&r), truncate(r.Signature, textColumnsMax))
+	}
+	return b.String()
 }
 
 // headline summarizes a finding in one line, such as "new: 12 runs fail like seed 7".
@@ -80,7 +97,7 @@ func headline(f *sweep.Finding) string {
 	if f.State != "" {
 		line = string(f.State) + ": " + line
 	}
-	line += fmt.Sprintf(" like seed %d", f.Example.Seed)
+	line += fmt.Sprintf(" like seed %d%s", f.Example.Seed, AtCommit(f.Commit))
 
 	if e := f.Evidence; e != nil {
 		line += fmt.Sprintf("; clean seeds since then: %s of %s needed",

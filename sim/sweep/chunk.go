@@ -42,9 +42,14 @@ type Finding struct {
 	Example    sim.Result        `json:"example"`               // the earliest failure; the lowest seed breaks ties
 	ReplayFile string            `json:"replay_file,omitempty"` // path of the recorded example, if there is one
 
+	Commit  string            `json:"commit,omitempty"`  // the commit at which Example ran, if known
+	Reason  string            `json:"reason,omitempty"`  // why Example breaks its invariant, if it breaks one
+	Broken  map[string]uint64 `json:"broken"`            // the runs that broke each invariant, first or later
+	Related []Finding         `json:"related,omitempty"` // other symptoms of the same bug; see [Group]
+
 	// Only [Results.Findings] sets the next three fields.
 	State    State     `json:"state,omitempty"`
-	Evidence *Evidence `json:"evidence,omitempty"` // nil unless State is Unseen or Fixed
+	Evidence *Evidence `json:"evidence,omitempty"` // nil unless State is Unverified, Unseen or Fixed
 	Stale    bool      `json:"-"`                  // Example ran on an earlier build, so its seed is no longer valid
 
 	// Command is a shell command that reproduces the failure in any clone of the repository. Package report sets it.
@@ -81,15 +86,19 @@ func (s *Sum) addFindings(findings ...Finding) {
 		})
 		if !found {
 			f.Scenarios = maps.Clone(f.Scenarios)
+			f.Broken = addCounts(nil, f.Broken)
 			s.Findings = slices.Insert(s.Findings, i, f)
 			continue
 		}
 
 		old := &s.Findings[i]
 		old.Runs += f.Runs
+		old.Broken = addCounts(old.Broken, f.Broken)
 		old.Scenarios = addCounts(old.Scenarios, f.Scenarios)
 		if cmp.Or(cmp.Compare(f.Example.Step, old.Example.Step), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
 			old.Example = f.Example
+			old.Commit = f.Commit
+			old.Reason = f.Reason
 			old.ReplayFile = f.ReplayFile
 		}
 	}
@@ -113,6 +122,7 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Verdicts[r.Verdict]++
 
 	f := Finding{Signature: r.Signature(), Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, Example: *r}
+	f.setClues(r)
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
 	f.Example.Summary = sim.Summary{}             // It would only bloat the log.
 
@@ -126,9 +136,9 @@ func (s *Sum) addResult(r *sim.Result) {
 // Failed returns the number of runs that did not pass.
 func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
-// Signatures returns the number of findings, not counting those with the verdict [sim.Unknown].
+// Signatures returns the number of findings after [Group], not counting those with the verdict [sim.Unknown].
 func (s *Sum) Signatures() (n int) {
-	for _, f := range s.Findings {
+	for _, f := range Group(s.Findings) {
 		if f.Example.Verdict != sim.Unknown {
 			n++
 		}

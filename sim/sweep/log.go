@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 
+	"ticketing/sim"
+
 	"github.com/google/renameio/v2/maybe"
 )
 
@@ -30,10 +32,16 @@ type entry struct {
 	Replay *replayEntry `json:"replay,omitempty"`
 }
 
-// A replayEntry is the outcome of replaying a finding of an earlier sweep.
+// A replayEntry is the outcome of rechecking a finding of an earlier sweep.
 type replayEntry struct {
 	Signature string      `json:"signature"`
-	State     ReplayState `json:"state"`
+	State     ReplayState `json:"state"` // empty if there is no replay file and no seed fails
+
+	Example  *sim.Result `json:"example,omitempty"`  // the failing seed that has replaced the replay file, if any
+	Spec     sim.Spec    `json:"spec,omitzero"`      // what the search ran
+	Searched uint64      `json:"searched,omitempty"` // the seeds below this one passed in the search
+
+	dir string // the directory of the log
 }
 
 // seeds returns the seeds in e.Chunk.

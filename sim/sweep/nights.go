@@ -15,27 +15,35 @@ const nightSeconds = 12 * 60 * 60
 // State is the status of a finding as of the latest [Night].
 type State string
 
-// The states of a finding. A failure occurs in a night if a seed hits it or its replay file still fails.
+// The states of a finding. A failure occurs in a night if a seed hits it or its replay file fails in any way.
 const (
 	New     State = "new"     // occurred in the latest night, for the first time
 	Ongoing State = "ongoing" // occurred in the latest night and in an earlier one
 	Back    State = "back"    // occurred in the latest night, after it had been Fixed
-	Unseen  State = "unseen"  // did not occur in the latest night, but may just be rare
+	Unseen  State = "unseen"  // its replay file and its seed pass, but it may just be rare
 	Fixed   State = "fixed"   // there is enough [Evidence] that the failure is gone
+
+	// Unverified means that the replay file is missing or no longer applies, and that too few seeds have passed to
+	// conclude that the failure is gone.
+	Unverified State = "unverified"
 )
 
-// Fails reports whether the failure occurred in the latest night. It is true for the empty State, which the findings
+// rank orders states by urgency. It is lowest, and equal, for all that occurred in the latest night.
+func (s State) rank() int { return slices.Index([]State{Unverified, Unseen, Fixed}, s) }
+
+// Fails reports whether a finding in this state fails a report. It is true for the empty State, which the findings
 // of a single sweep have.
 func (s State) Fails() bool { return s != Unseen && s != Fixed }
 
-// Evidence is the evidence that a failure is gone. A finding is [Fixed] once its replay file passes and Clean reaches
-// Needed.
+// Evidence is the evidence that a failure is gone. A finding is [Fixed] once Clean reaches Needed.
 type Evidence struct {
 	// Replay is the outcome of replaying the finding. It is empty if there is no replay file.
 	Replay ReplayState `json:"replay,omitempty"`
 	// Clean counts the seeds that have run since the failure last occurred and that no sweep had run before.
+	// Unless Replay is Passes, old seeds count too, once each: they no longer give the runs that they did.
 	Clean uint64 `json:"clean"`
-	// Needed is the number of seeds that would hit the failure with 95% probability at its former rate.
+	// Needed is the number of seeds that would hit the failure with 95% probability at its former rate, or with
+	// 99.99% unless Replay is Passes.
 	Needed uint64 `json:"needed"`
 }
 
@@ -61,6 +69,7 @@ type sweepID struct {
 type tally struct {
 	seeds    Ranges
 	failures map[string]uint64 // failing runs by signature
+	searched uint64            // the seeds below this one passed in a search; set only in a night
 	fresh    uint64            // number of seeds that no earlier night ran; set only in a night
 }
 
@@ -69,6 +78,7 @@ type sweepRecord struct {
 	sweepID
 	tally
 	replays []replayEntry
+	commit  string
 }
 
 // A night is the sum of the sweepRecords that make up a [Night].
@@ -78,6 +88,7 @@ type night struct {
 	specs    map[sim.Spec]tally
 	failures map[string]uint64      // failing runs by signature, over all scenarios
 	replays  map[string]ReplayState // outcomes of the replay files by signature
+	found    []Finding              // the examples that rechecks have found
 }
 
 // nights groups the sweeps into nights, ordered by the start of their last sweep.
@@ -125,6 +136,15 @@ func (n *night) add(s *sweepRecord) {
 
 	n.failures = addCounts(n.failures, s.failures)
 	for _, e := range s.replays {
+		if t := n.specs[e.Spec]; e.Searched > t.searched {
+			t.searched = e.Searched
+			n.specs[e.Spec] = t
+		}
+		if e.Example != nil {
+			f := Finding{Signature: e.Signature, Example: *e.Example, Commit: s.commit}
+			f.ReplayFile = replayFileName(e.dir, &f)
+			n.found = append(n.found, f)
+		}
 		if e.State.overrides(n.replays[e.Signature]) {
 			n.replays[e.Signature] = e.State
 		}
@@ -168,11 +188,27 @@ func (r *Results) Findings() []Finding {
 			latest[f.Signature] = t.build
 			f.State, f.Evidence = stateOf(f.Signature, nights)
 			f.Stale = t.build != r.current.build
+			for _, n := range nights[lastNight[t.build]+1:] {
+				n.updateExample(&f, r.current.build)
+			}
 			sum.addFindings(f)
 		}
 	}
 	sum.dropMissingReplayFiles()
 	return sum.Findings
+}
+
+// updateExample gives f the seed with which a recheck in n has hit it, if any.
+func (n *night) updateExample(f *Finding, current build) {
+	for _, found := range n.found {
+		// The property is part of the name of the replay file, so it must not change.
+		if found.Signature == f.Signature && found.Example.Property == f.Example.Property {
+			f.Example = found.Example
+			f.ReplayFile = found.ReplayFile
+			f.Commit = found.Commit
+			f.Stale = n.build != current
+		}
+	}
 }
 
 // stateOf follows a signature through the nights and returns its state after the last one.
@@ -183,7 +219,7 @@ func stateOf(signature string, nights []*night) (state State, evidence *Evidence
 		open := state != "" && state != Fixed
 
 		switch {
-		case hit || n.replays[signature] == StillFails:
+		case hit || n.replays[signature] == StillFails || open && n.replays[signature].Fails():
 			if hit && !open {
 				first = i
 			}
@@ -200,10 +236,14 @@ func stateOf(signature string, nights []*night) (state State, evidence *Evidence
 			}
 
 		case open:
-			state = Unseen
 			evidence = findEvidence(signature, nights[first:last+1], nights[last+1:i+1])
-			if evidence.Replay == Passes && evidence.Clean >= evidence.Needed {
+			switch {
+			case evidence.Clean >= evidence.Needed:
 				state = Fixed
+			case evidence.Replay == Passes:
+				state = Unseen
+			default:
+				state = Unverified
 			}
 		}
 	}
@@ -215,27 +255,50 @@ func stateOf(signature string, nights []*night) (state State, evidence *Evidence
 func findEvidence(signature string, before, after []*night) *Evidence {
 	best := &Evidence{Replay: after[len(after)-1].replays[signature], Needed: math.MaxUint64}
 	for _, spec := range specsOf(before) {
-		var failures, seeds, clean uint64
-		for _, n := range before {
-			failures += n.specs[spec].failures[signature]
-			seeds += n.specs[spec].seeds.Seeds()
-		}
-		for _, n := range after {
-			clean += n.specs[spec].fresh
-		}
-		if failures == 0 {
-			continue
-		}
-
-		// Find the smallest n with (1-rate)^n <= 0.05.
-		rate := float64(failures) / float64(seeds)
-		needed := max(1, math.Ceil(math.Log(0.05)/math.Log1p(-rate)))
-		if float64(clean)/needed >= float64(best.Clean)/float64(best.Needed) {
+		needed := seedsNeeded(signature, spec, before, best.Replay)
+		clean := cleanSeeds(spec, after, best.Replay)
+		if needed > 0 && float64(clean)/float64(needed) >= float64(best.Clean)/float64(best.Needed) {
 			best.Clean = clean
-			best.Needed = uint64(needed)
+			best.Needed = needed
 		}
 	}
 	return best
+}
+
+// seedsNeeded returns [Evidence.Needed] for the rate of a failure in nights, or 0 if no seed of spec hit it.
+func seedsNeeded(signature string, spec sim.Spec, nights []*night, replay ReplayState) uint64 {
+	var failures, seeds uint64
+	for _, n := range nights {
+		failures += n.specs[spec].failures[signature]
+		seeds += n.specs[spec].seeds.Seeds()
+	}
+	if failures == 0 {
+		return 0
+	}
+
+	miss := 0.0001
+	if replay == Passes {
+		miss = 0.05
+	}
+	// Find the smallest n with (1-rate)^n <= miss.
+	rate := float64(failures) / float64(seeds)
+	return uint64(max(1, math.Ceil(math.Log(miss)/math.Log1p(-rate))))
+}
+
+// cleanSeeds returns [Evidence.Clean] for the nights after a failure.
+func cleanSeeds(spec sim.Spec, nights []*night, replay ReplayState) uint64 {
+	var fresh uint64
+	var all Ranges
+	for _, n := range nights {
+		t := n.specs[spec]
+		fresh += t.fresh
+		all.add(t.seeds...)
+		all.add(Range{To: t.searched})
+	}
+	if replay == Passes {
+		return fresh
+	}
+	return all.Seeds()
 }
 
 // specsOf returns what the nights swept, sorted by label.

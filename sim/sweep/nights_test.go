@@ -31,9 +31,8 @@ var testNights = []testNight{
 		evidence: &Evidence{Replay: Passes, Clean: 2000, Needed: 1796}},
 	{hour: 120, build: 4, failures: 1000, state: Back},
 	{hour: 144, build: 4, failures: 1, state: Ongoing},
-	{hour: 168, build: 5, state: Unseen, evidence: &Evidence{Clean: 1000, Needed: 5}},
-	{hour: 192, build: 5, replay: FailsDifferently, state: Unseen,
-		evidence: &Evidence{Replay: FailsDifferently, Clean: 2000, Needed: 5}},
+	{hour: 168, build: 5, replay: FailsDifferently, state: Ongoing},
+	{hour: 192, build: 5, replay: FailsDifferently, state: Ongoing},
 	{hour: 216, build: 5, failures: 1, replay: Passes, state: Ongoing},
 	// 1,002 of 5,000 seeds have failed.
 	{hour: 240, build: 6, replay: Passes, state: Fixed, evidence: &Evidence{Replay: Passes, Clean: 1000, Needed: 14}},
@@ -41,6 +40,12 @@ var testNights = []testNight{
 	{hour: 264, build: 7, replay: StillFails, state: Back},
 	// 1,002 of 7,000 seeds have failed.
 	{hour: 288, build: 8, replay: Passes, state: Fixed, evidence: &Evidence{Replay: Passes, Clean: 1000, Needed: 20}},
+	// Without a replay file that applies, only many seeds can show that a failure is gone.
+	{hour: 312, build: 9, failures: 4, state: Back},
+	{hour: 336, build: 10, replay: Diverged, state: Unverified,
+		evidence: &Evidence{Replay: Diverged, Clean: 1000, Needed: 2298}},
+	{hour: 360, build: 10, state: Unverified, evidence: &Evidence{Clean: 2000, Needed: 2298}},
+	{hour: 384, build: 10, state: Fixed, evidence: &Evidence{Clean: 3000, Needed: 2298}},
 }
 
 // addNight adds the log entries of one shard of testNights[i].
@@ -95,6 +100,6 @@ func TestStatesOverNights(t *testing.T) {
 		require.Equal(t, failed != n.build, got[0].Stale, "hour %d", n.hour)
 	}
 	f := one.Findings()[0]
-	require.Equal(t, map[string]uint64{"calm": 1}, f.Scenarios, "counts of the latest failing build")
-	require.EqualValues(t, 11100, f.Example.Seed)
+	require.Equal(t, map[string]uint64{"calm": 4}, f.Scenarios, "counts of the latest failing build")
+	require.EqualValues(t, 15100, f.Example.Seed)
 }

@@ -35,6 +35,9 @@ func (s ReplayState) overrides(other ReplayState) bool {
 	return slices.Index(order, s) > slices.Index(order, other)
 }
 
+// Runs reports whether spec is for the client of s. It is false if s is nil.
+func (s *Session) Runs(spec sim.Spec) bool { return s != nil && s.adapter.Name == spec.ClientName() }
+
 // Replayed is the result of [Session.Replay].
 type Replayed struct {
 	State  ReplayState  `json:"state"`

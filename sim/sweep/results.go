@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,8 @@ type Plan struct {
 
 	// Program is the [ProgramHash]. Unlike Build, it also changes with an edit that affects only rare seeds.
 	Program sim.Hash `json:"program,omitzero"`
+	// Commit is the commit of the program, if known.
+	Commit string `json:"commit,omitempty"`
 }
 
 // A build identifies the executable that ran a sweep. Results of different builds are never added up.
@@ -91,12 +94,30 @@ func ReadResults(dirs []string, progress func(bytes uint64)) (*Results, error) {
 	return &r, nil
 }
 
+// SplitByClient groups directories by the client whose results they hold, so that each group suits [ReadResults]. The
+// core comes first. It returns an error if a log is missing or damaged.
+func SplitByClient(dirs []string) (groups [][]string, err error) {
+	byClient := map[string][]string{}
+	for _, dir := range dirs {
+		r, err := ReadResults([]string{dir}, nil)
+		if err != nil {
+			return nil, err
+		}
+		client := r.current.spec.Client
+		byClient[client] = append(byClient[client], dir)
+	}
+	for _, client := range slices.Sorted(maps.Keys(byClient)) {
+		groups = append(groups, byClient[client])
+	}
+	return groups, nil
+}
+
 // add applies an entry of the log in dir.
 func (r *Results) add(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
 		r.current = sweepID{build: e.Plan.build(), spec: e.Plan.Spec, began: e.Began}
-		r.record(e.Plan.Spec)
+		r.record(e.Plan.Spec).commit = e.Plan.Commit
 		if t := r.Total(e.Plan); !slices.Contains(t.plans, *e.Plan) {
 			t.plans = append(t.plans, *e.Plan)
 		}
@@ -104,6 +125,7 @@ func (r *Results) add(dir string, e entry) {
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replay != nil:
 		if s := r.sweeps[r.current]; s != nil {
+			e.Replay.dir = dir
 			s.replays = append(s.replays, *e.Replay)
 		}
 	}
@@ -125,13 +147,17 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	sum := c.Sum
 	sum.Findings = nil
 	for _, f := range c.Findings {
-		// A signature has the same file name in every directory.
-		name := fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature)))
-		f.ReplayFile = filepath.Join(dir, name)
+		f.ReplayFile = replayFileName(dir, &f)
+		f.Commit = s.commit
 		sum.Findings = append(sum.Findings, f)
 		s.failures[f.Signature] += f.Runs
 	}
 	t.Add(&sum)
+}
+
+// replayFileName returns the path of the replay file of f. A signature has the same file name in every directory.
+func replayFileName(dir string, f *Finding) string {
+	return filepath.Join(dir, fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature))))
 }
 
 // record returns the record of the current sweep, creating it if necessary. The Spec differs from that of the

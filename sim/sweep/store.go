@@ -137,7 +137,7 @@ func (s *Store) openLog() (err error) {
 	return err
 }
 
-// Begin replays the findings of earlier sweeps and logs their outcomes along with p. It returns the seeds of the
+// Begin rechecks the findings of earlier sweeps and logs their outcomes along with p. It returns the seeds of the
 // Spec that the sweep should skip: those that this build has run or, if newSeeds is set, that any build has run.
 //
 // A directory tracks the findings of one client, so Begin returns an error if it holds those of another.
@@ -149,12 +149,11 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	// Start times order the sweeps, so they must increase even if the clock does not.
 	entries := []entry{{Plan: &p, Began: max(time.Now().Unix(), s.current.began+1)}}
 	for _, f := range s.Findings() {
-		if file, err := replay.Load(f.ReplayFile); err == nil {
-			session := NewSession(s.adapter)
-			state := session.Replay(file, sim.Config{}).State
-			session.Close()
-			entries = append(entries, entry{Replay: &replayEntry{Signature: f.Signature, State: state}})
+		e, err := s.recheck(&f)
+		if err != nil {
+			return nil, err
 		}
+		entries = append(entries, entry{Replay: e})
 	}
 	for _, e := range entries {
 		if err := s.append(e); err != nil {

@@ -156,7 +156,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	}
 	text, err := os.ReadFile(filepath.Join(dir, ChunkFile))
 	require.NoError(t, err)
-	require.Equal(t, 3*2, bytes.Count(text, []byte("\n")))
+	require.Equal(t, 3*2+2, bytes.Count(text, []byte("\n")), "a plan and a chunk for each build, and two rechecks")
 }
 
 func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {

@@ -76,7 +76,7 @@ func night(t *testing.T) *report.Report {
 		f.State = sweep.New
 		require.NoError(t, file.Save(f.ReplayFile))
 	}
-	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: report.SortFindings(chunk.Findings),
+	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Group(chunk.Findings),
 		Session: s, Nights: []sweep.Night{{Began: 1e9, Runs: 500},
 			{Began: 1e9 + 1e5, Runs: 900, Failed: 3, Findings: 1},
 			{Began: 1e9 + 2e5, Runs: chunk.Seeds, Failed: 200, Findings: 2}}}

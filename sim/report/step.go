@@ -1,0 +1,101 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// StepFile is the name of the file that marks the directory of a [Step]. It holds the step's exit status in decimal,
+// and is empty until the step has finished.
+const StepFile = "exit-status"
+
+// Unfinished is the Status of a [Step] that never started, or was killed.
+const Unfinished = -1
+
+// tailBytes is how much of each output stream of a failed step a report shows.
+const tailBytes = 8 << 10
+
+// A Step is the outcome of any program that belongs in a report, such as the model checker or a test. It is stored as
+// a directory with a [StepFile] and the optional files "stdout" and "stderr".
+type Step struct {
+	Name   string `json:"name"`             // the name of the directory
+	Status int    `json:"status"`           // the exit status, or Unfinished
+	Output string `json:"output,omitempty"` // unless Status is 0, the last 8 KiB of stdout and of stderr
+}
+
+// ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
+func ReadStep(dir string) (Step, error) {
+	s := Step{Name: filepath.Base(dir)}
+	text, err := readTail(filepath.Join(dir, StepFile))
+	if err != nil {
+		return s, err
+	}
+	if s.Status, err = strconv.Atoi(strings.TrimSpace(text)); err != nil {
+		s.Status = Unfinished
+	}
+	if s.Status == 0 {
+		return s, nil
+	}
+
+	for _, stream := range []string{"stdout", "stderr"} {
+		text, err := readTail(filepath.Join(dir, stream))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return s, err
+		}
+		s.Output += text
+	}
+	return s, nil
+}
+
+func readTail(name string) (string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	tail, err := io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-tailBytes), tailBytes))
+	return strings.ToValidUTF8(string(tail), ""), err
+}
+
+// String returns the outcome in one line, such as "step explore failed with status 1".
+func (s Step) String() string {
+	switch s.Status {
+	case 0:
+		return "step " + s.Name + " passed"
+	case Unfinished:
+		return "step " + s.Name + " did not finish"
+	}
+	return fmt.Sprintf("step %s failed with status %d", s.Name, s.Status)
+}
+
+func stepsMarkdown(steps []Step) string {
+	var b strings.Builder
+	for _, s := range steps {
+		if title := escapeMarkdown(s.String()); s.Output == "" {
+			fmt.Fprintf(&b, "\n- %s\n", title)
+		} else {
+			fmt.Fprintf(&b, "\n<details><summary>%s</summary>\n\n%s</details>\n", title, codeBlock(s.Output))
+		}
+	}
+	return b.String()
+}
+
+func stepsSuite(steps []Step) junitSuite {
+	suite := junitSuite{Name: "steps"}
+	for _, s := range steps {
+		if c := suite.testCase(s.Name); s.Status != 0 && c.Failure == nil {
+			c.Failure = &junitProblem{Message: s.String(), Text: s.Output}
+			suite.Failures++
+		}
+	}
+	return suite
+}

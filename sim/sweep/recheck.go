@@ -1,0 +1,74 @@
+package sweep
+
+import (
+	"slices"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+)
+
+// searchSeeds bounds the search for one finding at the start of a sweep. For a slow client it is divided by the cost.
+// A finding that needs more stays [Unverified] while sweeps continue the search.
+const searchSeeds = 4096
+
+// recheck tries to make a finding of an earlier sweep fail on this build: by its replay file, then by its seed, and
+// then by other seeds. If a seed succeeds, its run replaces the replay file.
+func (s *Store) recheck(f *Finding) (*replayEntry, error) {
+	session := NewSession(s.adapter)
+	defer session.Close()
+
+	e := &replayEntry{Signature: f.Signature}
+	if file, err := replay.Load(f.ReplayFile); err == nil {
+		e.State = session.Replay(file, sim.Config{}).State
+	}
+	if f.State == Fixed || e.State.Fails() {
+		return e, nil
+	}
+
+	res, err := session.Run(f.Example.Seed, f.Example.Apply(sim.Config{FailFast: true}))
+	if err != nil || !Fails(&res) {
+		var found bool
+		if res, found = s.search(session, f, e); !found {
+			return e, nil
+		}
+	}
+
+	res.Summary = sim.Summary{}
+	res.Evidence = slices.Clone(res.Evidence)
+	e.Example = &res
+	e.State = StillFails
+	if res.Signature() != f.Signature {
+		e.State = FailsDifferently
+	}
+
+	file, again, err := replay.Record(session, res.Seed, res.Apply(sim.Config{}))
+	if err != nil {
+		return nil, err
+	}
+	file.Build = session.Build()
+	file.Comment = s.comment(session, file, &again)
+	return e, file.Save(replayFileName(s.dir, f))
+}
+
+// search looks for a seed that breaks the same property and rule as f, with the Spec in which f was most frequent. It
+// ignores the symptom, whose wording may have changed. It counts the seeds that it has tried in e.
+func (s *Store) search(session *Session, f *Finding, e *replayEntry) (res sim.Result, found bool) {
+	nights := s.nights()
+	var needed uint64
+	for _, spec := range specsOf(nights) {
+		if n := seedsNeeded(f.Signature, spec, nights, e.State); n > 0 && (needed == 0 || n < needed) {
+			needed, e.Spec = n, spec
+		}
+	}
+
+	for ; e.Searched < min(needed, uint64(searchSeeds/session.cost())); e.Searched++ {
+		res, err := session.Run(e.Searched, e.Spec.Apply(sim.Config{FailFast: true}))
+		if err != nil || Fails(&res) && res.Property == f.Example.Property && res.Rule == f.Example.Rule {
+			return res, err == nil
+		}
+		if Fails(&res) {
+			break // Another failure may hide this one, so the rest of the search would prove nothing.
+		}
+	}
+	return res, false
+}
