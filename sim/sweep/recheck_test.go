@@ -67,7 +67,9 @@ func TestFindingStaysRedUntilFixed(t *testing.T) {
 			file, err := replay.Load(name)
 			require.NoError(t, err)
 			if c.draws {
-				file.Draws = nil
+				for i := range file.Draws {
+					file.Draws[i].Name += "-renamed"
+				}
 				require.NoError(t, file.Save(name))
 			}
 			if c.lostFile {

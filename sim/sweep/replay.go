@@ -88,5 +88,19 @@ func (s *Session) confirmFix(f *replay.File, r *Replayed) {
 	if d, ok := errors.AsType[*choice.Divergence](err); ok && lastGood > 0 {
 		r.State = Diverged
 		r.Why = d.Error()
+	} else if name := lostSetting(f, r.File); name != "" {
+		r.State = Diverged
+		r.Why = "the simulator no longer draws " + name
 	}
+}
+
+// lostSetting returns the name of a scenario draw that matters in old and that the new recording lacks, or "". A draw
+// that has been renamed gets 0 without a divergence, which may switch off the very fault that the failure needs.
+func lostSetting(old, recorded *replay.File) string {
+	for _, d := range old.Draws[:choice.ScenarioDraws(old.Draws)] {
+		if d.Value != 0 && !slices.Contains(recorded.Draws, d) {
+			return d.Name
+		}
+	}
+	return ""
 }
