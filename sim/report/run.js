@@ -6,7 +6,7 @@ const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, fo
 const summaries = JSON.parse(await data('summaries')); // one for each timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
 const byId = id => document.getElementById(id);
-const turningPointHelp = 'From here on, most random continuations of this run fail in the same way.';
+const turningPointHelp = 'No other step makes random continuations of this run so much more likely to fail.';
 const capacityRules = ['own-capacity', 'lane-end', 'lane', 'held-grant']; // rules about bounded tables
 const shortRun = 40; // a run with at most this many events gets no strip and no filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
@@ -23,7 +23,6 @@ const page = {
 
 const idOf = n => `${page.timeline.id}-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
-const turningPointOf = ({estimates}) => estimates.find(estimate => estimate.turning_point);
 const nameOf = timeline => timeline === timelines.at(-1) ? 'the original run' : 'the shrunk run';
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 

@@ -20,7 +20,7 @@ function drawStrip(timeline, width, select) {
   const bars = bands => bands.map(band => svg('rect', {class: `band ${band.kind} ${lockClass(timeline, band.lock)}`,
     x: x(band.from), y, width: Math.max(1, x(band.to) - x(band.from) - 0.5), height: 10}));
 
-  if (timeline.estimates.length > 1) row('failures', 24, drawEstimates(timeline, x, y, width));
+  if (turningPointOf(timeline)) row('failures', 24, drawEstimates(timeline, x, y, width));
   row('leader', 10, bars(timeline.bands.filter(band => band.kind === 'leads')));
   for (const {name} of timeline.run.locks.slice(0, 6)) {
     const grants = timeline.bands.filter(band => band.kind === 'held' && band.lock === name);

@@ -22,12 +22,6 @@ function readTimeline(id, text) {
     }
   }
 
-  const turn = timeline.estimates.findIndex(estimate => estimate.turning_point);
-  const after = timeline.estimates[turn];
-  const decisive = turn > 0 && after.step < timeline.run.step &&
-    after.failures - timeline.estimates[turn - 1].failures >= after.runs / 2;
-  if (!decisive) timeline.estimates = []; // without a clear turning point they add nothing
-
   timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
   timeline.causal = timeline.events.filter(event => event.causal);
   timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
@@ -182,3 +176,6 @@ function rowsOf(timeline, shows) {
   fold();
   return rows;
 }
+
+// turningPointOf returns the estimate of the step that --why names as the cause, if any.
+const turningPointOf = ({estimates}) => estimates.find(estimate => estimate.turning_point);

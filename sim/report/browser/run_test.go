@@ -74,7 +74,9 @@ func render(t testing.TB, r *report.Run) []byte {
 const countEventsJS = `document.querySelectorAll('li.line').length`
 
 func TestRun(t *testing.T) {
-	text := render(t, failure(t, "byzantine"))
+	r := failure(t, "byzantine")
+	text := render(t, r)
+	t.Run("cause", func(t *testing.T) { testCauseIsMarked(t, r) })
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{1440, 1024, 390} {
 			name := fmt.Sprintf("run-%s-%d", scheme, width)
@@ -94,12 +96,11 @@ func TestRun(t *testing.T) {
 }
 
 // The page links to the cause and shows it, even if no causal link leads there.
-func TestCauseIsMarked(t *testing.T) {
-	r := failure(t, "swarm")
+func testCauseIsMarked(t *testing.T, r *report.Run) {
 	original := r.Timelines[1]
 	aside := original.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step > 0 && !e.Causal })
 	step := aside[len(aside)/2].Step
-	original.Estimates = []timeline.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 9, TurningPoint: true}}
+	original.Estimates = []timeline.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 4, TurningPoint: true}}
 	p := open(t, render(t, r), 1440, 900, "light")
 	require.Equal(t, fmt.Sprint("step ", step), eval[string](p, `document.querySelector('.cause a').innerText`))
 	p.click("the original run")
