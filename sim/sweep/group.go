@@ -15,9 +15,9 @@ import (
 func Group(findings []Finding) []Finding {
 	groups := []Finding{}
 	for _, f := range slices.SortedStableFunc(slices.Values(findings), compareFindings) {
-		i := slices.IndexFunc(groups, func(g Finding) bool { return slices.ContainsFunc(g.Symptoms(), f.sharesCause) })
+		i := findGroup(groups, f.sharesCause)
 		if i < 0 {
-			i = slices.IndexFunc(groups, f.divergesLike)
+			i = findGroup(groups, f.divergesLike)
 		}
 		if i < 0 {
 			groups = append(groups, f)
@@ -26,6 +26,11 @@ func Group(findings []Finding) []Finding {
 		}
 	}
 	return groups
+}
+
+// findGroup returns the index of the first group with a matching symptom, or -1.
+func findGroup(groups []Finding, match func(Finding) bool) int {
+	return slices.IndexFunc(groups, func(g Finding) bool { return slices.ContainsFunc(g.Symptoms(), match) })
 }
 
 // Symptoms returns f followed by f.Related.

@@ -18,7 +18,7 @@ func TestGroup(t *testing.T) {
 			Broken: map[string]uint64{"committed": 30, "busy": 2}},
 		{Signature: "other bug", Runs: 9, Example: example("busy", "busy")},
 		{Signature: "same reason", Runs: 8, Example: example("cancel", "cancel"), Reason: "sent"},
-		{Signature: "same rule", Runs: 7, Example: example(sim.Divergence, "ends-sent")},
+		{Signature: "same rule", Runs: 4, Example: example(sim.Divergence, "ends-sent")},
 		{Signature: "divergence", Runs: 6, Example: example(sim.Divergence, "pacing")},
 		{Signature: "other divergence", Runs: 5, Example: example(sim.Divergence, "proven")},
 		{Signature: "past", Runs: 99, Example: example(sim.Divergence, "busy"), State: Fixed},
