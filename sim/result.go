@@ -143,7 +143,7 @@ func (r *Result) setChecked(h *model.History, checked *checker.Result) {
 		r.Property = string(checked.Verdict)
 	}
 
-	r.At = trace.Time(checked.At)
+	r.At = cmp.Or(trace.Time(checked.At), r.At)
 	r.Evidence = checked.Evidence
 	for i, op := range checked.Witness {
 		r.Evidence[i] = operationText(&h.Ops[op])

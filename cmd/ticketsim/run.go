@@ -83,6 +83,8 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	switch {
 	case c.Why && sweep.Crashed(&r.Result):
 		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
+	case c.Why && sim.NeedsRepeat(r.Result.Property):
+		err = errors.Join(err, errors.New("--why: the cause is the step in which the runs first differ"))
 	case c.Why && r.State.Fails():
 		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
 	case c.Why:

@@ -56,9 +56,15 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []ti
 	}
 }
 
+// repeatedBranchRuns bounds the continuations of a run that needs [sim.Config.Repeat], which makes each expensive.
+const repeatedBranchRuns = 4
+
 // estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
 func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
 	e := timeline.Estimate{Step: step, Runs: s.branchRuns()}
+	if sim.NeedsRepeat(f.Property) {
+		e.Runs = min(e.Runs, repeatedBranchRuns)
+	}
 	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
 	if step > 0 {
 		partial, res, _ := f.Replay(s, sim.Config{StepsMax: step})

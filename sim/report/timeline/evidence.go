@@ -20,6 +20,10 @@ func (r *Recorder) explain(res *sim.Result) {
 		return
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
+	case sim.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
+		t.Evidence = r.plainEvidence(res.Evidence)
+		t.Evidence[0].Event = r.findLast(r.index.count, func(e *trace.Event) bool { return e.Step <= res.Step })
+		return
 	case ofHistory && len(r.stamps) > 0:
 		t.Evidence = r.historyEvidence()
 	default:
