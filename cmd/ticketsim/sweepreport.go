@@ -50,14 +50,14 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	return errors.Join(err, checkRegressions(r.found, r.Findings), context.Cause(ctx))
 }
 
-// checkRegressions returns an error for each finding in found that still fails or is unverified. It skips those that the
-// sweep's seeds have already reported.
+// checkRegressions returns an error for each finding in found that still fails or is unverified. It skips those
+// that the sweep's seeds have already reported.
 func checkRegressions(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
 		same := func(o sweep.Finding) bool { return o.Signature == f.Signature }
 		switch {
 		case f.State == sweep.Unverified:
-			err = errors.Join(err, exitWith(statusUnknown, "%s can no longer be replayed: sweep %s more to verify a fix",
+			err = errors.Join(err, exitWith(statusUnknown, "%s cannot be replayed: verifying a fix takes another %s",
 				f.Signature, formatSeeds(f.Evidence.Needed-f.Evidence.Clean)))
 		case f.State.Fails() && !slices.ContainsFunc(reported, same):
 			err = errors.Join(err, verdictError(f.Example.Verdict, f.ReplayFile+" still fails"))

@@ -157,7 +157,8 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 
 // replayFileName returns the path of the replay file of f. A signature has the same file name in every directory.
 func replayFileName(dir string, f *Finding) string {
-	return filepath.Join(dir, fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature))))
+	name := fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature)))
+	return filepath.Join(dir, name)
 }
 
 // record returns the record of the current sweep, creating it if necessary. The Spec differs from that of the
