@@ -92,6 +92,7 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	}
 
 	other := NewRunner(r.adapter)
+	other.Heartbeat = r.Heartbeat
 	defer other.Close()
 	for _, v := range variations() {
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)

@@ -25,10 +25,15 @@ const (
 	stepsAfterFailure = 4096
 	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
 	scrambleSteps = 256
+	// heartbeatSteps is the interval of Runner.Heartbeat.
+	heartbeatSteps = 16
 )
 
 // A Runner executes one simulation after another and reuses its memory. It is not safe for concurrent use.
 type Runner struct {
+	// Heartbeat, if not nil, is called every few steps, also in the repetitions of [Config.Repeat].
+	Heartbeat func()
+
 	adapter   *adapter.Adapter
 	cluster   *Cluster
 	spare     *Cluster // target of the next copy; nil until Config.CloneEvery is used
@@ -153,6 +158,9 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.Reset(p, c.Source)
 	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
 		more = r.cluster.Step()
+		if r.Heartbeat != nil && r.cluster.Steps()%heartbeatSteps == 1 {
+			r.Heartbeat()
+		}
 		if c.Step != nil {
 			c.Step(r.cluster)
 		}

@@ -70,7 +70,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 			return fmt.Errorf("--html: %w", err)
 		}
 	}
-	if c.Shrink {
+	if c.Shrink && sweep.IsCrash(file.Property) {
+		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
+	} else if c.Shrink {
 		r.originalSteps = file.Step
 		if file, r.minimal, err = t.shrink(s, file); err != nil {
 			return fmt.Errorf("--shrink: %w", err)

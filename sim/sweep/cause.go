@@ -26,7 +26,7 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 // The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
 // is done, FindCause returns the estimates so far. There are none for a run that is [Crashed].
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []timeline.Estimate) {
-	if isCrash(f.Property) {
+	if IsCrash(f.Property) {
 		return nil
 	}
 	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))

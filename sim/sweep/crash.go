@@ -13,9 +13,10 @@ import (
 )
 
 // Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
-func Crashed(r *sim.Result) bool { return isCrash(r.Property) }
+func Crashed(r *sim.Result) bool { return IsCrash(r.Property) }
 
-func isCrash(property string) bool {
+// IsCrash reports whether a run that fails with this property is [Crashed].
+func IsCrash(property string) bool {
 	return slices.Contains([]string{sim.Crash, sim.Hang, SimulatorCrash, SimulatorHang}, property)
 }
 

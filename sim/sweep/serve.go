@@ -19,12 +19,12 @@ import (
 
 // StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
 // wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
-var StepCPU = time.Second
+var StepCPU = 500 * time.Millisecond
 
 // The other limits of a worker process. They leave room for a hard linearizability check.
 const (
 	stackMax     = 16 << 20
-	stepHeapMax  = 256 << 20 // growth of the heap in one step of the client
+	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
 	heapMax      = 1 << 30
 	simulatorCPU = 30 * time.Second // one step or check of the simulator
 	pollInterval = 50 * time.Millisecond
@@ -51,8 +51,8 @@ func serve(a *adapter.Adapter) {
 	}
 	s := server{worker: newWorker(a), stdout: os.Stdout}
 	os.Stdout = os.Stderr
-	s.primary.onStep = s.countStep
-	s.verifier.onStep = s.countStep
+	s.primary.heartbeat = func() { s.progress.Add(1) }
+	s.verifier.heartbeat = s.primary.heartbeat
 
 	jobs := make(chan job)
 	go readJobs(jobs)
@@ -76,13 +76,6 @@ func readJobs(jobs chan<- job) {
 			os.Exit(0)
 		}
 		jobs <- j
-	}
-}
-
-// countStep publishes progress, but seldom enough that the atomic operation costs nothing.
-func (s *server) countStep(c *sim.Cluster) {
-	if c.Steps()%8 == 1 {
-		s.progress.Add(1)
 	}
 }
 

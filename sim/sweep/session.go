@@ -28,11 +28,11 @@ type Session struct {
 	// The total is an upper bound.
 	Progress func(done, total uint64)
 
-	adapter *adapter.Adapter
-	runner  *sim.Runner
-	process *process           // nil unless the client is isolated
-	onStep  func(*sim.Cluster) // if not nil, called after each step of every run
-	crashed bool               // a run has crashed the process
+	adapter   *adapter.Adapter
+	runner    *sim.Runner
+	process   *process // nil unless the client is isolated
+	heartbeat func()   // see sim.Runner
+	crashed   bool     // a run has crashed the process
 
 	examined map[string]examination // by signature; see CheckDeterminism
 }
@@ -86,9 +86,7 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
 		}
 	}()
 
-	if s.onStep != nil {
-		c.Step = chain(c.Step, s.onStep)
-	}
+	s.runner.Heartbeat = s.heartbeat
 	res, err = s.runner.Run(seed, c)
 	if err == nil {
 		return res, nil

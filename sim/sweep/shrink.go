@@ -30,7 +30,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
 	case sim.NeedsRepeat(f.Property):
 		return f, false, errors.New("a difference between two runs cannot be shrunk")
-	case isCrash(f.Property):
+	case IsCrash(f.Property):
 		return f, false, errors.New("a run that crashes or hangs cannot be shrunk")
 	}
 
