@@ -120,7 +120,7 @@ jobs:
           path: findings
           key: results-mutants-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: results-mutants-
-      - run: exec .ci/nightly client policy explore mutants oracle otherlocks interop platforms
+      - run: exec .ci/nightly client policy explore mutants oracle otherlocks interop fuzz platforms
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
         with:
