@@ -4,10 +4,10 @@ import (
 	"os"
 	"testing"
 
-	"ticketing/sim"
-
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
 )
 
 // TestOutcomes runs the patches of a miniature module, one for each way in which a mutant can end.
@@ -36,7 +36,8 @@ func TestOutcomes(t *testing.T) {
 		"broken-test": NotRun,
 		"ill-typed":   NotRun,
 	}, outcomes)
-	require.Equal(t, Kill{Property: "two", Scenario: "calm", Seed: 3, Seeds: 4}, results["swept"].Kill)
+	want := Kill{Property: "two", Spec: sim.Spec{Scenario: "calm"}, Seed: 3, Seeds: 4}
+	require.Equal(t, want, results["swept"].Kill)
 	require.Equal(t, Cost{Median: 4, Max: 4}, results["swept"].Seeds)
 	require.Equal(t, "./p TestOne", results["tested"].Test)
 	require.ErrorContains(t, results["broken-test"].Err, "fails without the mutant")
