@@ -24,6 +24,9 @@ func TestMain(m *testing.M) {
 			t := newTool(demuxtest.New(demuxtest.BusyForTimedOut))
 			t.program = 1
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
+			if t.chunkSeeds > 0 {
+				t.core.Cost = 32 // for small batches and little shrinking
+			}
 			os.Exit(int(t.run(os.Args[1:])))
 		},
 		"ticketcrash": func() {
