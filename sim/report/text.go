@@ -91,7 +91,9 @@ func relatedText(f *sweep.Finding) string {
 // headline summarizes a finding in one line, such as "new: 12 runs fail like seed 7".
 func headline(f *sweep.Finding) string {
 	line := FormatNumber(f.Runs) + " runs fail"
-	if f.Runs == 1 {
+	if !f.State.Fails() {
+		line = Plural(f.Runs, "run") + " failed"
+	} else if f.Runs == 1 {
 		line = "1 run fails"
 	}
 	if f.State != "" {
