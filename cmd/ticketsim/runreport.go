@@ -70,8 +70,14 @@ func (r *runReport) print(w io.Writer) {
 	if failed {
 		verdict += report.AtCommit(report.Commit())
 	}
-	fmt.Fprintf(w, "%s, %s, %s, hash %v, build %v\n", verdict,
-		report.Plural(r.Result.Steps, "step"), report.Plural(r.Result.Ops, "operation"), r.Result.Hash, r.Build)
+	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
+	if !sweep.Crashed(&r.Result) { // The totals of a crashed run are lost with its process.
+		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
+	}
+	if r.Build != 0 {
+		fmt.Fprintf(w, ", build %v", r.Build)
+	}
+	fmt.Fprintln(w)
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {

@@ -153,6 +153,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	p := t.begin(work{unit: "seeds", limit: limit})
 	seeds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
 	seeds /= max(1, o.Shard.Count)
+	p.update(0, seeds, "")
 	o.Progress = func(done uint64, findings int) {
 		p.update(done, seeds, fmt.Sprintf("findings: %d", findings))
 		if store != nil && limit > 0 && findings > 0 && time.Since(p.began) > limit-limit/shrinkDivisor {
