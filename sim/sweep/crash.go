@@ -118,6 +118,9 @@ func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 	}
 	j := job{Spec: s.runner.Spec(c).Settings(), Trial: &t}
 	_, crash, err := s.process.do(j)
+	if crash != nil && c.Repeat {
+		return s.runOnce(seed, c, crash)
+	}
 	if crash != nil {
 		// Find out where. If a check fails before the crash, the run ends there instead.
 		t.Traced, t.FailFast, c.FailFast = true, true, true
@@ -134,6 +137,25 @@ func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 		crash.describe(&res)
 	default:
 		return s.run(seed, c)
+	}
+	return res, nil
+}
+
+// runOnce runs a seed without its repetitions, after they have crashed. If the run itself passes, the client is not
+// deterministic.
+func (s *Session) runOnce(seed uint64, c sim.Config, repeated *crash) (sim.Result, error) {
+	c.Repeat = false
+	c.FailFast = true
+	res, err := s.runIsolated(seed, c)
+	if err != nil || Fails(&res) {
+		return res, err
+	}
+
+	s.crashed = true
+	repeated.describe(&res)
+	if res.Verdict == sim.Violation {
+		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"
+		setFailure(&res, sim.Violation, sim.ClientDeterminism, append([]string{note}, res.Evidence...)...)
 	}
 	return res, nil
 }
