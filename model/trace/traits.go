@@ -1,8 +1,33 @@
 package trace
 
+// A Wire is a version of the wire format.
+type Wire uint8
+
+// The wire formats; see client/PROTOCOL.md.
+const (
+	Wire03 Wire = iota // a reply names its key, and an owner or a token
+	Wire04             // a reply names a request ID
+)
+
+// String returns "0.3" or "0.4".
+func (w Wire) String() string {
+	if w == Wire04 {
+		return "0.4"
+	}
+	return "0.3"
+}
+
 // Traits are what a client declares about itself where the protocol leaves a choice. The workload makes only calls
 // that the client supports, and the invariants hold the client to its own limits. Times are on the client's clock.
 type Traits struct {
+	// Wire is the format that the client speaks.
+	Wire Wire
+	// Regrant says that the client needs a server that gives a repeated acquire the grant that its owner already has.
+	Regrant bool
+	// Sockets says that the client is a real process. It gets numeric loopback addresses, keys and a secret in
+	// printable ASCII without spaces, and a latency of at least a millisecond.
+	Sockets bool
+
 	// Slack is how long the client may take to react to an input. With 0, it reacts within the same step.
 	Slack Time
 	// Overrun is how much longer than its wait an acquire may take, and how long any other call may take. A

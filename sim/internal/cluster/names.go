@@ -21,6 +21,12 @@ var shortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"},
 // LongNames has a secret that is longer than a frame and spans several blocks of SHA-256.
 var LongNames = &Names{Addrs: shortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
 
+// LoopbackNames suits a real process: the addresses need no resolver, and the secret is long enough for every wire.
+var LoopbackNames = &Names{
+	Addrs:  []string{"127.0.0.1:5225", "127.0.0.1:5226", "127.0.0.1:5227", "127.0.0.1:5228", "127.0.0.1:5229"},
+	Secret: strings.Repeat(Secret, 3),
+}
+
 // useNames sets the addresses and the secret of the run.
 func (e *env) useNames(n *Names) {
 	known := e.p.Nodes

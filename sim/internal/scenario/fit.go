@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"ticketing/network"
@@ -16,8 +17,12 @@ func fit(p *builder, a *adapter.Adapter) {
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
 	p.Traits = a.Traits(p.Tuning)
 	dropUnsupportedCalls(p)
-	if a.Cost > 1 {
+	p.Server.Regrant = p.Server.Regrant || p.Traits.Regrant
+	if a.Cost > 1 || p.Traits.Sockets {
 		limitWork(p)
+	}
+	if p.Traits.Sockets {
+		fitProcess(p)
 	}
 	if p.Traits.EveryNode {
 		limitIdleTime(p)
@@ -55,6 +60,29 @@ func dropUnsupportedCalls(p *builder) {
 	if !p.Traits.Shutdown {
 		w.CloseProb, w.CloseAgainProb, p.Nemesis.CloseClientProb = 0, 0, 0
 	}
+}
+
+// fitProcess suits a client that is a real process, for which every start and every dial is expensive.
+func fitProcess(p *builder) {
+	p.Names = cluster.LoopbackNames
+	p.Aliases = false
+	p.Keys = slices.Clone(p.Keys)
+	for i, key := range p.Keys {
+		p.Keys[i] = strings.Map(printable, key)
+	}
+
+	// Such a client may redial without a pause for as long as a node rejects it.
+	p.WrongSecret = false
+	p.HealAt = min(p.HealAt, usualHealAt)
+	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
+}
+
+// printable maps r to a printable ASCII character other than the space.
+func printable(r rune) rune {
+	if r <= ' ' || r > '~' {
+		return 'A' + r%26
+	}
+	return r
 }
 
 // limitWork keeps the runs of a slow client short. It gives up rounds before it gives up concurrency.

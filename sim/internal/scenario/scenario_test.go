@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,6 +121,22 @@ func TestScenariosFitTheClient(t *testing.T) {
 			require.Less(t, p.QuiescentBy, time.Hour)
 			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
 			require.Positive(t, p.Net.DelayMin)
+		}
+	}
+}
+
+func TestScenariosFitAProcess(t *testing.T) {
+	a := &adapter.Adapter{Traits: func(any) trace.Traits { return trace.Traits{Sockets: true, Regrant: true} }}
+	var src choice.Seeded
+	for _, s := range All {
+		for seed := range uint64(100) {
+			src.Reset(seed)
+			p := s.Draw(&src, a)
+			require.True(t, p.Server.Regrant)
+			require.Same(t, cluster.LoopbackNames, p.Names)
+			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
+			require.Regexp(t, `^[!-~]+$`, strings.Join(p.Keys, ""))
+			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))
 		}
 	}
 }
