@@ -18,7 +18,7 @@ func (c *client) checkCommitted(e *trace.Event, k *call) {
 	if k.conn != 0 {
 		a = *c.attempt(k.id)
 	}
-	if e.Outcome == trace.Indeterminate || c.forgery && (k.suspect || k.answered()) {
+	if e.Outcome.InDoubt() || e.Outcome == trace.Declined || c.forgery && (k.suspect || k.answered()) {
 		return
 	}
 	c.exercise(committed)
@@ -94,7 +94,7 @@ func (c *client) checkDeterminate(e *trace.Event, k *call) {
 		return
 	}
 	c.exercise(determinate)
-	if e.Outcome != trace.Indeterminate {
+	if !e.Outcome.InDoubt() {
 		return
 	}
 	if n := c.conn(k.conn); n == nil || !c.excused(n) {

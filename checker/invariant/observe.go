@@ -184,6 +184,12 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 	case e.Outcome == trace.Indeterminate:
 		c.checkReplyUsed(k)
 		c.checkMaybeSent(k)
+	case e.Outcome == trace.Failed:
+		c.checkReplyUsed(k)
+	case e.Outcome == trace.Cancelled:
+		c.checkWasCancelled(k)
+	case e.Outcome == trace.Refused, e.Outcome == trace.Expired && !k.reply.reports(e) && !c.tookStray(e, k):
+		c.checkNotGranted(e, k)
 	default:
 		c.checkMatch(e, k)
 	}
@@ -198,10 +204,20 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 		g.held = true
 		c.checkHolder(g)
 	case k.reply.frame == wire.OpGranted:
-		c.addOrphan(c.addGrant(name{id: k.reply.token, key: k.key, release: true}), false)
-	case e.Outcome != trace.NotSent && !k.sent || k.suspect:
+		g := c.addGrant(name{id: k.reply.token, key: k.key, release: true})
+		c.addOrphan(g, e.Outcome == trace.Declined && !g.written && !k.suspect && c.laneHasRoom())
+	case !k.sent && !c.withdraws(e.Outcome) || k.suspect:
 		c.unseen = true
 	}
+}
+
+// withdraws reports whether an acquire that ends with o before it is written must never be written. Behind a write that
+// has not ended, a cancelled one may be in a buffer from which the client cannot take it back.
+func (c *client) withdraws(o trace.Outcome) bool {
+	if o == trace.Cancelled {
+		return !slices.ContainsFunc(c.conns, func(n conn) bool { return n.writing })
+	}
+	return o == trace.NotSent || o == trace.Refused || o == trace.Expired
 }
 
 func (c *client) dialed(e *trace.Event) {

@@ -37,7 +37,9 @@ func (c cause) reports(e *trace.Event) bool {
 	switch e.Outcome {
 	case trace.Granted:
 		return c.frame == wire.OpGranted && c.token == e.Token
-	case trace.TimedOut:
+	case trace.Declined:
+		return c.frame == wire.OpGranted
+	case trace.TimedOut, trace.Expired:
 		return c.frame == wire.OpTimedOut
 	case trace.Busy:
 		return c.frame == wire.OpBusy
@@ -354,6 +356,18 @@ func (c *client) checkNotSent(k *call) {
 	}
 }
 
+// checkNotGranted requires grounds for the vague claim that an acquire is not granted: it was denied, or not sent.
+func (c *client) checkNotGranted(e *trace.Event, k *call) {
+	switch {
+	case k.reply.frame == wire.OpTimedOut, k.reply.frame == wire.OpBusy:
+		c.checkReplyUsed(k)
+	case k.answered(), k.sent && c.input.cause.frame == wire.OpTimedOut:
+		c.checkMatch(e, k)
+	default:
+		c.checkNotSent(k)
+	}
+}
+
 func (c *client) checkNotWithdrawn(r *request) {
 	if r.withdrawn {
 		r.withdrawn = false
@@ -390,6 +404,12 @@ func (c *client) checkCancel(k *call) {
 	}
 }
 
+func (c *client) checkWasCancelled(k *call) {
+	if !k.cancelled {
+		c.fail(cancel, k.called(), "nobody has cancelled it")
+	}
+}
+
 // joined reports whether another call may be waiting for the request of k.
 func (c *client) joined(k *call) bool {
 	return k.release && slices.ContainsFunc(c.calls, func(o call) bool { return o.name == k.name && o.op != k.op })
@@ -401,7 +421,7 @@ func (c *client) joined(k *call) bool {
 // repetition of one that is in use, or if the lane may be full.
 func (c *client) checkOrphan(e *trace.Event, n *conn) {
 	fresh := e.Token > c.maxToken && !slices.ContainsFunc(c.grants, func(g grant) bool { return g.id == e.Token })
-	room := c.laneUsed() < max(1, c.config.Traits.Lane)
+	room := c.laneHasRoom()
 	if !room {
 		for i := range c.orphans {
 			c.orphans[i].owed = false // a full lane may drop any entry
@@ -411,13 +431,13 @@ func (c *client) checkOrphan(e *trace.Event, n *conn) {
 	c.addOrphan(c.addGrant(releaseOf(e)), c.reads(n) && own && fresh && room)
 }
 
-// laneUsed returns an upper bound on the places that are taken in the lane.
-func (c *client) laneUsed() int {
+// laneHasRoom reports whether a place in the lane is surely free.
+func (c *client) laneHasRoom() bool {
 	used := c.unparsed
 	for i := range c.orphans {
 		used += 1 + c.orphans[i].repeats
 	}
-	return used
+	return used < max(1, c.config.Traits.Lane)
 }
 
 // scheduleOrphan requires the release of o once there is an idle connection to the leader, and a dial if there is no

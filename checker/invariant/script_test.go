@@ -29,6 +29,11 @@ var phrases = map[string]trace.Event{
 	"released":      {Kind: trace.OutcomeReached, Op: 2, Outcome: trace.Released},
 	"not-found":     {Kind: trace.OutcomeReached, Op: 2, Outcome: trace.NotFound},
 	"closed":        {Kind: trace.OutcomeReached, Op: trace.CloseOp, Outcome: trace.Closed},
+	"expired":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Expired},
+	"refused":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Refused},
+	"declined":      {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Declined},
+	"failed":        {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Failed},
+	"cancelled":     {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Cancelled},
 
 	"dial":     {Kind: trace.DialStarted, Conn: 1},
 	"open":     {Kind: trace.ConnOpened, Conn: 1},

@@ -20,6 +20,28 @@ const (
 	Closed                       // closed
 )
 
+// The vague outcomes are for APIs whose errors do not tell whether a byte was sent. Each states only what the API
+// claims about the lock.
+const (
+	// Expired says that the wait is over and the acquire is not granted, be it by a reply T or by the client's own
+	// timer. A caller cannot tell it from TimedOut, so both have the same name.
+	Expired Outcome = Closed + 1 + iota // timed-out
+	// Refused says that the acquire is not granted, for another reason.
+	Refused // refused
+	// Declined says that the acquire was granted, and that the client hands the grant back.
+	Declined // declined
+	// Failed claims nothing. Unlike Indeterminate, it is also right for a request that was never sent.
+	Failed // failed
+	// Cancelled claims nothing either. It ends a call that was cancelled, and so has no result.
+	Cancelled // cancelled
+)
+
+// Valid reports whether a call can end with o.
+func (o Outcome) Valid() bool { return Granted <= o && o <= Cancelled }
+
+// InDoubt reports whether o leaves open if the request takes effect.
+func (o Outcome) InDoubt() bool { return o == Indeterminate || o == Failed || o == Cancelled }
+
 // A Cause explains the outcome NotSent.
 type Cause uint8
 

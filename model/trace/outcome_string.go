@@ -17,11 +17,16 @@ func _() {
 	_ = x[Released-6]
 	_ = x[NotFound-7]
 	_ = x[Closed-8]
+	_ = x[Expired-9]
+	_ = x[Refused-10]
+	_ = x[Declined-11]
+	_ = x[Failed-12]
+	_ = x[Cancelled-13]
 }
 
-const _Outcome_name = "nonegrantedtimed-outbusynot-sentindeterminatereleasednot-foundclosed"
+const _Outcome_name = "nonegrantedtimed-outbusynot-sentindeterminatereleasednot-foundclosedtimed-outrefuseddeclinedfailedcancelled"
 
-var _Outcome_index = [...]uint8{0, 4, 11, 20, 24, 32, 45, 53, 62, 68}
+var _Outcome_index = [...]uint8{0, 4, 11, 20, 24, 32, 45, 53, 62, 68, 77, 84, 92, 98, 107}
 
 func (i Outcome) String() string {
 	idx := int(i) - 0

@@ -189,6 +189,11 @@ var outcomes = [...]model.Outcome{
 	trace.Released:      model.Released,
 	trace.NotFound:      model.NotFound,
 	trace.Closed:        0,
+	trace.Expired:       model.NotSent, // no effect, and no proof that the lock was held
+	trace.Refused:       model.NotSent,
+	trace.Declined:      model.Indeterminate, // the caller learns no token
+	trace.Failed:        model.Indeterminate,
+	trace.Cancelled:     model.Indeterminate,
 }
 
 func (r *Recorder) complete(e *trace.Event) {

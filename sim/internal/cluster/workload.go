@@ -259,7 +259,7 @@ func setOutcome(o *trace.Event, e *adapter.Effect) {
 // completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
 // reports the error.
 func (w *workload) completed(c int, e *adapter.Effect) {
-	if e.Outcome < trace.Granted || e.Outcome > trace.Closed {
+	if !e.Outcome.Valid() {
 		breach("a call returns an unknown outcome")
 	}
 
@@ -294,7 +294,7 @@ func (w *workload) pending(c int, op trace.OpID) (*caller, int) {
 // returned lets v proceed after a part of its round has returned.
 func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 	v.open &^= 1 << part
-	if part == trace.PartAcquire && e.Outcome == trace.Indeterminate && w.tagged() {
+	if part == trace.PartAcquire && e.Outcome.InDoubt() && w.tagged() {
 		w.retired = append(w.retired, v.tag())
 	}
 

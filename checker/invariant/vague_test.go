@@ -1,0 +1,44 @@
+package invariant
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestVagueOutcomes(t *testing.T) {
+	for _, tt := range []struct{ script, broken string }{
+		{"acquire, expired at=2s, end", ""},
+		{"[sent], read T, expired, end", ""},
+		{"[sent], expired at=2s", "not-sent"},
+		{"[sent], [granted], expired", "not-sent committed"},
+		{"[sent], lose, expired", "ends-sent"},
+		{"[sent], read T owner=2, expired", "match"},
+		{"[sent], read B, expired", "busy"},
+		{"[sent], read A, expired", "match"},
+		{"acquire, expired, dial, open, write A, sent A", "not-sent"},
+
+		{"[writing], unsent, refused, end", ""},
+		{"[writing], refused, sent A", "not-sent"},
+		{"[sent], read T, refused", "values"},
+
+		{"[sent], [granted], read A, declined, write R, step", ""},
+		{"[sent], [granted], read A, write R, declined, step", ""},
+		{"[sent], [granted], read A, declined, step", "orphan"},
+		{"[sent], declined", "match"},
+
+		{"acquire, failed, end", ""},
+		{"[sent], [granted], lose, failed, step", ""},
+		{"[sent], read T, failed", "values"},
+		{"[sent], hang up, failed", "determinate"},
+
+		{"acquire, cancel, cancelled, end", ""},
+		{"[sent], cancel, hang up, cancelled, end", ""},
+		{"[sent], cancel, cancelled, step", "cancel"},
+		{"acquire, cancelled", "cancel"},
+		{"acquire, cancel, cancelled, dial, open, write A, sent A", "not-sent"},
+		{"dial, open, block, acquire, cancel, cancelled, unblock, write A, sent A", ""},
+	} {
+		require.Equal(t, tt.broken, broken(check(t, tt.script)), tt.script)
+	}
+}
