@@ -22,11 +22,15 @@ func _() {
 	_ = x[OpMoved-11]
 	_ = x[OpNotice-12]
 	_ = x[OpError-13]
+	_ = x[OpIndeterminate-14]
+	_ = x[OpAccepted-15]
+	_ = x[OpRefused-16]
+	_ = x[OpKeySet-17]
 }
 
-const _Op_name = "nonechallengedigestkeep-aliveacquirereleasegrantedtimed-outbusyreleasednot-foundmovednoticeerror"
+const _Op_name = "nonechallengedigestkeep-aliveacquirereleasegrantedtimed-outbusyreleasednot-foundmovednoticeerrorindeterminateacceptedrefusedkey-set"
 
-var _Op_index = [...]uint8{0, 4, 13, 19, 29, 36, 43, 50, 59, 63, 71, 80, 85, 91, 96}
+var _Op_index = [...]uint8{0, 4, 13, 19, 29, 36, 43, 50, 59, 63, 71, 80, 85, 91, 96, 109, 117, 124, 131}
 
 func (i Op) String() string {
 	idx := int(i) - 0

@@ -23,6 +23,8 @@ func (m Message) String() string {
 func (m Message) Describe(id func(field string, n uint64) string, times bool) string {
 	l := layouts[m.Op]
 	switch reason := string(m.Text); {
+	case m.ID != 0 || m.Op == OpNotice && reason == "":
+		return m.describe04(id, times)
 	case m.IsLeaderCheck() && m.Op == OpRelease:
 		return leaderCheckText
 	case m.IsLeaderCheck():
@@ -48,6 +50,24 @@ func (m Message) Describe(id func(field string, n uint64) string, times bool) st
 	return text
 }
 
+// describe04 is Describe for a frame of wire 0.4. Its errors are fixed codes, which need no redaction.
+func (m Message) describe04(id func(field string, n uint64) string, times bool) string {
+	text := strings.TrimSuffix(m.Op.String()+" "+escape(m.Key)+escape(m.Text), " ")
+	if m.Token != 0 {
+		text += id("token", m.Token)
+	}
+	if m.ID != 0 {
+		text += fmt.Sprintf(", id %d", m.ID)
+	}
+	if m.Op == OpMoved || m.Op == OpNotice {
+		text += fmt.Sprintf(", slot %d", m.Slot)
+	}
+	if m.Op == OpAcquire && times {
+		text += fmt.Sprintf(", wait %d s, lease %d s", m.Wait, m.Lease)
+	}
+	return text
+}
+
 // leaderCheckText replaces the key and token of the leader check. It contains a space, so it cannot be a key.
 const leaderCheckText = "leader check"
 
@@ -68,7 +88,7 @@ func ParseText(text string) (Message, error) {
 	name, tail, _ := strings.Cut(fields[0], " ")
 	tail, err := strconv.Unquote(`"` + tail + `"`)
 
-	m := Message{Op: OpError}
+	m := Message{Op: OpKeySet}
 	for m.Op != OpNone && m.Op.String() != name {
 		m.Op--
 	}
@@ -87,7 +107,9 @@ func ParseText(text string) (Message, error) {
 		m.Text = []byte(tail)
 	}
 
-	targets := map[string]any{"token": &m.Token, "owner": &m.Owner, "wait": &m.Wait, "lease": &m.Lease}
+	targets := map[string]any{
+		"token": &m.Token, "owner": &m.Owner, "wait": &m.Wait, "lease": &m.Lease, "id": &m.ID, "slot": &m.Slot,
+	}
 	for _, field := range fields[1:] {
 		name, value, _ := strings.Cut(field, " ")
 		if targets[name] == nil {

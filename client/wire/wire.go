@@ -11,6 +11,8 @@
 //  3. Parsing is strict: a frame that no valid message encodes to is an [Error].
 //
 // Parsing never allocates, and appending allocates only to grow the buffer.
+//
+// A [Message] can also hold a frame of wire 0.4, which only the server speaks. Its codec is ticketing/sim/wire04.
 package wire
 
 import "math"
@@ -60,6 +62,15 @@ const (
 	OpNotice // notice
 	// OpError is reply E. Text is the reason.
 	OpError // error
+
+	// OpIndeterminate is reply I of wire 0.4: the server cannot tell whether the request took effect.
+	OpIndeterminate // indeterminate
+	// OpAccepted ends a successful handshake on wire 0.4.
+	OpAccepted // accepted
+	// OpRefused ends a failed handshake on wire 0.4.
+	OpRefused // refused
+	// OpKeySet is request S or G of wire 0.4, which acquires or releases several keys.
+	OpKeySet // key-set
 )
 
 // The reasons of an OpError that clients treat specially. A server may send others.
@@ -79,10 +90,12 @@ const (
 // A Message is a decoded frame. Fields that its Op does not use are zero. After parsing, Key and Text alias the buffer.
 type Message struct {
 	Op    Op
+	Slot  uint8  // wire 0.4 only: the index of a node
 	Wait  uint16 // seconds; 0 waits forever
 	Lease uint16 // seconds; at least 1
 	Owner uint64 // identifies one acquire attempt
 	Token uint64 // fencing token; never 0 in a grant
+	ID    uint64 // wire 0.4 only: identifies a request on its connection
 	Key   []byte
 	Text  []byte
 }
@@ -98,7 +111,7 @@ type layout struct {
 	times, token, owner bool
 }
 
-var layouts = [...]layout{
+var layouts = [OpKeySet + 1]layout{
 	OpAcquire:  {letter: 'A', times: true, owner: true},
 	OpRelease:  {letter: 'R', token: true},
 	OpGranted:  {letter: 'A', token: true, owner: true},

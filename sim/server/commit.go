@@ -15,7 +15,7 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	case p.Op == wire.OpRelease:
 		s.commitRelease(now, n, p)
 		return false
-	case s.opts.Regrant && s.regrant(now, n, p):
+	case s.opts.Regrant && !s.opts.Wire04 && s.regrant(now, n, p):
 		return false
 	case p.Refuse || s.Driver.Decide(AnswerBusy):
 		s.Deny(n, wire.OpBusy, p.Key, p.Owner, p.Reply)
@@ -58,7 +58,7 @@ func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied boo
 	switch {
 	case !l.Held && len(l.Queue) == 0, l.Held && s.Driver.Decide(GrantHeldLock):
 		s.grant(now, n, &w)
-	case s.Driver.Decide(TimeOutEarly):
+	case s.opts.Wire04 && p.Wait == 0, s.Driver.Decide(TimeOutEarly):
 		s.Deny(n, wire.OpTimedOut, p.Key, p.Owner, p.Reply)
 		return true
 	case len(l.Queue) >= s.opts.QueueMax || s.Queued >= s.opts.WaitersMax:

@@ -1,6 +1,7 @@
 // Package server implements a Ticketing server as a pure state machine: a set of nodes that accept requests, and the
 // committed state of all locks, which only the leader changes. The simulator, package clienttest and ticketd all run
-// it. It has no consensus protocol: the driver appoints the leader, and the leader's commits always succeed.
+// it. It has no consensus protocol: the driver appoints the leader, and the leader's commits always succeed. It
+// speaks wire 0.3, or wire 0.4 without key sets.
 //
 // Unless the driver injects a violation, the server satisfies the assumptions in client/PROTOCOL.md:
 //
@@ -20,6 +21,6 @@
 //
 // In method signatures, n is an index into Server.Nodes, and c is a slot: an index into Server.Sessions.
 //
-// A Server is plain data: CopyFrom clones it and AppendState fingerprints it. It stops allocating once its tables have
-// grown. An operation takes at most linear time in the size of those tables.
+// A Server is plain data: CopyFrom clones it and AppendState fingerprints it. On wire 0.3, it stops allocating once its
+// tables have grown. An operation takes at most linear time in the size of those tables.
 package server

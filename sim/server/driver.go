@@ -10,7 +10,8 @@ import (
 type Driver interface {
 	// Resolve is called for each message from a client, except keep-alives, before the server acts on it. It returns
 	// the index of the message's key, or NoKey to make the server reply E to an acquire and N to a release. The result
-	// is ignored for a digest and for the leader check.
+	// is ignored for a digest and for the leader check. On wire 0.4, it is not called for a key set, and it may set
+	// m.Owner to recognize the request in events and replies.
 	Resolve(c int32, m *wire.Message) (key int32)
 	// AppendKey appends the name of a key that Resolve returned.
 	AppendKey(dst []byte, key int32) []byte
@@ -47,9 +48,9 @@ const (
 	ExpireSecret                   // fail a request because the session's secret has expired (a-auth)
 	HideLeader                     // as a follower, reply not_active instead of redirecting
 	NoticeFirst                    // send L before the M of a redirect
-	KeepSession                    // keep a session open when its node steps down
-	KeepRedirected                 // keep a session open after sending M
-	CloseSilently                  // close without sending E after a malformed frame
+	KeepSession                    // keep a session open when its node steps down (wire 0.3)
+	KeepRedirected                 // keep a session open after sending M (wire 0.3)
+	CloseSilently                  // close without sending E after a malformed frame; on wire 0.4, also in StepDown
 	RejectOverload                 // reply E instead of B once a node has twice ProposalsMax proposals
 	AnswerBusy                     // reply B to an acquire
 	TimeOutEarly                   // reply T without waiting (violates a-final)

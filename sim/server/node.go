@@ -27,7 +27,7 @@ type Proposal struct {
 	Key    int32 // index of the lock, or NoKey for the leader check
 	Owner  uint64
 	Token  uint64 // the token to release
-	Wait   uint32 // requested wait, in milliseconds; 0 waits forever
+	Wait   uint32 // requested wait, in milliseconds; 0 waits forever, or on wire 0.4 not at all
 	Lease  uint32 // requested lease, in milliseconds
 	Reply  ReplyTo
 }
@@ -55,7 +55,7 @@ func (s *Server) Propose(c, key int32, m *wire.Message) {
 		Token:  m.Token,
 		Wait:   uint32(m.Wait) * 1000,
 		Lease:  uint32(m.Lease) * 1000,
-		Reply:  ReplyTo{Conn: c, Incarnation: sess.Incarnation},
+		Reply:  ReplyTo{Conn: c, Incarnation: sess.Incarnation, ID: m.ID},
 	})
 	s.emit(Event{Kind: EventProposed, Node: sess.Node})
 }
@@ -80,16 +80,22 @@ func (s *Server) CommitNext(now clock.Time, n int16) (p Proposal, denied bool) {
 }
 
 // StepDown turns node n into a follower. The node discards its proposals and redirects its clients; see KeepSession.
+// On wire 0.4, it answers its proposals with I and redirects its queued acquires; see CloseSilently.
 func (s *Server) StepDown(n int16) {
 	node := &s.Nodes[n]
 	node.Leads = false
 	node.KnownLeader = s.Leader
+	discarded := node.Proposals
 	node.Proposals = node.Proposals[:0]
 	s.emit(Event{Kind: EventSteppedDown, Node: n})
 
+	if s.opts.Wire04 {
+		s.answerPending(n, discarded)
+		return
+	}
 	for c := range s.Sessions {
 		if s.Sessions[c].servedBy(n) && !s.Driver.Decide(KeepSession) {
-			s.redirect(int32(c))
+			s.redirect(int32(c), 0)
 		}
 	}
 }
@@ -120,7 +126,10 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 		l.Ends = local + left
 	}
 
-	if s.opts.QueueLost {
+	if s.opts.Wire04 {
+		s.loseQueued(func(node int16) bool { return node != n })
+		s.redirectLost(n) // it may lead again without having stepped down
+	} else if s.opts.QueueLost {
 		s.dequeueFunc(func(w Waiter) bool {
 			s.emit(Event{Kind: EventLost, Key: w.Key, Owner: w.Owner})
 			return true
@@ -139,28 +148,29 @@ func (s *Server) SendNotices(n, leader int16) int {
 	for c := range s.Sessions {
 		if s.Sessions[c].servedBy(n) {
 			sent++
-			s.sendText(int32(c), wire.OpNotice, s.opts.Addrs[leader])
+			s.sendLeader(int32(c), wire.OpNotice, 0, leader)
 		}
 	}
 	return sent
 }
 
-// redirect tells the client of a follower where the leader is, or sends an error, and usually closes the session.
-func (s *Server) redirect(c int32) {
+// redirect tells the client of a follower where the leader is, or sends an error. On wire 0.3, it usually closes the
+// session. On wire 0.4, it answers the request with the given ID.
+func (s *Server) redirect(c int32, id uint64) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader
 	switch {
 	case s.Driver.Decide(HideLeader):
-		s.SendError(c, wire.CodeNotActive)
+		s.Reject(c, id, wire.CodeNotActive)
 		return
 	case leader < 0 || leader == n:
-		s.SendError(c, wire.CodeNoLeader)
+		s.Reject(c, id, wire.CodeNoLeader)
 		return
 	case s.Driver.Decide(NoticeFirst):
-		s.sendText(c, wire.OpNotice, s.opts.Addrs[leader])
+		s.sendLeader(c, wire.OpNotice, 0, leader)
 	}
-	s.sendText(c, wire.OpMoved, s.opts.Addrs[leader])
-	if !s.Driver.Decide(KeepRedirected) {
+	s.sendLeader(c, wire.OpMoved, id, leader)
+	if !s.opts.Wire04 && !s.Driver.Decide(KeepRedirected) {
 		s.Close(c)
 	}
 }

@@ -6,12 +6,18 @@ import (
 	"ticketing/client/wire"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
+	"ticketing/sim/wire04"
 )
 
-// Options sets a server's limits and policies. There are no defaults.
+// Options sets a server's limits and policies. The limits have no defaults.
 type Options struct {
 	Addrs  []string // advertised address of each node; at least one
 	Secret string   // what clients must authenticate with; may be empty
+
+	// Wire04 selects wire 0.4 instead of 0.3; see wire04.CheckCluster. Regrant and QueueLost are then ignored: requests
+	// have no owner, and a queue never passes to another node.
+	Wire04      bool
+	Fingerprint wire04.Fingerprint // names a cluster on wire 0.4; zero stands for wire04.DefaultFingerprint
 
 	Conns        int // number of session slots
 	Keys         int // initial size of Server.Locks, which grows on demand

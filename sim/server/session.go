@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/sim/wire04"
 )
 
 // A Session is the server side of a connection.
@@ -17,23 +18,37 @@ type Session struct {
 	Partial       []byte // received bytes that do not yet form a complete request
 	Read          uint64 // stream offset of the current request
 
-	digest [wire.DigestSize]byte // the correct answer to the challenge
+	digest [wire.DigestSize]byte // the correct answer to the challenge; on wire 0.4, padded with zeros
+	lost   []uint64              // wire 0.4: the IDs of unanswered acquires that have left the queue
 }
 
 // servedBy reports whether the session is open on node n and has completed its handshake.
 func (sess *Session) servedBy(n int16) bool { return sess.Open && sess.Authenticated && sess.Node == n }
 
 // decode parses the frame at the start of buf, like a wire.Parser.
-func (sess *Session) decode(buf []byte, m *wire.Message) (int, error) {
-	if !sess.Authenticated {
-		return wire.ParseDigest(buf, m)
+func (s *Server) decode(sess *Session, buf []byte, m *wire.Message) (int, error) {
+	switch {
+	case s.opts.Wire04 && sess.Authenticated:
+		return wire04.ParseRequest(buf, m)
+	case s.opts.Wire04:
+		return wire04.ParseDigest(buf, m)
+	case sess.Authenticated:
+		return wire.ParseRequest(buf, m)
 	}
-	return wire.ParseRequest(buf, m)
+	return wire.ParseDigest(buf, m)
+}
+
+// Append appends the frame of m on the server's wire to dst, and returns the extended buffer.
+func (s *Server) Append(dst []byte, m *wire.Message) []byte {
+	if s.opts.Wire04 {
+		return wire04.Append(dst, m)
+	}
+	return wire.Append(dst, m)
 }
 
 // encode returns the frame of m, which is valid until the next call.
 func (s *Server) encode(m *wire.Message) []byte {
-	s.frame = wire.Append(s.frame[:0], m)
+	s.frame = s.Append(s.frame[:0], m)
 	return s.frame
 }
 
@@ -41,6 +56,7 @@ func (s *Server) encode(m *wire.Message) []byte {
 type ReplyTo struct {
 	Conn        int32
 	Incarnation uint32
+	ID          uint64 // the request ID on wire 0.4
 }
 
 // Begin assigns slot c to a new connection to node n. The session ignores input until Open.
@@ -58,13 +74,19 @@ func (s *Server) Open(c int32) {
 	sess.Authenticated = false
 	sess.Partial = sess.Partial[:0]
 	sess.Read = 0
+	sess.lost = nil
 }
 
 // Challenge starts the handshake of session c, unless it has closed. The nonce must be valid in a wire.OpChallenge. A
-// driver simulates a slow or silent node by calling Challenge late or never.
+// driver simulates a slow or silent node by calling Challenge late or never. On wire 0.4, the nonce is cut or padded
+// to wire04.NonceSize bytes.
 func (s *Server) Challenge(c int32, nonce []byte) {
 	sess := &s.Sessions[c]
 	sess.Challenged = true
+	if s.opts.Wire04 {
+		s.challenge04(c, nonce)
+		return
+	}
 	sess.digest = wire.Digest(s.opts.Secret, nonce)
 	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: nonce})
 }
@@ -80,13 +102,15 @@ func (s *Server) Receive(c int32, data []byte) {
 	data = append(sess.Partial, data...)
 	sess.Partial = data[:0]
 	for sess.Open {
-		n, err := sess.decode(data, &s.in)
+		n, err := s.decode(sess, data, &s.in)
 		switch {
 		case err != nil:
-			s.malformed(c, data, err.(wire.Error))
+			s.malformed(c, data, err)
 		case n == 0:
 			sess.Partial = append(sess.Partial, data...)
 			return
+		case s.in.Op == wire.OpKeySet:
+			s.Reject(c, s.in.ID, wire04.CodeBadKeySet)
 		case s.in.Op != wire.OpKeepAlive:
 			s.handle(c, &s.in)
 		}
@@ -96,7 +120,7 @@ func (s *Server) Receive(c int32, data []byte) {
 }
 
 // malformed closes a session that sent an invalid frame.
-func (s *Server) malformed(c int32, data []byte, reason wire.Error) {
+func (s *Server) malformed(c int32, data []byte, err error) {
 	if !s.Sessions[c].Authenticated {
 		data = nil // it may contain a digest (rule redact)
 	}
@@ -106,7 +130,12 @@ func (s *Server) malformed(c int32, data []byte, reason wire.Error) {
 		s.Close(c)
 		return
 	}
-	s.SendError(c, reason.String())
+	if reason, ok := err.(wire.Error); ok {
+		s.Reject(c, 0, reason.String())
+	} else if id, code, ok := wire04.Rejection(data, err); ok {
+		s.Reject(c, id, code)
+	}
+	s.Close(c)
 }
 
 func (s *Server) handle(c int32, m *wire.Message) {
@@ -117,11 +146,13 @@ func (s *Server) handle(c int32, m *wire.Message) {
 	case s.Driver.Decide(ExpireSecret):
 		s.SendError(c, wire.CodeAuthFailed)
 	case !s.Nodes[s.Sessions[c].Node].Leads:
-		s.redirect(c)
+		s.redirect(c, m.ID)
 	case m.IsLeaderCheck():
 		s.Propose(c, NoKey, m)
 	case key < 0 && m.Op == wire.OpRelease: // no such lock is ever held, so there is nothing to commit
-		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token})
+		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token, ID: m.ID})
+	case key < 0 && s.opts.Wire04:
+		s.Reject(c, m.ID, wire04.CodeBadKey)
 	case key < 0:
 		s.SendError(c, "unknown_key")
 	default:
@@ -131,7 +162,11 @@ func (s *Server) handle(c int32, m *wire.Message) {
 
 func (s *Server) authenticate(c int32, digest []byte) {
 	sess := &s.Sessions[c]
-	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, sess.digest[:]) == 1
+	want := sess.digest[:]
+	if s.opts.Wire04 {
+		want = want[:wire04.DigestSize]
+	}
+	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, want) == 1
 	if !valid || s.Driver.Decide(RefuseSecret) {
 		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
 		s.SendError(c, wire.CodeAuthFailed)
@@ -139,6 +174,9 @@ func (s *Server) authenticate(c int32, digest []byte) {
 	}
 
 	sess.Authenticated = true
+	if s.opts.Wire04 {
+		s.Send(c, &wire.Message{Op: wire.OpAccepted})
+	}
 	s.emit(Event{Kind: EventAuthenticated, Node: sess.Node, Conn: c})
 }
 
@@ -149,14 +187,31 @@ func (s *Server) Send(c int32, m *wire.Message) {
 	}
 }
 
-func (s *Server) sendText(c int32, op wire.Op, text string) {
-	s.text = append(s.text[:0], text...)
-	s.Send(c, &wire.Message{Op: op, Text: s.text})
+// sendLeader sends M or L. Each wire encodes its own name of the leader.
+func (s *Server) sendLeader(c int32, op wire.Op, id uint64, leader int16) {
+	s.text = append(s.text[:0], s.opts.Addrs[leader]...)
+	s.Send(c, &wire.Message{Op: op, ID: id, Slot: s.slot(leader), Text: s.text})
 }
 
-// SendError sends an E frame with the given reason and closes session c.
+// Reject answers a request with E instead of executing it. On wire 0.3, where E names no request, it ignores id and
+// closes session c. On wire 0.4, reason must be one of that wire's codes.
+func (s *Server) Reject(c int32, id uint64, reason string) {
+	s.text = append(s.text[:0], reason...)
+	s.Send(c, &wire.Message{Op: wire.OpError, ID: id, Text: s.text})
+	if !s.opts.Wire04 {
+		s.Close(c)
+	}
+}
+
+// SendError sends an E frame with the given reason and closes session c. Wire 0.4 has no error for a whole session,
+// except for the refusal of a handshake; otherwise it only closes.
 func (s *Server) SendError(c int32, reason string) {
-	s.sendText(c, wire.OpError, reason)
+	switch sess := &s.Sessions[c]; {
+	case !s.opts.Wire04:
+		s.Reject(c, 0, reason)
+	case reason == wire.CodeAuthFailed && sess.Challenged && !sess.Authenticated:
+		s.Send(c, &wire.Message{Op: wire.OpRefused})
+	}
 	s.Close(c)
 }
 
@@ -170,6 +225,7 @@ func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
 	}
 	s.out = m
 	s.out.Key = s.key
+	s.out.ID = to.ID
 
 	if s.reachable(to) && s.Sessions[to.Conn].Node == n {
 		s.Driver.Reply(to.Conn, &s.out, s.encode(&s.out))
@@ -220,9 +276,10 @@ func (s *Server) Closed(c int32) {
 // dropQueued ends the queued acquires of a connection that has ended.
 func (s *Server) dropQueued(conn ReplyTo) {
 	s.dequeueFunc(func(w Waiter) bool {
-		if w.Reply == conn {
+		dropped := w.Reply.Conn == conn.Conn && w.Reply.Incarnation == conn.Incarnation
+		if dropped {
 			s.emit(Event{Kind: EventDropped, Key: w.Key, Owner: w.Owner, Conn: conn.Conn})
 		}
-		return w.Reply == conn
+		return dropped
 	})
 }

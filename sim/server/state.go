@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
 )
@@ -24,6 +26,7 @@ func (s *Server) CopyFrom(src *Server) {
 		reused := s.Sessions[i].Partial[:0]
 		s.Sessions[i] = src.Sessions[i]
 		s.Sessions[i].Partial = append(reused, src.Sessions[i].Partial...)
+		s.Sessions[i].lost = slices.Clone(src.Sessions[i].lost)
 	}
 
 	s.Locks = state.Resize(s.Locks, len(src.Locks))
@@ -75,6 +78,10 @@ func (e *encoder) session(sess *Session) {
 	}
 	e.Uint(uint64(sess.Node))
 	e.Bytes(sess.Partial)
+	if e.s.opts.Wire04 {
+		e.Uint(uint64(len(sess.lost)))
+		e.Uint(sess.lost...)
+	}
 	if sess.Challenged && !sess.Authenticated {
 		e.Bytes(sess.digest[:])
 	}
@@ -122,4 +129,7 @@ func (e *encoder) replyTo(to ReplyTo) {
 		conn = uint64(to.Conn + 1)
 	}
 	e.Uint(conn)
+	if e.s.opts.Wire04 {
+		e.Uint(to.ID)
+	}
 }

@@ -1,0 +1,97 @@
+package wire04
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+
+	"ticketing/client/wire"
+)
+
+// The sizes of the parts of a handshake, in bytes.
+const (
+	NonceSize     = 16
+	ChallengeSize = len(greeting) + 2 + NonceSize
+	DigestSize    = sha256.Size
+)
+
+const (
+	version  = "\x00\x03" // wire 0.4 calls itself version 3
+	greeting = "TCKCLI3\x00" + version
+
+	refused  = 0
+	accepted = 1
+)
+
+// A Fingerprint names a cluster. Its nodes and clients are configured with the same one.
+type Fingerprint [32]byte
+
+// DefaultFingerprint returns the fingerprint of our clusters unless another is configured: 32 bytes of 7.
+func DefaultFingerprint() Fingerprint {
+	return Fingerprint(bytes.Repeat([]byte{7}, len(Fingerprint{})))
+}
+
+// mode returns 0 for a single node and 1 for a member of a cluster.
+func mode(slot uint8) byte {
+	if slot == NoSlot {
+		return 0
+	}
+	return 1
+}
+
+// Digest returns the answer to the challenge of the node in the given slot. A single node has a fixed fingerprint, so
+// cluster is ignored for NoSlot. The digest must not appear in logs (rule redact).
+func Digest(secret string, cluster Fingerprint, slot uint8, nonce []byte) [DigestSize]byte {
+	if slot == NoSlot {
+		cluster = sha256.Sum256([]byte("ticketing/single/v3"))
+	}
+	h := hmac.New(sha256.New, []byte(secret))
+	h.Write([]byte("TCK/CLIENT/AUTH3" + version))
+	h.Write([]byte{mode(slot)})
+	h.Write(cluster[:])
+	h.Write([]byte{slot})
+	h.Write(bytes.Clone(nonce)) // a copy, so that the caller's nonce does not escape to the heap
+	return [DigestSize]byte(h.Sum(nil))
+}
+
+// ParseChallenge is the [wire.Parser] for the first message from a server. A client must also compare its Slot with
+// that of the node that it dialed.
+func ParseChallenge(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	if len(buf) < ChallengeSize {
+		return 0, nil
+	}
+	rest, ok := bytes.CutPrefix(buf[:ChallengeSize:ChallengeSize], []byte(greeting))
+	slot := rest[1]
+	if !ok || rest[0] != mode(slot) || !validSlot(slot, maxNodes) {
+		return 0, ErrChallenge
+	}
+	*m = wire.Message{Op: wire.OpChallenge, Slot: slot, Text: rest[2:]}
+	return ChallengeSize, nil
+}
+
+// ParseDigest is the [wire.Parser] for the first message from a client. Compare its Text with [Digest].
+func ParseDigest(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	if len(buf) < DigestSize {
+		return 0, nil
+	}
+	*m = wire.Message{Op: wire.OpDigest, Text: buf[:DigestSize:DigestSize]}
+	return DigestSize, nil
+}
+
+// ParseVerdict is the [wire.Parser] for the second message from a server: wire.OpAccepted or wire.OpRefused.
+func ParseVerdict(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	switch {
+	case len(buf) == 0:
+		return 0, nil
+	case buf[0] == accepted:
+		m.Op = wire.OpAccepted
+	case buf[0] == refused:
+		m.Op = wire.OpRefused
+	default:
+		return 0, ErrOp
+	}
+	return 1, nil
+}
