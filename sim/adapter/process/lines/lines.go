@@ -1,0 +1,118 @@
+// Package lines prints and parses the protocol between ticketsim and a driver, which is a program that passes calls on
+// to a client library. The driver reads the lines marked > on stdin and writes those marked < to stdout:
+//
+//	< ready wire=0.3|0.4 [TRAIT]...   once, first; see ParseReady
+//	> new SECRET ADDR...              once: create the client; "-" is the empty secret
+//	> acquire OP KEY WAIT LEASE       times are whole seconds
+//	> release OP ACQUIRE-OP           release what that acquire was granted
+//	> cancel OP                       only with the trait cancel; the call may have returned already
+//	< ret OP OUTCOME [TEXT]           once for each acquire and release, in any order
+//
+// An OP is a decimal number that is never reused. Calls run concurrently. The driver exits at the end of its input.
+//
+// Lines are passed without their newline. Secrets, addresses and keys must not contain white space.
+package lines
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// New returns the line that creates the client.
+func New(secret string, addrs []string) string {
+	return "new " + cmp.Or(secret, "-") + " " + strings.Join(addrs, " ")
+}
+
+// Acquire returns the line that requests a lock. It rounds wait and lease up to whole seconds.
+func Acquire(op uint64, key string, wait, lease time.Duration) string {
+	return fmt.Sprintf("acquire %d %s %d %d", op, key, seconds(wait), seconds(lease))
+}
+
+func seconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
+
+// Release returns the line that releases the grant of an earlier acquire.
+func Release(op, acquire uint64) string { return fmt.Sprintf("release %d %d", op, acquire) }
+
+// Cancel returns the line that cancels a call.
+func Cancel(op uint64) string { return fmt.Sprintf("cancel %d", op) }
+
+// An Outcome is what the client's API claims about the lock when a call returns.
+type Outcome string
+
+// The outcomes, each with its claim.
+const (
+	Granted       Outcome = "granted"       // the caller holds the lock
+	Busy          Outcome = "busy"          // the server replied B
+	TimedOut      Outcome = "timed-out"     // not granted, because the wait ran out
+	Refused       Outcome = "refused"       // not granted, for another reason
+	Declined      Outcome = "declined"      // granted, and handed back by the client
+	Released      Outcome = "released"      // the server replied R
+	NotFound      Outcome = "not-found"     // the server replied N
+	Indeterminate Outcome = "indeterminate" // none, and the API says so
+	Failed        Outcome = "failed"        // none: any other error
+	Cancelled     Outcome = "cancelled"     // none: the call was cancelled
+	Crashed       Outcome = "crashed"       // a panic, or an exception that is not part of the API
+)
+
+var (
+	ofAcquire = []Outcome{Granted, Busy, TimedOut, Refused, Declined}
+	ofRelease = []Outcome{Released, NotFound}
+	ofAnyCall = []Outcome{Indeterminate, Failed, Cancelled, Crashed}
+	outcomes  = slices.Concat(ofAcquire, ofRelease, ofAnyCall)
+)
+
+// EndsAcquire reports whether an acquire can return o.
+func (o Outcome) EndsAcquire() bool {
+	return slices.Contains(ofAcquire, o) || slices.Contains(ofAnyCall, o)
+}
+
+// EndsRelease reports whether a release can return o.
+func (o Outcome) EndsRelease() bool {
+	return slices.Contains(ofRelease, o) || slices.Contains(ofAnyCall, o)
+}
+
+// A Return is the end of a call.
+type Return struct {
+	Op      uint64
+	Outcome Outcome
+	Token   uint64 // the fencing token, if Granted
+	Text    string // the rest of the line: the token, or the API's name of the error
+}
+
+// ParseReturn parses a "ret" line. An error quotes the line and says what was expected.
+func ParseReturn(line string) (Return, error) {
+	r, err := parseReturn(strings.Fields(line))
+	if err != nil {
+		return Return{}, malformed(line, err)
+	}
+	return r, nil
+}
+
+func parseReturn(words []string) (r Return, err error) {
+	if len(words) < 3 || words[0] != "ret" {
+		return r, errors.New(`expected "ret OP OUTCOME [TEXT]"; print anything else to stderr`)
+	}
+	if r.Op, err = strconv.ParseUint(words[1], 10, 64); err != nil {
+		return r, errors.New("OP must be the number of a call")
+	}
+	r.Outcome = Outcome(words[2])
+	if !slices.Contains(outcomes, r.Outcome) {
+		return r, fmt.Errorf("OUTCOME must be one of %v", outcomes)
+	}
+	r.Text = strings.Join(words[3:], " ")
+	if r.Outcome == Granted {
+		if r.Token, err = strconv.ParseUint(r.Text, 10, 64); err != nil {
+			return r, errors.New("granted must be followed by the token, as an unsigned decimal number")
+		}
+	}
+	return r, nil
+}
+
+func malformed(line string, err error) error {
+	return fmt.Errorf("malformed line %.120q: %w", line, err)
+}

@@ -1,0 +1,116 @@
+package lines
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ticketing/model/trace"
+)
+
+// numberMax bounds the numbers of a "ready" line. In milliseconds, it is an hour.
+const numberMax = 3_600_000
+
+// ParseReady parses a driver's first line. After "ready" come these words, in any order, of which only wire is
+// required. Each but build sets the field of [trace.Traits] with the same name.
+//
+//	wire=0.3 or wire=0.4
+//	cancel detached-release repeated-release every-node checks-leader redials regrant
+//	slack=100 overrun=10000 patience=1000 patience-max=0   milliseconds; these are the defaults
+//	backoff-min=0 backoff-max=5000 lane-timeout=0          likewise
+//	lane=0                                                 a count
+//	build=WORD                                             a version or hash of the client library
+//
+// An error quotes the line and says what was expected.
+func ParseReady(line string) (trace.Traits, error) {
+	words := strings.Fields(line)
+	isWire := func(word string) bool { return strings.HasPrefix(word, "wire=") }
+	if !slices.ContainsFunc(words, isWire) || words[0] != "ready" {
+		err := errors.New(`expected "ready wire=0.3" or "ready wire=0.4" first; print anything else to stderr`)
+		return trace.Traits{}, malformed(line, err)
+	}
+
+	t := trace.Traits{
+		Slack:      100 * time.Millisecond,
+		Overrun:    10 * time.Second,
+		Patience:   time.Second,
+		BackoffMax: 5 * time.Second,
+		Sockets:    true,
+	}
+	fields := fieldsOf(&t)
+	for _, word := range words[1:] {
+		name, value, _ := strings.Cut(word, "=")
+		field, ok := fields[name]
+		if !ok {
+			err := fmt.Errorf("%.40q is not one of %v", name, slices.Sorted(maps.Keys(fields)))
+			return trace.Traits{}, malformed(line, err)
+		}
+		if err := set(field, value); err != nil {
+			return trace.Traits{}, malformed(line, fmt.Errorf("%s: %w", name, err))
+		}
+	}
+	return t, nil
+}
+
+// fieldsOf maps the names in a "ready" line to pointers into t.
+func fieldsOf(t *trace.Traits) map[string]any {
+	return map[string]any{
+		"wire":             &t.Wire,
+		"cancel":           &t.Cancel,
+		"detached-release": &t.DetachedRelease,
+		"repeated-release": &t.RepeatedRelease,
+		"every-node":       &t.EveryNode,
+		"checks-leader":    &t.ChecksLeader,
+		"redials":          &t.Redials,
+		"regrant":          &t.Regrant,
+		"slack":            &t.Slack,
+		"overrun":          &t.Overrun,
+		"patience":         &t.Patience,
+		"patience-max":     &t.PatienceMax,
+		"backoff-min":      &t.BackoffMin,
+		"backoff-max":      &t.BackoffMax,
+		"lane":             &t.Lane,
+		"lane-timeout":     &t.LaneTimeout,
+		"build":            nil, // it only has to change the line
+	}
+}
+
+func set(field any, value string) (err error) {
+	switch field := field.(type) {
+	case *trace.Wire:
+		*field, err = parseWire(value)
+	case *bool:
+		if value != "" {
+			return errors.New("takes no value")
+		}
+		*field = true
+	case *int:
+		*field, err = parseNumber(value)
+	case *time.Duration:
+		var millis int
+		millis, err = parseNumber(value)
+		*field = time.Duration(millis) * time.Millisecond
+	}
+	return err
+}
+
+func parseWire(value string) (trace.Wire, error) {
+	for _, w := range []trace.Wire{trace.Wire03, trace.Wire04} {
+		if value == w.String() {
+			return w, nil
+		}
+	}
+	return 0, errors.New("must be 0.3 or 0.4")
+}
+
+func parseNumber(value string) (int, error) {
+	n, err := strconv.Atoi(value)
+	if err != nil || n < 0 || n > numberMax {
+		return 0, fmt.Errorf("needs a whole number from 0 to %d", numberMax)
+	}
+	return n, nil
+}
