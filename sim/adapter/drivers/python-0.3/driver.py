@@ -1,0 +1,58 @@
+"""The driver of the Python package `ticketing` 0.3."""
+
+import asyncio
+import sys
+
+from saro_ticketing import TicketBroker, TicketError
+
+# about.md explains the limits.
+READY = "ready wire=0.3 cancel every-node regrant overrun=30000 patience=3000 backoff-max=3200"
+
+held = {}  # the grants that callers hold, by the OP of their acquire
+calls = {}  # the tasks that have not returned, by their OP
+
+
+async def acquire(broker, op, key, wait, lease):
+    try:
+        held[op] = await broker.acquire(key, int(wait), int(lease))
+        return f"granted {held[op].token}"
+    except TicketError as error:
+        return {"timeout": "timed-out", "busy": "busy"}.get(error.kind, f"failed {error.kind}")
+
+
+async def release(ticket):
+    try:
+        return "released" if await ticket.release() else "not-found"
+    except TicketError as error:
+        return f"failed {error.kind}"
+
+
+def start(op, call):
+    def report(task):
+        del calls[op]
+        if task.cancelled():
+            print(f"ret {op} cancelled", flush=True)
+        else:
+            print(f"ret {op}", f"crashed {task.exception()!r}" if task.exception() else task.result(), flush=True)
+
+    calls[op] = asyncio.create_task(call)
+    calls[op].add_done_callback(report)
+
+
+async def main():
+    lines = asyncio.StreamReader()
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    print(READY, flush=True)
+    async for line in lines:
+        match line.decode().split():
+            case "new", secret, *addrs:
+                broker = TicketBroker(addrs, token="" if secret == "-" else secret)
+            case "acquire", op, key, wait, lease:
+                start(op, acquire(broker, op, key, wait, lease))
+            case "release", op, grant:
+                start(op, release(held.pop(grant)))
+            case "cancel", op if op in calls:
+                calls[op].cancel()
+
+
+asyncio.run(main())
