@@ -102,8 +102,12 @@ func headline(f *sweep.Finding) string {
 	line += fmt.Sprintf(" like seed %d%s", f.Example.Seed, AtCommit(f.Commit))
 
 	if e := f.Evidence; e != nil {
-		line += fmt.Sprintf("; clean seeds since then: %s of %s needed",
-			FormatNumber(min(e.Clean, e.Needed)), FormatNumber(e.Needed))
+		counted := "seeds"
+		if e.Replay == sweep.Passes {
+			counted = "new seeds"
+		}
+		line += fmt.Sprintf("; clean seeds since then: %s of %s needed (only %s with the same settings count)",
+			FormatNumber(min(e.Clean, e.Needed)), FormatNumber(e.Needed), counted)
 		if e.Replay != "" {
 			line += "; its replay file " + string(e.Replay)
 		}
