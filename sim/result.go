@@ -27,8 +27,12 @@ type Result struct {
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
 	Evidence []string `json:"evidence,omitempty"`
-	// Failure is the first failure of the run. It is nil if the verdict has another reason.
+	// Failure is the first failure that is not known. It is nil if the verdict has another reason.
 	Failure *trace.Failure `json:"-"`
+	// Violations has the [trace.Failure.ID] of each violation by the client, known or not, earliest first.
+	Violations []string `json:"violations,omitempty"`
+	// Incomplete says that a limit ended the run or the check of its history, so Violations may lack some.
+	Incomplete bool `json:"incomplete,omitempty"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
 	Step  int64      `json:"step"`       // step of the failure, or the last step
@@ -100,6 +104,27 @@ func (r *Result) setFailure(f *trace.Failure) {
 		r.Evidence = []string{r.Symptom + ": " + rule.Find(f.Rule).Text}
 	}
 	r.Evidence = append(r.Evidence, f.Evidence()...)
+}
+
+// addViolation records a violation and reports whether it is known.
+func (r *Result) addViolation(id string) (known bool) {
+	if !slices.Contains(r.Violations, id) {
+		r.Violations = append(r.Violations, id)
+	}
+	return r.Known.Accepts(id)
+}
+
+// addHistoryViolation is like addViolation for the violation that the linearizability checker has found, if any.
+func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
+	switch checked.Verdict {
+	case checker.Violation:
+		return r.addViolation(checked.Property)
+	case checker.Invalid:
+		return r.addViolation(ValidHistory)
+	case checker.Unknown, checker.InternalError:
+		r.Incomplete = true
+	}
+	return false
 }
 
 // addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first

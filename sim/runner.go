@@ -109,19 +109,39 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		FailFast: c.FailFast,
 		Score:    r.cluster.Score(),
 	}
-	switch {
-	case failure != nil:
+	if failure != nil {
 		res.setFailure(failure)
-	case r.cluster.Quiescent():
-	case res.Steps >= params.StepsMax:
+	}
+	for _, f := range r.cluster.Failures() {
+		if isAssumption(f) {
+			break
+		}
+		res.addViolation(f.ID())
+	}
+	r.checkEnding(&res, &params)
+	r.checkHistory(&res)
+	return res, nil
+}
+
+// serverAtFault reports whether the server has broken an assumption. Nothing can be demanded of the client after that.
+func (r *Runner) serverAtFault() bool { return slices.ContainsFunc(r.cluster.Failures(), isAssumption) }
+
+// checkEnding completes res if the run was stopped before it was quiescent.
+func (r *Runner) checkEnding(res *Result, p *Params) {
+	switch {
+	case r.cluster.Quiescent(), r.cluster.Halted(), r.serverAtFault():
+	case res.Steps < p.StepsMax && r.cluster.Now() >= p.QuiescentBy:
+		if known := res.addViolation(Quiescence); !known && res.Verdict == 0 {
+			res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
+		}
+	case res.Verdict == 0:
 		res.Verdict = Unknown
 		res.Property = "steps"
 		res.Evidence = []string{"the simulation reached its step limit"}
+		fallthrough
 	default:
-		res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
+		res.Incomplete = true
 	}
-	r.checkHistory(&res)
-	return res, nil
 }
 
 // inEffect returns p without the parameters that the client ignores.
@@ -141,7 +161,9 @@ func (r *Runner) checkHistory(res *Result) {
 	var checked *checker.Result
 	if res.Checks.Has(CheckLinearizability) {
 		checked = new(r.checker.Check(h))
-		res.addChecked(h, checked)
+		if known := !r.serverAtFault() && res.addHistoryViolation(checked); !known {
+			res.addChecked(h, checked)
+		}
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
 	res.summarize(r.cluster.Now(), h, checked, &r.probes)
@@ -151,11 +173,14 @@ func (r *Runner) checkHistory(res *Result) {
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
-// first failure.
+// first failure that is not known.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SetChecks(invariant.Every&^c.Checks.Invariants(), c.Checks.Has(CheckReference))
 	r.cluster.KeepReads(c.keepReads)
 	r.cluster.Reset(p, c.Source)
+
+	var failures []*trace.Failure // those that are not known
+	seen := 0                     // the number of all failures
 	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
 		more = r.cluster.Step()
 		if r.Heartbeat != nil && r.cluster.Steps()%heartbeatSteps == 1 {
@@ -165,15 +190,17 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 			c.Step(r.cluster)
 		}
 
-		switch failures := r.cluster.Failures(); {
+		if all := r.cluster.Failures(); len(all) > seen {
+			seen = len(all)
+			failures = c.Known.reject(all)
+		}
+		switch {
 		case len(failures) > 0:
 			if first == nil {
 				first = headline(failures)
 			}
-			// Once the server has broken an assumption, nothing can be demanded of the client.
-			more = more && !c.FailFast && !slices.ContainsFunc(failures, isAssumption) &&
-				r.cluster.Steps() < first.Step+stepsAfterFailure
-		case more && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
+			more = more && !c.FailFast && !r.serverAtFault() && r.cluster.Steps() < first.Step+stepsAfterFailure
+		case more && seen == 0 && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
 			first = r.continueOnCopy()
 			more = first == nil
 		}

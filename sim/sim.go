@@ -38,6 +38,8 @@ type Config struct {
 	Faults string
 	// Checks selects the checks. The default is all that apply to the client.
 	Checks Checks
+	// Known lists the violations that do not count as failures.
+	Known Known
 	// FailFast ends the run at its first failure. Otherwise it goes on for up to 4,096 steps, so that one
 	// broken rule hides no other in [Result.Score]. The verdict is the same either way.
 	FailFast bool

@@ -26,6 +26,7 @@ type Spec struct {
 	Clients int    `json:"clients,omitempty"`
 	Keys    int    `json:"keys,omitempty"`
 	Faults  string `json:"faults,omitempty"`
+	Known   Known  `json:"known,omitempty"`
 }
 
 // A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
@@ -58,6 +59,9 @@ func (s Spec) Settings() (settings []Setting) {
 	if s.Faults != "" {
 		settings = append(settings, Setting{"faults", s.Faults})
 	}
+	if s.Known != "" {
+		settings = append(settings, Setting{"known", string(s.Known)})
+	}
 	return settings
 }
 
@@ -83,6 +87,10 @@ func (s *Spec) Set(name, value string) error {
 	case "faults":
 		s.setFaults(value)
 		_, err := s.overrides()
+		return err
+	case "known":
+		known, err := ParseKnown(value)
+		s.Known = known
 		return err
 	default:
 		return errors.New("unknown field")
@@ -124,10 +132,11 @@ func (s *Spec) setClient(name string) {
 // ClientName returns s.Client or, if that is empty, [CoreClient].
 func (s Spec) ClientName() string { return cmp.Or(s.Client, CoreClient) }
 
-// Label names s in reports, as in "swarm" or "mix, client full".
+// Label names s in reports, as in "swarm" or "mix, client full". It leaves out Known.
 func (s Spec) Label() string {
 	label := cmp.Or(s.Scenario, Mix)
 	s.Scenario = ""
+	s.Known = ""
 	for _, setting := range s.Settings() {
 		label += ", " + setting.Name + " " + setting.Value
 	}
@@ -148,12 +157,14 @@ func (s Spec) Apply(c Config) Config {
 	c.Checks = s.Checks
 	c.Nodes, c.Clients, c.Keys = s.Nodes, s.Clients, s.Keys
 	c.Faults = s.Faults
+	c.Known = s.Known
 	return c
 }
 
 // Spec returns what r runs when it is given c.
 func (r *Runner) Spec(c Config) Spec {
 	s := Spec{Scenario: cmp.Or(c.Scenario, Mix), Checks: c.Checks, Nodes: c.Nodes, Clients: c.Clients, Keys: c.Keys}
+	s.Known = c.Known
 	s.setFaults(c.Faults)
 	s.setClient(r.adapter.Name)
 	return s

@@ -31,7 +31,7 @@ func TestChecksText(t *testing.T) {
 
 func TestSettingsCoverSpec(t *testing.T) {
 	want := Spec{Scenario: "calm", Client: "./my/client", Checks: CheckInvariants,
-		Nodes: 5, Clients: 2, Keys: 3, Faults: "drop=0.2"}
+		Nodes: 5, Clients: 2, Keys: 3, Faults: "drop=0.2", Known: "cancel"}
 	require.Len(t, want.Settings(), reflect.TypeFor[Spec]().NumField())
 	require.Equal(t, "calm, client ./my/client, checks invariants, nodes 5, clients 2, keys 3, faults drop=0.2",
 		want.Label())

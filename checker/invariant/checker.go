@@ -115,7 +115,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 	}
 }
 
-// Failures returns the violations so far, earliest first: at most one for each invariant, and one broken assumption.
+// Failures returns the violations so far, earliest first: at most one with each ID, and one broken assumption.
 // The result stays valid after Reset. Callers must not modify it.
 func (c *Checker) Failures() []*trace.Failure { return c.run.failures }
 
@@ -154,9 +154,9 @@ func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {
 // exercise notes that the client is in a situation in which it can break an invariant.
 func (r *run) exercise(i id) { r.score.Exercised |= i.set() }
 
-// report records the first violation of an invariant.
+// report records a violation of an invariant, unless an earlier one has the same ID.
 func (r *run) report(i id, e *trace.Event, earlier cause, note string) {
-	if (r.score.Broken|r.config.Skip)&i.set() != 0 {
+	if r.config.Skip&i.set() != 0 {
 		return
 	}
 	r.exercise(i)
@@ -168,7 +168,9 @@ func (r *run) report(i id, e *trace.Event, earlier cause, note string) {
 	if i < rule.NumBasic {
 		f.Rule = IDs[i]
 	}
-	r.failures = append(slices.Clip(r.failures), f)
+	if !slices.ContainsFunc(r.failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
+		r.failures = append(slices.Clip(r.failures), f)
+	}
 }
 
 // newFailure says that e violates a property. related is the kind of the earlier event that e contradicts, and note

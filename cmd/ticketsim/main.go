@@ -105,7 +105,8 @@ func (t *tool) command(args []string) error {
 	var flags cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Vars{"faults": faultsFlagHelp}, kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
+		kong.Vars{"faults": faultsFlagHelp, "known": knownFlagHelp},
+		kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := kong.Must(&flags, options...).Parse(args)
 	if exited {
 		return nil

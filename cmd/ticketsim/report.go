@@ -19,6 +19,7 @@ type reportCmd struct {
 	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
+	Known  knownFlag  `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
 	Rules  bool       `help:"Print the scorecard: the status of every rule."`
 	Probes bool       `help:"Print the hit count of every coverage probe."`
 	JSON   bool       `name:"json" help:"Print one JSON object per scenario."`
@@ -44,7 +45,7 @@ func (c *reportCmd) Run(t *tool) error {
 	var ran []sweep.Finding
 	for _, total := range r.Totals {
 		ran = append(ran, total.Findings...)
-		summary := sweepReport{Chunk: &total.Chunk}
+		summary := sweepReport{Chunk: &total.Chunk, listIDs: c.Known.given}
 		err = errors.Join(err, summary.check(t.ctx), missingError(total))
 		if c.JSON {
 			t.encode(total)
@@ -141,6 +142,9 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 	for i, group := range groups {
 		if clients[i], err = sweep.ReadResults(group, func(bytes uint64) { p.track(bytes, 0) }); err != nil {
 			return nil, err
+		}
+		if c.Known.given {
+			clients[i].SetKnown(c.Known.list)
 		}
 	}
 	r := report.New(clients...)

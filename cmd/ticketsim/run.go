@@ -152,6 +152,9 @@ func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, erro
 }
 
 func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
+	if c.Known.given {
+		return nil, errors.New("--known: a replay file has its own list")
+	}
 	if c.specFlags != (specFlags{Client: c.Client}) {
 		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}

@@ -83,6 +83,11 @@ func (r *runReport) print(w io.Writer) {
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {
 		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the checker caught it\n", r.Result.Property)
 	}
+	for _, id := range r.Result.Violations {
+		if r.Result.Known.Accepts(id) {
+			fmt.Fprintln(w, "known:", id)
+		}
+	}
 	if r.File == "" && r.originalSteps == 0 {
 		printTested(w, &r.Result, r.timeline.Run.Parameters)
 	}

@@ -26,6 +26,8 @@ type specFlags struct {
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
 	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: drawn from the seed)."`
 	Faults  string `placeholder:"LIST" help:"${faults}"`
+
+	Known knownFlag `placeholder:"FILE" help:"${known}"`
 }
 
 const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns a fault on, =RATE sets its " +
@@ -34,7 +36,7 @@ const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {
-	s := sim.Spec{Scenario: cmp.Or(f.Scenario, sim.Mix), Checks: f.Checks}
+	s := sim.Spec{Scenario: cmp.Or(f.Scenario, sim.Mix), Checks: f.Checks, Known: f.Known.list}
 	if !slices.Contains(sim.Scenarios(), s.Scenario) {
 		return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 	}

@@ -72,6 +72,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		}{r.Chunk, report.RuleCommands(r.Chunk)})
 		return err
 	}
+	r.listIDs = c.Known.given
 	r.print(t.out, c.Rules)
 	report.WriteFindings(t.out, r.found)
 	if c.Probes {
@@ -134,7 +135,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		if err != nil {
 			return nil, fmt.Errorf("--out: %w", err)
 		}
-		o.Known = store.Tonight(plan)
+		o.Earlier = store.Tonight(plan)
 		o.Chunk = store.AddChunk
 	}
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ticketing/sim"
@@ -21,6 +22,8 @@ type sweepReport struct {
 	shard sweep.Shard
 	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
 	took  time.Duration
+
+	listIDs bool // print the IDs of the violations even if none is known
 }
 
 // verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
@@ -38,7 +41,10 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
 		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
-	if err == nil { // a failure matters more than coverage, and may be why a probe was missed
+	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
+		err = errors.Join(err, exitWith(statusViolation, "not a known violation: %s", strings.Join(ids, ", ")))
+	}
+	if err == nil && len(r.Violations) == 0 { // a failure matters more, and may be why a probe was missed
 		for _, name := range r.NotCovered() {
 			err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
 				name, formatSeeds(r.Seeds), r.Label()))
@@ -79,17 +85,23 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
+func (r *sweepReport) verdict() string {
+	switch {
+	case r.Seeds == 0:
+		return "nothing ran"
+	case r.Failed() > 0:
+		return report.FormatNumber(r.Failed()) + " failed"
+	case len(r.NewViolations()) > 0: // they were known when the sweep ran
+		return "failed"
+	case len(r.Violations) > 0:
+		return "only known violations"
+	}
+	return "passed"
+}
+
 // print writes the verdict of the sweep and, unless findings need the room, what it tested. It names every broken
 // rule, in the whole scorecard if rules is set.
 func (r *sweepReport) print(w io.Writer, rules bool) {
-	verdict := "passed"
-	if r.Seeds == 0 {
-		verdict = "nothing ran"
-	}
-	if failed := r.Failed(); failed > 0 {
-		verdict = report.FormatNumber(failed) + " failed"
-	}
-
 	name := r.Label()
 	if r.shard.Count > 0 {
 		name += fmt.Sprintf(", shard %v", r.shard)
@@ -103,14 +115,17 @@ func (r *sweepReport) print(w io.Writer, rules bool) {
 		speed = report.FormatNumber(r.ran) + " new, " + speed
 	}
 
-	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, verdict, speed, r.Hash)
+	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, r.verdict(), speed, r.Hash)
 	if r.Seeds > 0 && r.Failed() == 0 {
 		fmt.Fprint(w, report.SummaryText(&r.Summary))
 	}
 	if rules {
 		fmt.Fprint(w, report.ScorecardText(r.Chunk))
-	} else {
+	} else if r.Failed() > 0 {
 		fmt.Fprint(w, report.BrokenText(&r.Summary.Scorecard))
+	}
+	if r.listIDs || r.Known != "" {
+		fmt.Fprint(w, report.KnownText(r.Chunk))
 	}
 }
 

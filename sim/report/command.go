@@ -10,7 +10,7 @@ import (
 )
 
 // shellSafe lists the characters that need no quoting.
-const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,="
+const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,=:"
 
 // Command returns a POSIX shell command that runs ticketsim with args from the root of this module. If args
 // name the package of a client, the command also works in another module that has ticketsim as a tool.
@@ -56,5 +56,9 @@ func findingCommand(f *sweep.Finding) string {
 	if f.Stale && f.ReplayFile != "" {
 		return ReplayCommand(f.ReplayFile, f.Example.Spec)
 	}
-	return SeedCommand(f.Example.Seed, f.Example.Spec)
+	spec := f.Example.Spec
+	if f.Example.Violations != nil {
+		spec.Known, _ = spec.Known.Split(f.Example.Violations) // The whole list may be long.
+	}
+	return SeedCommand(f.Example.Seed, spec)
 }

@@ -50,7 +50,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {
-		overall.Output += t.Label() + ":\n" + SummaryText(&t.Summary)
+		overall.Output += t.Label() + ":\n" + SummaryText(&t.Summary) + rowsText(knownRows(&t.Chunk))
 	}
 
 	suites := []junitSuite{overall}
@@ -107,11 +107,13 @@ func (r *Report) junitSuite(scenario string) junitSuite {
 }
 
 // shownByFindings reports whether a property may be listed as passed if no finding names it. That is not so for one
-// that was not checked, or for an invariant, which the scorecard covers.
+// that was not checked or is known to be violated, or for an invariant, which the scorecard covers.
 func (r *Report) shownByFindings(id string) bool {
 	var needs sim.Checks
 	switch {
 	case invariant.SetOf(id) != 0:
+		return false
+	case slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool { return onlyKnown(&t.Chunk, id) }):
 		return false
 	case id == sim.Divergence:
 		return slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {

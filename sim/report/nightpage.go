@@ -62,13 +62,14 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		data.Missing = append(data.Missing, t.NotCovered()...)
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
+		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
 		sum.Add(&t.Sum)
 	}
 	data.Runs = sum.Seeds
 	data.Failed = sum.Failed()
 	data.Steps = sum.Steps
 	data.Operations = sum.Operations
-	data.Summary = summaryRows(&sum.Summary)
+	data.Summary = append(summaryRows(&sum.Summary), data.Summary...)
 	data.Probes = sum.Probes
 
 	for i, f := range r.Findings {

@@ -73,6 +73,8 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Commands map[string]string      `json:"rule_commands,omitempty"`
 		Missing  sweep.Ranges           `json:"missing,omitempty"`
 		Absent   []sweep.Shard          `json:"absent,omitempty"`
+
+		Violations map[string]sweep.Occurrences `json:"violations,omitempty"`
 	}
 	doc := struct {
 		Failed   string          `json:"failed,omitempty"`
@@ -92,6 +94,8 @@ func (r *Report) WriteJSON(w io.Writer) error {
 			Commands: RuleCommands(&t.Chunk),
 			Missing:  t.Missing,
 			Absent:   t.Absent,
+
+			Violations: t.Violations,
 		})
 	}
 

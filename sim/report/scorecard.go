@@ -16,6 +16,7 @@ type scoreRow struct {
 	Status    sim.Status `json:"status"`
 	Detail    string     `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
 	Command   string     `json:"command"` // shows the first violation; empty unless the rule is broken
+	Known     bool       `json:"known"`   // the rule is broken, but only in known ways
 }
 
 func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
@@ -39,7 +40,11 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		case sim.Broken:
 			row.Detail = fmt.Sprintf("in %s of %s, first in seed %d",
 				FormatNumber(t.Broken), Plural(t.Exercised, "seed"), t.FirstSeed)
+			if row.Known = onlyKnown(c, id); row.Known {
+				row.Detail += " (known)"
+			}
 			alone := c.Spec // Another check may fail earlier in that seed.
+			alone.Known = ""
 			alone.Checks = sim.Checks(invariant.SetOf(id))
 			row.Command = SeedCommand(t.FirstSeed, alone)
 		}
@@ -134,14 +139,15 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
 }
 
-// scorecardSuite renders the scorecard with a test case per invariant. Those not fully tested are skipped.
+// scorecardSuite renders the scorecard with a test case per invariant. Those not fully tested are skipped, and so
+// are those that are known to be broken.
 func scorecardSuite(c *sweep.Chunk) junitSuite {
 	s := junitSuite{Name: "rules of " + c.Label()}
 	for _, row := range scoreRows(c) {
-		switch test := s.testCase(row.Rule); row.Status {
-		case sim.Held:
+		switch test := s.testCase(row.Rule); {
+		case row.Status == sim.Held:
 			test.Output = row.result()
-		case sim.Broken:
+		case row.Status == sim.Broken && !row.Known:
 			test.Failure = &junitProblem{Message: row.Command, Text: row.Statement + "\n" + row.result()}
 			s.Failures++
 		default:

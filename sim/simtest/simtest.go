@@ -46,6 +46,8 @@ type Options struct {
 	Nodes, Clients, Keys int
 	// Faults is a list such as "drop=0.2,leader-change,others=0"; see [sim.Config]. The seed draws whatever it omits.
 	Faults string
+	// Known lists the violations that do not fail the test; see [sim.LoadKnown].
+	Known sim.Known
 	// First is the first seed.
 	First uint64
 	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a Package.
@@ -86,6 +88,7 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 func (o Options) config() sim.Config {
 	return sim.Config{
 		Scenario: o.Scenario, Checks: o.Checks, Nodes: o.Nodes, Clients: o.Clients, Keys: o.Keys, Faults: o.Faults,
+		Known: o.Known,
 	}
 }
 
@@ -161,7 +164,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 		files = []*replay.File{shrunk, original}
 		_, res, _ = shrunk.Replay(s, sim.Config{})
 	}
-	description := report.Describe(&res)
+	description := report.Describe(&res) + fmt.Sprintf("    of seed %d%s\n", res.Seed, report.AtCommit(report.Commit()))
 
 	command := fmt.Sprintf("go test -artifacts -run '^%s$'", strings.ReplaceAll(t.Name(), "/", "$/^"))
 	page := report.Explain(s, files...)

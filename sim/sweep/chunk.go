@@ -25,13 +25,16 @@ type Chunk struct {
 // A Sum aggregates the results of runs. The zero value is the empty sum.
 type Sum struct {
 	Seeds      uint64                 `json:"seeds"`    // number of runs
-	Verdicts   map[sim.Verdict]uint64 `json:"verdicts"` // runs by verdict; expected failures count as passes
+	Verdicts   map[sim.Verdict]uint64 `json:"verdicts"` // runs by verdict; expected and known failures pass
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
 	Hash       sim.Hash               `json:"hash"`     // digest of all traces, independent of their order
 	Summary    sim.Summary            `json:"summary"`  // what the runs tested
 	Probes     map[string]uint64      `json:"probes"`   // hits by coverage probe
 	Findings   []Finding              `json:"findings"` // sorted by signature
+
+	// Violations has all violations by their ID, whether or not they are known or the first of their run.
+	Violations map[string]Occurrences `json:"violations,omitempty"`
 }
 
 // A Finding groups the failing runs that have the same signature.
@@ -46,6 +49,9 @@ type Finding struct {
 	Reason  string            `json:"reason,omitempty"`  // why Example breaks its invariant, if it breaks one
 	Broken  map[string]uint64 `json:"broken"`            // the runs that broke each invariant, first or later
 	Related []Finding         `json:"related,omitempty"` // other symptoms of the same bug; see [Group]
+
+	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
+	Incomplete uint64   `json:"incomplete,omitempty"` // the runs that are [sim.Result.Incomplete]
 
 	// Only [Results.Findings] sets the next three fields.
 	State    State     `json:"state,omitempty"`
@@ -66,6 +72,9 @@ func (s *Sum) Add(other *Sum) {
 	s.Verdicts = addCounts(s.Verdicts, other.Verdicts)
 	s.Probes = addCounts(s.Probes, other.Probes)
 	s.addFindings(other.Findings...)
+	for id, o := range other.Violations {
+		s.addViolation(id, o)
+	}
 }
 
 func addCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
@@ -93,6 +102,8 @@ func (s *Sum) addFindings(findings ...Finding) {
 
 		old := &s.Findings[i]
 		old.Runs += f.Runs
+		old.Incomplete += f.Incomplete
+		old.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Violations, f.Violations))))
 		old.Broken = addCounts(old.Broken, f.Broken)
 		old.Scenarios = addCounts(old.Scenarios, f.Scenarios)
 		if cmp.Or(cmp.Compare(f.Example.Step, old.Example.Step), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
@@ -112,6 +123,9 @@ func (s *Sum) addResult(r *sim.Result) {
 	// Mixing in the seed changes the sum even if two seeds merely swap their traces.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
+	for _, id := range r.Violations {
+		s.addViolation(id, Occurrences{Runs: 1, FirstSeed: r.Seed})
+	}
 	if s.Verdicts == nil {
 		s.Verdicts = map[sim.Verdict]uint64{}
 	}
@@ -123,6 +137,10 @@ func (s *Sum) addResult(r *sim.Result) {
 
 	f := Finding{Signature: r.Signature(), Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, Example: *r}
 	f.setClues(r)
+	f.Violations = slices.Sorted(slices.Values(r.Violations))
+	if r.Incomplete {
+		f.Incomplete = 1
+	}
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
 	f.Example.Summary = sim.Summary{}             // It would only bloat the log.
 

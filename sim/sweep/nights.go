@@ -129,10 +129,11 @@ func (r *Results) nights() (nights []*night) {
 }
 
 func (n *night) add(s *sweepRecord) {
-	t := n.specs[s.spec]
+	spec := ignoreKnown(s.spec)
+	t := n.specs[spec]
 	t.seeds.add(s.seeds...)
 	t.failures = addCounts(t.failures, s.failures)
-	n.specs[s.spec] = t
+	n.specs[spec] = t
 
 	n.failures = addCounts(n.failures, s.failures)
 	for _, e := range s.replays {
@@ -167,7 +168,7 @@ func (r *Results) Nights() (nights []Night) {
 }
 
 // Findings returns one finding for every signature in the logs, sorted by signature. Its counts and its example come
-// from the latest build on which a seed hit it.
+// from the latest build on which a seed hit it. Known violations are no findings.
 func (r *Results) Findings() []Finding {
 	nights := r.nights()
 	lastNight := map[build]int{}
@@ -181,7 +182,7 @@ func (r *Results) Findings() []Finding {
 	sum := Sum{Findings: []Finding{}}
 	latest := map[string]build{} // the latest build with each signature
 	for _, t := range latestFirst {
-		for _, f := range t.Findings {
+		for _, f := range r.withKnown(*t).Findings {
 			if b, ok := latest[f.Signature]; ok && b != t.build {
 				continue
 			}

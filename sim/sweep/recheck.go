@@ -12,13 +12,15 @@ import (
 const searchSeeds = 4096
 
 // recheck tries to make a finding of an earlier sweep fail on this build: by its replay file, then by its seed, and
-// then by other seeds. If a seed succeeds, its run replaces the replay file.
-func (s *Store) recheck(f *Finding) (*replayEntry, error) {
+// then by other seeds. If a seed succeeds, its run replaces the replay file. All runs accept what is known now.
+func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
 	session := NewSession(s.adapter)
 	defer session.Close()
 
+	f.Example.Known = known
 	e := &replayEntry{Signature: f.Signature}
 	if file, err := replay.Load(f.ReplayFile); err == nil {
+		file.Known = known
 		e.State = session.Replay(file, sim.Config{}).State
 	}
 	if f.State == Fixed || e.State.Fails() {
@@ -61,8 +63,10 @@ func (s *Store) search(session *Session, f *Finding, e *replayEntry) (res sim.Re
 		}
 	}
 
+	config := e.Spec.Apply(sim.Config{FailFast: true})
+	config.Known = f.Example.Known
 	for ; e.Searched < min(needed, uint64(searchSeeds/session.cost())); e.Searched++ {
-		res, err := session.Run(e.Searched, e.Spec.Apply(sim.Config{FailFast: true}))
+		res, err := session.Run(e.Searched, config)
 		if err != nil || Fails(&res) && res.Property == f.Example.Property && res.Rule == f.Example.Rule {
 			return res, err == nil
 		}

@@ -59,7 +59,8 @@ type Total struct {
 type Results struct {
 	totals  []*Total
 	sweeps  map[sweepID]*sweepRecord
-	current sweepID // the sweep of the most recently added plan
+	current sweepID    // the sweep of the most recently added plan
+	known   *sim.Known // see SetKnown
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
@@ -199,7 +200,7 @@ func (r *Results) Totals() (totals []*Total) {
 		if t.build == r.current.build {
 			t.findMissing()
 			t.dropMissingReplayFiles()
-			totals = append(totals, t)
+			totals = append(totals, r.withKnown(*t))
 		}
 	}
 	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Label(), b.Label()) })

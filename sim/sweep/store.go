@@ -29,7 +29,7 @@ const (
 //
 // To run a sweep with a Store:
 //
-//  1. Call [Store.Begin] for Options.Skip and [Store.Tonight] for Options.Known.
+//  1. Call [Store.Begin] for Options.Skip and [Store.Tonight] for Options.Earlier.
 //  2. Call [Run] with [Store.AddChunk] as Options.Chunk.
 //  3. Call [Store.AddReplayFiles] to shrink the findings, then [Store.Close].
 //
@@ -149,7 +149,7 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	// Start times order the sweeps, so they must increase even if the clock does not.
 	entries := []entry{{Plan: &p, Began: max(time.Now().Unix(), s.current.began+1)}}
 	for _, f := range s.Findings() {
-		e, err := s.recheck(&f)
+		e, err := s.recheck(&f, p.Known)
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +162,7 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	}
 
 	for _, t := range s.totals {
-		if t.Spec == p.Spec && (newSeeds || t.build == p.build()) {
+		if t.Spec == p.Spec && t.build == p.build() || newSeeds && ignoreKnown(t.Spec) == ignoreKnown(p.Spec) {
 			skip.add(t.done...)
 		}
 	}
@@ -173,7 +173,7 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 // nights are left out: if they counted toward Options.FindingsMax, they would stop every sweep until they were fixed.
 func (s *Store) Tonight(p Plan) []Finding {
 	nights := s.nights()
-	failures := nights[len(nights)-1].specs[p.Spec].failures
+	failures := nights[len(nights)-1].specs[ignoreKnown(p.Spec)].failures
 	return slices.DeleteFunc(slices.Clone(s.Total(&p).Findings), func(f Finding) bool {
 		return failures[f.Signature] == 0
 	})

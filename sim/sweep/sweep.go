@@ -39,7 +39,7 @@ type Options struct {
 	ChunkSeeds  uint64           // size of a full chunk; 0 means [ChunkSeeds]
 	Workers     int              // number of concurrent simulations
 	FindingsMax int              // stop once [Sum.Signatures] reaches this number; 0 means no limit
-	Known       []Finding        // findings of earlier sweeps that count toward FindingsMax
+	Earlier     []Finding        // findings of earlier sweeps that count toward FindingsMax
 	Adapter     *adapter.Adapter // the client; nil means the core
 
 	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
@@ -71,7 +71,7 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 		remaining:  o.Seeds,
 		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
 	}
-	s.seen.addFindings(o.Known...)
+	s.seen.addFindings(o.Earlier...)
 
 	var workers sync.WaitGroup
 	for range o.Workers {
@@ -103,7 +103,7 @@ type scheduler struct {
 	mu        sync.Mutex
 	remaining Range   // seeds that are not yet part of a task
 	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
-	seen      Sum     // seed count and findings of all finished batches, plus Options.Known
+	seen      Sum     // seed count and findings of all finished batches, plus Options.Earlier
 	total     Chunk   // sum of the committed chunks
 	crashes   int     // runs that have crashed a worker process
 	workerErr error   // first error of a worker

@@ -29,6 +29,9 @@ func (e *ending) halted() bool { return e.fatal != nil || e.err != nil }
 // Quiescent reports whether the run has ended because nothing was left to do.
 func (c *Cluster) Quiescent() bool { return c.env.ending.quiescent }
 
+// Halted reports whether the run has ended because a client cannot go on.
+func (c *Cluster) Halted() bool { return c.env.ending.halted() }
+
 // Err returns the error of a client that could not be tested, or nil.
 func (c *Cluster) Err() error { return c.env.ending.err }
 

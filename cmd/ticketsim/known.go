@@ -1,0 +1,28 @@
+package main
+
+import (
+	"os"
+
+	"ticketing/sim"
+)
+
+const knownFlagHelp = "Accept the violations whose IDs are in FILE, one per line, and fail only on others. A sweep " +
+	"with an empty file prints the IDs. ID,ID,... can stand for a file."
+
+// A knownFlag is the value of --known.
+type knownFlag struct {
+	list  sim.Known
+	given bool
+}
+
+// UnmarshalText reads the named file or, if there is none, takes text for the list itself.
+func (k *knownFlag) UnmarshalText(text []byte) (err error) {
+	k.given = true
+	if _, missing := os.Stat(string(text)); missing != nil {
+		if k.list, err = sim.ParseKnown(string(text)); err == nil && k.list != "" {
+			return nil
+		}
+	}
+	k.list, err = sim.LoadKnown(string(text))
+	return err
+}

@@ -1,0 +1,41 @@
+package trace
+
+import (
+	"cmp"
+	"strings"
+)
+
+// IDSeparator separates the parts of a [Failure.ID].
+const IDSeparator = ":"
+
+// ID names the way in which f violates its property. It contains nothing that varies with the seed or with the wording
+// of the notes. Its parts go from the general to the specific:
+//
+//	no-resend:frame-written.acquire:frame-sent   an invariant, the kind of Event with its frame or outcome, and Related
+//	reference-model:orphan                       another property, and Rule or Site if there is one
+func (f *Failure) ID() string {
+	parts := []string{f.Property}
+	if f.Related != Nothing {
+		parts = append(parts, f.Event.class(), f.Related.String())
+	} else if detail := slug(cmp.Or(f.Rule, f.Site)); detail != "" {
+		parts = append(parts, detail)
+	}
+	return strings.Join(parts, IDSeparator)
+}
+
+// class returns the kind of e, with its frame or outcome if it has one.
+func (e *Event) class() string {
+	switch e.Kind {
+	case OutcomeReached:
+		return e.Kind.String() + "." + slug(e.Outcome.String())
+	case FrameWritten, FrameSent, ReplyRead:
+		return e.Kind.String() + "." + slug(e.Frame.String())
+	}
+	return e.Kind.String()
+}
+
+// slug joins the runs of ASCII letters and digits in text with hyphens, in lower case.
+func slug(text string) string {
+	other := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(text), other), "-")
+}

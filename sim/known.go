@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/trace"
+)
+
+// Known is a list of accepted violations. A run records them in [Result.Violations] and [Result.Score], but goes on and
+// takes its verdict from the other failures. The calls and connections that are open at a violation are exempt from
+// most invariants, so a known defect can still hide another one that never occurs without it.
+//
+// An entry is a [trace.Failure.ID] or its leading parts: "cancel" accepts every violation of that rule. The entries
+// are sorted and separated by commas. The zero value accepts nothing.
+type Known string
+
+const knownBytesMax = 64 << 10
+
+var knownEntry = regexp.MustCompile(`^[a-z0-9-]+(:[a-z0-9.-]+){0,2}$`)
+
+// KnownOf returns the list of the given entries, which must be valid.
+func KnownOf(entries ...string) Known {
+	return Known(strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ","))
+}
+
+// ParseKnown parses entries that are separated by commas or white space. A "#" starts a comment. It returns an error
+// for an entry that is malformed or names a property that cannot be accepted.
+func ParseKnown(text string) (Known, error) {
+	var entries []string
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		entries = append(entries, strings.Fields(strings.ReplaceAll(line, ",", " "))...)
+	}
+	for _, entry := range entries {
+		property, _, _ := strings.Cut(entry, trace.IDSeparator)
+		switch _, exists := FindProperty(property); {
+		case !exists || !knownEntry.MatchString(entry):
+			return "", fmt.Errorf("%.80q is not the ID of a violation", entry)
+		case NeedsRepeat(property) || invariant.IsAssumption(property):
+			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", property)
+		}
+	}
+	return KnownOf(entries...), nil
+}
+
+// LoadKnown reads a file of up to 64 KiB in the format of [ParseKnown]. Its errors include the name.
+func LoadKnown(name string) (Known, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, knownBytesMax+1))
+	if err != nil {
+		return "", err
+	}
+	if len(text) > knownBytesMax {
+		return "", fmt.Errorf("%s: more than %d bytes", name, knownBytesMax)
+	}
+
+	k, err := ParseKnown(string(text))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	return k, nil
+}
+
+// Entries returns the entries of k.
+func (k Known) Entries() []string {
+	return strings.FieldsFunc(string(k), func(r rune) bool { return r == ',' })
+}
+
+// Accepts reports whether an entry of k covers the violation with the given ID.
+func (k Known) Accepts(id string) bool {
+	return slices.ContainsFunc(k.Entries(), func(entry string) bool {
+		return id == entry || strings.HasPrefix(id, entry+trace.IDSeparator)
+	})
+}
+
+// Split divides k into the entries that accept one of the given IDs, and the rest.
+func (k Known) Split(ids []string) (used, unused Known) {
+	isUsed := func(entry string) bool { return slices.ContainsFunc(ids, Known(entry).Accepts) }
+	isUnused := func(entry string) bool { return !isUsed(entry) }
+	return KnownOf(slices.DeleteFunc(k.Entries(), isUnused)...), KnownOf(slices.DeleteFunc(k.Entries(), isUsed)...)
+}
+
+// reject returns the failures that k does not accept.
+func (k Known) reject(failures []*trace.Failure) []*trace.Failure {
+	return slices.DeleteFunc(slices.Clone(failures), func(f *trace.Failure) bool { return k.Accepts(f.ID()) })
+}

@@ -1,0 +1,44 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"ticketing/sim"
+	"ticketing/sim/sweep"
+)
+
+// KnownText returns an indented line for each violation in c, known or new, and for each entry of c.Known that did not
+// occur. The lines have the IDs that a [sim.Known] list takes.
+func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
+
+// knownRows is like violationRows, but returns nothing for a sweep without known violations.
+func knownRows(c *sweep.Chunk) []row {
+	if c.Known == "" {
+		return nil
+	}
+	return violationRows(c)
+}
+
+func violationRows(c *sweep.Chunk) []row {
+	var known, unseen, fresh []row
+	for _, id := range c.ViolationIDs() {
+		o := c.Violations[id]
+		items := []string{fmt.Sprintf("%s in %s, first in seed %d", id, Plural(o.Runs, "seed"), o.FirstSeed)}
+		if c.Known.Accepts(id) {
+			known = append(known, row{Label: "known", Items: items})
+		} else {
+			fresh = append(fresh, row{Label: "new", Items: items})
+		}
+	}
+	for _, entry := range c.UnseenKnown() {
+		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed, or needs more seeds"}})
+	}
+	return slices.Concat(known, unseen, fresh)
+}
+
+// onlyKnown reports whether c violates a property, but only in known ways.
+func onlyKnown(c *sweep.Chunk, property string) bool {
+	of := sim.KnownOf(property).Accepts
+	return slices.ContainsFunc(c.ViolationIDs(), of) && !slices.ContainsFunc(c.NewViolations(), of)
+}

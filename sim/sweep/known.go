@@ -1,0 +1,76 @@
+package sweep
+
+import (
+	"maps"
+	"slices"
+
+	"ticketing/sim"
+)
+
+// Occurrences says which runs showed one of [sim.Result.Violations].
+type Occurrences struct {
+	Runs      uint64 `json:"runs"`
+	FirstSeed uint64 `json:"first_seed"` // the lowest seed
+}
+
+func (s *Sum) addViolation(id string, o Occurrences) {
+	if s.Violations == nil {
+		s.Violations = map[string]Occurrences{}
+	}
+	if old, ok := s.Violations[id]; ok {
+		o = Occurrences{Runs: old.Runs + o.Runs, FirstSeed: min(old.FirstSeed, o.FirstSeed)}
+	}
+	s.Violations[id] = o
+}
+
+// ViolationIDs returns the keys of s.Violations, sorted.
+func (s *Sum) ViolationIDs() []string { return slices.Sorted(maps.Keys(s.Violations)) }
+
+// NewViolations returns the sorted IDs of the violations in c that are not known.
+func (c *Chunk) NewViolations() []string { return slices.DeleteFunc(c.ViolationIDs(), c.Known.Accepts) }
+
+// UnseenKnown returns the entries of c.Known that no run of c needed.
+func (c *Chunk) UnseenKnown() []string {
+	_, unused := c.Known.Split(c.ViolationIDs())
+	return unused.Entries()
+}
+
+// acceptedBy reports whether k accepts every violation in every run of f.
+func (f *Finding) acceptedBy(k sim.Known) bool {
+	// A crash of the worker process, or a difference between runs, is not among the violations of a run.
+	listed := slices.ContainsFunc(f.Violations, sim.KnownOf(f.Example.Property).Accepts)
+	return listed && !slices.ContainsFunc(f.Violations, func(id string) bool { return !k.Accepts(id) })
+}
+
+// SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept
+// what a sweep accepted when it ran, and what the latest sweep did.
+func (r *Results) SetKnown(k sim.Known) { r.known = &k }
+
+// withKnown returns a copy of t without the findings that have been accepted since they were found. Their runs pass or,
+// if they were not checked to the end, are unknown.
+func (r *Results) withKnown(t Total) *Total {
+	t.Known = sim.KnownOf(append(t.Known.Entries(), r.current.spec.Known.Entries()...)...)
+	if r.known != nil {
+		t.Known = *r.known
+	}
+
+	t.Verdicts = maps.Clone(t.Verdicts)
+	t.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f Finding) bool {
+		if !f.acceptedBy(t.Known) {
+			return false
+		}
+		t.Verdicts[sim.Violation] -= f.Runs
+		t.Verdicts[sim.Unknown] += f.Incomplete
+		t.Verdicts[sim.Pass] += f.Runs - f.Incomplete
+		return true
+	})
+	maps.DeleteFunc(t.Verdicts, func(_ sim.Verdict, runs uint64) bool { return runs == 0 })
+	return &t
+}
+
+// ignoreKnown returns s without its known violations. They change no trace, so the history of the nights continues
+// when the list is edited.
+func ignoreKnown(s sim.Spec) sim.Spec {
+	s.Known = ""
+	return s
+}
