@@ -1,4 +1,4 @@
-"""The driver of the Python package `ticketing` 0.3."""
+"""The driver of the Python package `ticketing` 0.3. Its arguments are added to the `ready` line."""
 
 import asyncio
 import sys
@@ -42,7 +42,7 @@ def start(op, call):
 async def main():
     lines = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    print(READY, flush=True)
+    print(READY, *sys.argv[1:], flush=True)
     async for line in lines:
         match line.decode().split():
             case "new", secret, *addrs:
