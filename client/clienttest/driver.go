@@ -72,7 +72,11 @@ func (d *driver) Observe(e *server.Event) {
 	case server.EventAuthenticated:
 		d.conns[e.Conn].handshakeTimer.Stop()
 	case server.EventRefused:
-		(*Server)(d).refused(d.conns[e.Conn].net, "wrong secret")
+		why := "wrong secret"
+		if d.opts.Wire04 {
+			why += ", fingerprint or wire"
+		}
+		(*Server)(d).refused(d.conns[e.Conn].net, why)
 	case server.EventClosed:
 		d.conns[e.Conn].handshakeTimer.Stop()
 		d.conns[e.Conn].ended = true

@@ -10,6 +10,7 @@ import (
 	"ticketing/client"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
+	"ticketing/sim/wire04"
 )
 
 // Options configures a Server. The zero value is a single in-memory node.
@@ -18,6 +19,12 @@ type Options struct {
 	TCP        bool   // listen on loopback TCP instead of in memory
 	Secret     string // what clients must authenticate with; may be empty
 	FirstToken uint64 // all granted tokens are higher than this
+
+	// Wire04 makes the server speak wire 0.4, without key sets, for clients other than package client. Nodes and
+	// Secret must then pass wire04.CheckCluster.
+	Wire04 bool
+	// Fingerprint names a cluster on wire 0.4. It defaults to wire04.DefaultFingerprint.
+	Fingerprint wire04.Fingerprint
 
 	// Listeners, if set, provides one listener per node and overrides Nodes and TCP. Server.Close closes them.
 	Listeners []net.Listener
@@ -97,12 +104,17 @@ func New(o Options) *Server {
 	if len(s.Addrs) != len(s.listeners) {
 		panic(fmt.Sprintf("clienttest: invalid options: %d nodes, %d addresses", len(s.listeners), len(s.Addrs)))
 	}
+	if err := wire04.CheckCluster(len(s.Addrs), o.Secret); o.Wire04 && err != nil {
+		panic("clienttest: invalid options: " + err.Error())
+	}
 	s.stalls = make([]Stall, len(s.Addrs))
 
 	s.state.Driver = (*driver)(s)
 	s.state.Reset(&server.Options{
 		Addrs:         s.Addrs,
 		Secret:        o.Secret,
+		Wire04:        o.Wire04,
+		Fingerprint:   o.Fingerprint,
 		Conns:         connsMax,
 		ProposalsMax:  1,
 		QueueMax:      queueMax,
@@ -158,8 +170,9 @@ func (s *Server) ClientOptions() client.Options {
 	return client.Options{Addrs: s.Addrs, Secret: s.opts.Secret, Dial: s.Network.Dial, Grace: 10 * time.Second}
 }
 
-// SetLeader makes the given node the leader; -1 leaves the server without one. The old leader disconnects its clients.
-// A new leader restarts all leases and drops all queued acquires. SetLeader panics if there is no such node.
+// SetLeader makes the given node the leader; -1 leaves the server without one. The old leader disconnects its clients,
+// or on wire 0.4 redirects their queued acquires. A new leader restarts all leases and drops all queued acquires.
+// SetLeader panics if there is no such node.
 func (s *Server) SetLeader(node int) {
 	s.lock()
 	defer s.unlock()

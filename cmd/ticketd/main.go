@@ -5,6 +5,10 @@
 //	ticketd    # one node on 127.0.0.1:5225
 //	ticketd --listen 127.0.0.1:5225,127.0.0.1:5226 --rotate-leader 5s --secret-file FILE
 //
+// With --wire 0.4, it serves release 0.4.0 instead, but refuses key sets. That wire needs 1, 3 or 5 nodes, which
+// clients list in the order of --listen, and a secret of at least 16 bytes, if any. Clients of a cluster also need its
+// fingerprint: TICKETING_IDENTITY_FINGERPRINT in hexadecimal, by default 32 bytes of 7.
+//
 // The secret comes from --secret-file or TICKETD_SECRET. It may be empty only if all nodes listen on loopback.
 //
 // Nothing is persisted, so a restart loses all locks. Fencing tokens start at the Unix time in nanoseconds: they keep
@@ -39,11 +43,13 @@ import (
 
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
+	"ticketing/sim/wire04"
 )
 
 type cli struct {
 	Listen       []string      `default:"127.0.0.1:5225" help:"Addresses to listen on, one per node."`
 	Advertise    []string      `help:"Addresses that clients use, if different from --listen."`
+	Wire         string        `enum:"0.3,0.4" default:"0.3" help:"Wire format: 0.3, or 0.4 without key sets."`
 	SecretFile   string        `help:"File whose first line is the secret. Overrides TICKETD_SECRET."`
 	TLSCert      string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
 	TLSKey       string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
@@ -72,6 +78,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	if err != nil {
 		return err
 	}
+	fingerprint, err := c.checkWire(secret)
+	if err != nil {
+		return err
+	}
 	listeners, err := c.listen(secret == "")
 	if err != nil {
 		return err
@@ -82,12 +92,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 
 	out := newPrinter(ctx, stdout)
 	srv := clienttest.New(clienttest.Options{
-		Listeners:  listeners,
-		Addrs:      c.Advertise,
-		Secret:     secret,
-		FirstToken: uint64(time.Now().UnixNano()),
-		Violation:  clienttest.Violation(c.Violate),
-		Refused:    func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
+		Listeners:   listeners,
+		Addrs:       c.Advertise,
+		Secret:      secret,
+		Wire04:      c.Wire == "0.4",
+		Fingerprint: fingerprint,
+		FirstToken:  uint64(time.Now().UnixNano()),
+		Violation:   clienttest.Violation(c.Violate),
+		Refused:     func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
 	})
 	defer srv.Close()
 
@@ -172,6 +184,19 @@ func (c *cli) check() (secret string, err error) {
 		return "", errors.New("--rotate-leader: needs a positive interval and at least two nodes")
 	}
 	return c.secret()
+}
+
+// checkWire validates what only wire 0.4 needs, and returns the fingerprint, if one is set.
+func (c *cli) checkWire(secret string) (f wire04.Fingerprint, err error) {
+	if c.Wire != "0.4" {
+		return f, nil
+	}
+	if text := os.Getenv("TICKETING_IDENTITY_FINGERPRINT"); text != "" {
+		if err := f.UnmarshalText([]byte(text)); err != nil {
+			return f, fmt.Errorf("TICKETING_IDENTITY_FINGERPRINT: %w", err)
+		}
+	}
+	return f, wire04.CheckCluster(len(c.Listen), secret)
 }
 
 // secret reads the secret from the file or the environment. There is no flag for the value itself, because

@@ -24,6 +24,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
+	"ticketing/sim/wire04"
 )
 
 // TestServes exercises ticketd through a client and through its standard input.
@@ -108,18 +109,23 @@ func TestTLS(t *testing.T) {
 	acquireOnce(t, client.Options{Secret: "secret", TLS: &tls.Config{RootCAs: trusted}}, args...)
 }
 
-// acquireOnce runs a single node just long enough to acquire a lock, and returns the token.
-func acquireOnce(t *testing.T, o client.Options, args ...string) uint64 {
-	ctx, stop := context.WithCancel(context.Background())
+// start runs ticketd until the test ends, and returns the address of its first node.
+func start(t *testing.T, args ...string) string {
 	output, stdout := io.Pipe()
 	ended := make(chan error)
-	go func() { ended <- run(ctx, args, strings.NewReader(""), stdout) }()
+	go func() { ended <- run(t.Context(), args, strings.NewReader(""), stdout) }()
+	t.Cleanup(func() { require.NoError(t, <-ended) })
 	lines := bufio.NewScanner(output)
 	require.True(t, lines.Scan())
 	require.True(t, lines.Scan())
 	_, addr, _ := strings.Cut(lines.Text(), " listens on ")
+	return addr
+}
 
-	o.Addrs = []string{addr}
+// acquireOnce acquires a lock from a new single node, and returns the token.
+func acquireOnce(t *testing.T, o client.Options, args ...string) uint64 {
+	ctx := t.Context()
+	o.Addrs = []string{start(t, args...)}
 	o.Grace = time.Minute
 	c, err := client.New(o)
 	require.NoError(t, err)
@@ -128,8 +134,6 @@ func acquireOnce(t *testing.T, o client.Options, args ...string) uint64 {
 	require.True(t, ok)
 
 	require.NoError(t, c.Close(ctx))
-	stop()
-	require.NoError(t, <-ended)
 	return grant.Token()
 }
 
@@ -137,6 +141,34 @@ func TestTokensIncreaseAcrossRestarts(t *testing.T) {
 	t.Setenv("TICKETD_SECRET", "")
 	before := acquireOnce(t, client.Options{}, "--listen=127.0.0.1:0")
 	require.Greater(t, acquireOnce(t, client.Options{}, "--listen=127.0.0.1:0"), before)
+}
+
+func TestWire04(t *testing.T) {
+	const secret = "sixteen-bytes-long"
+	args := []string{"--wire=0.4", "--listen=127.0.0.1:0,127.0.0.1:0,127.0.0.1:0"}
+	t.Setenv("TICKETD_SECRET", secret)
+	t.Setenv("TICKETING_IDENTITY_FINGERPRINT", "2a")
+	require.ErrorContains(t, run(t.Context(), args, strings.NewReader(""), io.Discard), "64 hexadecimal digits")
+	t.Setenv("TICKETING_IDENTITY_FINGERPRINT", "2a"+strings.Repeat("00", 31))
+	err := run(t.Context(), append(args, "--listen=127.0.0.1:0"), strings.NewReader(""), io.Discard)
+	require.ErrorContains(t, err, "1, 3 or 5 nodes, not 4")
+
+	conn, err := net.Dial("tcp", start(t, args...))
+	require.NoError(t, err)
+	defer conn.Close()
+	receive := func(parse wire.Parser, size int) (m wire.Message) {
+		buf := make([]byte, size)
+		_, err := io.ReadFull(conn, buf)
+		require.NoError(t, err)
+		_, err = parse(buf, &m)
+		require.NoError(t, err)
+		return m
+	}
+	challenge := receive(wire04.ParseChallenge, wire04.ChallengeSize)
+	digest := wire04.Digest(secret, wire04.Fingerprint{0x2a}, 0, challenge.Text)
+	_, err = conn.Write(digest[:])
+	require.NoError(t, err)
+	require.Equal(t, wire.OpAccepted, receive(wire04.ParseVerdict, 1).Op)
 }
 
 func TestRotateLeader(t *testing.T) {
@@ -160,6 +192,8 @@ func TestInvalidArguments(t *testing.T) {
 		"--violate=nothing":                 "--violate must be one of",
 		"--advertise=a:1,b:1":               "--advertise: 2 addresses for 1 nodes",
 		"--advertise=a\nb:1":                "--advertise: ",
+		"--wire=0.1":                        "--wire must be one of",
+		"--wire=0.4":                        "a secret of at least 16 bytes",
 		"--listen=x":                        "--listen: ",
 		"--listen=":                         "--listen: ",
 		"--listen=" + taken.Addr().String(): "address already in use",

@@ -23,6 +23,7 @@ var decisions = map[string]server.Decision{
 // TestDataDriven runs the scripts in testdata. The commands are:
 //
 //	reset [nodes=N] [conns=N] [queue=N] [waiters=N] [proposals=N] [regrant] [dies] [lost] [restarts] [restart=SECONDS]
+//	      [wire04]
 //	open conn=N [node=N]     open a session; with the argument silent, send no challenge
 //	send conn=N [hold]       deliver the input (see frames) byte by byte; with hold, do not commit it yet
 //	cut conn=N               deliver the input without its last byte
@@ -65,6 +66,7 @@ func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 			ProposalsMax:  number(t, td, "proposals", 16),
 			QueueMax:      number(t, td, "queue", 16),
 			WaitersMax:    number(t, td, "waiters", 16),
+			Wire04:        td.HasArg("wire04"),
 			Regrant:       td.HasArg("regrant"),
 			WaitRestart:   uint32(number(t, td, "restart", 0)) * 1000,
 			QueueDies:     td.HasArg("dies"),
@@ -78,14 +80,14 @@ func (d *driver) command(t *testing.T, td *datadriven.TestData) {
 			d.Challenge(conn, nonce)
 		}
 	case "send":
-		for _, b := range frames(strings.Split(td.Input, "\n")...) {
+		for _, b := range d.frames(conn, strings.Split(td.Input, "\n")...) {
 			d.Receive(conn, []byte{b})
 		}
 		if !td.HasArg("hold") {
 			d.commit()
 		}
 	case "cut":
-		frame := frames(td.Input)
+		frame := d.frames(conn, td.Input)
 		d.Receive(conn, frame[:len(frame)-1])
 	case "closed":
 		d.Closed(conn)

@@ -8,11 +8,13 @@ import (
 	"ticketing/client/wire"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
+	"ticketing/sim/wire04"
 )
 
 // driver runs a server with the keys a, b and c, and logs what it does.
 type driver struct {
 	server.Server
+	wire04    bool
 	now       clock.Time
 	decisions map[server.Decision]bool
 	gap       uint64
@@ -26,6 +28,7 @@ var keys = []string{"a", "b", "c"}
 func (d *driver) reset(o server.Options) {
 	o.Secret = "secret"
 	o.Keys = len(keys)
+	d.wire04 = o.Wire04
 	d.now = 0
 	d.decisions = map[server.Decision]bool{}
 	d.gap = 0
@@ -64,6 +67,9 @@ func frames(texts ...string) (data []byte) {
 }
 
 func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
+	if d.wire04 {
+		m.Owner = m.ID
+	}
 	return int32(slices.Index(keys, string(m.Key)))
 }
 
@@ -119,6 +125,10 @@ func (d *driver) Close(c int32)                                { d.printf("c%d: 
 
 // Write logs every frame but the challenge.
 func (d *driver) Write(c int32, frame []byte) {
+	if d.wire04 {
+		d.write04(c, frame)
+		return
+	}
 	var m wire.Message
 	wire.ParseReply(frame, &m)
 	switch {
@@ -127,6 +137,37 @@ func (d *driver) Write(c int32, frame []byte) {
 	case !slices.Equal(frame, frames("challenge nonce")):
 		d.printf("c%d < %v", c, m)
 	}
+}
+
+func (d *driver) write04(c int32, frame []byte) {
+	var m wire.Message
+	for _, parse := range []wire.Parser{wire04.ParseVerdict, wire04.ParseReply} {
+		if n, _ := parse(frame, &m); n > 0 {
+			d.printf("c%d < %v", c, m)
+		}
+	}
+}
+
+// frames is like the function frames, for session c on the server's wire.
+func (d *driver) frames(c int32, texts ...string) (data []byte) {
+	if !d.wire04 {
+		return frames(texts...)
+	}
+	for _, text := range texts {
+		m, err := wire.ParseText(text)
+		if err != nil {
+			panic(err)
+		}
+		if m.Op == wire.OpDigest {
+			padded := make([]byte, wire04.NonceSize)
+			copy(padded, nonce)
+			slot := wire04.Slot(int(d.Sessions[c].Node), len(d.Nodes))
+			digest := wire04.Digest(string(m.Text), wire04.DefaultFingerprint(), slot, padded)
+			m.Text = digest[:]
+		}
+		data = d.Append(data, &m)
+	}
+	return data
 }
 
 // open opens an authenticated session.

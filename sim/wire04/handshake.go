@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
+	"encoding/hex"
+	"errors"
 
 	"ticketing/client/wire"
 )
@@ -29,6 +31,16 @@ type Fingerprint [32]byte
 // DefaultFingerprint returns the fingerprint of our clusters unless another is configured: 32 bytes of 7.
 func DefaultFingerprint() Fingerprint {
 	return Fingerprint(bytes.Repeat([]byte{7}, len(Fingerprint{})))
+}
+
+// UnmarshalText parses 64 hexadecimal digits. They must not all be 0, because the zero value stands for none.
+func (f *Fingerprint) UnmarshalText(text []byte) error {
+	b, err := hex.AppendDecode(nil, text)
+	if err != nil || len(b) != len(f) || Fingerprint(b) == (Fingerprint{}) {
+		return errors.New("a fingerprint is 64 hexadecimal digits, not all 0")
+	}
+	*f = Fingerprint(b)
+	return nil
 }
 
 // mode returns 0 for a single node and 1 for a member of a cluster.

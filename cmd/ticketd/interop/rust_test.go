@@ -6,20 +6,25 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-var crate = flag.String("crate", "", "directory of the vendor's Rust crate")
+var (
+	crate     = flag.String("crate", "", "directory of the vendor's Rust crate")
+	crateWire = flag.String("wire", "0.3", "wire format of that crate")
+)
 
-// TestRust runs the crate's integration tests, unmodified. It omits cluster_chaos, which builds the vendor's server.
+// TestRust runs the crate's integration tests, unmodified.
 func TestRust(t *testing.T) {
 	if *crate == "" {
 		t.Skip("run .ci/interop rust")
 	}
 	ticketd := build(t, "..")
+	t.Setenv("TICKETING_IDENTITY_FINGERPRINT", strings.Repeat("2a", 32))
 
 	const threeNodes = "--listen=127.0.0.1:5225,127.0.0.1:5226,127.0.0.1:5227"
 	for name, flags := range map[string][]string{
@@ -27,14 +32,22 @@ func TestRust(t *testing.T) {
 		"bank":           nil,
 		"bench":          nil,
 		"cluster":        {threeNodes},
+		"cluster_chaos":  {threeNodes, "--rotate-leader=700ms"},
 		"cluster_soak":   {threeNodes, "--rotate-leader=700ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			serve(t, ticketd, "", flags...)
+			secret := ""
+			switch {
+			case *crateWire == "0.3" && name == "cluster_chaos":
+				t.Skip("it builds the vendor's server")
+			case *crateWire == "0.4" && flags != nil:
+				secret = "the-secret-of-a-cluster"
+			}
+			serve(t, ticketd, secret, append(flags, "--wire", *crateWire)...)
 			cmd := exec.Command("cargo", "test", "--quiet", "--locked", "--release", "--features", "tracing",
 				"--test", "nc_"+name+"_test", "--", "--include-ignored", "--nocapture")
 			cmd.Dir = *crate
-			cmd.Env = append(os.Environ(), "soak_secs=4")
+			cmd.Env = append(os.Environ(), "soak_secs=4", "TICKETING_CHAOS_SECS=4", "TICKETING_CLIENT_TOKEN="+secret)
 			out, err := cmd.CombinedOutput()
 			t.Logf("%s", out)
 			require.NoError(t, err)
