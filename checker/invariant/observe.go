@@ -72,6 +72,7 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 	case trace.ReplyRead:
 		c.delivered(e, n)
 	case trace.ConnClosed:
+		n.excused = n.excused || n.dismissed
 		c.checkKeptOpen(n)
 		c.wentDown(n)
 	case trace.ConnEnded:
@@ -80,6 +81,7 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 		n.excused = n.excused || c.hasSlack()
 		c.wentDown(n)
 		c.requests = slices.DeleteFunc(c.requests, func(r request) bool { return r.conn == e.Conn })
+		c.usedIDs = slices.DeleteFunc(c.usedIDs, func(r requestID) bool { return r.conn == e.Conn })
 		c.conns = slices.DeleteFunc(c.conns, func(n conn) bool { return n.id == e.Conn })
 	}
 }
@@ -183,6 +185,7 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 		c.checkNotSent(k)
 	case e.Outcome == trace.Indeterminate:
 		c.checkReplyUsed(k)
+		c.checkRejectionUsed(k)
 		c.checkMaybeSent(k)
 	case e.Outcome == trace.Failed:
 		c.checkReplyUsed(k)
@@ -241,7 +244,7 @@ func (c *client) frameWritten(e *trace.Event, n *conn) {
 	if e.Frame != wire.OpAcquire && e.Frame != wire.OpRelease {
 		return
 	}
-	r := request{name: nameOf(e), conn: n.id, writtenAt: c.slow, patience: c.patience(millis(e.Wait))}
+	r := request{name: nameOf(e), conn: n.id, wireID: e.ID, writtenAt: c.slow, patience: c.patience(millis(e.Wait))}
 	if r.release {
 		c.releaseWritten(&r)
 	} else if r.key >= 0 {
@@ -293,6 +296,10 @@ func (c *client) releaseWritten(r *request) {
 
 // attach makes r the request of k. The call cannot know its outcome before the write has ended.
 func (c *client) attach(k *call, r *request) {
+	if k.rejection.frame != wire.OpNone {
+		c.checkSentAgain(k)
+	}
+	k.sentBefore = k.sent || k.writing
 	k.name = r.name
 	k.conn = r.conn
 	k.patience = min(k.patience, r.patience)
@@ -335,6 +342,9 @@ func (c *client) frameEnded(e *trace.Event, n *conn) {
 func (c *client) markSent(r *request) {
 	r.sent = true
 	c.checkNotWithdrawn(r)
+	if r.wireID != 0 {
+		c.checkFreshID(r)
+	}
 	if r.release {
 		return
 	}
@@ -350,6 +360,10 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 	if e.Frame != wire.OpKeepAlive || c.input.cause.kind != trace.ReplyRead {
 		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal, settled: c.input.settled || c.input.answered}
 	}
+	if e.ID != 0 {
+		c.deliveredByID(e, n)
+		return
+	}
 	if (e.Frame == wire.OpMoved || e.Frame == wire.OpError) && !c.config.Traits.ChecksLeader {
 		c.troubled = true
 	}
@@ -358,6 +372,12 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 	}
 	switch e.Frame {
 	case wire.OpChallenge, wire.OpKeepAlive:
+	case wire.OpAccepted:
+		if c.fast < n.dialPatience {
+			n.dialPatience = trace.Never
+		}
+	case wire.OpRefused:
+		c.checkBackoff(e, n)
 	case wire.OpMoved:
 		c.checkMoved(e, n)
 	case wire.OpNotice:

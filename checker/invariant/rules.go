@@ -276,8 +276,6 @@ func (c *client) checkWellFormed(e *trace.Event, n *conn) {
 // it repeats the grant of a caller.
 
 func (c *client) checkUnmatched(e *trace.Event, n *conn) {
-	c.input.rule = match
-	c.troubled = true
 	if c.hasSlack() {
 		c.strays = append(c.strays, stray{name: nameOf(e), conn: n.id, reply: causeOf(e)})
 		if o := c.orphan(nameOf(e)); o != nil {
@@ -289,6 +287,12 @@ func (c *client) checkUnmatched(e *trace.Event, n *conn) {
 			c.checkOrphan(e, n)
 		}
 	}
+	c.closeUnmatched(n)
+}
+
+func (c *client) closeUnmatched(n *conn) {
+	c.input.rule = match
+	c.troubled = true
 	c.mustClose(unmatched, n)
 	n.spoiled = true
 }
@@ -378,7 +382,7 @@ func (c *client) checkNotWithdrawn(r *request) {
 // checkMaybeSent requires a doubt for Indeterminate. A client with slack has a transport of its own between it and the
 // trace, so it has proof only if no connection was open.
 func (c *client) checkMaybeSent(k *call) {
-	doubt := k.sent || k.writing || k.ambiguous && c.grant(k.name).written
+	doubt := k.sent || k.writing || k.ambiguous && c.grant(k.name).written || k.rejection.frame != wire.OpNone
 	if c.hasSlack() {
 		doubt = doubt || c.openTill > k.start || k.ambiguous ||
 			slices.ContainsFunc(c.conns, func(n conn) bool { return n.open })

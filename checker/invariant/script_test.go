@@ -51,6 +51,9 @@ var phrases = map[string]trace.Event{
 	"read L":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice, Key: trace.None, Word: []byte("n1:1")},
 	"read M":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpMoved, Key: trace.None, Word: []byte("n1:1")},
 	"read E":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpError, Key: trace.None, Word: []byte("no_leader")},
+	"read I":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpIndeterminate, Key: trace.None},
+	"read 0":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpRefused, Key: trace.None},
+	"read 1":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpAccepted, Key: trace.None},
 	"read ?":   {Kind: trace.ReplyRead, Conn: 1},
 	"write ?":  {Kind: trace.FrameWritten, Conn: 1},
 	"block":    {Kind: trace.WriteStarted, Conn: 1},
@@ -96,6 +99,11 @@ var macros = map[string]string{
 	"[orphan]":    "[sent], read T, timed-out, step, read A, hang up, step, lose, step",
 	"[again]":     "dial conn=2, open conn=2, check conn=2, step, checked conn=2",
 	"[refused]":   "dial, open, read E, hang up, step",
+
+	// Wire 0.4.
+	"[A 1]": "acquire, dial, open, read 1, write A id=1, step, sent A id=1, step",
+	"[A 2]": "write A id=2 owner=2, step, sent A id=2 owner=2, step",
+	"[R 2]": "[A 1], [granted], read A id=1, granted, step, release, write R id=2, sent R id=2, step",
 }
 
 func events(t *testing.T, script string) (all []trace.Event) {
@@ -146,6 +154,8 @@ func set(t *testing.T, e *trace.Event, field string) {
 		e.Deadline = millis(uint32(n))
 	case "tries":
 		e.Recovery = uint8(n)
+	case "id":
+		e.ID = uint64(n)
 	case "owner":
 		e.Owner.N = uint64(n)
 	case "token":

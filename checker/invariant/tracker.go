@@ -23,6 +23,7 @@ type client struct {
 	grants   []grant
 	orphans  []orphan
 	strays   []stray
+	usedIDs  []requestID // sent on connections that have not ended
 	duties   []duty
 	words    []byte // see duty.word
 
@@ -86,6 +87,10 @@ type call struct {
 	reply     cause // the matching reply, if one was delivered
 	replyRule id    // the rule that is broken if the call ignores that reply
 
+	rejection  rejection // wire 0.4: the M or E for its latest request, if any
+	hasty      int       // how often in a row it was sent again in the instant of a rejection
+	sentBefore bool      // a request before its latest one may have been executed
+
 	writing   bool // its request is in a write that has not ended
 	sent      bool // the transport has accepted a byte of its request
 	lost      bool // the connection of its request has ended without a reply
@@ -117,12 +122,15 @@ type conn struct {
 	spoiled bool // it has delivered a frame after which the client need not read on
 	suspect bool // it was open during a violation, and the trace may not show its further replies
 	excused bool // the client may close it, because of a timeout, a cancel or a failed write
+
+	dismissed bool // wire 0.4: it has delivered an M, E or I, so the client may close it or keep it
 }
 
 // A request is a written frame that has no reply yet.
 type request struct {
 	name
 	conn      trace.ConnID
+	wireID    uint64     // its ID on wire 0.4
 	writtenAt trace.Time // slow clock
 	patience  trace.Time // fast clock: from when the client may give up waiting for the reply
 	sent      bool
@@ -322,6 +330,7 @@ func (c *client) copyFrom(src *client) {
 	c.grants = append(old.grants[:0], src.grants...)
 	c.orphans = append(old.orphans[:0], src.orphans...)
 	c.strays = append(old.strays[:0], src.strays...)
+	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
 	c.duties = append(old.duties[:0], src.duties...)
 	c.words = append(old.words[:0], src.words...)
 }

@@ -29,7 +29,8 @@ type Owner struct {
 	// Client is the client that wrote the owner or, if no client did, the client to which it was sent. It is None in an
 	// event without an owner.
 	Client int16
-	// N is the owner on the wire. It is opaque, and 0 is valid.
+	// N is the owner on the wire. It is opaque, and 0 is valid. Wire 0.4 has no owners, so there the simulator numbers
+	// the acquire frames, and gives a reply the key, and the owner or token, of the request with its ID.
 	N uint64
 }
 
@@ -37,7 +38,7 @@ type Owner struct {
 type Kind uint8
 
 // The kinds of events, each with the fields that it sets besides Kind, Step and At. "The frame" stands for Frame,
-// Offset, and whichever of Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
+// Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
 // keep-alives are frames too. No event has the raw bytes that a client sends, which contain its digest (rule redact).
 const (
 	Nothing Kind = iota // nothing
@@ -181,6 +182,7 @@ type Event struct {
 	LeaderCheck bool // the event is about the leader check or a reply that names it; Key is then None
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
+	ID     uint64  // the request ID of a frame on wire 0.4, otherwise 0
 	Owner  Owner
 	Token  uint64 // fencing token
 	Wait   uint32 // milliseconds

@@ -23,7 +23,7 @@ func (e *Event) Hash(before uint64) uint64 {
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
 		uint64(e.Incarnation)
 	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Pause) ^ uint64(e.Jump)
-	owner := e.Owner.N ^ uint64(uint16(e.Owner.Client))<<48
+	owner := e.Owner.N ^ e.ID<<24 ^ uint64(uint16(e.Owner.Client))<<48
 
 	sum := fold(uint64(e.At)^0x9e3779b97f4a7c15, what^0xd6e8feb86659fd93)
 	sum ^= fold(ended^0xa0761d6478bd642f, where^0xe7037ed1a0b428db)

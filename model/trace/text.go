@@ -10,7 +10,7 @@ import (
 )
 
 // IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
-// and writes, well-formed challenges and digests, keep-alives, and the FrameSent of a leader check.
+// and writes, the frames of a successful handshake, keep-alives, and the FrameSent of a leader check.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, ReplyForged, RunEnded:
@@ -22,7 +22,8 @@ func (e *Event) IsDetail() bool {
 			return true
 		}
 	}
-	return e.Frame == wire.OpChallenge || e.Frame == wire.OpDigest || e.Frame == wire.OpKeepAlive
+	return e.Frame == wire.OpChallenge || e.Frame == wire.OpDigest || e.Frame == wire.OpAccepted ||
+		e.Frame == wire.OpKeepAlive
 }
 
 // String describes the event in one sentence. The wording is meant for people and may change.
@@ -292,6 +293,8 @@ func (e *Event) messageText(tokenPrefix string, full bool) string {
 	switch {
 	case e.Frame == wire.OpNone:
 		return "a malformed frame"
+	case e.Frame == wire.OpError && e.ID != 0: // the code is one of a fixed set, and needs no redaction
+		return "error " + string(e.Word)
 	case e.LeaderCheck:
 		m.Key = []byte(wire.LeaderCheckKey)
 		m.Token = wire.LeaderCheckToken
@@ -328,10 +331,12 @@ func (e *Event) FrameText() string {
 		return e.Label() + " " + BytesText(e.Word)
 	case e.Frame == wire.OpNone:
 		return e.Label()
-	case e.Owner.Client == None:
-		return `"` + e.Label() + `"`
 	}
-	return `"` + e.messageText(", token ", true) + `"`
+	text := e.messageText(", token ", e.Owner.Client != None)
+	if e.ID != 0 {
+		text += ", id " + NumberText(e.ID)
+	}
+	return `"` + text + `"`
 }
 
 func sizeText(n int) string {

@@ -121,8 +121,8 @@ func (s *servers) executeUnfinished(c int32, partial []byte) {
 	}
 
 	var r wire.Message
-	s.scratch = append(append(s.scratch[:0], partial...), lineFeed)
-	n, err := wire.ParseRequest(s.scratch, &r)
+	s.scratch = append(append(s.scratch[:0], partial...), s.dialect.lastByte(s.p.Keys[0]))
+	n, err := s.dialect.parseRequest(v.Read, s.scratch, &r)
 	if err != nil || n != len(s.scratch) || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
 		return
 	}

@@ -35,13 +35,16 @@ const (
 	tamperNearMiss    = 16 // this entry and those after it require ByzantineParams.NearMisses
 )
 
-// tamperings lists the ways to tamper with a reply. Replay files record the indices.
-var tamperings = [...]struct {
+// A tampering is one way to tamper with a reply.
+type tampering struct {
 	fault    string
 	send     func(*byzantine)
 	applies  func(*byzantine) bool // nil means always
 	fallback int                   // the entry to use if this one does not apply
-}{
+}
+
+// tamperings lists those of wire 0.3. Replay files record the indices.
+var tamperings = [...]tampering{
 	{fault: "byzantine.drop", send: func(*byzantine) {}},
 	tamperRepeat: {fault: "byzantine.repeat", send: (*byzantine).repeat},
 	{fault: "byzantine.owner", send: (*byzantine).otherOwner, applies: (*byzantine).hasOwner, fallback: tamperToken},
@@ -93,18 +96,31 @@ func (b *byzantine) reply(conn int32, honest []byte) {
 
 	b.conn = conn
 	b.frame = append(b.frame[:0], honest...)
-	if n, _ := wire.ParseReply(b.frame, &b.honest); n != len(b.frame) {
+	if n, _ := b.dialect.parseReply(b.env, b.servers.position(conn), b.frame, &b.honest); n != len(b.frame) {
+		if b.p.Server.Wire04 { // the client has used the ID again, for another kind of request
+			b.prepend(b.out)
+			return
+		}
 		breach("package wire encodes a malformed frame")
 	}
 	b.forged = b.honest
+	b.dialect.tamper(b)
+}
 
+func (b *byzantine) tamper03() {
+	p := &b.p.Server.Byzantine
 	if p.GrantsOnly && b.honest.Op != wire.OpGranted {
 		b.prepend(b.out)
 		return
 	}
-	t := &tamperings[b.chooseTampering(p)]
+	b.apply(tamperings[:], b.chooseTampering(p))
+}
+
+// apply tampers with the reply as entry i of all says.
+func (b *byzantine) apply(all []tampering, i int) {
+	t := &all[i]
 	for t.applies != nil && !t.applies(b) {
-		t = &tamperings[t.fallback]
+		t = &all[t.fallback]
 	}
 	b.inject(t.fault)
 	t.send(b)
@@ -159,7 +175,7 @@ func (b *byzantine) prepend(out []byte) { b.write(append(out, b.frame...)) }
 // writeForged sends the forged reply followed by suffix, and taints both it and the honest reply.
 func (b *byzantine) writeForged(suffix []byte) {
 	b.taint(&b.honest, &b.forged)
-	b.write(append(wire.Append(b.out, &b.forged), suffix...))
+	b.write(append(b.servers.server.Append(b.out, &b.forged), suffix...))
 }
 
 // repeat sends the reply twice. The duplicate is truthful unless it is an R, which can match a later release of the

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
+	"ticketing/sim/wire04"
 )
 
 // A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.
@@ -81,6 +82,8 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.healed = false
 	e.ending = ending{}
 	e.owners = e.owners[:0]
+	e.dialect = dialects[p.Traits.Wire]
+	e.requests = e.requests[:0]
 	e.useNames(cmp.Or(p.Names, shortNames))
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
@@ -94,6 +97,11 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.servers.reset()
 	c.clients.reset()
 	c.workload.reset()
+	if p.Traits.Wire == trace.Wire04 {
+		if e.ending.err = wire04.CheckCluster(p.Nodes, e.names.Secret); e.ending.err != nil {
+			return
+		}
+	}
 
 	c.servers.becomeLeader(int16(c.servers.choose("server.elect", p.Nodes)))
 	c.servers.silenceNodes()

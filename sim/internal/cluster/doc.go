@@ -32,6 +32,12 @@
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
 //
+// # Wire 0.4
+//
+// The traits of the client select the wire. On 0.4 there are 1, 3 or 5 nodes, a wait of 0 is a try-lock, and nodes
+// answer I both to requests that they have lost and to some that they have committed. The trace translates request IDs
+// into keys and owners, so its observers need not know the wire. No caller asks for a key set.
+//
 // # What is not simulated
 //
 //   - Consensus. A committed grant is never lost unless the scenario has an [AssumptionFault]. A client cannot observe

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -17,9 +18,12 @@ type env struct {
 	healed       bool              // the faults have stopped
 	incarnations [MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable
+	dialect      *dialect
+	requests     []numberedRequest
 	log          log
 	ending       ending
-	event        trace.Event // the event under construction; see begin
+	reply        wire.Message // scratch space for parsing
+	event        trace.Event  // the event under construction; see begin
 }
 
 // A slotKind is the purpose of a slot in the event queue.

@@ -57,7 +57,7 @@ func (cs *clients) inputEvent(client int, in *adapter.Input) trace.Event {
 	e.Size = in.N
 	e.Failed = in.Failed
 	if in.Kind == adapter.Received {
-		e.Partial = cs.lastRead.endsInsideFrame()
+		e.Partial = cs.endsInsideFrame(cs.lastRead)
 		e.Word = []byte(cs.lastReadText(client, e.Partial))
 	}
 	return e.Clone()

@@ -58,19 +58,21 @@ func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int) {
 // readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length, or
 // 0 if it is incomplete. If it is invalid or the wrong digest, all of data counts as one malformed frame.
 func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
-	parse := wire.ParseRequest
-	if e.Offset == 0 {
-		parse = wire.ParseDigest
-	}
 	m := &cs.frame
-	n, err := parse(data, m)
+	n, err := cs.dialect.parseRequest(e.Offset, data, m)
 	if n == 0 && err == nil {
 		return 0
 	}
-	if n == 0 || m.Op == wire.OpDigest && !bytes.Equal(m.Text, k.digest[:]) {
+	if n == 0 || m.Op == wire.OpDigest && !bytes.HasPrefix(k.digest[:], m.Text) {
 		return len(data)
 	}
 
+	if m.ID != 0 {
+		if e.Kind == trace.FrameWritten {
+			cs.addRequest(positionOf(e), *m)
+		}
+		m.Owner = cs.ownerAt(positionOf(e))
+	}
 	if m.Op == wire.OpAcquire && e.Kind == trace.FrameWritten {
 		cs.wroteOwner(e.Client, m)
 		cs.probeAcquire(m)
@@ -89,6 +91,7 @@ func (e *env) setFrame(v *trace.Event, m *wire.Message) {
 		return
 	}
 
+	v.ID = m.ID
 	v.Token = m.Token
 	v.Wait = uint32(m.Wait) * 1000
 	v.Lease = uint32(m.Lease) * 1000
@@ -96,7 +99,7 @@ func (e *env) setFrame(v *trace.Event, m *wire.Message) {
 	v.LeaderCheck = m.IsLeaderCheck()
 	if m.Op == wire.OpAcquire {
 		v.Op = e.owners.describe(v, m.Owner)
-	} else if answersAcquire(m.Op) {
+	} else if answersAcquire(m.Op) && (m.ID == 0 || m.Owner != 0) {
 		e.owners.describe(v, m.Owner)
 	}
 	if len(m.Key) > 0 && !v.LeaderCheck {
@@ -112,27 +115,22 @@ func answersAcquire(op wire.Op) bool {
 
 // A replyStream is a part of the bytes from a node that starts at a frame boundary.
 type replyStream struct {
-	data   []byte
-	offset uint64 // stream offset of data
+	data          []byte
+	framePosition // of data
 }
 
-// next parses and consumes one frame. Its results are those of a wire.Parser.
-func (r *replyStream) next(m *wire.Message) (n int, err error) {
-	if r.offset == 0 {
-		n, err = wire.ParseChallenge(r.data, m)
-	} else {
-		n, err = wire.ParseReply(r.data, m)
-	}
+// nextReply parses and consumes one frame of r. Its results are those of a wire.Parser.
+func (e *env) nextReply(r *replyStream, m *wire.Message) (n int, err error) {
+	n, err = e.dialect.parseReply(e, r.framePosition, r.data, m)
 	r.data = r.data[n:]
 	r.offset += uint64(n)
 	return n, err
 }
 
 // endsInsideFrame reports whether r consists of valid frames and an incomplete one.
-func (r replyStream) endsInsideFrame() bool {
-	var m wire.Message
+func (e *env) endsInsideFrame(r replyStream) bool {
 	for len(r.data) > 0 {
-		if n, err := r.next(&m); n == 0 {
+		if n, err := e.nextReply(&r, &e.reply); n == 0 {
 			return err == nil
 		}
 	}
@@ -142,7 +140,7 @@ func (r replyStream) endsInsideFrame() bool {
 // readReplies emits BytesReceived, and then ReplyRead for each frame that data completes, up to the first that is fatal
 // to the connection.
 func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
-	r := replyStream{data: cs.lastRead.data[:0], offset: k.read}
+	r := replyStream{data: cs.lastRead.data[:0], framePosition: framePosition{cs.dialers[k.conn], k.read}}
 	if !k.closed && !k.final {
 		r.data = append(append(r.data, k.partial...), data...)
 	}
@@ -151,12 +149,12 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 	e := cs.begin(trace.BytesReceived, c)
 	e.Conn = k.id
 	e.Data = data
-	e.Partial = cs.log.trace != nil && r.endsInsideFrame()
+	e.Partial = cs.log.trace != nil && cs.endsInsideFrame(r)
 	cs.emit()
 
 	m := &cs.frame
 	for !k.final && len(r.data) > 0 {
-		n, err := r.next(m)
+		n, err := cs.nextReply(&r, m)
 		if n == 0 && err == nil {
 			cs.probeSplit(r)
 			break
@@ -169,12 +167,12 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 		cs.setFrame(e, m)
 		switch m.Op {
 		case wire.OpChallenge:
-			k.digest = wire.Digest(cs.secretOf(c), m.Text)
+			k.digest = cs.dialect.digest(cs.secretOf(c), m)
 		case wire.OpNone:
 			e.Word = r.data
 			k.final = true
-		case wire.OpMoved, wire.OpError:
-			k.final = true
+		case wire.OpMoved, wire.OpError, wire.OpRefused:
+			k.final = m.ID == 0 // with an ID, it ends only one request
 		}
 		cs.probeReply(m, n)
 		cs.emit()
@@ -187,10 +185,9 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 // describeReply consumes the next frame of r and describes it in v. If the frame is invalid or incomplete, the rest of
 // r counts as one malformed frame.
 func (e *env) describeReply(v *trace.Event, r *replyStream) {
-	var m wire.Message
 	v.Offset = r.offset
-	v.Size, _ = r.next(&m)
-	e.setFrame(v, &m)
+	v.Size, _ = e.nextReply(r, &e.reply)
+	e.setFrame(v, &e.reply)
 	if v.Size == 0 {
 		v.Size = len(r.data)
 		v.Word = r.data
@@ -200,7 +197,7 @@ func (e *env) describeReply(v *trace.Event, r *replyStream) {
 
 // traceReplies emits ReplyWritten for each frame that a node writes.
 func (s *servers) traceReplies(c int32, data []byte) {
-	for r := (replyStream{data: data, offset: s.written[c]}); len(r.data) > 0; {
+	for r := (replyStream{data: data, framePosition: s.position(c)}); len(r.data) > 0; {
 		s.describeReply(s.beginOn(trace.ReplyWritten, c), &r)
 		s.emitDetail()
 	}
@@ -228,3 +225,11 @@ func (cs *clients) traceOrphans(c int) {
 
 // wholeSeconds rounds milliseconds up to whole seconds, and at least one (rule seconds). It returns milliseconds.
 func wholeSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }
+
+// wireWait is wholeSeconds for a wait. On wire 0.4, a wait of 0 is a try-lock.
+func wireWait(w trace.Wire, millis uint32) uint32 {
+	if w == trace.Wire04 && millis == 0 {
+		return 0
+	}
+	return wholeSeconds(millis)
+}

@@ -23,6 +23,7 @@ func TestWritesAreParsedAsAStream(t *testing.T) {
 	for size := 1; size <= len(stream); size++ {
 		for accepted := 1; accepted <= size; accepted++ {
 			c := New(nil)
+			c.env.dialect = &dialect03
 			clear(c.env.log.wanted[:])
 			var got []string
 			c.SetTrace(func(e *trace.Event) {

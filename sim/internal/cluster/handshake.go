@@ -5,6 +5,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/wire04"
 )
 
 // A silence is the way in which a node never answers; see ServerParams.SilentNodes.
@@ -59,9 +60,8 @@ func (s *servers) accepted(c int32) {
 	case s.faultOn(c, "server.close-on-accept", p.CloseOnAcceptProb):
 		s.server.Close(c)
 	case s.faultOn(c, "server.bad-challenge", p.BadChallengeProb):
-		bad := &badChallenges[s.choose("server.challenge", len(badChallenges))]
-		s.scratch = wire.Append(s.scratch[:0], bad)
-		s.send(c, s.scratch)
+		bad := s.dialect.badChallenges
+		s.send(c, bad[s.choose("server.challenge", len(bad))])
 	case s.faultOn(c, "server.late-challenge", p.LateChallengeProb):
 		s.arm(s.slot[lateChallenge]+int(c), p.ChallengeDelay)
 	default:
@@ -77,13 +77,20 @@ func (s *servers) cancelChallenge(c int32) {
 	}
 }
 
-// challenge sends the challenge of session c, and sometimes an L after it.
+// challenge sends the challenge of session c.
 func (s *servers) challenge(c int32) {
 	s.server.Challenge(c, s.nonce(c))
+	if !s.p.Server.Wire04 { // there, nothing may precede the verdict
+		s.greet(c)
+	}
+}
 
+// greet sometimes sends an L to the new session c.
+func (s *servers) greet(c int32) {
 	node := s.server.Sessions[c].Node
 	if leader := s.server.Nodes[node].KnownLeader; leader >= 0 && s.chance("server.greeting", s.p.Server.GreetingProb) {
-		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Text: []byte(s.names.Addrs[leader])})
+		slot := wire04.Slot(int(leader), s.p.Nodes)
+		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Slot: slot, Text: []byte(s.names.Addrs[leader])})
 	}
 }
 
@@ -109,12 +116,17 @@ const maxNonce = wire.MaxFrame - len(wire.ChallengeName) - 2
 // oddNonces lists valid nonces that a client must not trim, split, decode or truncate.
 var oddNonces = [...]string{"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce]}
 
-// badChallenges lists first frames that are not valid challenges.
-var badChallenges = [...]wire.Message{
-	{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName)},
-	{Op: wire.OpChallenge, Text: []byte("nameless")},
-	{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: []byte(padding[:maxNonce+1])},
-	{Op: wire.OpKeepAlive},
-	{Op: wire.OpError, Text: []byte(wire.CodeNoLeader)},
-	{Op: wire.OpMoved, Text: []byte("n1:1")},
+// badChallenges03 returns first frames that are not valid challenges.
+func badChallenges03() (all [][]byte) {
+	for _, m := range []wire.Message{
+		{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName)},
+		{Op: wire.OpChallenge, Text: []byte("nameless")},
+		{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: []byte(padding[:maxNonce+1])},
+		{Op: wire.OpKeepAlive},
+		{Op: wire.OpError, Text: []byte(wire.CodeNoLeader)},
+		{Op: wire.OpMoved, Text: []byte("n1:1")},
+	} {
+		all = append(all, wire.Append(nil, &m))
+	}
+	return all
 }

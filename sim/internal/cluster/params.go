@@ -82,7 +82,7 @@ type WorkloadParams struct {
 
 // ServerParams configures the lock server.
 type ServerParams struct {
-	server.Options // the cluster sets the names, the table sizes, WaitRestart and DriftPPM
+	server.Options // the cluster sets the wire, the names, the table sizes, WaitRestart and DriftPPM
 
 	Work        Window     // delay between two commits of a node
 	Election    Window     // duration of an election
@@ -92,6 +92,7 @@ type ServerParams struct {
 
 	ReorderProb       uint16 // the leader commits a later proposal before its oldest
 	DropReplyProb     uint16 // a node closes the connection instead of replying to a committed request
+	InDoubtProb       uint16 // a node answers a committed request with I; only for wire 0.4
 	RefuseSecretProb  uint16 // a valid digest gets auth_failed
 	ExpireSecretProb  uint16 // a request after the digest gets auth_failed
 	CloseOnAcceptProb uint16 // a node closes a connection right after accepting it
@@ -100,7 +101,7 @@ type ServerParams struct {
 	NoticeProb        uint16 // a follower sends L before M, or after an election
 	GreetingProb      uint16 // a node sends L right after its challenge
 	StaleProb         uint16 // a follower misses the result of an election
-	KeepAliveProb     uint16 // a node sends keep-alives around a frame
+	KeepAliveProb     uint16 // a node sends keep-alives around a frame; only for wire 0.3
 
 	LateChallengeProb uint16 // a node delays its challenge by ChallengeDelay
 	NoChallengeProb   uint16 // a node never sends its challenge

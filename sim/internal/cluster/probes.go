@@ -132,7 +132,7 @@ func (cs *clients) probeAcquire(m *wire.Message) {
 func (cs *clients) probeReply(m *wire.Message, size int) {
 	cs.hitIf(m.Op == wire.OpKeepAlive, probeKeepAlive)
 	cs.hitIf(size == wire.MaxFrame, probeMaxFrame)
-	if m.Op == wire.OpGranted {
+	if m.Op == wire.OpGranted && len(m.Key) > 0 {
 		cs.hitIf(hasLF(m.Owner), probeOwnerLF)
 		cs.hitIf(hasLF(m.Token), probeTokenLF)
 		cs.hitIf(len(m.Key) == wire.MaxKey, probeMaxKey)
@@ -150,5 +150,5 @@ func (cs *clients) probeSplit(r replyStream) {
 	// Outside a header, a line feed would end the frame.
 	cs.hitIf(r.data[len(r.data)-1] == lineFeed, probeSplitAtLF)
 	r.data = append(r.data, lineFeed)
-	cs.hitIf(r.endsInsideFrame(), probeSplitHeader)
+	cs.hitIf(cs.endsInsideFrame(r), probeSplitHeader)
 }

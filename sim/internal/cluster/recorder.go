@@ -20,6 +20,7 @@ import (
 // later, the acquire is recorded as granted at that moment. Waits and leases are recorded in whole seconds.
 type Recorder struct {
 	h      model.History
+	wire   trace.Wire
 	seq    int64
 	ended  bool
 	open   []openOp
@@ -43,7 +44,7 @@ type openTry struct {
 	index int32
 }
 
-// A framePosition identifies a frame that a client writes.
+// A framePosition identifies a frame in one direction of a connection.
 type framePosition struct {
 	dialer
 	offset uint64
@@ -72,6 +73,7 @@ type ownerOp struct {
 func (r *Recorder) Reset(p *Params) {
 	r.h.Ops = r.h.Ops[:0]
 	r.h.Taints = r.h.Taints[:0]
+	r.wire = p.Traits.Wire
 	r.seq = 0
 	r.ended = false
 	r.tries = r.tries[:0]
@@ -176,7 +178,7 @@ func (r *Recorder) call(e *trace.Event, kind model.Kind) {
 	r.h.Ops = append(r.h.Ops, model.Op{Kind: kind, Call: r.stamp(e.At), Client: int32(e.Client), Key: int32(e.Key),
 		Token: e.Token})
 	if kind == model.Acquire {
-		r.h.Ops[index].Wait = wholeSeconds(e.Wait)
+		r.h.Ops[index].Wait = wireWait(r.wire, e.Wait)
 	}
 }
 

@@ -30,6 +30,7 @@ func (s *servers) reset() {
 	o := &v.Options
 	o.Addrs = s.addrs()
 	o.Secret = s.names.Secret
+	o.Wire04 = p.Traits.Wire == trace.Wire04
 	o.Conns = p.Net.Conns
 	o.Keys = len(p.Keys)
 	o.WaitersMax = len(p.Keys) * v.QueueMax
@@ -147,6 +148,9 @@ func (s *servers) Resolve(c int32, m *wire.Message) int32 {
 func (s *servers) beginRequest(c int32, m *wire.Message) *trace.Event {
 	e := s.beginOn(trace.RequestRead, c)
 	e.Offset = s.server.Sessions[c].Read
+	if m.ID != 0 {
+		m.Owner = s.ownerAt(positionOf(e))
+	}
 	s.setFrame(e, m)
 	return e
 }
@@ -171,7 +175,7 @@ func (s *servers) Decide(d server.Decision) bool {
 	case server.KeepRedirected:
 		return s.p.HealAt > 0 && s.choose("server.keep-redirected", 2) != 0 // in model checking it only adds states
 	case server.CloseSilently:
-		return true
+		return !p.Wire04 || s.choose("server.close-silently", 4) == 3
 	case server.RejectOverload:
 		// Rejection must stop with the other faults. Otherwise a client with more releases than a node can hold
 		// would never make progress.
@@ -181,7 +185,8 @@ func (s *servers) Decide(d server.Decision) bool {
 	case server.DenyHeldGrant:
 		return s.violates(HeldGrantNotFound)
 	case server.MisrouteReply:
-		return !s.healed && s.fault("byzantine.misrouted", p.Byzantine.Probability)
+		// On another connection, a request ID would name another request: a forgery that no client can detect.
+		return !s.healed && !p.Wire04 && s.fault("byzantine.misrouted", p.Byzantine.Probability)
 	}
 	return false
 }
@@ -203,6 +208,9 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 func (s *servers) Observe(e *server.Event) {
 	switch e.Kind {
 	case server.EventAuthenticated:
+		if s.p.Server.Wire04 {
+			s.greet(e.Conn)
+		}
 		if !s.healed && s.chance("byzantine.after-digest", s.p.Server.Byzantine.AfterDigestProb) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
@@ -270,6 +278,8 @@ func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
 	switch {
 	case s.fault("server.drop-reply", s.p.Server.DropReplyProb):
 		s.server.Close(c)
+	case !s.healed && s.chance("server.in-doubt", s.p.Server.InDoubtProb):
+		s.server.Send(c, &wire.Message{Op: wire.OpIndeterminate, ID: m.ID})
 	case m.IsLeaderCheck() && s.p.Server.Byzantine.GrantsOnly,
 		s.healed || !s.chance("server.byzantine", s.p.Server.Byzantine.Probability):
 		s.Write(c, frame)
@@ -291,6 +301,11 @@ func (s *servers) Write(c int32, frame []byte) {
 	}
 	s.scratch = appendKeepAlive(append(s.scratch, frame...))
 	s.send(c, s.scratch)
+}
+
+// position returns the position of the next frame that the node writes on connection c.
+func (s *servers) position(c int32) framePosition {
+	return framePosition{s.clients.dialers[c], s.written[c]}
 }
 
 // send sends any bytes from the node's end of connection c.

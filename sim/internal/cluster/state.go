@@ -24,6 +24,8 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.healed = from.healed
 	e.incarnations = from.incarnations
 	e.owners = append(e.owners[:0], from.owners...)
+	e.dialect = from.dialect
+	e.requests = append(e.requests[:0], from.requests...)
 	e.queue.CopyFrom(&from.queue)
 
 	c.net.CopyFrom(&src.net)

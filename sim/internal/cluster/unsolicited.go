@@ -2,9 +2,14 @@ package cluster
 
 import "ticketing/client/wire"
 
-// sendUnsolicited sends a reply that nobody requested, usually a grant that the client will take for its own orphan.
+// sendUnsolicited sends a reply that nobody requested.
 func (b *byzantine) sendUnsolicited(conn int32) {
 	b.conn = conn
+	b.dialect.unsolicited(b)
+}
+
+// unsolicited03 usually sends a grant that the client will take for its own orphan.
+func (b *byzantine) unsolicited03() {
 	s := &b.servers.server
 	p := &b.p.Server.Byzantine
 	if s.Token > b.p.Server.FirstToken && b.chance("byzantine.release-reply", p.ReleaseReplyProb) {

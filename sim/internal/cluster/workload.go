@@ -136,7 +136,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 	v.lease = wholeSeconds(lease)
 	if w.tagged() { // how such a client rounds is unknown
 		v.lease = w.uniqueLease(v.tag())
-		wait, lease = wholeSeconds(wait), v.lease
+		wait, lease = wireWait(w.p.Traits.Wire, wait), v.lease
 	}
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire

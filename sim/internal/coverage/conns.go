@@ -25,15 +25,16 @@ type request struct {
 	conn    trace.ConnID
 	acquire bool
 	id      uint64 // the owner of an acquire, or the token of a release
+	wireID  uint64 // its ID on wire 0.4
 }
 
 // requestOf returns the request that the frame of e is or answers, if there is one.
 func requestOf(e *trace.Event) (request, bool) {
 	switch e.Frame {
 	case wire.OpAcquire, wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
-		return request{conn: e.Conn, acquire: true, id: e.Owner.N}, true
+		return request{conn: e.Conn, acquire: true, id: e.Owner.N, wireID: e.ID}, true
 	case wire.OpRelease, wire.OpReleased, wire.OpNotFound:
-		return request{conn: e.Conn, id: e.Token}, !e.LeaderCheck
+		return request{conn: e.Conn, id: e.Token, wireID: e.ID}, !e.LeaderCheck
 	}
 	return request{}, false
 }
@@ -64,6 +65,9 @@ func (c *connections) observe(e *trace.Event, counts *probe.Counts) {
 	case trace.ReplyRead:
 		if r, ok := requestOf(e); ok && c.answer(r) {
 			counts.Hit(probeReorderedReply)
+		} else if !ok && e.ID != 0 { // M, E or I
+			ended := func(r request) bool { return r.conn == e.Conn && r.wireID == e.ID }
+			c.unanswered = slices.DeleteFunc(c.unanswered, ended)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/cluster"
@@ -23,6 +24,9 @@ func fit(p *builder, a *adapter.Adapter) {
 	}
 	if p.Traits.Sockets {
 		fitProcess(p)
+	}
+	if p.Traits.Wire == trace.Wire04 {
+		fitWire04(p)
 	}
 	if p.Traits.EveryNode {
 		limitIdleTime(p)
@@ -75,6 +79,20 @@ func fitProcess(p *builder) {
 	p.WrongSecret = false
 	p.HealAt = min(p.HealAt, usualHealAt)
 	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
+}
+
+// fitWire04 keeps a run within what wire 0.4 can express, and adds the reply I.
+func fitWire04(p *builder) {
+	limitWork(p) // waits and leases must fit in a byte, even if each acquire has a lease of its own
+	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
+	p.Names = cluster.LoopbackNames
+	p.Aliases = false
+	p.WrongSecret = false
+
+	s := &p.Server
+	s.KeepAliveProb = 0
+	s.Byzantine.FalseLeaderProb = 0
+	s.InDoubtProb = s.DropReplyProb
 }
 
 // printable maps r to a printable ASCII character other than the space.
