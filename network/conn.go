@@ -40,6 +40,10 @@ type write struct {
 	halted  bool   // FaultZeroWindow has suspended the write
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
+
+	reserved bool // Reserve has drawn the faults of the write, which may not have started yet
+	promised int  // the sum of its results
+	short    bool // it promised less than was asked for
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }

@@ -39,6 +39,33 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	}
 }
 
+// Reserve serves a dialer that must know at once how much it has sent, like the caller of send(2). It returns how many
+// of size more bytes the next write on c will accept, and may be called again until it returns fewer than size.
+//
+// The dialer must be open, without a pending write. Before the next event it must Write exactly the reserved bytes,
+// even if there are none. The EventWrote then says that c is writable again or, if it has Failed, that c is reset.
+// Reservations are not part of the encoded state.
+func (n *Net) Reserve(src choice.Source, c Conn, size int) int {
+	n.current = c
+	w := &n.conns[c].write
+	accepted := min(n.drawWriteSize(src, w, size), n.room(c)-w.promised)
+	w.reserved = true
+	w.promised += accepted
+	w.short = accepted < size
+	return accepted
+}
+
+func (n *Net) writeReserved(q *clock.Queue, src choice.Source, c Conn, data []byte) {
+	w := &n.conns[c].write
+	w.n = len(data)
+	n.accept(q, src, c, Dialer, data)
+	if w.failed { // a socket never fails in one direction only
+		n.reset(q, c, resetKeepsDialer)
+		return
+	}
+	n.acceptHeld(q, src, c)
+}
+
 func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte) {
 	k := &n.conns[c]
 	w := &k.write
@@ -47,6 +74,10 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 		w.failed = true
 		q.Clear(n.slot(c, slotDialer)) // the EventClosed comes after the EventWrote
 		n.armLocal(q, c, slotWrote)
+		return
+	}
+	if w.reserved {
+		n.writeReserved(q, src, c, data)
 		return
 	}
 
@@ -120,13 +151,16 @@ func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 		w.n += size
 		w.held = w.held[:copy(w.held, w.held[size:])]
 	}
-	if len(w.held) > 0 {
+	if len(w.held) > 0 || w.reserved && n.room(c) == 0 {
 		return
 	}
 
-	if n.fault(src, FaultStallWrote, 1) > 0 {
+	switch {
+	case n.fault(src, FaultStallWrote, 1) > 0:
 		n.arm(q, c, slotWrote, n.stalledWindow(q.Now()))
-	} else {
+	case w.reserved && !w.short: // a healthy socket stays writable
+		n.arm(q, c, slotWrote, window{earliest: q.Now(), latest: q.Now()})
+	default:
 		n.armLocal(q, c, slotWrote)
 	}
 }

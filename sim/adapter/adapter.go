@@ -80,6 +80,10 @@ type Setup struct {
 	Reference bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
+	// Reserve is for a client that must know during a Step how much it has sent, like the caller of send(2). Given a
+	// connection on which it may write, it returns how many of size more bytes the network accepts. It may be called
+	// again until it returns fewer. The Step must return one Write of exactly those bytes, even if there are none.
+	Reserve func(conn trace.ConnID, size int) int
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }

@@ -98,6 +98,10 @@ func (cs *clients) newProcess() process {
 // start starts the current incarnation of client c.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
+	reserve := cl.process.setup.Reserve
+	if reserve == nil { // allocate it once, not in every run
+		reserve = func(id trace.ConnID, size int) int { return cs.reserve(c, id, size) }
+	}
 	*cl.process.setup = adapter.Setup{
 		Index:     c,
 		Addrs:     cs.names.Addrs,
@@ -109,6 +113,7 @@ func (cs *clients) start(c int) {
 		OpShift:   cs.p.OpShift,
 		Reference: cs.reference,
 		Source:    cs.env,
+		Reserve:   reserve,
 		Probes:    cs.probes,
 	}
 	if err := cl.process.Start(cs.local(c), cl.process.setup); err != nil {

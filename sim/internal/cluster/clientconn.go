@@ -153,12 +153,22 @@ func (cs *clients) endRefused(c int) {
 	cs.ended(c, oldest)
 }
 
-func (cs *clients) write(c int, e *adapter.Effect) {
-	k := cs.connOf(c, e.Conn)
+// writable returns the connection on which client c is about to write.
+func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
+	k := cs.connOf(c, id)
 	if k == nil || !k.opened || k.closed || k.writing {
 		breach("the client writes on a connection that is not open or has a write in flight")
 	}
+	return k
+}
 
+// reserve implements [adapter.Setup.Reserve] for client c.
+func (cs *clients) reserve(c int, id trace.ConnID, size int) int {
+	return cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
+}
+
+func (cs *clients) write(c int, e *adapter.Effect) {
+	k := cs.writable(c, e.Conn)
 	k.writing = true
 	k.data = e.Data
 	k.write = append(k.write, e.Data...)
