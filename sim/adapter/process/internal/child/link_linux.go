@@ -1,0 +1,193 @@
+package child
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// The channels to a process. Those before stdin are read.
+const (
+	control = iota
+	stdout
+	stderr
+	stdin
+	channels
+)
+
+// A link is the operating system's side of a [Process].
+type link struct {
+	cmd     *exec.Cmd
+	stop    func()                // kills the process group; nil unless it runs
+	ends    [channels]unix.PollFd // our end of each channel; -1 if closed
+	console *console
+	watch   watch
+	buffer  [headerSize + dataMax]byte
+	packet  [headerSize + dataMax]byte // the latest message in either direction
+}
+
+func openLink(config *Config, console *console) (*link, error) {
+	l := &link{console: console}
+	for i := range l.ends {
+		l.ends[i] = unix.PollFd{Fd: -1, Events: unix.POLLIN}
+	}
+	if err := l.start(config); err != nil {
+		l.close()
+		return nil, err
+	}
+	return l, nil
+}
+
+func (l *link) start(config *Config) (err error) {
+	if len(config.Argv) == 0 {
+		return errors.New("the command is empty")
+	}
+	var theirs [channels]*os.File
+	for i := range theirs {
+		if theirs[i], err = l.openChannel(i); err != nil {
+			return err
+		}
+		defer theirs[i].Close()
+	}
+	var in, out unix.Stat_t
+	if err := errors.Join(unix.Fstat(l.fd(stdin), &in), unix.Fstat(l.fd(stdout), &out)); err != nil {
+		return err
+	}
+
+	l.cmd = exec.Command(config.Argv[0], config.Argv[1:]...)
+	l.cmd.Stdin, l.cmd.Stdout, l.cmd.Stderr = theirs[stdin], theirs[stdout], theirs[stderr]
+	l.cmd.ExtraFiles = []*os.File{hostFD - 3: theirs[control]}
+	l.cmd.Env = append(append(os.Environ(), config.Env...),
+		"LD_PRELOAD="+strings.TrimSpace(config.Library+" "+os.Getenv("LD_PRELOAD")),
+		// The width is fixed because the size of the environment affects addresses.
+		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x", config.Seed, in.Ino, out.Ino))
+	withFixedAddresses(func() { l.stop, err = Launch(l.cmd) })
+	return err
+}
+
+// withFixedAddresses turns address space randomization off for the processes that start starts, since programs hash and
+// sort by address. Some containers forbid that, and most programs are deterministic even so.
+func withFixedAddresses(start func()) {
+	const query, addrNoRandomize = 0xffffffff, 0x40000
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if old, _, errno := unix.RawSyscall(unix.SYS_PERSONALITY, query, 0, 0); errno == 0 {
+		unix.RawSyscall(unix.SYS_PERSONALITY, old|addrNoRandomize, 0, 0)
+		defer unix.RawSyscall(unix.SYS_PERSONALITY, old, 0, 0)
+	}
+	start()
+}
+
+// openChannel creates a channel and returns the child's end. Our end does not block.
+func (l *link) openChannel(channel int) (theirs *os.File, err error) {
+	var fds [2]int
+	if channel == control {
+		fds, err = unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	} else {
+		err = unix.Pipe2(fds[:], unix.O_CLOEXEC)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("creating a pipe: %w", err)
+	}
+	if channel == stdin {
+		fds[0], fds[1] = fds[1], fds[0]
+	}
+	l.ends[channel].Fd = int32(fds[0])
+	return os.NewFile(uintptr(fds[1]), "pipe"), unix.SetNonblock(fds[0], true)
+}
+
+func (l *link) fd(channel int) int { return int(l.ends[channel].Fd) }
+
+func (l *link) closeChannel(channel int) {
+	if l.fd(channel) >= 0 {
+		unix.Close(l.fd(channel))
+		l.ends[channel].Fd = -1
+	}
+}
+
+// limit starts a step that may use the given CPU time.
+func (l *link) limit(cpu time.Duration) {
+	l.watch = newWatch(l.cmd.Process.Pid, l.cmd.SysProcAttr.Pgid, cpu)
+}
+
+// send sends a message that the process is waiting for. If the process is gone, the next receive says so.
+func (l *link) send(m message) { unix.Write(l.fd(control), m.append(l.packet[:0])) }
+
+func (l *link) writeStdin(text string) error {
+	if n, _ := unix.Write(l.fd(stdin), []byte(text)); n < len(text) {
+		return &Error{Kind: ErrBlocked, Detail: "it does not read stdin"}
+	}
+	return nil
+}
+
+// receive returns the next message, valid until the next send or receive. All that the process printed before the
+// message is then in the console.
+func (l *link) receive() (message, error) {
+	for {
+		// Poll looks at control first, so it cannot see a message and miss the output that came before.
+		_, err := unix.Poll(l.ends[:stdin], int(watchInterval.Milliseconds()))
+		if err == unix.EINTR {
+			continue
+		}
+		if err != nil {
+			return message{}, os.NewSyscallError("poll", err)
+		}
+		if err := l.drain(stdout, l.console.addStdout); err != nil {
+			return message{}, err
+		}
+		if err := l.drain(stderr, l.console.addStderr); err != nil {
+			return message{}, err
+		}
+
+		if l.ends[control].Revents != 0 {
+			if n, _ := unix.Read(l.fd(control), l.packet[:]); n > 0 {
+				l.watch.progress()
+				return parseMessage(l.packet[:n]), nil
+			}
+			l.closeChannel(control)
+		}
+		if l.watch.exited || l.fd(control) < 0 && l.fd(stdout) < 0 {
+			l.close()
+			return message{}, &Error{Kind: ErrExited, Detail: l.cmd.ProcessState.String()}
+		}
+		if err := l.watch.check(); err != nil {
+			return message{}, err
+		}
+	}
+}
+
+// drain passes the contents of a pipe to add, if the latest poll found any.
+func (l *link) drain(channel int, add func([]byte) error) error {
+	for more := l.ends[channel].Revents != 0; more; {
+		n, err := unix.Read(l.fd(channel), l.buffer[:])
+		if err == unix.EAGAIN {
+			break
+		}
+		if n <= 0 {
+			l.closeChannel(channel)
+			break
+		}
+		if err := add(l.buffer[:n]); err != nil {
+			return err
+		}
+		more = n == len(l.buffer)
+	}
+	return nil
+}
+
+func (l *link) close() {
+	if l.stop != nil {
+		l.stop()
+		l.stop = nil
+		l.cmd.Wait()
+	}
+	for channel := range l.ends {
+		l.closeChannel(channel)
+	}
+}

@@ -1,0 +1,16 @@
+//go:build !linux
+
+package child
+
+import "time"
+
+// A link cannot be opened on this system.
+type link struct{}
+
+func openLink(*Config, *console) (*link, error) { return nil, &Error{Kind: ErrUnsupported} }
+
+func (*link) limit(time.Duration)       {}
+func (*link) send(message)              {}
+func (*link) receive() (message, error) { return message{}, ErrUnsupported }
+func (*link) writeStdin(string) error   { return ErrUnsupported }
+func (*link) close()                    {}

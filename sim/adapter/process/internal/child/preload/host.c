@@ -1,0 +1,89 @@
+// Start-up, and messages to and from the host.
+#include "preload.h"
+
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+
+// A message is one packet on HOST_FD: a header, and up to DATA_MAX bytes.
+struct header {
+    uint32_t kind;
+    uint32_t conn;
+    int64_t value;
+};
+
+// The latest message from the host.
+static struct {
+    struct header header;
+    char data[DATA_MAX];
+} inbox;
+
+// find_real returns the function that a hook hides.
+void *find_real(const char *name) {
+    // Condition variables come in two versions, and dlsym may find the obsolete one.
+    void *f = strstr(name, "pthread_cond_") ? dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2") : NULL;
+    if (!f) f = dlsym(RTLD_NEXT, name);
+    if (!f) die(dlerror());
+    return f;
+}
+
+// die ends a process that cannot be simulated any further.
+void die(const char *why) {
+    dprintf(STDERR_FILENO, "preload library: %s\n", why);
+    _exit(125);
+}
+
+static bool has_inode(int fd, unsigned long inode) {
+    struct stat st;
+    return fstat(fd, &st) == 0 && st.st_ino == inode;
+}
+
+static void leave_simulation(void) { self = NULL; }
+
+// Every process of the command loads the library. It takes effect only in one that has both the stdin and the stdout
+// that the host made, so a script's $(substitutions), pipelines and background jobs run as usual.
+__attribute__((constructor)) static void init(void) {
+    const char *setup = getenv("TICKETSIM_PRELOAD");
+    unsigned long seed, in, out;
+    if (!setup || sscanf(setup, "%lx %lx %lx", &seed, &in, &out) != 3) return;
+    if (!has_inode(STDIN_FILENO, in) || !has_inode(STDOUT_FILENO, out)) return;
+
+    random_init(seed);
+    pthread_atfork(NULL, NULL, leave_simulation);
+    thread_init();
+    host_tell(HELLO, 0, getpid(), NULL, 0);
+}
+
+// host_tell sends one message.
+void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size) {
+    struct header header = {kind, conn, value};
+    struct iovec parts[] = {{&header, sizeof header}, {(void *)data, size}};
+    while (REAL(writev)(HOST_FD, parts, 2) < 0) {
+        if (errno != EINTR) die("the descriptor that leads to the simulator is closed");
+    }
+}
+
+// receive waits for a message, puts it in the inbox and returns the size of its data.
+static size_t receive(void) {
+    for (;;) {
+        ssize_t size = REAL(read)(HOST_FD, &inbox, sizeof inbox);
+        if (size > 0) return size - sizeof inbox.header;
+        if (size == 0 || errno != EINTR) die("the simulator is gone");
+    }
+}
+
+// host_answer returns the answer to a CHOOSE or SEND.
+int64_t host_answer(void) {
+    receive();
+    return inbox.header.value;
+}
+
+// host_idle ends a step of the simulation, and applies the event that starts the next.
+void host_idle(int64_t deadline) {
+    host_tell(IDLE, 0, deadline, NULL, 0);
+    size_t size = receive();
+    clock_advance(inbox.header.value);
+    if (inbox.header.kind != TICK) sock_event(inbox.header.kind, inbox.header.conn, inbox.data, size);
+}

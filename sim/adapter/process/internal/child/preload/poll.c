@@ -1,0 +1,167 @@
+// Waiting for descriptors, and reading them. Each hook waits in the scheduler until the real call cannot block, and
+// then makes it. Signals are not simulated, so signal masks are ignored.
+#include "preload.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/uio.h>
+
+// may_block reports whether a call on fd with the given MSG_ flags is a blocking one.
+bool may_block(int fd, int flags) { return !(flags & MSG_DONTWAIT) && !(fcntl(fd, F_GETFL) & O_NONBLOCK); }
+
+// wait_fd waits for events on fd, and returns false if the deadline comes first.
+bool wait_fd(int fd, short events, int64_t deadline) {
+    return wait_poll(&(struct pollfd){.fd = fd, .events = events}, 1, deadline) > 0;
+}
+
+HOOK int poll(struct pollfd *fds, nfds_t count, int ms) {
+    PASS_THROUGH(poll, fds, count, ms);
+    return wait_poll(fds, count, deadline_in_ms(ms));
+}
+
+HOOK int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeout, const sigset_t *mask) {
+    PASS_THROUGH(ppoll, fds, count, timeout, mask);
+    return wait_poll(fds, count, deadline_in(timeout));
+}
+
+static int epoll_until(int fd, struct epoll_event *events, int count, int64_t deadline) {
+    return wait_fd(fd, POLLIN, deadline) ? REAL(epoll_wait)(fd, events, count, 0) : 0;
+}
+
+HOOK int epoll_wait(int fd, struct epoll_event *events, int count, int ms) {
+    PASS_THROUGH(epoll_wait, fd, events, count, ms);
+    return epoll_until(fd, events, count, deadline_in_ms(ms));
+}
+
+HOOK int epoll_pwait(int fd, struct epoll_event *events, int count, int ms, const sigset_t *mask) {
+    PASS_THROUGH(epoll_pwait, fd, events, count, ms, mask);
+    return epoll_until(fd, events, count, deadline_in_ms(ms));
+}
+
+HOOK int epoll_pwait2(int fd, struct epoll_event *events, int count, const struct timespec *timeout,
+                      const sigset_t *mask) {
+    PASS_THROUGH(epoll_pwait2, fd, events, count, timeout, mask);
+    return epoll_until(fd, events, count, deadline_in(timeout));
+}
+
+static int select_until(int limit, fd_set *in, fd_set *out, fd_set *urgent, int64_t deadline) {
+    struct pollfd fds[FD_SETSIZE];
+    nfds_t count = 0;
+    for (int fd = 0; fd < MIN(limit, FD_SETSIZE); fd++) {
+        short events = 0;
+        if (in && FD_ISSET(fd, in)) events |= POLLIN;
+        if (out && FD_ISSET(fd, out)) events |= POLLOUT;
+        if (urgent && FD_ISSET(fd, urgent)) events |= POLLPRI;
+        if (events) fds[count++] = (struct pollfd){.fd = fd, .events = events};
+    }
+    wait_poll(fds, count, deadline);
+    return REAL(select)(limit, in, out, urgent, &(struct timeval){0});
+}
+
+HOOK int select(int limit, fd_set *in, fd_set *out, fd_set *urgent, struct timeval *timeout) {
+    PASS_THROUGH(select, limit, in, out, urgent, timeout);
+    int64_t deadline = deadline_in_timeval(timeout);
+    int ready = select_until(limit, in, out, urgent, deadline);
+    if (deadline != NEVER) {
+        int64_t left = MAX(0, deadline - now);
+        *timeout = (struct timeval){left / SECOND, left % SECOND / MICROSECOND};
+    }
+    return ready;
+}
+
+HOOK int pselect(int limit, fd_set *in, fd_set *out, fd_set *urgent, const struct timespec *timeout,
+                 const sigset_t *mask) {
+    PASS_THROUGH(pselect, limit, in, out, urgent, timeout, mask);
+    return select_until(limit, in, out, urgent, deadline_in(timeout));
+}
+
+// await_input waits until fd may be read. It returns false if the socket's receive timeout comes first.
+static bool await_input(int fd, int flags) {
+    if (!self || !may_block(fd, flags)) return true;
+    struct sock *s = sock_of(fd);
+    if (s) return wait_fd(fd, POLLIN, sock_read_deadline(s));
+
+    // Only another process can end this wait, as when a shell reads the output of a command. That takes real time.
+    if (fd != STDIN_FILENO && thread_alone()) return true;
+    return wait_fd(fd, POLLIN, NEVER);
+}
+
+static bool is_random_device(int fd) {
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && (st.st_rdev == makedev(1, 8) || st.st_rdev == makedev(1, 9));
+}
+
+HOOK ssize_t read(int fd, void *buffer, size_t size) {
+    if (self && is_random_device(fd)) return random_fill(buffer, size);
+    return size == 0 || await_input(fd, 0) ? REAL(read)(fd, buffer, size) : fail(EAGAIN);
+}
+
+HOOK ssize_t readv(int fd, const struct iovec *parts, int count) {
+    return await_input(fd, 0) ? REAL(readv)(fd, parts, count) : fail(EAGAIN);
+}
+
+HOOK ssize_t recvmsg(int fd, struct msghdr *message, int flags) {
+    return await_input(fd, flags) ? REAL(recvmsg)(fd, message, flags) : fail(EAGAIN);
+}
+
+HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_ARG from, socklen_t *from_size) {
+    PASS_THROUGH(recvfrom, fd, buffer, size, flags, from, from_size);
+    bool wants_all = (flags & MSG_WAITALL) && !(flags & MSG_PEEK);
+    size_t done = 0;
+    do {
+        ssize_t n = await_input(fd, flags)
+                        ? REAL(recvfrom)(fd, (char *)buffer + done, size - done, flags & ~MSG_WAITALL, from, from_size)
+                        : fail(EAGAIN);
+        if (n <= 0) return done ? (ssize_t)done : n;
+        done += n;
+    } while (wants_all && done < size);
+    return done;
+}
+
+HOOK ssize_t recv(int fd, void *buffer, size_t size, int flags) {
+    return recvfrom(fd, buffer, size, flags, NULL, NULL);
+}
+
+// stdio reads without going through the hooks. The host writes whole lines, so waiting for the first byte is enough.
+static void await_line(FILE *file) {
+    if (file == stdin && file->_IO_read_ptr >= file->_IO_read_end) await_input(STDIN_FILENO, 0);
+}
+
+HOOK char *fgets(char *line, int size, FILE *file) {
+    await_line(file);
+    return REAL(fgets)(line, size, file);
+}
+
+HOOK int getc(FILE *file) {
+    await_line(file);
+    return REAL(getc)(file);
+}
+
+// An optimizing compiler turns getline into this.
+HOOK ssize_t __getdelim(char **line, size_t *size, int delimiter, FILE *file) {
+    await_line(file);
+    return REAL(__getdelim)(line, size, delimiter, file);
+}
+
+HOOK ssize_t getline(char **line, size_t *size, FILE *file) { return __getdelim(line, size, '\n', file); }
+
+// Programs that were built with _FORTIFY_SOURCE call these.
+
+HOOK ssize_t __read_chk(int fd, void *buffer, size_t size, size_t capacity) {
+    if (size > capacity) abort();
+    return read(fd, buffer, size);
+}
+
+HOOK ssize_t __recv_chk(int fd, void *buffer, size_t size, size_t capacity, int flags) {
+    if (size > capacity) abort();
+    return recv(fd, buffer, size, flags);
+}
+
+HOOK int __poll_chk(struct pollfd *fds, nfds_t count, int ms, size_t capacity) {
+    if (count > capacity / sizeof *fds) abort();
+    return poll(fds, count, ms);
+}

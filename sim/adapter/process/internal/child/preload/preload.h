@@ -1,0 +1,124 @@
+// The preload library runs a program in virtual time by replacing functions of glibc.
+//
+// One thread runs at a time, until it has to wait. When every thread waits, the library tells the host (the simulator)
+// and gets the next event and the new time in return. So the program never observes real time or a real race.
+//
+//   host.c    start-up, and messages to and from the host
+//   thread.c  the scheduler
+//   sync.c    futexes, mutexes, condition variables and semaphores
+//   clock.c   clocks and sleeps
+//   random.c  random numbers
+//   poll.c    waiting for descriptors, and reading them
+//   socket.c  TCP
+//
+// Only the running thread touches the library's state, which therefore needs no locks.
+#pragma once
+
+#define _GNU_SOURCE
+#include <errno.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/time.h>
+#include <time.h>
+#include <unistd.h>
+
+#if !defined(__GLIBC__) || !defined(__LP64__)
+#error "virtual time needs a 64-bit system with glibc"
+#endif
+
+// HOOK marks a function that replaces the one of glibc. Nothing else is exported.
+#define HOOK __attribute__((visibility("default")))
+
+// REAL(f) is glibc's own f.
+#define REAL(f)                            \
+    ({                                     \
+        static __typeof__(f) *real;        \
+        if (!real) real = find_real(#f);   \
+        real;                              \
+    })
+
+// PASS_THROUGH starts a hook. It leaves the call to glibc if the calling thread is not simulated.
+#define PASS_THROUGH(f, ...) \
+    if (!self) return REAL(f)(__VA_ARGS__)
+
+// fail returns from a system call with an error.
+static inline int fail(int error) {
+    errno = error;
+    return -1;
+}
+
+// host.c
+
+// The kinds of messages. Keep them and the constants below equal to those of message.go.
+enum kind {
+    // To the host.
+    HELLO = 1, // the process with the ID in value is now the simulated one
+    IDLE,      // every thread waits, at most until the time in value; the host answers with an event
+    CHOOSE,    // the host answers with a number below value
+    DIAL,      // conn connects to the host:port in data
+    SEND,      // conn offers data; the host answers with the number of bytes accepted, or -1 if conn is broken
+    CLOSE,     // conn is closed
+
+    // From the host. All but ANSWER are events, whose value is the time.
+    ANSWER,
+    TICK,     // time has passed, or there is a line on stdin
+    OPENED,   // the dial of conn has succeeded
+    RECEIVED, // data has arrived on conn
+    WRITABLE, // a SEND on conn is worth trying again
+    ENDED,    // conn is gone, or its dial has failed
+};
+
+enum { HOST_FD = 60, DATA_MAX = 1 << 15 };
+
+void *find_real(const char *name);
+_Noreturn void die(const char *why);
+void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size);
+int64_t host_answer(void);
+void host_idle(int64_t deadline);
+
+// thread.c
+
+// self is the calling thread, or NULL if it is not simulated.
+extern __thread struct thread *self __attribute__((tls_model("initial-exec")));
+
+void thread_init(void);
+bool thread_alone(void);
+bool wait_on(const void *object, int64_t deadline);
+int wake(const void *object, int count);
+int wait_poll(struct pollfd *fds, nfds_t count, int64_t deadline);
+
+// clock.c. Times are nanoseconds since the start of the process.
+
+#define MICROSECOND 1000L
+#define MILLISECOND 1000000L
+#define SECOND 1000000000L
+#define NEVER INT64_MAX
+
+extern int64_t now;
+
+void clock_advance(int64_t to);
+int64_t deadline_at(const struct timespec *reading);
+int64_t deadline_in(const struct timespec *duration);
+int64_t deadline_in_timeval(const struct timeval *duration);
+int64_t deadline_in_ms(int ms);
+
+// random.c
+
+void random_init(uint64_t seed);
+size_t random_fill(void *buffer, size_t size);
+
+// poll.c
+
+bool may_block(int fd, int flags);
+bool wait_fd(int fd, short events, int64_t deadline);
+
+// socket.c
+
+struct sock *sock_of(int fd);
+int64_t sock_read_deadline(const struct sock *s);
+void sock_event(enum kind kind, uint32_t conn, const char *data, size_t size);
+void sock_deliver(void);

@@ -1,0 +1,186 @@
+// The scheduler. Threads are real, but only the one that holds the baton runs. It passes the baton on when it waits,
+// yields or ends, and the host draws who gets it.
+#include "preload.h"
+
+#include <limits.h>
+#include <linux/futex.h>
+#include <pthread.h>
+#include <sys/syscall.h>
+
+enum { THREADS_MAX = 512 };
+
+struct thread {
+    bool live;
+    int baton; // a futex; 1 tells the thread to run
+    pthread_t id;
+    void *(*start)(void *);
+    void *argument;
+    int exit_rounds; // calls of on_exit_round so far
+
+    // The thread can run once the deadline has come or one of fds is ready.
+    int64_t deadline;
+    struct pollfd *fds;
+    nfds_t fd_count;
+    const void *object; // what it waits on; wake clears this and the deadline
+};
+
+__thread struct thread *self;
+
+static struct thread threads[THREADS_MAX];
+static int used;      // threads from this index on have never been live
+static pid_t exiting; // a thread that has passed the baton for the last time, or 0
+static pthread_key_t exit_key;
+
+// after_self returns the i-th thread in round-robin order; the caller is the last. In this order no thread starves if
+// every draw is 0, as in a shrunk run.
+static struct thread *after_self(int i) { return &threads[(self - threads + 1 + i) % used]; }
+
+static bool can_run(struct thread *t) {
+    return t->deadline <= now || (t->fd_count > 0 && REAL(poll)(t->fds, t->fd_count, 0) > 0);
+}
+
+// pick returns the thread that runs next. The simulation goes on until there is one.
+static struct thread *pick(void) {
+    static struct thread *ready[THREADS_MAX];
+    for (;;) {
+        sock_deliver();
+        int count = 0;
+        int64_t deadline = NEVER;
+        for (int i = 0; i < used; i++) {
+            struct thread *t = after_self(i);
+            if (!t->live) continue;
+            if (can_run(t)) ready[count++] = t;
+            deadline = MIN(deadline, t->deadline);
+        }
+
+        if (count == 1) return ready[0];
+        if (count > 1) {
+            host_tell(CHOOSE, 0, count, NULL, 0);
+            return ready[host_answer()];
+        }
+        host_idle(deadline);
+    }
+}
+
+static void pass_baton(struct thread *to) {
+    __atomic_store_n(&to->baton, 1, __ATOMIC_RELEASE);
+    REAL(syscall)(SYS_futex, &to->baton, FUTEX_WAKE_PRIVATE, 1);
+}
+
+static void take_baton(void) {
+    while (!__atomic_exchange_n(&self->baton, 0, __ATOMIC_ACQUIRE)) {
+        REAL(syscall)(SYS_futex, &self->baton, FUTEX_WAIT_PRIVATE, 0, NULL);
+    }
+
+    // glibc frees the memory of an exiting thread. A race with that would change the addresses of later allocations.
+    while (exiting && REAL(syscall)(SYS_tgkill, getpid(), exiting, 0) == 0) REAL(usleep)(20);
+    exiting = 0;
+}
+
+// suspend returns when the calling thread can run and has been picked.
+static void suspend(int64_t deadline) {
+    int saved = errno;
+    self->deadline = deadline;
+    struct thread *next = pick();
+    if (next != self) {
+        pass_baton(next);
+        take_baton();
+    }
+    errno = saved;
+}
+
+// wait_on waits for a wake of object, and returns false if the deadline comes first. With NULL, it just sleeps.
+bool wait_on(const void *object, int64_t deadline) {
+    self->object = object;
+    suspend(deadline);
+    bool woken = self->object != object;
+    self->object = NULL;
+    return woken;
+}
+
+// wake ends the wait of up to count threads on object, and returns their number. The caller keeps running.
+int wake(const void *object, int count) {
+    int woken = 0;
+    for (int i = 0; i < used && woken < count; i++) {
+        struct thread *t = after_self(i);
+        if (t->object != object) continue;
+        t->object = NULL;
+        t->deadline = 0;
+        woken++;
+    }
+    return woken;
+}
+
+// wait_poll is poll with a deadline in virtual time. Other threads may run first, even if a descriptor is ready.
+int wait_poll(struct pollfd *fds, nfds_t count, int64_t deadline) {
+    self->fds = fds;
+    self->fd_count = count;
+    suspend(deadline);
+    self->fd_count = 0;
+    return REAL(poll)(fds, count, 0);
+}
+
+// on_exit_round is the destructor of a thread-local value. The program's own destructors need the baton, so it asks to
+// be called again until glibc's last round.
+static void on_exit_round(void *value) {
+    if (!self) return;
+    if (++self->exit_rounds < PTHREAD_DESTRUCTOR_ITERATIONS) {
+        pthread_setspecific(exit_key, value);
+        return;
+    }
+
+    self->live = false;
+    wake(self, INT_MAX);
+    struct thread *next = pick();
+    if (gettid() != getpid()) exiting = gettid(); // the main thread stays as a zombie
+    self = NULL;
+    pass_baton(next);
+}
+
+// thread_init gives the baton to the main thread.
+void thread_init(void) {
+    self = &threads[used++];
+    *self = (struct thread){.live = true, .id = pthread_self()};
+    pthread_key_create(&exit_key, on_exit_round);
+    pthread_setspecific(exit_key, self);
+}
+
+// thread_alone reports whether the program has never started a thread.
+bool thread_alone(void) { return used == 1; }
+
+static void *run_thread(void *thread) {
+    self = thread;
+    take_baton();
+    pthread_setspecific(exit_key, self);
+    return self->start(self->argument);
+}
+
+HOOK int pthread_create(pthread_t *id, const pthread_attr_t *attributes, void *(*start)(void *), void *argument) {
+    PASS_THROUGH(pthread_create, id, attributes, start, argument);
+    int i = 0;
+    while (i < used && threads[i].live) i++;
+    if (i == THREADS_MAX) return EAGAIN;
+    used = MAX(used, i + 1);
+
+    struct thread *t = &threads[i];
+    *t = (struct thread){.start = start, .argument = argument};
+    int error = REAL(pthread_create)(id, attributes, run_thread, t);
+    if (error) return error;
+    t->id = *id;
+    t->live = true;
+    return 0;
+}
+
+HOOK int pthread_join(pthread_t id, void **result) {
+    PASS_THROUGH(pthread_join, id, result);
+    for (struct thread *t = threads; t < threads + used; t++) {
+        if (t != self && t->live && pthread_equal(t->id, id)) wait_on(t, NEVER);
+    }
+    return REAL(pthread_join)(id, result);
+}
+
+HOOK int sched_yield(void) {
+    PASS_THROUGH(sched_yield);
+    suspend(now);
+    return 0;
+}

@@ -1,0 +1,281 @@
+package child
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/choice"
+)
+
+// program is where testdata/program.c is compiled to.
+var program string
+
+var compileProgram = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("cc", "-pthread", "-o", program, "testdata/program.c").CombinedOutput()
+})
+
+func TestMain(m *testing.M) {
+	if script := os.Getenv("TEST_LAUNCH"); script != "" {
+		launchAndWait(script)
+		return
+	}
+	dir, err := os.MkdirTemp("", "child")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	program = filepath.Join(dir, "program")
+	m.Run()
+}
+
+// configFor returns the configuration that runs a shell script, in which $0 is the test program.
+func configFor(t *testing.T, script string) Config {
+	if _, err := exec.LookPath("cc"); err != nil {
+		t.Skip(err)
+	}
+	library, err := Library(t.Context())
+	if errors.Is(err, ErrUnsupported) {
+		t.Skip(err)
+	}
+	require.NoError(t, err, "%#v", err)
+	output, err := compileProgram()
+	require.NoError(t, err, "%s", output)
+	return Config{Library: library, Argv: []string{"sh", "-c", script, program}}
+}
+
+func start(t *testing.T, config Config) (*Process, Output) {
+	p, out, err := Start(config)
+	require.NoError(t, err, "%#v", err)
+	t.Cleanup(func() { p.Close() })
+	return p, out
+}
+
+// describe lists the effects, in capitals, and then the lines.
+func describe(out Output) string {
+	names := map[adapter.EffectKind]string{adapter.Dial: "DIAL", adapter.Write: "WRITE", adapter.Close: "CLOSE"}
+	var parts []string
+	for _, e := range out.Effects {
+		parts = append(parts, fmt.Sprintf("%s(%s%s)", names[e.Kind], e.Addr, e.Data))
+	}
+	return strings.Join(append(parts, out.Lines...), "; ")
+}
+
+// expect delivers an input for the first connection, or a Tick at the deadline.
+func expect(t *testing.T, p *Process, in adapter.Input, want string) {
+	t.Helper()
+	var now trace.Time
+	if in.Kind == adapter.Tick {
+		now = p.Deadline()
+	}
+	in.Conn = 1
+	out, err := p.Step(now, &in)
+	require.NoError(t, err)
+	require.Equal(t, want, describe(out))
+}
+
+var (
+	tick   = adapter.Input{Kind: adapter.Tick}
+	opened = adapter.Input{Kind: adapter.Opened}
+	wrote  = adapter.Input{Kind: adapter.Wrote}
+	ended  = adapter.Input{Kind: adapter.Ended}
+)
+
+const (
+	again    = ": Resource temporarily unavailable"
+	timedOut = ": Connection timed out"
+)
+
+// accepting returns a Config.Reserve that gives these answers.
+func accepting(counts ...int) func(trace.ConnID, int) int {
+	return func(trace.ConnID, int) (n int) {
+		n, counts = counts[0], counts[1:]
+		return n
+	}
+}
+
+func TestWaitsEndInVirtualTime(t *testing.T) {
+	p, _ := start(t, configFor(t, "$0 waits"))
+	for i, want := range []string{
+		"sleep 0", "poll 0", "select 0", "epoll 0",
+		"futex" + timedOut, "sem" + timedOut, "cond" + timedOut + "; seconds 7",
+	} {
+		require.Equal(t, trace.Time(i+1)*time.Second, p.Deadline())
+		early, err := p.Step(p.Deadline()-1, &tick)
+		require.NoError(t, err)
+		require.Empty(t, early.Lines)
+		expect(t, p, tick, want)
+	}
+	require.Equal(t, trace.Never, p.Deadline())
+}
+
+func TestSeedDeterminesRandomness(t *testing.T) {
+	config := configFor(t, "$0 randomness")
+	_, first := start(t, config)
+	_, second := start(t, config)
+	require.Equal(t, first, second)
+
+	config.Seed++
+	_, other := start(t, config)
+	for i := range 3 {
+		require.NotEqual(t, first.Lines[i], other.Lines[i])
+	}
+}
+
+func TestSourceDeterminesSchedule(t *testing.T) {
+	config := configFor(t, "$0 threads")
+	run := func(seed uint64) string {
+		var source choice.Seeded
+		source.Reset(seed)
+		config.Source = &source
+		p, out := start(t, config)
+		p.Close()
+		return describe(out)
+	}
+
+	orders := map[string]bool{}
+	for seed := range uint64(30) {
+		order := run(seed)
+		require.Regexp(t, "^(aa|bb|cc){3}$", order)
+		require.Equal(t, order, run(seed))
+		orders[order] = true
+	}
+	require.Len(t, orders, 6)
+}
+
+func TestBlockingSocket(t *testing.T) {
+	config := configFor(t, "$0 blocking")
+	config.Reserve = accepting(2, 0, 3)
+	p, out := start(t, config)
+	require.Equal(t, "DIAL(127.0.0.1:7000)", describe(out))
+	expect(t, p, opened, "WRITE(he); connect 0")
+	expect(t, p, wrote, "WRITE()")
+	expect(t, p, wrote, "WRITE(llo); write 5")
+	expect(t, p, tick, "read"+again)
+	expect(t, p, adapter.Input{Kind: adapter.Received, Data: make([]byte, 1<<20)}, "") // more than the kernel buffers
+	expect(t, p, tick, "CLOSE(); recv 1048576")
+	expect(t, p, ended, "")
+}
+
+func TestNonblockingSocket(t *testing.T) {
+	config := configFor(t, "$0 nonblocking")
+	config.Reserve = accepting(5, 2, 0)
+	p, out := start(t, config)
+	require.Equal(t, "DIAL(127.0.0.1:7000); connect: Operation now in progress", describe(out))
+	expect(t, p, opened, "WRITE(hellohe); send 5; send 2; send"+again)
+	expect(t, p, wrote, "WRITE(); send"+again)
+	expect(t, p, adapter.Input{Kind: adapter.Wrote, Failed: true}, "send: Broken pipe")
+}
+
+func TestRefusedDial(t *testing.T) {
+	p, _ := start(t, configFor(t, "$0 blocking"))
+	expect(t, p, ended, "connect: Connection refused; write: Broken pipe; read 0")
+	p, _ = start(t, configFor(t, "$0 nonblocking"))
+	expect(t, p, ended, "error: Connection refused; send: Broken pipe")
+}
+
+func TestScripts(t *testing.T) {
+	for _, script := range []string{
+		"exec $0 echo",
+		"$0 echo; true",
+		"exec $0 $(sleep 0.01; echo echo | cat)",
+		"sleep 1000 & exec $0 echo",
+	} {
+		p, _ := start(t, configFor(t, script))
+		out, err := p.Send(0, "hello")
+		require.NoError(t, err, script)
+		require.Equal(t, "hello", describe(out), script)
+		exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", p.Pid()))
+		require.NoError(t, err)
+		require.Equal(t, "program", filepath.Base(exe))
+	}
+}
+
+func TestMisbehavior(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]error{
+		"spin": ErrSpin, "pause": ErrBlocked, "stdout": ErrFlood, "stderr": ErrFlood, "dial": ErrFlood,
+	} {
+		t.Run(line, func(t *testing.T) {
+			config := configFor(t, "$0 echo")
+			if want == ErrSpin {
+				config.cpuMax = clockTick
+			}
+			p, _ := start(t, config)
+			_, err := p.Send(0, line)
+			require.ErrorIs(t, err, want)
+			_, err = p.Step(0, &tick)
+			require.ErrorIs(t, err, want)
+		})
+	}
+}
+
+func TestExit(t *testing.T) {
+	for _, script := range []string{"exec $0 echo", "sleep 1000 & $0 echo"} {
+		p, _ := start(t, configFor(t, script))
+		_, err := p.Send(0, "exit")
+		require.Equal(t, &Error{Kind: ErrExited, Detail: "exit status 3", Stderr: "last words"}, err)
+	}
+}
+
+func TestPreloadIgnored(t *testing.T) {
+	t.Parallel()
+	_, _, err := Start(configFor(t, "LD_PRELOAD= $0 echo"))
+	require.ErrorIs(t, err, ErrNoPreload)
+}
+
+func TestMissingCommand(t *testing.T) {
+	_, _, err := Start(Config{Argv: []string{"no-such-command"}})
+	require.ErrorIs(t, err, exec.ErrNotFound)
+}
+
+func TestNoCompiler(t *testing.T) {
+	t.Setenv("CC", "no-such-compiler")
+	require.ErrorIs(t, compile(t.Context(), filepath.Join(t.TempDir(), "preload.so")), ErrNoCompiler)
+}
+
+// launchAndWait is the tool of TestNoDescendantOutlivesTheTool. It calls stop when stdin ends.
+func launchAndWait(script string) {
+	cmd := exec.Command("sh", "-c", script)
+	cmd.Stdout = os.Stdout
+	stop, err := Launch(cmd)
+	if err != nil {
+		panic(err)
+	}
+	io.ReadAll(os.Stdin)
+	stop()
+}
+
+func TestNoDescendantOutlivesTheTool(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		tool := exec.Command(os.Args[0])
+		tool.Env = append(os.Environ(), "TEST_LAUNCH=(sleep 60; echo survived) & echo started; wait")
+		in, err := tool.StdinPipe()
+		require.NoError(t, err)
+		out, err := tool.StdoutPipe()
+		require.NoError(t, err)
+		require.NoError(t, tool.Start())
+
+		lines := bufio.NewScanner(out)
+		require.True(t, lines.Scan())
+		if killed {
+			require.NoError(t, tool.Process.Kill())
+		} else {
+			require.NoError(t, in.Close())
+		}
+		require.False(t, lines.Scan(), "stdout ends with the last descendant")
+		tool.Wait()
+	}
+}

@@ -1,0 +1,131 @@
+// A program for the tests. Its argument names what it does.
+#define _GNU_SOURCE
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/futex.h>
+#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/random.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t cond = PTHREAD_COND_INITIALIZER;
+static int started;
+
+static void report(const char *call, long result) {
+    if (result >= 0) printf("%s %ld\n", call, result);
+    else printf("%s: %m\n", call);
+}
+
+static struct timespec *in_a_second(clockid_t clock) {
+    static struct timespec t;
+    clock_gettime(clock, &t);
+    t.tv_sec++;
+    return &t;
+}
+
+static void waits(void) {
+    time_t start = time(NULL);
+    sem_t sem;
+    sem_init(&sem, 0, 0);
+    pthread_mutex_lock(&mutex);
+    report("sleep", sleep(1));
+    report("poll", poll(NULL, 0, 1000));
+    report("select", select(0, NULL, NULL, NULL, &(struct timeval){1, 0}));
+    report("epoll", epoll_wait(epoll_create1(0), &(struct epoll_event){0}, 1, 1000));
+    report("futex", syscall(SYS_futex, &started, FUTEX_WAIT_BITSET, 0, in_a_second(CLOCK_MONOTONIC), NULL, ~0));
+    report("sem", sem_timedwait(&sem, in_a_second(CLOCK_REALTIME)));
+    errno = pthread_cond_timedwait(&cond, &mutex, in_a_second(CLOCK_REALTIME));
+    report("cond", -1);
+    report("seconds", time(NULL) - start);
+}
+
+static void randomness(void) {
+    unsigned n[3];
+    getrandom(&n[0], sizeof *n, 0);
+    syscall(SYS_getrandom, &n[1], sizeof *n, 0);
+    read(open("/dev/urandom", O_RDONLY), &n[2], sizeof *n);
+    printf("%u\n%u\n%u\n", n[0], n[1], n[2]);
+}
+
+// worker waits for the other two, and prints its name twice under the mutex.
+static void *worker(void *name) {
+    pthread_mutex_lock(&mutex);
+    started++;
+    pthread_cond_broadcast(&cond);
+    while (started < 3) pthread_cond_wait(&cond, &mutex);
+    fputs(name, stdout);
+    sched_yield();
+    fputs(name, stdout);
+    pthread_mutex_unlock(&mutex);
+    return NULL;
+}
+
+static void threads(void) {
+    char *names[] = {"a", "b", "c"};
+    pthread_t ids[3];
+    for (int i = 0; i < 3; i++) pthread_create(&ids[i], NULL, worker, names[i]);
+    for (int i = 0; i < 3; i++) pthread_join(ids[i], NULL);
+    puts("");
+}
+
+static int dial(int flags) {
+    int fd = socket(AF_INET, SOCK_STREAM | flags, 0);
+    struct sockaddr_in to = {AF_INET, htons(7000), {htonl(INADDR_LOOPBACK)}};
+    report("connect", connect(fd, (struct sockaddr *)&to, sizeof to));
+    return fd;
+}
+
+static void blocking(void) {
+    static char buffer[1 << 20];
+    int first = dial(0), fd = dup(first);
+    close(first);
+    report("write", write(fd, "hello", 5));
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){1, 0}, sizeof(struct timeval));
+    report("read", read(fd, buffer, 1));
+    sleep(1);
+    report("recv", recv(fd, buffer, sizeof buffer, MSG_WAITALL));
+    close(fd);
+}
+
+// nonblocking sends on every edge, until that fails.
+static void nonblocking(void) {
+    int fd = dial(SOCK_NONBLOCK), epoll = epoll_create1(0);
+    struct epoll_event event = {EPOLLOUT | EPOLLET};
+    epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
+    while (epoll_wait(epoll, &event, 1, -1) == 1) {
+        long n = getsockopt(fd, SOL_SOCKET, SO_ERROR, &errno, &(socklen_t){sizeof errno});
+        if (errno) report("error", -1);
+        while (n >= 0) report("send", n = send(fd, "hello", 5, 0));
+    }
+}
+
+// obey echoes a line, unless that asks for misbehavior.
+static void obey(const char *line) {
+    if (!strcmp(line, "exit\n")) {
+        fputs("last words", stderr);
+        _exit(3);
+    }
+    while (!strcmp(line, "spin\n")) continue;
+    while (!strcmp(line, "pause\n")) pause();
+    while (!strcmp(line, "stdout\n")) printf("%4000s\n", "");
+    while (!strcmp(line, "stderr\n")) fprintf(stderr, "%4000s\n", "");
+    while (!strcmp(line, "dial\n")) close(dial(SOCK_NONBLOCK));
+    fputs(line, stdout);
+}
+
+int main(int argc, char **argv) {
+    setlinebuf(stdout);
+    if (!strcmp(argv[1], "waits")) waits();
+    if (!strcmp(argv[1], "randomness")) randomness();
+    if (!strcmp(argv[1], "threads")) threads();
+    if (!strcmp(argv[1], "blocking")) blocking();
+    if (!strcmp(argv[1], "nonblocking")) nonblocking();
+    for (char line[100]; fgets(line, sizeof line, stdin);) obey(line);
+}
