@@ -22,7 +22,8 @@ type Client interface {
 	// Step handles one input at the given reading of the client's clock, which may drift and jump, also backwards. It
 	// returns once the client is idle. The effects are performed in order, and are valid until the next Step.
 	Step(now trace.Time, in *Input) ([]Effect, error)
-	// Deadline returns the reading of the client's clock at which it needs a Tick, or [trace.Never].
+	// Deadline returns the reading of the client's clock at which it needs a Tick, or [trace.Never]. Any Step
+	// from then on may take the place of that Tick, so every Step must handle the timers that are due.
 	Deadline() trace.Time
 }
 

@@ -120,15 +120,15 @@ func (s *servers) executeUnfinished(c int32, partial []byte) {
 		return
 	}
 
-	var r wire.Message
+	r := &s.parsed
 	s.scratch = append(append(s.scratch[:0], partial...), s.dialect.lastByte(s.p.Keys[0]))
-	n, err := s.dialect.parseRequest(v.Read, s.scratch, &r)
+	n, err := s.dialect.parseRequest(v.Read, s.scratch, r)
 	if err != nil || n != len(s.scratch) || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
 		return
 	}
 
-	e := s.beginRequest(c, &r)
+	e := s.beginRequest(c, r)
 	e.Unfinished = true
 	s.emit()
-	s.server.Propose(c, int32(e.Key), &r)
+	s.server.Propose(c, int32(e.Key), r)
 }

@@ -22,7 +22,7 @@ type env struct {
 	requests     []numberedRequest
 	log          log
 	ending       ending
-	reply        wire.Message // scratch space for parsing
+	parsed       wire.Message // scratch space for parsing
 	event        trace.Event  // the event under construction; see begin
 }
 

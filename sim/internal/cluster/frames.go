@@ -130,7 +130,7 @@ func (e *env) nextReply(r *replyStream, m *wire.Message) (n int, err error) {
 // endsInsideFrame reports whether r consists of valid frames and an incomplete one.
 func (e *env) endsInsideFrame(r replyStream) bool {
 	for len(r.data) > 0 {
-		if n, err := e.nextReply(&r, &e.reply); n == 0 {
+		if n, err := e.nextReply(&r, &e.parsed); n == 0 {
 			return err == nil
 		}
 	}
@@ -186,8 +186,8 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 // r counts as one malformed frame.
 func (e *env) describeReply(v *trace.Event, r *replyStream) {
 	v.Offset = r.offset
-	v.Size, _ = e.nextReply(r, &e.reply)
-	e.setFrame(v, &e.reply)
+	v.Size, _ = e.nextReply(r, &e.parsed)
+	e.setFrame(v, &e.parsed)
 	if v.Size == 0 {
 		v.Size = len(r.data)
 		v.Word = r.data
