@@ -124,7 +124,6 @@ func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 	if crash != nil {
 		// Find out where. If a check fails before the crash, the run ends there instead.
 		t.Traced, t.FailFast, c.FailFast = true, true, true
-		s.crashed = true
 		_, crash, err = s.process.do(j)
 	}
 
@@ -151,7 +150,6 @@ func (s *Session) runOnce(seed uint64, c sim.Config, repeated *crash) (sim.Resul
 		return res, err
 	}
 
-	s.crashed = true
 	repeated.describe(&res)
 	if res.Verdict == sim.Violation {
 		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"

@@ -54,12 +54,21 @@ func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 // IsWorker reports whether this is a worker process; see [Isolate].
 func IsWorker() bool { return os.Getenv(workerEnv) != "" }
 
-// A job is a request to a worker process: a batch, a trial or the fingerprint.
+// A job is a request to a worker process: a batch, a trial, shrinking or the fingerprint.
 type job struct {
 	Spec        []sim.Setting
 	Batch       *batch
 	Trial       *trial
+	Shrink      *shrinkJob
 	Fingerprint bool
+
+	report func(shrinking) bool // receives the progress of Shrink in the parent, and returns false to end the job
+}
+
+// A shrinkJob holds the arguments of Session.search.
+type shrinkJob struct {
+	File   []byte // the text of a replay file
+	Budget int64
 }
 
 // A trial is a run whose only purpose is to see whether the process survives it.
@@ -75,8 +84,9 @@ type trial struct {
 
 // A reply is the result of a job, as one line of JSON.
 type reply struct {
-	Sum         *Sum     `json:",omitempty"`
-	Fingerprint sim.Hash `json:",omitempty"`
+	Progress    *shrinking `json:",omitempty"` // if set, the job continues and another reply follows
+	Sum         *Sum       `json:",omitempty"`
+	Fingerprint sim.Hash   `json:",omitempty"`
 }
 
 // A process is the parent's handle on a worker process, which it starts and replaces as necessary.
@@ -178,15 +188,19 @@ func (p *process) exchange(j job, r *reply) (ticks int64, ok bool) {
 		if err != nil {
 			return ticks, false
 		}
+		*r = reply{}
 		// Anything else comes from a client that has kept the original stdout, for example in a logger.
 		switch _, message, found := strings.Cut(line, messagePrefix); {
 		case !found:
 		case message == "\n":
 			ticks++
-		case json.Unmarshal([]byte(message), r) == nil:
-			return ticks, true
-		default:
+		case json.Unmarshal([]byte(message), r) != nil:
 			_ = p.cmd.Process.Kill()
+		case r.Progress == nil:
+			return ticks, true
+		case !j.report(*r.Progress):
+			p.stop()
+			return ticks, true
 		}
 	}
 }
@@ -194,7 +208,7 @@ func (p *process) exchange(j job, r *reply) (ticks int64, ok bool) {
 // stop ends the process if it is running. p may be nil.
 func (p *process) stop() {
 	if p != nil && p.cmd != nil {
-		_ = p.cmd.Process.Kill() // It is idle and has nothing to save.
+		_ = p.cmd.Process.Kill() // It has nothing to save.
 		_ = p.cmd.Wait()
 		p.cmd = nil
 	}

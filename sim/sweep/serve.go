@@ -15,6 +15,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/replay"
 )
 
 // StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
@@ -59,11 +60,7 @@ func serve(a *adapter.Adapter) {
 	go enforceLimits(&s.progress)
 	fmt.Fprint(s.stdout, workerReady)
 	for {
-		message, err := json.Marshal(s.handle(<-jobs))
-		if err != nil {
-			panic(err)
-		}
-		s.send(message)
+		s.reply(s.handle(<-jobs))
 	}
 }
 
@@ -80,6 +77,14 @@ func readJobs(jobs chan<- job) {
 }
 
 func (s *server) send(message []byte) { fmt.Fprintf(s.stdout, "%s%s\n", messagePrefix, message) }
+
+func (s *server) reply(r reply) {
+	message, err := json.Marshal(r)
+	if err != nil {
+		panic(err)
+	}
+	s.send(message)
+}
 
 // jobFunction marks the stack of the goroutine that runs a job.
 const jobFunction = "ticketing/sim/sweep.(*server).handle"
@@ -98,6 +103,8 @@ func (s *server) handle(j job) (r reply) {
 		r.Sum = new(s.runSeeds(spec, *j.Batch))
 	case j.Trial != nil:
 		s.try(spec, j.Trial)
+	case j.Shrink != nil:
+		s.shrink(j.Shrink)
 	case j.Fingerprint:
 		r.Fingerprint = sim.Fingerprint()
 	}
@@ -113,6 +120,18 @@ func (s *server) try(spec sim.Spec, t *trial) {
 		c = onTick(c, func() { s.send(nil) })
 	}
 	_, _ = s.primary.run(t.Seed, c) // The parent repeats the run for its result.
+}
+
+func (s *server) shrink(j *shrinkJob) {
+	f, err := replay.Parse(j.File)
+	if err != nil {
+		panic(err)
+	}
+	// If f does not fail, the parent notices when it confirms the result.
+	_ = s.primary.search(f, j.Budget, func(p shrinking) bool {
+		s.reply(reply{Progress: &p})
+		return true
+	})
 }
 
 // enforceLimits prints the stack and exits if a job exceeds a limit while progress does not change. Not all

@@ -32,7 +32,6 @@ type Session struct {
 	runner    *sim.Runner
 	process   *process // nil unless the client is isolated
 	heartbeat func()   // see sim.Runner
-	crashed   bool     // a run has crashed the process
 
 	examined map[string]examination // by signature; see CheckDeterminism
 }

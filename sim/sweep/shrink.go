@@ -11,9 +11,9 @@ import (
 	"ticketing/sim/replay"
 )
 
-// shrinkSteps is the budget of one Shrink, about 15 seconds of CPU time. It counts simulation steps so that every
-// machine gets the same result. For a slow client it is divided by the cost.
-const shrinkSteps = 20_000_000
+// ShrinkSteps is the budget of one Shrink, about 15 seconds of CPU time. It counts simulation steps so that every
+// machine gets the same result. For a slow client it is divided by the cost. Change it only before shrinking.
+var ShrinkSteps = 20_000_000
 
 // startSteps is what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
 const startSteps = 32
@@ -34,19 +34,16 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, errors.New("a run that crashes or hangs cannot be shrunk")
 	}
 
-	var steps int64
-	budget := int64(shrinkSteps / s.cost())
-	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
-		// A run of exactly stepsMax steps needs one more step to find that it has finished.
-		res, err := s.Run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
-		steps += startSteps + res.Steps
-		s.progress(steps, budget)
-		return err == nil && f.Expects(res), res.Steps
+	search := s.search
+	if s.process != nil {
+		search = s.searchIsolated
 	}
-	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
-		Steps:      budget,
-		StartSteps: startSteps,
-		Stop:       func() bool { return ctx.Err() != nil || s.crashed },
+	best := shrinking{Draws: f.Draws}
+	budget := int64(ShrinkSteps / s.cost())
+	err = search(f, budget, func(p shrinking) bool {
+		best = p
+		s.progress(p.Steps, budget)
+		return ctx.Err() == nil
 	})
 	if err != nil {
 		return f, false, err
@@ -59,7 +56,56 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	defer fresh.Close()
 	short, res, diverged := candidate.Replay(fresh, sim.Config{})
 	if diverged != nil || !f.Expects(res) {
-		return f, false, errors.New("the failure depends on earlier runs, so it cannot be shrunk")
+		return f, false, errors.New("the failure does not recur by itself, so it cannot be shrunk")
 	}
 	return short, best.Minimal, nil
+}
+
+// shrinking is the progress of a search for a shorter run.
+type shrinking struct {
+	Draws   []choice.Draw // the best run so far
+	Steps   int64         // the part of the budget that is spent
+	Minimal bool          // the search has ended at a local minimum
+}
+
+// shrinkReports is how often a search reports its progress if it spends its whole budget.
+const shrinkReports = 200
+
+// search shrinks f in this process. It reports its progress now and then, and at the end. It stops early once report
+// returns false. The reported draws are valid until the next report.
+func (s *Session) search(f *replay.File, budget int64, report func(shrinking) bool) error {
+	var (
+		p          shrinking
+		nextReport int64
+		stopped    bool
+	)
+	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
+		// A run of exactly stepsMax steps needs one more step to find that it has finished.
+		res, err := s.run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
+		p.Steps += startSteps + res.Steps
+		return err == nil && f.Expects(res), res.Steps
+	}
+	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
+		Steps:      budget,
+		StartSteps: startSteps,
+		Improved:   func(draws []choice.Draw) { p.Draws = draws },
+		Stop: func() bool {
+			if !stopped && p.Steps >= nextReport {
+				nextReport = p.Steps + budget/shrinkReports
+				stopped = !report(p)
+			}
+			return stopped
+		},
+	})
+	if err == nil {
+		p.Minimal = best.Minimal
+		report(p)
+	}
+	return err
+}
+
+// searchIsolated is like search, but runs in the worker process. If a candidate crashes that, the last report stands.
+func (s *Session) searchIsolated(f *replay.File, budget int64, report func(shrinking) bool) error {
+	_, _, err := s.process.do(job{Shrink: &shrinkJob{File: f.Text(), Budget: budget}, report: report})
+	return err
 }

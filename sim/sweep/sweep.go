@@ -25,7 +25,7 @@ import (
 
 // batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
 // progress, so a slow client gets smaller ones.
-const batchSeeds = 128
+const batchSeeds = 256
 
 // crashesMax is the number of crashed runs at which a sweep stops. Each can take seconds.
 const crashesMax = 5

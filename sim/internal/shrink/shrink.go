@@ -23,6 +23,9 @@ type Options struct {
 	Steps      int64       // budget of steps over all runs; 0 means unlimited
 	StartSteps int64       // charged to the budget for each run, besides its steps
 	Stop       func() bool // optional; polled between runs, and stops the search by returning true
+
+	// Improved, if not nil, is called with each new best recording, which stays valid until the next call.
+	Improved func([]choice.Draw)
 }
 
 // Result is the smallest failing run found.
@@ -119,5 +122,8 @@ func (s *search) run(src choice.Source) bool {
 	}
 	s.best = found
 	s.draws = append(s.draws[:0], s.record.Draws...)
+	if s.Improved != nil {
+		s.Improved(s.draws)
+	}
 	return true
 }
