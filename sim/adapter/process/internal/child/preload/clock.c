@@ -11,8 +11,9 @@
 #define SECONDS_MAX 4000000000L
 
 // A correct program may loop until the clock is past a deadline that it has just reached. So within a step the clock
-// creeps by a microsecond for every CREEP_READS readings, up to CREEP_MAX times.
-enum { CREEP_READS = 1000, CREEP_MAX = 1000 };
+// creeps by CREEP for every CREEP_READS readings, up to CREEP_MAX times. Ordinary work, such as loading modules, takes
+// far fewer readings and so no time.
+enum { CREEP = 10 * MICROSECOND, CREEP_READS = 20000, CREEP_MAX = 100 };
 
 int64_t now;
 static int64_t reads; // in this step
@@ -47,7 +48,7 @@ int64_t deadline_in_ms(int ms) { return ms < 0 ? NEVER : now + ms * MILLISECOND;
 
 HOOK int clock_gettime(clockid_t clock, struct timespec *reading) {
     PASS_THROUGH(clock_gettime, clock, reading);
-    if (++reads % CREEP_READS == 0 && reads / CREEP_READS <= CREEP_MAX) now += MICROSECOND;
+    if (++reads % CREEP_READS == 0 && reads / CREEP_READS <= CREEP_MAX) now += CREEP;
     bool wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI;
     int64_t n = now + (wall ? WALL_START : MONOTONIC_START);
     *reading = (struct timespec){n / SECOND, n % SECOND};
