@@ -23,8 +23,16 @@ type variation struct {
 	prepare func(r *Runner, c *Config, first *Result, i int) error
 }
 
-// variations returns all variations, ordered so that each rules out a cause for those that follow.
-func variations() []variation {
+// variations returns the variations for a client, ordered so that each rules out a cause for those that follow.
+func variations(s Spec) []variation {
+	if s.Driver() != "" { // It shares no memory with the simulator or with earlier runs.
+		return []variation{{
+			runs:    1,
+			how:     "is an exact repetition, with new processes",
+			cause:   "the traces differ: the driver depends on something that is not simulated, such as a file or its PID",
+			prepare: func(*Runner, *Config, *Result, int) error { return nil },
+		}}
+	}
 	return []variation{
 		{
 			runs:    64, // a map of two entries changes its order only one time in eight
@@ -87,14 +95,14 @@ type baseline struct {
 // runRepeatedly implements [Config.Repeat].
 func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	b, err := r.runBaseline(seed, c)
-	if err != nil || b.result.Property == Hang {
+	if err != nil || b.result.Property == Hang && b.result.Driver() == "" {
 		return b.result, err
 	}
 
 	other := NewRunner(r.adapter)
 	other.Heartbeat = r.Heartbeat
 	defer other.Close()
-	for _, v := range variations() {
+	for _, v := range variations(b.result.Spec) {
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)
 		for i := range max(1, runs) {
 			again := b.config
@@ -223,5 +231,8 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	}
 	f.Notes = append(f.Notes, fmt.Sprintf("two runs first differ in step %d; the second %s", f.Step, v.how))
 	f.Notes = append(f.Notes, lines...)
+	if first := &d.results[0]; first.Driver() != "" && first.Verdict != Pass && d.events[0] != nil {
+		f.Notes = append(f.Notes, "the first run ends with "+first.Signature())
+	}
 	return f
 }

@@ -71,7 +71,8 @@ func NeedsRepeat(property string) bool {
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
 	return r.Signature() == other.Signature() && r.Hash == other.Hash && r.Steps == other.Steps &&
-		r.Score == other.Score && slices.Equal(r.Evidence, other.Evidence)
+		r.Score == other.Score &&
+		(r.Driver() != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
 }
 
 // ClientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"ticketing/sim/adapter"
 	"ticketing/sim/internal/scenario"
 )
 
@@ -41,7 +42,9 @@ func (s Spec) Settings() (settings []Setting) {
 	if s.Scenario != "" {
 		settings = append(settings, Setting{"scenario", s.Scenario})
 	}
-	if s.Client != "" {
+	if command := s.Driver(); command != "" {
+		settings = append(settings, Setting{"driver", command})
+	} else if s.Client != "" {
 		settings = append(settings, Setting{"client", s.Client})
 	}
 	if s.Checks != 0 {
@@ -76,6 +79,11 @@ func (s *Spec) Set(name, value string) error {
 		s.Scenario = value
 	case "client":
 		s.setClient(value)
+	case "driver":
+		if strings.TrimSpace(value) == "" {
+			return errors.New("empty command")
+		}
+		s.setClient(adapter.DriverPrefix + value)
 	case "checks":
 		return s.Checks.UnmarshalText([]byte(value))
 	case "nodes":
@@ -131,6 +139,15 @@ func (s *Spec) setClient(name string) {
 
 // ClientName returns s.Client or, if that is empty, [CoreClient].
 func (s Spec) ClientName() string { return cmp.Or(s.Client, CoreClient) }
+
+// Driver returns the command of the client if that is a driver, and otherwise "". A Spec may come from anybody's
+// file, so run only a command that the user has given too.
+func (s Spec) Driver() string {
+	if command, ok := strings.CutPrefix(s.Client, adapter.DriverPrefix); ok {
+		return command
+	}
+	return ""
+}
 
 // Label names s in reports, as in "swarm" or "mix, client full". It leaves out Known.
 func (s Spec) Label() string {

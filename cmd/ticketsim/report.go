@@ -19,6 +19,7 @@ type reportCmd struct {
 	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
+	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
 	Known  knownFlag  `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
 	Rules  bool       `help:"Print the scorecard: the status of every rule."`
 	Probes bool       `help:"Print the hit count of every coverage probe."`
@@ -37,7 +38,7 @@ func (c *reportCmd) Run(t *tool) error {
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If this fails, the report is still written, without diagrams.
-		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.Client); err == nil {
+		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
 			defer r.Session.Close()
 		}
 	}
@@ -80,10 +81,9 @@ func (c *reportCmd) Run(t *tool) error {
 }
 
 // canRun reports whether the client of f is the one that the user has named or, by default, a built-in one.
-func (c *reportCmd) canRun(f sweep.Finding) bool {
-	name := f.Example.ClientName()
-	return name == string(c.Client) || c.Client == "" && isBuiltIn(name)
-}
+func (c *reportCmd) canRun(f sweep.Finding) bool { return c.named().permit(f.Example.Spec) == nil }
+
+func (c *reportCmd) named() clientFlags { return clientFlags{Client: c.Client, Driver: c.Driver} }
 
 // stepError returns an error unless the step has passed.
 func stepError(step report.Step) error {

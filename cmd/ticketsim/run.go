@@ -2,11 +2,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"ticketing/model"
 	"ticketing/model/history"
@@ -34,8 +36,8 @@ type runCmd struct {
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
-		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: specFlags{Client: c.Client}}) {
-			return fmt.Errorf("%s is a directory: only --json and --client are supported", c.Target)
+		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: specFlags{clientFlags: c.clientFlags}}) {
+			return fmt.Errorf("%s is a directory: only --json, --client and --driver are supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
@@ -50,7 +52,7 @@ func (c *runCmd) Run(t *tool) error {
 
 // runOne runs a single seed or replay file, fills in r and prints it.
 func (c *runCmd) runOne(t *tool, r *runReport) error {
-	if err := t.checkOutputs([]string{c.Target, string(c.Client)},
+	if err := t.checkOutputs(append(strings.Fields(c.Driver), c.Target, string(c.Client)),
 		output{flag: "--record", name: c.Record, isNew: true},
 		output{flag: "--history", name: c.History},
 		output{flag: "--html", name: c.HTML},
@@ -146,8 +148,14 @@ func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, erro
 	if err != nil {
 		return nil, nil, err
 	}
+	if c.Driver != "" && file.Driver() != "" && c.Driver != file.Driver() { // such as a working copy with a fix
+		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver(), c.Driver)
+		if err := file.Set("driver", c.Driver); err != nil {
+			return nil, nil, fmt.Errorf("--driver: %w", err)
+		}
+	}
 	r.Command = report.ReplayCommand(c.Target, file.Spec)
-	s, err := t.session(file.Spec, c.Client)
+	s, err := t.session(file.Spec, c.clientFlags)
 	return s, file, err
 }
 
@@ -155,7 +163,7 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	if c.Known.given {
 		return nil, errors.New("--known: a replay file has its own list")
 	}
-	if c.specFlags != (specFlags{Client: c.Client}) {
+	if c.specFlags != (specFlags{clientFlags: c.clientFlags}) {
 		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
 	if replay.IsLine(c.Target) {
@@ -178,7 +186,7 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := t.session(spec, c.Client)
+	s, err := t.session(spec, c.clientFlags)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -186,7 +194,8 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	p := t.begin(work{unit: "running the simulation"})
 	defer p.end()
 	file, res, err := replay.Record(s, seed, spec.Apply(sim.Config{Repeat: true}))
-	if err != nil {
+	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+		s.Close()
 		return nil, nil, err
 	}
 	r.Result = res

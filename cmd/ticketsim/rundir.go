@@ -74,7 +74,7 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 	if err != nil {
 		return err
 	}
-	s, err := t.session(file.Spec, c.Client)
+	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,9 @@ type runReport struct {
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
 func replayError(r *sweep.Replayed) error {
-	switch {
+	switch err := sweep.Untestable(&r.Result); {
+	case err != nil:
+		return err
 	case r.State.Fails():
 		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
 	case r.State == sweep.Diverged:

@@ -12,15 +12,16 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/sweep"
 )
 
 // specFlags are the flags that say what to run. There is one for each [sim.Setting].
 type specFlags struct {
-	Scenario string     `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
-	Client   clientFlag `placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or your own."`
-	Checks   sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants,reference (default all), or rule names."`
+	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
+	clientFlags
+	Checks sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants,reference (default all), or rule names."`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
@@ -42,6 +43,7 @@ func (f *specFlags) spec() (sim.Spec, error) {
 	}
 	for _, flag := range []sim.Setting{
 		{Name: "client", Value: string(f.Client)},
+		{Name: "driver", Value: f.Driver},
 		{Name: "nodes", Value: f.Nodes},
 		{Name: "clients", Value: f.Clients},
 		{Name: "keys", Value: f.Keys},
@@ -55,6 +57,37 @@ func (f *specFlags) spec() (sim.Spec, error) {
 		}
 	}
 	return s, nil
+}
+
+// clientFlags are the two ways to name a client.
+type clientFlags struct {
+	Client clientFlag `xor:"c" placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or yours."`
+	Driver string     `xor:"c" placeholder:"COMMAND" help:"A client in any language; see sim/adapter/drivers."`
+}
+
+// name returns the name of the client's adapter, or "" if both flags are absent.
+func (f clientFlags) name() string {
+	if f.Driver != "" {
+		return adapter.DriverPrefix + f.Driver
+	}
+	return string(f.Client)
+}
+
+// permit returns an error unless the client of s is the one that the user has named or, by default, a built-in one. A
+// Spec may come from anybody's file, so it alone never gets a package compiled or a command started.
+func (f clientFlags) permit(s sim.Spec) error {
+	switch name, named := s.ClientName(), f.name(); {
+	case name == named, named == "" && isBuiltIn(name):
+		return nil
+	case s.Driver() != "":
+		return fmt.Errorf("recorded with the driver %.200q: to run that command, name it with --driver", s.Driver())
+	case named == "":
+		return fmt.Errorf("recorded with the client %.200q: to compile and run it, name it with --client", name)
+	case f.Driver != "":
+		return fmt.Errorf("--driver: recorded with the client %.200q, not with a driver", name)
+	default:
+		return fmt.Errorf("--client: recorded with %.200q, not %q", name, named)
+	}
 }
 
 // A clientFlag is the value of --client. It is empty if the flag is absent.
@@ -80,20 +113,14 @@ func (c *clientFlag) UnmarshalText(text []byte) error {
 
 func isBuiltIn(client string) bool { return client == sim.CoreClient || client == wasm.Full }
 
-// client returns the client of s, which it compiles if necessary. A Spec may come from
-// anybody's file, so a package is compiled only if the user has named it too.
-func (t *tool) client(s sim.Spec, named clientFlag) (*adapter.Adapter, error) {
-	name := s.ClientName()
-	switch {
-	case named == "" && !isBuiltIn(name):
-		return nil, fmt.Errorf("recorded with the client %.200q: to compile and run it, name it with --client", name)
-	case named != "" && string(named) != name:
-		return nil, fmt.Errorf("--client: recorded with %.200q, not %q", name, named)
+// client returns the client of s, which it compiles if necessary. The flags must permit it.
+func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
+	if err := named.permit(s); err != nil {
+		return nil, err
 	}
-
-	a, err := t.adapter(name)
+	a, err := t.adapter(s)
 	if err != nil {
-		return nil, cmp.Or(context.Cause(t.ctx), fmt.Errorf("--client %s: %w", name, err))
+		return nil, cmp.Or(context.Cause(t.ctx), err)
 	}
 	if s.Checks == sim.CheckReference && !a.HasReference {
 		return nil, errors.New("--checks: this client has no reference model, so nothing would be checked")
@@ -104,8 +131,9 @@ func (t *tool) client(s sim.Spec, named clientFlag) (*adapter.Adapter, error) {
 // buildGuest compiles a client. Package mutants replaces it in the ticketsim that it builds.
 var buildGuest = wasm.Build
 
-// adapter returns the named client. It compiles each guest only once.
-func (t *tool) adapter(name string) (*adapter.Adapter, error) {
+// adapter returns the client of s. It opens each only once.
+func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
+	name := s.ClientName()
 	if name == sim.CoreClient {
 		return t.core, nil
 	}
@@ -113,18 +141,23 @@ func (t *tool) adapter(name string) (*adapter.Adapter, error) {
 		return t.guests[i], nil
 	}
 
-	p := t.begin(work{unit: "compiling the client: the first time takes half a minute"})
+	flag, open, unit := "--client", buildGuest, "compiling the client: the first time takes half a minute"
+	if s.Driver() != "" {
+		flag, open, unit = "--driver", process.Open, "starting the driver"
+		name = s.Driver()
+	}
+	p := t.begin(work{unit: unit})
 	defer p.end()
-	a, err := buildGuest(t.ctx, name)
+	a, err := open(t.ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s %s: %w", flag, name, err)
 	}
 	t.guests = append(t.guests, a)
 	return a, nil
 }
 
 // session is like client, but returns a session, which the caller closes.
-func (t *tool) session(s sim.Spec, named clientFlag) (*sweep.Session, error) {
+func (t *tool) session(s sim.Spec, named clientFlags) (*sweep.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {
 		return nil, err

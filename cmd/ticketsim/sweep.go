@@ -50,7 +50,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	client, err := t.client(spec, c.Client)
+	client, err := t.client(spec, c.clientFlags)
 	if err != nil {
 		return err
 	}
@@ -169,6 +169,10 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	case errors.Is(err, sweep.ErrFindingsMax):
 		early = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 		err = nil
+	case errors.Is(err, sweep.ErrDriver) && total.Seeds == 0:
+		return nil, err
+	case errors.Is(err, sweep.ErrDriver):
+		early, err = err, nil
 	case errors.Is(err, sweep.ErrWorker):
 		early = exitWith(statusInternal, "%v", err)
 		err = nil

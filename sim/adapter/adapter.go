@@ -43,6 +43,9 @@ type Cloner interface {
 	AppendState(now trace.Time, dst []byte) []byte
 }
 
+// DriverPrefix starts the [Adapter.Name] of a client that runs as a child process. The rest is its command.
+const DriverPrefix = "driver:"
+
 // An Adapter describes a client implementation and creates its instances. Concurrent simulations share it.
 type Adapter struct {
 	// Name identifies the implementation in reports and replay files, such as "core" or "./my/client".
@@ -52,6 +55,8 @@ type Adapter struct {
 	// Cost is roughly how many times longer a run takes than with this module's core; 0 means 1. Batches and search
 	// budgets are divided by it. It is declared rather than measured, so that every machine gets the same results.
 	Cost int
+	// StartSteps is roughly how many of its steps take as long as starting the client, if that is slow.
+	StartSteps int64
 	// HasReference says that the client honors [Setup.Reference].
 	HasReference bool
 	// Tuned says that the client honors [Setup.Tuning].

@@ -162,6 +162,9 @@ func (f *File) Line() string {
 	short := *f
 	short.Comment = ""
 	short.Build = 0
+	for strings.Contains(short.Client, separator) { // It would not parse, and no command is taken from a file.
+		short.Client = strings.ReplaceAll(short.Client, separator, ";")
+	}
 	if strings.Contains(f.Symptom, separator) {
 		short.Symptom = "" // It would not parse, and it is optional.
 	}

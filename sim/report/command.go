@@ -37,7 +37,7 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 }
 
 // ReplayCommand returns the command that replays a file of the given Spec, named by its path or its one-line form. The
-// command repeats the client, because ticketsim compiles no package that only a file names.
+// command repeats the client, because ticketsim runs no package or driver that only a file names.
 func ReplayCommand(file string, s sim.Spec) string {
 	return runCommand(file, sim.Spec{Client: s.Client})
 }

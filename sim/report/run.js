@@ -89,7 +89,7 @@ function drawHeader() {
   fill(document.querySelector('header'),
     html('p.where',
       ['ticketsim', `seed ${run.seed}`, `scenario ${run.scenario}`].map(text => html('span', text)),
-      run.client && html('span', `client ${run.client}`),
+      run.client && html('span', `client ${run.client}`.replace(/^client driver:/, 'driver ')),
       run.property && html('span', verdict, html('b', run.property))),
     html('h1', keepUnits(run.title ?? 'This run passes.')),
     run.rule ? html('p.rule', 'Rule: ', html('b', run.rule), '. ', run.rule_text) :

@@ -28,7 +28,7 @@ func isolate(t *testing.T, o *Options) bool {
 		return false
 	}
 	a := cmp.Or(o.Adapter, core.Default)
-	if o.Package != "" || a.Build != 0 { // The client is not compiled into this program.
+	if o.Package != "" || o.Driver != "" || a.Build != 0 { // The client is not compiled into this program.
 		return true
 	}
 

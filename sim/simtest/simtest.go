@@ -23,6 +23,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -35,7 +36,10 @@ type Options struct {
 	// directory of the test. See [wasm.Build]. go test does not know that the test depends on it, so pass -count=1
 	// unless the test imports the code that you have changed.
 	Package string
-	// Adapter is the client under test if it is not a Package. For a changed core, see package sim/adapter/core.
+	// Driver is the command that connects a client in any language, run in the directory of the test. See
+	// [process.Open]. Pass -count=1, as for Package.
+	Driver string
+	// Adapter is the client under test if it is neither. For a changed core, see package sim/adapter/core.
 	Adapter *adapter.Adapter
 	// Checks selects the checks. The default is all that apply to the client. A core with a policy of its own has to
 	// leave out [sim.CheckReference].
@@ -62,8 +66,17 @@ const (
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
 )
 
-// resolve returns o with its Package compiled to an Adapter, and with the default number of seeds if it has none.
+// resolve returns o with an Adapter for its Package or Driver, and with the default number of seeds if it has none.
 func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
+	if o.Driver != "" {
+		if o.Package != "" || o.Adapter != nil {
+			return o, errors.New("simtest: Driver is set along with Package or Adapter")
+		}
+		if o.Adapter, err = process.Open(ctx, o.Driver); err != nil {
+			return o, fmt.Errorf("simtest: %w", err)
+		}
+		o.Driver = ""
+	}
 	if o.Package != "" {
 		if o.Adapter != nil {
 			return o, errors.New("simtest: both Package and Adapter are set")
@@ -94,8 +107,8 @@ func (o Options) config() sim.Config {
 
 // Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
 //
-// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest, the test
-// binary is started again as a worker process, in which the test runs up to this call.
+// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a
+// driver, the test binary is started again as a worker process, in which the test runs up to this call.
 func Run(t *testing.T, o Options) {
 	t.Helper()
 	if !isolate(t, &o) {
@@ -118,8 +131,8 @@ func Run(t *testing.T, o Options) {
 // Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
 // expects a client to fail. It returns an error if the options are invalid, or the client cannot be built or started.
 //
-// Unlike [Run], it survives a crash or hang only if the client is a guest or comes from [sweep.Isolate]. It then
-// stops.
+// Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from
+// [sweep.Isolate]. It then stops.
 func Failures(o Options) (failures []sim.Result, err error) {
 	if o, err = o.resolve(context.Background(), false); err != nil {
 		return nil, err
@@ -130,13 +143,16 @@ func Failures(o Options) (failures []sim.Result, err error) {
 	seen := map[string]bool{}
 	for i := range o.Seeds {
 		res, err := s.Run(o.First+i, o.config())
-		if err != nil {
+		if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 			return nil, err
 		}
 
 		if sweep.Fails(&res) && !seen[res.Signature()] {
 			seen[res.Signature()] = true
 			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
+			if res.Driver() != "" {
+				res = s.CheckDeterminism(res)
+			}
 			failures = append(failures, res)
 		}
 		if len(failures) == failuresMax || sweep.Crashed(&res) {
@@ -152,7 +168,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	s := sweep.NewSession(a)
 	defer s.Close()
 
-	original, _, err := replay.Record(s, res.Seed, res.Spec.Apply(sim.Config{}))
+	original, _, err := replay.Record(s, res.Seed, res.Spec.Apply(sim.Config{Repeat: sim.NeedsRepeat(res.Property)}))
 	if err != nil {
 		t.Fatal(err)
 	}

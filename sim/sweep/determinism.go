@@ -22,7 +22,7 @@ func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEv
 // the one that produced first. Failures that are like one that it has examined cost nothing.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	switch {
-	case Crashed(&first):
+	case Crashed(&first) && first.Driver() == "", Untestable(&first) != nil:
 		return first
 	case Fails(&first):
 		return s.checkFailure(first)
@@ -79,7 +79,7 @@ func (s *Session) repeat(first *sim.Result) sim.Result {
 // unrepeatable returns the failure for two runs of a seed whose difference no repetition has shown again.
 func unrepeatable(first, second sim.Result) sim.Result {
 	verdict, property := sim.InternalError, sim.Nondeterminism
-	if first.ClientAtFault() || second.ClientAtFault() {
+	if first.ClientAtFault() || second.ClientAtFault() || first.Driver() != "" {
 		verdict, property = sim.Violation, sim.ClientDeterminism
 	}
 	setFailure(&first, verdict, property,

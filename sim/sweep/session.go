@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"runtime/debug"
@@ -20,6 +21,17 @@ const (
 	SimulatorHang  = "simulator-hang"  // code outside the client hung
 	AdapterError   = "adapter-error"   // the client could not be tested
 )
+
+// ErrDriver means that a driver could not be tested, for example because it broke the line protocol.
+var ErrDriver = errors.New("the driver cannot be tested")
+
+// Untestable returns an error that wraps [ErrDriver] if r is the [AdapterError] of a driver, and otherwise nil.
+func Untestable(r *sim.Result) error {
+	if r.Property != AdapterError || r.Driver() == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: seed %d: %s", ErrDriver, r.Seed, strings.Join(r.Evidence, "\n"))
+}
 
 // A Session wraps a [sim.Runner] and turns panics and crashes into results, so that their seeds are not lost. It also
 // replays, shrinks and analyzes failures. A Session is not safe for concurrent use.

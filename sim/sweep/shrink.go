@@ -82,12 +82,12 @@ func (s *Session) search(f *replay.File, budget int64, report func(shrinking) bo
 	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res, err := s.run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
-		p.Steps += startSteps + res.Steps
+		p.Steps += startSteps + s.adapter.StartSteps + res.Steps
 		return err == nil && f.Expects(res), res.Steps
 	}
 	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
 		Steps:      budget,
-		StartSteps: startSteps,
+		StartSteps: startSteps + s.adapter.StartSteps,
 		Improved:   func(draws []choice.Draw) { p.Draws = draws },
 		Stop: func() bool {
 			if !stopped && p.Steps >= nextReport {

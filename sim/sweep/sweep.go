@@ -59,8 +59,8 @@ var (
 )
 
 // Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. The sum is valid even
-// with an error, which is the first error of o.Chunk, [ErrWorker], [ErrCrashesMax] or [ErrFindingsMax]. Neither failing
-// seeds nor cancellation are errors.
+// with an error, which is the first error of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or [ErrFindingsMax].
+// Neither failing seeds nor cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
 	session := NewSession(o.Adapter)

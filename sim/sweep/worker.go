@@ -31,8 +31,11 @@ func (w *worker) close() {
 }
 
 // run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
-// error, which wraps ErrWorker.
+// error, which wraps ErrWorker or ErrDriver.
 func (w *worker) run(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) {
+	if spec.Driver() != "" {
+		return w.runDriver(spec, b)
+	}
 	if w.process == nil {
 		return w.runSeeds(spec, b), false, nil
 	}
@@ -57,6 +60,19 @@ func (w *worker) run(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) 
 			ErrWorker, b.First, b.End, crash.reason)
 	}
 	return sum, true, err
+}
+
+// runDriver is run for a driver. A hang counts as a crash, since it takes as long to detect.
+func (w *worker) runDriver(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) {
+	sum = w.runSeeds(spec, b)
+	for i := range sum.Findings {
+		res := &sum.Findings[i].Example
+		if err := Untestable(res); err != nil {
+			return Sum{}, false, err
+		}
+		crashed = crashed || Crashed(res)
+	}
+	return sum, crashed, nil
 }
 
 // runSeeds runs a batch on the sessions.

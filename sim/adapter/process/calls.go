@@ -1,0 +1,76 @@
+package process
+
+import (
+	"errors"
+	"slices"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process/lines"
+)
+
+// outcomes translates every outcome of a driver but [lines.Crashed].
+var outcomes = map[lines.Outcome]trace.Outcome{
+	lines.Granted:       trace.Granted,
+	lines.Busy:          trace.Busy,
+	lines.TimedOut:      trace.Expired, // it may come from the client's own timer
+	lines.Refused:       trace.Refused,
+	lines.Declined:      trace.Declined,
+	lines.Released:      trace.Released,
+	lines.NotFound:      trace.NotFound,
+	lines.Indeterminate: trace.Indeterminate,
+	lines.Failed:        trace.Failed,
+	lines.Cancelled:     trace.Cancelled,
+}
+
+// calls numbers the calls of one process. Unlike the simulator's operation IDs, the numbers are never reused.
+type calls struct {
+	last    uint64
+	open    []call
+	granted map[trace.OpID]uint64 // the latest acquire with this ID that was granted
+}
+
+type call struct {
+	number uint64
+	op     trace.OpID
+	kind   adapter.InputKind
+}
+
+func newCalls() calls { return calls{granted: map[trace.OpID]uint64{}} }
+
+// begin opens an acquire or a release, and returns its number.
+func (cs *calls) begin(in *adapter.Input) uint64 {
+	cs.last++
+	cs.open = append(cs.open, call{number: cs.last, op: in.Op, kind: in.Kind})
+	return cs.last
+}
+
+// numberOf returns the number of op, if that is open.
+func (cs *calls) numberOf(op trace.OpID) (uint64, bool) {
+	for _, c := range cs.open {
+		if c.op == op {
+			return c.number, true
+		}
+	}
+	return 0, false
+}
+
+// end closes a call. It returns an error if no open call can return r.
+func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
+	i := slices.IndexFunc(cs.open, func(c call) bool { return c.number == r.Op })
+	if i < 0 {
+		return adapter.Effect{}, errors.New("no such call is open; print one ret for each acquire and release")
+	}
+
+	c := cs.open[i]
+	switch {
+	case c.kind == adapter.Acquire && !r.Outcome.EndsAcquire():
+		return adapter.Effect{}, errors.New("the call is an acquire, and only a release has this outcome")
+	case c.kind == adapter.Release && !r.Outcome.EndsRelease():
+		return adapter.Effect{}, errors.New("the call is a release; report its errors as failed")
+	case r.Outcome == lines.Granted:
+		cs.granted[c.op] = c.number
+	}
+	cs.open = slices.Delete(cs.open, i, i+1)
+	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: outcomes[r.Outcome], Token: r.Token}, nil
+}

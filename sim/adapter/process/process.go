@@ -1,0 +1,66 @@
+// Package process runs a client in any language as a deterministic sim.Client.
+//
+// A driver is a small program that reads calls on stdin and passes them to the client library; see package lines. Each
+// simulated client is one such process, and a new one after a simulated crash. A preloaded library gives it the clock,
+// the network, the random numbers and the thread schedule of the simulation. That needs Linux, glibc and a C compiler.
+//
+// A driver that does not start or breaks the line protocol cannot be tested, and the error says what to change. Once it
+// is ready, a crash, an endless loop or a flood of output is a failure of the client. Both quote the end of its stderr.
+package process
+
+import (
+	"context"
+	"os/exec"
+	"runtime"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process/internal/child"
+)
+
+// A driver is a command that has become ready once. It is safe for concurrent use.
+type driver struct {
+	command string
+	library string // path of the preloaded library
+	ready   string // the first line that it prints
+}
+
+// Open returns the adapter for a driver, which it starts once to learn its traits. command is a line for sh, which
+// runs in the working directory. The first call compiles the preloaded library into the user's cache.
+//
+// The Build of the adapter covers the "ready" line, the driver's executable and the files that its arguments name. A
+// driver whose client library is in none of these should announce a hash of it with build=WORD.
+func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
+	library, err := child.Library(ctx)
+	if err != nil {
+		return nil, withRemedy(err)
+	}
+
+	d := &driver{command: command, library: library}
+	probe := &client{driver: d}
+	defer probe.Close()
+	if d.ready, err = probe.launch(0, &adapter.Setup{}); err != nil {
+		return nil, err
+	}
+
+	return &adapter.Adapter{
+		Name:       adapter.DriverPrefix + command,
+		Build:      buildHash(d.ready, probe.child.Pid()),
+		Cost:       200,
+		StartSteps: 200,
+		New:        func() adapter.Client { return &client{driver: d} },
+		Traits:     func(any) trace.Traits { return probe.traits },
+	}, nil
+}
+
+// Argv returns the program and the arguments that run the command of a driver.
+func Argv(command string) []string {
+	if runtime.GOOS == "windows" {
+		return []string{"cmd", "/c", command}
+	}
+	return []string{"/bin/sh", "-c", command}
+}
+
+// Launch starts a driver in real time. It and its descendants end when stop is called or, where the system allows it,
+// when this process dies.
+func Launch(cmd *exec.Cmd) (stop func(), err error) { return child.Launch(cmd) }

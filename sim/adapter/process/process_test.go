@@ -1,0 +1,61 @@
+package process
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process/internal/child"
+	"ticketing/sim/adapter/process/lines"
+)
+
+func TestBuildFollowsTheCode(t *testing.T) {
+	t.Chdir(t.TempDir())
+	build := func(name, comment, version string) uint64 {
+		script := "echo ready wire=0.3 build=$1; read line # " + comment + "\n"
+		require.NoError(t, os.WriteFile(name, []byte(script), 0o666))
+		a, err := Open(t.Context(), "sh "+name+" "+version)
+		if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+			t.Skip(err)
+		}
+		require.NoError(t, err)
+		return a.Build
+	}
+	first := build("a", "old", "1")
+	require.Equal(t, first, build("b", "old", "1"))
+	require.NotEqual(t, first, build("a", "new", "1"))
+	require.NotEqual(t, first, build("a", "old", "2"))
+}
+
+func TestCalls(t *testing.T) {
+	cs := newCalls()
+	end := func(number uint64, o lines.Outcome) error {
+		_, err := cs.end(lines.Return{Op: number, Outcome: o})
+		return err
+	}
+	acquire := &adapter.Input{Kind: adapter.Acquire, Op: 7}
+
+	first := cs.begin(acquire)
+	require.ErrorContains(t, end(first, lines.Released), "is an acquire")
+	require.NoError(t, end(first, lines.Granted))
+	require.ErrorContains(t, end(first, lines.Granted), "no such call")
+	_, open := cs.numberOf(acquire.Op)
+	require.False(t, open)
+
+	second := cs.begin(acquire)
+	require.NotEqual(t, first, second)
+	require.NoError(t, end(second, lines.Busy))
+	require.Equal(t, first, cs.granted[acquire.Op])
+
+	release := cs.begin(&adapter.Input{Kind: adapter.Release, Op: 8})
+	require.ErrorContains(t, end(release, lines.TimedOut), "is a release")
+}
+
+func TestRemedy(t *testing.T) {
+	err := withRemedy(&child.Error{Kind: child.ErrUnsupported, Stderr: "\x1b[2Jboom\n"})
+	require.ErrorIs(t, err, child.ErrUnsupported)
+	require.ErrorContains(t, err, "live --driver'\nits stderr:  [2Jboom")
+}

@@ -1,0 +1,34 @@
+//go:build linux && (amd64 || arm64)
+
+package simtest_test
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/simtest"
+	"ticketing/sim/sweep"
+)
+
+func TestDriver(t *testing.T) {
+	if _, err := exec.LookPath("cc"); err != nil {
+		t.Skip(err)
+	}
+	const start = "echo ready wire=0.3; read new; read acquire; "
+
+	failures, err := simtest.Failures(simtest.Options{Driver: start + "exit 3", Seeds: 2})
+	require.NoError(t, err)
+	require.Len(t, failures, 1)
+	require.Equal(t, sim.Panic, failures[0].Property)
+
+	file := replay.File{Spec: failures[0].Spec, Verdict: sim.Pass}
+	_, err = replay.ParseLine(file.Line())
+	require.NoError(t, err, "the command contains the separator of the one-line form")
+
+	_, err = simtest.Failures(simtest.Options{Driver: start + "echo oops; read more", Seeds: 1})
+	require.ErrorIs(t, err, sweep.ErrDriver)
+}
