@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"ticketing/checker"
 	"ticketing/client"
@@ -25,6 +27,7 @@ import (
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
 type liveCmd struct {
 	Addr          []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
+	Driver        string        `placeholder:"COMMAND" help:"Call the client of this driver instead of ours."`
 	SecretFile    string        `help:"File whose first line is the secret (default: TICKETSIM_SECRET, or empty)."`
 	TLS           bool          `name:"tls" help:"Use TLS."`
 	CA            string        `name:"ca" placeholder:"FILE" help:"Use TLS and trust only these certificates."`
@@ -39,6 +42,9 @@ type liveCmd struct {
 	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
 	JSON          bool          `name:"json" help:"Print one JSON object."`
 }
+
+// liveClients is the number of clients: two, to test mutual exclusion between clients.
+const liveClients = 2
 
 // fileMax limits the size of a secret or certificate file, in bytes.
 const fileMax = 1 << 20
@@ -74,12 +80,8 @@ func (c *liveCmd) Run(t *tool) error {
 	for i := range c.Keys { // keys that no other run uses
 		r.keys = append(r.keys, fmt.Sprintf("live-%x-%d", r.began.UnixNano(), i))
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, c.For)
-	defer cancel()
-	r.progress = t.begin(work{unit: "operations", limit: c.For})
-	err = r.run(ctx, o, c.Callers)
-	r.progress.end()
-	if err != nil {
+	err = c.record(t, o, r)
+	if s, _ := statusOf(err); err != nil && s != statusViolation && r.grants == 0 { // there is nothing to check
 		if out != nil {
 			os.Remove(c.Out)
 		}
@@ -89,9 +91,33 @@ func (c *liveCmd) Run(t *tool) error {
 	header := model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
 	h := &model.History{Header: header, Keys: r.keys, Ops: r.ops}
 	if out != nil {
-		err = errors.Join(history.WriteText(out, h), out.Close())
+		err = errors.Join(err, history.WriteText(out, h), out.Close())
 	}
 	return errors.Join(c.check(t, h, r), err, context.Cause(t.ctx))
+}
+
+// record runs the workload. It returns the error of the first client that did not start or broke.
+func (c *liveCmd) record(t *tool, o client.Options, r *liveRun) (err error) {
+	var clients []liveClient
+	defer func() {
+		for _, started := range clients {
+			err = cmp.Or(err, started.close())
+		}
+	}()
+	for i := range liveClients {
+		started, err := c.newClient(t.ctx, o, i)
+		if err != nil {
+			return err
+		}
+		clients = append(clients, started)
+	}
+
+	ctx, cancel := context.WithTimeout(t.ctx, c.For)
+	defer cancel()
+	r.progress = t.begin(work{unit: "operations", limit: c.For})
+	defer r.progress.end()
+	r.run(ctx, clients, c.Callers)
+	return nil
 }
 
 // reachTimeout limits the wait for a first connection to the service.
@@ -100,7 +126,9 @@ const reachTimeout = 3 * time.Second
 // checkService returns an error if no request can be sent to the service. It tries to acquire a key of its own, without
 // faults. A service that is only electing a leader passes.
 func (c *liveCmd) checkService(t *tool, o client.Options) error {
-	o.Dial = nil
+	if c.Driver != "" {
+		return c.checkListening(t.ctx)
+	}
 	o.Logger = slog.New(slog.DiscardHandler)
 	o.ConnectTimeout = max(o.ConnectTimeout, min(c.For, reachTimeout))
 	probe, err := client.New(o)
@@ -117,13 +145,35 @@ func (c *liveCmd) checkService(t *tool, o client.Options) error {
 	case errors.Is(err, client.ErrAuthFailed):
 		return exitWith(statusUnknown, "the service rejects the secret: check --secret-file or TICKETSIM_SECRET")
 	case errors.Is(err, client.ErrNotSent) && !errors.Is(err, client.ErrNoLeader):
-		return exitWith(statusUnknown, "cannot reach the service at %s: %v", strings.Join(c.Addr, ","), err)
+		return c.unreachable(err)
 	}
 	return nil
 }
 
-// checkFlags rejects numbers that are out of range and addresses that do not resolve.
+// checkListening returns an error if no node accepts a connection. Unlike our client, it works on any wire.
+func (c *liveCmd) checkListening(ctx context.Context) (err error) {
+	dialer := net.Dialer{Timeout: reachTimeout}
+	for _, addr := range c.Addr {
+		var conn net.Conn
+		if conn, err = dialer.DialContext(ctx, "tcp", addr); err == nil {
+			return conn.Close()
+		}
+	}
+	return cmp.Or(context.Cause(ctx), c.unreachable(err))
+}
+
+func (c *liveCmd) unreachable(err error) error {
+	return exitWith(statusUnknown, "cannot reach the service at %s: %v", strings.Join(c.Addr, ","), err)
+}
+
+// checkFlags rejects flags that conflict, numbers that are out of range, and addresses that do not resolve.
 func (c *liveCmd) checkFlags() error {
+	switch {
+	case c.Driver != "" && (c.TLS || c.CA != ""):
+		return errors.New("--tls, --ca: not with --driver, which must configure its client's TLS itself")
+	case c.Driver != "" && c.CheckTimeouts:
+		return errors.New("--check-timeouts: not with --driver, whose timed-out may come from the client's own timer")
+	}
 	for _, b := range []struct {
 		flag            string
 		value, min, max int
@@ -168,6 +218,9 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		}
 		o.Secret = strings.TrimSuffix(line, "\r")
 	}
+	if c.Driver != "" && (o.Secret == "-" || strings.ContainsFunc(o.Secret, unicode.IsSpace)) {
+		return o, errors.New(`--driver: the secret must not be "-" or contain white space`)
+	}
 
 	if c.TLS || c.CA != "" {
 		o.TLS = &tls.Config{}
@@ -181,14 +234,6 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 		if !o.TLS.RootCAs.AppendCertsFromPEM(text) {
 			return o, fmt.Errorf("--ca: no certificate in %s", c.CA)
 		}
-	}
-
-	if c.Proxy {
-		faults := liveFaults
-		faults.Seed = c.Seed
-		network := clienttest.NewNetwork(clienttest.DialTCP)
-		network.SetFaults(faults)
-		o.Dial = network.Dial
 	}
 	return o, nil
 }

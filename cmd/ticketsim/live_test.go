@@ -148,6 +148,7 @@ func TestLiveWrongArguments(t *testing.T) {
 		"--addr 127.0.0.1:1 --secret-file /dev/zero",
 		"--addr 127.0.0.1:1 --for -1s", "--addr 127.0.0.1:1 --callers 0", "--addr 127.0.0.1:1 --keys 2000",
 		"--addr 127.0.0.1:1 --ops 0", "--addr 127.0.0.1:1 --drift-ppm 2000000", "--addr 127.0.0.1:1 --ca live.go",
+		"--addr 127.0.0.1:1 --driver x --tls", "--addr 127.0.0.1:1 --driver x --check-timeouts",
 	} {
 		var output bytes.Buffer
 		line := append([]string{"live"}, strings.Fields(args)...)

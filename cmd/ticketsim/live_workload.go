@@ -4,11 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
-	"ticketing/client"
-	"ticketing/client/clienttest"
 	"ticketing/model"
 )
 
@@ -28,29 +27,18 @@ type liveRun struct {
 	lastErr error // error of the last acquire that failed
 }
 
-// run lets callers acquire and release until ctx ends or opsMax operations are recorded.
-func (r *liveRun) run(ctx context.Context, o client.Options, callers int) error {
-	var clients [2]*client.Client // two, to test mutual exclusion between clients
-	for i := range clients {
-		c, err := client.New(o)
-		if err != nil {
-			return err
-		}
-		defer c.Close(context.Background())
-		clients[i] = c
-	}
-
+// run lets callers acquire and release until ctx ends, opsMax operations are recorded, or a client breaks.
+func (r *liveRun) run(ctx context.Context, clients []liveClient, callers int) {
 	var running sync.WaitGroup
 	for i := range callers {
 		running.Go(func() {
 			random := rand.New(rand.NewPCG(r.seed, uint64(i)))
-			for ctx.Err() == nil && !r.isFull() {
-				r.acquire(clients[i%2], int32(i%2), random)
+			for ctx.Err() == nil && !r.isFull() && !slices.ContainsFunc(clients, liveClient.broken) {
+				r.acquire(clients[i%len(clients)], int32(i%len(clients)), random)
 			}
 		})
 	}
 	running.Wait()
-	return nil
 }
 
 func (r *liveRun) isFull() bool {
@@ -75,13 +63,13 @@ func (r *liveRun) record(op *model.Op, err error) {
 		r.grants++
 	}
 	r.progress.update(uint64(len(r.ops)), uint64(r.opsMax), fmt.Sprintf("%d grants", r.grants))
-	if op.Kind == model.Acquire && err != nil {
+	if err != nil {
 		r.lastErr = err
 	}
 }
 
 // acquire tries to acquire a random key. If that succeeds, it usually holds the lock briefly and releases it.
-func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
+func (r *liveRun) acquire(c liveClient, process int32, random *rand.Rand) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	switch random.IntN(50) { // occasionally cancel the call, or give it a deadline
@@ -99,16 +87,15 @@ func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 
 	op := model.Op{Kind: model.Acquire, Client: process, Key: int32(key), Wait: uint32(wait.Milliseconds())}
 	op.Call = r.stamp()
-	g, ok, err := c.Acquire(ctx, r.keys[key], client.AcquireOptions{Wait: wait, Lease: lease})
+	outcome, g, err := c.acquire(ctx, r.keys[key], wait, lease)
 	op.Return = r.stamp()
-	op.Outcome = clienttest.AcquireOutcome(err)
-	if ok {
-		op.Outcome = model.Granted
-		op.Token = g.Token()
-		op.Lease = uint32(g.Lease().Milliseconds())
+	op.Outcome = outcome
+	if g != nil {
+		op.Token = g.token
+		op.Lease = uint32(lease.Milliseconds())
 	}
 	r.record(&op, err)
-	if !ok {
+	if g == nil {
 		time.Sleep(time.Millisecond) // do not spin while the service is full
 		return
 	}
@@ -118,7 +105,7 @@ func (r *liveRun) acquire(c *client.Client, process int32, random *rand.Rand) {
 	case 0:
 		return
 	case 1, 2:
-		time.Sleep(g.Lease() / 2)
+		time.Sleep(lease / 2)
 	default:
 		time.Sleep(time.Duration(random.IntN(3000)) * time.Microsecond)
 	}
@@ -133,10 +120,9 @@ func drawSeconds(random *rand.Rand) time.Duration {
 	return time.Second
 }
 
-func (r *liveRun) release(g *client.Grant, process, key int32) {
-	op := model.Op{Kind: model.Release, Client: process, Key: key, Token: g.Token(), Call: r.stamp()}
-	ending, err := g.Release(context.Background())
+func (r *liveRun) release(g *liveGrant, process, key int32) {
+	op := model.Op{Kind: model.Release, Client: process, Key: key, Token: g.token, Call: r.stamp()}
+	op.Outcome, op.Tries = g.release()
 	op.Return = r.stamp()
-	op.Outcome, op.Tries = clienttest.ReleaseOutcome(ending, err)
-	r.record(&op, err)
+	r.record(&op, nil)
 }

@@ -20,6 +20,7 @@ import (
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": main,
+		"godriver":  goDriver,
 		"ticketbad": func() {
 			t := newTool(demuxtest.New(demuxtest.BusyForTimedOut))
 			t.program = 1

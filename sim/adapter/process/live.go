@@ -1,0 +1,214 @@
+package process
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"sync"
+	"time"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/process/internal/child"
+	"ticketing/sim/adapter/process/lines"
+)
+
+// ErrCrashed means that the client of a [Live] driver has crashed.
+var ErrCrashed = errors.New("the client crashed")
+
+const (
+	liveReadyTimeout = 20 * time.Second // how long a driver may take to print "ready", or to read a line
+	liveOverrun      = 5 * time.Second  // how much longer than its wait a caller waits for a call
+	liveStderrMax    = 16 << 10         // bytes of stderr that are kept
+)
+
+// A Live is a driver that runs in real time, on the real network. It needs no preloaded library, so it works on every
+// system. It is safe for concurrent use.
+type Live struct {
+	Traits trace.Traits // as the driver announced them
+
+	stdin  io.Writer
+	stderr tail
+	ended  context.Context // its cause is the first failure, or context.Canceled after Close
+	end    context.CancelCauseFunc
+	reap   func() // kills the driver and waits for it; may be called again
+
+	mu   sync.Mutex
+	last uint64
+	open map[uint64]liveCall
+}
+
+type liveCall struct {
+	canReturn func(lines.Outcome) bool
+	returned  chan lines.Return
+}
+
+// StartLive starts a driver and waits until it is ready, or until ctx ends. command is as for [Open]. The caller must
+// call Connect once, and Close at the end.
+func StartLive(ctx context.Context, command string) (*Live, error) {
+	l := &Live{open: map[uint64]liveCall{}}
+	l.ended, l.end = context.WithCancelCause(context.Background())
+	stdout, err := l.launch(command)
+	if err != nil {
+		return nil, fmt.Errorf("the driver does not start: %w", err)
+	}
+
+	ready := make(chan struct{})
+	go func() { l.end(l.read(stdout, ready)) }()
+	select {
+	case <-ready:
+		return l, nil
+	case <-ctx.Done():
+		l.Close()
+		return nil, context.Cause(ctx)
+	case <-time.After(liveReadyTimeout):
+		l.end(errNotReady)
+	case <-l.ended.Done():
+	}
+	return nil, l.Close()
+}
+
+func (l *Live) launch(command string) (stdout io.Reader, err error) {
+	argv := Argv(command)
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Stderr = &l.stderr
+	cmd.WaitDelay = time.Second
+	if l.stdin, err = cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if stdout, err = cmd.StdoutPipe(); err != nil {
+		return nil, err
+	}
+	stop, err := child.Launch(cmd)
+	if err != nil {
+		return nil, err
+	}
+
+	l.reap = sync.OnceFunc(func() {
+		stop()
+		cmd.Wait()
+	})
+	context.AfterFunc(l.ended, l.reap) // which unblocks reads and writes
+	return stdout, nil
+}
+
+// read handles the driver's output, and returns why it has stopped doing so.
+func (l *Live) read(stdout io.Reader, ready chan<- struct{}) (err error) {
+	in := bufio.NewScanner(stdout)
+	if in.Scan() {
+		if l.Traits, err = lines.ParseReady(in.Text()); err != nil {
+			return err
+		}
+		close(ready)
+	}
+	worked := false
+	for ; in.Err() == nil && in.Scan(); worked = true {
+		if err := l.finish(in.Text()); err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case in.Err() != nil:
+		return fmt.Errorf("cannot read a line of the driver: %w", in.Err())
+	case worked:
+		return fmt.Errorf("%w: its driver exited", ErrCrashed)
+	}
+	return withRemedy(child.ErrExited)
+}
+
+// finish passes a "ret" line to its call.
+func (l *Live) finish(line string) error {
+	r, err := lines.ParseReturn(line)
+	if err != nil {
+		return err
+	}
+	if r.Outcome == lines.Crashed {
+		return fmt.Errorf("%w: %s", ErrCrashed, printable(line))
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	call, ok := l.open[r.Op]
+	if !ok || !call.canReturn(r.Outcome) {
+		return fmt.Errorf("unexpected line %.120q: no open call can have this outcome", line)
+	}
+	delete(l.open, r.Op)
+	call.returned <- r
+	return nil
+}
+
+// send writes a line. Only a driver that has exited makes that fail, which read reports.
+func (l *Live) send(line string) {
+	stuck := time.AfterFunc(liveReadyTimeout, func() { l.end(errors.New("the driver does not read its stdin")) })
+	defer stuck.Stop()
+	io.WriteString(l.stdin, line+"\n")
+}
+
+// Connect creates the client. The secret and the addresses must not contain white space.
+func (l *Live) Connect(secret string, addrs []string) { l.send(lines.New(secret, addrs)) }
+
+// Acquire requests a lock. If ctx ends first, it cancels the call, provided that the client supports that.
+//
+// A call returns [lines.Failed] if the driver fails, or has not answered 5 seconds after the wait. That is not held
+// against the client, because real time proves nothing on a busy machine.
+func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duration) lines.Return {
+	op, returned := l.begin(lines.Outcome.EndsAcquire)
+	l.send(lines.Acquire(op, key, wait, lease))
+	if l.Traits.Cancel {
+		stop := context.AfterFunc(ctx, func() { l.send(lines.Cancel(op)) })
+		defer stop()
+	}
+	return l.await(op, returned, wait)
+}
+
+// Release releases the grant of the acquire with the given Op. It fails like Acquire.
+func (l *Live) Release(acquire uint64) lines.Return {
+	op, returned := l.begin(lines.Outcome.EndsRelease)
+	l.send(lines.Release(op, acquire))
+	return l.await(op, returned, 0)
+}
+
+func (l *Live) begin(canReturn func(lines.Outcome) bool) (op uint64, returned chan lines.Return) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last++
+	returned = make(chan lines.Return, 1)
+	l.open[l.last] = liveCall{canReturn: canReturn, returned: returned}
+	return l.last, returned
+}
+
+func (l *Live) await(op uint64, returned <-chan lines.Return, wait time.Duration) lines.Return {
+	select {
+	case r := <-returned:
+		return r
+	case <-l.ended.Done():
+	case <-time.After(wait + liveOverrun):
+	}
+	return lines.Return{Op: op, Outcome: lines.Failed, Text: "without an answer from the driver"}
+}
+
+// Ended reports whether the driver has failed or was closed.
+func (l *Live) Ended() bool { return l.ended.Err() != nil }
+
+// Close kills the driver. If that has failed before, Close returns why, with the end of its stderr. The error wraps
+// [ErrCrashed] if the client is at fault rather than the driver.
+func (l *Live) Close() error {
+	l.end(nil)
+	l.reap()
+	if err := context.Cause(l.ended); !errors.Is(err, context.Canceled) {
+		return withStderr(err, string(l.stderr))
+	}
+	return nil
+}
+
+// A tail is a writer that keeps the last liveStderrMax bytes.
+type tail []byte
+
+func (t *tail) Write(p []byte) (int, error) {
+	all := append(*t, p...)
+	*t = all[max(0, len(all)-liveStderrMax):]
+	return len(p), nil
+}
