@@ -52,7 +52,8 @@ func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err err
 
 	var out child.Output
 	c.child, out, err = child.Start(child.Config{
-		Library: c.driver.library, Argv: Argv(c.driver.command), Seed: s.Seed, Source: s.Source, Reserve: s.Reserve,
+		Library: c.driver.library, Argv: shellArgv(c.driver.command),
+		Seed: s.Seed, Source: s.Source, Reserve: s.Reserve,
 	})
 	for ticks := 0; err == nil; ticks++ {
 		c.effects = append(c.effects, out.Effects...)

@@ -71,7 +71,7 @@ func StartLive(ctx context.Context, command string) (*Live, error) {
 }
 
 func (l *Live) launch(command string) (stdout io.Reader, err error) {
-	argv := Argv(command)
+	argv := shellArgv(command)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stderr = &l.stderr
 	cmd.WaitDelay = time.Second

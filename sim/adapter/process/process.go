@@ -3,6 +3,7 @@
 // A driver is a small program that reads calls on stdin and passes them to the client library; see package lines. Each
 // simulated client is one such process, and a new one after a simulated crash. A preloaded library gives it the clock,
 // the network, the random numbers and the thread schedule of the simulation. That needs Linux, glibc and a C compiler.
+// [Live] runs the same driver in real time instead, on any system.
 //
 // A driver that does not start or breaks the line protocol cannot be tested, and the error says what to change. Once it
 // is ready, a crash, an endless loop or a flood of output is a failure of the client. Both quote the end of its stderr.
@@ -10,7 +11,6 @@ package process
 
 import (
 	"context"
-	"os/exec"
 	"runtime"
 
 	"ticketing/model/trace"
@@ -53,14 +53,10 @@ func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 	}, nil
 }
 
-// Argv returns the program and the arguments that run the command of a driver.
-func Argv(command string) []string {
+// shellArgv returns the program and the arguments that run the command of a driver.
+func shellArgv(command string) []string {
 	if runtime.GOOS == "windows" {
 		return []string{"cmd", "/c", command}
 	}
 	return []string{"/bin/sh", "-c", command}
 }
-
-// Launch starts a driver in real time. It and its descendants end when stop is called or, where the system allows it,
-// when this process dies.
-func Launch(cmd *exec.Cmd) (stop func(), err error) { return child.Launch(cmd) }
