@@ -67,6 +67,7 @@ func (l *link) start(config *Config) (err error) {
 		"LD_PRELOAD="+strings.TrimSpace(config.Library+" "+os.Getenv("LD_PRELOAD")),
 		// The width is fixed because the size of the environment affects addresses.
 		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x", config.Seed, in.Ino, out.Ino))
+	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // see reap
 	withFixedAddresses(func() { l.stop, err = Launch(l.cmd) })
 	return err
 }
@@ -186,8 +187,19 @@ func (l *link) close() {
 		l.stop()
 		l.stop = nil
 		l.cmd.Wait()
+		reap(l.cmd.SysProcAttr.Pgid)
 	}
 	for channel := range l.ends {
 		l.closeChannel(channel)
+	}
+}
+
+// reap waits for the orphans of a killed group, which this process has adopted. In a container without an init process,
+// each run would otherwise leave a zombie.
+func reap(group int) {
+	for {
+		if _, err := unix.Wait4(-group, nil, 0, nil); err != nil && err != unix.EINTR {
+			return
+		}
 	}
 }

@@ -200,6 +200,9 @@ func TestScripts(t *testing.T) {
 		exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", p.Pid()))
 		require.NoError(t, err)
 		require.Equal(t, "program", filepath.Base(exe))
+
+		p.Close()
+		require.NoDirExists(t, fmt.Sprintf("/proc/%d", p.Pid()), script)
 	}
 }
 
