@@ -87,7 +87,8 @@ func (c *client) checkAllReturned() {
 }
 
 // determinate: Without faults, cancellations and short deadlines, no call is Indeterminate. A delay beyond the client's
-// patience counts as a fault, and so does reaching a follower, unless the client checks the leader first.
+// patience counts as a fault, and so does reaching a follower, unless the client checks the leader first. On wire
+// 0.4, a follower excuses only the loss of its own connection.
 
 func (c *client) checkDeterminate(e *trace.Event, k *call) {
 	if c.faulty || c.troubled || !k.sent {
@@ -97,7 +98,7 @@ func (c *client) checkDeterminate(e *trace.Event, k *call) {
 	if !e.Outcome.InDoubt() {
 		return
 	}
-	if n := c.conn(k.conn); n == nil || !c.excused(n) {
+	if n := c.conn(k.conn); n == nil || !n.dismissed && !c.excused(n) {
 		c.fail(determinate, some(trace.FrameSent), "there was no fault and no cancel, and nothing has timed out")
 	}
 }

@@ -72,7 +72,9 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 	case trace.ReplyRead:
 		c.delivered(e, n)
 	case trace.ConnClosed:
-		n.excused = n.excused || n.dismissed
+		if n.dismissed {
+			c.excuse(n)
+		}
 		c.checkKeptOpen(n)
 		c.wentDown(n)
 	case trace.ConnEnded:

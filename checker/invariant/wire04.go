@@ -60,7 +60,7 @@ func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
 		o.owed = false // the client does not say how long it pauses before the next try
 	}
 	n.dismissed = true
-	c.troubled = true
+	c.troubled = c.troubled || e.Frame == wire.OpIndeterminate
 	c.doubtLeader()
 
 	switch {

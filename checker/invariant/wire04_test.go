@@ -21,7 +21,7 @@ func TestWire04(t *testing.T) {
 		"": {
 			"[A 1], read M id=1, step, [A 2], read T id=2 owner=2, timed-out, end",
 			"[A 1], read E id=1, step, lose, step, not-sent, end",
-			"[A 1], acquire op=6, write A op=6 id=2 owner=2, read M id=1, hang up",
+			"[A 1], acquire op=6, write A op=6 id=2 owner=2, sent A id=2 owner=2, read M id=1, indeterminate op=6, hang up",
 			"[A 1], read E id=1 word=bad_key, not-sent, step, end",
 			"[A 1], read I id=1, indeterminate, step, end",
 			"[A 1], read A id=9, hang up, indeterminate, step, lose, step, end",
@@ -59,6 +59,10 @@ func TestWire04(t *testing.T) {
 			"[A 1], read I id=1, not-sent",
 			"[A 1], read M id=1, step, [A 2], not-sent",
 			"[R 2], read I id=2, step, write R id=3, sent R id=3, read M id=3, not-sent op=2",
+		},
+		"determinate": {
+			"[A 1], read M id=1, step, dial conn=2 node=1, write A conn=2 id=1 owner=2, sent A conn=2 id=1 owner=2, " +
+				"hang up conn=2, indeterminate",
 		},
 		"orphan": {"[A 1], read A id=9, write R id=2"},
 	} {
