@@ -70,9 +70,25 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	related := r.findRelated(r.event(evidence[0].Event), f)
 	if f.Omission {
 		related = r.add(KindWant, f.Notes[0], f.Event.Client, []int{evidence[0].Event, related})
+	} else if f.Event.Kind == trace.RunEnded && related > 0 && r.event(related).raw.Kind <= trace.CloseCalled {
+		related = r.add(KindWant, f.Notes[0], r.event(related).raw.Client, r.fateOf(related))
 	}
 	evidence[1].Event = related
 	return evidence
+}
+
+// fateOf returns the events that show how far a call got that never returns: the call, its latest request, and the
+// latest fault on the connection of that request.
+func (r *Recorder) fateOf(call int) []int {
+	e := &r.event(call).raw
+	frame := since(call, r.index.get(lastFrame, e.Client, uint64(e.Op)))
+	if frame == 0 {
+		return []int{call}
+	}
+	fault := r.findLast(r.index.count, func(o *trace.Event) bool {
+		return o.Kind == trace.FaultInjected && o.Client == e.Client && o.Conn == r.event(frame).raw.Conn
+	})
+	return []int{call, frame, fault}
 }
 
 // findRelated returns the event before e that f.Related and f.RelatedStep describe, or 0. Among several, it prefers a

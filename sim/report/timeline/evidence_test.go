@@ -160,6 +160,21 @@ func TestReplyToAnother(t *testing.T) {
 	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
 }
 
+func TestCallThatNeverReturns(t *testing.T) {
+	r := NewRecorder()
+	emit := r.Config(sim.Config{}).Event
+	for _, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1},
+		{Kind: trace.FaultInjected, Conn: 1},
+		{Kind: trace.FaultInjected, Conn: 2},
+	} {
+		emit(&e)
+	}
+	f := &trace.Failure{Event: trace.Event{Kind: trace.RunEnded}, Related: trace.AcquireCalled, Notes: []string{"never"}}
+	require.Equal(t, []int{1, 2, 3}, r.event(r.invariantEvidence(f)[1].Event).Causes)
+}
+
 // forgetful is a client that always reports an empty leader hint.
 type forgetful struct{ *demux.Machine }
 
