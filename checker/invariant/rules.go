@@ -365,8 +365,8 @@ func (c *client) checkNotGranted(e *trace.Event, k *call) {
 	switch {
 	case k.reply.frame == wire.OpTimedOut, k.reply.frame == wire.OpBusy:
 		c.checkReplyUsed(k)
-	case k.answered(), k.sent && c.input.cause.frame == wire.OpTimedOut:
-		c.checkMatch(e, k)
+	case k.answered(), k.sent && c.input.cause.kind == trace.ReplyRead:
+		c.checkMatch(e, k) // blames the frame that the client has taken for a denial
 	default:
 		c.checkNotSent(k)
 	}
@@ -375,7 +375,7 @@ func (c *client) checkNotGranted(e *trace.Event, k *call) {
 func (c *client) checkNotWithdrawn(r *request) {
 	if r.withdrawn {
 		r.withdrawn = false
-		c.fail(notSent, some(trace.OutcomeReached), "its caller was told that it had not been sent")
+		c.fail(notSent, some(trace.OutcomeReached), "its call has ended as if it had not been sent")
 	}
 }
 

@@ -14,6 +14,8 @@ func TestVagueOutcomes(t *testing.T) {
 		{"[sent], [granted], expired", "not-sent committed"},
 		{"[sent], lose, expired", "ends-sent"},
 		{"[sent], read T owner=2, expired", "match"},
+		{"[sent], read ?, expired", "fatal"},
+		{"[sent], read M, hang up, expired", "ends-sent"},
 		{"[sent], read B, expired", "busy"},
 		{"[sent], read A, expired", "match"},
 		{"acquire, expired, dial, open, write A, sent A", "not-sent"},

@@ -56,9 +56,11 @@ func positionOf(e *trace.Event) framePosition {
 
 // An openCall is a call that has not returned. Several can share one release operation.
 type openCall struct {
-	client int16
-	index  int32
-	op     trace.OpID
+	client   int16
+	index    int32
+	op       trace.OpID
+	owner    trace.Owner // of the latest request of an acquire
+	timedOut bool        // a T was delivered for that owner
 }
 
 // An ownerOp links an owner to the index of its acquire in the history. A late grant is found by its owner, because the
@@ -191,7 +193,7 @@ var outcomes = [...]model.Outcome{
 	trace.Released:      model.Released,
 	trace.NotFound:      model.NotFound,
 	trace.Closed:        0,
-	trace.Expired:       model.NotSent, // no effect, and no proof that the lock was held
+	trace.Expired:       model.NotSent, // without a T, there is no proof that the lock was held
 	trace.Refused:       model.NotSent,
 	trace.Declined:      model.Indeterminate, // the caller learns no token
 	trace.Failed:        model.Indeterminate,
@@ -203,13 +205,16 @@ func (r *Recorder) complete(e *trace.Event) {
 	if at < 0 {
 		return // a Close, or an outcome without a call, which an invariant reports
 	}
-	index := r.calls[at].index
+	index, out := r.calls[at].index, outcomes[e.Outcome]
+	if e.Outcome == trace.Expired && r.calls[at].timedOut {
+		out = model.TimedOut
+	}
 	r.calls = slices.Delete(r.calls, at, at+1)
 
 	op := &r.h.Ops[index]
 	// The callers of a shared release can get different outcomes. A definite outcome takes precedence.
 	certain := op.Outcome == model.Released || op.Outcome == model.NotFound
-	if out := outcomes[e.Outcome]; op.Outcome == 0 || out != model.NotSent && !certain {
+	if op.Outcome == 0 || out != model.NotSent && !certain {
 		op.Outcome = out
 	}
 	op.Return = r.stamp(e.At)
@@ -264,8 +269,9 @@ func (r *Recorder) written(e *trace.Event) {
 	switch {
 	case e.Key == trace.None: // the handshake, or the release of a forged grant of an unknown key
 	case e.Frame == wire.OpAcquire:
-		for _, c := range r.calls {
-			if c.client == e.Client && c.op == e.Op {
+		for i := range r.calls {
+			if c := &r.calls[i]; c.client == e.Client && c.op == e.Op {
+				c.owner = e.Owner
 				r.owners = append(r.owners, ownerOp{owner: e.Owner, index: c.index, lease: e.Lease})
 			}
 		}
@@ -285,7 +291,7 @@ func (r *Recorder) written(e *trace.Event) {
 	}
 }
 
-// reply records the results that no caller sees: those of lane releases, and late grants.
+// reply records the results that no caller sees: those of lane releases, late grants, and the T behind Expired.
 func (r *Recorder) reply(e *trace.Event) {
 	switch e.Frame {
 	case wire.OpReleased, wire.OpNotFound:
@@ -302,6 +308,11 @@ func (r *Recorder) reply(e *trace.Event) {
 			op.Outcome = model.NotFound
 		}
 		r.drop(o)
+	case wire.OpTimedOut:
+		for i := range r.calls {
+			c := &r.calls[i]
+			c.timedOut = c.timedOut || c.client == e.Client && c.owner == e.Owner
+		}
 	case wire.OpGranted:
 		r.grants = append(r.grants, e.Token)
 		for _, g := range r.owners {
