@@ -79,12 +79,19 @@ HOOK int pselect(int limit, fd_set *in, fd_set *out, fd_set *urgent, const struc
     return select_until(limit, in, out, urgent, deadline_in(timeout));
 }
 
+static bool is_file(int fd) {
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
+}
+
 // await_input waits until fd may be read. It returns false if the socket's receive timeout comes first.
 static bool await_input(int fd, int flags) {
     if (!self || !may_block(fd, flags)) return true;
     struct sock *s = sock_of(fd);
     if (s) return wait_fd(fd, POLLIN, sock_read_deadline(s));
 
+    // The files that a runtime reads differ between machines, and must not affect the schedule.
+    if (is_file(fd)) return true;
     // Only another process can end this wait, as when a shell reads the output of a command. That takes real time.
     if (fd != STDIN_FILENO && thread_alone()) return true;
     return wait_fd(fd, POLLIN, NEVER);
