@@ -109,6 +109,9 @@ func (c *client) called(e *trace.Event) {
 		k.key = int32(e.Key)
 		k.lease = e.Lease
 		k.recovery = e.Recovery
+		if c.config.Traits.StrictWait && e.Wait > 0 {
+			k.waitEnd = c.atLeast(millis(e.Wait))
+		}
 		if e.Deadline != 0 {
 			k.deadline = c.atLeast(e.Deadline)
 			k.patience = min(k.patience, k.deadline)
@@ -211,6 +214,9 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 	case k.reply.frame == wire.OpGranted:
 		g := c.addGrant(name{id: k.reply.token, key: k.key, release: true})
 		c.addOrphan(g, e.Outcome == trace.Declined && !g.written && !k.suspect && c.laneHasRoom())
+		if e.Outcome == trace.Declined && g.written {
+			c.exercise(orphaned) // it was handed back before the call returned
+		}
 	case !k.sent && !c.withdraws(e.Outcome) || k.suspect:
 		c.unseen = true
 	}
@@ -517,7 +523,7 @@ func (c *client) wentDown(n *conn) {
 	if n.down {
 		return
 	}
-	if c.excused(n) {
+	if c.excused(n) || c.cutsWait(n) {
 		c.forgetUnread(n)
 	}
 	if n.hinted && !n.proven {

@@ -90,7 +90,7 @@ func (c *client) checkReply(k *call, n *conn, rules Set) {
 
 // checkReplyUsed forbids Indeterminate for a call whose reply came in time.
 func (c *client) checkReplyUsed(k *call) {
-	if !k.answered() || k.unread || k.ambiguous || k.cancelled || c.closing || c.fast >= k.patience {
+	if !k.answered() || k.unread || k.ambiguous || k.cancelled || c.closing || c.fast >= k.patience || c.waitIsOver(k) {
 		return
 	}
 	if n := c.conn(k.conn); n == nil || !c.excused(n) {
@@ -136,7 +136,7 @@ func mostSpecific(rules Set) id {
 // A client may close a connection that is idle, unless an L is all that can have prompted it.
 func (c *client) checkKeptOpen(n *conn) {
 	in := &c.input
-	if in.conn != n.id || !c.reads(n) || c.excused(n) {
+	if in.conn != n.id || !c.reads(n) || c.excused(n) || c.cutsWait(n) {
 		return
 	}
 	inUse := slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id })

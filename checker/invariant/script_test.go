@@ -176,6 +176,7 @@ var options = map[string]func(*Config){
 	"every node": func(c *Config) { c.Traits.EveryNode = true },
 	"no check":   func(c *Config) { c.Traits.ChecksLeader = false },
 	"detached":   func(c *Config) { c.Traits.DetachedRelease = true },
+	"strict":     func(c *Config) { c.Traits.StrictWait = true },
 	"redials":    func(c *Config) { c.Traits.Redials = true },
 	"lane of 2":  func(c *Config) { c.Traits.Lane = 2 },
 	"drift":      func(c *Config) { c.ClientDriftPPM = 100_000 },

@@ -83,6 +83,7 @@ type call struct {
 	limit    trace.Time // slow clock: when it must have returned
 	patience trace.Time // fast clock: from when the client may give it up
 	deadline trace.Time // fast clock: from when the caller's own deadline may have passed, or trace.Never
+	waitEnd  trace.Time // fast clock: from when its wait may be over; 0 without a wait or trace.Traits.StrictWait
 
 	reply     cause // the matching reply, if one was delivered
 	replyRule id    // the rule that is broken if the call ignores that reply
@@ -283,6 +284,15 @@ func (c *client) reads(n *conn) bool { return !n.down && !n.spoiled && !c.closin
 func (c *client) ready(n *conn) bool {
 	return c.reads(n) && !n.writing &&
 		!slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id && r.key < 0 })
+}
+
+// waitIsOver reports whether a client with a strict wait may give up k.
+func (c *client) waitIsOver(k *call) bool { return k.waitEnd != 0 && c.fast >= k.waitEnd }
+
+// cutsWait reports whether such a client may close n to give up an acquire.
+func (c *client) cutsWait(n *conn) bool {
+	return c.config.Traits.StrictWait &&
+		slices.ContainsFunc(c.calls, func(k call) bool { return k.conn == n.id && c.waitIsOver(&k) })
 }
 
 // excuse allows the client to close n: in this step or, if it has slack, from now on.

@@ -72,3 +72,17 @@ func TestWire04(t *testing.T) {
 		}
 	}
 }
+
+func TestStrictWait(t *testing.T) {
+	const two = "acquire wait=100, dial, open, write A, sent A, acquire op=6, write A op=6 owner=2, sent A owner=2, "
+	for script, want := range map[string]string{
+		"strict: " + two + "hang up at=100ms, indeterminate":       "determinate",
+		"strict: forge, " + two + "read T at=100ms, indeterminate": "",
+		"strict: forge, " + two + "read T at=99ms, indeterminate":  "values",
+		"strict: " + two + "read T at=100ms, hang up":              "",
+		"strict: " + two + "read T at=99ms, hang up":               "values",
+		two + "read T at=100ms, hang up":                           "values",
+	} {
+		require.Equal(t, want, broken(check(t, script)), script)
+	}
+}

@@ -53,6 +53,9 @@ type Traits struct {
 	// Redials says that after a connection that has worked, the client dials the same node again unless it has a hint.
 	// Only then can the trace show that it has forgotten a hint.
 	Redials bool
+	// StrictWait says that the client gives up an acquire as soon as its wait is over, without any Patience for the reply.
+	// That excuses a close or an ignored reply at that time. It does not excuse a needless Indeterminate.
+	StrictWait bool
 
 	// The optional parts of the client's API.
 	Cancel          bool // calls can be cancelled

@@ -5,7 +5,8 @@ use ticketing::{BrokerMode, ReleaseOutcome, Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe, runtime::Builder, task::AbortHandle, task::JoinHandle};
 
 /// The limits are the crate's RELEASE_RETRY_WINDOW, RELEASE_ATTEMPT_TIMEOUT, HANDSHAKE_TIMEOUT and BACKOFF_MAX.
-const READY: &str = "ready wire=0.4 cancel every-node overrun=5000 patience=2000 patience-max=10000 backoff-max=3200";
+const READY: &str =
+    "ready wire=0.4 cancel every-node strict-wait overrun=5000 patience=2000 patience-max=10000 backoff-max=3200";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());

@@ -19,7 +19,7 @@ const numberMax = 3_600_000
 // required. Each but build sets the field of [trace.Traits] with the same name.
 //
 //	wire=0.3 or wire=0.4
-//	cancel detached-release repeated-release every-node checks-leader redials regrant
+//	cancel detached-release repeated-release every-node checks-leader redials strict-wait regrant
 //	slack=100 overrun=10000 patience=1000 patience-max=0   milliseconds; these are the defaults
 //	backoff-min=0 backoff-max=5000 lane-timeout=0          likewise
 //	lane=0                                                 a count
@@ -66,6 +66,7 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"every-node":       &t.EveryNode,
 		"checks-leader":    &t.ChecksLeader,
 		"redials":          &t.Redials,
+		"strict-wait":      &t.StrictWait,
 		"regrant":          &t.Regrant,
 		"slack":            &t.Slack,
 		"overrun":          &t.Overrun,
