@@ -80,7 +80,7 @@ func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
 	}
 }
 
-// moved, backoff: M, E not_active and E no_leader settle one request as not executed. Its call may be sent again, paced.
+// moved, backoff: M, E not_active and E no_leader settle one request as not executed. A paced retry may follow.
 // fatal: Any other E fails its call.
 // no-resend: After I, an acquire is Indeterminate. A release may always be sent again.
 

@@ -21,7 +21,8 @@ func TestWire04(t *testing.T) {
 		"": {
 			"[A 1], read M id=1, step, [A 2], read T id=2 owner=2, timed-out, end",
 			"[A 1], read E id=1, step, lose, step, not-sent, end",
-			"[A 1], acquire op=6, write A op=6 id=2 owner=2, sent A id=2 owner=2, read M id=1, indeterminate op=6, hang up",
+			"[A 1], acquire op=6, write A op=6 id=2 owner=2, sent A id=2 owner=2, " +
+				"read M id=1, indeterminate op=6, hang up",
 			"[A 1], read E id=1 word=bad_key, not-sent, step, end",
 			"[A 1], read I id=1, indeterminate, step, end",
 			"[A 1], read A id=9, hang up, indeterminate, step, lose, step, end",
