@@ -217,9 +217,10 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 		if e.Outcome == trace.Declined && g.written {
 			c.exercise(orphaned) // it was handed back before the call returned
 		}
-	case !k.sent && !c.withdraws(e.Outcome) || k.suspect:
+	case !k.sent && !c.withdraws(e.Outcome):
 		c.unseen = true
 	}
+	c.unseen = c.unseen || k.suspect && !k.release
 }
 
 // withdraws reports whether an acquire that ends with o before it is written must never be written. Behind a write that

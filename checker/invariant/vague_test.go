@@ -44,3 +44,9 @@ func TestVagueOutcomes(t *testing.T) {
 		require.Equal(t, tt.broken, broken(check(t, tt.script)), tt.script)
 	}
 }
+
+// A client that has ignored one unmatched reply takes the next for a request that is still in its buffer.
+func TestLateFrameOfSuspectCall(t *testing.T) {
+	script := "slack: acquire, dial, open, forge, read T owner=2, step, read A at=1s, granted, write A, sent A"
+	require.Equal(t, "unmatched", broken(check(t, script)))
+}
