@@ -2,8 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,8 +17,6 @@ import (
 // An entry is a [trace.Failure.ID] or its leading parts: "cancel" accepts every violation of that rule. The entries
 // are sorted and separated by commas. The zero value accepts nothing.
 type Known string
-
-const knownBytesMax = 64 << 10
 
 var knownEntry = regexp.MustCompile(`^[a-z0-9-]+(:[a-z0-9.-]+){0,2}$`)
 
@@ -47,28 +43,6 @@ func ParseKnown(text string) (Known, error) {
 		}
 	}
 	return KnownOf(entries...), nil
-}
-
-// LoadKnown reads a file of up to 64 KiB in the format of [ParseKnown]. Its errors include the name.
-func LoadKnown(name string) (Known, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, knownBytesMax+1))
-	if err != nil {
-		return "", err
-	}
-	if len(text) > knownBytesMax {
-		return "", fmt.Errorf("%s: more than %d bytes", name, knownBytesMax)
-	}
-
-	k, err := ParseKnown(string(text))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", name, err)
-	}
-	return k, nil
 }
 
 // Entries returns the entries of k.

@@ -4,6 +4,7 @@ import (
 	"os"
 
 	"ticketing/sim"
+	"ticketing/sim/sweep"
 )
 
 const knownFlagHelp = "Accept the violations whose IDs are in FILE, one per line, and fail only on others. A sweep " +
@@ -23,6 +24,6 @@ func (k *knownFlag) UnmarshalText(text []byte) (err error) {
 			return nil
 		}
 	}
-	k.list, err = sim.LoadKnown(string(text))
+	k.list, err = sweep.LoadKnown(string(text))
 	return err
 }

@@ -50,7 +50,7 @@ type Options struct {
 	Nodes, Clients, Keys int
 	// Faults is a list such as "drop=0.2,leader-change,others=0"; see [sim.Config]. The seed draws whatever it omits.
 	Faults string
-	// Known lists the violations that do not fail the test; see [sim.LoadKnown].
+	// Known lists the violations that do not fail the test; see [sweep.LoadKnown].
 	Known sim.Known
 	// First is the first seed.
 	First uint64

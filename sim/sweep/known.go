@@ -1,11 +1,38 @@
 package sweep
 
 import (
+	"fmt"
+	"io"
 	"maps"
+	"os"
 	"slices"
 
 	"ticketing/sim"
 )
+
+const knownBytesMax = 64 << 10
+
+// LoadKnown reads a file of up to 64 KiB in the format of [sim.ParseKnown]. Its errors include the name.
+func LoadKnown(name string) (sim.Known, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, knownBytesMax+1))
+	if err != nil {
+		return "", err
+	}
+	if len(text) > knownBytesMax {
+		return "", fmt.Errorf("%s: more than %d bytes", name, knownBytesMax)
+	}
+
+	k, err := sim.ParseKnown(string(text))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	return k, nil
+}
 
 // Occurrences says which runs showed one of [sim.Result.Violations].
 type Occurrences struct {
