@@ -1,0 +1,123 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+// A driver is what the page says about one client.
+type driver struct {
+	Name    string
+	About   string
+	Defects []defect
+	Sweep   *sweep.Chunk
+
+	known    sim.Known
+	problems []string // why the results must not be published
+}
+
+// A defect is a description with its replay file.
+type defect struct {
+	Name, Title, Text string
+	Replay            *replay.File
+	Command           string // runs Replay
+}
+
+// testDriver builds and tests the driver in dir.
+func testDriver(ctx context.Context, dir string) (*driver, error) {
+	d, err := load(dir)
+	if err != nil {
+		return nil, err
+	}
+	if out, err := exec.CommandContext(ctx, path.Join(dir, "build")).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("build: %w\n%s", err, out)
+	}
+	a, err := process.Open(ctx, path.Join(dir, "run"))
+	if err != nil {
+		return nil, err
+	}
+	d.replayDefects(a)
+	return d, d.sweep(ctx, a, seeds)
+}
+
+// load reads the files of the driver in dir.
+func load(dir string) (*driver, error) {
+	about, err := os.ReadFile(path.Join(dir, "about.md"))
+	if err != nil {
+		return nil, err
+	}
+	d := &driver{Name: path.Base(dir), About: strings.TrimSpace(string(about))}
+	if d.known, err = sweep.LoadKnown(path.Join(dir, "known.txt")); err != nil {
+		return nil, err
+	}
+
+	names, err := filepath.Glob(path.Join(dir, "defects", "*.md"))
+	for _, name := range names {
+		found, err := loadDefect(strings.TrimSuffix(name, ".md"))
+		if err != nil {
+			return nil, err
+		}
+		d.Defects = append(d.Defects, found)
+	}
+	return d, err
+}
+
+// loadDefect reads the two files whose names start with stem.
+func loadDefect(stem string) (defect, error) {
+	text, err := os.ReadFile(stem + ".md")
+	if err != nil {
+		return defect{}, err
+	}
+	file, err := replay.Load(stem + ".replay")
+	if err != nil {
+		return defect{}, err
+	}
+	title, body, _ := strings.Cut(string(text), "\n")
+	return defect{
+		Name:    filepath.Base(stem),
+		Title:   strings.TrimPrefix(title, "# "),
+		Text:    strings.TrimSpace(body),
+		Replay:  file,
+		Command: report.ReplayCommand(stem+".replay", file.Spec),
+	}, nil
+}
+
+// replayDefects notes a problem for each replay file that does not show its violation.
+func (d *driver) replayDefects(a *adapter.Adapter) {
+	s := sweep.NewSession(a)
+	defer s.Close()
+	for _, x := range d.Defects {
+		_, res, _ := x.Replay.Replay(s, sim.Config{}) // A run that diverges can still show the defect.
+		if !s.Runs(x.Replay.Spec) || res.Verdict != sim.Violation || !x.Replay.Expects(res) {
+			d.problems = append(d.problems, fmt.Sprintf("%s: %s no longer shows:\n%s", d.Name, x.Name, x.Command))
+		}
+	}
+}
+
+// sweep runs the first n seeds, and notes a problem if one fails in a way that is not known.
+func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err error) {
+	d.Sweep, err = sweep.Run(ctx, sweep.Options{
+		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
+	})
+	if d.Sweep.Failed() > 0 {
+		var b strings.Builder
+		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
+		report.WriteFindings(&b, sweep.Group(d.Sweep.Findings))
+		d.problems = append(d.problems, b.String())
+	}
+	return cmp.Or(err, ctx.Err())
+}

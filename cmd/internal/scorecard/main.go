@@ -1,0 +1,90 @@
+// Command scorecard generates sim/adapter/drivers/SCORECARD.md. Run it from the root of the module:
+//
+//	go run ./cmd/internal/scorecard [-check]
+//
+// It builds and sweeps each driver, and replays its defects. The directory of a driver has these files:
+//
+//	build, run            scripts that build and start it
+//	about.md              a paragraph on the client
+//	known.txt             the violations that have been investigated; see sim.Known
+//	defects/NAME.md       a title, what a caller sees, what it assumes of the server, whether it shows in real time
+//	defects/NAME.replay   a shrunk run that shows the defect
+//
+// The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
+// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds. The status
+// is 2 if a driver cannot be tested.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path"
+	"syscall"
+)
+
+const (
+	driversDir = "sim/adapter/drivers"
+	pageFile   = driversDir + "/SCORECARD.md"
+	seeds      = 300 // of each driver
+)
+
+func main() {
+	check := flag.Bool("check", false, "compare with the existing page instead of writing it")
+	flag.Parse()
+	if flag.NArg() > 0 {
+		flag.Usage()
+		os.Exit(2)
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	problems, err := run(ctx, *check)
+	stop()
+	for _, p := range problems {
+		fmt.Println(p)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "scorecard:", err)
+		os.Exit(2)
+	}
+	if len(problems) > 0 {
+		os.Exit(1)
+	}
+}
+
+// run writes or checks the page, and returns the reasons for status 1.
+func run(ctx context.Context, check bool) (problems []string, err error) {
+	entries, err := os.ReadDir(driversDir)
+	if err != nil {
+		return nil, errors.Join(err, errors.New("run this command from the root of the module"))
+	}
+	var drivers []*driver
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		fmt.Fprintln(os.Stderr, "testing", entry.Name())
+		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()))
+		if err != nil {
+			return problems, fmt.Errorf("%s: %w", entry.Name(), err)
+		}
+		drivers = append(drivers, d)
+		problems = append(problems, d.problems...)
+	}
+
+	page, err := render(drivers)
+	if err != nil || len(problems) > 0 {
+		return problems, err
+	}
+	if !check {
+		return nil, os.WriteFile(pageFile, page, 0o666)
+	}
+	old, err := os.ReadFile(pageFile)
+	if changes := compare(old, page); err == nil && changes != "" {
+		problems = append(problems, changes+"To accept this, run: go run ./cmd/internal/scorecard")
+	}
+	return problems, err
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/replay"
+)
+
+func TestDefectAndItsFix(t *testing.T) {
+	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Scenario: "calm"})
+	require.NoError(t, err)
+	d := &driver{Name: "faulty", Defects: []defect{{Name: "busy", Replay: file}}}
+
+	require.NoError(t, d.sweep(t.Context(), faulty, 10))
+	require.Len(t, d.problems, 1, "nothing is known")
+
+	d.problems = nil
+	d.known = sim.KnownOf(d.Sweep.ViolationIDs()...)
+	d.replayDefects(faulty)
+	require.NoError(t, d.sweep(t.Context(), faulty, 10))
+	require.Empty(t, d.problems)
+	page, err := render([]*driver{d})
+	require.NoError(t, err)
+	require.Contains(t, string(page), "| `values` | **broken** <sub>")
+	require.Contains(t, string(page), "`reference-model:values` **broken**")
+
+	d.replayDefects(core.Default)
+	require.Len(t, d.problems, 1, "the defect is gone")
+}
+
+func TestOnlyCountsMayChange(t *testing.T) {
+	old := []byte("| held <sub>3</sub> | held <sub>4</sub> |\n")
+	require.Empty(t, compare(old, []byte("| held <sub>5</sub> | held <sub>6</sub> |\n")))
+	require.NotEmpty(t, compare(old, []byte("| held <sub>3</sub> | **broken** <sub>4</sub> |\n")))
+}
+
+func TestPageHasEveryDefect(t *testing.T) {
+	t.Chdir("../../..")
+	page, err := os.ReadFile(pageFile)
+	require.NoError(t, err)
+	scripts, err := filepath.Glob(driversDir + "/*/run")
+	require.NoError(t, err)
+	require.NotEmpty(t, scripts)
+	for _, script := range scripts {
+		d, err := load(filepath.Dir(script))
+		require.NoError(t, err)
+		for _, x := range d.Defects {
+			require.True(t, bytes.Contains(page, []byte(x.Text)), "%s changed: go run ./cmd/internal/scorecard", x.Name)
+		}
+	}
+}

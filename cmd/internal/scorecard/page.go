@@ -1,0 +1,69 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"ticketing/checker/invariant"
+	"ticketing/sim"
+)
+
+//go:embed page.md.tmpl
+var pageText string
+
+var pageTemplate = template.Must(template.New("page").Parse(pageText))
+
+func render(drivers []*driver) ([]byte, error) {
+	var b bytes.Buffer
+	err := pageTemplate.Execute(&b, map[string]any{"Drivers": drivers, "Rules": invariant.IDs, "Seeds": seeds})
+	return b.Bytes(), err
+}
+
+// smallPrint matches the counts of seeds, which nearly every change to the simulator moves.
+var smallPrint = regexp.MustCompile(` <sub>[^<]*</sub>`)
+
+// compare returns the differences between two pages apart from their small print, or "" if there are none.
+func compare(old, page []byte) string {
+	return string(diff.Diff(pageFile, smallPrint.ReplaceAll(old, nil), "now", smallPrint.ReplaceAll(page, nil)))
+}
+
+// Rule returns the table cell for invariant.IDs[i].
+func (d *driver) Rule(i int) string {
+	t := d.Sweep.Summary.Scorecard[i]
+	id := invariant.IDs[i]
+	shown := slices.ContainsFunc(d.Defects, func(x defect) bool { return x.Replay.Property == id })
+	switch {
+	case t.Broken > 0 || shown:
+		return brokenCell(t.Broken, t.Exercised)
+	case slices.ContainsFunc(d.known.Entries(), sim.KnownOf(id).Accepts):
+		return fmt.Sprintf("broken in other seeds <sub>0 of %d</sub>", t.Exercised)
+	case t.Status() == sim.Held:
+		return fmt.Sprintf("%s <sub>%d</sub>", sim.Held, t.Exercised-t.Partial)
+	case t.Status() == sim.PartlyChecked:
+		return fmt.Sprintf("%s <sub>%d</sub>", sim.PartlyChecked, t.Partial)
+	}
+	return string(t.Status())
+}
+
+// Others returns the table cell for the properties that are not invariants.
+func (d *driver) Others() string {
+	var cells []string
+	for _, id := range d.Sweep.ViolationIDs() {
+		if !sim.KnownOf(invariant.IDs[:]...).Accepts(id) {
+			cells = append(cells, fmt.Sprintf("`%s` %s", id, brokenCell(d.Sweep.Violations[id].Runs, d.Sweep.Seeds)))
+		}
+	}
+	return cmp.Or(strings.Join(cells, "<br>"), string(sim.Held))
+}
+
+func brokenCell(broken, of uint64) string {
+	return fmt.Sprintf("**%s** <sub>%d of %d</sub>", sim.Broken, broken, of)
+}
