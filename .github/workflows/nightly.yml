@@ -34,6 +34,24 @@ jobs:
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
+  drivers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version-file: go.mod
+      - run: exec .ci/nightly scorecard driver_determinism driver_mutants
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: results-drivers
+          path: findings
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact
   sweep:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
@@ -71,7 +89,7 @@ jobs:
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
   report:
-    needs: [cluster, sweep, mutants] # every other job; each uploads its directory "findings" as results-*
+    needs: [cluster, drivers, sweep, mutants] # every other job; each uploads its directory "findings" as results-*
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 20
