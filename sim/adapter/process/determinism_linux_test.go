@@ -16,6 +16,7 @@ import (
 var (
 	command = flag.String("driver", "", "the command that TestDeterminism and BenchmarkDriver run")
 	seeds   = flag.Uint64("seeds", 8, "number of seeds in TestDeterminism")
+	first   = flag.Uint64("first", 0, "its first seed")
 )
 
 func runnerFromFlag(t testing.TB) *sim.Runner {
@@ -37,9 +38,10 @@ func TestDeterminism(t *testing.T) {
 		require.NoError(t, err, "seed %d", seed)
 		return result.Hash
 	}
-	for seed := range *seeds {
+	for i := range *seeds {
+		seed := *first + i
 		require.Equal(t, run(seed), run(seed), "seed %d", seed)
-		if done := seed + 1; done%100 == 0 {
+		if done := i + 1; done%100 == 0 {
 			t.Logf("%d seeds", done)
 		}
 	}
