@@ -124,10 +124,19 @@ func (c *client) checkDuties(now trace.Time) {
 		}
 	}
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.owed && o.next != toWait && o.due < now {
+		o := &c.orphans[i]
+		o.owed = o.owed && !c.mayTryUnseen()
+		if o.owed && o.next != toWait && o.due < now {
 			c.orphanOverdue(o)
 		}
 	}
+}
+
+// mayTryUnseen reports whether the one try that a client owes an orphan may be stuck behind a stalled write. A client
+// that connects to every node can choose any of its connections for it.
+func (c *client) mayTryUnseen() bool {
+	return c.config.Traits.EveryNode && c.config.Traits.Lane == 0 &&
+		slices.ContainsFunc(c.conns, func(n conn) bool { return n.writing && !n.down && n.writeStart < c.slow })
 }
 
 // behindWrite reports whether d comes from a reply that the client may not get to before a write has ended. A client

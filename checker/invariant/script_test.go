@@ -178,6 +178,7 @@ var options = map[string]func(*Config){
 	"detached":   func(c *Config) { c.Traits.DetachedRelease = true },
 	"strict":     func(c *Config) { c.Traits.StrictWait = true },
 	"redials":    func(c *Config) { c.Traits.Redials = true },
+	"no lane":    func(c *Config) { c.Traits.Lane = 0 },
 	"lane of 2":  func(c *Config) { c.Traits.Lane = 2 },
 	"drift":      func(c *Config) { c.ClientDriftPPM = 100_000 },
 	"lag":        func(c *Config) { c.ClientTimerLag = trace.Second },

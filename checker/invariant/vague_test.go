@@ -27,6 +27,8 @@ func TestVagueOutcomes(t *testing.T) {
 		{"[sent], [granted], read A, declined, write R, step", ""},
 		{"[sent], [granted], read A, write R, declined, step", ""},
 		{"[sent], [granted], read A, declined, step", "orphan"},
+		{"every node: no lane: [sent], dial conn=2, block conn=2, [granted], read A at=1ms, declined, step", ""},
+		{"every node: no lane: [sent], dial conn=2, [granted], read A at=1ms, declined, step", "orphan"},
 		{"[sent], declined", "match"},
 
 		{"acquire, failed, end", ""},
