@@ -58,6 +58,7 @@ func TestCorrectServersPass(t *testing.T) {
 		"released before it existed": "leader, request R, request A, grant, free",
 		"regranted":                  "[granted], request A, regrant",
 		"denied":                     "leader, request A, T, request A owner=2, B owner=2",
+		"repeated after a denial":    "leader, request A, B, request A, grant",
 		"T on the fastest clock":     "leader, request A wait=1008, T at=1006.992ms",
 		"T after a clock jumped":     "leader, request A wait=1008, jump, T",
 		"an owner sent twice":        "leader, request A, request A, grant, request R, free, grant token=8",

@@ -148,7 +148,7 @@ func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 	if e.Owner.Client != trace.None {
 		a := s.acquire(e.Owner)
 		switch {
-		case a.denied:
+		case a.denied && a.pending == 0: // a denial is final for its request, not for a repetition of it
 			s.fail(e, Final, trace.AcquireDenied, "T or B was sent for this owner")
 		case a.pending == 0:
 			s.fail(e, LineWhole, trace.RequestRead, "no acquire with this owner is pending")
