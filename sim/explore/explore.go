@@ -28,6 +28,8 @@ const MaxDepth = 1 << 14
 type Options struct {
 	// Core creates the client core to check. It is required.
 	Core func(demux.Options) (demux.Core, error)
+	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
+	Workers int
 	// StatesMax stops the search once it has found more states than this. Each takes about 40 bytes of memory. The
 	// default is 50 million.
 	StatesMax int
@@ -61,6 +63,16 @@ type Report struct {
 	Depth     int        `json:"depth"`               // steps in the longest path
 	Limit     Limit      `json:"limit"`               // the limit that was reached, if any
 	Violation *Violation `json:"violation,omitempty"` // nil if none was found
+
+	// Rules holds the invariants that were reached: some step met the situation that they are about.
+	Rules invariant.Set `json:"-"`
+}
+
+// CollisionProbability estimates the probability that the search missed a state because it has the fingerprint of
+// another. It is TLC's "calculated (optimistic)" estimate: distinct × (generated - distinct) / 2⁶⁴.
+func (r Report) CollisionProbability() float64 {
+	generated := max(r.Steps-r.Terminal-r.Symmetric, r.States)
+	return float64(r.States) * float64(generated-r.States) / (1 << 64)
 }
 
 // A Violation is a failure and its counterexample, a path of Failure.Step steps.
