@@ -24,6 +24,7 @@ type Scenario struct {
 	Name   string
 	About  string // one line for users
 	Breaks string // the assumption that the server violates on purpose, such as "a-token"; usually empty
+	Large  bool   // a scope with so many states that it is checked only on request
 	draw   func(*builder)
 }
 

@@ -29,7 +29,7 @@ var Scopes = [...]Scenario{
 		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
 	{Name: "reconnects", draw: reconnects,
 		About: "One caller, a faulty handshake, and enough resets to use up the tries of a release."},
-	{Name: "leader-changes", draw: leaderChanges,
+	{Name: "leader-changes", Large: true, draw: leaderChanges,
 		About: "Leader-change with two changes and a reset: the largest."},
 }
 
