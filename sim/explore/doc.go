@@ -3,17 +3,30 @@
 // It runs the simulator on a scope: a small configuration with a finite workload and a budget for every fault. From
 // each reachable state it takes every enabled step with every combination of draws. After each step it checks the
 // invariants and compares the core with the reference model. It does not check linearizability, because the history is
-// not part of the state. The search is deterministic.
+// not part of the state.
 //
 // # Fingerprints
 //
-// Like TLC, the search stores only a 64-bit fingerprint of each state. With n states, the probability that a collision
-// hides one of them is about n²/2⁶⁵.
+// Like TLC, the search stores only a 64-bit fingerprint of each state. [Report.CollisionProbability] estimates the
+// probability that a collision hides a state.
 //
 // # Search order
 //
 // The search is depth-first, so it keeps full states only for the current path. The first counterexample it finds is
 // rarely the shortest, so it then looks for a shorter one by iterative deepening.
+//
+// # Workers
+//
+// Every worker searches from the initial states, and all share the set of visited states. A worker skips a state that
+// is finished. It defers one that is on the path of another worker until it has searched the siblings; if the state is
+// still not finished then, it joins the other worker there. No worker waits for work, and none hands over a state.
+//
+// A state is finished only after all its successors. A state on a cycle is therefore never finished, and some worker
+// follows the cycle until it meets its own path.
+//
+// With one worker the search is deterministic. With more, a search that reaches no limit has the same report, as long
+// as states with equal encodings behave alike; see [invariant.Checker.AppendState]. After a violation one worker
+// repeats the search, so that the counterexample is the same too. If it finds none, the first counterexample stands.
 //
 // # Livelock
 //

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 
 	"ticketing/checker/invariant"
@@ -26,21 +27,25 @@ const MaxDepth = 1 << 14
 
 // Options configures a search.
 type Options struct {
-	// Core creates the client core to check. It is required.
+	// Core creates the client core to check. It is required, and several goroutines may call it at once.
 	Core func(demux.Options) (demux.Core, error)
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
-	// StatesMax stops the search once it has found more states than this. Each takes about 40 bytes of memory. The
+	// StatesMax stops the search once it has found more states than this. Each takes up to 20 bytes of memory. The
 	// default is 50 million.
 	StatesMax int
-	// DepthMax limits the steps in a path. The default and maximum is MaxDepth.
+	// DepthMax limits the steps in a path. The default and maximum is MaxDepth. A search with a lower limit uses one
+	// worker, because the order of the search decides which paths reach the limit.
 	DepthMax int
 	// Stop, if not nil, is called every few thousand steps with the number of states found so far. It interrupts the
-	// search by returning true.
+	// search by returning true. It runs on the goroutine that called Run.
 	Stop func(states int) bool
 
 	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
+
+// depthBounded reports whether the search must find all states within DepthMax steps. MaxDepth only bounds memory.
+func (o *Options) depthBounded() bool { return o.DepthMax < MaxDepth }
 
 // A Limit is the reason why a search was cut short.
 type Limit string
@@ -124,7 +129,7 @@ func Run(scope string, o Options) (Report, error) {
 	if i < 0 {
 		return Report{}, fmt.Errorf("explore: unknown scope %q", scope)
 	}
-	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 {
+	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 || o.Workers < 0 {
 		return Report{}, errors.New("explore: Core is nil or a limit is negative")
 	}
 
@@ -138,13 +143,24 @@ func Run(scope string, o Options) (Report, error) {
 func check(newCluster func() *cluster.Cluster, p *cluster.Params, o Options) Report {
 	o.StatesMax = cmp.Or(o.StatesMax, 50_000_000)
 	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
-	s := &search{newCluster: newCluster, params: p, opts: o, stepsMax: math.MaxUint64}
-
-	s.run()
-	report := s.report
-	if report.Violation != nil {
-		s.shorten(report.Violation)
+	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
+	if o.depthBounded() {
+		o.Workers = 1
 	}
+	t := task{newCluster: newCluster, params: p, opts: o, stepsMax: math.MaxUint64}
+
+	report := t.run(o.Workers)
+	if report.Violation == nil {
+		return report
+	}
+	if o.Workers > 1 {
+		// Which violation comes first depends on the scheduler. One worker always finds the same.
+		runtime.GC() // the next search reuses the memory of the last
+		if again := t.run(1); again.Violation != nil {
+			report = again
+		}
+	}
+	t.shorten(report.Violation)
 	return report
 }
 
@@ -153,15 +169,16 @@ const shortenSteps = 20_000_000
 
 // shorten uses iterative deepening to replace v with the shortest counterexample. If it reaches a limit first, it
 // leaves v unchanged.
-func (s *search) shorten(v *Violation) {
-	s.stepsMax = shortenSteps
-	for s.opts.DepthMax = 0; s.opts.DepthMax < int(v.Step); s.opts.DepthMax++ {
-		s.run()
-		if s.report.Violation != nil {
-			*v = *s.report.Violation
+func (t task) shorten(v *Violation) {
+	t.stepsMax = shortenSteps
+	for t.opts.DepthMax = 0; t.opts.DepthMax < int(v.Step); t.opts.DepthMax++ {
+		runtime.GC()
+		r := t.run(1)
+		if r.Violation != nil {
+			*v = *r.Violation
 			break
 		}
-		if l := s.report.Limit; l == LimitStates || l == LimitStop {
+		if r.Limit == LimitStates || r.Limit == LimitStop {
 			return
 		}
 	}

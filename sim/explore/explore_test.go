@@ -60,7 +60,7 @@ func small(t *testing.T, name string) *cluster.Params {
 func TestEveryScopeKillsMutant(t *testing.T) {
 	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
-			r, err := Run(name, Options{Core: notFoundForReleased, StatesMax: 10_000})
+			r, err := Run(name, Options{Core: notFoundForReleased, Workers: 1, StatesMax: 10_000})
 			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
 			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
@@ -96,8 +96,8 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 				require.Equal(t, LimitNone, r.Limit)
 				return r, all
 			}
-			reduced, some := search(Options{})
-			full, all := search(Options{noSymmetry: true})
+			reduced, some := search(Options{Workers: 1})
+			full, all := search(Options{Workers: 1, noSymmetry: true})
 			require.LessOrEqual(t, reduced.States, full.States)
 			require.Equal(t, all, some)
 		})
@@ -166,7 +166,7 @@ func TestClientPanicIsAViolation(t *testing.T) {
 
 func TestOtherPanicPropagates(t *testing.T) {
 	require.PanicsWithValue(t, "not the client", func() {
-		check(newLockstep, small(t, "replies"), Options{Stop: func(int) bool { panic("not the client") }})
+		check(newLockstep, small(t, "replies"), Options{Workers: 1, Stop: func(int) bool { panic("not the client") }})
 	})
 }
 
@@ -215,11 +215,11 @@ func TestLimits(t *testing.T) {
 	r = check(newLockstep, p, Options{StatesMax: 1000})
 	require.Equal(t, LimitStates, r.Limit)
 	require.Equal(t, uint64(1001), r.States)
-	r = check(newLockstep, p, Options{Stop: func(int) bool { return true }})
+	r = check(newLockstep, p, Options{Workers: 1, Stop: func(int) bool { return true }})
 	require.Equal(t, LimitStop, r.Limit)
 }
 
-// BenchmarkStates visits 200,000 states of one scope.
+// BenchmarkStates visits 200,000 states of one scope. Run it with -cpu 1,2 to see how the search scales.
 func BenchmarkStates(b *testing.B) {
 	s, _ := scenario.Find("late-grant")
 	p := s.Draw(&choice.Replay{}, core.Default)

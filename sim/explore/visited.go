@@ -1,57 +1,118 @@
 package explore
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // fingerprint hashes the canonical encoding of a state.
 func fingerprint(state []byte) uint64 {
-	hash := sha256.Sum256(state)
-	return binary.LittleEndian.Uint64(hash[:])
+	return xxhash.Sum64(state)
 }
 
-// visitedSet holds the states that a search has reached, by fingerprint.
-type visitedSet struct {
-	states map[uint64]stateInfo
-	digest uint64 // sum of all fingerprints
-
-	// depthBounded makes a state count as new if it is reached by a shorter path, because successors that were beyond
-	// the depth limit may now be within it.
-	depthBounded bool
-}
-
-type stateInfo struct {
-	depth  uint16 // depth at which the state was last expanded
-	onPath bool
-}
-
-// visitResult tells the search what to do with a state.
-type visitResult uint8
+// A status says how far the search of a state has come.
+type status uint8
 
 const (
-	expand visitResult = iota // its successors must be searched
-	skip                      // it has already been searched
-	cycle                     // it is on the current path
+	unseen    status = iota // it has not been reached
+	open                    // it is on the path of a worker
+	truncated               // its successors have been searched, but some path reached the depth limit
+	finished                // every path from it has been searched to its end
 )
 
-func newVisitedSet(depthBounded bool) visitedSet {
-	return visitedSet{states: map[uint64]stateInfo{}, depthBounded: depthBounded}
+// A mark is what the search remembers about a state.
+type mark struct {
+	status status
+	height uint16 // steps in the longest path that was searched from the state, at most MaxDepth
 }
 
-// visit records that a state was reached at the given depth. If it returns expand, the state is now on the path.
-func (v *visitedSet) visit(key uint64, depth int) visitResult {
-	switch info, seen := v.states[key]; {
-	case !seen:
-		v.digest += key
-	case info.onPath:
-		return cycle
-	case !v.depthBounded || int(info.depth) <= depth:
-		return skip
+const (
+	shardCount = 256 // so many that workers rarely wait for each other
+	pageSlots  = 256
+)
+
+// visitedSet maps fingerprints to marks. It is safe for concurrent use, and the zero value is empty.
+//
+// A large set takes 15 to 20 bytes a state: a slot has 12 bytes, and between 64% and 80% of them are used. Unlike a Go
+// map, it keeps its memory when it grows, so there is no peak and no garbage.
+type visitedSet struct {
+	shards [shardCount]shard
+
+	growing sync.Mutex // guards moved; acquired after the lock of a shard
+	moved   []slot     // scratch space for the contents of a growing shard
+}
+
+// A shard is a hash table with linear probing. The low half of a fingerprint selects the shard, the high half the slot.
+type shard struct {
+	mu    sync.Mutex
+	pages []*[pageSlots]slot
+	used  int
+}
+
+// A slot is empty if its status is unseen.
+type slot struct {
+	high, low uint32 // the fingerprint; a uint64 would pad the slot to 16 bytes
+	mark      mark
+}
+
+// visit returns the mark of a state. If that is unseen, it adds the state as open.
+func (v *visitedSet) visit(key uint64) mark {
+	s := &v.shards[key%shardCount]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if 5*s.used >= 4*pageSlots*len(s.pages) {
+		v.grow(s)
 	}
-	v.states[key] = stateInfo{depth: uint16(depth), onPath: true}
-	return expand
+
+	high, low := uint32(key>>32), uint32(key)
+	at := s.find(high, low)
+	old := at.mark
+	if old.status == unseen {
+		*at = slot{high: high, low: low, mark: mark{status: open}}
+		s.used++
+	}
+	return old
 }
 
-// leave takes the state at the given depth off the path.
-func (v *visitedSet) leave(key uint64, depth int) { v.states[key] = stateInfo{depth: uint16(depth)} }
+// update replaces the mark of a state that has been visited.
+func (v *visitedSet) update(key uint64, m mark) {
+	s := &v.shards[key%shardCount]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.find(uint32(key>>32), uint32(key)).mark = m
+}
+
+// grow enlarges s by a quarter. The caller must hold its lock.
+func (v *visitedSet) grow(s *shard) {
+	v.growing.Lock()
+	defer v.growing.Unlock()
+
+	v.moved = v.moved[:0]
+	for _, page := range s.pages {
+		v.moved = append(v.moved, page[:]...)
+		clear(page[:])
+	}
+	for range max(1, len(s.pages)/4) {
+		s.pages = append(s.pages, new([pageSlots]slot))
+	}
+	for _, old := range v.moved {
+		if old.mark.status != unseen {
+			*s.find(old.high, old.low) = old
+		}
+	}
+}
+
+// find returns the slot that holds a fingerprint, or else the empty slot where it belongs.
+func (s *shard) find(high, low uint32) *slot {
+	size := uint64(len(s.pages)) * pageSlots
+	for i := uint64(high) * size >> 32; ; i++ {
+		if i == size {
+			i = 0
+		}
+		at := &s.pages[i/pageSlots][i%pageSlots]
+		if at.mark.status == unseen || at.high == high && at.low == low {
+			return at
+		}
+	}
+}

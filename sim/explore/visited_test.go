@@ -1,30 +1,45 @@
 package explore
 
 import (
+	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestVisitedSet(t *testing.T) {
-	for _, depthBounded := range []bool{false, true} {
-		const key = 7
-		v := newVisitedSet(depthBounded)
-		require.Equal(t, expand, v.visit(key, 9))
-		require.Equal(t, cycle, v.visit(key, 10))
-
-		v.leave(key, 9)
-		require.Equal(t, skip, v.visit(key, 9))
-		require.Equal(t, skip, v.visit(key, 10))
-
-		want := skip
-		if depthBounded {
-			want = expand
-		}
-		require.Equal(t, want, v.visit(key, 8), "reached by a shorter path")
-		require.Len(t, v.states, 1)
-		require.EqualValues(t, key, v.digest)
+func TestVisitedSetKeepsMarksWhileItGrows(t *testing.T) {
+	var v visitedSet
+	keys := []uint64{0, 1 << 32, shardCount, 1<<64 - 1, 1<<64 - 1 - shardCount}
+	for random := rand.NewPCG(1, 2); len(keys) < 5000; {
+		keys = append(keys, random.Uint64()*shardCount) // all in one shard
 	}
+	for i, key := range keys {
+		require.Equal(t, unseen, v.visit(key).status)
+		require.Equal(t, open, v.visit(key).status)
+		v.update(key, mark{status: finished, height: uint16(i)})
+	}
+	for i, key := range keys {
+		require.Equal(t, mark{status: finished, height: uint16(i)}, v.visit(key))
+	}
+}
+
+// The sum of all allocations bounds the peak, whenever the garbage collector runs.
+func TestVisitedSetTakesAtMost24BytesAState(t *testing.T) {
+	var before, now runtime.MemStats
+	runtime.ReadMemStats(&before)
+	v := new(visitedSet)
+	random := rand.NewPCG(1, 2)
+	worst := 0.0
+	for states := 1; states <= 2_000_000; states++ {
+		v.visit(random.Uint64())
+		if states >= 100_000 && states%5000 == 0 {
+			runtime.ReadMemStats(&now)
+			worst = max(worst, float64(now.TotalAlloc-before.TotalAlloc)/float64(states))
+		}
+	}
+	t.Logf("at most %.1f bytes a state", worst)
+	require.LessOrEqual(t, worst, 24.0)
 }
 
 func TestFingerprintDependsOnEveryBit(t *testing.T) {

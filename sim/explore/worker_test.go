@@ -1,0 +1,89 @@
+package explore
+
+import (
+	"math"
+	"runtime"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/cluster"
+)
+
+// yielding makes workers take turns within every step, however few CPUs there are.
+func yielding(newCluster func() *cluster.Cluster) func() *cluster.Cluster {
+	return func() *cluster.Cluster {
+		c := newCluster()
+		c.SetTrace(func(*trace.Event) { runtime.Gosched() })
+		return c
+	}
+}
+
+func tiny(t *testing.T) *cluster.Params {
+	p := small(t, "replies")
+	p.Callers = 1
+	return p
+}
+
+func TestWorkersAgree(t *testing.T) {
+	faulty := func() *cluster.Cluster { return cluster.New(core.New(notFoundForReleased)) }
+	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newLockstep, true: faulty} {
+		want := check(newCluster, tiny(t), Options{Workers: 1})
+		require.Equal(t, fails, want.Violation != nil)
+		require.NotZero(t, want.Rules)
+		require.NotEqual(t, invariant.Every, want.Rules)
+		for _, n := range []int{2, 5} {
+			require.Equal(t, want, check(yielding(newCluster), tiny(t), Options{Workers: n}), "%d workers", n)
+		}
+	}
+}
+
+// A worker finds a cycle even if other workers have opened all of its states, and does not take those for a cycle.
+func TestWorkersFindCycleThroughOpenStates(t *testing.T) {
+	spinner := core.New(func(o demux.Options) (demux.Core, error) {
+		core, err := demux.New(o)
+		return spinning{Core: core}, err
+	})
+	cyclic := func() *cluster.Cluster { return withoutReference(spinner) }
+	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newLockstep, true: cyclic} {
+		opts := Options{StatesMax: 10, DepthMax: MaxDepth}
+		s := &search{task: task{newCluster: newCluster, params: tiny(t), opts: opts, stepsMax: math.MaxUint64}}
+		(&worker{search: s}).work() // halts and leaves its path open
+		require.True(t, s.halted.Load())
+
+		s.opts.StatesMax = math.MaxInt
+		for range 3 {
+			s.halted.Store(false)
+			w := &worker{search: s}
+			w.work()
+			require.Equal(t, fails, w.report.Violation != nil)
+		}
+		if !fails {
+			require.EqualValues(t, check(newCluster, tiny(t), Options{}).States, s.states.Load())
+		}
+	}
+}
+
+func TestWorkersPropagatePanic(t *testing.T) {
+	for nth := range int32(8) {
+		var made atomic.Int32
+		newCluster := func() *cluster.Cluster {
+			if made.Add(1) == nth+1 {
+				panic("once")
+			}
+			return newLockstep()
+		}
+		require.PanicsWithValue(t, "once", func() { check(yielding(newCluster), tiny(t), Options{Workers: 4}) })
+	}
+}
+
+func TestCollisionProbability(t *testing.T) {
+	r := Report{States: 1 << 20, Steps: 5<<20 + 3, Terminal: 1, Symmetric: 2}
+	require.Equal(t, 0x1p-22, r.CollisionProbability())
+	require.Zero(t, Report{States: 1}.CollisionProbability())
+}
