@@ -270,7 +270,7 @@ func (cs *clients) encode(e *encoder) {
 		for k := range c.conns {
 			if c.conns[k].id != 0 {
 				e.Uint(uint64(k + 1))
-				c.conns[k].encode(e)
+				c.conns[k].encode(e, c.conns)
 			}
 		}
 		e.Uint(0)

@@ -52,8 +52,16 @@ func (k *clientConn) copyFrom(src *clientConn) {
 	k.data = nil
 }
 
-func (k *clientConn) encode(e *encoder) {
-	e.Uint(uint64(k.id), uint64(k.conn))
+// encode appends the state of k, one of the connections all. Of the IDs it encodes only the order, because the encoding
+// of a client need not say which ID comes next.
+func (k *clientConn) encode(e *encoder, all []clientConn) {
+	older := uint64(0)
+	for i := range all {
+		if all[i].id != 0 && all[i].id < k.id {
+			older++
+		}
+	}
+	e.Uint(older, uint64(k.conn))
 	e.Bool(k.refused, k.opened, k.closed, k.writing, k.final, !k.closed && k.sent > 0, !k.closed && k.read > 0)
 	e.Bytes(k.partial)
 	if k.writing || !k.closed {
