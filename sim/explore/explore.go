@@ -31,7 +31,7 @@ type Options struct {
 	Core func(demux.Options) (demux.Core, error)
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
-	// StatesMax stops the search once it has found more states than this. Each takes up to 20 bytes of memory. The
+	// StatesMax stops the search once it has found more states than this. Each takes about 20 bytes of memory. The
 	// default is 50 million.
 	StatesMax int
 	// DepthMax limits the steps in a path. The default and maximum is MaxDepth. A search with a lower limit uses one

@@ -86,7 +86,7 @@ func (w *worker) advance(from *node) {
 	if from == &w.root {
 		c.Reset(w.params, &from.choices)
 	} else {
-		c.CopyFrom(from.cluster)
+		c.Guard(func() { c.CopyFrom(from.cluster) })
 		c.SetSource(&from.choices)
 		more = c.Step()
 		w.report.Steps += count
@@ -119,7 +119,11 @@ func (w *worker) poll() {
 
 // arrive decides what to do with a successor of the current node.
 func (w *worker) arrive(from, to *node) {
-	w.encoded = to.cluster.AppendState(w.encoded[:0])
+	to.cluster.Guard(func() { w.encoded = to.cluster.AppendState(w.encoded[:0]) })
+	if f := to.cluster.Failure(); f != nil {
+		w.violated(*f)
+		return
+	}
 	to.key = fingerprint(w.encoded)
 	m := w.visited.visit(to.key)
 	to.counts = m.status == unseen

@@ -11,6 +11,7 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
@@ -79,6 +80,39 @@ func TestWorkersPropagatePanic(t *testing.T) {
 			return newLockstep()
 		}
 		require.PanicsWithValue(t, "once", func() { check(yielding(newCluster), tiny(t), Options{Workers: 4}) })
+	}
+}
+
+// Counts that differ mean that two states with the same encoding have different successors.
+func TestStatesDoNotDependOnSearchOrder(t *testing.T) {
+	p := small(t, "reconnects")
+	require.Equal(t, check(newLockstep, p, Options{Workers: 1}), check(yielding(newLockstep), p, Options{Workers: 3}))
+}
+
+// uncopyable and unencodable are cores that panic in the client package, outside a step.
+type (
+	uncopyable  struct{ demux.Core }
+	unencodable struct{ demux.Core }
+)
+
+func (c uncopyable) CopyFrom(demux.Core) { c.Core.CopyFrom(nil) }
+
+func (unencodable) AppendState(now demux.Time, dst []byte) []byte {
+	return (*demux.Machine)(nil).AppendState(now, dst)
+}
+
+func TestClientPanicOutsideStepIsAViolation(t *testing.T) {
+	for _, wrap := range []func(demux.Core) demux.Core{
+		func(c demux.Core) demux.Core { return uncopyable{c} },
+		func(c demux.Core) demux.Core { return unencodable{c} },
+	} {
+		r, err := Run("replies", Options{Core: func(o demux.Options) (demux.Core, error) {
+			c, err := demux.New(o)
+			return wrap(c), err
+		}})
+		require.NoError(t, err)
+		require.NotNil(t, r.Violation)
+		require.Equal(t, sim.Panic, r.Violation.Property)
 	}
 }
 

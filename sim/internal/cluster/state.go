@@ -57,6 +57,12 @@ func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	return true
 }
 
+// Guard calls f, which may copy or encode c. As in Step, a panic of a client ends the run of c with a failure.
+func (c *Cluster) Guard(f func()) {
+	defer c.recoverClient()
+	f()
+}
+
 // TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
 func (c *Cluster) TakeLog(from *Cluster) {
 	l := &c.env.log
