@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 )
 
 // Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error
@@ -36,6 +37,9 @@ type Config struct {
 	//	drop=0     never injected, although one fault can still result from another
 	//	others=0   nothing is injected but the list, and the assumption that the scenario Declares
 	Faults string
+	// Calls and FaultBudget resize a scope of package explore, unless they are zero. Calls (1 to 4) is the number of
+	// concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) replaces each fault budget of the scope.
+	Calls, FaultBudget int
 	// Checks selects the checks. The default is all that apply to the client.
 	Checks Checks
 	// Known lists the violations that do not count as failures.
@@ -64,6 +68,9 @@ type Config struct {
 
 	keepReads bool // see Cluster.KeepReads
 }
+
+// NoFaults is the [Config.FaultBudget] that stands for a budget of zero.
+const NoFaults = scenario.NoFaults
 
 // A Client is the interface through which any lock client enters the simulator.
 type Client = adapter.Client

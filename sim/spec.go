@@ -28,10 +28,13 @@ type Spec struct {
 	Keys    int    `json:"keys,omitempty"`
 	Faults  string `json:"faults,omitempty"`
 	Known   Known  `json:"known,omitempty"`
+
+	Calls       int `json:"calls,omitempty"`
+	FaultBudget int `json:"fault_budget,omitempty"`
 }
 
 // A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
-// replay file.
+// replay file. Only "ticketsim explore" sets calls and, with its flag --faults, fault-budget.
 type Setting struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -61,6 +64,12 @@ func (s Spec) Settings() (settings []Setting) {
 	}
 	if s.Faults != "" {
 		settings = append(settings, Setting{"faults", s.Faults})
+	}
+	if s.Calls != 0 {
+		settings = append(settings, Setting{"calls", strconv.Itoa(s.Calls)})
+	}
+	if s.FaultBudget != 0 {
+		settings = append(settings, Setting{"fault-budget", strconv.Itoa(max(s.FaultBudget, 0))})
 	}
 	if s.Known != "" {
 		settings = append(settings, Setting{"known", string(s.Known)})
@@ -96,6 +105,10 @@ func (s *Spec) Set(name, value string) error {
 		s.setFaults(value)
 		_, err := s.overrides()
 		return err
+	case "calls":
+		return s.setSize(&s.Calls, value)
+	case "fault-budget":
+		return s.setFaultBudget(value)
 	case "known":
 		known, err := ParseKnown(value)
 		s.Known = known
@@ -115,6 +128,16 @@ func (s *Spec) setSize(size *int, value string) (err error) {
 	return err
 }
 
+func (s *Spec) setFaultBudget(value string) error {
+	n, err := strconv.Atoi(value)
+	if err != nil || n < 0 {
+		return fmt.Errorf("%.40q is not a number of faults", value)
+	}
+	s.FaultBudget = cmp.Or(n, NoFaults)
+	_, err = s.overrides()
+	return err
+}
+
 // setFaults stores a valid list in its canonical form, so that Specs with the same meaning are equal.
 func (s *Spec) setFaults(list string) {
 	s.Faults = list
@@ -127,6 +150,7 @@ func (s *Spec) setFaults(list string) {
 func (s Spec) overrides() (scenario.Overrides, error) {
 	rates, err := scenario.ParseRates(s.Faults)
 	o := scenario.Overrides{Nodes: s.Nodes, Clients: s.Clients, Keys: s.Keys, Rates: rates}
+	o.Calls, o.FaultBudget = s.Calls, s.FaultBudget
 	return o, cmp.Or(err, o.Validate())
 }
 
@@ -174,6 +198,7 @@ func (s Spec) Apply(c Config) Config {
 	c.Checks = s.Checks
 	c.Nodes, c.Clients, c.Keys = s.Nodes, s.Clients, s.Keys
 	c.Faults = s.Faults
+	c.Calls, c.FaultBudget = s.Calls, s.FaultBudget
 	c.Known = s.Known
 	return c
 }
@@ -181,6 +206,7 @@ func (s Spec) Apply(c Config) Config {
 // Spec returns what r runs when it is given c.
 func (r *Runner) Spec(c Config) Spec {
 	s := Spec{Scenario: cmp.Or(c.Scenario, Mix), Checks: c.Checks, Nodes: c.Nodes, Clients: c.Clients, Keys: c.Keys}
+	s.Calls, s.FaultBudget = c.Calls, c.FaultBudget
 	s.Known = c.Known
 	s.setFaults(c.Faults)
 	s.setClient(r.adapter.Name)

@@ -33,6 +33,8 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		for kept := [][]byte{}; ; {
 			kept = append(kept, bytes.Repeat([]byte{1}, 1<<20))
 		}
+	case "panic":
+		return core.Step(now, nil)
 	case "exit":
 		os.Exit(0)
 	case "fatal":

@@ -1,81 +1,168 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"ticketing/sim"
 	"ticketing/sim/explore"
+	"ticketing/sim/replay"
 	"ticketing/sim/report"
-	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
 
 type exploreCmd struct {
-	Scope     string `placeholder:"NAME" help:"Check only this scope (default: all)."`
-	MaxStates int    `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
-	MaxDepth  int    `default:"16,384" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
-	Record    string `placeholder:"FILE" help:"Save the counterexample as a new replay file."`
-	Stats     bool   `help:"Print search statistics."`
-	JSON      bool   `name:"json" help:"Print one JSON object for each scope."`
+	Scope string `xor:"scope" placeholder:"NAME" help:"Check only this scope; see 'ticketsim list scopes'."`
+	All   bool   `xor:"scope" help:"Check the large scopes too."`
+
+	Clients string `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
+	Calls   string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
+	Faults  string `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
+
+	Jobs      int `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
+	MaxStates int `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
+	MaxDepth  int `default:"16,384" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
+
+	Record string `xor:"record" placeholder:"FILE" help:"Save the counterexample as a new replay file."`
+	HTML   string `xor:"html" name:"html" placeholder:"FILE" help:"Write an HTML page of the counterexample."`
+	Out    string `xor:"record,html" placeholder:"DIR" help:"Save counterexamples as SCOPE.replay and SCOPE.html."`
+	Stats  bool   `help:"Print search statistics."`
+	JSON   bool   `name:"json" help:"Print one JSON object for each scope and, without --scope, one with the totals."`
 }
 
+// Run implements "ticketsim explore".
 func (c *exploreCmd) Run(t *tool) error {
-	scopes, err := c.scopes()
-	if err != nil {
+	bounds, err := c.bounds()
+	if err = cmp.Or(c.validate(), err); err != nil {
 		return err
 	}
-	if err := t.checkOutputs(nil, output{flag: "--record", name: c.Record, isNew: true}); err != nil {
+	scopes := c.scopes()
+	if err := c.prepareOutputs(t, scopes); err != nil {
 		return err
 	}
-	for _, s := range scopes {
-		if t.ctx.Err() == nil {
-			err = errors.Join(err, c.explore(t, s))
+
+	total := explorationTotal{Scopes: len(scopes), Skipped: len(explore.Scopes()) - len(scopes)}
+	for _, scope := range scopes {
+		if t.ctx.Err() != nil {
+			break
 		}
+		x, searchErr := c.search(t, scope, bounds)
+		if searchErr != nil {
+			return errors.Join(err, searchErr)
+		}
+		err = errors.Join(err, c.conclude(t, x))
+		c.print(t, x)
+		total.add(x)
+	}
+	if c.Scope == "" {
+		c.print(t, &total)
 	}
 	return errors.Join(err, context.Cause(t.ctx))
 }
 
-// scopes validates the flags and returns the scopes to check.
-func (c *exploreCmd) scopes() ([]string, error) {
-	names := explore.Scopes()
-	switch {
+// validate checks the flags other than the bounds.
+func (c *exploreCmd) validate() error {
+	switch names := explore.Scopes(); {
 	case c.Scope != "" && !slices.Contains(names, c.Scope):
-		return nil, fmt.Errorf("--scope: unknown scope %q, not one of %s", c.Scope, strings.Join(names, ", "))
+		return fmt.Errorf("--scope: unknown scope %q, not one of %s", c.Scope, strings.Join(names, ", "))
+	case c.Jobs < 0 || c.Jobs > 1024:
+		return fmt.Errorf("--jobs: %d is not in 0..1024", c.Jobs)
 	case c.MaxStates < 1 || c.MaxStates > 1<<30:
-		return nil, fmt.Errorf("--max-states: %d is not in 1..2^30", c.MaxStates)
+		return fmt.Errorf("--max-states: %d is not in 1..2^30", c.MaxStates)
 	case c.MaxDepth < 1 || c.MaxDepth > explore.MaxDepth:
-		return nil, fmt.Errorf("--max-depth: %d is not in 1..%d", c.MaxDepth, explore.MaxDepth)
-	case c.Record != "" && c.Scope == "":
-		return nil, errors.New("--record: needs --scope")
+		return fmt.Errorf("--max-depth: %d is not in 1..%d", c.MaxDepth, explore.MaxDepth)
+	case c.Scope == "" && (c.Record != "" || c.HTML != ""):
+		return errors.New("--record and --html need --scope; for several scopes, use --out")
 	}
-
-	if c.Scope != "" {
-		names = []string{c.Scope}
-	}
-	return names, nil
+	return nil
 }
 
-// exploration is the result of one scope.
-type exploration struct {
-	Scope    string  `json:"scope"`
-	Complete bool    `json:"complete"` // every state was visited, and none is a violation
-	Seconds  float64 `json:"seconds"`
-	explore.Report
-	Counterexample string `json:"counterexample,omitempty"` // the trace of the violation, as text
-	Command        string `json:"command,omitempty"`
+// A boundFlag is a flag that resizes a scope, and the [sim.Setting] that stands for it in replay files.
+type boundFlag struct{ name, setting, value string }
+
+// boundFlags returns those that are given.
+func (c *exploreCmd) boundFlags() []boundFlag {
+	return slices.DeleteFunc([]boundFlag{
+		{"--clients", "clients", c.Clients},
+		{"--calls", "calls", c.Calls},
+		{"--faults", "fault-budget", c.Faults},
+	}, func(f boundFlag) bool { return f.value == "" })
 }
 
-// explore model-checks one scope and prints the result.
-func (c *exploreCmd) explore(t *tool, scope string) error {
+// bounds validates and returns the bounds.
+func (c *exploreCmd) bounds() (explore.Bounds, error) {
+	var s sim.Spec
+	for _, f := range c.boundFlags() {
+		if err := s.Set(f.setting, f.value); err != nil {
+			return explore.Bounds{}, fmt.Errorf("%s: %w", f.name, err)
+		}
+	}
+	return explore.Bounds{Clients: s.Clients, Calls: s.Calls, FaultBudget: s.FaultBudget}, nil
+}
+
+// scopes returns the scopes to check.
+func (c *exploreCmd) scopes() []string {
+	switch {
+	case c.Scope != "":
+		return []string{c.Scope}
+	case c.All:
+		return explore.Scopes()
+	}
+	return slices.DeleteFunc(explore.Scopes(), explore.IsLarge)
+}
+
+// runFlags returns the flags of "ticketsim run" that shrink and save the counterexample of a scope.
+func (c *exploreCmd) runFlags(scope string) *runCmd {
+	if c.Out == "" {
+		return &runCmd{Shrink: true, Record: c.Record, HTML: c.HTML}
+	}
+	name := filepath.Join(c.Out, scope)
+	return &runCmd{Shrink: true, Record: name + ".replay", HTML: name + ".html"}
+}
+
+// prepareOutputs makes sure, before a long search, that its counterexamples can be saved.
+func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
+	recordFlag, htmlFlag := "--record", "--html"
+	if c.Out != "" {
+		recordFlag, htmlFlag = "--out", "--out"
+		if err := os.MkdirAll(c.Out, 0o777); err != nil {
+			return fmt.Errorf("--out: %w", err)
+		}
+	}
+	for _, scope := range scopes {
+		run := c.runFlags(scope)
+		if err := t.checkOutputs(nil,
+			output{flag: recordFlag, name: run.Record, isNew: true},
+			output{flag: htmlFlag, name: run.HTML},
+		); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// search model-checks one scope.
+func (c *exploreCmd) search(t *tool, scope string, bounds explore.Bounds) (*exploration, error) {
+	size, err := explore.SizeOf(scope, bounds)
+	if err != nil {
+		return nil, err
+	}
+
 	start := time.Now()
 	progress := t.begin(work{unit: "states of " + scope})
+	defer progress.end()
 	result, err := explore.Run(scope, explore.Options{
 		Core:      t.newCore,
+		Bounds:    bounds,
+		Workers:   c.Jobs,
 		StatesMax: c.MaxStates,
 		DepthMax:  c.MaxDepth,
 		Stop: func(states int) bool {
@@ -83,82 +170,80 @@ func (c *exploreCmd) explore(t *tool, scope string) error {
 			return t.ctx.Err() != nil
 		},
 	})
-	progress.end()
 	if err != nil {
+		return nil, err
+	}
+	return &exploration{
+		Scope:     scope,
+		Complete:  result.Violation == nil && result.Limit == explore.LimitNone,
+		Seconds:   time.Since(start).Seconds(),
+		Report:    result,
+		Bounds:    size,
+		Checked:   exploreChecks,
+		Reached:   reachOf(result.Rules),
+		Collision: result.CollisionProbability(),
+		stats:     c.Stats,
+	}, nil
+}
+
+// conclude adds the counterexample, if any, to x, and returns the error that sets the exit status.
+func (c *exploreCmd) conclude(t *tool, x *exploration) error {
+	v := x.Violation
+	switch {
+	case x.Complete:
+		return nil
+	case v == nil:
+		return exitWith(statusUnknown, "%s: not all states were visited (%s)", x.Scope, x.reason())
+	}
+
+	failed := verdictError(v.Verdict(), fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict(), v.Property))
+	session := sweep.NewSession(t.core)
+	defer session.Close()
+	file, _, err := v.Replay(session)
+	if err != nil {
+		x.Command = c.command(x.Scope)
+		x.Counterexample = fmt.Sprintf("step %d: %s\n%s\n", v.Step, strings.Join(v.Notes, "\n"), x.Command)
+		if v.Property == explore.Livelock || v.Property == sim.Panic {
+			return failed // A simulation neither compares states nor asks the client to copy or encode them.
+		}
+		return exitWith(statusInternal, "%s: %v", x.Scope, err)
+	}
+	return errors.Join(failed, c.explain(t, session, file, x))
+}
+
+// explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
+func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, x *exploration) (err error) {
+	r := &runReport{File: "counterexample", Build: session.Build()}
+	r.Command = report.ReplayCommand(file.Line(), file.Spec)
+	run := c.runFlags(x.Scope)
+	if err := run.examine(t, session, file, r); err != nil {
 		return err
 	}
 
-	x := exploration{Scope: scope, Seconds: time.Since(start).Seconds(), Report: result}
-	x.Complete = x.Violation == nil && x.Limit == explore.LimitNone
-	if x.Violation != nil {
-		err = c.violation(t, &x)
-	} else if !x.Complete {
-		err = exitWith(statusUnknown, "%s: not all states were visited (%s)", x.Scope, x.reason())
+	r.Command = report.ReplayCommand(r.Replayed.File.Line(), file.Spec) // after shrinking
+	if run.Record != "" {
+		err = r.record(run.Record)
 	}
-
-	if c.JSON {
-		t.encode(&x)
-	} else {
-		x.print(t.out, c.Stats)
-	}
-	t.out.Flush() // the next scope may take a while; tool.run reports write errors
+	var text strings.Builder
+	r.printDetails(&text)
+	x.Counterexample, x.Command = text.String(), r.Command
 	return err
 }
 
-// violation adds the counterexample to x, saves it if requested, and returns the error that sets the exit status.
-func (c *exploreCmd) violation(t *tool, x *exploration) error {
-	v := x.Violation
-	failed := verdictError(v.Verdict(), fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict(), v.Property))
-	if v.Property == explore.Livelock {
-		return failed // an infinite run cannot be replayed
+// command returns the command that searches a scope again.
+func (c *exploreCmd) command(scope string) string {
+	args := []string{"explore", "--scope", scope}
+	for _, f := range c.boundFlags() {
+		args = append(args, f.name, f.value)
 	}
-
-	session := sweep.NewSession(t.core)
-	defer session.Close()
-	file, res, err := v.Replay(session)
-	if err != nil {
-		return exitWith(statusInternal, "%s: %v", x.Scope, err)
-	}
-
-	x.Counterexample = timeline.Of(session, file).Text() + report.Describe(&res)
-	x.Command = report.Command("explore", "--scope", x.Scope, "--record", x.Scope+".replay")
-	if c.Record == "" {
-		return failed
-	}
-
-	file.Build = session.Build()
-	file.Comment = x.Counterexample
-	x.Command = report.Command("run", c.Record)
-	return errors.Join(failed, saveNew(c.Record, file))
+	return report.Command(args...)
 }
 
-func (x *exploration) reason() string {
-	if x.Limit == explore.LimitStop {
-		return string(x.Limit)
+func (c *exploreCmd) print(t *tool, result interface{ print(io.Writer) }) {
+	if c.JSON {
+		t.encode(result)
+	} else {
+		result.print(t.out)
 	}
-	return fmt.Sprintf("limit: %v", x.Limit)
-}
-
-func (x *exploration) print(w io.Writer, stats bool) {
-	verdict := "complete"
-	switch {
-	case x.Violation != nil:
-		verdict = "violation of " + x.Violation.Property
-	case !x.Complete:
-		verdict = fmt.Sprintf("incomplete (%s)", x.reason())
-	}
-
-	number := report.FormatNumber
-	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
-	if stats {
-		fmt.Fprintf(w, "    %s steps, longest path %d steps, %s states/s\n",
-			number(x.Steps), x.Depth, number(rate(x.States, time.Duration(x.Seconds*1e9))))
-		fmt.Fprintf(w, "    %s steps pruned by symmetry reduction\n", number(x.Symmetric))
-		fmt.Fprintf(w, "    digest %016x, fingerprint collision probability %.2g\n",
-			x.Digest, float64(x.States)*float64(x.States)/(1<<65))
-	}
-	fmt.Fprint(w, x.Counterexample)
-	if x.Command != "" {
-		fmt.Fprintln(w, x.Command)
-	}
+	t.out.Flush() // the next scope may take a while; tool.run reports write errors
 }

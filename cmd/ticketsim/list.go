@@ -55,7 +55,14 @@ func (c *listCmd) items() (names []string, describe func(name string) string) {
 	case "rules":
 		return invariant.IDs[:], describeRule
 	}
-	return explore.Scopes(), sim.DescribeScenario
+	return explore.Scopes(), describeScope
+}
+
+func describeScope(name string) string {
+	if explore.IsLarge(name) {
+		return sim.DescribeScenario(name) + " (large)"
+	}
+	return sim.DescribeScenario(name)
 }
 
 func describeRule(id string) string {

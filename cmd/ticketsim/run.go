@@ -67,22 +67,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	defer s.Close()
 	r.Build = s.Build()
 
-	if c.HTML != "" {
-		if err := c.writePage(t, s, file, r.Command); err != nil {
-			return fmt.Errorf("--html: %w", err)
-		}
+	if err := c.examine(t, s, file, r); err != nil {
+		return err
 	}
-	if c.Shrink && sweep.IsCrash(file.Property) {
-		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
-	} else if c.Shrink {
-		r.originalSteps = file.Step
-		if file, r.minimal, err = t.shrink(s, file); err != nil {
-			return fmt.Errorf("--shrink: %w", err)
-		}
-		r.Command += " --shrink"
-	}
-
-	c.replay(s, file, r)
 	err = replayError(&r.Replayed)
 	switch {
 	case c.Why && sweep.Crashed(&r.Result):
@@ -109,6 +96,27 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 	r.print(t.out)
 	return err
+}
+
+// examine implements --html and --shrink, and fills in r by replaying the result.
+func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runReport) (err error) {
+	if c.HTML != "" {
+		if err := c.writePage(t, s, file, r.Command); err != nil {
+			return fmt.Errorf("--html: %w", err)
+		}
+	}
+	if c.Shrink && sweep.IsCrash(file.Property) {
+		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
+	} else if c.Shrink {
+		r.originalSteps = file.Step
+		if file, r.minimal, err = t.shrink(s, file); err != nil {
+			return fmt.Errorf("--shrink: %w", err)
+		}
+		r.Command += " --shrink"
+	}
+
+	c.replay(s, file, r)
+	return nil
 }
 
 // writeHistory implements --history.

@@ -67,9 +67,8 @@ func (r *runReport) record(file string) error {
 
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
 func (r *runReport) print(w io.Writer) {
-	failed := r.State.Fails()
 	verdict := r.verdict()
-	if failed {
+	if r.State.Fails() {
 		verdict += report.AtCommit(report.Commit())
 	}
 	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
@@ -80,6 +79,12 @@ func (r *runReport) print(w io.Writer) {
 		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)
+	r.printDetails(w)
+}
+
+// printDetails writes what follows the verdict.
+func (r *runReport) printDetails(w io.Writer) {
+	failed := r.State.Fails()
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {

@@ -17,7 +17,7 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// specFlags are the flags that say what to run. There is one for each [sim.Setting].
+// specFlags are the flags that say what to run. There is one for each [sim.Setting] of a seed.
 type specFlags struct {
 	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	clientFlags

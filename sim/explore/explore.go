@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"slices"
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
@@ -29,6 +28,8 @@ const MaxDepth = 1 << 14
 type Options struct {
 	// Core creates the client core to check. It is required, and several goroutines may call it at once.
 	Core func(demux.Options) (demux.Core, error)
+	// Bounds resizes the scope.
+	Bounds Bounds
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
 	// StatesMax stops the search once it has found more states than this. Each takes about 20 bytes of memory. The
@@ -86,7 +87,8 @@ type Violation struct {
 	Draws    []choice.Draw `json:"-"`        // the draws that lead to the failure
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
 
-	scope string
+	scope  string
+	bounds Bounds
 }
 
 // Verdict returns [sim.Assumption] if the server broke an assumption, and [sim.Violation] otherwise.
@@ -102,7 +104,7 @@ func (v *Violation) Verdict() sim.Verdict {
 // [Livelock], which only the model checker detects, and is an internal error otherwise.
 func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
 	file := &replay.File{
-		Spec: sim.Spec{Scenario: v.scope}, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
+		Spec: v.bounds.spec(v.scope), Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
 	}
 	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1, FailFast: true})
 	if diverged != nil || !file.Expects(res) {
@@ -123,20 +125,23 @@ func Scopes() []string {
 
 // Run searches the named scope until it has visited every state, found a violation, or reached a limit. A panic in
 // this module's client packages counts as a violation; any other panic propagates. Run returns an error only for an
-// unknown scope, a nil Core or a negative limit.
+// unknown scope, invalid bounds, a nil Core or a negative limit.
 func Run(scope string, o Options) (Report, error) {
-	i := slices.Index(Scopes(), scope)
-	if i < 0 {
-		return Report{}, fmt.Errorf("explore: unknown scope %q", scope)
-	}
 	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 || o.Workers < 0 {
 		return Report{}, errors.New("explore: Core is nil or a limit is negative")
 	}
 
 	a := core.New(o.Core)
-	params := scenario.Scopes[i].Draw(&choice.Replay{}, a)
+	params, err := o.Bounds.params(scope, a)
+	if err != nil {
+		return Report{}, err
+	}
 	newCluster := func() *cluster.Cluster { return cluster.New(a) }
-	return check(newCluster, &params, o), nil
+	r := check(newCluster, &params, o)
+	if r.Violation != nil {
+		r.Violation.bounds = o.Bounds
+	}
+	return r, nil
 }
 
 // check is Run for arbitrary clusters and parameters.

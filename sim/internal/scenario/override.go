@@ -14,6 +14,8 @@ import (
 type Overrides struct {
 	Nodes, Clients, Keys int
 	Rates                Rates
+
+	Calls, FaultBudget int // the bounds of a scope; see sim.Config
 }
 
 // Validate returns an error if no simulation can satisfy o.
@@ -22,6 +24,7 @@ func (o Overrides) Validate() error {
 		return errors.New("the fault leader-change needs at least 2 nodes")
 	}
 	return cmp.Or(
+		o.validateBounds(),
 		checkSize("nodes", o.Nodes, cluster.MaxNodes),
 		checkSize("clients", o.Clients, cluster.MaxClients),
 		checkSize("keys", o.Keys, givenKeysMax))

@@ -102,6 +102,7 @@ func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, o Overrides) 
 	s.draw(p)
 	overrideFaults(p)
 	overrideSizes(p)
+	overrideBounds(p)
 
 	// A partitioned client dials once per back-off, so limit the fault phase to about 60 dials.
 	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 2*time.Second)

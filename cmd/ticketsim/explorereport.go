@@ -1,0 +1,151 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/rule"
+	"ticketing/sim/explore"
+	"ticketing/sim/report"
+)
+
+// exploreChecks lists what every search checks. Linearizability is a property of histories, which states do not hold.
+var exploreChecks = []string{"invariants", "reference model", "server assumptions", "panics", "livelock"}
+
+// An exploration is the result of one scope.
+type exploration struct {
+	Scope    string  `json:"scope"`
+	Complete bool    `json:"complete"` // every state was visited, and none is a violation
+	Seconds  float64 `json:"seconds"`
+	explore.Report
+	Bounds    explore.Size `json:"bounds"`
+	Checked   []string     `json:"checked"`
+	Reached   reach        `json:"reached"`
+	Collision float64      `json:"collision_probability"`
+
+	Counterexample string `json:"counterexample,omitempty"` // as text; its last line is Command
+	Command        string `json:"command,omitempty"`        // reproduces the violation
+
+	stats bool // print the statistics too
+}
+
+func (x *exploration) reason() string {
+	if x.Limit == explore.LimitStop {
+		return string(x.Limit)
+	}
+	return fmt.Sprintf("limit: %v", x.Limit)
+}
+
+func (x *exploration) print(w io.Writer) {
+	verdict := "complete"
+	switch {
+	case x.Violation != nil:
+		verdict = "violation of " + x.Violation.Property
+	case !x.Complete:
+		verdict = fmt.Sprintf("incomplete (%s)", x.reason())
+	}
+
+	number := report.FormatNumber
+	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
+	printSize(w, x.Bounds)
+	printRow(w, "checked", "%s; not linearizability", strings.Join(x.Checked, ", "))
+	x.Reached.print(w)
+	printRow(w, "collision", "probability %.1e that equal fingerprints hid a state", x.Collision)
+	if x.stats {
+		printRow(w, "search", "%s steps, %s pruned by symmetry, depth %d, %s states/s, digest %016x",
+			number(x.Steps), number(x.Symmetric), x.Depth,
+			number(rate(x.States, time.Duration(x.Seconds*1e9))), x.Digest)
+	}
+	fmt.Fprint(w, x.Counterexample)
+}
+
+func printSize(w io.Writer, s explore.Size) {
+	printRow(w, "bounds", "%s, %s, %s, %s per client, %s",
+		report.Plural(s.Nodes, "node"), report.Plural(s.Keys, "key"), report.Plural(s.Clients, "client"),
+		report.Plural(s.Calls, "concurrent call"), report.Plural(s.Rounds, "round"))
+
+	var budgets []string
+	for _, b := range s.Faults {
+		budgets = append(budgets, fmt.Sprint(b.Fault, " ", b.Max))
+	}
+	printRow(w, "fault budgets", "%s", listOrNone(budgets))
+}
+
+// printRow writes an indented label and a text, which it wraps.
+func printRow(w io.Writer, label, format string, args ...any) {
+	const indent, width = 18, 120
+	line := fmt.Sprintf("%-*s", indent, "    "+label)
+	for word := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
+		if len(line)+len(word) >= width {
+			fmt.Fprintln(w, line)
+			line = strings.Repeat(" ", indent)
+		}
+		line += " " + word
+	}
+	fmt.Fprintln(w, line)
+}
+
+func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+
+// A reach names the invariants that the client had a chance to break.
+type reach struct {
+	Rules  []string `json:"rules"`  // the basic rules of the protocol
+	Others []string `json:"others"` // the invariants that no single rule implies
+}
+
+func reachOf(set invariant.Set) reach {
+	r := reach{Rules: []string{}, Others: []string{}}
+	for i, id := range invariant.IDs {
+		switch {
+		case set&invariant.SetOf(id) == 0:
+		case i < rule.NumBasic:
+			r.Rules = append(r.Rules, id)
+		default:
+			r.Others = append(r.Others, id)
+		}
+	}
+	return r
+}
+
+func (r reach) print(w io.Writer) {
+	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), rule.NumBasic, listOrNone(r.Rules))
+	printRow(w, "also reached", "%s", listOrNone(r.Others))
+}
+
+// An explorationTotal sums up several scopes.
+type explorationTotal struct {
+	Scopes    int     `json:"scopes"`    // selected
+	Completed int     `json:"completed"` // of those, the ones that are complete
+	Skipped   int     `json:"skipped"`   // large scopes that were not selected
+	States    uint64  `json:"states"`
+	Seconds   float64 `json:"seconds"`
+	Reached   reach   `json:"reached"`
+	Missed    reach   `json:"not_reached"`
+
+	rules invariant.Set
+}
+
+func (t *explorationTotal) add(x *exploration) {
+	if x.Complete {
+		t.Completed++
+	}
+	t.States += x.States
+	t.Seconds += x.Seconds
+	t.rules |= x.Rules
+	t.Reached, t.Missed = reachOf(t.rules), reachOf(^t.rules)
+}
+
+func (t *explorationTotal) print(w io.Writer) {
+	fmt.Fprintf(w, "together: %d of %d scopes complete, %s states in %.1f s\n",
+		t.Completed, t.Scopes, report.FormatNumber(t.States), t.Seconds)
+	t.Reached.print(w)
+	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
+	if t.Skipped > 0 {
+		printRow(w, "skipped", "%s; see --all", report.Plural(t.Skipped, "large scope"))
+	}
+}
