@@ -139,7 +139,8 @@ func (c *Checker) CopyFrom(src *Checker) {
 
 // AppendState appends a canonical encoding of the state, with times relative to now.
 //
-// Of a client it encodes the open calls and duties. It omits time limits, excuses and what is settled, so that a model
+// Of a client it encodes the open calls, requests, connections and duties with their time limits, the leader hint, and
+// the grants that are held or owed. It omits what is settled and the fields that are marked lossy, so that a model
 // checker merges states that differ only in their past. Demands that depend on those are checked along one path to
 // each state, which can miss a violation but cannot invent one.
 func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {

@@ -292,6 +292,9 @@ func (s *serverMonitor) appendState(now trace.Time, dst []byte) []byte {
 	for _, a := range s.acquires {
 		dst = appendFlags(dst, a.denied, a.granted)
 		dst = appendUints(dst, uint64(a.owner.Client), a.owner.N, uint64(a.pending), until(a.timeout, now))
+		if a.pending > 0 {
+			dst = appendUints(dst, uint64(a.lease))
+		}
 	}
 	return appendUints(dst, s.releases...)
 }

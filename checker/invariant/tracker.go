@@ -344,26 +344,3 @@ func (c *client) copyFrom(src *client) {
 	c.duties = append(old.duties[:0], src.duties...)
 	c.words = append(old.words[:0], src.words...)
 }
-
-// appendState encodes what is pending; see [Checker.AppendState]. The calls are in the order of their IDs.
-func (c *client) appendState(dst []byte) []byte {
-	for i := range c.calls {
-		k := &c.calls[i]
-		dst = appendUints(dst, uint64(k.op), uint64(k.key), uint64(k.reply.frame))
-		dst = appendFlags(dst, k.writing, k.sent, k.cancelled)
-		if a := c.attempt(k.id); a != nil && !k.release && (k.writing || k.sent) {
-			dst = appendUints(dst, a.owner, a.token)
-		}
-	}
-	dst = append(dst, 0)
-	for _, o := range c.orphans {
-		if o.owed && c.fast < o.expiry {
-			dst = appendUints(dst, o.id)
-		}
-	}
-	dst = appendUints(dst, 0, uint64(len(c.duties)))
-	for _, d := range c.duties {
-		dst = appendUints(dst, uint64(d.rule), uint64(d.action), d.subject)
-	}
-	return appendFlags(dst, c.closing, slices.ContainsFunc(c.requests, func(r request) bool { return r.withdrawn }))
-}

@@ -85,7 +85,8 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	e.Dst = c.net.AppendState(e.now, e.Dst)
 	e.Dst = c.servers.server.AppendState(e.now, e.Dst)
 	for i, deaf := range c.servers.deaf {
-		e.Bool(deaf && c.servers.server.Sessions[i].Open)
+		open := c.servers.server.Sessions[i].Open
+		e.Bool(open && deaf, open && c.servers.written[i] > 0)
 	}
 	if c.env.p.Server.SilentNodes > 0 {
 		for _, s := range c.servers.silence {
