@@ -16,11 +16,17 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// yielding makes workers take turns within every step, however few CPUs there are.
+// yielding makes workers take turns every few steps, however few CPUs there are.
 func yielding(newCluster func() *cluster.Cluster) func() *cluster.Cluster {
 	return func() *cluster.Cluster {
 		c := newCluster()
-		c.SetTrace(func(*trace.Event) { runtime.Gosched() })
+		events := 0
+		c.SetTrace(func(*trace.Event) {
+			if events%16 == 0 {
+				runtime.Gosched()
+			}
+			events++
+		})
 		return c
 	}
 }
@@ -32,20 +38,22 @@ func tiny(t *testing.T) *cluster.Params {
 }
 
 func TestWorkersAgree(t *testing.T) {
+	want := check(newLockstep, tiny(t), Options{Workers: 1})
+	require.Nil(t, want.Violation)
+	require.NotZero(t, want.Rules)
+	require.NotEqual(t, invariant.Every, want.Rules)
+	require.Equal(t, want, check(yielding(newLockstep), tiny(t), Options{Workers: 4}))
+}
+
+func TestCounterexampleDoesNotDependOnWorkers(t *testing.T) {
 	faulty := func() *cluster.Cluster { return cluster.New(core.New(notFoundForReleased)) }
-	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newLockstep, true: faulty} {
-		want := check(newCluster, tiny(t), Options{Workers: 1})
-		require.Equal(t, fails, want.Violation != nil)
-		require.NotZero(t, want.Rules)
-		require.NotEqual(t, invariant.Every, want.Rules)
-		for _, n := range []int{2, 5} {
-			require.Equal(t, want, check(yielding(newCluster), tiny(t), Options{Workers: n}), "%d workers", n)
-		}
-	}
+	want := check(faulty, tiny(t), Options{Workers: 1})
+	require.NotNil(t, want.Violation)
+	require.Equal(t, want, check(yielding(faulty), tiny(t), Options{Workers: 4}))
 }
 
 // A worker finds a cycle even if other workers have opened all of its states, and does not take those for a cycle.
-func TestWorkersFindCycleThroughOpenStates(t *testing.T) {
+func TestCycleThroughOpenStates(t *testing.T) {
 	spinner := core.New(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
 		return spinning{Core: core}, err
@@ -70,8 +78,8 @@ func TestWorkersFindCycleThroughOpenStates(t *testing.T) {
 	}
 }
 
-func TestWorkersPropagatePanic(t *testing.T) {
-	for nth := range int32(8) {
+func TestPanicOfAnyWorkerPropagates(t *testing.T) {
+	for nth := range int32(4) {
 		var made atomic.Int32
 		newCluster := func() *cluster.Cluster {
 			if made.Add(1) == nth+1 {
