@@ -13,13 +13,27 @@ import (
 // Every event happens as early as possible and the minimum latency is zero. Messages can therefore arrive in every
 // order without time advancing.
 var Scopes = [...]Scenario{
+	{Name: "queue", draw: queue,
+		About: "Three callers want one key: they hold it, queue, time out, cancel, or are refused as Busy."},
+	{Name: "lease-expiry", draw: leaseExpiry,
+		About: "A lease expires while another client waits, its holder releases early or late; a connection reset."},
+	{Name: "close", draw: closeAnyTime,
+		About: "A client with a holder and a waiter is closed at any moment, once or twice; a connection reset."},
+	{Name: "partial-write", draw: partialWrite,
+		About: "A write of two acquires is cut short or fails, and the leader changes once."},
+	{Name: "handshake", draw: handshake,
+		About: "A challenge that is late, missing or malformed, a refused secret, and a node that does not lead."},
+	{Name: "orphan", draw: orphan,
+		About: "A queued acquire is granted after its caller's deadline, and the release of that grant meets a reset."},
+	{Name: "forged-reply", draw: forgedReply,
+		About: "Two acquires, and one forged or lost reply."},
 	{Name: "one-connection", draw: oneConnection,
 		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
-	{Name: "leader-change", draw: leaderChange,
+	{Name: "leader-change", Large: true, draw: leaderChange,
 		About: "Two clients want one key and may cancel, and the leader changes once."},
-	{Name: "late-grant", draw: lateGrant,
+	{Name: "late-grant", Large: true, draw: lateGrant,
 		About: "A late or unsolicited grant, callers that cancel, and the release lane."},
-	{Name: "replies", draw: replies,
+	{Name: "replies", Large: true, draw: replies,
 		About: "Two acquires that may be cancelled, and two forged or lost replies."},
 	{Name: "redirect", draw: redirect,
 		About: "Two nodes that redirect a client to each other."},
@@ -86,6 +100,73 @@ func once(p *builder, faults ...network.Fault) {
 		p.Net.Faults[f] = enabled
 		p.Net.Budgets[f] = 1
 	}
+}
+
+func queue(p *builder) {
+	bounded(p, 3)
+	p.Server.QueueMax = 1
+	p.Workload.Hold = window(0, 1200*ms) // ends before or after the wait, but within the lease
+	p.Workload.CancelProb = enabled
+	p.Workload.CancelIn = p.Workload.Hold
+}
+
+func leaseExpiry(p *builder) {
+	bounded(p, 1)
+	p.Clients = 2
+	p.Workload.LeaseMin = 1000
+	p.Workload.LeaseMax = 1000
+	p.Workload.Hold = window(0, 1200*ms) // ends before or after the lease
+	once(p, network.FaultReset)
+}
+
+func closeAnyTime(p *builder) {
+	bounded(p, 2)
+	p.Workload.Hold = window(0, 1200*ms)
+	p.Workload.CloseAgainProb = enabled
+	p.Nemesis.Budget = 1
+	p.Nemesis.Every = window(0, time.Minute) // outlasts the workload
+	p.Nemesis.CloseClientProb = enabled
+	once(p, network.FaultReset, network.FaultLeftOver)
+}
+
+func partialWrite(p *builder) {
+	bounded(p, 2)
+	quickRedial(p)
+	p.Nodes = 2
+	p.Net.Cuts = 3
+	p.Nemesis.Budget = 1
+	p.Nemesis.StepDownProb = enabled
+	once(p, network.FaultShortWrite, network.FaultWriteError)
+}
+
+func handshake(p *builder) {
+	bounded(p, 2)
+	p.Nodes = 2
+	p.Core.DialTimeout = 400 * ms
+	p.Server.ChallengeDelay = window(400*ms, 410*ms) // races with the dial timeout
+	p.Server.LateChallengeProb = enabled
+	p.Server.NoChallengeProb = enabled
+	p.Server.BadChallengeProb = enabled
+	p.Server.CloseOnAcceptProb = enabled
+	p.Server.IgnoreInputProb = enabled
+	p.Server.RefuseSecretProb = enabled
+	p.Server.GreetingProb = enabled
+	p.Server.HideLeaderProb = enabled
+	p.Workload.CancelProb = enabled
+}
+
+func orphan(p *builder) {
+	bounded(p, 2)
+	p.Workload.DeadlineProb = enabled
+	p.Workload.Hold = window(100*ms, 110*ms) // ends after the deadline, but within the wait
+	once(p, network.FaultReset)
+}
+
+func forgedReply(p *builder) {
+	bounded(p, 2)
+	quickRedial(p)
+	p.Server.Byzantine.Probability = enabled
+	p.Server.Byzantine.Budget = 1
 }
 
 func oneConnection(p *builder) {
