@@ -29,6 +29,7 @@ type mutantsCmd struct {
 	Table   string `placeholder:"FILE" help:"Also write the list of all mutants to FILE."`
 
 	Reproduce bool `help:"Require that the command that a sweep prints shows the same failure in a new process."`
+	Explore   bool `help:"Only run the model checker, on the mutants that name a scope."`
 
 	Client string          `placeholder:"CLIENT" help:"Select the mutants of one client: core, full or ./package."`
 	Label  []mutants.Label `enum:"rule,guarantee,policy,other" help:"Select mutants by label: ${enum}."`
@@ -48,6 +49,9 @@ func (c *mutantsCmd) Run(t *tool) error {
 	if c.Min < 0 || c.Min > 100 {
 		return errors.New("--min must be between 0 and 100")
 	}
+	if c.Explore && (c.Generic || c.Reproduce || c.Checks != 0) {
+		return errors.New("--explore cannot be combined with --generic, --reproduce or --checks")
+	}
 	if _, err := path.Match(c.Only, ""); err != nil {
 		return fmt.Errorf("--only: %w", err)
 	}
@@ -57,7 +61,7 @@ func (c *mutantsCmd) Run(t *tool) error {
 
 	o := mutants.Options{
 		Dir: c.Dir, Only: c.Only, Generic: c.Generic, Client: c.Client, Labels: c.Label,
-		Checks: c.Checks, Ranges: c.Ranges, Seeds: c.Seeds, Jobs: c.Jobs, Reproduce: c.Reproduce,
+		Checks: c.Checks, Ranges: c.Ranges, Seeds: c.Seeds, Jobs: c.Jobs, Reproduce: c.Reproduce, Explore: c.Explore,
 	}
 	table := mutantTable{options: o, count: map[mutants.Outcome]int{}}
 	p := t.begin(work{unit: "mutants"})
@@ -120,12 +124,18 @@ func (t *mutantTable) ofInvariant(id string) mutants.Tally {
 
 // verdict returns an error if the results fall short. With all checks, every mutant must be killed. With a selection,
 // minPercent of the harmful ones must be, each invariant must report one of its mutants, and no alarm may be false.
+// The model checker must kill every mutant, under the name in its label.
 func (t *mutantTable) verdict(minPercent int) (err error) {
 	fail := func(format string, args ...any) { err = errors.Join(err, exitWith(statusViolation, format, args...)) }
 	if n := t.count[mutants.NotRun]; n > 0 {
 		err = fmt.Errorf("%d mutants could not be run", n)
 	}
 
+	for _, r := range t.rows {
+		if r.Outcome == mutants.KilledByExplore && r.Invariant != "" && !r.Named() {
+			fail("%s was not reported as %s", r.Name, r.Invariant)
+		}
+	}
 	if t.options.Checks == 0 {
 		if n := t.count[mutants.Survived]; n > 0 {
 			fail("%d mutants survived", n)
@@ -159,6 +169,10 @@ func (t *mutantTable) needsAttention(r mutants.Result) bool {
 // print writes the totals and one row per mutant: those that need attention, and then the hardest to kill. A row shows
 // the seeds and CPU time that a kill took, as the median and the maximum over the seed ranges.
 func (t *mutantTable) print(w io.Writer, all bool) {
+	if t.options.Explore {
+		t.printExplored(w)
+		return
+	}
 	fmt.Fprintf(w, "%d mutants: %d killed by a sweep, %d killed by go test, %d survived, %d could not be run\n",
 		len(t.rows), t.count[mutants.KilledBySweep], t.count[mutants.KilledByTest], t.count[mutants.Survived],
 		t.count[mutants.NotRun])
@@ -187,6 +201,21 @@ func (t *mutantTable) print(w io.Writer, all bool) {
 		}
 		fmt.Fprintf(w, "%7.0f %6.2f %7.0f %6.2f  %s: %s\n",
 			r.Seeds.Median, r.CPU.Median, r.Seeds.Max, r.CPU.Max, r.Name, t.describe(r))
+	}
+}
+
+// printExplored writes the totals of the model checker and one row per mutant, in the order of the invariants.
+func (t *mutantTable) printExplored(w io.Writer) {
+	fmt.Fprintf(w, "%d mutants: %d killed by explore, %d survived, %d could not be run\n",
+		len(t.rows), t.count[mutants.KilledByExplore], t.count[mutants.Survived], t.count[mutants.NotRun])
+
+	rank := func(r mutants.Result) int { return slices.Index(invariant.IDs[:], r.Invariant) }
+	slices.SortFunc(t.rows, func(a, b mutants.Result) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name))
+	})
+	fmt.Fprintf(w, "%-20s  cpu s  mutant: killed by\n", "invariant")
+	for _, r := range t.rows {
+		fmt.Fprintf(w, "%-20s %6.2f  %s: %s\n", r.Invariant, r.CPU.Max, r.Name, t.describe(r))
 	}
 }
 
@@ -221,6 +250,8 @@ func (t *mutantTable) describe(r mutants.Result) string {
 		return "SURVIVED, although it breaks " + cmp.Or(r.Invariant, r.Rule, "the client")
 	case r.Outcome == mutants.KilledByTest:
 		return "go test " + r.Test
+	case r.Outcome == mutants.KilledByExplore:
+		return fmt.Sprintf("%s in step %d of %s", r.Kill.Property, r.Kill.Steps, r.Kill.Scenario)
 	}
 
 	text := "sweep, " + r.Kill.Property

@@ -34,10 +34,13 @@ func parseLabel(text string) (l Label, id string, err error) {
 	return l, id, nil
 }
 
+// Named reports whether the run that killed the mutant violated the invariant in its label.
+func (r Result) Named() bool { return r.Kill.Broken&invariant.SetOf(r.Invariant) != 0 }
+
 // A Tally counts results.
 type Tally struct {
 	Total  int
-	Killed int // by a sweep
+	Killed int // by a sweep or the model checker
 	Named  int // killed by a run that reported the invariant in the mutant's label
 }
 
@@ -48,11 +51,11 @@ func Count(results []Result, include func(*Mutant) bool) (t Tally) {
 			continue
 		}
 		t.Total++
-		if r.Outcome != KilledBySweep {
+		if r.Outcome != KilledBySweep && r.Outcome != KilledByExplore {
 			continue
 		}
 		t.Killed++
-		if r.Kill.Broken&invariant.SetOf(r.Invariant) != 0 {
+		if r.Named() {
 			t.Named++
 		}
 	}

@@ -28,6 +28,7 @@
 //   - like: reports of similar bugs in other projects
 //   - client: the client to sweep: core (the default), full, or ./package for another guest
 //   - scenario: the scenario to sweep instead of the default one
+//   - scope: the scope in which the model checker must kill the mutant; see [Options.Explore]
 //   - tests: the packages whose tests must kill the mutant; no sweep is run
 //
 // A mutant without a tests field is swept first. If it survives, the tests of the packages that it changes are run.
@@ -64,6 +65,7 @@ type Mutant struct {
 
 	client    string            // client to sweep
 	scenario  string            // scenario to sweep; empty selects the default
+	scope     string            // scope to model-check; may be empty
 	skipSweep bool              // only tests can kill the mutant
 	tests     []string          // packages to test unless a sweep kills the mutant
 	changes   []change          // mutated function bodies
@@ -122,6 +124,8 @@ func parseHeader(name, text string) (*Mutant, error) {
 			m.Rule = value
 		case field == "scenario":
 			m.scenario = value
+		case field == "scope":
+			m.scope = value
 		case field == "tests":
 			m.tests = strings.Fields(value)
 			m.skipSweep = true

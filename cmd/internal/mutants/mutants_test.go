@@ -10,6 +10,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
+	"ticketing/sim/explore"
 
 	"github.com/stretchr/testify/require"
 )
@@ -38,6 +39,10 @@ func TestPatches(t *testing.T) {
 	}
 	for _, id := range invariant.IDs {
 		require.True(t, slices.ContainsFunc(all, func(m *Mutant) bool { return m.Invariant == id }), "no label has %s", id)
+	}
+	for _, id := range invariant.IDs[:rule.NumBasic] {
+		explored := func(m *Mutant) bool { return m.Invariant == id && slices.Contains(explore.Scopes(), m.scope) }
+		require.True(t, slices.ContainsFunc(all, explored), "no patch of %s names a scope", id)
 	}
 }
 

@@ -38,12 +38,17 @@ type Options struct {
 	// Checks, if not zero, are the only checks that may kill a mutant, and no tests are run. Mutants that are left to
 	// tests are then omitted, unless their label names an invariant.
 	Checks sim.Checks
+
+	// Explore selects the mutants that name a scope, and runs only the model checker, on that scope. Ranges, Seeds and
+	// Reproduce do not apply, and Checks must be zero.
+	Explore bool
 }
 
 // selects reports whether to run a mutant whose name matches. The others are still compiled, so that different
 // selections share the go command's build cache.
 func (o *Options) selects(m *Mutant) bool {
 	return (o.Client == "" || o.Client == m.client) &&
+		(!o.Explore || m.scope != "") &&
 		(len(o.Labels) == 0 || slices.Contains(o.Labels, m.Label)) &&
 		(o.Checks == 0 || !m.skipSweep || m.Invariant != "")
 }
@@ -61,10 +66,11 @@ type Outcome int
 
 // The outcomes, ordered by how much attention they need.
 const (
-	NotRun        Outcome = iota // see Result.Err
-	Survived                     // neither a sweep nor a test failed
-	KilledBySweep                // a seed failed in every range
-	KilledByTest                 // go test failed
+	NotRun          Outcome = iota // see Result.Err
+	Survived                       // nothing failed
+	KilledBySweep                  // a seed failed in every range
+	KilledByTest                   // go test failed
+	KilledByExplore                // the model checker found a counterexample
 )
 
 // A Result is the outcome of one mutant and the effort that it took.
@@ -73,7 +79,7 @@ type Result struct {
 	Outcome Outcome
 	Err     error // why the outcome is NotRun
 
-	Kill Kill   // with KilledBySweep, the failure in the first range
+	Kill Kill   // with KilledBySweep, the failure in the first range; with KilledByExplore, the violation
 	Test string // with KilledByTest, the package and, unless the test binary crashed, the test that failed
 
 	Seeds Cost // seeds swept per range
@@ -87,8 +93,9 @@ func costOf(values []float64) Cost {
 	return Cost{Median: stats.Median(values), Max: slices.Max(values)}
 }
 
-// A Job is a seed range for the worker, which takes it as JSON in its only argument.
+// A Job is a seed range or a scope for the worker, which takes it as JSON in its only argument.
 type Job struct {
+	Scope    string // if not empty, the scope to model-check; Client must be the core
 	Client   string
 	Guest    string // the client's WebAssembly file; empty for the core
 	Scenario string // empty selects the default
@@ -97,7 +104,7 @@ type Job struct {
 	Count    int    // number of seeds, to be divided by the cost of the client
 }
 
-// A Kill is the first failing simulation in a seed range, if any. The worker prints it as JSON.
+// A Kill is the first failing simulation in a seed range or a scope, if any. The worker prints it as JSON.
 type Kill struct {
 	Property  string // ID of the violated property, or empty if all seeds passed
 	Signature string // see [sim.Result.Signature]; empty if the mutant crashes the program before any seed
@@ -106,6 +113,7 @@ type Kill struct {
 	Seeds     int    // number of seeds run, including the failing one; without Signature, the size of the range
 
 	Broken invariant.Set // all invariants that the simulation violated
+	Steps  int64         // for a scope, the length of the counterexample
 }
 
 // rangeStride is the distance between the first seeds of consecutive ranges.
@@ -187,6 +195,10 @@ func (p *program) try(ctx context.Context, id int, r *Result, o Options) (err er
 		defer os.RemoveAll(mutated.dir)
 	}
 
+	if o.Explore {
+		r.Outcome, err = p.tryScope(ctx, mutated, id, r)
+		return err
+	}
 	if !r.skipSweep || o.Checks != 0 {
 		if r.Outcome, err = p.trySweeps(ctx, mutated, id, r, o); r.Outcome != Survived || o.Checks != 0 {
 			return err
@@ -225,7 +237,7 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *Re
 	job := Job{Client: r.client, Scenario: r.scenario, Checks: o.Checks, Count: o.Seeds}
 	for i := range o.Ranges {
 		job.First = uint64(i) * rangeStride
-		kill, seconds, err := mutated.sweep(ctx, id, job)
+		kill, seconds, err := mutated.runWorker(ctx, id, job)
 		if err != nil {
 			return NotRun, err
 		}
@@ -251,13 +263,42 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *Re
 	return KilledBySweep, nil
 }
 
+// tryScope model-checks the scope of a mutant. It returns an error if the scope also fails without the mutant.
+func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *Result) (Outcome, error) {
+	if r.client != coreClient {
+		return NotRun, errors.New("only the core can be model-checked")
+	}
+	job := Job{Client: coreClient, Scope: r.scope}
+	kill, seconds, err := mutated.runWorker(ctx, id, job)
+	if err != nil {
+		return NotRun, err
+	}
+	r.CPU = costOf([]float64{seconds})
+	if kill.Property == "" {
+		return Survived, nil
+	}
+
+	err = p.once(fmt.Sprint(job), func() error {
+		control, _, err := p.runWorker(ctx, noMutant, job)
+		if control.Property != "" {
+			return fmt.Errorf("scope %s violates %s without the mutant", job.Scope, control.Property)
+		}
+		return err
+	})
+	if err != nil {
+		return NotRun, err
+	}
+	r.Kill = kill
+	return KilledByExplore, nil
+}
+
 // checkSeedPasses returns an error if the simulation of k also fails without a mutant.
 func (p *program) checkSeedPasses(ctx context.Context, job Job, k Kill) error {
 	job.Scenario = k.Scenario
 	job.First = k.Seed
 	job.Count = 1
 	return p.once(fmt.Sprint(job), func() error {
-		control, _, err := p.sweep(ctx, noMutant, job)
+		control, _, err := p.runWorker(ctx, noMutant, job)
 		if control.Property != "" {
 			return fmt.Errorf("seed %d of %s violates %s without the mutant", k.Seed, k.Scenario, control.Property)
 		}
@@ -277,8 +318,8 @@ func (p *program) checkTestPasses(ctx context.Context, pkg, test string) error {
 	})
 }
 
-// sweep runs the worker with one mutant enabled.
-func (p *program) sweep(ctx context.Context, id int, job Job) (kill Kill, cpuSeconds float64, err error) {
+// runWorker runs the worker with one mutant enabled.
+func (p *program) runWorker(ctx context.Context, id int, job Job) (kill Kill, cpuSeconds float64, err error) {
 	if job.Client != coreClient {
 		if job.Guest, err = p.guest(ctx, job.Client); err != nil {
 			return kill, 0, err

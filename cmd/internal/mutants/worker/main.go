@@ -1,7 +1,8 @@
-// Command worker sweeps a range of seeds until one fails. Package mutants compiles it with mutants and runs it.
+// Command worker sweeps a range of seeds until one fails, or model-checks a scope. Package mutants compiles it with
+// mutants and runs it.
 //
 // Its argument is a [mutants.Job] in JSON. It prints a [mutants.Kill] in JSON and exits with status 0. Status 1 means
-// that it could not run the sweep. Any other status is a crash before the first seed.
+// that it could not run the job. Any other status is a crash before the first seed.
 package main
 
 import (
@@ -11,11 +12,13 @@ import (
 	"os"
 
 	"ticketing/checker/invariant"
+	"ticketing/client/demux"
 	"ticketing/cmd/internal/mutants"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/explore"
 	"ticketing/sim/sweep"
 )
 
@@ -25,6 +28,10 @@ func main() {
 		log.Fatal("usage: worker JOB")
 	}
 
+	run := sweepSeeds
+	if job.Scope != "" {
+		run = exploreScope
+	}
 	kill, err := run(job)
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(kill)
@@ -34,7 +41,25 @@ func main() {
 	}
 }
 
-func run(job mutants.Job) (kill mutants.Kill, err error) {
+// exploreScope returns the violation that the model checker finds, if any. The simulator must reproduce it.
+func exploreScope(job mutants.Job) (kill mutants.Kill, err error) {
+	newCore := func(o demux.Options) (demux.Core, error) { return demux.New(o) }
+	report, err := explore.Run(job.Scope, explore.Options{Core: newCore})
+	v := report.Violation
+	if v == nil {
+		return kill, err
+	}
+
+	kill = mutants.Kill{Property: v.Property, Spec: sim.Spec{Scenario: job.Scope}, Steps: v.Step}
+	if v.Property == explore.Livelock {
+		return kill, nil // an infinite run cannot be replayed
+	}
+	_, res, err := v.Replay(sim.NewRunner(core.Default))
+	kill.Broken = res.Score.Broken
+	return kill, err
+}
+
+func sweepSeeds(job mutants.Job) (kill mutants.Kill, err error) {
 	client := sweep.Isolate(core.Default, os.Args[1:]...)
 	if job.Guest != "" {
 		selector := mutants.SelectorEnv + "=" + os.Getenv(mutants.SelectorEnv)
