@@ -143,7 +143,7 @@ func handshake(p *builder) {
 	bounded(p, 2)
 	p.Nodes = 2
 	p.Core.DialTimeout = 400 * ms
-	p.Server.ChallengeDelay = window(400*ms, 410*ms) // races with the dial timeout
+	p.Server.ChallengeDelay = window(390*ms, 410*ms) // races with the dial timeout
 	p.Server.LateChallengeProb = enabled
 	p.Server.NoChallengeProb = enabled
 	p.Server.BadChallengeProb = enabled

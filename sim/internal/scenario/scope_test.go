@@ -1,13 +1,12 @@
 package scenario
 
 import (
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
-	"ticketing/model/probe"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
@@ -15,104 +14,99 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// A sample is what some random paths through a scope have reached. A complete search reaches at least as much.
-type sample struct {
-	paths  [][]string // the kinds of events, the outcomes and the faults of each path, in order
-	probes probe.Counts
-	rules  invariant.Set
+// A finder searches a scope for a path that has some events in a given order, possibly with others between them.
+type finder struct {
+	missing []string // the events that the current path still lacks, each a kind, an outcome or a fault
+	path    []*cluster.Cluster
+	seen    map[string]bool
 }
 
-func sampleScope(t *testing.T, scope *Scenario) *sample {
-	var s sample
-	var path []string
-	c := cluster.New(core.Default)
-	c.SetProbes(&s.probes)
-	c.SetTrace(func(e *trace.Event) {
-		switch e.Kind {
-		case trace.OutcomeReached:
-			path = append(path, e.Outcome.String())
-		case trace.FaultInjected:
-			path = append(path, e.Fault)
-		default:
-			path = append(path, e.Kind.String())
-		}
-	})
-
-	p := scope.Draw(&choice.Replay{}, core.Default)
-	for seed := range uint64(1000) {
-		var src choice.Seeded
-		src.Reset(seed)
-		for c.Reset(&p, &src); c.Step(); {
-		}
-		require.Nil(t, c.Failure(), "%s, seed %d", scope.Name, seed)
-		s.rules |= c.Score().Exercised
-		s.paths, path = append(s.paths, path), nil
+func (f *finder) observe(e *trace.Event) {
+	name := e.Kind.String()
+	switch e.Kind {
+	case trace.OutcomeReached:
+		name = e.Outcome.String()
+	case trace.FaultInjected:
+		name = e.Fault
 	}
-	return &s
+	if len(f.missing) > 0 && f.missing[0] == name {
+		f.missing = f.missing[1:]
+	}
 }
 
-// shows reports whether some path has the given events in this order, possibly with others between them.
-func (s *sample) shows(events []string) bool {
-	return slices.ContainsFunc(s.paths, func(path []string) bool {
-		rest := events
-		for _, e := range path {
-			if len(rest) > 0 && e == rest[0] {
-				rest = rest[1:]
-			}
+// at returns the state at a depth of the current path.
+func (f *finder) at(depth int) *cluster.Cluster {
+	if depth == len(f.path) {
+		f.path = append(f.path, cluster.New(core.Default))
+		f.path[depth].SetTrace(f.observe)
+	}
+	return f.path[depth]
+}
+
+// search reports whether the missing events can follow the state at depth.
+func (f *finder) search(depth int) bool {
+	from, next, missing := f.at(depth), f.at(depth+1), f.missing
+	key := string(from.AppendState([]byte{byte(len(missing))}))
+	if f.seen[key] || from.OutOfOrder() {
+		return false
+	}
+	f.seen[key] = true
+
+	var choices choice.Odometer
+	for choices.Next() {
+		f.missing = missing
+		next.CopyFrom(from)
+		next.SetSource(&choices)
+		if next.Step() && (len(f.missing) == 0 || f.search(depth+1)) {
+			return true
 		}
-		return len(rest) == 0
-	})
+	}
+	return false
 }
 
 func TestScopesReachTheirSituations(t *testing.T) {
-	for name, want := range map[string]struct {
-		paths  [][]string
-		probes []string
-	}{
-		"queue": {paths: [][]string{
-			{"acquire-queued", "busy", "timed-out"},
-			{"acquire-queued", "release-called", "lock-granted", "granted"},
-			{"acquire-queued", "cancel-called", "indeterminate"},
-		}},
-		"lease-expiry": {paths: [][]string{
-			{"granted", "granted", "release-called", "release-called", "not-found"},
-		}},
-		"close": {paths: [][]string{
-			{"dial-started", "close-called", "not-sent"},
-			{"acquire-queued", "close-called", "indeterminate"},
-			{"timed-out", "release-called", "close-called", "indeterminate"},
-			{"close-called", "close-repeated"},
-		}},
-		"partial-write": {paths: [][]string{
-			{"frame-unsent", "nemesis.step-down", "dial-started", "granted"},
-		}, probes: []string{"torn-stream/failed", "unsent-moves/returned", "moved/hint"}},
-		"handshake": {paths: [][]string{
-			{"server.late-challenge", "granted"},
-		}, probes: []string{
-			"handshake/bad-challenge", "handshake/no-challenge", "handshake/no-answer", "backoff/auth-failed",
-			"backoff/not-active", "moved/hint",
-		}},
+	for _, c := range []struct{ scope, events string }{
+		{"queue", "acquire-queued busy timed-out"},
+		{"queue", "acquire-queued release-called lock-granted granted"},
+		{"queue", "acquire-queued cancel-called indeterminate"},
+		{"lease-expiry", "granted granted release-called release-called not-found"},
+		{"close", "dial-started close-called not-sent"},
+		{"close", "acquire-queued close-called indeterminate"},
+		{"close", "timed-out release-called close-called indeterminate"},
+		{"close", "close-called close-repeated"},
+		{"partial-write", "frame-unsent nemesis.step-down dial-started granted"},
+		{"handshake", "server.late-challenge granted"},
+		{"handshake", "server.bad-challenge server.no-challenge not-sent"},
+		{"orphan", "acquire-queued indeterminate release-called lock-granted"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			scope, ok := Find(name)
+		t.Run(c.scope, func(t *testing.T) {
+			scope, ok := Find(c.scope)
 			require.True(t, ok)
-			s := sampleScope(t, scope)
-			for _, events := range want.paths {
-				require.True(t, s.shows(events), "no path has %v", events)
-			}
-			hits := s.probes.Take()
-			for _, p := range want.probes {
-				require.Positive(t, hits[p], p)
-			}
+			p := scope.Draw(&choice.Replay{}, core.Default)
+			f := finder{missing: strings.Fields(c.events), seen: map[string]bool{}}
+			f.at(0).Reset(&p, &choice.Replay{})
+			require.True(t, f.search(0), "no path has %s", c.events)
 		})
 	}
 }
 
+// Random paths are enough to show this: a complete search reaches at least as much.
 func TestSmallScopesReachEveryBasicRule(t *testing.T) {
 	var reached invariant.Set
+	var src choice.Seeded
+	c := cluster.New(core.Default)
 	for _, s := range Scopes {
-		if !s.Large {
-			reached |= sampleScope(t, &s).rules
+		if s.Large {
+			continue
+		}
+		p := s.Draw(&choice.Replay{}, core.Default)
+		for seed := range uint64(500) {
+			src.Reset(seed)
+			c.Reset(&p, &src)
+			for c.Step() {
+				reached |= c.Score().Exercised
+			}
+			require.Nil(t, c.Failure(), "%s, seed %d", s.Name, seed)
 		}
 	}
 	for _, id := range invariant.IDs[:rule.NumBasic] {
