@@ -30,6 +30,9 @@ type Options struct {
 	Core func(demux.Options) (demux.Core, error)
 	// Bounds resizes the scope.
 	Bounds Bounds
+	// Only, if not empty, holds the invariants of the client to check, and turns off the reference model. Another check
+	// may then fail earlier on the counterexample, in which case [Violation.Replay] returns an error.
+	Only invariant.Set
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
 	// StatesMax stops the search once it has found more states than this. Each takes about 20 bytes of memory. The
@@ -136,7 +139,13 @@ func Run(scope string, o Options) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	newCluster := func() *cluster.Cluster { return cluster.New(a) }
+	newCluster := func() *cluster.Cluster {
+		c := cluster.New(a)
+		if o.Only != 0 {
+			c.SetChecks(invariant.Every&^o.Only, false)
+		}
+		return c
+	}
 	r := check(newCluster, &params, o)
 	if r.Violation != nil {
 		r.Violation.bounds = o.Bounds

@@ -5,8 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -48,7 +50,9 @@ func small(t *testing.T, name string) *cluster.Params {
 		p.Net.Cuts = 3
 	case "reconnects":
 		p.Ops = 1
-	case "late-grant":
+	case "lease-expiry":
+		p.Clients = 1
+	case "late-grant", "partial-write", "orphan", "forged-reply":
 		p.Callers = 1
 	case "leader-change", "leader-changes":
 		p.Nemesis.Budget = 0
@@ -80,6 +84,30 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			require.Nil(t, shallow.Violation)
 			require.Equal(t, LimitDepth, shallow.Limit)
 		})
+	}
+}
+
+// A few small scopes are enough to reach every basic rule.
+func TestScopesReachEveryBasicRule(t *testing.T) {
+	var reached invariant.Set
+	for _, name := range []string{"queue", "handshake", "orphan", "forged-reply"} {
+		r, err := Run(name, Options{Core: newDemux})
+		require.NoError(t, err)
+		require.Nil(t, r.Violation, name)
+		reached |= r.Rules
+	}
+	for _, id := range invariant.IDs[:rule.NumBasic] {
+		require.NotZero(t, reached&invariant.SetOf(id), id)
+	}
+}
+
+// The faulty core breaks both rules, depending on when the reply arrives.
+func TestOnlySelectsTheInvariant(t *testing.T) {
+	for _, id := range []string{"match", "register-first"} {
+		r, err := Run("queue", Options{Core: notFoundForReleased, Only: invariant.SetOf(id)})
+		require.NoError(t, err)
+		require.NotNil(t, r.Violation, id)
+		require.Equal(t, id, r.Violation.Property)
 	}
 }
 

@@ -39,8 +39,9 @@ type Options struct {
 	// tests are then omitted, unless their label names an invariant.
 	Checks sim.Checks
 
-	// Explore selects the mutants that name a scope, and runs only the model checker, on that scope. Ranges, Seeds and
-	// Reproduce do not apply, and Checks must be zero.
+	// Explore selects the mutants that name a scope, and runs only the model checker, on that scope. If the label
+	// names an invariant, the others and the reference model are off. Ranges, Seeds and Reproduce do not apply, and
+	// Checks must be zero.
 	Explore bool
 }
 
@@ -95,7 +96,9 @@ func costOf(values []float64) Cost {
 
 // A Job is a seed range or a scope for the worker, which takes it as JSON in its only argument.
 type Job struct {
-	Scope    string // if not empty, the scope to model-check; Client must be the core
+	Scope string        // if not empty, the scope to model-check; Client must be the core
+	Only  invariant.Set // with Scope, the invariants to check; empty selects all checks
+
 	Client   string
 	Guest    string // the client's WebAssembly file; empty for the core
 	Scenario string // empty selects the default
@@ -268,7 +271,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *Res
 	if r.client != coreClient {
 		return NotRun, errors.New("only the core can be model-checked")
 	}
-	job := Job{Client: coreClient, Scope: r.scope}
+	job := Job{Client: coreClient, Scope: r.scope, Only: invariant.SetOf(r.Invariant)}
 	kill, seconds, err := mutated.runWorker(ctx, id, job)
 	if err != nil {
 		return NotRun, err
@@ -278,6 +281,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *Res
 		return Survived, nil
 	}
 
+	job.Only = 0 // one search with all checks serves all mutants of the scope
 	err = p.once(fmt.Sprint(job), func() error {
 		control, _, err := p.runWorker(ctx, noMutant, job)
 		if control.Property != "" {

@@ -6,8 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -87,29 +85,5 @@ func TestScopesReachTheirSituations(t *testing.T) {
 			f.at(0).Reset(&p, &choice.Replay{})
 			require.True(t, f.search(0), "no path has %s", c.events)
 		})
-	}
-}
-
-// Random paths are enough to show this: a complete search reaches at least as much.
-func TestSmallScopesReachEveryBasicRule(t *testing.T) {
-	var reached invariant.Set
-	var src choice.Seeded
-	c := cluster.New(core.Default)
-	for _, s := range Scopes {
-		if s.Large {
-			continue
-		}
-		p := s.Draw(&choice.Replay{}, core.Default)
-		for seed := range uint64(500) {
-			src.Reset(seed)
-			c.Reset(&p, &src)
-			for c.Step() {
-				reached |= c.Score().Exercised
-			}
-			require.Nil(t, c.Failure(), "%s, seed %d", s.Name, seed)
-		}
-	}
-	for _, id := range invariant.IDs[:rule.NumBasic] {
-		require.NotZero(t, reached&invariant.SetOf(id), id)
 	}
 }

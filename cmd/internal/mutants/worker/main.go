@@ -41,22 +41,18 @@ func main() {
 	}
 }
 
-// exploreScope returns the violation that the model checker finds, if any. The simulator must reproduce it.
+// exploreScope returns the violation that the model checker finds, if any.
 func exploreScope(job mutants.Job) (kill mutants.Kill, err error) {
 	newCore := func(o demux.Options) (demux.Core, error) { return demux.New(o) }
-	report, err := explore.Run(job.Scope, explore.Options{Core: newCore})
+	report, err := explore.Run(job.Scope, explore.Options{Core: newCore, Only: job.Only})
 	v := report.Violation
 	if v == nil {
 		return kill, err
 	}
 
-	kill = mutants.Kill{Property: v.Property, Spec: sim.Spec{Scenario: job.Scope}, Steps: v.Step}
-	if v.Property == explore.Livelock {
-		return kill, nil // an infinite run cannot be replayed
-	}
-	_, res, err := v.Replay(sim.NewRunner(core.Default))
-	kill.Broken = res.Score.Broken
-	return kill, err
+	return mutants.Kill{
+		Property: v.Property, Spec: sim.Spec{Scenario: job.Scope}, Steps: v.Step, Broken: invariant.SetOf(v.Property),
+	}, nil
 }
 
 func sweepSeeds(job mutants.Job) (kill mutants.Kill, err error) {
