@@ -41,9 +41,9 @@ type write struct {
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 
-	reserved bool // Reserve has drawn the faults of the write, which may not have started yet
-	promised int  // the sum of its results
-	short    bool // it promised less than was asked for
+	reserved bool `state:"unused: Reserve"` // Reserve has drawn the faults of the write, which may not have started yet
+	promised int  `state:"unused: Reserve"` // the sum of its results
+	short    bool `state:"unused: Reserve"` // it promised less than was asked for
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }

@@ -20,8 +20,8 @@ const (
 // Net is a simulated network. Call Reset before use, and pass the same queue to all methods. A Net is not safe for
 // concurrent use.
 type Net struct {
-	opts       Options
-	base       int // first queue slot
+	opts       Options `state:"config"`
+	base       int     `state:"config"` // first queue slot
 	healed     bool
 	listening  uint64   // bit set of listening hosts
 	partitions []uint64 // for each sender, the bit set of hosts that it cannot reach
@@ -29,11 +29,11 @@ type Net struct {
 	budgets    Budgets // remaining occurrences of each limited fault
 
 	// The remaining fields are neither copied nor encoded.
-	event     Event  // storage for the result of Take
-	out       []byte // storage for event.Data
-	probes    *probe.Counts
-	incidents []Incident
-	current   Conn // the connection to which faults are attributed
+	event     Event         `state:"scratch"` // storage for the result of Take
+	out       []byte        `state:"scratch"` // storage for event.Data
+	probes    *probe.Counts `state:"own"`
+	incidents []Incident    `state:"scratch"`
+	current   Conn          `state:"scratch"` // the connection to which faults are attributed
 }
 
 // Reset initializes n with no connections, partitions or listeners. n will use the queue slots [base, base+n.Slots()),

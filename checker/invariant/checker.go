@@ -16,12 +16,12 @@ type Checker struct {
 
 // run is the state that the trackers of all clients share.
 type run struct {
-	config   Config
-	driftPPM trace.Time   // by how much a span on a client's clock can differ from simulated time
-	event    *trace.Event // the event being observed
+	config   Config       `state:"config"`
+	driftPPM trace.Time   `state:"config"`  // by how much a span on a client's clock can differ from simulated time
+	event    *trace.Event `state:"scratch"` // the event being observed
 	server   serverMonitor
-	failures []*trace.Failure // shared between copies, and so never changed in place
-	score    Score
+	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
+	score    Score            `state:"report" only:"Exercised Unobservable Partial"`
 
 	faulty    bool // a fault has occurred
 	forgery   bool // a node has forged a reply

@@ -14,8 +14,8 @@ type duty struct {
 	action  action
 	subject uint64      // the connection to close, or the call to return
 	due     trace.Time  // slow clock
-	event   trace.Event // what imposed it, without its Word
-	word    [2]int      // the bounds of that Word in client.words
+	event   trace.Event `state:"report"` // what imposed it, without its Word
+	word    [2]int      `state:"report"` // the bounds of that Word in client.words
 }
 
 // An action is what a client can be required to do.
@@ -31,11 +31,11 @@ const (
 
 // A cause is the summary of an earlier event that a violation refers to.
 type cause struct {
-	at    trace.Time
-	step  int64
-	token uint64
-	key   int16
-	kind  trace.Kind
+	at    trace.Time `state:"lossy"`
+	step  int64      `state:"lossy"`
+	token uint64     `state:"lossy"`
+	key   int16      `state:"lossy"`
+	kind  trace.Kind `state:"lossy"`
 	frame wire.Op
 }
 

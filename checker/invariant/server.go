@@ -15,12 +15,12 @@ import (
 // restart a lease, and no lease has to expire while there is no leader or the leader is paused.
 type serverMonitor struct {
 	failure  *trace.Failure // the first broken assumption
-	driftPPM trace.Time
-	maxLag   trace.Time // total lateness of all timers that can be due at the same instant
+	driftPPM trace.Time     `state:"config"`
+	maxLag   trace.Time     `state:"config"` // total lateness of all timers that can be due at the same instant
 
 	leader     int16
 	paused     [trace.MaxNodes]bool
-	nextExpiry trace.Time // the earliest time by which some lease must have expired
+	nextExpiry trace.Time `state:"derived: locks"` // the earliest time by which some lease must have expired
 	maxToken   uint64     // the highest token committed so far
 	locks      []lock     // indexed by key
 	acquires   []acquire

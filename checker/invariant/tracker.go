@@ -12,9 +12,9 @@ import (
 
 // A client tracks one incarnation of a client.
 type client struct {
-	*run
-	index int16
-	clock
+	*run  `state:"own"`
+	index int16 `state:"own"`
+	clock `state:"lossy" only:"behind ahead"`
 
 	calls    []call
 	conns    []conn
@@ -22,28 +22,29 @@ type client struct {
 	attempts []attempt
 	grants   []grant
 	orphans  []orphan
-	strays   []stray
-	usedIDs  []requestID // sent on connections that have not ended
+	strays   []stray     `state:"lossy"`
+	usedIDs  []requestID `state:"unused: wire 0.4"` // sent on connections that have not ended
 	duties   []duty
-	words    []byte // see duty.word
+	words    []byte `state:"report"` // see duty.word
 
-	input    input
+	input    input      `state:"lossy"`
 	closing  bool       // Close was called, which ends all duties
 	troubled bool       // something has happened that can explain an Indeterminate
 	unseen   bool       // an acquire became Indeterminate before its frame appeared
-	unparsed int        // upper bound on the grants in bytes that the trace does not parse
-	maxToken uint64     // the highest token delivered for a caller
-	openTill trace.Time // slow clock: until when the client may believe that a lost connection is open
+	unparsed int        `state:"lossy"` // upper bound on the grants in bytes that the trace does not parse
+	maxToken uint64     `state:"lossy"` // the highest token delivered for a caller
+	openTill trace.Time `state:"lossy"` // slow clock: until when the client may believe that a lost connection is open
 
 	leader    trace.ConnID               // delivered the latest matching reply, and no M, L or E has come since
-	doubtTill trace.Time                 // slow clock: a reply to a request from before then does not set leader
 	hint      cause                      // the M or L that the next dial must follow, if any
 	revoked   cause                      // the L or E that has revoked the hint, if any
 	hintNode  int16                      // the node that the hint names
 	named     uint8                      // one bit for each node that an M or L has named since another was dialed
-	redirect  wire.Op                    // the latest M or L
 	refusals  [trace.MaxNodes]trace.Time // fast clock: the end of the back-off that each node has asked for, or 0
 	redundant bool                       // the client has had two connections to one node at once
+
+	doubtTill trace.Time `state:"lossy"` // slow clock: a reply to a request from before then does not set leader
+	redirect  wire.Op    `state:"lossy"` // the latest M or L
 }
 
 // A name is what a reply has in common with its request (rule match).
@@ -75,11 +76,11 @@ func keyOf(e *trace.Event) int32 {
 type call struct {
 	name  // an acquire has its id once it is written
 	op    trace.OpID
-	conn  trace.ConnID // where its request was last written, or 0
+	conn  trace.ConnID `state:"lossy"` // where its request was last written, or 0
 	lease uint32       // milliseconds
 
-	step     int64      // of the call
-	start    trace.Time // slow clock
+	step     int64      `state:"report"` // of the call
+	start    trace.Time `state:"lossy"`  // slow clock
 	limit    trace.Time // slow clock: when it must have returned
 	patience trace.Time // fast clock: from when the client may give it up
 	deadline trace.Time // fast clock: from when the caller's own deadline may have passed, or trace.Never
@@ -88,7 +89,7 @@ type call struct {
 	reply     cause // the matching reply, if one was delivered
 	replyRule id    // the rule that is broken if the call ignores that reply
 
-	rejection  rejection // wire 0.4: the M or E for its latest request, if any
+	rejection  rejection `state:"unused: wire 0.4"` // the M or E for its latest request, if any
 	hasty      int       // how often in a row it was sent again in the instant of a rejection
 	sentBefore bool      // a request before its latest one may have been executed
 
@@ -109,16 +110,16 @@ type conn struct {
 
 	dialPatience  trace.Time // fast clock: from when the client may give up waiting for the first reply
 	writePatience trace.Time // fast clock: from when it may give up the write in flight
-	writeSize     int        // bytes in that write
-	writeStart    trace.Time // slow clock: when it began
-	received      uint64     // bytes delivered
-	downAt        trace.Time // slow clock: when it was closed
+	writeSize     int        `state:"lossy"` // bytes in that write
+	writeStart    trace.Time `state:"lossy"` // slow clock: when it began
+	received      uint64     `state:"lossy"` // bytes delivered
+	downAt        trace.Time `state:"lossy"` // slow clock: when it was closed
 
 	open    bool
 	writing bool
 	down    bool // it was closed, by either side
 	hinted  bool // its dial may have followed a hint
-	hinting bool // it has delivered an M or L since its latest write ended
+	hinting bool `state:"lossy"` // it has delivered an M or L since its latest write ended
 	proven  bool // it has delivered a matching reply
 	spoiled bool // it has delivered a frame after which the client need not read on
 	suspect bool // it was open during a violation, and the trace may not show its further replies
@@ -132,7 +133,7 @@ type request struct {
 	name
 	conn      trace.ConnID
 	wireID    uint64     // its ID on wire 0.4
-	writtenAt trace.Time // slow clock
+	writtenAt trace.Time `state:"lossy"` // slow clock
 	patience  trace.Time // fast clock: from when the client may give up waiting for the reply
 	sent      bool
 	withdrawn bool // its caller was told NotSent
@@ -161,8 +162,8 @@ type grant struct {
 // An orphan is a grant that may take up a place in the lane.
 type orphan struct {
 	name               // of its release
-	event  trace.Event // the delivery of the grant, if it is owed
-	since  trace.Time  // slow clock: from when the client knows that it has to write the release
+	event  trace.Event `state:"lossy"` // the delivery of the grant, if it is owed
+	since  trace.Time  `state:"lossy"` // slow clock: from when the client knows that it has to write the release
 	expiry trace.Time  // fast clock: from when the client may drop it
 
 	repeats   int        // further deliveries of the grant, each of which may take up another place

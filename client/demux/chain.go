@@ -9,11 +9,15 @@ type chain struct {
 	ends  [numSides]ends
 }
 
-type node struct{ prev, next int32 }
+type node struct {
+	prev int32 `state:"derived: next"`
+	next int32
+}
 
 type ends struct {
-	head, tail int32
-	n          int32
+	head int32
+	tail int32 `state:"derived: head"`
+	n    int32
 }
 
 func (c *chain) head(s side) int32       { return c.ends[s].head }

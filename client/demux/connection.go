@@ -18,8 +18,8 @@ type conn struct {
 	writing         bool    // one write is outstanding
 	hasLaneReleases bool    // the write includes lane entries
 	length          int     // size of the write in bytes
-	frames          []frame // the requests in the write
-	buf             []byte  // backs the write's Effect.Data
+	frames          []frame `state:"derived: pending"` // the requests in the write
+	buf             []byte  `state:"own"`              // backs the write's Effect.Data
 
 	checkBy Time   // when the dial, handshake or leader check times out, or Never
 	writeBy Time   // when the outstanding write times out

@@ -6,8 +6,8 @@ import "ticketing/client/wire"
 // held-grant). Grants that were evicted, or never fit, are protected by the high-water mark.
 type held struct {
 	grants    slab[grant]
-	order     chain  // arrival order; only heldSide is used
-	byID      index  // maps tokens to slots
+	order     chain  `state:"unused: one side" only:"ends"` // arrival order; only heldSide is used
+	byID      index  `state:"derived: grants"`              // maps tokens to slots
 	highWater uint64 // highest token that the table stopped tracking before it was released
 }
 

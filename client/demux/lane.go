@@ -6,8 +6,8 @@ import "ticketing/client/wire"
 // own capacity, and its entries outlive the connection on which the grant arrived.
 type lane struct {
 	entries []orphan // in order of arrival
-	queued  int      // number of entries waiting for a connection
-	next    Time     // earliest expiry of a queued entry, or Never
+	queued  int      `state:"derived: entries"` // number of entries waiting for a connection
+	next    Time     `state:"derived: entries"` // earliest expiry of a queued entry, or Never
 }
 
 type orphan struct {

@@ -11,14 +11,14 @@ import (
 // Machine is the production [Core]. Create one with [New]. It is not safe for concurrent use.
 type Machine struct {
 	scalars
-	opts    Options
+	opts    Options `state:"config"`
 	pending pending
 	lane    lane
 	held    held
 	conns   []conn // MaxClosing slots
 
-	effects []Effect // output of the current step
-	probes  *probe.Counts
+	effects []Effect      `state:"scratch"` // output of the current step
+	probes  *probe.Counts `state:"own"`
 }
 
 // scalars is the part of a Machine's state that holds no references, and so can be copied or reset by assignment.

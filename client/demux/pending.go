@@ -8,16 +8,19 @@ package demux
 //   - writing: it is part of an outstanding write. It stays in this stage even if its connection ends.
 //   - sent: a byte was accepted on the current connection.
 type pending struct {
-	reqs   slab[request]
-	calls  slab[call] // the calls waiting for releases
-	seq    uint64     // sequence number of the latest request
-	all    chain      // all requests, in arrival order
-	queue  chain      // queued requests, in arrival order
-	byID   index      // maps request.id to slots in reqs
-	byOp   index      // maps an OpID to 2*slot in reqs for an acquire, or to 2*slot+1 in calls for a release
-	timers []timer    // min-heap of request deadlines
+	reqs  slab[request]
+	calls slab[call] // the calls waiting for releases
+	all   chain      // all requests, in arrival order
 
-	heldSlots int // number of calls that count toward MaxHeld rather than MaxReleases (rule own-capacity)
+	seq   uint64 `state:"neutral: only order matters"` // sequence number of the latest request
+	queue chain  `state:"derived: reqs"`               // queued requests, in arrival order
+	byID  index  `state:"derived: reqs"`               // maps request.id to slots in reqs
+	// Maps an OpID to 2*slot in reqs for an acquire, or to 2*slot+1 in calls for a release.
+	byOp   index   `state:"derived: reqs"`
+	timers []timer `state:"derived: reqs"` // min-heap of request deadlines
+
+	// Number of calls that count toward MaxHeld rather than MaxReleases (rule own-capacity).
+	heldSlots int `state:"derived: calls"`
 }
 
 // side distinguishes releases from acquires. A reply only matches requests on its own side (rule match).
@@ -40,7 +43,7 @@ const (
 type request struct {
 	key       string
 	id        uint64     // the owner counter of an acquire, the token of a release
-	seq       uint64     // arrival order; zero while the slot is free
+	seq       uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
 	op        OpID       // the caller's operation (acquires only); zero for a kept waiter
 	gen       Generation // the connection that carries the request; zero while queued
 	sendBy    Time       // when the request stops waiting for a connection
@@ -51,8 +54,8 @@ type request struct {
 	start     int32      // offset of the frame in the outstanding write
 	timer     int32      // 1 + index in pending.timers, or 0
 	firstCall int32      // head of the list of calls (releases only)
-	lastCall  int32
-	lease     uint16 // requested lease in seconds (acquires only)
+	lastCall  int32      `state:"derived: firstCall"`
+	lease     uint16     // requested lease in seconds (acquires only)
 	side      side
 	stage     stage
 	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
@@ -65,7 +68,7 @@ func (r *request) kept() bool { return r.side == acquires && r.op == 0 }
 // call is one caller of a release (rule one-release).
 type call struct {
 	op        OpID
-	req       int32
+	req       int32 `state:"derived: request.firstCall"`
 	next      int32
 	held      bool // the call took over the slot of a held grant (rule own-capacity)
 	cancelled bool // the call was cancelled during a write and is settled when the write finishes

@@ -4,7 +4,7 @@ package demux
 // tables refer to values by slot rather than by pointer, copying a Machine only takes copying slices.
 type slab[T any] struct {
 	slots []T
-	free  []int32
+	free  []int32 `state:"neutral: slots are interchangeable"`
 }
 
 func (s *slab[T]) at(slot int32) *T { return &s.slots[slot] }

@@ -29,7 +29,7 @@ var (
 // The zero Queue has no slots; call Reset before use.
 type Queue struct {
 	now      Time
-	instants int      // number of instants per window that Take chooses from
+	instants int      `state:"config"` // number of instants per window that Take chooses from
 	armed    []entry  // the armed slots, in no particular order
 	position []uint16 // for each slot, 1 + its index in armed, or 0 if it is idle
 }
@@ -37,7 +37,7 @@ type Queue struct {
 // entry is an armed slot and its window.
 type entry struct {
 	earliest, latest Time
-	id               int
+	id               int `state:"derived: Queue.position"`
 }
 
 // Reset gives q n idle slots, numbered from 0, and sets the time to 0. Take will choose among the given number of

@@ -10,6 +10,16 @@
 // Like TLC, the search stores only a 64-bit fingerprint of each state. [Report.CollisionProbability] estimates the
 // probability that a collision hides a state.
 //
+// A test changes each field of the state and requires the copy and the fingerprint to follow, unless the field is
+// marked with a reason (see package state). It covers the core of this module, not one passed as [Options.Core].
+//
+// The fingerprint has what the invariant checker still demands of a client, with the time limits. It omits the
+// checker's record of the past: settled calls and grants, connections that have ended, unmatched replies, and when
+// things happened. It also omits the step count that schedules the periodic check for leaks. States that differ only
+// in these are merged, so a check that depends on them, such as for a reused owner, is made along one path to each
+// state. A complete search can miss such a violation, but cannot invent one. The comparison with the reference model
+// is not affected.
+//
 // # Search order
 //
 // The search is depth-first, so it keeps full states only for the current path. The first counterexample it finds is

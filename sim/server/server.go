@@ -40,23 +40,23 @@ type Options struct {
 // The exported fields are read-only, with these exceptions: to inject faults, a driver may change Token and a node's
 // Up, KnownLeader, Leads and Clock.
 type Server struct {
-	Driver   Driver // must be set before Reset; CopyFrom does not copy it
+	Driver   Driver `state:"own"` // must be set before Reset; CopyFrom does not copy it
 	Leader   int16  // the node that can commit, or -1
-	Changes  uint32 // number of calls to BecomeLeader
+	Changes  uint32 `state:"report"` // number of calls to BecomeLeader
 	Token    uint64 // the most recently granted token
 	Nodes    []Node
 	Sessions []Session
 	Locks    []Lock // indexed by key
 	Queued   int    // number of queued acquires of all keys
 
-	opts Options
+	opts Options `state:"config"`
 
 	// Scratch space, reused to avoid allocations.
-	in, out wire.Message
-	event   Event
-	frame   []byte
-	key     []byte
-	text    []byte
+	in, out wire.Message `state:"scratch"`
+	event   Event        `state:"scratch"`
+	frame   []byte       `state:"scratch"`
+	key     []byte       `state:"scratch"`
+	text    []byte       `state:"scratch"`
 }
 
 // A Lock is the committed state of one key. If Held is false, only Queue is meaningful.

@@ -16,10 +16,11 @@ type Session struct {
 	Challenged    bool   // the node has sent its challenge
 	Authenticated bool   // the client has answered the challenge correctly
 	Partial       []byte // received bytes that do not yet form a complete request
-	Read          uint64 // stream offset of the current request
+	Read          uint64 `state:"report"` // stream offset of the current request
 
 	digest [wire.DigestSize]byte // the correct answer to the challenge; on wire 0.4, padded with zeros
-	lost   []uint64              // wire 0.4: the IDs of unanswered acquires that have left the queue
+
+	lost []uint64 `state:"unused: wire 0.4"` // the IDs of unanswered acquires that have left the queue
 }
 
 // servedBy reports whether the session is open on node n and has completed its handshake.
@@ -56,7 +57,7 @@ func (s *Server) encode(m *wire.Message) []byte {
 type ReplyTo struct {
 	Conn        int32
 	Incarnation uint32
-	ID          uint64 // the request ID on wire 0.4
+	ID          uint64 `state:"unused: wire 0.4"` // the request ID on wire 0.4
 }
 
 // Begin assigns slot c to a new connection to node n. The session ignores input until Open.

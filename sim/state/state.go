@@ -2,6 +2,30 @@
 //
 // The model checker treats two states as the same if their encodings are equal. An encoding must therefore be canonical
 // and include everything that can affect future behavior. Encodings are never decoded.
+//
+// # Marks
+//
+// A test requires every field that is reachable from a simulated cluster to be copied by CopyFrom and to affect
+// AppendState. A field that is exempt gives its reason in a struct tag:
+//
+//	queued int `state:"derived: entries"`
+//
+// These fields need be neither copied nor encoded:
+//
+//   - own: belongs to one instance, as do links between its parts, observers and lent buffers
+//   - scratch: carries nothing from one step to the next
+//
+// These must be copied:
+//
+//   - config: is set for a whole run
+//   - report: is a result, or is only used to describe the run
+//   - derived: follows from the encoded state that the tag names
+//   - neutral: cannot change a verdict, for the reason in the tag
+//   - unused: serves the feature that the tag names, which model checking does not use
+//   - lossy: records the past for a check, and is left out to keep the number of states down; see package explore
+//
+// A mark covers all parts of the field, unless a second tag lists some: only:"start end". The test rejects a mark
+// that is not needed. It cannot tell whether the reason is true.
 package state
 
 import "encoding/binary"

@@ -14,24 +14,24 @@ import (
 
 // A Client is one core in a simulation. It implements [adapter.Client] and all its optional interfaces.
 type Client struct {
-	newCore  func(demux.Options) (demux.Core, error)
+	newCore  func(demux.Options) (demux.Core, error) `state:"own"`
 	core     demux.Core
 	lockstep *reference.Lockstep // pairs core with the reference model
-	probes   *probe.Counts
+	probes   *probe.Counts       `state:"own"`
 	run
 
 	// Scratch space for one step.
-	input   demux.Input
-	effects []adapter.Effect
+	input   demux.Input      `state:"scratch"`
+	effects []adapter.Effect `state:"scratch"`
 }
 
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
-	setup    adapter.Setup
-	now      trace.Time // the clock in the latest step
-	steps    int
-	acquires uint64 // calls so far; each has issued at most one owner
-	finding  *adapter.Finding
+	setup    adapter.Setup    `state:"config"`
+	now      trace.Time       `state:"report"` // the clock in the latest step
+	steps    int              `state:"lossy: decides when the core is checked for leaks"`
+	acquires uint64           `state:"report"` // calls so far; each has issued at most one owner
+	finding  *adapter.Finding `state:"report"`
 }
 
 // Start implements [adapter.Client].

@@ -11,19 +11,19 @@ import (
 
 // byzantine sends what no correct server sends: forged, malformed and unsolicited replies.
 type byzantine struct {
-	component
-	servers *servers
-	clients *clients
-	left    int // remaining ByzantineParams.Budget
+	component `state:"own"`
+	servers   *servers `state:"own"`
+	clients   *clients `state:"own"`
+	left      int      // remaining ByzantineParams.Budget
 
 	// The reply being tampered with.
-	conn   int32
-	frame  []byte       // what a correct server would send
-	honest wire.Message // frame, parsed
-	forged wire.Message // starts as a copy of honest
+	conn   int32        `state:"scratch"`
+	frame  []byte       `state:"scratch"` // what a correct server would send
+	honest wire.Message `state:"scratch"` // frame, parsed
+	forged wire.Message `state:"scratch"` // starts as a copy of honest
 
 	// Scratch buffers for one field and one write.
-	word, out []byte
+	word, out []byte `state:"scratch"`
 }
 
 // Indices into tamperings.

@@ -13,37 +13,37 @@ import (
 // clients runs the client processes. It connects each to the simulated network and emits an event for every input and
 // effect.
 type clients struct {
-	component
-	adapter   *adapter.Adapter
-	reference bool // see adapter.Setup.Reference
-	keepReads bool // see Cluster.KeepReads
-	net       *network.Net
-	servers   *servers  // each dial reserves a session there
-	workload  *workload // receives the outcomes
+	component `state:"own"`
+	adapter   *adapter.Adapter `state:"own"`
+	reference bool             `state:"config"` // see adapter.Setup.Reference
+	keepReads bool             `state:"own"`    // see Cluster.KeepReads
+	net       *network.Net     `state:"own"`
+	servers   *servers         `state:"own"` // each dial reserves a session there
+	workload  *workload        `state:"own"` // receives the outcomes
 	all       []client
 	dialers   []dialer             // indexed by network connection
-	input     adapter.Input        // the input under construction; see newInput
-	orphans   [MaxClients][]uint64 // tokens already reported by traceOrphans
-	frame     wire.Message         // scratch space for parsing
-	lastRead  replyStream          // the latest read of any client, from the start of its first frame
-	probes    *probe.Counts
+	input     adapter.Input        `state:"scratch"` // the input under construction; see newInput
+	orphans   [MaxClients][]uint64 `state:"own"`     // tokens already reported by traceOrphans
+	frame     wire.Message         `state:"scratch"` // for parsing
+	lastRead  replyStream          `state:"scratch"` // the latest read of any client, from the start of its first frame
+	probes    *probe.Counts        `state:"own"`
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
 // in flight after the client has closed or crashed.
 type dialer struct {
 	client      int16
-	incarnation uint8
-	id          trace.ConnID
+	incarnation uint8        `state:"report"`
+	id          trace.ConnID `state:"derived: clientConn.id"`
 }
 
 // A process is an instance of the client under test, with the optional interfaces that it implements.
 type process struct {
 	adapter.Client
-	attributor adapter.Attributor
-	checker    adapter.SelfChecker
-	setup      *adapter.Setup
-	read       []byte // the buffer that is lent to the client as Input.Data
+	attributor adapter.Attributor  `state:"own"`
+	checker    adapter.SelfChecker `state:"own"`
+	setup      *adapter.Setup      `state:"own"`
+	read       []byte              `state:"scratch"` // the buffer that is lent to the client as Input.Data
 }
 
 // client is one client process with its clock and its connections.
@@ -52,11 +52,11 @@ type client struct {
 	clock   clock.Local
 	conns   []clientConn
 	seen    clock.Time // the highest clock reading passed to the process
-	wake    clock.Time // the deadline of the process after its last step
-	spin    spin
-	closing bool // Close was called
-	closed  bool // Close has completed
-	done    int  // callers that have finished
+	wake    clock.Time `state:"derived: process"` // the deadline of the process after its last step
+	spin    spin       `state:"neutral: a busy loop is a cycle"`
+	closing bool       // Close was called
+	closed  bool       // Close has completed
+	done    int        // callers that have finished
 
 	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
 	firstOwner, lastOwner uint64

@@ -23,17 +23,19 @@ type clientConn struct {
 	opened  bool
 	closed  bool   // the client has closed the connection and ignores further replies
 	writing bool   // a write is in flight
-	data    []byte // the client's buffer for that write, which must stay unchanged; nil in a clone
+	data    []byte `state:"own"` // the client's buffer for that write, which must stay unchanged; nil in a clone
 
 	// State for splitting both byte streams into frames.
-	write   []byte                // the accepted start of an incomplete request, and then a copy of data
-	head    int                   // length of that start
-	cut     []byte                // the whole request, if a short write cut it off
-	partial []byte                // the start of an incomplete reply
-	final   bool                  // a frame that is fatal to the connection has been read
-	sent    uint64                // stream offset of write
-	read    uint64                // stream offset of partial
-	digest  [wire.DigestSize]byte // the correct answer to the challenge, once that has been read
+	write   []byte // the accepted start of an incomplete request, and then a copy of data
+	head    int    // length of that start
+	cut     []byte // the whole request, if a short write cut it off
+	partial []byte // the start of an incomplete reply
+	final   bool   // a frame that is fatal to the connection has been read
+	sent    uint64 // stream offset of write
+	read    uint64 // stream offset of partial
+
+	// The correct answer to the challenge, once that has been read.
+	digest [wire.DigestSize]byte `state:"derived: the challenge"`
 }
 
 // clear frees the entry and keeps its buffers.

@@ -10,20 +10,20 @@ import (
 
 // env holds what all parts of a cluster share: parameters, virtual time, the source of draws, and the event log.
 type env struct {
-	p            Params
-	names        Names // the addresses that clients are configured with, and the right secret
+	p            Params `state:"config"`
+	names        Names  `state:"config"` // the addresses that clients are configured with, and the right secret
 	queue        clock.Queue
-	slot         slots
-	src          choice.Source
+	slot         slots             `state:"config"`
+	src          choice.Source     `state:"config"`
 	healed       bool              // the faults have stopped
 	incarnations [MaxClients]uint8 // how many times each client has restarted
-	owners       ownerTable
-	dialect      *dialect
-	requests     []numberedRequest
+	owners       ownerTable        `state:"derived: the clients"`
+	dialect      *dialect          `state:"config"`
+	requests     []numberedRequest `state:"unused: wire 0.4"`
 	log          log
-	ending       ending
-	parsed       wire.Message // scratch space for parsing
-	event        trace.Event  // the event under construction; see begin
+	ending       ending       `state:"report"`
+	parsed       wire.Message `state:"scratch"` // for parsing
+	event        trace.Event  `state:"scratch"` // the event under construction; see begin
 }
 
 // A slotKind is the purpose of a slot in the event queue.

@@ -16,13 +16,13 @@ type Listener interface {
 
 // log hashes the events of a run and distributes them to their observers.
 type log struct {
-	step      int64
-	hash      uint64
+	step      int64  `state:"own"`
+	hash      uint64 `state:"own"`
 	checker   *invariant.Checker
-	skip      invariant.Set
-	listeners []Listener
-	trace     func(*trace.Event)
-	wanted    [trace.NumKinds]bool // the kinds that the checker observes
+	skip      invariant.Set        `state:"config"`
+	listeners []Listener           `state:"own"`
+	trace     func(*trace.Event)   `state:"own"`
+	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
 }
 
 func (l *log) reset(p *Params, addrs []string) {

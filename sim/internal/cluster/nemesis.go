@@ -9,12 +9,12 @@ import (
 
 // nemesis injects faults into whole processes and connections until its budget is spent or the cluster heals.
 type nemesis struct {
-	component
-	net         *network.Net
-	servers     *servers
-	clients     *clients
-	workload    *workload
-	byzantine   *byzantine
+	component   `state:"own"`
+	net         *network.Net `state:"own"`
+	servers     *servers     `state:"own"`
+	clients     *clients     `state:"own"`
+	workload    *workload    `state:"own"`
+	byzantine   *byzantine   `state:"own"`
 	pause       pause
 	left        int          // remaining turns
 	down        int16        // the crashed node, or -1

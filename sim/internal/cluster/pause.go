@@ -9,11 +9,11 @@ import (
 // pause suspends one process at a time, as garbage collection or a frozen virtual machine would. The timers and input
 // of the process wait until it resumes.
 type pause struct {
-	component
-	net     *network.Net
-	servers *servers
-	host    int16 // the network host that is paused, or -1
-	until   clock.Time
+	component `state:"own"`
+	net       *network.Net `state:"own"`
+	servers   *servers     `state:"own"`
+	host      int16        // the network host that is paused, or -1
+	until     clock.Time
 }
 
 func (p *pause) node(n int16) bool { return p.host == n }

@@ -12,16 +12,16 @@ import (
 // servers drives the lock server: it connects the nodes to the simulated network, elects leaders, and draws the
 // decisions that the protocol leaves open. Its exported methods implement server.Driver.
 type servers struct {
-	component
+	component `state:"own"`
 	server    server.Server
-	net       *network.Net
-	clients   *clients
-	byzantine *byzantine
-	paused    *pause
-	deaf      []bool   // per connection, whether the node ignores its input
-	written   []uint64 // per connection, the number of bytes that the node has written
+	net       *network.Net `state:"own"`
+	clients   *clients     `state:"own"`
+	byzantine *byzantine   `state:"own"`
+	paused    *pause       `state:"own"`
+	deaf      []bool       // per connection, whether the node ignores its input
+	written   []uint64     // per connection, the number of bytes that the node has written
 	silence   [MaxNodes]silence
-	scratch   []byte
+	scratch   []byte `state:"scratch"`
 }
 
 func (s *servers) reset() {

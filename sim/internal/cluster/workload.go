@@ -27,27 +27,28 @@ const (
 
 // workload drives the callers of all clients.
 type workload struct {
-	component
-	clients  *clients
-	all      []caller
-	retired  []tag // the tags of Indeterminate acquires, if the clients need tags
-	attempts int   // acquires that remain of the recovery phase
+	component `state:"own"`
+	clients   *clients `state:"own"`
+	all       []caller
+	retired   []tag // the tags of Indeterminate acquires, if the clients need tags
+	attempts  int   // acquires that remain of the recovery phase
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
 type caller struct {
-	client   int
-	index    int // position among the callers of the client
 	state    callerState
 	left     int16 // remaining acquires
 	key      int16
-	lease    uint32     // lease of the latest acquire in milliseconds, rounded up to whole seconds
-	open     uint8      // pending operations, one bit per part (see trace.PartAcquire)
-	again    bool       // release once more when the pending releases have returned
-	repeated bool       // that extra release has been scheduled in this round
-	joins    uint8      // remaining releases to start while the first is pending
-	token    uint64     // token of the latest grant
-	until    clock.Time // end of the lease on the client's clock; used only by probeGrant
+	open     uint8  // pending operations, one bit per part (see trace.PartAcquire)
+	again    bool   // release once more when the pending releases have returned
+	repeated bool   // that extra release has been scheduled in this round
+	joins    uint8  // remaining releases to start while the first is pending
+	token    uint64 // token of the latest grant
+
+	client int        `state:"config"`
+	index  int        `state:"config"`       // position among the callers of the client
+	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
+	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by probeGrant
 }
 
 // releaseOp returns a pending release of token by a caller of client c, or 0.
@@ -412,7 +413,7 @@ func (w *workload) encode(e *encoder) {
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))
 		}
-		if v.state == holding || v.state == releasing {
+		if v.state == holding || v.state == releasing || w.p.Server.Byzantine.OwnGrantProb > 0 {
 			e.Uint(uint64(v.key), v.token)
 		}
 	}

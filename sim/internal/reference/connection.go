@@ -17,13 +17,13 @@ type conn struct {
 
 	phase    phase
 	checkEnd demux.Time            // when the dial, handshake or leader check times out; otherwise Never
-	digest   [wire.DigestSize]byte // the answer to the challenge
+	digest   [wire.DigestSize]byte `state:"scratch"` // the answer to the challenge
 
 	writing     bool       // a write is in flight
 	writingLane bool       // the write in flight has releases of orphans
 	writeEnd    demux.Time // when the write in flight times out
 
-	data []byte // the bytes of the last write
+	data []byte `state:"neutral: only its length matters"` // the bytes of the last write
 	read []byte // the received part of an incomplete frame
 }
 

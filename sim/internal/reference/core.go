@@ -27,7 +27,7 @@ import (
 // All tables are in order of arrival. A request keeps its position until it is settled, so rule unsent-moves needs no
 // code.
 type Core struct {
-	opts demux.Options
+	opts demux.Options `state:"config"`
 	now  demux.Time
 
 	acquires []acquire
@@ -48,11 +48,11 @@ type Core struct {
 	closeEnd demux.Time // end of the grace period of Close
 
 	// These describe the current step only.
-	settled    bool // a request was settled
-	effects    []demux.Effect
-	rules      []string // the rule of each effect
-	frameRules []string // the rule of each frame that was written
-	inputRule  string   // the rule under which the input was handled; may be empty
+	settled    bool           `state:"scratch"` // a request was settled
+	effects    []demux.Effect `state:"scratch"`
+	rules      []string       `state:"scratch"` // the rule of each effect
+	frameRules []string       `state:"scratch"` // the rule of each frame that was written
+	inputRule  string         `state:"scratch"` // the rule under which the input was handled; may be empty
 }
 
 // New returns a reference model, or the error of [demux.Options.WithDefaults].

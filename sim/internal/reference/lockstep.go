@@ -25,8 +25,8 @@ const compareStateEvery = 32
 type Lockstep struct {
 	client     demux.Core
 	model      *Core
-	steps      int
-	divergence *Divergence
+	steps      int         `state:"report"`
+	divergence *Divergence `state:"report"`
 }
 
 // NewLockstep pairs a client with a reference model. Both must be new and have the same options.

@@ -10,9 +10,11 @@ import (
 // An orphan is a grant that no caller waits for, so the client must release it (rule orphan). The table of orphans is
 // called the lane (rule lane).
 type orphan struct {
-	progress // never reaches stage sent: the lane ignores the completion of writes
-	key      string
-	token    uint64
+	key   string
+	token uint64
+
+	// Never reaches stage sent: the lane ignores the completion of writes.
+	progress `state:"derived: gen and deadline" only:"stage start queueEnd remembered"`
 }
 
 // A grant is a lock that a caller holds and has not released.

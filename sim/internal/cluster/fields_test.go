@@ -1,0 +1,72 @@
+package cluster_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/choice"
+	"ticketing/sim/clock"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/internal/statetest"
+)
+
+// Every field that is reachable from a cluster is copied and encoded, or has one of the marks of package state.
+func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
+	c := newCluster(true)
+	audit := statetest.New(c, newCluster(true))
+	sample := func(s *scenario.Scenario, seed uint64) {
+		var src choice.Seeded
+		src.Reset(seed)
+		p := s.Draw(&src, core.Default)
+		for c.Reset(&p, &src); c.Step() && c.Steps() < 300; {
+			require.Nil(t, c.Failure())
+			if c.Steps()%5 == int64(seed%5) {
+				audit.Sample()
+			}
+		}
+	}
+
+	for seed := range uint64(3) {
+		for i := range scenario.Scopes {
+			sample(&scenario.Scopes[i], seed)
+		}
+	}
+	swarm, _ := scenario.Find("swarm") // has the faults that no scope has
+	for seed := range uint64(40) {
+		sample(swarm, seed)
+	}
+	sampleCloseGrace(c, audit)
+
+	for _, problem := range audit.Problems() {
+		t.Error(problem)
+	}
+}
+
+// sampleCloseGrace samples a rare state: Close has been called, and a connection stays open for the release lane.
+func sampleCloseGrace(c *cluster.Cluster, audit *statetest.Audit) {
+	scope, _ := scenario.Find("late-grant")
+	p := scope.Draw(&choice.Replay{}, core.Default)
+	p.Workload.CancelProb = 0
+	p.Nemesis.Budget = 100
+	p.Nemesis.UnsolicitedProb = choice.ProbOne / 4
+	p.Nemesis.Every.Max = clock.Second // outlasts the back-off before the lane is written
+	p.Nemesis.CloseClientProb = choice.ProbOne / 16
+
+	closing := false
+	c.SetTrace(func(e *trace.Event) { closing = closing || e.Kind == trace.CloseCalled })
+	for seed := range uint64(10_000) {
+		var src choice.Seeded
+		src.Reset(seed)
+		closing = false
+		for c.Reset(&p, &src); !closing && c.Step(); {
+			if closing && c.Client(0).Deadline() != clock.Never { // the only timer left is the grace period
+				audit.Sample()
+				return
+			}
+		}
+	}
+}
