@@ -54,7 +54,7 @@ function drawSteps() {
 // drawRelated draws another symptom of a finding.
 function drawRelated(f) {
   return html('details', html('summary', `Probably the same bug: ${f.signature} (${count(f.runs, 'run')})`),
-    command(f.command));
+    f.command && command(f.command));
 }
 
 function drawHeadline() {
