@@ -15,6 +15,8 @@ import (
 var Scopes = [...]Scenario{
 	{Name: "queue", draw: queue,
 		About: "Three callers want one key: they hold it, queue, time out, cancel, or are refused as Busy."},
+	{Name: "waiters", draw: waiters,
+		About: "Two waiters with different waits queue behind a holder, so the later one can time out first."},
 	{Name: "lease-expiry", draw: leaseExpiry,
 		About: "A lease expires while another client waits, its holder releases early or late; a connection reset."},
 	{Name: "close", draw: closeAnyTime,
@@ -108,6 +110,15 @@ func queue(p *builder) {
 	p.Workload.Hold = window(0, 1200*ms) // ends before or after the wait, but within the lease
 	p.Workload.CancelProb = enabled
 	p.Workload.CancelIn = p.Workload.Hold
+}
+
+func waiters(p *builder) {
+	bounded(p, 3)
+	p.Server.QueueMax = 2
+	p.Workload.WaitsMax = 2000 // one or two seconds on the wire
+	p.Workload.LeaseMin = 3000
+	p.Workload.LeaseMax = 3000
+	p.Workload.Hold = window(0, 2200*ms) // ends before, between or after the waits
 }
 
 func leaseExpiry(p *builder) {

@@ -67,6 +67,7 @@ func TestScopesReachTheirSituations(t *testing.T) {
 		{"queue", "acquire-queued busy timed-out"},
 		{"queue", "acquire-queued release-called lock-granted granted"},
 		{"queue", "acquire-queued cancel-called indeterminate"},
+		{"waiters", "acquire-queued acquire-queued timed-out lock-granted"},
 		{"lease-expiry", "granted granted release-called release-called not-found"},
 		{"close", "dial-started close-called not-sent"},
 		{"close", "acquire-queued close-called indeterminate"},
