@@ -1,5 +1,7 @@
 package statetest
 
+//lint:file-ignore U1000 The fields of the sample types are used through reflection.
+
 import (
 	"fmt"
 	"testing"
