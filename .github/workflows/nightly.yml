@@ -132,13 +132,12 @@ jobs:
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
           go-version-file: go.mod
-      - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends redis-server etcd-server
       - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         with:
           path: findings
           key: results-mutants-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: results-mutants-
-      - run: exec .ci/nightly client policy explore mutants oracle otherlocks interop fuzz platforms
+      - run: exec .ci/nightly client policy explore mutants oracle interop fuzz platforms
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
         with:

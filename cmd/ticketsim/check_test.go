@@ -37,6 +37,9 @@ func TestCheckFiles(t *testing.T) {
 		{"scalar-key.edn --one-lock", statusViolation, " --one-lock\n"},
 		{"successor.edn", statusPassed, "the lock of a crashed process"},
 
+		{"etcd.txt", statusPassed, "228 operations, 38 grants"},
+		{"redis.txt", statusViolation, "overlap on key scanner once"},
+
 		{"line-number.txt", statusUsage, "line 103: "},
 		{"many-releases-22.txt", statusPassed, "22 operations"},
 		{"many-releases-36.txt", statusPassed, "36 operations"},
