@@ -173,15 +173,11 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 	for i := range h.Taints {
 		h.Taints[i].Token += tokens
 	}
-	var file bytes.Buffer
-	switch r.rng.IntN(4) {
-	case 0:
-		require.NoError(t, history.WriteText(&file, &h))
-	case 1:
-		require.NoError(t, history.WriteJSON(&file, &h))
-	default:
+	if !r.oneIn(2) {
 		return &h
 	}
+	var file bytes.Buffer
+	require.NoError(t, history.WriteText(&file, &h))
 	read, err := history.Read(&file)
 	require.NoError(t, err)
 	return read

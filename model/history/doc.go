@@ -1,4 +1,4 @@
-// Package history reads, validates and writes history files, as text or as JSON lines.
+// Package history reads and validates history files, as text or as JSON lines, and writes them as text.
 //
 // # What to record
 //

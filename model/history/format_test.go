@@ -2,6 +2,7 @@ package history_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -42,7 +43,7 @@ func read(t testing.TB, file []byte) *model.History {
 	return h
 }
 
-// TestFormats reads and writes the same history in both formats.
+// TestFormats reads the same history in both formats, and writes it as text.
 func TestFormats(t *testing.T) {
 	h := example(t)
 	require.Equal(t, model.Header{DriftPPM: 200, UncertaintyNanos: 7, LaneRecorded: true}, h.Header)
@@ -71,33 +72,36 @@ func TestKeysOutsideASCII(t *testing.T) {
 		h := example(t)
 		h.Keys[2] = key
 		require.NoError(t, new(history.Validator).Validate(h))
-		for _, write := range []func(io.Writer, *model.History) error{history.WriteText, history.WriteJSON} {
-			var file bytes.Buffer
-			require.NoError(t, write(&file, h))
-			require.Equal(t, h, read(t, file.Bytes()), "%q", key)
-		}
+		var file bytes.Buffer
+		require.NoError(t, history.WriteText(&file, h))
+		require.Equal(t, h, read(t, file.Bytes()), "%q", key)
+
+		quoted, err := json.Marshal(key)
+		require.NoError(t, err)
+		require.Equal(t, []string{key}, read(t, fmt.Appendf(nil, `%s{"key":%s}`+"\n", jsonHeader, quoted)).Keys)
 	}
 }
 
 func testFormats(t *testing.T, example string, h *model.History) {
-	for name, write := range map[string]func(io.Writer, *model.History) error{
-		"text": history.WriteText, "json": history.WriteJSON,
-	} {
-		file, err := os.ReadFile("testdata/" + example + "." + name)
+	failed := errors.New("disk full")
+	for _, format := range []string{"text", "json"} {
+		file, err := os.ReadFile("testdata/" + example + "." + format)
 		require.NoError(t, err)
 		require.Equal(t, h, read(t, file))
-		var b bytes.Buffer
-		require.NoError(t, write(&b, h))
-		require.Equal(t, string(file), b.String())
 		for n := range file {
 			_, err := history.Read(bytes.NewReader(file[:n]))
 			require.Equal(t, n > 0 && file[n-1] == '\n', err == nil, "cut after %d bytes", n)
 		}
-		failed := errors.New("disk full")
-		require.ErrorIs(t, write(failingWriter{failed}, h), failed)
 		_, err = history.Read(io.MultiReader(bytes.NewReader(file), iotest.ErrReader(failed)))
 		require.ErrorIs(t, err, failed)
 	}
+
+	want, err := os.ReadFile("testdata/" + example + ".text")
+	require.NoError(t, err)
+	var got bytes.Buffer
+	require.NoError(t, history.WriteText(&got, h))
+	require.Equal(t, string(want), got.String())
+	require.ErrorIs(t, history.WriteText(failingWriter{failed}, h), failed)
 }
 
 // TestQuotes checks that Describe quotes the right line of a long file.
@@ -192,7 +196,7 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-// FuzzRead checks that a valid history can be written in both formats and read back.
+// FuzzRead checks that a valid history can be written and read back.
 func FuzzRead(f *testing.F) {
 	for _, name := range []string{"history.text", "history.json", "unordered.text", "unordered.json"} {
 		file, err := os.ReadFile("testdata/" + name)
@@ -207,10 +211,8 @@ func FuzzRead(f *testing.F) {
 		for i := range h.Ops {
 			h.Ops[i].Line = 0
 		}
-		var text, json bytes.Buffer
+		var text bytes.Buffer
 		require.NoError(t, history.WriteText(&text, h))
-		require.NoError(t, history.WriteJSON(&json, h))
 		require.Equal(t, h, read(t, text.Bytes()))
-		require.Equal(t, h, read(t, json.Bytes()))
 	})
 }

@@ -3,7 +3,6 @@ package history
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 
@@ -54,77 +53,6 @@ func formatOp(h *model.History, op *model.Op) string {
 		return fmt.Sprintf("%s wait %d %v %v lease %v", start, op.Wait, op.Outcome, token, leaseValue(op))
 	}
 	return fmt.Sprintf("%s wait %d %v", start, op.Wait, op.Outcome)
-}
-
-// jsonLine is any line of the JSON format. Fields of type any are written even if they hold a zero value.
-type jsonLine struct {
-	Version          int    `json:"ticketing-history,omitempty"`
-	DriftPPM         any    `json:"drift_ppm,omitempty"`
-	UncertaintyNanos any    `json:"uncertainty_nanos,omitempty"`
-	LaneRecorded     any    `json:"lane_recorded,omitempty"`
-	Tokens           string `json:"tokens,omitempty"`
-	Timeouts         string `json:"timeouts,omitempty"`
-
-	Key     string `json:"key,omitempty"`
-	Op      string `json:"op,omitempty"`
-	Outcome string `json:"outcome,omitempty"`
-	Tries   uint8  `json:"tries,omitempty"`
-	Lane    bool   `json:"lane,omitempty"`
-	Client  any    `json:"client,omitempty"`
-	Call    any    `json:"call,omitempty"`
-	Return  any    `json:"return,omitempty"`
-	Wait    uint32 `json:"wait,omitempty"`
-	Token   any    `json:"token,omitempty"`
-	Lease   any    `json:"lease,omitempty"`
-	Taint   any    `json:"taint,omitempty"`
-}
-
-// WriteJSON writes h, which must be valid, as JSON lines. It returns the first error from w.
-func WriteJSON(w io.Writer, h *model.History) error {
-	out := bufio.NewWriter(w) // keeps the first error for Flush
-	encode := json.NewEncoder(out).Encode
-	header := jsonLine{
-		Version:          version,
-		DriftPPM:         h.Header.DriftPPM,
-		UncertaintyNanos: h.Header.UncertaintyNanos,
-		LaneRecorded:     h.Header.LaneRecorded,
-		Tokens:           h.Header.Tokens,
-	}
-	if h.Header.CheckTimeouts {
-		header.Timeouts = "checked"
-	}
-	encode(header)
-
-	for _, key := range h.Keys {
-		encode(jsonLine{Key: key})
-	}
-	for _, op := range h.Ops {
-		encode(jsonLine{
-			Key:     h.Keys[op.Key],
-			Op:      op.Kind.String(),
-			Outcome: op.Outcome.String(),
-			Tries:   op.Tries,
-			Lane:    op.Lane,
-			Client:  op.Client,
-			Call:    stampValue(op.Call),
-			Return:  stampValue(op.Return),
-			Wait:    op.Wait,
-			Token:   tokenValue(h, &op),
-			Lease:   leaseValue(&op),
-		})
-	}
-	for _, t := range h.Taints {
-		encode(jsonLine{Key: h.Keys[t.Key], Taint: t.Token})
-	}
-	return out.Flush()
-}
-
-// stampValue returns [position, nanoseconds], or nil for Never.
-func stampValue(s model.Stamp) []int64 {
-	if s == model.Never {
-		return nil
-	}
-	return []int64{s.Seq, s.At}
 }
 
 // tokenValue returns the token of op as a number or a string, or nil if it has none.
