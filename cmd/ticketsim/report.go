@@ -37,7 +37,7 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
-		// If this fails, the report is still written, without diagrams.
+		// If this fails, the report is still written, without the pages of the findings.
 		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
 			defer r.Session.Close()
 		}

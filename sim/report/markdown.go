@@ -7,9 +7,7 @@ import (
 
 	"golang.org/x/exp/stats"
 
-	"ticketing/sim"
 	"ticketing/sim/replay"
-	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
 
@@ -20,7 +18,7 @@ const (
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the throughput, the shortest
-// failure as a sequence diagram, what was tested, the scorecard, and as many findings as fit into 900 kB.
+// failure, what was tested, the scorecard, and as many findings as fit into 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -38,7 +36,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	b.WriteString(stepsMarkdown(r.Steps))
 
 	if f, file := r.shortest(); f != nil {
-		b.WriteString("\n### The shortest failure\n\n" + r.counterexample(file) + commandBlock(f))
+		b.WriteString("\n### The shortest failure\n\n" + codeBlock(file.Comment) + commandBlock(f))
 	}
 
 	for _, t := range r.Totals {
@@ -94,26 +92,6 @@ func (r *Report) shortest() (best *sweep.Finding, bestFile *replay.File) {
 	return best, bestFile
 }
 
-// counterexample renders the run of a replay file with a sequence diagram. If this build does not reproduce the run,
-// it falls back on the file's comment.
-func (r *Report) counterexample(f *replay.File) string {
-	if !r.Session.Runs(f.Spec) {
-		return codeBlock(f.Comment)
-	}
-	recorder := timeline.NewRecorder()
-	_, res, diverged := f.Replay(r.Session, recorder.Config(sim.Config{}))
-	if diverged != nil || !f.Expects(res) {
-		return codeBlock(f.Comment)
-	}
-
-	t := recorder.Timeline(&res)
-	text := "**" + escapeMarkdown(t.Run.Title) + "**\n\n"
-	if diagram := sequenceDiagram(t); diagram != "" {
-		text += "```mermaid\n" + diagram + "```\n\n"
-	}
-	return text + codeBlock(Describe(&res))
-}
-
 // codeBlock returns text as an indented code block, which, unlike a fenced one, the text cannot close.
 func codeBlock(text string) string {
 	return "    " + truncate(strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    "), blockRunesMax) + "\n\n"
@@ -125,15 +103,10 @@ func commandBlock(f *sweep.Finding) string {
 
 // escapeMarkdown returns text as one line without markup.
 func escapeMarkdown(text string) string {
-	return escape(strings.ReplaceAll(text, "\n", " "), "\\`*_[]<>|&~$", "&#%d;")
-}
-
-// escape replaces each rune of text that is in special by its code point, printed with format.
-func escape(text, special, format string) string {
 	var b strings.Builder
-	for _, c := range text {
-		if strings.ContainsRune(special, c) {
-			fmt.Fprintf(&b, format, c)
+	for _, c := range strings.ReplaceAll(text, "\n", " ") {
+		if strings.ContainsRune("\\`*_[]<>|&~$", c) {
+			fmt.Fprintf(&b, "&#%d;", c)
 		} else {
 			b.WriteRune(c)
 		}

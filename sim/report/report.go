@@ -30,7 +30,7 @@ type Report struct {
 	Findings []sweep.Finding // see [sweep.Group]
 	Steps    []Step          // the outcomes of other programs
 	Nights   []sweep.Night   // of the first client, oldest first
-	Session  *sweep.Session  // replays the findings of its client for their diagrams and pages; may be nil
+	Session  *sweep.Session  // replays the findings of its client for their pages; may be nil
 }
 
 // inlineBytesMax is the size of the largest replay file that is inlined in a command.

@@ -12,10 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
 )
 
@@ -119,40 +117,6 @@ func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 	b.Reset()
 	require.NoError(t, r.WriteJSON(&b))
 	require.True(t, json.Valid([]byte(b.String())))
-}
-
-func TestDiagramEscapesLabels(t *testing.T) {
-	s := &timeline.Timeline{
-		Connections: []timeline.Connection{{Client: "0", Node: "1"}},
-		Messages:    []timeline.Message{{Connection: 1, From: "client", Label: hostile, Sent: 2, Fate: timeline.Lost}},
-		Events: []timeline.Event{
-			{N: 1, Kind: "acquire-called", Client: "0", Caller: "3", Text: hostile, Causal: true},
-			{N: 2, Kind: "frame-written", Client: "0", Message: 1, Text: hostile, Causal: true},
-			{N: 3, Kind: "node-crashed", Node: "1", Text: "node 1 crashes %%{init}%%", Causal: true},
-		},
-		Evidence: []timeline.Evidence{{Text: "end\nend"}},
-	}
-	const safe = `([^#;%<>&$\n]|#\d+;|<br/>)*`
-	require.Regexp(t, "^sequenceDiagram\n"+
-		"    participant c0_caller3 as caller 3 of client 0\n"+
-		"    participant c0_client as client 0\n"+
-		"    participant node1 as node 1\n"+
-		"    c0_caller3->>c0_client: "+safe+"\n"+
-		"    c0_client--xnode1: "+safe+"\n"+
-		"    Note over node1: "+safe+"\n"+
-		"    rect rgba(.*)\n    Note over c0_caller3,node1: end end\n    end\n$", sequenceDiagram(s))
-	s.Events = slices.Repeat(s.Events, diagramEventsMax)
-	require.Empty(t, sequenceDiagram(s))
-}
-
-// The kind of an event decides where its note goes; its text does not.
-func TestDiagramPlacesNotesByKind(t *testing.T) {
-	got := sequenceDiagram(&timeline.Timeline{Events: []timeline.Event{
-		{N: 1, Kind: trace.LockGranted.String(), Client: "0", Node: "1", Text: "a grant", Causal: true},
-		{N: 2, Kind: trace.DialStarted.String(), Client: "0", Node: "1", Text: "node 1 is dialed", Causal: true},
-	}})
-	require.Contains(t, got, "Note over node1: a grant\n")
-	require.Contains(t, got, "Note over c0_client: node 1 is dialed\n")
 }
 
 func TestThroughput(t *testing.T) {
