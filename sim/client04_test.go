@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/client/wire/wire04"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/wire04"
 )
 
 // The timers of a client04.

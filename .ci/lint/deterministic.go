@@ -13,11 +13,11 @@ import (
 
 const (
 	// Deterministic packages must behave identically on every run and every platform.
-	deterministic patterns = "client/demux/... client/wire network/... model/... checker/... sim/..."
+	deterministic patterns = "client/demux/... client/wire/... network/... model/... checker/... sim/..."
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
 	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest sim/replay sim/adapter/wasm/... " +
-		"sim/adapter/process/... sim/explore"
+		"sim/adapter/process/... sim/example/... sim/explore"
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

@@ -22,7 +22,7 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: "checker/...", mayImport: "checker/... model/... client/wire" + porcupine},
 
 	// The plain client is a control for false alarms only while it is independent of ours.
-	{packages: "sim/adapter/wasm/plain/locks", mayImport: "client/wire"},
+	{packages: "sim/example/locks", mayImport: "client/wire"},
 
 	// The simulated network, clocks and choices know nothing about locks.
 	{packages: "network " + leaves, mayImport: leaves + " model/probe"},

@@ -43,7 +43,7 @@ import (
 
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 type cli struct {

@@ -24,7 +24,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 // TestServes exercises ticketd through a client and through its standard input.

@@ -62,7 +62,7 @@ func (f *specFlags) spec() (sim.Spec, error) {
 // clientFlags are the two ways to name a client.
 type clientFlags struct {
 	Client clientFlag `xor:"c" placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or yours."`
-	Driver string     `xor:"c" placeholder:"COMMAND" help:"A client in any language; see sim/adapter/drivers."`
+	Driver string     `xor:"c" placeholder:"COMMAND" help:"A client in any language; see sim/drivers."`
 }
 
 // name returns the name of the client's adapter, or "" if both flags are absent.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"ticketing/client/wire"
+	"ticketing/client/wire/wire04"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
-	"ticketing/sim/wire04"
 )
 
 // driver runs a server with the keys a, b and c, and logs what it does.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"ticketing/client/wire"
+	"ticketing/client/wire/wire04"
 	"ticketing/sim/clock"
 	"ticketing/sim/state"
-	"ticketing/sim/wire04"
 )
 
 // Options sets a server's limits and policies. The limits have no defaults.

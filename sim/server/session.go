@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 // A Session is the server side of a connection.

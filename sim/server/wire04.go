@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 // This file has what the server does only on wire 0.4. There, M and E answer one request and promise that it was not

@@ -21,7 +21,7 @@ func TestPlainClient(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a guest")
 	}
-	Run(t, Options{Package: "../adapter/wasm/plain", Seeds: 100})
+	Run(t, Options{Package: "../example", Seeds: 100})
 }
 
 func TestInvalidOptions(t *testing.T) {

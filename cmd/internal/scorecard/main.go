@@ -1,4 +1,4 @@
-// Command scorecard generates sim/adapter/drivers/SCORECARD.md. Run it from the root of the module:
+// Command scorecard generates sim/drivers/SCORECARD.md. Run it from the root of the module:
 //
 //	go run ./cmd/internal/scorecard [-check]
 //
@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	driversDir = "sim/adapter/drivers"
+	driversDir = "sim/drivers"
 	pageFile   = driversDir + "/SCORECARD.md"
 	seeds      = 300 // of each driver
 )

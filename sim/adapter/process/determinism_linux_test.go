@@ -21,7 +21,7 @@ var (
 
 func runnerFromFlag(t testing.TB) *sim.Runner {
 	if *command == "" {
-		t.Skip("needs a driver that is built, such as -driver ../drivers/python-0.3/run")
+		t.Skip("needs a driver that is built, such as -driver ../../drivers/python-0.3/run")
 	}
 	a, err := process.Open(t.Context(), *command)
 	require.NoError(t, err)

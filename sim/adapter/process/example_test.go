@@ -10,7 +10,7 @@ import (
 )
 
 func ExampleOpen() {
-	client, err := process.Open(context.Background(), "../drivers/python-0.3/run")
+	client, err := process.Open(context.Background(), "../../drivers/python-0.3/run")
 	if err != nil {
 		log.Fatal(err)
 	}

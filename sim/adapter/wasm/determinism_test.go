@@ -24,7 +24,7 @@ var (
 
 // A seed gives the same run twice, in another order, and in a new process.
 func TestDeterminism(t *testing.T) {
-	for _, pkg := range []string{wasm.Full, "ticketing/sim/adapter/wasm/plain"} {
+	for _, pkg := range []string{wasm.Full, "ticketing/sim/example"} {
 		t.Run(path.Base(pkg), func(t *testing.T) { testDeterminism(t, pkg) })
 	}
 }

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 // This file has the Byzantine replies of wire 0.4. A forged ID is always far from those in use: one that the client is

@@ -8,13 +8,13 @@ import (
 	"math/bits"
 
 	"ticketing/checker/invariant"
+	"ticketing/client/wire/wire04"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
-	"ticketing/sim/wire04"
 )
 
 // A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"ticketing/client/wire"
+	"ticketing/client/wire/wire04"
 	"ticketing/model/trace"
-	"ticketing/sim/wire04"
 )
 
 // A silence is the way in which a node never answers; see ServerParams.SilentNodes.

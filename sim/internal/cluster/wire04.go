@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/sim/wire04"
+	"ticketing/client/wire/wire04"
 )
 
 // On wire 0.4, a reply names only the ID of its request. The cluster gives each acquire frame an owner of its own, and

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// This is the main function of a guest. Package ticketing/sim/adapter/wasm/plain is a complete one.
+// This is the main function of a guest. Package ticketing/sim/example is a complete one.
 func Example() {
 	traits := trace.Traits{Slack: 250 * time.Millisecond, Overrun: 13 * time.Second, BackoffMax: time.Minute}
 	failed := func(err error) trace.Outcome {
