@@ -7,7 +7,6 @@
 //	ticketsim explore [--scope NAME]                  model-check small clusters exhaustively
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
-//	ticketsim mutants                                 run mutation tests
 //	ticketsim list scenarios|faults|rules|scopes      describe the values of the flags
 //
 // Results go to stdout; progress and errors go to stderr. If the exit status is not 0, the last line gives the reason.
@@ -48,7 +47,6 @@ type cli struct {
 	Explore exploreCmd `cmd:"" help:"Model-check small clusters exhaustively."`
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
-	Mutants mutantsCmd `cmd:"" help:"Run mutation tests: inject known bugs and check that they are caught."`
 	List    listCmd    `cmd:"" help:"Describe the scenarios, faults, rules or scopes."`
 }
 

@@ -128,7 +128,7 @@ func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	return a, nil
 }
 
-// buildGuest compiles a client. Package mutants replaces it in the ticketsim that it builds.
+// buildGuest compiles a client. Command mutants replaces it in the ticketsim that it builds.
 var buildGuest = wasm.Build
 
 // adapter returns the client of s. It opens each only once.

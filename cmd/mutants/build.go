@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ticketing/cmd/mutants/internal/job"
+	"ticketing/sim/adapter/wasm"
+)
+
+const noMutant = 0
+
+// A program is a build of the module with mutants compiled in: the worker and, on demand, guests and tests.
+type program struct {
+	module
+	dir   string   // holds the overlay and the binaries
+	calls sync.Map // see once
+}
+
+// build compiles the mutants into one worker in dir. A mutant's ID is its index in all, plus one. Those that do not
+// compile are left out, and have their err set.
+func (m module) build(ctx context.Context, dir string, all []*mutant) (*program, error) {
+	for i, x := range all {
+		for _, c := range x.changes {
+			c.function.variants = append(c.function.variants, variant{id: i + 1, body: c.body})
+		}
+	}
+
+	p := &program{module: m, dir: dir}
+	for {
+		err := p.compile(ctx, p.mutatedFiles())
+		if failure, ok := err.(buildError); !ok || !p.dropInvalid(all, failure.output) {
+			return p, err
+		}
+	}
+}
+
+// programOf returns the program that has x: p itself, or a new one if x replaces whole files.
+func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
+	if x.err != nil || x.files == nil {
+		return p, x.err
+	}
+	dir, err := os.MkdirTemp(p.dir, "separate")
+	if err != nil {
+		return nil, err
+	}
+	separate := &program{module: p.module, dir: dir}
+	return separate, separate.compile(ctx, x.files)
+}
+
+// compile writes an overlay with the given file contents, keyed by path, and builds the worker.
+func (p *program) compile(ctx context.Context, files map[string]string) error {
+	files = maps.Clone(files)
+	files["cmd/ticketsim/mutant_guest.go"] = fmt.Sprintf(guestLoader, p.path)
+	replace := map[string]string{}
+	for name, text := range files {
+		replace[filepath.Join(p.root, name)] = p.file(name)
+		if err := os.WriteFile(p.file(name), []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
+
+	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // strings always marshal
+	if err := os.WriteFile(p.overlay(), overlay, 0o600); err != nil {
+		return err
+	}
+	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/internal/worker")
+}
+
+// guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it
+// so that the workers find its machine code in the cache.
+func (p *program) guest(ctx context.Context, client string) (file string, err error) {
+	file = p.guestFile(client)
+	return file, p.once(file, func() error {
+		pkg := client
+		if strings.HasPrefix(pkg, "./") {
+			pkg = filepath.Join(p.root, pkg)
+		}
+		if err := wasm.Compile(ctx, pkg, file, "-overlay", p.overlay()); err != nil {
+			return err
+		}
+		_, err := wasm.Load(ctx, client, file)
+		return err
+	})
+}
+
+// A buildError is a failure of the go command.
+type buildError struct {
+	err    error
+	output string
+}
+
+// Error returns the exit status and the compiler's messages.
+func (e buildError) Error() string { return fmt.Sprintf("go: %v: %s", e.err, e.output) }
+
+// goBuild runs a go subcommand with the overlay. All builds use the same flags so that they share compiled packages.
+// The compiler flag -e reports all errors instead of the first ten. Omitting debug information saves time.
+func (p *program) goBuild(ctx context.Context, subcommand string, args ...string) error {
+	c := p.command(ctx, noMutant, "go", subcommand, "-buildvcs=false", "-gcflags="+p.path+"/...=-e -dwarf=false",
+		"-ldflags=-s -w", "-overlay", p.overlay())
+	c.Args = append(c.Args, args...)
+	if out, err := c.CombinedOutput(); err != nil {
+		return buildError{err: err, output: string(out)}
+	}
+	return nil
+}
+
+// file maps a slash-separated name to a file in the build directory.
+func (p *program) file(name string) string {
+	return filepath.Join(p.dir, strings.ReplaceAll(name, "/", "-"))
+}
+
+func (p *program) guestFile(client string) string { return p.file(client + ".wasm") }
+
+func (p *program) overlay() string { return p.file("overlay.json") }
+func (p *program) worker() string  { return p.file("worker") }
+
+// command returns a command that runs in the module root with the given mutant enabled.
+func (p *program) command(ctx context.Context, id int, name string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, name, args...)
+	c.Dir = p.root
+	c.WaitDelay = time.Second // children of a killed process may keep its output open
+	c.Env = append(os.Environ(), job.SelectorEnv+"="+strconv.Itoa(id))
+	return c
+}
+
+// mutatedFiles returns the files that contain mutants, and a selector file for each of their packages.
+func (p *program) mutatedFiles() map[string]string {
+	files := map[string]string{}
+	for name, s := range p.files {
+		if text := s.render(); text != s.text {
+			files[name] = text
+			files[path.Dir(name)+"/selected_mutant.go"] = fmt.Sprintf(selectorFile, s.pkg)
+		}
+	}
+	return files
+}
+
+// variantError matches a compiler message about a variant. See the line directives in source.render.
+var variantError = regexp.MustCompile(`(?m)\bmutant(\d+):\d+: (.*)$`)
+
+// dropInvalid removes the mutants that the compiler rejected, and reports whether there were any.
+func (p *program) dropInvalid(all []*mutant, compilerOutput string) bool {
+	matches := variantError.FindAllStringSubmatch(compilerOutput, -1)
+	for _, match := range matches {
+		id, _ := strconv.Atoi(match[1])
+		all[id-1].err = errors.New(match[2])
+	}
+
+	for _, s := range p.files {
+		for _, f := range s.funcs {
+			f.variants = slices.DeleteFunc(f.variants, func(v variant) bool { return all[v.id-1].err != nil })
+		}
+	}
+	return len(matches) > 0
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/rule"
+	"ticketing/sim/explore"
+)
+
+// builtIn returns the built-in mutants by name. Whether they still apply is left to "mutants --dry-run", so that go
+// test does not fail in the middle of a refactoring.
+func builtIn(t *testing.T) map[string]*mutant {
+	m, err := openModule(t.Context())
+	require.NoError(t, err)
+	all, err := m.loadBuiltIn()
+	require.NoError(t, err)
+
+	byName := map[string]*mutant{}
+	for _, x := range all {
+		require.NotContains(t, byName, x.name)
+		byName[x.name] = x
+	}
+	return byName
+}
+
+// Every invariant has a mutant that breaks it, and every basic rule one for the model checker.
+func TestEveryInvariantHasAMutant(t *testing.T) {
+	labeled, explored := map[string]bool{}, map[string]bool{}
+	for _, x := range builtIn(t) {
+		labeled[x.invariant] = true
+		if x.scope != "" {
+			require.Contains(t, explore.Scopes(), x.scope, x.name)
+			explored[x.invariant] = true
+		}
+	}
+	for _, id := range invariant.IDs {
+		require.True(t, labeled[id], "no label has %s", id)
+	}
+	for _, id := range invariant.IDs[:rule.NumBasic] {
+		require.True(t, explored[id], "no mutant of %s names a scope", id)
+	}
+}
+
+// For each rule, the last table of client/PROTOCOL.md names a source file and a mutant that cite it.
+func TestRuleIndex(t *testing.T) {
+	root := filepath.Join("..", "..")
+	page, err := os.ReadFile(filepath.Join(root, "client", "PROTOCOL.md"))
+	require.NoError(t, err)
+	rows := map[string][]string{}
+	row := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `([^`]+)` \\| `([^`]+)` \\|$")
+	for _, m := range row.FindAllStringSubmatch(string(page), -1) {
+		rows[m[1]] = m[2:]
+	}
+	require.Len(t, rows, len(rule.All))
+
+	mutants := builtIn(t)
+	for _, r := range rule.All {
+		require.Contains(t, rows, r.ID)
+		file, name := rows[r.ID][0], rows[r.ID][1]
+
+		code, err := os.ReadFile(filepath.Join(root, file))
+		require.NoError(t, err)
+		require.True(t, regexp.MustCompile(`\b`+r.ID+`\b`).Match(code), "%s does not cite %s", file, r.ID)
+
+		require.Contains(t, mutants, name)
+		require.True(t, slices.Contains(strings.Split(mutants[name].rules, ", "), r.ID), "%s does not cite %s", name, r.ID)
+	}
+}

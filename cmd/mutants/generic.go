@@ -1,0 +1,214 @@
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"path"
+	"slices"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/adapter/wasm"
+)
+
+// operators maps each binary operator to its replacement.
+var operators = map[token.Token]string{
+	token.LSS: "<=", token.LEQ: "<", token.GTR: ">=", token.GEQ: ">", token.EQL: "!=", token.NEQ: "==",
+	token.ADD: "-", token.SUB: "+", token.MUL: "/", token.QUO: "*", token.REM: "/",
+	token.AND: "|", token.OR: "&", token.XOR: "|", token.SHL: ">>", token.SHR: "<<",
+	token.LAND: "||", token.LOR: "&&",
+}
+
+// opposites maps predeclared identifiers to their replacements.
+var opposites = map[string]string{"true": "false", "false": "true", "min": "max", "max": "min"}
+
+// A target is a package for which generic mutants are generated.
+type target struct {
+	dir      string
+	prefix   string   // prepended to function names; "*" matches no slash and therefore selects only the core
+	excluded []string // names of files and functions that are not mutated
+	client   string   // the client that runs this package
+}
+
+// The excluded parts of the core do not affect the protocol. They format text, count coverage probes, validate
+// arguments, or copy and encode states for model checking.
+var targets = []target{
+	{dir: "client/demux", client: sim.CoreClient, excluded: []string{
+		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
+		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
+	}},
+	{dir: "client", prefix: "client/", client: wasm.Full},
+}
+
+// generate returns the generic mutants of the functions whose names match pattern. Some of them do not compile.
+func (m module) generate(pattern string) (all []*mutant, err error) {
+	for _, t := range targets {
+		sources, err := m.sources(t.dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range sources {
+			if !slices.Contains(t.excluded, path.Base(s.path)) {
+				all = append(all, t.mutate(s, pattern)...)
+			}
+		}
+	}
+	return all, nil
+}
+
+// mutate returns the mutants of those functions in s whose names match pattern.
+func (t target) mutate(s *source, pattern string) (all []*mutant) {
+	for _, f := range s.funcs {
+		ok, _ := path.Match(pattern, t.prefix+f.name())
+		if ok && f.canForward() && !slices.Contains(t.excluded, f.decl.Name.Name) {
+			all = append(all, s.mutate(f)...)
+		}
+	}
+
+	for _, m := range all {
+		m.name = t.prefix + m.name
+		m.client = t.client
+		m.tests = []string{"./" + t.dir}
+	}
+	return all
+}
+
+// A mutator collects the generic mutants of one function.
+type mutator struct {
+	source   *source
+	function *function
+	all      []*mutant
+	seen     map[string]int // occurrences of each name, for numbering duplicates
+}
+
+func (s *source) mutate(f *function) []*mutant {
+	m := &mutator{source: s, function: f, seen: map[string]int{}}
+	ast.Inspect(f.decl.Body, m.visit)
+	return m.all
+}
+
+func (m *mutator) text(n ast.Node) string { return m.source.text[offset(n.Pos()):offset(n.End())] }
+
+// replace adds a mutant that has text in place of n.
+func (m *mutator) replace(n ast.Node, text string) {
+	f := m.function
+	name := fmt.Sprintf("%s: %s -> %s", f.name(), abbreviate(m.text(n)), abbreviate(text))
+	m.seen[name]++
+	if m.seen[name] > 1 {
+		name += fmt.Sprintf(" (%d)", m.seen[name])
+	}
+
+	body := m.source.text[f.body:offset(n.Pos())] + text + m.source.text[offset(n.End()):f.end]
+	m.all = append(m.all, &mutant{name: name, changes: []change{{function: f, body: body}}})
+}
+
+// negate adds a mutant that negates e, unless visit already produces an equivalent one.
+func (m *mutator) negate(e ast.Expr) {
+	switch e := e.(type) {
+	case *ast.BinaryExpr:
+		if e.Op == token.EQL || e.Op == token.NEQ {
+			return
+		}
+	case *ast.UnaryExpr:
+		return
+	case *ast.Ident:
+		if opposites[e.Name] != "" {
+			return
+		}
+	}
+	m.replace(e, "!("+m.text(e)+")")
+}
+
+// abbreviate puts text on one line and elides the middle if it is long.
+func abbreviate(text string) string {
+	const maxLen = 70
+	text = strings.Join(strings.Fields(text), " ")
+	if text == "" {
+		return "nothing"
+	}
+	if len(text) > maxLen {
+		text = text[:maxLen/2] + "..." + text[len(text)-maxLen/2:]
+	}
+	return text
+}
+
+// visit adds the mutants of n and reports whether to descend into its children.
+func (m *mutator) visit(n ast.Node) bool {
+	switch n := n.(type) {
+	case ast.Stmt:
+		if isInstrumentation(n) {
+			return false
+		}
+		m.statement(n)
+	case *ast.BinaryExpr:
+		x, y := m.text(n.X), m.text(n.Y)
+		m.replace(n, x+" "+operators[n.Op]+" "+y)
+		if n.Op == token.LAND || n.Op == token.LOR {
+			m.replace(n, x)
+			m.replace(n, y)
+		}
+	case *ast.UnaryExpr:
+		if n.Op == token.NOT {
+			m.replace(n, m.text(n.X))
+		}
+	case *ast.BasicLit:
+		if n.Kind == token.INT {
+			m.replace(n, "("+n.Value+" + 1)")
+		}
+	case *ast.Ident:
+		if other := opposites[n.Name]; other != "" {
+			m.replace(n, other)
+		}
+	}
+	return true
+}
+
+// statement adds the mutants that delete s, negate its condition or change its results.
+func (m *mutator) statement(s ast.Stmt) {
+	switch s := s.(type) {
+	case *ast.ExprStmt, *ast.DeferStmt, *ast.BranchStmt, *ast.IncDecStmt:
+		m.replace(s, "")
+	case *ast.AssignStmt:
+		if s.Tok != token.DEFINE {
+			m.replace(s, "")
+		}
+	case *ast.IfStmt:
+		m.negate(s.Cond)
+	case *ast.CaseClause:
+		if s.List != nil {
+			m.replace(s, "")
+		}
+	case *ast.ReturnStmt:
+		if len(s.Results) == 0 {
+			m.replace(s, "")
+		}
+		for _, r := range s.Results {
+			if _, ok := r.(*ast.BasicLit); !ok {
+				m.replace(r, "("+m.text(r)+") + 1")
+				m.negate(r)
+			}
+		}
+	}
+}
+
+// isInstrumentation reports whether s only hits coverage probes, asserts or panics.
+func isInstrumentation(s ast.Stmt) bool {
+	switch s := s.(type) {
+	case *ast.ExprStmt:
+		call, ok := s.X.(*ast.CallExpr)
+		if !ok {
+			return false
+		}
+		name := types.ExprString(call.Fun)
+		name = name[strings.LastIndex(name, ".")+1:]
+		return strings.EqualFold(name, "hit") || strings.HasPrefix(name, "count") ||
+			strings.HasPrefix(name, "mustBe") || name == "panic"
+	case *ast.BlockStmt:
+		return !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !isInstrumentation(s) })
+	case *ast.IfStmt:
+		return isInstrumentation(s.Body) && (s.Else == nil || isInstrumentation(s.Else))
+	}
+	return false
+}

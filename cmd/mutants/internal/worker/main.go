@@ -1,0 +1,94 @@
+// Command worker sweeps a range of seeds until one fails, or model-checks a scope. Command mutants compiles it with
+// mutants and runs it.
+//
+// Its argument is a [job.Job] in JSON. It prints a [job.Kill] in JSON and exits with status 0. Status 1 means
+// that it could not run the job. Any other status is a crash before the first seed.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"os"
+
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
+	"ticketing/cmd/mutants/internal/job"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/explore"
+	"ticketing/sim/sweep"
+)
+
+func main() {
+	var j job.Job
+	if len(os.Args) != 2 || json.Unmarshal([]byte(os.Args[1]), &j) != nil {
+		log.Fatal("usage: worker JOB")
+	}
+
+	run := sweepSeeds
+	if j.Explore {
+		run = exploreScope
+	}
+	kill, err := run(j)
+	if err == nil {
+		err = json.NewEncoder(os.Stdout).Encode(kill)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// exploreScope returns the violation that the model checker finds, if any.
+func exploreScope(j job.Job) (kill job.Kill, err error) {
+	newCore := func(o demux.Options) (demux.Core, error) { return demux.New(o) }
+	report, err := explore.Run(j.Scenario, explore.Options{Core: newCore, Only: invariant.Set(j.Checks)})
+	v := report.Violation
+	if v == nil {
+		return kill, err
+	}
+
+	return job.Kill{
+		Property: v.Property, Spec: j.Spec, Steps: v.Step, Broken: invariant.SetOf(v.Property),
+	}, nil
+}
+
+func sweepSeeds(j job.Job) (kill job.Kill, err error) {
+	client := sweep.Isolate(core.Default, os.Args[1:]...)
+	if j.Guest != "" {
+		selector := job.SelectorEnv + "=" + os.Getenv(job.SelectorEnv)
+		if client, err = wasm.Load(context.Background(), j.Client, j.Guest, selector); err != nil {
+			return kill, err
+		}
+	}
+
+	count := max(1, j.Count/max(1, client.Cost))
+	seeds := sweep.Range{From: j.First, To: j.First + uint64(count)}
+	for {
+		r, err := sweep.FirstFailure(client, j.Spec, seeds)
+		if r == nil {
+			return job.Kill{Seeds: count}, err
+		}
+		seeds.From = r.Seed + 1
+
+		if !j.ChecksOnly || r.Verdict != sim.Unknown {
+			return job.Kill{
+				Property: r.Property, Signature: r.Signature(), Spec: r.Spec,
+				Seed: r.Seed, Seeds: int(seeds.From - j.First), Broken: broken(client, r),
+			}, nil
+		}
+	}
+}
+
+// broken repeats the run of r, and returns all invariants that report the mutant.
+func broken(client *adapter.Adapter, r *sim.Result) (none invariant.Set) {
+	if sweep.Crashed(r) {
+		return none
+	}
+	session := sweep.NewSession(client)
+	defer session.Close()
+	again, _ := session.Run(r.Seed, r.Spec.Apply(sim.Config{})) // The scenario has run before.
+	return again.Score.Broken
+}

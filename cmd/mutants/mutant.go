@@ -1,0 +1,191 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/rule"
+	"ticketing/sim"
+)
+
+// packageDir is the directory of this package, relative to the module root.
+const packageDir = "cmd/mutants"
+
+// A label says what a mutant breaks; see the package documentation.
+type label string
+
+const (
+	labelOther     label = "other"
+	labelRule      label = "rule"
+	labelGuarantee label = "guarantee"
+	labelPolicy    label = "policy"
+)
+
+// A mutant is one injected bug.
+type mutant struct {
+	name      string // for a generic mutant, a description of the change
+	rules     string // comma-separated IDs of the rules whose implementation the mutant changes; may be empty
+	label     label  // empty for a generic mutant
+	invariant string // with labelRule and labelGuarantee, the ID of the invariant that should report the mutant
+	known     bool   // survivors.txt lists it
+
+	client    string   // client to sweep
+	scenario  string   // scenario to sweep; empty selects the default
+	scope     string   // scope to model-check; may be empty
+	skipSweep bool     // the mutant is left to the tests
+	tests     []string // packages to test unless a sweep kills the mutant
+
+	changes []change          // mutated function bodies
+	files   map[string]string // mutated files by path; replaces changes if more than function bodies differ
+	err     error             // why the mutant does not apply or compile
+}
+
+// load returns the mutants that o asks for and whose names match o.Only. One that does not apply has its err set.
+func (m module) load(o *options) (all []*mutant, err error) {
+	switch {
+	case o.Generic:
+		all, err = m.generate(o.Only)
+	case o.Dir != "":
+		all, err = m.loadPatches(o.Dir)
+	default:
+		all, err = m.loadBuiltIn()
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	known, err := m.survivors()
+	for _, x := range all {
+		x.known = slices.Contains(known, x.name)
+	}
+	return slices.DeleteFunc(all, func(x *mutant) bool {
+		matches, _ := path.Match(o.Only, x.name)
+		return !matches && !o.Generic
+	}), err
+}
+
+// loadBuiltIn reads the archives in the directory builtin.
+func (m module) loadBuiltIn() (all []*mutant, err error) {
+	files, err := filepath.Glob(filepath.Join(m.root, packageDir, "builtin", "*", "*.txtar"))
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		archive, err := txtar.ParseFile(file)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range archive.Files {
+			all = append(all, m.parseMutant(f.Name, string(f.Data), m.applyEdits))
+		}
+	}
+	return all, nil
+}
+
+// loadPatches reads the files *.patch in dir.
+func (m module) loadPatches(dir string) (all []*mutant, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, fmt.Errorf("--dir: %w", err)
+	}
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(e.Name(), ".patch")
+		if !ok {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+		if err != nil {
+			return nil, fmt.Errorf("--dir: %w", err)
+		}
+		all = append(all, m.parseMutant(name, string(text), m.applyPatch))
+	}
+	return all, nil
+}
+
+// parseMutant parses a header and what follows it. apply returns the new text of the files that this changes, by path.
+func (m module) parseMutant(name, text string, apply func(body string) (map[string]string, error)) *mutant {
+	x := &mutant{name: name, label: labelOther, client: sim.CoreClient}
+	body, err := x.parseHeader(text)
+	if err != nil {
+		x.err = err
+		return x
+	}
+	files, err := apply(body)
+	if err != nil {
+		x.err = err
+		return x
+	}
+	m.setFiles(x, files)
+	return x
+}
+
+// parseHeader parses the comment lines at the start of text, and returns the rest.
+func (x *mutant) parseHeader(text string) (body string, err error) {
+	for number := 1; strings.HasPrefix(text, "# "); number++ {
+		var line string
+		line, text, _ = strings.Cut(text[len("# "):], "\n")
+		if number == 1 {
+			continue
+		}
+		if err := x.setField(line); err != nil {
+			return "", fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	return text, nil
+}
+
+func (x *mutant) setField(line string) error {
+	switch field, value, _ := strings.Cut(line, ": "); field {
+	case "like", "note": // documentation only
+	case "label":
+		return x.setLabel(value)
+	case "client":
+		x.client = value
+	case "rule":
+		x.rules = value
+	case "scenario":
+		x.scenario = value
+	case "scope":
+		x.scope = value
+	case "tests":
+		x.tests = strings.Fields(value)
+		x.skipSweep = true
+	default:
+		return fmt.Errorf("unknown field %q", field)
+	}
+	return nil
+}
+
+func (x *mutant) setLabel(text string) error {
+	name, id, _ := strings.Cut(text, " ")
+	x.label, x.invariant = label(name), id
+	switch {
+	case x.label == labelRule && slices.Contains(invariant.IDs[:rule.NumBasic], id):
+	case x.label == labelGuarantee && slices.Contains(invariant.IDs[:], id):
+	case x.label == labelOther && id == "":
+	case x.label == labelPolicy && id == "":
+		x.skipSweep = true
+	default:
+		return fmt.Errorf("label %q is not rule ID, guarantee ID, policy or other", text)
+	}
+	return nil
+}
+
+// survivors returns the names of the mutants that are expected to survive. They are the indented lines of
+// survivors.txt, grouped by reason.
+func (m module) survivors() (names []string, err error) {
+	text, err := os.ReadFile(filepath.Join(m.root, packageDir, "survivors.txt"))
+	for line := range strings.Lines(string(text)) {
+		if name, ok := strings.CutPrefix(line, "\t"); ok {
+			names = append(names, strings.TrimSpace(name))
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing/fstest"
+)
+
+// patchedFile matches the line of a diff that names a changed file.
+var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
+
+// applyPatch returns the new text of the files that a patch changes, by path. The patch still applies if lines have
+// moved, or if the context has changed beyond the lines next to each edit.
+func (m module) applyPatch(patch string) (map[string]string, error) {
+	originals := fstest.MapFS{}
+	for _, match := range patchedFile.FindAllStringSubmatch(patch, -1) {
+		s, err := m.source(match[1])
+		if err != nil {
+			return nil, err
+		}
+		originals[s.path] = &fstest.MapFile{Data: []byte(s.text)}
+	}
+
+	dir, err := os.MkdirTemp("", "mutants")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, originals); err != nil {
+		return nil, err
+	}
+
+	git := exec.Command("git", "apply", "-C1", "--ignore-whitespace", "-")
+	git.Stdin = strings.NewReader(patch)
+	git.Dir = dir
+	git.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // ignore any enclosing repository
+	if out, err := git.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("git apply: %w: %s", err, strings.Join(strings.Fields(string(out)), " "))
+	}
+
+	files := map[string]string{}
+	for name := range originals {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			return nil, err
+		}
+		files[name] = string(text)
+	}
+	return files, nil
+}

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"ticketing/cmd/mutants/internal/job"
+	"ticketing/sim"
+	"ticketing/sim/replay"
+	"ticketing/sim/report"
+)
+
+// guestEnv is the environment variable that holds the WebAssembly file for guestLoader.
+const guestEnv = "TICKETING_MUTANT_GUEST"
+
+// guestLoader is added to ticketsim, which would otherwise compile its guests without mutants. It is a format, whose
+// argument is the path of the module.
+const guestLoader = `package main
+
+import (
+	"context"
+	"os"
+
+	"%[1]s/sim/adapter"
+	"%[1]s/sim/adapter/wasm"
+)
+
+func init() {
+	buildGuest = func(ctx context.Context, pkg string) (*adapter.Adapter, error) {
+		const selector = "` + job.SelectorEnv + `"
+		return wasm.Load(ctx, pkg, os.Getenv("` + guestEnv + `"), selector+"="+os.Getenv(selector))
+	}
+}
+`
+
+// reproduce runs the command that a sweep prints for k in a new process, and returns an error unless that fails in the
+// same way. A binary with the mutants stands in for "go run PACKAGE", and --record yields the result.
+func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
+	binary := p.file("ticketsim")
+	err := p.once(binary, func() error { return p.goBuild(ctx, "build", "-o", binary, "./cmd/ticketsim") })
+	if err != nil {
+		return err
+	}
+
+	printed := report.SeedCommand(k.Seed, k.Spec)
+	record := p.file(fmt.Sprintf("%d-%d.replay", id, k.Seed))
+	c := p.command(ctx, id, binary, append(strings.Fields(printed)[3:], "--record", record)...)
+	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))
+	out, exit := c.CombinedOutput()
+	if exit == nil {
+		return fmt.Errorf("the sweep finds %s, but %q passes", k.Signature, printed)
+	}
+
+	f, err := replay.Load(record)
+	if err != nil {
+		return fmt.Errorf("%q records no failure: %w: %.300s", printed, exit, out)
+	}
+	got := sim.Result{Verdict: f.Verdict, Property: f.Property, Symptom: f.Symptom}
+	if got.Signature() != k.Signature || f.Verdict == sim.Violation && c.ProcessState.ExitCode() != 1 {
+		return fmt.Errorf("the sweep finds %s, but %q finds %s: %w", k.Signature, printed, got.Signature(), exit)
+	}
+	return nil
+}

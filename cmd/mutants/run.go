@@ -1,0 +1,369 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/exp/stats"
+	"golang.org/x/sync/errgroup"
+
+	"ticketing/checker/invariant"
+	"ticketing/cmd/mutants/internal/job"
+	"ticketing/sim"
+)
+
+// selects reports whether to run a mutant whose name matches. The others are still compiled, so that different
+// selections share the go command's build cache.
+func (o *options) selects(m *mutant) bool {
+	switch {
+	case o.Client != "" && o.Client != m.client:
+		return false
+	case len(o.Label) > 0 && !slices.Contains(o.Label, m.label):
+		return false
+	case o.Generic && m.err != nil: // Many generated changes are not valid Go.
+		return false
+	case o.Explore:
+		return m.scope != ""
+	case o.Checks != nil: // The checks are meant to kill every mutant that breaks an invariant.
+		return !m.skipSweep || m.invariant != ""
+	}
+	return true
+}
+
+// An outcome says whether a mutant was killed, and by what.
+type outcome int
+
+const (
+	notRun          outcome = iota // see result.problem
+	survived                       // nothing failed
+	knownSurvivor                  // it is in survivors.txt, and was not tried
+	killedBySweep                  // a seed failed in every range
+	killedByTest                   // go test failed
+	killedByExplore                // the model checker found a counterexample
+)
+
+// A result is the outcome of one mutant and the effort that it took.
+type result struct {
+	*mutant
+	outcome outcome
+	problem error // why the outcome is notRun
+
+	kill job.Kill // with killedBySweep, the failure in the first range; with killedByExplore, the violation
+	test string   // with killedByTest, the package and, unless the test binary crashed, the test that failed
+
+	seeds cost // seeds swept per range
+	cpu   cost // CPU seconds per range
+}
+
+// A cost summarizes one measurement over the seed ranges. It is zero if no sweep was run.
+type cost struct{ median, max float64 }
+
+func costOf(values []float64) cost {
+	return cost{median: stats.Median(values), max: slices.Max(values)}
+}
+
+// rangeStride is the distance between the first seeds of consecutive ranges.
+const rangeStride = 1 << 40
+
+// withProgram loads and builds the mutants, and calls use with the IDs of those that o selects.
+func (m module) withProgram(ctx context.Context, o *options, use func(p *program, selected map[int]*mutant)) error {
+	all, err := m.load(o)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(all, o.selects) {
+		return errNoMutant
+	}
+
+	dir, err := os.MkdirTemp("", "mutants")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	p, err := m.build(ctx, dir, all)
+	if err != nil {
+		return err
+	}
+
+	selected := map[int]*mutant{}
+	for i, x := range all {
+		if o.selects(x) {
+			selected[i+1] = x
+		}
+	}
+	use(p, selected)
+	return ctx.Err()
+}
+
+// run tries to kill each selected mutant and passes its result to report, together with the total number of results to
+// expect. The calls to report are serialized, in no particular order. It returns an error if the module does not build
+// or ctx ends, but not for a mutant that survives or does not apply.
+func (m module) run(ctx context.Context, o *options, report func(r result, total int)) error {
+	return m.withProgram(ctx, o, func(p *program, selected map[int]*mutant) {
+		var reporting sync.Mutex
+		var jobs errgroup.Group
+		jobs.SetLimit(o.Jobs)
+		for id, x := range selected {
+			jobs.Go(func() error {
+				r := result{mutant: x}
+				r.outcome, r.problem = p.try(ctx, id, &r, o)
+
+				reporting.Lock()
+				defer reporting.Unlock()
+				if ctx.Err() == nil {
+					report(r, len(selected))
+				}
+				return nil
+			})
+		}
+		_ = jobs.Wait() // No job returns an error.
+	})
+}
+
+// dryRun returns an error with a line for each mutant that does not apply or compile, and for each entry of
+// survivors.txt that names no mutant. Both quote source code, and so have to follow changes to it.
+func (m module) dryRun(ctx context.Context, o *options) error {
+	stale, err := m.staleSurvivors()
+	if err != nil {
+		return err
+	}
+	err = m.withProgram(ctx, o, func(p *program, selected map[int]*mutant) {
+		for _, x := range selected {
+			if _, err := p.programOf(ctx, x); err != nil {
+				stale = append(stale, fmt.Sprintf("%s: %v", x.name, err))
+			}
+		}
+	})
+	if err != nil || stale == nil {
+		return err
+	}
+	slices.Sort(stale)
+	return fmt.Errorf("out of date:\n%s", strings.Join(stale, "\n"))
+}
+
+// staleSurvivors describes the entries of survivors.txt that name no mutant.
+func (m module) staleSurvivors() (stale []string, err error) {
+	names, err := m.survivors()
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range []*options{{Only: "*"}, {Only: "*", Generic: true}, {Only: "client/*", Generic: true}} {
+		all, err := m.load(o)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range all {
+			names = slices.DeleteFunc(names, func(name string) bool { return name == x.name })
+		}
+	}
+	for _, name := range names {
+		stale = append(stale, "survivors.txt: "+name)
+	}
+	return stale, nil
+}
+
+// try returns the outcome of one mutant, and adds the details to r. A failure counts as a kill only if it disappears
+// without the mutant.
+func (p *program) try(ctx context.Context, id int, r *result, o *options) (outcome, error) {
+	mutated, err := p.programOf(ctx, r.mutant)
+	if err != nil {
+		return notRun, err
+	}
+	if mutated != p {
+		defer os.RemoveAll(mutated.dir)
+	}
+
+	switch {
+	case r.known:
+		return knownSurvivor, nil
+	case o.Explore:
+		return p.tryScope(ctx, mutated, id, r)
+	case o.Checks != nil:
+		return p.trySweeps(ctx, mutated, id, r, o)
+	case !r.skipSweep:
+		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
+			return swept, err
+		}
+	}
+	return p.tryTests(ctx, mutated, id, r)
+}
+
+// tryTests runs the tests of one package after another until one fails.
+func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
+	for _, pkg := range r.tests {
+		// A mutant may need a particular goroutine schedule, so the tests get several attempts.
+		test, failed, err := mutated.test(ctx, id, pkg, "-test.count=5")
+		if err != nil {
+			return notRun, err
+		}
+		if !failed {
+			continue
+		}
+		if err := p.checkTestPasses(ctx, pkg, test); err != nil {
+			return notRun, err
+		}
+		r.test = pkg + " " + cmp.Or(test, "crashed")
+		return killedByTest, nil
+	}
+	return survived, nil
+}
+
+// trySweeps sweeps one seed range after another until the mutant survives one, and records the effort in r.
+func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *result, o *options) (outcome, error) {
+	j := job.Job{Spec: sim.Spec{Scenario: r.scenario}, Count: o.Seeds}
+	if err := j.Set("client", r.client); err != nil {
+		return notRun, err
+	}
+	if o.Checks != nil {
+		j.Checks = *o.Checks
+		j.ChecksOnly = true
+	}
+
+	var seeds, cpu []float64
+	for i := range o.Ranges {
+		j.First = uint64(i) * rangeStride
+		kill, seconds, err := mutated.runWorker(ctx, id, j)
+		if err != nil {
+			return notRun, err
+		}
+
+		seeds = append(seeds, float64(kill.Seeds))
+		cpu = append(cpu, seconds)
+		r.seeds = costOf(seeds)
+		r.cpu = costOf(cpu)
+		if kill.Property == "" {
+			return survived, nil
+		}
+		control := j
+		control.Scenario, control.First, control.Count = kill.Scenario, kill.Seed, 1
+		if err := p.checkPasses(ctx, control); err != nil {
+			return notRun, fmt.Errorf("seed %d: %w", kill.Seed, err)
+		}
+		r.kill = cmp.Or(r.kill, kill)
+	}
+
+	if o.Reproduce {
+		if err := mutated.reproduce(ctx, id, r.kill); err != nil {
+			return notRun, err
+		}
+	}
+	return killedBySweep, nil
+}
+
+// tryScope model-checks the scope of a mutant. If its label names an invariant, the others are off.
+func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
+	if r.client != sim.CoreClient {
+		return notRun, errors.New("only the core can be model-checked")
+	}
+	j := job.Job{Spec: sim.Spec{Scenario: r.scope, Checks: sim.Checks(invariant.SetOf(r.invariant))}, Explore: true}
+	kill, seconds, err := mutated.runWorker(ctx, id, j)
+	if err != nil {
+		return notRun, err
+	}
+	r.cpu = costOf([]float64{seconds})
+	if kill.Property == "" {
+		return survived, nil
+	}
+
+	j.Checks = 0 // one search with all checks serves all mutants of the scope
+	if err := p.checkPasses(ctx, j); err != nil {
+		return notRun, err
+	}
+	r.kill = kill
+	return killedByExplore, nil
+}
+
+// checkPasses returns an error if j fails without a mutant.
+func (p *program) checkPasses(ctx context.Context, j job.Job) error {
+	return p.once(fmt.Sprint(j), func() error {
+		control, _, err := p.runWorker(ctx, noMutant, j)
+		if control.Property != "" {
+			return fmt.Errorf("%s violates %s without the mutant", j.Label(), control.Property)
+		}
+		return err
+	})
+}
+
+// checkTestPasses returns an error if a test also fails without a mutant. An empty name stands for all tests of pkg.
+func (p *program) checkTestPasses(ctx context.Context, pkg, test string) error {
+	filter := "-test.run=^" + cmp.Or(test, ".*") + "$"
+	return p.once(pkg+filter, func() error {
+		_, failed, err := p.test(ctx, noMutant, pkg, filter)
+		if failed {
+			return fmt.Errorf("go test %s %s fails without the mutant", pkg, filter)
+		}
+		return err
+	})
+}
+
+// runWorker runs the worker with one mutant enabled.
+func (p *program) runWorker(ctx context.Context, id int, j job.Job) (kill job.Kill, cpuSeconds float64, err error) {
+	if j.Client != "" {
+		if j.Guest, err = p.guest(ctx, j.Client); err != nil {
+			return kill, 0, err
+		}
+	}
+
+	arg, _ := json.Marshal(j) // no field can fail
+	c := p.command(ctx, id, p.worker(), string(arg))
+	c.Env = append(c.Env, "GOMAXPROCS=1")
+	out, err := c.Output()
+	if c.ProcessState == nil {
+		return kill, 0, err
+	}
+
+	kill.Seeds = j.Count
+	exit, failed := errors.AsType[*exec.ExitError](err)
+	switch {
+	case failed && exit.ExitCode() == 1:
+		err = fmt.Errorf("worker: %s", exit.Stderr)
+	case failed:
+		kill.Property = sim.Crash
+		err = nil
+	case len(out) > 0:
+		err = json.Unmarshal(out, &kill)
+	}
+	return kill, (c.ProcessState.UserTime() + c.ProcessState.SystemTime()).Seconds(), err
+}
+
+// testFailure matches the line with which a test binary reports a failed test or a crash.
+var testFailure = regexp.MustCompile(`(?m)^(?:--- FAIL: (\S+)|panic: |fatal error: )`)
+
+// test runs the tests of pkg until one fails, and returns its name. The name is empty if the test binary crashed.
+func (p *program) test(ctx context.Context, id int, pkg, flag string) (name string, failed bool, err error) {
+	binary := p.file(pkg + ".test")
+	err = p.once(binary, func() error { return p.goBuild(ctx, "test", "-c", "-vet=off", "-o", binary, pkg) })
+	if err != nil {
+		return "", false, err
+	}
+	if _, err := os.Stat(binary); err != nil {
+		return "", false, nil // the package has no tests
+	}
+
+	c := p.command(ctx, id, binary, "-test.timeout=5m", "-test.failfast", flag)
+	c.Dir = filepath.Join(p.root, pkg)
+	out, err := c.CombinedOutput()
+	if err == nil {
+		return "", false, nil
+	}
+	if match := testFailure.FindSubmatch(out); match != nil {
+		return string(match[1]), true, nil
+	}
+	return "", false, fmt.Errorf("go test %s: %w: %s", pkg, err, out)
+}
+
+// once calls f the first time that it sees key, and returns the result of that call from then on.
+func (p *program) once(key string, f func() error) error {
+	call, _ := p.calls.LoadOrStore(key, sync.OnceValue(f))
+	return call.(func() error)()
+}

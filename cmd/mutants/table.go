@@ -1,0 +1,182 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"ticketing/checker/invariant"
+)
+
+// killedRows is the number of rows up to which killed mutants are listed without --all. They fit on one screen.
+const killedRows = 16
+
+// A table holds the results of a run.
+type table struct {
+	options *options
+	rows    []result
+}
+
+func (t *table) count(o outcome) int {
+	return t.tally(func(r result) bool { return r.outcome == o }).total
+}
+
+// named reports whether the run that killed the mutant violated the invariant in its label.
+func (r result) named() bool { return r.kill.Broken&invariant.SetOf(r.invariant) != 0 }
+
+// needsAttention reports whether a mutant did not end as it should.
+func (r result) needsAttention() bool { return r.outcome == notRun || r.outcome == survived }
+
+// A tally counts results.
+type tally struct {
+	total  int
+	killed int // by a sweep or the model checker
+	named  int // killed by a run that reported the invariant in the mutant's label
+}
+
+// tally counts the results for which include returns true.
+func (t *table) tally(include func(result) bool) (n tally) {
+	for _, r := range t.rows {
+		if !include(r) {
+			continue
+		}
+		n.total++
+		if r.outcome == killedBySweep || r.outcome == killedByExplore {
+			n.killed++
+		}
+		if r.named() && !r.needsAttention() {
+			n.named++
+		}
+	}
+	return n
+}
+
+func (t *table) ofInvariant(id string) tally {
+	return t.tally(func(r result) bool { return r.invariant == id })
+}
+
+// verdict returns an error that wraps errFellShort if the results do, or another if a mutant could not be run.
+func (t *table) verdict() error {
+	if problems := t.shortfalls(); problems != nil {
+		return fmt.Errorf("%w: %s", errFellShort, strings.Join(problems, "; "))
+	}
+	if n := t.count(notRun); n > 0 {
+		return fmt.Errorf("%d mutants could not be run", n)
+	}
+	return nil
+}
+
+// shortfalls lists what the checks have missed. Every mutant must be killed, and by the model checker under the name in
+// its label. With --checks, only --min percent must be, but each invariant must report one of its mutants.
+func (t *table) shortfalls() (problems []string) {
+	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+	for _, r := range t.rows {
+		if r.outcome == killedByExplore && r.invariant != "" && !r.named() {
+			add("%s was not reported as %s", r.name, r.invariant)
+		}
+	}
+	if t.options.Checks == nil {
+		if n := t.count(survived); n > 0 {
+			add("%d mutants survived", n)
+		}
+		return problems
+	}
+
+	if n := t.tally(func(r result) bool { return !r.known }); n.killed*100 < n.total*t.options.Min {
+		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
+	}
+	for _, id := range invariant.IDs {
+		if n := t.ofInvariant(id); n.total > 0 && n.named == 0 {
+			add("no mutant of %s was reported under that name", id)
+		}
+	}
+	return problems
+}
+
+// print writes the totals and one row per mutant: those that need attention, and then the hardest to kill. A row shows
+// the seeds and CPU time that a kill took, as the median and the maximum over the seed ranges.
+func (t *table) print(w io.Writer, all bool) {
+	if t.options.Explore {
+		t.printExplored(w)
+		return
+	}
+	fmt.Fprintf(w, "%d mutants: %d killed by a sweep, %d killed by go test, %d known survivors, %d survived, "+
+		"%d could not be run\n", len(t.rows), t.count(killedBySweep), t.count(killedByTest), t.count(knownSurvivor),
+		t.count(survived), t.count(notRun))
+	if t.options.Checks != nil && !t.options.Generic {
+		t.printByLabel(w)
+	}
+
+	slices.SortFunc(t.rows, func(a, b result) int {
+		if a.needsAttention() || b.needsAttention() {
+			return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.name, b.name))
+		}
+		return cmp.Or(cmp.Compare(b.seeds.median, a.seeds.median), cmp.Compare(a.name, b.name))
+	})
+	fmt.Fprintln(w, "  seeds  cpu s     max  cpu s  mutant: killed by")
+	for i, r := range t.rows {
+		if !all && i >= killedRows && !r.needsAttention() {
+			fmt.Fprintf(w, "%d more ended as expected; --all lists them\n", len(t.rows)-i)
+			return
+		}
+		fmt.Fprintf(w, "%7.0f %6.2f %7.0f %6.2f  %s: %s\n",
+			r.seeds.median, r.cpu.median, r.seeds.max, r.cpu.max, r.name, r.describe())
+	}
+}
+
+// printExplored writes the totals of the model checker and one row per mutant, in the order of the invariants.
+func (t *table) printExplored(w io.Writer) {
+	fmt.Fprintf(w, "%d mutants: %d killed by explore, %d survived, %d could not be run\n",
+		len(t.rows), t.count(killedByExplore), t.count(survived), t.count(notRun))
+
+	rank := func(r result) int { return slices.Index(invariant.IDs[:], r.invariant) }
+	slices.SortFunc(t.rows, func(a, b result) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.name, b.name)) })
+	fmt.Fprintf(w, "%-20s  cpu s  mutant: killed by\n", "invariant")
+	for _, r := range t.rows {
+		fmt.Fprintf(w, "%-20s %6.2f  %s: %s\n", r.invariant, r.cpu.max, r.name, r.describe())
+	}
+}
+
+// printByLabel writes the kills for each label, and for each invariant that a label names.
+func (t *table) printByLabel(w io.Writer) {
+	fmt.Fprintf(w, "\n%-20s  mutants  killed by %v\n", "label", t.options.Checks)
+	for _, l := range []label{labelRule, labelGuarantee, labelOther} {
+		if n := t.tally(func(r result) bool { return r.label == l }); n.total > 0 {
+			fmt.Fprintf(w, "%-20s %8d %7d  %.1f%%\n", l, n.total, n.killed, 100*float64(n.killed)/float64(n.total))
+		}
+	}
+
+	if slices.ContainsFunc(t.rows, func(r result) bool { return r.invariant != "" }) {
+		fmt.Fprintf(w, "\n%-20s  mutants  killed  under this name\n", "invariant")
+	}
+	for _, id := range invariant.IDs {
+		if n := t.ofInvariant(id); n.total > 0 {
+			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", id, n.total, n.killed, n.named)
+		}
+	}
+	fmt.Fprintln(w)
+}
+
+// describe says what killed the mutant.
+func (r result) describe() string {
+	switch r.outcome {
+	case notRun:
+		return "ERROR: " + r.problem.Error()
+	case survived:
+		return "SURVIVED, although it breaks " + cmp.Or(r.invariant, r.rules, "the client")
+	case knownSurvivor:
+		return "nothing; survivors.txt says why"
+	case killedByTest:
+		return "go test " + r.test
+	case killedByExplore:
+		return fmt.Sprintf("%s in step %d of %s", r.kill.Property, r.kill.Steps, r.kill.Scenario)
+	}
+
+	text := "sweep, " + r.kill.Property
+	if r.kill.Scenario != "" {
+		text += fmt.Sprintf(" in seed %d of %s", r.kill.Seed, r.kill.Scenario)
+	}
+	return text
+}
