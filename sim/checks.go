@@ -7,22 +7,22 @@ import (
 	"strings"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 )
 
-// Checks is a set of checks. The zero value selects all that apply to the client. No selection changes the trace of a
-// seed, and every run detects a broken server assumption and a client that panics or hangs.
+// Checks is a set of checks. The zero value selects all. No selection changes the trace of a seed, and every run
+// detects a broken server assumption, and a client that panics, hangs or finds a fault in itself.
 //
-// The text form is a comma-separated list of "linearizability", "invariants", "reference" and IDs of single
-// invariants. Checks(set) selects the invariants of an [invariant.Set].
+// The text form is a comma-separated list of "linearizability", "invariants" and IDs of single invariants.
+// Checks(set) selects the invariants of an [invariant.Set].
 type Checks uint64
 
-// The three kinds of checks. Combine them with |.
+// The two kinds of checks. Combine them with |.
 const (
 	CheckInvariants             = Checks(invariant.Every)
 	CheckLinearizability Checks = 1 << 62
-	CheckReference       Checks = 1 << 63
 
-	allChecks = CheckLinearizability | CheckInvariants | CheckReference
+	allChecks = CheckLinearizability | CheckInvariants
 )
 
 type namedChecks struct {
@@ -33,10 +33,10 @@ type namedChecks struct {
 // checkNames lists the names of the text form, each group before its members.
 var checkNames = func() []namedChecks {
 	names := []namedChecks{
-		{"linearizability", CheckLinearizability}, {"invariants", CheckInvariants}, {"reference", CheckReference},
+		{"linearizability", CheckLinearizability}, {"invariants", CheckInvariants},
 	}
-	for _, id := range invariant.IDs {
-		names = append(names, namedChecks{id, Checks(invariant.SetOf(id))})
+	for _, r := range rule.Invariants {
+		names = append(names, namedChecks{r.ID, Checks(invariant.SetOf(r.ID))})
 	}
 	return names
 }()
@@ -71,7 +71,7 @@ func (c *Checks) UnmarshalText(text []byte) error {
 	for name := range strings.SplitSeq(string(text), ",") {
 		i := slices.IndexFunc(checkNames, func(n namedChecks) bool { return n.name == name })
 		if i < 0 {
-			return fmt.Errorf("%.40q is not linearizability, invariants, reference or the name of an invariant", name)
+			return fmt.Errorf("%.40q is not linearizability, invariants or the name of an invariant", name)
 		}
 		checks |= checkNames[i].checks
 	}

@@ -14,8 +14,8 @@ type change struct {
 	name  string
 	from  demux.Outcome
 	apply func(*demux.Effect)
-	// Without the reference model, the invariants detect the change in most runs if byInvariants is set, and the
-	// linearizability checker in some runs if byHistory is set.
+	// The invariants detect the change in most runs if byInvariants is set, and the linearizability checker in some runs
+	// if byHistory is set.
 	byInvariants, byHistory bool
 }
 
@@ -47,7 +47,6 @@ var changes = []change{
 	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), true, false},
 	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},
 	{"released instead of not found", demux.NotFound, to(demux.Released), true, true},
-	{"resent instead of once", demux.NotFound, func(e *demux.Effect) { e.Resent = !e.Resent }, false, false},
 	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, false},
 	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
 	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), true, false},
@@ -80,8 +79,7 @@ func (l *falsifying) Reset(o demux.Options) {
 	l.left = 3
 }
 
-// The reference model detects every change in the step that makes it. The invariants detect nearly all, and the
-// linearizability checker those that a history can show.
+// The invariants detect nearly all changes, and the linearizability checker those that a history can show.
 func TestFalsifiedOutcomesAreFound(t *testing.T) {
 	for i := range changes {
 		l := &changes[i]
@@ -92,7 +90,7 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
 			r := NewRunner(core.New(newFalsifying))
-			selections := [...]Checks{CheckReference, CheckLinearizability | CheckInvariants, CheckLinearizability}
+			selections := [...]Checks{CheckLinearizability | CheckInvariants, CheckLinearizability}
 			runs, found := 0, [len(selections)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
 				for seed := range uint64(50) {
@@ -105,7 +103,6 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 							require.Equal(t, Pass, res.Verdict, "%s seed %d: %q", scenario, seed, res.Evidence)
 						case k == 0:
 							runs++
-							require.Equal(t, Divergence, res.Property, "%s seed %d", scenario, seed)
 						}
 						if res.Verdict == Violation {
 							found[k]++
@@ -115,9 +112,8 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 			}
 			t.Logf("%d runs, found in %v", runs, found)
 			require.Positive(t, runs)
-			require.Equal(t, runs, found[0])
-			require.Equal(t, l.byInvariants, found[1] > runs/2)
-			require.Equal(t, l.byHistory, found[2] > 0)
+			require.Equal(t, l.byInvariants, found[0] > runs/2)
+			require.Equal(t, l.byHistory, found[1] > 0)
 		})
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/adapter/core"
 )
 
-// With the invariants and the reference model off, the history alone exposes a client that claims to know too much.
+// With the invariants off, the history alone exposes a client that claims to know too much.
 func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 	claims := map[demux.Outcome]demux.Outcome{demux.Indeterminate: demux.NotSent, demux.Busy: demux.TimedOut}
 	for from, to := range claims {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -38,7 +38,7 @@ func ParseKnown(text string) (Known, error) {
 		switch _, exists := FindProperty(property); {
 		case !exists || !knownEntry.MatchString(entry):
 			return "", fmt.Errorf("%.80q is not the ID of a violation", entry)
-		case NeedsRepeat(property) || invariant.IsAssumption(property):
+		case NeedsRepeat(property) || rule.KindOf(property) == rule.Assumption:
 			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", property)
 		}
 	}

@@ -4,19 +4,17 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
 
 // The IDs of the properties that the simulator itself checks. [Properties] states each.
 const (
-	Divergence        = adapter.PropertyDivergence
 	Panic             = adapter.PropertyPanic
 	ContractViolation = adapter.PropertyContract
 	Quiescence        = cluster.PropertyQuiescence
-	SlotLeak          = core.PropertyLeak
+	SlotLeak          = adapter.PropertySlotLeak
 	Hang              = adapter.PropertyHang
 	Crash             = "crash" // see sweep.Isolate
 	Clone             = "clone-differs"
@@ -28,7 +26,13 @@ const (
 // Properties returns every property that a run can violate: those of the simulator, the invariants, and those of the
 // linearizability checker.
 func Properties() []checker.Property {
-	return slices.Concat(properties, invariant.Properties(), checker.Properties)
+	all := slices.Clone(properties)
+	for _, r := range &rule.All {
+		if r.Kind != rule.Detail {
+			all = append(all, checker.Property{ID: r.ID, Statement: r.Text, Rules: r.Related, Title: r.Title})
+		}
+	}
+	return append(all, checker.Properties...)
 }
 
 // FindProperty returns the property with the given ID, and whether there is one.
@@ -42,11 +46,6 @@ func FindProperty(id string) (checker.Property, bool) {
 }
 
 var properties = []checker.Property{
-	{
-		ID:        Divergence,
-		Statement: "In every step the client does what the reference model does.",
-		Title:     "The client diverges from the reference model.",
-	},
 	{
 		ID:        Quiescence,
 		Statement: "After the faults stop, the cluster becomes quiescent.",

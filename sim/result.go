@@ -21,8 +21,6 @@ type Result struct {
 
 	// Property is the ID of the violated property or, if the verdict is Unknown, of the limit that was reached.
 	Property string `json:"property,omitempty"`
-	// Rule is the ID of the protocol rule that the failure cites, if any.
-	Rule string `json:"rule,omitempty"`
 	// Symptom tells apart failures of one property. It is a single line, and the same for most seeds that hit one bug.
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
@@ -77,13 +75,13 @@ func (r *Result) SameRun(other *Result) bool {
 
 // ClientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
 func (r *Result) ClientAtFault() bool {
-	return slices.Contains([]string{Divergence, SlotLeak, Panic, Hang, ContractViolation, ClientDeterminism}, r.Property)
+	return slices.Contains([]string{SlotLeak, Panic, Hang, ContractViolation, ClientDeterminism}, r.Property)
 }
 
 // setFailure records the first failure of the run.
 func (r *Result) setFailure(f *trace.Failure) {
 	switch {
-	case invariant.IsAssumption(f.Property):
+	case rule.KindOf(f.Property) == rule.Assumption:
 		r.Verdict = Assumption
 	case f.Property == Clone, f.Property == Nondeterminism:
 		r.Verdict = InternalError
@@ -97,14 +95,8 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Step = f.Step
 	r.Failure = f
 	r.Property = f.Property
-	r.Rule = f.Rule
 	r.Symptom = f.Site
-	r.Evidence = nil
-	if f.Rule != "" && f.Rule != f.Property { // the invariant of a rule already has its name and text
-		r.Symptom = "rule " + f.Rule
-		r.Evidence = []string{r.Symptom + ": " + rule.Find(f.Rule).Text}
-	}
-	r.Evidence = append(r.Evidence, f.Evidence()...)
+	r.Evidence = f.Evidence()
 }
 
 // addViolation records a violation and reports whether it is known.
@@ -142,7 +134,6 @@ func (r *Result) addChecked(h *model.History, checked *checker.Result) {
 	case broken:
 		first := "the run had stopped with " + r.Signature()
 		r.Failure = nil
-		r.Rule = ""
 		r.Symptom = ""
 		r.setChecked(h, checked)
 		r.Evidence = append(r.Evidence, first)

@@ -10,6 +10,7 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/model/probe"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -167,15 +168,12 @@ func (r *Runner) checkHistory(res *Result) {
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
 	res.summarize(r.cluster.Now(), h, checked, &r.probes)
-	if r.adapter.HasReference && res.Checks.Has(CheckReference) {
-		res.Summary.counts[countCompared]++
-	}
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
 // first failure that is not known.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
-	r.cluster.SetChecks(invariant.Every&^c.Checks.Invariants(), c.Checks.Has(CheckReference))
+	r.cluster.SkipInvariants(invariant.Every &^ c.Checks.Invariants())
 	r.cluster.KeepReads(c.keepReads)
 	r.cluster.Reset(p, c.Source)
 
@@ -197,7 +195,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 		switch {
 		case len(failures) > 0:
 			if first == nil {
-				first = headline(failures)
+				first = new(*failures[0])
 			}
 			more = more && !c.FailFast && !r.serverAtFault() && r.cluster.Steps() < first.Step+stepsAfterFailure
 		case more && seen == 0 && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
@@ -208,19 +206,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	return first
 }
 
-func isAssumption(f *trace.Failure) bool { return invariant.IsAssumption(f.Property) }
-
-// headline returns the first of the failures of one step. If the client also diverged in that step, it notes what the
-// reference model did instead.
-func headline(failures []*trace.Failure) *trace.Failure {
-	first := *failures[0]
-	for _, f := range failures[1:] {
-		if len(f.Want) > 0 && !isAssumption(&first) {
-			first.Notes = append(slices.Clip(first.Notes), trace.WantLabel+": "+trace.EffectsText(f.Want))
-		}
-	}
-	return &first
-}
+func isAssumption(f *trace.Failure) bool { return rule.KindOf(f.Property) == rule.Assumption }
 
 // continueOnCopy replaces the cluster with a copy, which must have the same state encoding. It does nothing if the
 // client cannot be copied.

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 )
 
-// A Scorecard says what runs showed about each invariant. It is indexed like [invariant.IDs].
+// A Scorecard says what runs showed about each invariant. It is indexed like [rule.Invariants].
 //
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
-type Scorecard [len(invariant.IDs)]Tally
+type Scorecard [rule.NumInvariants]Tally
 
 // A Tally counts runs for one invariant.
 type Tally struct {
@@ -56,7 +57,7 @@ func (t Tally) Status() Status {
 func (s *Scorecard) With(status Status) (ids []string) {
 	for i, t := range s {
 		if t.Status() == status {
-			ids = append(ids, invariant.IDs[i])
+			ids = append(ids, rule.Invariants[i].ID)
 		}
 	}
 	return ids
@@ -105,7 +106,7 @@ type tallyJSON struct {
 func (s Scorecard) MarshalJSON() ([]byte, error) {
 	rows := make([]tallyJSON, len(s))
 	for i, t := range s {
-		rows[i] = tallyJSON{Rule: invariant.IDs[i], Status: t.Status(), Tally: t}
+		rows[i] = tallyJSON{Rule: rule.Invariants[i].ID, Status: t.Status(), Tally: t}
 	}
 	return json.Marshal(rows)
 }
@@ -116,7 +117,7 @@ func (s *Scorecard) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, &rows)
 	*s = Scorecard{}
 	for _, row := range rows {
-		if i := slices.Index(invariant.IDs[:], row.Rule); i >= 0 {
+		if i := slices.IndexFunc(rule.Invariants, func(r rule.Rule) bool { return r.ID == row.Rule }); i >= 0 {
 			s[i] = row.Tally
 		}
 	}

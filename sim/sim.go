@@ -1,11 +1,10 @@
 // Package sim is a deterministic simulator for Ticketing clients.
 //
 // [Run] executes one simulation. It runs the real client core against a simulated network, clock and lock server,
-// injects faults, and applies three checks:
+// injects faults, and applies two checks:
 //
 //   - the history of calls and returns must be linearizable (package checker);
-//   - the trace must satisfy the invariants (package invariant);
-//   - in every step the core must do what its reference model does.
+//   - the trace must satisfy the invariants (package invariant).
 //
 // The seed determines everything: cluster size, workload, faults and schedule. With the same source code, a seed gives
 // the same run on every machine. To run many seeds, see packages sweep and simtest.
@@ -40,7 +39,7 @@ type Config struct {
 	// Calls and FaultBudget resize a scope of package explore, unless they are zero. Calls (1 to 4) is the number of
 	// concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) replaces each fault budget of the scope.
 	Calls, FaultBudget int
-	// Checks selects the checks. The default is all that apply to the client.
+	// Checks selects the checks. The default is all.
 	Checks Checks
 	// Known lists the violations that do not count as failures.
 	Known Known

@@ -12,7 +12,6 @@ import (
 func TestChecksText(t *testing.T) {
 	var c Checks
 	for text, want := range map[string]string{
-		"reference":                  "reference",
 		"orphan,invariants":          "invariants",
 		"lane,match,linearizability": "linearizability,match,lane",
 	} {
@@ -23,10 +22,10 @@ func TestChecksText(t *testing.T) {
 		require.Error(t, c.UnmarshalText([]byte(text)))
 	}
 
-	require.NoError(t, c.UnmarshalText([]byte("reference,invariants,linearizability")))
+	require.NoError(t, c.UnmarshalText([]byte("invariants,linearizability")))
 	require.Zero(t, c)
 	require.Equal(t, invariant.Every, c.Invariants())
-	require.False(t, CheckInvariants.Has(CheckReference))
+	require.False(t, CheckInvariants.Has(CheckLinearizability))
 }
 
 func TestSettingsCoverSpec(t *testing.T) {

@@ -32,8 +32,6 @@ const (
 	Faults Section = "faults"
 	// Histories counts histories by the verdict of the linearizability check.
 	Histories Section = "histories"
-	// Reference has one count: the runs in which the client was compared with a reference model.
-	Reference Section = "reference"
 	// Cheating counts the runs of scenarios whose server breaks an assumption on purpose. The first count has those in
 	// which the checker caught it, and the second the rest: not every run gives the server an opportunity.
 	Cheating Section = "cheating"
@@ -68,10 +66,9 @@ func newCounter(section Section, name string, patterns ...string) int {
 }
 
 var (
-	countMillis   = newCounter(SimulatedTime, "ms")
-	countCompared = newCounter(Reference, "runs")
-	countCaught   = newCounter(Cheating, "caught")
-	countUnseen   = newCounter(Cheating, "not-observed")
+	countMillis = newCounter(SimulatedTime, "ms")
+	countCaught = newCounter(Cheating, "caught")
+	countUnseen = newCounter(Cheating, "not-observed")
 
 	countVerdict = map[checker.Verdict]int{}
 	countOutcome [model.NotFound + 1]int

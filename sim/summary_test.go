@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/probe"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -50,7 +50,7 @@ func TestSummaryOfMix(t *testing.T) {
 
 	histories := nonzero(mix, Histories)
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
-	require.Equal(t, invariant.IDs[:], mix.Scorecard.With(Held))
+	require.Len(t, mix.Scorecard.With(Held), rule.NumInvariants)
 	faults, _ := mix.Counts(Faults)
 	require.Len(t, nonzero(mix, Faults), len(faults))
 	require.Equal(t, expiries, nonzero(mix, Faults)["lease-expiry"])

@@ -48,10 +48,10 @@ func (c *Checker) Reset(config Config) {
 	}
 	c.run.server.reset(config)
 	if !config.Traits.Cancel {
-		c.run.score.Unobservable = cancel.set()
+		c.run.score.Unobservable = only(rule.Cancel)
 	}
 	if config.Traits.EveryNode {
-		c.run.score.Partial = moved.set() | notice.set()
+		c.run.score.Partial = only(rule.Moved) | only(rule.Notice)
 	}
 	for i := range config.Clients {
 		c.clients[i].copyFrom(&client{})
@@ -153,22 +153,19 @@ func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {
 }
 
 // exercise notes that the client is in a situation in which it can break an invariant.
-func (r *run) exercise(i id) { r.score.Exercised |= i.set() }
+func (r *run) exercise(i rule.Invariant) { r.score.Exercised |= only(i) }
 
 // report records a violation of an invariant, unless an earlier one has the same ID.
-func (r *run) report(i id, e *trace.Event, earlier cause, note string) {
-	if r.config.Skip&i.set() != 0 {
+func (r *run) report(i rule.Invariant, e *trace.Event, earlier cause, note string) {
+	if r.config.Skip&only(i) != 0 {
 		return
 	}
 	r.exercise(i)
-	r.score.Broken |= i.set()
-	f := newFailure(e, IDs[i], earlier.kind, note)
+	r.score.Broken |= only(i)
+	f := newFailure(e, i.String(), earlier.kind, note)
 	f.At = r.event.At
 	f.Step = r.event.Step
 	f.RelatedStep = earlier.step
-	if i < rule.NumBasic {
-		f.Rule = IDs[i]
-	}
 	if !slices.ContainsFunc(r.failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
 		r.failures = append(slices.Clip(r.failures), f)
 	}

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
 // A duty is something that a rule requires of the client within its slack.
 type duty struct {
-	rule    id
+	rule    rule.Invariant
 	action  action
 	subject uint64      // the connection to close, or the call to return
 	due     trace.Time  // slow clock
@@ -63,20 +64,20 @@ func (c cause) String() string {
 }
 
 // mustClose requires the client to close n because of the current event.
-func (c *client) mustClose(rule id, n *conn) {
+func (c *client) mustClose(rule rule.Invariant, n *conn) {
 	if c.reads(n) {
 		c.demand(rule, toClose, uint64(n.id))
 	}
 }
 
 // mustReturn requires k to return because of the current event.
-func (c *client) mustReturn(rule id, k *call) {
+func (c *client) mustReturn(rule rule.Invariant, k *call) {
 	if !k.suspect && !k.ambiguous && !c.closing {
 		c.demand(rule, toReturn, uint64(k.op))
 	}
 }
 
-func (c *client) demand(rule id, a action, subject uint64) {
+func (c *client) demand(rule rule.Invariant, a action, subject uint64) {
 	c.exercise(rule)
 	if len(c.duties) == 0 {
 		c.words = c.words[:0]
@@ -109,7 +110,7 @@ func (c *client) discharge(a action, subject uint64) {
 }
 
 // waive removes the duty to close a connection that one rule has imposed.
-func (c *client) waive(rule id, conn trace.ConnID) {
+func (c *client) waive(rule rule.Invariant, conn trace.ConnID) {
 	c.duties = slices.DeleteFunc(c.duties, func(d duty) bool {
 		return d.rule == rule && d.action == toClose && d.subject == uint64(conn)
 	})
@@ -162,9 +163,9 @@ func (c *client) neglected(d *duty) {
 	case d.action == toReturn:
 		k := c.call(trace.OpID(d.subject))
 		c.omitted(d.rule, &e, k.called(), "the "+c.callText(k.op)+" must return now, and does not")
-	case d.rule == cancel:
+	case d.rule == rule.Cancel:
 		c.omitted(d.rule, &e, some(trace.FrameSent), "the cancelled request was sent, but its connection stays open")
-	case d.rule == unmatched:
+	case d.rule == rule.Unmatched:
 		c.omitted(d.rule, &e, some(trace.ConnOpened), "no request waits for this reply, but the connection stays open")
 	default:
 		note := "the client must close connection " + trace.NumberText(d.subject) + " now, and does not"
@@ -173,7 +174,7 @@ func (c *client) neglected(d *duty) {
 }
 
 // omitted reports that the client has not done what the earlier event e required.
-func (c *client) omitted(rule id, e *trace.Event, related cause, note string) {
+func (c *client) omitted(rule rule.Invariant, e *trace.Event, related cause, note string) {
 	if c.hasSlack() {
 		note += " (its slack is " + trace.Span(c.config.Traits.Slack) + ")"
 	}
@@ -188,7 +189,7 @@ func (c *client) omitted(rule id, e *trace.Event, related cause, note string) {
 func (c *client) callText(op trace.OpID) string { return trace.OperationText(c.index, op) }
 
 // fail reports that the current event violates an invariant, in view of an earlier event.
-func (c *client) fail(rule id, earlier cause, format string, args ...any) {
+func (c *client) fail(rule rule.Invariant, earlier cause, format string, args ...any) {
 	c.report(rule, c.event, earlier, fmt.Sprintf(format, args...))
 	c.suspend()
 }

@@ -1,6 +1,9 @@
 package invariant
 
-import "ticketing/model/trace"
+import (
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
 
 // This file has the invariants that no single rule implies.
 
@@ -9,7 +12,7 @@ import "ticketing/model/trace"
 func (c *client) checkCommitted(e *trace.Event, k *call) {
 	if k.release {
 		if (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && !c.forgery && c.server.holds(k.name) {
-			c.fail(committed, some(trace.LockGranted), "token %s still holds the lock", trace.NumberText(k.id))
+			c.fail(rule.Committed, some(trace.LockGranted), "token %s still holds the lock", trace.NumberText(k.id))
 		}
 		return
 	}
@@ -21,12 +24,12 @@ func (c *client) checkCommitted(e *trace.Event, k *call) {
 	if e.Outcome.InDoubt() || e.Outcome == trace.Declined || c.forgery && (k.suspect || k.answered()) {
 		return
 	}
-	c.exercise(committed)
+	c.exercise(rule.Committed)
 	switch granted := e.Outcome == trace.Granted; {
 	case granted && a.token == 0:
-		c.fail(committed, k.called(), "the server has granted it nothing")
+		c.fail(rule.Committed, k.called(), "the server has granted it nothing")
 	case granted && a.token != e.Token, !granted && a.token != 0:
-		c.fail(committed, some(trace.LockGranted), "the server has granted it token %s", trace.NumberText(a.token))
+		c.fail(rule.Committed, some(trace.LockGranted), "the server has granted it token %s", trace.NumberText(a.token))
 	}
 }
 
@@ -36,9 +39,9 @@ func (c *client) checkHolder(g *grant) {
 	if !g.held || g.givenUp || g.orphaned {
 		return
 	}
-	c.exercise(holder)
+	c.exercise(rule.Holder)
 	if g.written && (c.server.holds(g.name) || c.event.Kind == trace.OutcomeReached) {
-		c.fail(holder, some(trace.LockGranted), "the client releases token %s, which a caller holds",
+		c.fail(rule.Holder, some(trace.LockGranted), "the client releases token %s, which a caller holds",
 			trace.NumberText(g.id))
 	}
 }
@@ -46,7 +49,7 @@ func (c *client) checkHolder(g *grant) {
 // checkRequest requires an acquire to ask for the lock that its caller will rely on, and for long enough.
 func (c *client) checkRequest(e *trace.Event, k *call) {
 	if int32(e.Key) != k.key || e.Lease < k.lease {
-		c.fail(holder, k.called(), "its caller asked for lock %s with a lease of %d ms",
+		c.fail(rule.Holder, k.called(), "its caller asked for lock %s with a lease of %d ms",
 			trace.KeyText(int16(k.key)), k.lease)
 	}
 }
@@ -60,9 +63,9 @@ func (c *client) returnLimit(e *trace.Event) trace.Time {
 }
 
 func (c *client) checkReturnsInTime(k *call) {
-	c.exercise(returns)
+	c.exercise(rule.Returns)
 	if c.slow > k.limit && !k.suspect {
-		c.fail(returns, k.called(), "that is %s later than the client's declared limit", trace.Span(c.slow-k.limit))
+		c.fail(rule.Returns, k.called(), "that is %s later than the client's declared limit", trace.Span(c.slow-k.limit))
 	}
 }
 
@@ -81,7 +84,7 @@ func (c *client) awaitedTransport(n *conn) {
 func (c *client) checkAllReturned() {
 	for i := range c.calls {
 		if k := &c.calls[i]; !k.suspect {
-			c.fail(returns, k.called(), "the %s never returns", c.callText(k.op))
+			c.fail(rule.Returns, k.called(), "the %s never returns", c.callText(k.op))
 		}
 	}
 }
@@ -94,12 +97,12 @@ func (c *client) checkDeterminate(e *trace.Event, k *call) {
 	if c.faulty || c.troubled || !k.sent {
 		return
 	}
-	c.exercise(determinate)
+	c.exercise(rule.Determinate)
 	if !e.Outcome.InDoubt() {
 		return
 	}
 	if n := c.conn(k.conn); n == nil || !n.dismissed && !c.excused(n) {
-		c.fail(determinate, some(trace.FrameSent), "there was no fault and no cancel, and nothing has timed out")
+		c.fail(rule.Determinate, some(trace.FrameSent), "there was no fault and no cancel, and nothing has timed out")
 	}
 }
 
@@ -112,10 +115,10 @@ func (c *client) checkRecovers(e *trace.Event, k *call) {
 	switch {
 	case !first && k.recovery == 0, k.suspect, c.closing:
 	case e.Outcome == trace.Granted:
-		c.exercise(recovers)
+		c.exercise(rule.Recovers)
 	case first:
-		c.fail(recovers, k.called(), "the lock was free and the leader was reachable")
+		c.fail(rule.Recovers, k.called(), "the lock was free and the leader was reachable")
 	case k.recovery == 1:
-		c.fail(recovers, some(trace.FaultsEnded), "the faults have stopped, yet every try to get this free lock failed")
+		c.fail(rule.Recovers, some(trace.FaultsEnded), "the faults have stopped, yet every try to get this free lock failed")
 	}
 }

@@ -2,8 +2,8 @@
 // the linearizability checker, it sees what really happened: the bytes that the transport accepted, the replies that
 // were delivered, and the server's commits.
 //
-// There is one invariant for each basic rule of client/PROTOCOL.md, and five that no single rule implies; [IDs] lists
-// them and [Properties] states them. They allow the protocol's detailed rules and demand none of them. The package also
+// There is one invariant for each basic rule of client/PROTOCOL.md, and five that no single rule implies; package rule
+// has them all. They allow the protocol's detailed rules and demand none of them. The package also
 // checks the protocol's assumptions about the server, whose violation is never the client's fault.
 //
 // A delivered reply permits an outcome. It demands one unless a cancel, a timeout or a failed write intervenes. A

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 
 	"github.com/stretchr/testify/require"
@@ -12,29 +13,29 @@ import (
 
 // faultyServers are scripts in which the server violates an assumption.
 var faultyServers = []struct{ property, script string }{
-	{TokenGrows, "[granted], request R, free, request A owner=2, grant owner=2"},
-	{TokenGrows, "[granted], request A owner=2, grant owner=2 key=1 token=6"},
-	{LeaseEnds, "[granted], request A owner=2, grant owner=2 token=8"},
-	{LeaseEnds, "leader, request A, grant node=1"},
-	{LeaseEnds, "[granted], expire at=1006.991ms"},
-	{LeaseEnds, "[granted], step at=1013ms"},
-	{LeaseEnds, "[granted], end"},
-	{LeaseEnds, "[granted], free"},
-	{LeaseEnds, "[granted], request R token=6, free"},
-	{LeaseEnds, "leader, expire"},
-	{Final, "leader, request A, T, grant"},
-	{Final, "leader, request A, B, grant"},
-	{LeaseEnds, "leader, request A, grant lease=1000"},
-	{LeaseEnds, "[granted], request A owner=2, regrant owner=2"},
-	{Final, "[granted], T"},
-	{Final, "leader, request A wait=1008, T at=1006.991ms"},
-	{Final, "leader, request A, T node=1"},
-	{Final, "leader, request R, N node=1"},
-	{Final, "[granted], request R, N"},
-	{LineWhole, "leader, cut R"},
-	{LineWhole, "leader, grant"},
-	{LineWhole, "leader, B"},
-	{LineWhole, "[granted], request R, free, grant token=8"},
+	{rule.TokenGrows, "[granted], request R, free, request A owner=2, grant owner=2"},
+	{rule.TokenGrows, "[granted], request A owner=2, grant owner=2 key=1 token=6"},
+	{rule.LeaseEnds, "[granted], request A owner=2, grant owner=2 token=8"},
+	{rule.LeaseEnds, "leader, request A, grant node=1"},
+	{rule.LeaseEnds, "[granted], expire at=1006.991ms"},
+	{rule.LeaseEnds, "[granted], step at=1013ms"},
+	{rule.LeaseEnds, "[granted], end"},
+	{rule.LeaseEnds, "[granted], free"},
+	{rule.LeaseEnds, "[granted], request R token=6, free"},
+	{rule.LeaseEnds, "leader, expire"},
+	{rule.Final, "leader, request A, T, grant"},
+	{rule.Final, "leader, request A, B, grant"},
+	{rule.LeaseEnds, "leader, request A, grant lease=1000"},
+	{rule.LeaseEnds, "[granted], request A owner=2, regrant owner=2"},
+	{rule.Final, "[granted], T"},
+	{rule.Final, "leader, request A wait=1008, T at=1006.991ms"},
+	{rule.Final, "leader, request A, T node=1"},
+	{rule.Final, "leader, request R, N node=1"},
+	{rule.Final, "[granted], request R, N"},
+	{rule.LineWhole, "leader, cut R"},
+	{rule.LineWhole, "leader, grant"},
+	{rule.LineWhole, "leader, B"},
+	{rule.LineWhole, "[granted], request R, free, grant token=8"},
 }
 
 func TestFaultyServersAreRejected(t *testing.T) {
@@ -67,15 +68,6 @@ func TestCorrectServersPass(t *testing.T) {
 	}
 }
 
-func TestPropertiesFollowIDs(t *testing.T) {
-	all := Properties()[len(assumptions):]
-	require.Len(t, all, len(IDs))
-	for i, p := range all {
-		require.Equal(t, IDs[i], p.ID)
-		require.NotEmpty(t, p.Title)
-	}
-}
-
 func TestOneViolationHidesNoOther(t *testing.T) {
 	const script = "[sent], read B, timed-out, step, dial conn=2, read M conn=2, step, dial conn=3, read M conn=3, step"
 	require.Equal(t, "busy moved", broken(check(t, script)))
@@ -97,8 +89,8 @@ func TestScoreAdmitsUncheckedParts(t *testing.T) {
 	require.Equal(t, hints, check(t, "every node: dial").Score().Partial)
 	partial := check(t, "dial, dial conn=2").Score().Partial
 	require.Equal(t, hints|SetOf("backoff"), partial)
-	for _, id := range IDs {
-		require.Equal(t, partial&SetOf(id) != 0, UncheckedPart(id) != "", id)
+	for _, r := range rule.Invariants {
+		require.Equal(t, partial&SetOf(r.ID) != 0, r.Unchecked != "", r.ID)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -68,7 +69,7 @@ func (c *client) observeConn(e *trace.Event, n *conn) {
 		if n.down || n.spoiled {
 			c.skipped(len(e.Data))
 		}
-		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal}
+		c.input = input{cause: causeOf(e), conn: n.id, rule: rule.Fatal}
 	case trace.ReplyRead:
 		c.delivered(e, n)
 	case trace.ConnClosed:
@@ -142,7 +143,7 @@ func (c *client) releaseCalled(k *call) {
 	}
 	for _, r := range c.requests {
 		if r.name == k.name {
-			c.waive(cancel, r.conn)
+			c.waive(rule.Cancel, r.conn)
 		}
 	}
 }
@@ -164,7 +165,7 @@ func (c *client) cancelCalled(e *trace.Event) {
 func (c *client) returned(e *trace.Event) {
 	k := c.call(e.Op)
 	if k == nil {
-		c.fail(returns, some(trace.OutcomeReached), "that call has returned already, or was never made")
+		c.fail(rule.Returns, some(trace.OutcomeReached), "that call has returned already, or was never made")
 		return
 	}
 	if c.fast >= k.patience && (k.conn != 0 || c.hasSlack()) {
@@ -215,7 +216,7 @@ func (c *client) checkOutcome(e *trace.Event, k *call) {
 		g := c.addGrant(name{id: k.reply.token, key: k.key, release: true})
 		c.addOrphan(g, e.Outcome == trace.Declined && !g.written && !k.suspect && c.laneHasRoom())
 		if e.Outcome == trace.Declined && g.written {
-			c.exercise(orphaned) // it was handed back before the call returned
+			c.exercise(rule.Orphan) // it was handed back before the call returned
 		}
 	case !k.sent && !c.withdraws(e.Outcome):
 		c.unseen = true
@@ -235,7 +236,7 @@ func (c *client) withdraws(o trace.Outcome) bool {
 func (c *client) dialed(e *trace.Event) {
 	if slices.ContainsFunc(c.conns, func(n conn) bool { return n.node == e.Node && !n.down }) {
 		c.redundant = true
-		c.score.Partial |= moved.set() | notice.set() | backoff.set()
+		c.score.Partial |= only(rule.Moved) | only(rule.Notice) | only(rule.Backoff)
 	}
 	c.checkHint(e)
 	n := conn{id: e.Conn, node: e.Node, dialPatience: c.patience(0)}
@@ -263,7 +264,7 @@ func (c *client) frameWritten(e *trace.Event, n *conn) {
 
 	for _, s := range c.strays {
 		if s.name == r.name && s.conn == n.id {
-			c.waive(unmatched, n.id)
+			c.waive(rule.Unmatched, n.id)
 		}
 	}
 }
@@ -333,7 +334,7 @@ func (c *client) frameEnded(e *trace.Event, n *conn) {
 		c.markSent(&c.requests[i])
 	} else {
 		c.requests = slices.Delete(c.requests, i, i+1)
-		c.exercise(notSent)
+		c.exercise(rule.NotSent)
 	}
 
 	for i := range c.calls {
@@ -367,7 +368,7 @@ func (c *client) delivered(e *trace.Event, n *conn) {
 		return
 	}
 	if e.Frame != wire.OpKeepAlive || c.input.cause.kind != trace.ReplyRead {
-		c.input = input{cause: causeOf(e), conn: n.id, rule: fatal, settled: c.input.settled || c.input.answered}
+		c.input = input{cause: causeOf(e), conn: n.id, rule: rule.Fatal, settled: c.input.settled || c.input.answered}
 	}
 	if e.ID != 0 {
 		c.deliveredByID(e, n)

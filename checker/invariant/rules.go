@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -18,17 +19,17 @@ func (c *client) checkMatch(e *trace.Event, k *call) {
 	case k.reply.reports(e), c.sharesReply(e, k), c.tookStray(e, k):
 	case k.answered():
 		c.fail(k.replyRule, k.reply, "that contradicts %v", k.reply)
-	case closer != nil && closer.rule != unmatched:
+	case closer != nil && closer.rule != rule.Unmatched:
 		frame := causeOf(&closer.event)
 		c.fail(closer.rule, frame, "nothing counts as a reply from %v on", frame)
 	case in.answered && k.conn == in.conn:
-		c.fail(noFIFO, in.cause, "%v answers another request", in.cause)
+		c.fail(rule.NoFIFO, in.cause, "%v answers another request", in.cause)
 	case in.cause.kind == trace.ReplyRead && !k.lost:
 		c.fail(in.rule, in.cause, "%v does not answer its request", in.cause)
 	case k.lost:
 		c.fail(lossRule(k), some(trace.FrameSent), "its connection ended without a reply to it")
 	default:
-		c.fail(match, some(trace.FrameWritten), "no reply to it has arrived")
+		c.fail(rule.Match, some(trace.FrameWritten), "no reply to it has arrived")
 	}
 }
 
@@ -62,7 +63,7 @@ func (c *client) tookStray(e *trace.Event, k *call) bool {
 	for _, s := range c.strays {
 		ownerUnknown := !k.release && k.conn == 0 && c.attempt(s.id) == nil
 		if s.reply.reports(e) && (s.name == k.name || ownerUnknown && s.key == k.key) {
-			c.waive(unmatched, s.conn)
+			c.waive(rule.Unmatched, s.conn)
 			c.dropDuties()
 			c.unseen = true
 			k.suspect = true
@@ -81,7 +82,7 @@ func (c *client) checkReply(k *call, n *conn, rules Set) {
 	k.sent = true
 	if k.cancelled {
 		c.excuse(n)
-		c.waive(cancel, n.id) // the client may see the reply first
+		c.waive(rule.Cancel, n.id) // the client may see the reply first
 	} else if !k.unread && !k.ambiguous {
 		c.score.Exercised |= rules
 		c.mustReturn(k.replyRule, k)
@@ -106,30 +107,30 @@ func (c *client) checkReplyUsed(k *call) {
 // replyRules returns the rules that require a matching reply to complete its call. The reply is early if the write of
 // its request has not ended, and overtakes if an older request on its connection is unanswered.
 func replyRules(frame wire.Op, early, overtakes bool) Set {
-	rules := match.set()
+	rules := only(rule.Match)
 	if overtakes {
-		rules |= noFIFO.set()
+		rules |= only(rule.NoFIFO)
 	}
 	if early {
-		rules |= registerFirst.set()
+		rules |= only(rule.RegisterFirst)
 	}
 	if frame == wire.OpTimedOut || frame == wire.OpNotFound {
-		rules |= values.set()
+		rules |= only(rule.Values)
 	}
 	if frame == wire.OpBusy {
-		rules |= busy.set()
+		rules |= only(rule.Busy)
 	}
 	return rules
 }
 
 // mostSpecific returns the one of replyRules to blame if the reply is mishandled.
-func mostSpecific(rules Set) id {
-	for _, rule := range [...]id{registerFirst, busy, values, noFIFO} {
-		if rules&rule.set() != 0 {
+func mostSpecific(rules Set) rule.Invariant {
+	for _, rule := range [...]rule.Invariant{rule.RegisterFirst, rule.Busy, rule.Values, rule.NoFIFO} {
+		if rules&only(rule) != 0 {
 			return rule
 		}
 	}
-	return match
+	return rule.Match
 }
 
 // checkKeptOpen forbids treating a harmless input as an error: a matching reply, an L, a valid frame or its start.
@@ -140,7 +141,7 @@ func (c *client) checkKeptOpen(n *conn) {
 		return
 	}
 	inUse := slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id })
-	if inUse || in.rule == notice && !in.settled {
+	if inUse || in.rule == rule.Notice && !in.settled {
 		c.fail(in.rule, in.cause, "%v is no reason to close it, and nothing has timed out", in.cause)
 	}
 }
@@ -148,19 +149,19 @@ func (c *client) checkKeptOpen(n *conn) {
 // moved: M closes the connection. Its address becomes the leader hint if, and only if, it is configured.
 
 func (c *client) checkMoved(e *trace.Event, n *conn) {
-	c.input.rule = moved
+	c.input.rule = rule.Moved
 	c.takeHint(e, n)
-	c.mustClose(moved, n)
+	c.mustClose(rule.Moved, n)
 	n.spoiled = true
 }
 
 // notice: L updates the hint, keeps the connection (see checkKeptOpen), and completes nothing (see checkMatch).
 
 func (c *client) checkNotice(e *trace.Event, n *conn) {
-	c.input.rule = notice
+	c.input.rule = rule.Notice
 	c.takeHint(e, n)
 	if c.reads(n) && !n.excused {
-		c.exercise(notice)
+		c.exercise(rule.Notice)
 	}
 }
 
@@ -213,14 +214,14 @@ func (c *client) checkHint(e *trace.Event) {
 	}
 }
 
-func hintRule(frame wire.Op) id {
+func hintRule(frame wire.Op) rule.Invariant {
 	switch frame {
 	case wire.OpNotice:
-		return notice
+		return rule.Notice
 	case wire.OpError:
-		return backoff
+		return rule.Backoff
 	}
-	return moved
+	return rule.Moved
 }
 
 // backoff: E no_leader, not_active and auth_failed close the connection, and the next dial waits. E no_leader also
@@ -235,14 +236,14 @@ func asksForBackoff(e *trace.Event) bool {
 }
 
 func (c *client) checkBackoff(e *trace.Event, n *conn) {
-	c.input.rule = backoff
+	c.input.rule = rule.Backoff
 	if string(e.Word) == wire.CodeNoLeader {
 		c.revokeHint(e, n)
 	}
 	if c.reads(n) {
 		c.refusals[n.node] = max(c.fast+1, c.atLeast(c.config.Traits.BackoffMin))
 	}
-	c.mustClose(backoff, n)
+	c.mustClose(rule.Backoff, n)
 	n.spoiled = true
 }
 
@@ -251,7 +252,7 @@ func (c *client) checkBackoff(e *trace.Event, n *conn) {
 func (c *client) checkBackedOff(e *trace.Event) {
 	for node, end := range c.refusals {
 		if c.fast < end && !c.redundant && (node == int(e.Node) || !c.config.Traits.EveryNode) {
-			c.fail(backoff, some(trace.ReplyRead), "the back-off after the error from node %d lasts at least %v longer",
+			c.fail(rule.Backoff, some(trace.ReplyRead), "the back-off after the error from node %d lasts at least %v longer",
 				node, end-c.fast)
 		}
 	}
@@ -261,14 +262,14 @@ func (c *client) checkBackedOff(e *trace.Event) {
 
 func (c *client) checkFatal(n *conn) {
 	c.troubled = true
-	c.mustClose(fatal, n)
+	c.mustClose(rule.Fatal, n)
 	n.spoiled = true
 }
 
 // checkWellFormed forbids the client to write such a frame itself.
 func (c *client) checkWellFormed(e *trace.Event, n *conn) {
 	if e.Frame == wire.OpNone && !n.spoiled {
-		c.fail(fatal, some(trace.ConnOpened), "a client writes the digest of the challenge, then only valid requests")
+		c.fail(rule.Fatal, some(trace.ConnOpened), "a client writes the digest of the challenge, then only valid requests")
 	}
 }
 
@@ -291,9 +292,9 @@ func (c *client) checkUnmatched(e *trace.Event, n *conn) {
 }
 
 func (c *client) closeUnmatched(n *conn) {
-	c.input.rule = match
+	c.input.rule = rule.Match
 	c.troubled = true
-	c.mustClose(unmatched, n)
+	c.mustClose(rule.Unmatched, n)
 	n.spoiled = true
 }
 
@@ -314,16 +315,16 @@ func (c *client) checkEndsSent(k *call) {
 	k.lost = true
 	c.exercise(lossRule(k))
 	if !k.release {
-		c.exercise(noResend)
-		c.mustReturn(endsSent, k)
+		c.exercise(rule.NoResend)
+		c.mustReturn(rule.EndsSent, k)
 	}
 }
 
-func lossRule(k *call) id {
+func lossRule(k *call) rule.Invariant {
 	if k.release {
-		return closeProvesNothing
+		return rule.CloseProvesNothing
 	}
-	return endsSent
+	return rule.EndsSent
 }
 
 // no-resend: Once a byte of an acquire is on the wire, it is never sent again, on any connection.
@@ -332,29 +333,29 @@ func lossRule(k *call) id {
 func (c *client) checkNoResend(r *request, k *call) {
 	switch a := c.attempt(r.id); {
 	case k != nil && k.reply.frame == wire.OpBusy:
-		c.fail(busy, k.reply, "the client retries after %v", k.reply)
+		c.fail(rule.Busy, k.reply, "the client retries after %v", k.reply)
 	case a != nil && a.sent:
-		c.fail(noResend, some(trace.FrameSent), "an acquire with this owner was sent before")
+		c.fail(rule.NoResend, some(trace.FrameSent), "an acquire with this owner was sent before")
 	case k != nil && (k.sent || k.writing):
-		c.fail(noResend, some(trace.FrameWritten), "an earlier request of this call may have reached the server")
+		c.fail(rule.NoResend, some(trace.FrameWritten), "an earlier request of this call may have reached the server")
 	}
 }
 
 // not-sent: A request of which provably no byte reached the wire is not Indeterminate, and only such a one is NotSent.
 
 func (c *client) checkNotSent(k *call) {
-	c.exercise(notSent)
-	rule := notSent
+	c.exercise(rule.NotSent)
+	broken := rule.NotSent
 	if k.cancelled {
-		rule = cancel
+		broken = rule.Cancel
 	} else if k.lost && !k.release {
-		rule = endsSent
+		broken = rule.EndsSent
 	}
 
 	switch i := c.request(k.conn, k.name); {
 	case k.ambiguous:
 	case k.sent:
-		c.fail(rule, some(trace.FrameSent), "the transport has accepted a byte of its request")
+		c.fail(broken, some(trace.FrameSent), "the transport has accepted a byte of its request")
 	case i >= 0 && !c.joined(k):
 		c.requests[i].withdrawn = true
 	}
@@ -375,7 +376,7 @@ func (c *client) checkNotGranted(e *trace.Event, k *call) {
 func (c *client) checkNotWithdrawn(r *request) {
 	if r.withdrawn {
 		r.withdrawn = false
-		c.fail(notSent, some(trace.OutcomeReached), "its call has ended as if it had not been sent")
+		c.fail(rule.NotSent, some(trace.OutcomeReached), "its call has ended as if it had not been sent")
 	}
 }
 
@@ -388,7 +389,7 @@ func (c *client) checkMaybeSent(k *call) {
 			slices.ContainsFunc(c.conns, func(n conn) bool { return n.open })
 	}
 	if !doubt {
-		c.fail(notSent, k.called(), "no byte of its request was sent")
+		c.fail(rule.NotSent, k.called(), "no byte of its request was sent")
 	}
 }
 
@@ -400,17 +401,17 @@ func (c *client) checkCancel(k *call) {
 	if !k.cancelled || k.writing || k.answered() || k.ambiguous || k.suspect {
 		return
 	}
-	c.mustReturn(cancel, k)
+	c.mustReturn(rule.Cancel, k)
 
 	mayExpireFirst := k.deadline <= c.fast || k.deadline != trace.Never && c.hasSlack() // then the waiter may stay
 	if c.request(k.conn, k.name) >= 0 && !c.joined(k) && !mayExpireFirst {
-		c.mustClose(cancel, c.conn(k.conn))
+		c.mustClose(rule.Cancel, c.conn(k.conn))
 	}
 }
 
 func (c *client) checkWasCancelled(k *call) {
 	if !k.cancelled {
-		c.fail(cancel, k.called(), "nobody has cancelled it")
+		c.fail(rule.Cancel, k.called(), "nobody has cancelled it")
 	}
 }
 
@@ -472,21 +473,21 @@ func (c *client) orphanOverdue(o *orphan) {
 	case c.latest(o.due) >= o.expiry:
 		o.owed = false
 	case o.next == toDial:
-		c.omitted(lane, &o.event, written, "no caller gets this grant, and the client does not dial to release it")
+		c.omitted(rule.Lane, &o.event, written, "no caller gets this grant, and the client does not dial to release it")
 	case o.tried:
-		c.omitted(lane, &o.event, written, "no caller gets this grant, and its release is lost with a connection")
+		c.omitted(rule.Lane, &o.event, written, "no caller gets this grant, and its release is lost with a connection")
 	case o.overtaken:
-		c.omitted(orphaned, &o.event, written, "no caller gets this grant, and the client writes a later acquire "+
+		c.omitted(rule.Orphan, &o.event, written, "no caller gets this grant, and the client writes a later acquire "+
 			"without releasing it first")
 	default:
-		c.omitted(orphaned, &o.event, written, "no caller gets this grant, and the client does not release it")
+		c.omitted(rule.Orphan, &o.event, written, "no caller gets this grant, and the client does not release it")
 	}
 }
 
 // checkTokenKnown forbids guessing a token. Keys that the workload does not use are the client's own business.
 func (c *client) checkTokenKnown(r *request, g *grant) {
 	if g == nil && r.key >= 0 && c.unparsed == 0 {
-		c.fail(orphaned, some(trace.ReplyRead), "no reply has granted this lock with this token")
+		c.fail(rule.Orphan, some(trace.ReplyRead), "no reply has granted this lock with this token")
 	}
 }
 
@@ -507,10 +508,10 @@ func (c *client) checkLaneFirst(k *call) {
 
 func (c *client) checkLaneWritten(o *orphan, r *request) {
 	if o.owed {
-		c.exercise(orphaned)
+		c.exercise(rule.Orphan)
 		contested := slices.ContainsFunc(c.calls, func(k call) bool { return !k.release && k.conn == 0 })
 		if contested || r.conn != o.event.Conn {
-			c.exercise(lane)
+			c.exercise(rule.Lane)
 		}
 	}
 	others := 0
@@ -525,9 +526,9 @@ func (c *client) checkLaneWritten(o *orphan, r *request) {
 	taken := o.owed || r.lane && !o.tried && !c.hasSlack()
 	switch {
 	case taken && o.overtaken:
-		c.fail(lane, grant, "an acquire was written first, although this release was due since %v", grant)
+		c.fail(rule.Lane, grant, "an acquire was written first, although this release was due since %v", grant)
 	case r.lane && size > 0 && others >= size && c.reads(c.conn(r.conn)):
-		c.fail(lane, grant, "the lane is full already: it has room for %d", size)
+		c.fail(rule.Lane, grant, "the lane is full already: it has room for %d", size)
 	}
 	o.tried = true
 	o.next = toWait

@@ -3,6 +3,8 @@ package invariant
 import (
 	"testing"
 
+	"ticketing/model/rule"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -289,7 +291,8 @@ var scripts = map[string]struct{ pass, fail []string }{
 }
 
 func TestInvariants(t *testing.T) {
-	for _, id := range IDs {
+	for _, r := range rule.Invariants {
+		id := r.ID
 		t.Run(id, func(t *testing.T) {
 			s := scripts[id]
 			require.NotEmpty(t, s.fail)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -90,9 +91,9 @@ func (s *serverMonitor) observe(e *trace.Event) {
 		s.deny(e)
 	case trace.GrantNotFound:
 		if l := &s.locks[e.Key]; e.Node != s.leader {
-			s.fail(e, Final, trace.LeaderChanged, "node %d leads", s.leader)
+			s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
 		} else if l.held && l.token == e.Token {
-			s.fail(e, Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
+			s.fail(e, rule.Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 		}
 	case trace.LeaderChanged:
 		s.leader = e.Node
@@ -118,7 +119,7 @@ func (s *serverMonitor) observe(e *trace.Event) {
 func (s *serverMonitor) read(e *trace.Event) {
 	switch {
 	case e.Unfinished:
-		s.fail(e, LineWhole, trace.FrameWritten, "that frame is incomplete")
+		s.fail(e, rule.LineWhole, trace.FrameWritten, "that frame is incomplete")
 	case e.Frame == wire.OpAcquire && e.Owner.Client != trace.None:
 		a := s.acquire(e.Owner)
 		if timeout := e.At + s.minDuration(e.Wait); a.pending == 0 || timeout < a.timeout {
@@ -139,21 +140,21 @@ func (s *serverMonitor) read(e *trace.Event) {
 func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
-		s.fail(e, LeaseEnds, trace.LeaderChanged, "node %d leads", s.leader)
+		s.fail(e, rule.LeaseEnds, trace.LeaderChanged, "node %d leads", s.leader)
 	case e.Token <= s.maxToken:
-		s.fail(e, TokenGrows, trace.LockGranted, "token %s was committed before", trace.NumberText(s.maxToken))
+		s.fail(e, rule.TokenGrows, trace.LockGranted, "token %s was committed before", trace.NumberText(s.maxToken))
 	case l.held:
-		s.fail(e, LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
 	if e.Owner.Client != trace.None {
 		a := s.acquire(e.Owner)
 		switch {
 		case a.denied && a.pending == 0: // a denial is final for its request, not for a repetition of it
-			s.fail(e, Final, trace.AcquireDenied, "T or B was sent for this owner")
+			s.fail(e, rule.Final, trace.AcquireDenied, "T or B was sent for this owner")
 		case a.pending == 0:
-			s.fail(e, LineWhole, trace.RequestRead, "no acquire with this owner is pending")
+			s.fail(e, rule.LineWhole, trace.RequestRead, "no acquire with this owner is pending")
 		case a.pending == 1 && e.Lease < a.lease:
-			s.fail(e, LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
+			s.fail(e, rule.LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--
 			a.granted = true
@@ -175,7 +176,7 @@ func (s *serverMonitor) regrant(e *trace.Event, l *lock) {
 	a := s.acquire(e.Owner)
 	switch {
 	case !l.held || l.token != e.Token || !a.granted:
-		s.fail(e, LeaseEnds, trace.LockGranted, "this owner does not hold the lock with that token")
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "this owner does not hold the lock with that token")
 	case a.pending > 0:
 		a.pending--
 	}
@@ -184,19 +185,19 @@ func (s *serverMonitor) regrant(e *trace.Event, l *lock) {
 // deny checks a T or B.
 func (s *serverMonitor) deny(e *trace.Event) {
 	if e.Node != s.leader {
-		s.fail(e, Final, trace.LeaderChanged, "node %d leads", s.leader)
+		s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
 	}
 	if e.Owner.Client == trace.None {
 		return
 	}
 	switch a := s.acquire(e.Owner); {
 	case a.granted && a.pending == 0:
-		s.fail(e, Final, trace.LockGranted, "the acquire was granted")
+		s.fail(e, rule.Final, trace.LockGranted, "the acquire was granted")
 	case a.denied && a.pending == 0: // a repetition of the same denial
 	case a.pending == 0:
-		s.fail(e, LineWhole, trace.AcquireCalled, "no node read an acquire of this owner")
+		s.fail(e, rule.LineWhole, trace.AcquireCalled, "no node read an acquire of this owner")
 	case e.Frame == wire.OpTimedOut && e.At < a.timeout:
-		s.fail(e, Final, trace.RequestRead, "the wait lasts at least %v longer", time.Duration(a.timeout-e.At))
+		s.fail(e, rule.Final, trace.RequestRead, "the wait lasts at least %v longer", time.Duration(a.timeout-e.At))
 	default:
 		a.pending--
 		a.denied = true
@@ -207,11 +208,11 @@ func (s *serverMonitor) deny(e *trace.Event) {
 func (s *serverMonitor) free(e *trace.Event, l *lock) {
 	switch {
 	case !l.held || l.token != e.Token:
-		s.fail(e, LeaseEnds, trace.LockFreed, "that token does not hold the lock")
+		s.fail(e, rule.LeaseEnds, trace.LockFreed, "that token does not hold the lock")
 	case e.Released && !slices.Contains(s.releases, e.Token):
-		s.fail(e, LeaseEnds, trace.LockGranted, "no node read an R for it")
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "no node read an R for it")
 	case !e.Released && e.At < l.earliest:
-		s.fail(e, LeaseEnds, trace.LockGranted, "a lease of %d ms lasts at least %v longer", l.lease,
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "a lease of %d ms lasts at least %v longer", l.lease,
 			time.Duration(l.earliest-e.At))
 	}
 	s.releases = slices.DeleteFunc(s.releases, func(token uint64) bool { return token == e.Token })
@@ -242,7 +243,7 @@ func (s *serverMonitor) updateNextExpiry() {
 func (s *serverMonitor) checkExpired(e *trace.Event, by trace.Time) {
 	for i := range s.locks {
 		if l := &s.locks[i]; l.held && l.latest <= by {
-			s.fail(e, LeaseEnds, trace.LockGranted, "token %s still holds lock %s, with a lease of %d ms",
+			s.fail(e, rule.LeaseEnds, trace.LockGranted, "token %s still holds lock %s, with a lease of %d ms",
 				trace.NumberText(l.token), trace.KeyText(int16(i)), l.lease)
 		}
 	}

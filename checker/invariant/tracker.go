@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -86,8 +87,8 @@ type call struct {
 	deadline trace.Time // fast clock: from when the caller's own deadline may have passed, or trace.Never
 	waitEnd  trace.Time // fast clock: from when its wait may be over; 0 without a wait or trace.Traits.StrictWait
 
-	reply     cause // the matching reply, if one was delivered
-	replyRule id    // the rule that is broken if the call ignores that reply
+	reply     cause          // the matching reply, if one was delivered
+	replyRule rule.Invariant // the rule that is broken if the call ignores that reply
 
 	rejection  rejection `state:"unused: wire 0.4"` // the M or E for its latest request, if any
 	hasty      int       // how often in a row it was sent again in the instant of a rejection
@@ -184,11 +185,11 @@ type stray struct {
 
 // An input summarizes what the client is reacting to in the current step.
 type input struct {
-	cause    cause        // the latest reply, or else the read; zero for other inputs
-	conn     trace.ConnID // the connection that was read
-	rule     id           // the rule that governs cause
-	answered bool         // cause is a reply that matches a request
-	settled  bool         // an earlier frame of this read was such a reply
+	cause    cause          // the latest reply, or else the read; zero for other inputs
+	conn     trace.ConnID   // the connection that was read
+	rule     rule.Invariant // the rule that governs cause
+	answered bool           // cause is a reply that matches a request
+	settled  bool           // an earlier frame of this read was such a reply
 }
 
 func (c *client) call(op trace.OpID) *call {

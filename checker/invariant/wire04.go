@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -18,8 +19,8 @@ type requestID struct {
 // A rejection is an M or E, which says that one request was not executed.
 type rejection struct {
 	cause
-	rule id         // moved or backoff if the call may be sent again, otherwise fatal
-	fast trace.Time // when it was delivered
+	rule rule.Invariant // moved or backoff if the call may be sent again, otherwise fatal
+	fast trace.Time     // when it was delivered
 }
 
 // match: A reply belongs to the request with its ID, which is used once on a connection.
@@ -28,7 +29,7 @@ type rejection struct {
 func (c *client) checkFreshID(r *request) {
 	id := requestID{r.conn, r.wireID}
 	if slices.Contains(c.usedIDs, id) {
-		c.fail(match, some(trace.FrameSent), "a request with this ID was sent on this connection before")
+		c.fail(rule.Match, some(trace.FrameSent), "a request with this ID was sent on this connection before")
 	}
 	c.usedIDs = append(c.usedIDs, id)
 }
@@ -65,12 +66,12 @@ func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
 
 	switch {
 	case e.Frame == wire.OpIndeterminate:
-		c.input.rule = noResend
+		c.input.rule = rule.NoResend
 	case e.Frame == wire.OpMoved:
-		c.input.rule = moved
+		c.input.rule = rule.Moved
 		c.takeHint(e, n)
 	case asksForBackoff(e):
-		c.input.rule = backoff
+		c.input.rule = rule.Backoff
 		c.waiveHint()
 	}
 	for i := range c.calls {
@@ -86,23 +87,23 @@ func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
 
 // checkNoResult applies the current M, E or I to its call.
 func (c *client) checkNoResult(k *call, n *conn) {
-	rule := c.input.rule
+	applies := c.input.rule
 	k.writing = false
 	k.sent = true
-	if rule != noResend {
-		k.rejection = rejection{cause: c.input.cause, rule: rule, fast: c.fast}
+	if applies != rule.NoResend {
+		k.rejection = rejection{cause: c.input.cause, rule: applies, fast: c.fast}
 		k.sent = k.sentBefore
 		k.conn = 0
 	}
 
 	switch {
 	case k.cancelled:
-		c.waive(cancel, n.id) // the client may see the reply first
+		c.waive(rule.Cancel, n.id) // the client may see the reply first
 	case !c.reads(n):
-	case rule == moved || rule == backoff:
-		c.exercise(rule)
+	case applies == rule.Moved || applies == rule.Backoff:
+		c.exercise(applies)
 	case !k.release:
-		c.mustReturn(rule, k)
+		c.mustReturn(applies, k)
 	}
 }
 
@@ -129,8 +130,8 @@ func (c *client) checkSentAgain(k *call) {
 	}
 	switch {
 	case k.suspect, k.ambiguous:
-	case r.rule == fatal && !k.release:
-		c.fail(noResend, r.cause, "%v has failed this call", r.cause)
+	case r.rule == rule.Fatal && !k.release:
+		c.fail(rule.NoResend, r.cause, "%v has failed this call", r.cause)
 	case k.hasty > hastyMax:
 		c.fail(r.rule, r.cause, "the call was rejected %d times in a row, and sent again without a pause", k.hasty)
 	}

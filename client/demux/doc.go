@@ -25,8 +25,8 @@
 // has passed (rule grant-wins). An input for a stale generation, or one that the current state does not allow, is
 // ignored.
 //
-// The remaining sections describe policy: decisions that the protocol leaves open. The reference model makes the same
-// decisions.
+// The remaining sections describe policy: decisions that the protocol leaves open. The tests of this package pin them;
+// the simulator does not.
 //
 // # Handshake and leader check
 //

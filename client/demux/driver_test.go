@@ -3,7 +3,6 @@ package demux
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/probe"
-	"ticketing/model/rule"
 )
 
 // driver drives a Machine with random inputs, including those of a peer that violates the protocol. It checks the
@@ -383,9 +381,7 @@ func TestRandomDriver(t *testing.T) {
 	}
 	var missed []string
 	for name, hits := range total.Take() {
-		// The test binary also links the simulator's probes. The core's are those named after a rule.
-		isCore := slices.ContainsFunc(rule.All[:], func(r rule.Rule) bool { return strings.HasPrefix(name, r.ID+"/") })
-		if isCore && hits == 0 {
+		if hits == 0 {
 			missed = append(missed, name)
 		}
 	}

@@ -148,3 +148,10 @@ func (l *lane) copyFrom(src *lane) {
 	l.queued = src.queued
 	l.next = src.next
 }
+
+// Orphans yields the grants in the lane, in order of arrival.
+func (m *Machine) Orphans(yield func(key string, token uint64)) {
+	for _, o := range m.lane.entries {
+		yield(o.key, o.token)
+	}
+}

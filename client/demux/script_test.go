@@ -12,7 +12,6 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
-	"ticketing/sim/simtest"
 )
 
 // script interprets a data-driven test: a text file of inputs and of all the effects that they cause. The files
@@ -43,8 +42,7 @@ import (
 // and closes follow in their original order. A block without effects prints "nothing".
 type script struct {
 	t      require.TestingT
-	core   demux.Core
-	step   simtest.StepFunc
+	core   *demux.Machine
 	addrs  []string
 	now    demux.Time
 	writes map[demux.Generation][]byte // the last write of each connection
@@ -106,8 +104,6 @@ func (s *script) begin(a *arguments) {
 	var err error
 	s.core, err = demux.New(o)
 	require.NoError(s.t, err, a.line)
-	s.step, err = simtest.Lockstep(s.core, o)
-	require.NoError(s.t, err, a.line)
 }
 
 // handshake opens a connection and proves it. The script of rule handshake shows these steps in full.
@@ -124,10 +120,9 @@ func (s *script) handshake(gen uint64) {
 
 // feed takes a step and prints its effects.
 func (s *script) feed(in *demux.Input) {
-	effects, err := s.step(s.now, in)
-	require.NoError(s.t, err)
+	effects := slices.Clone(s.core.Step(s.now, in))
+	require.Zero(s.t, s.core.Leaks())
 
-	effects = slices.Clone(effects)
 	slices.SortStableFunc(effects, func(a, b demux.Effect) int {
 		doneA, doneB := a.Kind == demux.EffectComplete, b.Kind == demux.EffectComplete
 		switch {

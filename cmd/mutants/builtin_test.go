@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/sim/explore"
 )
@@ -41,15 +40,13 @@ func TestEveryInvariantHasAMutant(t *testing.T) {
 			explored[x.invariant] = true
 		}
 	}
-	for _, id := range invariant.IDs {
-		require.True(t, labeled[id], "no label has %s", id)
-	}
-	for _, id := range invariant.IDs[:rule.NumBasic] {
-		require.True(t, explored[id], "no mutant of %s names a scope", id)
+	for _, r := range rule.Invariants {
+		require.True(t, labeled[r.ID], "no label has %s", r.ID)
+		require.True(t, explored[r.ID] || r.Kind != rule.Basic, "no mutant of %s names a scope", r.ID)
 	}
 }
 
-// For each rule, the last table of client/PROTOCOL.md names a source file and a mutant that cite it.
+// For each rule of the client, the last table of client/PROTOCOL.md names a source file and a mutant that cite it.
 func TestRuleIndex(t *testing.T) {
 	root := filepath.Join("..", "..")
 	page, err := os.ReadFile(filepath.Join(root, "client", "PROTOCOL.md"))
@@ -59,10 +56,13 @@ func TestRuleIndex(t *testing.T) {
 	for _, m := range row.FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = m[2:]
 	}
-	require.Len(t, rows, len(rule.All))
+	rules := slices.DeleteFunc(slices.Clone(rule.All[:]), func(r rule.Rule) bool {
+		return r.Kind != rule.Basic && r.Kind != rule.Detail
+	})
+	require.Len(t, rows, len(rules))
 
 	mutants := builtIn(t)
-	for _, r := range rule.All {
+	for _, r := range rules {
 		require.Contains(t, rows, r.ID)
 		file, name := rows[r.ID][0], rows[r.ID][1]
 

@@ -167,8 +167,8 @@ func (x *mutant) setLabel(text string) error {
 	name, id, _ := strings.Cut(text, " ")
 	x.label, x.invariant = label(name), id
 	switch {
-	case x.label == labelRule && slices.Contains(invariant.IDs[:rule.NumBasic], id):
-	case x.label == labelGuarantee && slices.Contains(invariant.IDs[:], id):
+	case x.label == labelRule && rule.KindOf(id) == rule.Basic:
+	case x.label == labelGuarantee && invariant.SetOf(id) != 0:
 	case x.label == labelOther && id == "":
 	case x.label == labelPolicy && id == "":
 		x.skipSweep = true

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 )
 
 // killedRows is the number of rows up to which killed mutants are listed without --all. They fit on one screen.
@@ -87,9 +88,9 @@ func (t *table) shortfalls() (problems []string) {
 	if n := t.tally(func(r result) bool { return !r.known }); n.killed*100 < n.total*t.options.Min {
 		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
 	}
-	for _, id := range invariant.IDs {
-		if n := t.ofInvariant(id); n.total > 0 && n.named == 0 {
-			add("no mutant of %s was reported under that name", id)
+	for _, r := range rule.Invariants {
+		if n := t.ofInvariant(r.ID); n.total > 0 && n.named == 0 {
+			add("no mutant of %s was reported under that name", r.ID)
 		}
 	}
 	return problems
@@ -131,8 +132,9 @@ func (t *table) printExplored(w io.Writer) {
 	fmt.Fprintf(w, "%d mutants: %d killed by explore, %d survived, %d could not be run\n",
 		len(t.rows), t.count(killedByExplore), t.count(survived), t.count(notRun))
 
-	rank := func(r result) int { return slices.Index(invariant.IDs[:], r.invariant) }
-	slices.SortFunc(t.rows, func(a, b result) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(t.rows, func(a, b result) int {
+		return cmp.Or(cmp.Compare(invariant.SetOf(a.invariant), invariant.SetOf(b.invariant)), cmp.Compare(a.name, b.name))
+	})
 	fmt.Fprintf(w, "%-20s  cpu s  mutant: killed by\n", "invariant")
 	for _, r := range t.rows {
 		fmt.Fprintf(w, "%-20s %6.2f  %s: %s\n", r.invariant, r.cpu.max, r.name, r.describe())
@@ -151,9 +153,9 @@ func (t *table) printByLabel(w io.Writer) {
 	if slices.ContainsFunc(t.rows, func(r result) bool { return r.invariant != "" }) {
 		fmt.Fprintf(w, "\n%-20s  mutants  killed  under this name\n", "invariant")
 	}
-	for _, id := range invariant.IDs {
-		if n := t.ofInvariant(id); n.total > 0 {
-			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", id, n.total, n.killed, n.named)
+	for _, r := range rule.Invariants {
+		if n := t.ofInvariant(r.ID); n.total > 0 {
+			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", r.ID, n.total, n.killed, n.named)
 		}
 	}
 	fmt.Fprintln(w)

@@ -15,7 +15,7 @@ import (
 )
 
 // exploreChecks lists what every search checks. Linearizability is a property of histories, which states do not hold.
-var exploreChecks = []string{"invariants", "reference model", "server assumptions", "panics", "livelock"}
+var exploreChecks = []string{"invariants", "server assumptions", "panics", "livelock"}
 
 // An exploration is the result of one scope.
 type exploration struct {
@@ -100,20 +100,20 @@ type reach struct {
 
 func reachOf(set invariant.Set) reach {
 	r := reach{Rules: []string{}, Others: []string{}}
-	for i, id := range invariant.IDs {
+	for _, x := range rule.Invariants {
 		switch {
-		case set&invariant.SetOf(id) == 0:
-		case i < rule.NumBasic:
-			r.Rules = append(r.Rules, id)
+		case set&invariant.SetOf(x.ID) == 0:
+		case x.Kind == rule.Basic:
+			r.Rules = append(r.Rules, x.ID)
 		default:
-			r.Others = append(r.Others, id)
+			r.Others = append(r.Others, x.ID)
 		}
 	}
 	return r
 }
 
 func (r reach) print(w io.Writer) {
-	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), rule.NumBasic, listOrNone(r.Rules))
+	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), len(reachOf(invariant.Every).Rules), listOrNone(r.Rules))
 	printRow(w, "also reached", "%s", listOrNone(r.Others))
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"text/tabwriter"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/explore"
 )
@@ -53,7 +53,10 @@ func (c *listCmd) items() (names []string, describe func(name string) string) {
 	case "faults":
 		return sim.FaultNames(), sim.DescribeFault
 	case "rules":
-		return invariant.IDs[:], describeRule
+		for _, r := range rule.Invariants {
+			names = append(names, r.ID)
+		}
+		return names, describeRule
 	}
 	return explore.Scopes(), describeScope
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/sweep"
 )
@@ -22,7 +24,7 @@ func TestMain(m *testing.M) {
 		"ticketsim": main,
 		"godriver":  goDriver,
 		"ticketbad": func() {
-			t := newTool(demuxtest.New(demuxtest.BusyForTimedOut))
+			t := newTool(newBadCore)
 			t.program = 1
 			sweep.ShrinkSteps = 4_000_000
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
@@ -36,6 +38,40 @@ func TestMain(m *testing.M) {
 			os.Exit(int(newTool(demuxtest.New(crashingStep)).run(os.Args[1:])))
 		},
 	})
+}
+
+// newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then.
+func newBadCore(o demux.Options) (demux.Core, error) {
+	if os.Getenv("TEST_LEAK") == "" {
+		return demuxtest.New(demuxtest.BusyForTimedOut)(o)
+	}
+	m, err := demux.New(o)
+	return &leakingCore{Machine: m}, err
+}
+
+type leakingCore struct {
+	*demux.Machine
+	leaks int
+}
+
+func (c *leakingCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := demuxtest.BusyForTimedOut(c.Machine, now, in)
+	if slices.ContainsFunc(effects, func(e demux.Effect) bool { return e.Outcome == demux.Busy }) {
+		c.leaks++
+	}
+	return effects
+}
+
+func (c *leakingCore) Leaks() int { return c.leaks }
+
+func (c *leakingCore) Reset(o demux.Options) {
+	c.Machine.Reset(o)
+	c.leaks = 0
+}
+
+func (c *leakingCore) CopyFrom(src demux.Core) {
+	c.Machine.CopyFrom(src.(*leakingCore).Machine)
+	c.leaks = src.(*leakingCore).leaks
 }
 
 func TestScripts(t *testing.T) {

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"go/build"
 	"path"
@@ -21,7 +20,7 @@ import (
 type specFlags struct {
 	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	clientFlags
-	Checks sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants,reference (default all), or rule names."`
+	Checks sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants (default both), or rule names."`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
@@ -121,9 +120,6 @@ func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	a, err := t.adapter(s)
 	if err != nil {
 		return nil, cmp.Or(context.Cause(t.ctx), err)
-	}
-	if s.Checks == sim.CheckReference && !a.HasReference {
-		return nil, errors.New("--checks: this client has no reference model, so nothing would be checked")
 	}
 	return a, nil
 }

@@ -1,80 +1,275 @@
-// Package rule lists the rules of the Ticketing protocol (client/PROTOCOL.md).
+// Package rule has the table of the rules of the Ticketing protocol (client/PROTOCOL.md), together with the guarantees
+// of a client and the assumptions about the server.
 package rule
 
-// A Rule is one rule of the protocol.
+// A Rule is one row of the table.
 type Rule struct {
 	ID   string // the name by which code, tests, mutants and reports cite the rule
+	Kind Kind
 	Text string // what the rule requires, in one or two sentences
+
+	// The other fields are for rules that a simulation checks.
+	Title     string   // the headline of a violation
+	Related   []string // the IDs of other rules that a violation may have broken
+	Unchecked string   // the part that the design of some clients keeps from being checked, if any
 }
 
-// NumBasic is the number of basic rules, with which All begins. They say how a client pairs replies with requests; the
-// other rules settle the details.
-const NumBasic = 17
+// A Kind says whom a rule binds, and how it is checked.
+type Kind uint8
 
-// All lists the rules of the protocol. Callers must not modify it.
-var All = [...]Rule{
-	{"match", "A reply settles the request on its connection with the same type, key, and owner or token."},
-	{"no-fifo", "Replies can arrive in any order; the client never matches them by position."},
-	{"register-first", "A request is registered for its reply before its first byte is written."},
-	{"values", "“Timed out” and “not found” are results, not errors, and leave the connection open."},
-	{"busy", "A “busy” reply settles its acquire as Busy at once; the client does not retry."},
-	{"moved", "A “moved” reply closes the connection and answers no request; the node that it " +
-		"names becomes the leader hint."},
-	{"notice", "A leader notice updates the leader hint: the connection stays open and no request is settled."},
-	{"backoff", "The errors no_leader, not_active and auth_failed close the connection, each with " +
-		"its own back-off. Only no_leader clears the leader hint."},
-	{"fatal", "Any other error closes the connection, and so does a frame that is malformed, unknown or too long."},
-	{"unmatched", "A valid reply that no request waits for closes the connection."},
-	{"ends-sent", "When a connection ends, every unanswered acquire that was sent on it becomes Indeterminate."},
-	{"no-resend", "Once any byte of an acquire is written, it is never resent; without a reply it is Indeterminate."},
-	{"not-sent", "A request with no byte written can move to another connection, or end as NotSent."},
-	{"cancel", "A cancel withdraws an unsent request; a sent one becomes Indeterminate and its connection is closed."},
-	{"orphan", "A grant that arrives for no caller is released by its exact token."},
-	{"lane", "Releases of orphans have their own bounded table, the lane. They are written " +
-		"first and outlive the connection."},
-	{"close-proves-nothing", "The end of a connection releases no grant."},
-	{"sent-per-frame", "A frame counts as sent once the transport accepts its first byte. A cancel or timeout " +
-		"during the write closes the connection, and the result of the write decides the outcome."},
-	{"write-doubt", "The driver reports an upper bound on the bytes written: if in doubt, the whole write."},
-	{"drain", "A failed write is reported after the replies that had arrived before it."},
-	{"torn-stream", "A failed or short write closes the connection, and nothing more is written on it."},
-	{"rest-dropped", "A frame is handled once it is complete, unless an earlier frame closed the connection."},
-	{"generations", "At most one connection is dialing or open, and events of older connections do not affect it."},
-	{"unsent-moves", "When a connection ends, its unsent requests keep their place in the queue for the next one."},
-	{"seconds", "Wait and lease are rounded up to whole seconds, and a wait of 0 is never sent."},
-	{"deadline", "Calls, dials and writes end at their deadlines. An acquire asks only for its remaining wait, and " +
-		"once sent it awaits its reply even after its caller's deadline."},
-	{"order", "Each write has releases of orphans, then callers' releases, then acquires."},
-	{"own-capacity", "A request whose table is full is NotSent at once; a held grant reserves a slot for its release."},
-	{"handshake", "The client answers the challenge with its digest and a leader check, and sends no request until " +
-		"the check is answered."},
-	{"clock", "The client's clock never goes backwards."},
-	{"owners", "Each acquire has a unique owner: the client's random base plus a counter."},
-	{"release-again", "A release whose connection ended is retried on the next one, on at most three connections."},
-	{"resent-n", "A “not found” result after more than one try is marked as resent."},
-	{"one-release", "Releases of the same token share one request and its outcome; each caller can cancel separately."},
-	{"lane-end", "The release of an orphan is retried until it is answered or the lane timeout passes; a full lane " +
-		"drops the newest orphan."},
-	{"grant-wins", "A grant that is read while its caller still waits is delivered, even if a cancel or the " +
-		"deadline follows at once."},
-	{"held-grant", "The client never releases a held grant as an orphan. A grant is held until it is released or its " +
-		"lease ends; if it leaves the table unreleased, the high-water mark rises to its token."},
-	{"wrong-key", "A grant with the right owner but the wrong key matches no request."},
-	{"one-hint", "A leader hint is used for the next dial only; without one, the configured nodes are dialed in " +
-		"turn. After a notice of another leader, unsent requests wait for a new leader check."},
-	{"proven", "Only the answer to a leader check proves a connection, and only that resets the back-off."},
-	{"pacing", "The client dials only when a request is queued, and only after the back-off for the last connection."},
-	{"shut-down", "Close settles every request, dials no more, and leaves no connection and no timer."},
-	{"redact", "The secret, its digest and the reasons of unknown errors appear in no output."},
-	{"lease-start", "A grant is reported with the full lease that was asked for, regardless of when that lease began."},
-}
+// The kinds of rules.
+const (
+	// A Basic rule says how a client pairs replies with requests. It binds every client, and has an [Invariant].
+	Basic Kind = iota + 1
+	// A Guarantee to callers follows from no single rule. It binds every client, and has an [Invariant].
+	Guarantee
+	// An Assumption binds the server. Its violation is never the client's fault.
+	Assumption
+	// A Detail is a decision of this module's client, which its unit tests check.
+	Detail
+)
 
-// Find returns the rule with the given ID. It panics if there is none.
-func Find(id string) Rule {
-	for _, r := range All {
-		if r.ID == id {
-			return r
+// An Invariant is a rule that is checked in the trace of any client. Its value is its index in [All].
+type Invariant uint8
+
+// The invariants.
+const (
+	Match Invariant = iota
+	NoFIFO
+	RegisterFirst
+	Values
+	Busy
+	Moved
+	Notice
+	Backoff
+	Fatal
+	Unmatched
+	EndsSent
+	NoResend
+	NotSent
+	Cancel
+	Orphan
+	Lane
+	CloseProvesNothing
+	Committed
+	Holder
+	Returns
+	Determinate
+	Recovers
+	NumInvariants = int(iota)
+)
+
+// String returns the ID of the rule.
+func (i Invariant) String() string { return All[i].ID }
+
+// The IDs of the assumptions.
+const (
+	TokenGrows = "a-token"
+	LeaseEnds  = "a-lease"
+	Final      = "a-final"
+	LineWhole  = "a-line"
+)
+
+// Invariants is the part of [All] that an [Invariant] indexes.
+var Invariants = All[:NumInvariants]
+
+// KindOf returns the kind of the rule with the given ID, or 0 if there is none.
+func KindOf(id string) Kind {
+	for i := range All {
+		if All[i].ID == id {
+			return All[i].Kind
 		}
 	}
-	panic("rule: unknown ID " + id)
+	return 0
+}
+
+// All is the table. Callers must not modify it.
+var All = [...]Rule{
+	Match: {
+		ID: "match", Kind: Basic,
+		Text:  "A reply settles the request on its connection with the same type, key, and owner or token.",
+		Title: "The outcome of a call is not that of the reply to its request.",
+	},
+	NoFIFO: {
+		ID: "no-fifo", Kind: Basic,
+		Text:  "Replies can arrive in any order; the client never matches them by position.",
+		Title: "The client mishandled a reply that arrived out of order.",
+	},
+	RegisterFirst: {
+		ID: "register-first", Kind: Basic,
+		Text:  "A request is registered for its reply before its first byte is written.",
+		Title: "The client missed a reply that arrived before its write had ended.",
+	},
+	Values: {
+		ID: "values", Kind: Basic,
+		Text:  "“Timed out” and “not found” are results, not errors, and leave the connection open.",
+		Title: "The client did not treat “timed out” or “not found” as a result.",
+	},
+	Busy: {
+		ID: "busy", Kind: Basic,
+		Text:  "A “busy” reply settles its acquire as Busy at once; the client does not retry.",
+		Title: "The client did not report a “busy” reply at once.",
+	},
+	Moved: {
+		ID: "moved", Kind: Basic,
+		Text: "A “moved” reply closes the connection and answers no request; the node that it names becomes the " +
+			"leader hint.",
+		Title:     "The client mishandled a redirect to another node.",
+		Unchecked: "following the hint",
+	},
+	Notice: {
+		ID: "notice", Kind: Basic,
+		Text:      "A leader notice updates the leader hint: the connection stays open and no request is settled.",
+		Title:     "The client mishandled the notice of a new leader.",
+		Unchecked: "following the hint",
+	},
+	Backoff: {
+		ID: "backoff", Kind: Basic,
+		Text: "The errors no_leader, not_active and auth_failed close the connection, each with its own back-off. " +
+			"Only no_leader clears the leader hint.",
+		Title:     "The client did not close and back off when a node refused it.",
+		Unchecked: "the next dial",
+	},
+	Fatal: {
+		ID: "fatal", Kind: Basic,
+		Text:  "Any other error closes the connection, and so does a frame that is malformed, unknown or too long.",
+		Title: "The client confused valid and invalid frames, or ignored an error.",
+	},
+	Unmatched: {
+		ID: "unmatched", Kind: Basic,
+		Text:  "A valid reply that no request waits for closes the connection.",
+		Title: "The client kept a connection after a reply that nobody waited for.",
+	},
+	EndsSent: {
+		ID: "ends-sent", Kind: Basic,
+		Text:  "When a connection ends, every unanswered acquire that was sent on it becomes Indeterminate.",
+		Title: "A sent acquire lost its connection and did not become Indeterminate.",
+	},
+	NoResend: {
+		ID: "no-resend", Kind: Basic,
+		Text:  "Once any byte of an acquire is written, it is never resent; without a reply it is Indeterminate.",
+		Title: "The same acquire was sent twice.",
+	},
+	NotSent: {
+		ID: "not-sent", Kind: Basic,
+		Text:  "A request with no byte written can move to another connection, or end as NotSent.",
+		Title: "The client was wrong about whether a request was sent.",
+	},
+	Cancel: {
+		ID: "cancel", Kind: Basic,
+		Text:  "A cancel withdraws an unsent request; a sent one becomes Indeterminate and its connection is closed.",
+		Title: "The client mishandled a cancelled call.",
+	},
+	Orphan: {
+		ID: "orphan", Kind: Basic,
+		Text:  "A grant that arrives for no caller is released by its exact token.",
+		Title: "The client did not release exactly the grant that no caller got.",
+	},
+	Lane: {
+		ID: "lane", Kind: Basic,
+		Text: "Releases of orphans have their own bounded table, the lane. They are written first and outlive the " +
+			"connection.",
+		Title: "The release of a grant that no caller got was delayed, lost or over the limit.",
+	},
+	CloseProvesNothing: {
+		ID: "close-proves-nothing", Kind: Basic,
+		Text:  "The end of a connection releases no grant.",
+		Title: "The client took the end of a connection for a release.",
+	},
+
+	Committed: {
+		ID: "committed", Kind: Guarantee, Related: []string{"match", "not-sent"},
+		Text:  "An outcome never contradicts what the server committed.",
+		Title: "A caller got an outcome that contradicts what the server did.",
+	},
+	Holder: {
+		ID: "holder", Kind: Guarantee, Related: []string{"orphan", "held-grant"},
+		Text:  "A lock in use is never released behind its holder.",
+		Title: "The client gave up a lock that its caller relies on.",
+	},
+	Returns: {
+		ID: "returns", Kind: Guarantee, Related: []string{"deadline", "ends-sent", "shut-down"},
+		Text:  "Every call returns once, within the time that the client declares.",
+		Title: "A call returned too late, twice or never.",
+	},
+	Determinate: {
+		ID: "determinate", Kind: Guarantee, Related: []string{"handshake", "deadline"},
+		Text:  "Without faults, cancellations and short deadlines, no call is Indeterminate.",
+		Title: "A call was Indeterminate although nothing had gone wrong.",
+	},
+	Recovers: {
+		ID: "recovers", Kind: Guarantee, Related: []string{"handshake", "one-hint", "pacing"},
+		Text:  "A client gets a free lock when it is new, and again after the faults have stopped.",
+		Title: "The client did not get a free lock from a healthy cluster.",
+	},
+
+	{
+		ID: TokenGrows, Kind: Assumption,
+		Text:  "Tokens increase across all keys, and none is committed twice.",
+		Title: "The server granted a token twice, or a lower token after a higher one.",
+	},
+	{
+		ID: LeaseEnds, Kind: Assumption,
+		Text:  "Only the leader grants, and only free locks. A grant ends by its release or by lease expiry.",
+		Title: "The server granted a lock that was not free, or freed one too early or too late.",
+	},
+	{
+		ID: Final, Kind: Assumption,
+		Text:  "T, B and N come from the leader and are final. T comes only after the wait has run out.",
+		Title: "The server contradicted a reply that was final.",
+	},
+	{
+		ID: LineWhole, Kind: Assumption,
+		Text:  "A node executes a request at most once, and only if its frame is complete.",
+		Title: "The server executed a request that it did not receive, or executed it twice.",
+	},
+
+	{ID: "sent-per-frame", Kind: Detail, Text: "A frame counts as sent once the transport accepts its first byte. A " +
+		"cancel or timeout during the write closes the connection, and the result of the write decides the " +
+		"outcome."},
+	{ID: "write-doubt", Kind: Detail, Text: "The driver reports an upper bound on the bytes written: if in doubt, the " +
+		"whole write."},
+	{ID: "drain", Kind: Detail, Text: "A failed write is reported after the replies that had arrived before it."},
+	{ID: "torn-stream", Kind: Detail, Text: "A failed or short write closes the connection, and nothing more is written " +
+		"on it."},
+	{ID: "rest-dropped", Kind: Detail, Text: "A frame is handled once it is complete, unless an earlier frame closed the " +
+		"connection."},
+	{ID: "generations", Kind: Detail, Text: "At most one connection is dialing or open, and events of older connections " +
+		"do not affect it."},
+	{ID: "unsent-moves", Kind: Detail, Text: "When a connection ends, its unsent requests keep their place in the queue " +
+		"for the next one."},
+	{ID: "seconds", Kind: Detail, Text: "Wait and lease are rounded up to whole seconds, and a wait of 0 is never sent."},
+	{ID: "deadline", Kind: Detail, Text: "Calls, dials and writes end at their deadlines. An acquire asks only for its " +
+		"remaining wait, and once sent it awaits its reply even after its caller's deadline."},
+	{ID: "order", Kind: Detail, Text: "Each write has releases of orphans, then callers' releases, then acquires."},
+	{ID: "own-capacity", Kind: Detail, Text: "A request whose table is full is NotSent at once; a held grant reserves a " +
+		"slot for its release."},
+	{ID: "handshake", Kind: Detail, Text: "The client answers the challenge with its digest and a leader check, and sends " +
+		"no request until the check is answered."},
+	{ID: "clock", Kind: Detail, Text: "The client's clock never goes backwards."},
+	{ID: "owners", Kind: Detail, Text: "Each acquire has a unique owner: the client's random base plus a counter."},
+	{ID: "release-again", Kind: Detail, Text: "A release whose connection ended is retried on the next one, on at most " +
+		"three connections."},
+	{ID: "resent-n", Kind: Detail, Text: "A “not found” result after more than one try is marked as resent."},
+	{ID: "one-release", Kind: Detail, Text: "Releases of the same token share one request and its outcome; each caller " +
+		"can cancel separately."},
+	{ID: "lane-end", Kind: Detail, Text: "The release of an orphan is retried until it is answered or the lane timeout " +
+		"passes; a full lane drops the newest orphan."},
+	{ID: "grant-wins", Kind: Detail, Text: "A grant that is read while its caller still waits is delivered, even if a " +
+		"cancel or the deadline follows at once."},
+	{ID: "held-grant", Kind: Detail, Text: "The client never releases a held grant as an orphan. A grant is held until it " +
+		"is released or its lease ends; if it leaves the table unreleased, the high-water mark rises to its " +
+		"token."},
+	{ID: "wrong-key", Kind: Detail, Text: "A grant with the right owner but the wrong key matches no request."},
+	{ID: "one-hint", Kind: Detail, Text: "A leader hint is used for the next dial only; without one, the configured nodes " +
+		"are dialed in turn. After a notice of another leader, unsent requests wait for a new leader check."},
+	{ID: "proven", Kind: Detail, Text: "Only the answer to a leader check proves a connection, and only that resets the " +
+		"back-off."},
+	{ID: "pacing", Kind: Detail, Text: "The client dials only when a request is queued, and only after the back-off for " +
+		"the last connection."},
+	{ID: "shut-down", Kind: Detail, Text: "Close settles every request, dials no more, and leaves no connection and no " +
+		"timer."},
+	{ID: "redact", Kind: Detail, Text: "The secret, its digest and the reasons of unknown errors appear in no output."},
+	{ID: "lease-start", Kind: Detail, Text: "A grant is reported with the full lease that was asked for, regardless of " +
+		"when that lease began."},
 }

@@ -9,15 +9,25 @@ import (
 	"ticketing/model/rule"
 )
 
-func ExampleFind() {
-	fmt.Println(rule.Find("orphan").Text)
-	// Output: A grant that arrives for no caller is released by its exact token.
+func Example() {
+	fmt.Println(rule.Orphan, "says:", rule.All[rule.Orphan].Text)
+	// Output: orphan says: A grant that arrives for no caller is released by its exact token.
 }
 
-func TestFind(t *testing.T) {
-	for _, r := range rule.All {
+func TestTable(t *testing.T) {
+	seen := map[string]bool{}
+	for i, r := range rule.All {
 		require.Regexp(t, `^[a-z]+(-[a-z]+)*$`, r.ID)
-		require.Equal(t, r, rule.Find(r.ID), "duplicate ID")
+		require.False(t, seen[r.ID], "%s is there twice", r.ID)
+		seen[r.ID] = true
+
+		require.Equal(t, r.Kind, rule.KindOf(r.ID))
+		require.Equal(t, r.Kind == rule.Basic || r.Kind == rule.Guarantee, i < rule.NumInvariants, r.ID)
+		require.NotEmpty(t, r.Text, r.ID)
+		require.Equal(t, r.Kind == rule.Detail, r.Title == "", r.ID)
+		for _, id := range r.Related {
+			require.NotZero(t, rule.KindOf(id), "%s cites %s", r.ID, id)
+		}
 	}
-	require.Panics(t, func() { rule.Find("no-such-rule") })
+	require.Zero(t, rule.KindOf("no-such-rule"))
 }

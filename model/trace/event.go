@@ -77,7 +77,7 @@ const (
 	FrameUnsent // frame-unsent
 	// A write returns: Conn, Size, Failed.
 	WriteEnded // write-ended
-	// A read returns: Conn, Data, Partial. In a [Failure], Word describes the frames that the bytes complete.
+	// A read returns: Conn, Data, Partial.
 	BytesReceived // bytes-received
 	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
@@ -191,7 +191,7 @@ type Event struct {
 	Offset uint64 // position in the sender's byte stream
 
 	Data    []byte // raw bytes from a node
-	Partial bool   // the received bytes end inside a frame; set only while tracing and in a Failure
+	Partial bool   // the received bytes end inside a frame; set only while tracing
 	Size    int    // number of bytes, or the length of the frame
 	Failed  bool   // the write returned an error
 	ToNode  bool   // the lost bytes were sent by the client

@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"cmp"
 	"strings"
 )
 
@@ -12,12 +11,12 @@ const IDSeparator = ":"
 // of the notes. Its parts go from the general to the specific:
 //
 //	no-resend:frame-written.acquire:frame-sent   an invariant, the kind of Event with its frame or outcome, and Related
-//	reference-model:orphan                       another property, and Rule or Site if there is one
+//	hang:endless-loop                            another property, and Site if there is one
 func (f *Failure) ID() string {
 	parts := []string{f.Property}
 	if f.Related != Nothing {
 		parts = append(parts, f.Event.class(), f.Related.String())
-	} else if detail := slug(cmp.Or(f.Rule, f.Site)); detail != "" {
+	} else if detail := slug(f.Site); detail != "" {
 		parts = append(parts, detail)
 	}
 	return strings.Join(parts, IDSeparator)

@@ -126,7 +126,7 @@ func (e *Event) clientSentence() string {
 		if e.Partial {
 			what += ", up to the middle of a frame,"
 		}
-		return client + " receives " + cmp.Or(string(e.Word), what) + " on " + conn
+		return client + " receives " + what + " on " + conn
 	case ReplyRead:
 		return client + " reads " + e.FrameText() + " on " + conn
 	case ConnEnded:

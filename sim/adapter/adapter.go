@@ -57,8 +57,6 @@ type Adapter struct {
 	Cost int
 	// StartSteps is roughly how many of its steps take as long as starting the client, if that is slow.
 	StartSteps int64
-	// HasReference says that the client honors [Setup.Reference].
-	HasReference bool
 	// Tuned says that the client honors [Setup.Tuning].
 	Tuned bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
@@ -82,8 +80,6 @@ type Setup struct {
 	Tuning any
 	// OpShift asks a client that passes operation IDs on to shift them left by this many bits, to test large ones.
 	OpShift int
-	// Reference asks a client that has a reference model to run it in lockstep.
-	Reference bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
 	// Reserve is for a client that must know during a Step how much it has sent, like the caller of send(2). Given a

@@ -2,8 +2,7 @@
 //
 // It runs the simulator on a scope: a small configuration with a finite workload and a budget for every fault. From
 // each reachable state it takes every enabled step with every combination of draws. After each step it checks the
-// invariants and compares the core with the reference model. It does not check linearizability, because the history is
-// not part of the state.
+// invariants. It does not check linearizability, because the history is not part of the state.
 //
 // # Fingerprints
 //
@@ -17,8 +16,7 @@
 // checker's record of the past: settled calls and grants, connections that have ended, unmatched replies, and when
 // things happened. It also omits the step count that schedules the periodic check for leaks. States that differ only
 // in these are merged, so a check that depends on them, such as for a reused owner, is made along one path to each
-// state. A complete search can miss such a violation, but cannot invent one. The comparison with the reference model
-// is not affected.
+// state. A complete search can miss such a violation, but cannot invent one.
 //
 // # Search order
 //

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -30,8 +31,8 @@ type Options struct {
 	Core func(demux.Options) (demux.Core, error)
 	// Bounds resizes the scope.
 	Bounds Bounds
-	// Only, if not empty, holds the invariants of the client to check, and turns off the reference model. Another check
-	// may then fail earlier on the counterexample, in which case [Violation.Replay] returns an error.
+	// Only, if not empty, holds the invariants of the client to check. Another check may
+	// then fail earlier on the counterexample, in which case [Violation.Replay] returns an error.
 	Only invariant.Set
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
@@ -96,7 +97,7 @@ type Violation struct {
 
 // Verdict returns [sim.Assumption] if the server broke an assumption, and [sim.Violation] otherwise.
 func (v *Violation) Verdict() sim.Verdict {
-	if invariant.IsAssumption(v.Property) {
+	if rule.KindOf(v.Property) == rule.Assumption {
 		return sim.Assumption
 	}
 	return sim.Violation
@@ -142,7 +143,7 @@ func Run(scope string, o Options) (Report, error) {
 	newCluster := func() *cluster.Cluster {
 		c := cluster.New(a)
 		if o.Only != 0 {
-			c.SetChecks(invariant.Every&^o.Only, false)
+			c.SkipInvariants(invariant.Every &^ o.Only)
 		}
 		return c
 	}

@@ -19,7 +19,7 @@ import (
 
 func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
-func newLockstep() *cluster.Cluster { return cluster.New(core.Default) }
+func newCluster() *cluster.Cluster { return cluster.New(core.Default) }
 
 // notFoundForReleased is a faulty core that reports a successful release as NotFound.
 var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
@@ -96,8 +96,8 @@ func TestScopesReachEveryBasicRule(t *testing.T) {
 		require.Nil(t, r.Violation, name)
 		reached |= r.Rules
 	}
-	for _, id := range invariant.IDs[:rule.NumBasic] {
-		require.NotZero(t, reached&invariant.SetOf(id), id)
+	for _, r := range rule.Invariants {
+		require.True(t, r.Kind != rule.Basic || reached&invariant.SetOf(r.ID) != 0, r.ID)
 	}
 }
 
@@ -132,22 +132,11 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 	}
 }
 
-// The state of a correct core determines that of the reference model, so running both adds no states. Both are still
-// encoded, to catch a core that forgets something.
-func TestReferenceModelAddsNoStates(t *testing.T) {
-	for _, name := range Scopes() {
-		lockstep := check(newLockstep, small(t, name), Options{})
-		client := func() *cluster.Cluster { return withoutReference(core.Default) }
-		alone := check(client, small(t, name), Options{})
-		require.Equal(t, alone.States, lockstep.States, name)
-	}
-}
-
 // The search finds as many states as a naive breadth-first search that stores complete encodings.
 func TestSearchMissesNoState(t *testing.T) {
 	p := small(t, "replies")
 	p.Callers = 1
-	got := check(newLockstep, p, Options{noSymmetry: true})
+	got := check(newCluster, p, Options{noSymmetry: true})
 
 	seen := map[string]bool{}
 	var queue []*cluster.Cluster
@@ -155,12 +144,12 @@ func TestSearchMissesNoState(t *testing.T) {
 		key := string(c.AppendState(nil))
 		if !seen[key] {
 			seen[key] = true
-			clone := newLockstep()
+			clone := newCluster()
 			clone.CopyFrom(c)
 			queue = append(queue, clone)
 		}
 	}
-	next := newLockstep()
+	next := newCluster()
 	var first choice.Odometer
 	for first.Next() {
 		next.Reset(p, &first)
@@ -194,7 +183,7 @@ func TestClientPanicIsAViolation(t *testing.T) {
 
 func TestOtherPanicPropagates(t *testing.T) {
 	require.PanicsWithValue(t, "not the client", func() {
-		check(newLockstep, small(t, "replies"), Options{Workers: 1, Stop: func(int) bool { panic("not the client") }})
+		check(newCluster, small(t, "replies"), Options{Workers: 1, Stop: func(int) bool { panic("not the client") }})
 	})
 }
 
@@ -217,7 +206,7 @@ func (r spinning) CopyFrom(src demux.Core) { r.Core.CopyFrom(src.(spinning).Core
 func TestCycleIsAViolation(t *testing.T) {
 	for _, name := range []string{"replies", "leader-change"} {
 		r := check(func() *cluster.Cluster {
-			return withoutReference(core.New(func(o demux.Options) (demux.Core, error) {
+			return cluster.New(core.New(func(o demux.Options) (demux.Core, error) {
 				core, err := demux.New(o)
 				return spinning{Core: core}, err
 			}))
@@ -230,20 +219,20 @@ func TestCycleIsAViolation(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	p := small(t, "replies")
-	full := check(newLockstep, p, Options{})
+	full := check(newCluster, p, Options{})
 	require.Equal(t, LimitNone, full.Limit)
-	require.Equal(t, full, check(newLockstep, p, Options{}), "the same search has the same report")
+	require.Equal(t, full, check(newCluster, p, Options{}), "the same search has the same report")
 
-	r := check(newLockstep, p, Options{DepthMax: full.Depth + 1})
+	r := check(newCluster, p, Options{DepthMax: full.Depth + 1})
 	require.Equal(t, LimitNone, r.Limit, "no path is so long")
 	require.Equal(t, full.States, r.States)
-	r = check(newLockstep, p, Options{DepthMax: 5})
+	r = check(newCluster, p, Options{DepthMax: 5})
 	require.Equal(t, LimitDepth, r.Limit)
 	require.Equal(t, 5, r.Depth)
-	r = check(newLockstep, p, Options{StatesMax: 1000})
+	r = check(newCluster, p, Options{StatesMax: 1000})
 	require.Equal(t, LimitStates, r.Limit)
 	require.Equal(t, uint64(1001), r.States)
-	r = check(newLockstep, p, Options{Workers: 1, Stop: func(int) bool { return true }})
+	r = check(newCluster, p, Options{Workers: 1, Stop: func(int) bool { return true }})
 	require.Equal(t, LimitStop, r.Limit)
 }
 
@@ -254,7 +243,7 @@ func BenchmarkStates(b *testing.B) {
 	states := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {
-		states += check(newLockstep, &p, Options{StatesMax: 200_000}).States
+		states += check(newCluster, &p, Options{StatesMax: 200_000}).States
 	}
 	b.ReportMetric(float64(states)/b.Elapsed().Seconds(), "states/s")
 }

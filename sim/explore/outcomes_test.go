@@ -42,7 +42,7 @@ func (r *remembering) AppendState(now trace.Time, dst []byte) []byte {
 func collectOutcomes(all map[string]bool) *cluster.Cluster {
 	a := *core.Default
 	a.New = func() adapter.Client { return &remembering{Client: core.Default.New().(*core.Client)} }
-	c := withoutReference(&a)
+	c := cluster.New(&a)
 	c.SetTrace(func(e *trace.Event) {
 		if e.Kind != trace.RunEnded {
 			return
@@ -54,11 +54,5 @@ func collectOutcomes(all map[string]bool) *cluster.Cluster {
 		slices.Sort(got)
 		all[strings.Join(got, "; ")] = true
 	})
-	return c
-}
-
-func withoutReference(a *adapter.Adapter) *cluster.Cluster {
-	c := cluster.New(a)
-	c.SetChecks(0, false)
 	return c
 }

@@ -38,11 +38,11 @@ func tiny(t *testing.T) *cluster.Params {
 }
 
 func TestWorkersAgree(t *testing.T) {
-	want := check(newLockstep, tiny(t), Options{Workers: 1})
+	want := check(newCluster, tiny(t), Options{Workers: 1})
 	require.Nil(t, want.Violation)
 	require.NotZero(t, want.Rules)
 	require.NotEqual(t, invariant.Every, want.Rules)
-	require.Equal(t, want, check(yielding(newLockstep), tiny(t), Options{Workers: 4}))
+	require.Equal(t, want, check(yielding(newCluster), tiny(t), Options{Workers: 4}))
 }
 
 func TestCounterexampleDoesNotDependOnWorkers(t *testing.T) {
@@ -58,8 +58,8 @@ func TestCycleThroughOpenStates(t *testing.T) {
 		core, err := demux.New(o)
 		return spinning{Core: core}, err
 	})
-	cyclic := func() *cluster.Cluster { return withoutReference(spinner) }
-	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newLockstep, true: cyclic} {
+	cyclic := func() *cluster.Cluster { return cluster.New(spinner) }
+	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newCluster, true: cyclic} {
 		opts := Options{StatesMax: 10, DepthMax: MaxDepth}
 		s := &search{task: task{newCluster: newCluster, params: tiny(t), opts: opts, stepsMax: math.MaxUint64}}
 		(&worker{search: s}).work() // halts and leaves its path open
@@ -85,7 +85,7 @@ func TestPanicOfAnyWorkerPropagates(t *testing.T) {
 			if made.Add(1) == nth+1 {
 				panic("once")
 			}
-			return newLockstep()
+			return newCluster()
 		}
 		require.PanicsWithValue(t, "once", func() { check(yielding(newCluster), tiny(t), Options{Workers: 4}) })
 	}
@@ -94,7 +94,7 @@ func TestPanicOfAnyWorkerPropagates(t *testing.T) {
 // Counts that differ mean that two states with the same encoding have different successors.
 func TestStatesDoNotDependOnSearchOrder(t *testing.T) {
 	p := small(t, "reconnects")
-	require.Equal(t, check(newLockstep, p, Options{Workers: 1}), check(yielding(newLockstep), p, Options{Workers: 3}))
+	require.Equal(t, check(newCluster, p, Options{Workers: 1}), check(yielding(newCluster), p, Options{Workers: 3}))
 }
 
 // uncopyable and unencodable are cores that panic in the client package, outside a step.

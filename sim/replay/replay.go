@@ -10,7 +10,7 @@
 //	client full
 //	seed 4711
 //	build 0123456789abcdef
-//	verdict violation reference-model: rule match
+//	verdict violation match
 //	step 42
 //	shrunk
 //	draws

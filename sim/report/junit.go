@@ -115,11 +115,6 @@ func (r *Report) shownByFindings(id string) bool {
 		return false
 	case slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool { return onlyKnown(&t.Chunk, id) }):
 		return false
-	case id == sim.Divergence:
-		return slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
-			_, runs := t.Summary.Counts(sim.Reference)
-			return runs > 0
-		})
 	case slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id }):
 		needs = sim.CheckLinearizability
 	}

@@ -98,7 +98,6 @@ func (r *Report) WriteHTML(w io.Writer) error {
 func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 	run := &r.Timelines[0].Run
 	row.Title = cmp.Or(run.Title, row.Title)
-	row.Rule = cmp.Or(run.RuleText, row.Rule)
 	row.Steps = run.Steps
 
 	run.Command = row.Command

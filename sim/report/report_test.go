@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/sweep"
@@ -47,8 +47,8 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 func TestScorecardNamesUncheckedParts(t *testing.T) {
 	var c sweep.Chunk
 	s := &c.Summary.Scorecard
-	s[slices.Index(invariant.IDs[:], "moved")] = sim.Tally{Checked: 9, Exercised: 5, Partial: 5}
-	s[slices.Index(invariant.IDs[:], "backoff")] = sim.Tally{Checked: 9, Exercised: 5, Partial: 2}
+	s[rule.Moved] = sim.Tally{Checked: 9, Exercised: 5, Partial: 5}
+	s[rule.Backoff] = sim.Tally{Checked: 9, Exercised: 5, Partial: 2}
 	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds: following the hint could not be checked")
 	require.Contains(t, ScorecardText(&c), "held in 3 seeds; in 2 more, the next dial could not be checked")
 	require.Contains(t, SummaryText(&c.Summary), "partly checked: moved")
@@ -57,17 +57,11 @@ func TestScorecardNamesUncheckedParts(t *testing.T) {
 func TestReportsOmitWhatClientLacks(t *testing.T) {
 	for _, has := range []bool{false, true} {
 		a := *core.Default
-		a.HasReference, a.Tuned = has, has
-		res, err := sim.NewRunner(&a).Run(1, sim.Config{Scenario: "calm", Start: func(p sim.Params) {
+		a.Tuned = has
+		_, err := sim.NewRunner(&a).Run(1, sim.Config{Scenario: "calm", Start: func(p sim.Params) {
 			require.Equal(t, has, strings.Contains(ParametersText(sim.ListParameters(p)), "tuning"))
 		}})
 		require.NoError(t, err)
-
-		total := &sweep.Total{Chunk: sweep.Chunk{Spec: res.Spec, Sum: sweep.Sum{Summary: res.Summary}}}
-		r := &Report{Totals: []*sweep.Total{total}}
-		var b strings.Builder
-		require.NoError(t, r.WriteJUnit(&b))
-		require.Equal(t, has, strings.Contains(b.String(), sim.Divergence))
 	}
 }
 

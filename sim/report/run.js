@@ -7,7 +7,6 @@ const summaries = JSON.parse(await data('summaries')); // one for each timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
 const byId = id => document.getElementById(id);
 const turningPointHelp = 'No other step makes random continuations of this run so much more likely to fail.';
-const capacityRules = ['own-capacity', 'lane-end', 'lane', 'held-grant']; // rules about bounded tables
 const shortRun = 40; // a run with at most this many events gets no strip and no filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
@@ -43,27 +42,12 @@ function viewsOf(timeline) {
   return views;
 }
 
-// drawEvidence draws each piece of evidence with a link to its step. It contrasts the two sides of a divergence.
+// drawEvidence draws each piece of evidence with a link to its step.
 function drawEvidence({evidence, events}) {
-  return evidence.map(({label, text, want, event}, i) => {
+  return evidence.map(({text, event}, i) => {
     const step = event && html('a', {href: '#' + idOf(event)}, `step ${events[event - 1].step}`);
-    if (want) {
-      const states = [html('span', compare(text, want)), html('span', compare(want, text))];
-      return html('p', badge(i + 1), html('div', html('b', 'from ', step, ' on'), states));
-    }
-
-    const otherSide = label && evidence.find(other => other.label && other.label !== label);
-    return html('p', event && badge(i + 1),
-      html('div', label && html('b', label), html('span', compare(text, otherSide?.text), ' ', step)));
+    return html('p', event && badge(i + 1), html('span', keepUnits(text), ' ', step));
   });
-}
-
-// compare returns the words of text, with those that other lacks in bold. If most words differ, none is bold.
-function compare(text, other) {
-  const words = keepUnits(text).split(/(?= )/);
-  const others = new Set(keepUnits(other || text).split(/(?= )/));
-  const similar = words.filter(word => others.has(word)).length >= words.length / 2;
-  return words.map(word => similar && !others.has(word) ? html('strong', word) : word);
 }
 
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
@@ -92,8 +76,7 @@ function drawHeader() {
       run.client && html('span', `client ${run.client}`.replace(/^client driver:/, 'driver ')),
       run.property && html('span', verdict, html('b', run.property))),
     html('h1', keepUnits(run.title ?? 'This run passes.')),
-    run.rule ? html('p.rule', 'Rule: ', html('b', run.rule), '. ', run.rule_text) :
-      run.statement && html('p.rule', html('b', 'Property: '), run.statement),
+    run.statement && html('p.rule', html('b', 'Property: '), run.statement),
     html('div.evidence',
       drawEvidence(page.timeline),
       run.command && command(run.command)),
@@ -151,12 +134,10 @@ function drawRow(row, turn) {
   const {timeline} = page;
   const numbers = timeline.badges.get(event.n) ?? [];
   const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // in evidence, any detail can matter
-  const showTables = event.tables && event.kind !== 'got' && capacityRules.includes(timeline.run.rule);
 
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
     numbers.map(badge), html('span', keepUnits(text)),
-    showTables && html('small', ` Tables of the reference model: ${event.tables}.`),
     starts && event.step === turn && html('em', {title: turningPointHelp}, 'this step is the cause'));
   item.classList.toggle('starts', starts);
   item.classList.toggle('cited', numbers.length > 0);

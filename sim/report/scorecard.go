@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/sweep"
 )
@@ -23,10 +24,9 @@ func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) +
 
 func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	for i, t := range c.Summary.Scorecard {
-		id := invariant.IDs[i]
-		property, _ := sim.FindProperty(id)
-		row := scoreRow{Rule: id, Statement: property.Statement, Status: t.Status()}
-		unchecked := invariant.UncheckedPart(id) + " could not be checked"
+		id := rule.Invariants[i].ID
+		row := scoreRow{Rule: id, Statement: rule.Invariants[i].Text, Status: t.Status()}
+		unchecked := rule.Invariants[i].Unchecked + " could not be checked"
 		switch row.Status {
 		case sim.Held:
 			row.Detail = "in " + Plural(t.Exercised-t.Partial, "seed")
@@ -83,7 +83,7 @@ func BrokenText(s *sim.Scorecard) string {
 	var items []string
 	for i, t := range s {
 		if t.Broken > 0 {
-			items = append(items, invariant.IDs[i]+" in "+Plural(t.Broken, "seed"))
+			items = append(items, rule.Invariants[i].ID+" in "+Plural(t.Broken, "seed"))
 		}
 	}
 	if items == nil {
@@ -107,7 +107,7 @@ func ruleRows(s *sim.Scorecard) []row {
 	}
 	if rarest >= 0 {
 		seeds := Plural(s[rarest].Exercised, "seed")
-		held = append(held, fmt.Sprintf("the rarest (%s) in %s", invariant.IDs[rarest], seeds))
+		held = append(held, fmt.Sprintf("the rarest (%s) in %s", rule.Invariant(rarest), seeds))
 	}
 	if n := len(s.With(sim.NotChecked)); n > 0 {
 		held = append(held, fmt.Sprintf("%d %s", n, sim.NotChecked))

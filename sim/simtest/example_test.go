@@ -35,6 +35,6 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(failures[0].Verdict, "of rule", failures[0].Rule)
-	// Output: violation of rule values
+	fmt.Println(failures[0].Verdict, "of", failures[0].Property)
+	// Output: violation of values
 }

@@ -41,8 +41,7 @@ type Options struct {
 	Driver string
 	// Adapter is the client under test if it is neither. For a changed core, see package sim/adapter/core.
 	Adapter *adapter.Adapter
-	// Checks selects the checks. The default is all that apply to the client. A core with a policy of its own has to
-	// leave out [sim.CheckReference].
+	// Checks selects the checks. The default is all.
 	Checks sim.Checks
 	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
 	Scenario string

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 )
 
@@ -15,10 +16,7 @@ import (
 func Group(findings []Finding) []Finding {
 	groups := []Finding{}
 	for _, f := range slices.SortedStableFunc(slices.Values(findings), compareFindings) {
-		i := findGroup(groups, f.sharesCause)
-		if i < 0 {
-			i = findGroup(groups, f.divergesLike)
-		}
+		i := slices.IndexFunc(groups, func(g Finding) bool { return slices.ContainsFunc(g.Symptoms(), f.sharesCause) })
 		if i < 0 {
 			groups = append(groups, f)
 		} else {
@@ -26,11 +24,6 @@ func Group(findings []Finding) []Finding {
 		}
 	}
 	return groups
-}
-
-// findGroup returns the index of the first group with a matching symptom, or -1.
-func findGroup(groups []Finding, match func(Finding) bool) int {
-	return slices.IndexFunc(groups, func(g Finding) bool { return slices.ContainsFunc(g.Symptoms(), match) })
 }
 
 // Symptoms returns f followed by f.Related.
@@ -54,27 +47,20 @@ func (f *Finding) distance() int {
 	switch {
 	case slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id }):
 		return 2
-	case invariant.SetOf(id) != 0 && f.Example.Rule == "":
+	case rule.KindOf(id) == rule.Guarantee:
 		return 1
 	}
 	return 0
 }
 
-// sharesCause reports whether f and g cite the same rule or give the same reason, or if one usually leads to the other.
+// sharesCause reports whether f and g give the same reason, or if one usually leads to the other.
 func (f *Finding) sharesCause(g Finding) bool {
-	sameRule := f.Example.Rule != "" && f.Example.Rule == g.Example.Rule
 	sameReason := f.Reason != "" && f.Reason == g.Reason
-	return f.sameClass(&g) && (sameRule || sameReason || f.leadsTo(&g) || g.leadsTo(f))
+	return f.sameClass(&g) && (sameReason || f.leadsTo(&g) || g.leadsTo(f))
 }
 
 // leadsTo reports whether at least half of the runs of f also break the invariant that g is about.
 func (f *Finding) leadsTo(g *Finding) bool { return 2*f.Broken[g.Example.Property] >= max(1, f.Runs) }
-
-// divergesLike reports whether both findings are divergences from the reference model. The rule that a divergence
-// cites is the one that the model happened to apply, so one bug yields many.
-func (f *Finding) divergesLike(g Finding) bool {
-	return f.sameClass(&g) && f.Example.Property == sim.Divergence && g.Example.Property == sim.Divergence
-}
 
 func (f *Finding) sameClass(g *Finding) bool {
 	return f.Example.Client == g.Example.Client && f.Example.Verdict == g.Example.Verdict &&
@@ -84,9 +70,9 @@ func (f *Finding) sameClass(g *Finding) bool {
 // setClues records what [Group] needs to know about r, the only run of f.
 func (f *Finding) setClues(r *sim.Result) {
 	f.Broken = map[string]uint64{}
-	for i, id := range invariant.IDs {
+	for i, x := range rule.Invariants {
 		if r.Score.Broken&(1<<i) != 0 {
-			f.Broken[id] = 1
+			f.Broken[x.ID] = 1
 		}
 	}
 	// The note of an omission says only what is missing, which unrelated bugs have in common.

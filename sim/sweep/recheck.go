@@ -52,7 +52,7 @@ func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
 	return e, file.Save(replayFileName(s.dir, f))
 }
 
-// search looks for a seed that breaks the same property and rule as f, with the Spec in which f was most frequent. It
+// search looks for a seed that breaks the same property as f, with the Spec in which f was most frequent. It
 // ignores the symptom, whose wording may have changed. It counts the seeds that it has tried in e.
 func (s *Store) search(session *Session, f *Finding, e *replayEntry) (res sim.Result, found bool) {
 	nights := s.nights()
@@ -67,7 +67,7 @@ func (s *Store) search(session *Session, f *Finding, e *replayEntry) (res sim.Re
 	config.Known = f.Example.Known
 	for ; e.Searched < min(needed, uint64(searchSeeds/session.cost())); e.Searched++ {
 		res, err := session.Run(e.Searched, config)
-		if err != nil || Fails(&res) && res.Property == f.Example.Property && res.Rule == f.Example.Rule {
+		if err != nil || Fails(&res) && res.Property == f.Example.Property {
 			return res, err == nil
 		}
 		if Fails(&res) {

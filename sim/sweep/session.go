@@ -115,7 +115,6 @@ func setFailure(res *sim.Result, v sim.Verdict, property string, evidence ...str
 	res.Verdict = v
 	res.Property = property
 	res.Evidence = evidence
-	res.Rule = ""
 	res.Symptom = ""
 	res.Failure = nil
 }

@@ -10,18 +10,20 @@ type Step func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect
 func New(step Step) func(demux.Options) (demux.Core, error) {
 	return func(o demux.Options) (demux.Core, error) {
 		machine, err := demux.New(o)
-		return &core{Core: machine, step: step}, err
+		return &core{Machine: machine, step: step}, err
 	}
 }
 
 type core struct {
-	demux.Core
+	*demux.Machine
 	step Step
 }
 
-func (c *core) Step(now demux.Time, in *demux.Input) []demux.Effect { return c.step(c.Core, now, in) }
+func (c *core) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	return c.step(c.Machine, now, in)
+}
 
-func (c *core) CopyFrom(src demux.Core) { c.Core.CopyFrom(src.(*core).Core) }
+func (c *core) CopyFrom(src demux.Core) { c.Machine.CopyFrom(src.(*core).Machine) }
 
 // BusyForTimedOut is a Step that reports Busy for acquires that timed out.
 func BusyForTimedOut(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {

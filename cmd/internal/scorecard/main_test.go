@@ -12,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
 )
 
 func TestDefectAndItsFix(t *testing.T) {
@@ -31,7 +32,9 @@ func TestDefectAndItsFix(t *testing.T) {
 	page, err := render([]*driver{d})
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| `values` | **broken** <sub>")
-	require.Contains(t, string(page), "`reference-model:values` **broken**")
+	require.Equal(t, "held", d.Others())
+	d.Sweep.Violations["panic:exit"] = sweep.Occurrences{Runs: 1}
+	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
 
 	d.replayDefects(core.Default)
 	require.Len(t, d.problems, 1, "the defect is gone")

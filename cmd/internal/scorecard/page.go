@@ -13,6 +13,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
 )
 
@@ -23,7 +25,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
 func render(drivers []*driver) ([]byte, error) {
 	var b bytes.Buffer
-	err := pageTemplate.Execute(&b, map[string]any{"Drivers": drivers, "Rules": invariant.IDs, "Seeds": seeds})
+	err := pageTemplate.Execute(&b, map[string]any{"Drivers": drivers, "Rules": rule.Invariants, "Seeds": seeds})
 	return b.Bytes(), err
 }
 
@@ -35,10 +37,10 @@ func compare(old, page []byte) string {
 	return string(diff.Diff(pageFile, smallPrint.ReplaceAll(old, nil), "now", smallPrint.ReplaceAll(page, nil)))
 }
 
-// Rule returns the table cell for invariant.IDs[i].
+// Rule returns the table cell for rule.Invariants[i].
 func (d *driver) Rule(i int) string {
 	t := d.Sweep.Summary.Scorecard[i]
-	id := invariant.IDs[i]
+	id := rule.Invariants[i].ID
 	shown := slices.ContainsFunc(d.Defects, func(x defect) bool { return x.Replay.Property == id })
 	switch {
 	case t.Broken > 0 || shown:
@@ -57,7 +59,7 @@ func (d *driver) Rule(i int) string {
 func (d *driver) Others() string {
 	var cells []string
 	for _, id := range d.Sweep.ViolationIDs() {
-		if !sim.KnownOf(invariant.IDs[:]...).Accepts(id) {
+		if property, _, _ := strings.Cut(id, trace.IDSeparator); invariant.SetOf(property) == 0 {
 			cells = append(cells, fmt.Sprintf("`%s` %s", id, brokenCell(d.Sweep.Violations[id].Runs, d.Sweep.Seeds)))
 		}
 	}

@@ -8,16 +8,14 @@ import (
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/reference"
 	"ticketing/sim/state"
 )
 
 // A Client is one core in a simulation. It implements [adapter.Client] and all its optional interfaces.
 type Client struct {
-	newCore  func(demux.Options) (demux.Core, error) `state:"own"`
-	core     demux.Core
-	lockstep *reference.Lockstep // pairs core with the reference model
-	probes   *probe.Counts       `state:"own"`
+	newCore func(demux.Options) (demux.Core, error) `state:"own"`
+	core    demux.Core
+	probes  *probe.Counts `state:"own"`
 	run
 
 	// Scratch space for one step.
@@ -27,58 +25,36 @@ type Client struct {
 
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
-	setup    adapter.Setup    `state:"config"`
-	now      trace.Time       `state:"report"` // the clock in the latest step
-	steps    int              `state:"lossy: decides when the core is checked for leaks"`
-	acquires uint64           `state:"report"` // calls so far; each has issued at most one owner
-	finding  *adapter.Finding `state:"report"`
+	setup   adapter.Setup  `state:"config"`
+	steps   int            `state:"lossy: decides when the core is checked for leaks"`
+	finding *trace.Failure `state:"report"`
 }
 
 // Start implements [adapter.Client].
-func (c *Client) Start(now trace.Time, s *adapter.Setup) error {
-	c.run = run{setup: *s, now: now}
+func (c *Client) Start(_ trace.Time, s *adapter.Setup) error {
+	c.run = run{setup: *s}
 	c.SetProbes(s.Probes)
 	if c.core == nil {
 		return c.create()
 	}
-	c.active().Reset(Options(s))
+	c.core.Reset(Options(s))
 	return nil
 }
 
-// create creates the core and its reference model.
 func (c *Client) create() error {
-	o := Options(&c.setup)
-	model, err := reference.New(o)
-	if err != nil {
-		return err
-	}
-	core, err := c.newCore(o)
+	core, err := c.newCore(Options(&c.setup))
 	if err != nil {
 		return adapter.ContractViolation("the core rejects valid options: " + err.Error())
 	}
-
 	c.core = core
-	c.lockstep = reference.NewLockstep(core, model)
 	c.probes.Attach(core)
 	return nil
-}
-
-// active returns the core, in lockstep with the reference model if the run asks for that.
-func (c *Client) active() demux.Core {
-	if c.setup.Reference {
-		return c.lockstep
-	}
-	return c.core
 }
 
 // Step implements [adapter.Client]. The enumerations of package demux have the same values as those of packages adapter
 // and trace, which a test verifies.
 func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
-	c.now = now
 	c.steps++
-	if in.Kind == adapter.Acquire {
-		c.acquires++
-	}
 
 	to := &c.input
 	to.Kind = demux.InputKind(in.Kind)
@@ -93,12 +69,32 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	to.Data = in.Data
 	to.N = in.N
 
-	c.effects = c.translate(c.effects, c.active().Step(demux.Time(now), to))
-	if c.setup.Reference && c.finding == nil {
-		c.finding = c.check()
+	c.effects = c.translate(c.effects, c.core.Step(demux.Time(now), to))
+	if c.finding == nil {
+		c.finding = c.checkLeaks()
 	}
 	return c.effects, nil
 }
+
+// leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
+const leakCheckInterval = 16
+
+// checkLeaks looks for leaked slots now and then, and after Close. A leak has no other symptom until memory runs out.
+func (c *Client) checkLeaks() *trace.Failure {
+	closed := len(c.effects) > 0 && c.effects[len(c.effects)-1].Outcome == trace.Closed
+	if !closed && c.steps%leakCheckInterval != 0 {
+		return nil
+	}
+	core, ok := c.core.(interface{ Leaks() int })
+	if !ok || core.Leaks() == 0 {
+		return nil
+	}
+	note := fmt.Sprintf("client %d has leaked %d slots of its tables", c.setup.Index, core.Leaks())
+	return &trace.Failure{Property: adapter.PropertySlotLeak, Notes: []string{note}}
+}
+
+// Finding implements [adapter.SelfChecker].
+func (c *Client) Finding() *trace.Failure { return c.finding }
 
 // translate converts effects of the core, reusing the memory of buf.
 func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapter.Effect {
@@ -150,12 +146,12 @@ func (c *Client) CopyFrom(src adapter.Client) {
 			panic(err) // src was created with the same options
 		}
 	}
-	c.active().CopyFrom(from.active())
+	c.core.CopyFrom(from.core)
 }
 
 // AppendState implements [adapter.Cloner].
 func (c *Client) AppendState(now trace.Time, dst []byte) []byte {
-	return c.active().AppendState(demux.Time(now), dst)
+	return c.core.AppendState(demux.Time(now), dst)
 }
 
 // SetProbes makes the core count its coverage probes in counts, which may be nil. CopyFrom keeps the setting.
@@ -166,28 +162,14 @@ func (c *Client) SetProbes(counts *probe.Counts) {
 
 // Orphans implements [adapter.Inspector].
 func (c *Client) Orphans(yield func(key string, token uint64)) {
-	c.lockstep.Entries(func(e demux.Entry) {
-		if e.Kind == demux.EntryOrphan {
-			yield(e.Key, e.Token)
-		}
-	})
+	if core, ok := c.core.(interface{ Orphans(func(string, uint64)) }); ok {
+		core.Orphans(yield)
+	}
 }
 
-// Dump implements [adapter.Inspector].
-func (c *Client) Dump(now trace.Time, out io.Writer) {
-	if c.setup.Reference {
-		fmt.Fprintf(out, "  the tables of the reference model: %s\n", c.lockstep.Tables())
+// Dump implements [adapter.Inspector]. It shows how full the tables of the core are.
+func (c *Client) Dump(out io.Writer) {
+	if core, ok := c.core.(interface{ Sizes() demux.Sizes }); ok {
+		fmt.Fprintf(out, "  tables %+v\n", core.Sizes())
 	}
-	present := *c // describes times relative to now
-	present.now = now
-	c.lockstep.Entries(func(e demux.Entry) { fmt.Fprintf(out, "  %s\n", present.describeEntry(&e)) })
-}
-
-// FullTables describes, for people, how full the tables of the reference model are. It returns "" unless one is nearly
-// full.
-func (c *Client) FullTables() string {
-	if !c.setup.Reference || !c.lockstep.NearlyFull() {
-		return ""
-	}
-	return c.lockstep.Tables()
 }

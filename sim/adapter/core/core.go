@@ -1,8 +1,6 @@
 // Package core adapts a [demux.Core], the state machine of this module's client, to the simulator. The simulator then
-// stands in for the client's I/O loop.
-//
-// If [adapter.Setup.Reference] is set, the core runs in lockstep with its reference model, and its tables are checked
-// for leaks.
+// stands in for the client's I/O loop. If the core has the method Leaks of [demux.Machine], its tables are checked for
+// leaks.
 package core
 
 import (
@@ -17,11 +15,10 @@ var Default = New(func(o demux.Options) (demux.Core, error) { return demux.New(o
 // New returns an adapter named "core" whose instances have the type [*Client] and wrap the cores that newCore creates.
 func New(newCore func(demux.Options) (demux.Core, error)) *adapter.Adapter {
 	return &adapter.Adapter{
-		Name:         "core",
-		New:          func() adapter.Client { return &Client{newCore: newCore} },
-		Traits:       Traits,
-		HasReference: true,
-		Tuned:        true,
+		Name:   "core",
+		New:    func() adapter.Client { return &Client{newCore: newCore} },
+		Traits: Traits,
+		Tuned:  true,
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func ExampleNew() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
-		res, err := runner.Run(seed, sim.Config{Scenario: "calm", Checks: sim.CheckReference})
+		res, err := runner.Run(seed, sim.Config{Scenario: "calm"})
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -22,5 +22,5 @@ func ExampleNew() {
 			break
 		}
 	}
-	// Output: reference-model
+	// Output: values
 }

@@ -58,11 +58,11 @@ func (c otherPolicy) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, 
 	return append(others, returns...), err
 }
 
-// requireNoAlarm runs the clients of a without the reference model.
+// requireNoAlarm runs the clients of a with all checks.
 func requireNoAlarm(t *testing.T, a *adapter.Adapter) {
 	r := sim.NewRunner(a)
 	for seed := range *seeds {
-		res, err := r.Run(seed, sim.Config{Checks: sim.CheckLinearizability | sim.CheckInvariants})
+		res, err := r.Run(seed, sim.Config{})
 		require.NoError(t, err)
 		if s, _ := scenario.Find(res.Scenario); res.Verdict != sim.Pass && res.Property != s.Breaks {
 			t.Errorf("seed %d of %s: %v of %s: %q", seed, s.Name, res.Verdict, res.Property, res.Evidence)

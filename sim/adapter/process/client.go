@@ -145,7 +145,7 @@ func (c *client) Deadline() trace.Time {
 }
 
 // Dump implements [adapter.Inspector]. All that is known about the state of a driver is what it has logged.
-func (c *client) Dump(_ trace.Time, out io.Writer) {
+func (c *client) Dump(out io.Writer) {
 	if c.child == nil {
 		return
 	}

@@ -52,7 +52,6 @@ func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
 		Secret:    []byte(s.Secret),
 		Seed:      s.Seed,
 		OwnerBase: s.OwnerBase,
-		Reference: s.Reference,
 	}
 	if c.tuned {
 		if setup.Tuning, err = json.Marshal(core.Options(s)); err != nil {
@@ -100,7 +99,7 @@ func (c *client) Deadline() trace.Time {
 }
 
 // Finding implements [adapter.SelfChecker].
-func (c *client) Finding() *adapter.Finding { return c.machine.finding }
+func (c *client) Finding() *trace.Failure { return c.machine.finding }
 
 // Close frees the memory of the guest. The client can be started again.
 func (c *client) Close() error {

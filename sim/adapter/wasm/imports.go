@@ -15,7 +15,6 @@ import (
 	wasi "github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
 	"ticketing/model/trace"
-	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
@@ -106,8 +105,8 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		if m.finding != nil {
 			return nil
 		}
-		m.finding = new(adapter.Finding)
-		return json.Unmarshal(data, &m.finding.Failure)
+		m.finding = new(trace.Failure)
+		return json.Unmarshal(data, m.finding)
 	case abi.KindFailure:
 		f := new(trace.Failure)
 		if err := json.Unmarshal(data, f); err != nil {

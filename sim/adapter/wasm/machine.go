@@ -37,7 +37,7 @@ type machine struct {
 	random    rand.ChaCha8
 	scheduler scheduler
 	output    output
-	finding   *adapter.Finding // the first that the guest reported
+	finding   *trace.Failure // the first that the guest reported
 
 	// The state of the step.
 	message []byte

@@ -16,7 +16,7 @@ import (
 // TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
 // allocations are copies of the key of an unmatched grant: one to look it up, and one for the lane.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	var rec cluster.Recorder
 	c.Listen(&rec)
 	var probes probe.Counts

@@ -15,8 +15,7 @@ import (
 type clients struct {
 	component `state:"own"`
 	adapter   *adapter.Adapter `state:"own"`
-	reference bool             `state:"config"` // see adapter.Setup.Reference
-	keepReads bool             `state:"own"`    // see Cluster.KeepReads
+	keepReads bool             `state:"own"` // see Cluster.KeepReads
 	net       *network.Net     `state:"own"`
 	servers   *servers         `state:"own"` // each dial reserves a session there
 	workload  *workload        `state:"own"` // receives the outcomes
@@ -25,7 +24,7 @@ type clients struct {
 	input     adapter.Input        `state:"scratch"` // the input under construction; see newInput
 	orphans   [MaxClients][]uint64 `state:"own"`     // tokens already reported by traceOrphans
 	frame     wire.Message         `state:"scratch"` // for parsing
-	lastRead  replyStream          `state:"scratch"` // the latest read of any client, from the start of its first frame
+	replies   []byte               `state:"scratch"` // a read, from the start of its first frame
 	probes    *probe.Counts        `state:"own"`
 }
 
@@ -111,7 +110,6 @@ func (cs *clients) start(c int) {
 		OwnerBase: cs.ownerBase(c),
 		Tuning:    cs.p.Tuning,
 		OpShift:   cs.p.OpShift,
-		Reference: cs.reference,
 		Source:    cs.env,
 		Reserve:   reserve,
 		Probes:    cs.probes,
@@ -161,6 +159,17 @@ func (cs *clients) step(c int) {
 	cs.begin(trace.StepEnded, c).Timer = cl.wake
 	cs.emit()
 	cs.armTimer(c)
+}
+
+// collectFinding records what client c has found wrong with itself. Only the first finding of a run is kept.
+func (cs *clients) collectFinding(c int) {
+	checker := cs.all[c].process.checker
+	if checker == nil || cs.ending.finding != nil {
+		return
+	}
+	if f := checker.Finding(); f != nil {
+		cs.ending.finding = cs.stamped(*f)
+	}
 }
 
 // begin starts an event of client c or one of its callers.
@@ -231,7 +240,6 @@ func (cs *clients) exit(c int, kind trace.Kind) {
 }
 
 func (cs *clients) copyFrom(src *clients) {
-	cs.reference = src.reference
 	cs.dialers = append(cs.dialers[:0], src.dialers...)
 	cs.all = state.Resize(cs.all, len(src.all))
 	for i := range cs.all {

@@ -120,7 +120,7 @@ func TestRecoveryPhase(t *testing.T) {
 
 		var healed bool
 		var attempts []uint8
-		c := newCluster(false)
+		c := cluster.New(core.Default)
 		c.SetTrace(func(e *trace.Event) {
 			healed = healed || e.Kind == trace.FaultsEnded
 			if e.Kind == trace.AcquireCalled && e.Key == 1 {

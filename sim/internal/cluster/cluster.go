@@ -50,7 +50,6 @@ func New(a *adapter.Adapter) *Cluster {
 	c.clients = clients{
 		component: e.on(choice.Clocks),
 		adapter:   a,
-		reference: true,
 		net:       &c.net,
 		servers:   &c.servers,
 		workload:  &c.workload,
@@ -221,12 +220,8 @@ func (c *Cluster) SetProbes(counts *probe.Counts) {
 	}
 }
 
-// SetChecks selects the checks of later runs: the invariants that are not reported, and whether clients that have a
-// reference model run it.
-func (c *Cluster) SetChecks(skip invariant.Set, reference bool) {
-	c.env.log.skip = skip
-	c.clients.reference = reference
-}
+// SkipInvariants selects the invariants that later runs do not report.
+func (c *Cluster) SkipInvariants(skip invariant.Set) { c.env.log.skip = skip }
 
 // Client returns the client with the given index.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }

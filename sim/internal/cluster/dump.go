@@ -53,12 +53,12 @@ func (c *Cluster) dumpClient(out io.Writer, i int) {
 	now := trace.Seconds(c.clients.local(i))
 	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, client.closing, client.closed)
 	if inspector, ok := client.process.Client.(adapter.Inspector); ok {
-		inspector.Dump(c.clients.local(i), out)
+		inspector.Dump(out)
 	}
 
 	for k := range client.conns {
 		if v := &client.conns[k]; v.id != 0 {
-			fmt.Fprintf(out, "  driver conn %d closed=%v writing=%v\n", v.id, v.closed, v.writing)
+			fmt.Fprintf(out, "  connection %d closed=%v writing=%v\n", v.id, v.closed, v.writing)
 		}
 	}
 	for k := range c.env.p.Callers {

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )
@@ -17,7 +18,7 @@ import (
 func TestEveryKindHappens(t *testing.T) {
 	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	for i := range scenario.All {
 		for seed := range uint64(12) {
 			play(c, &scenario.All[i], 12+seed, func(e *trace.Event) {
@@ -50,7 +51,7 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 		conn        uint64
 		offset      uint64
 	}
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	requests := 0
 	replies := 0
 	for seed := range uint64(300) {

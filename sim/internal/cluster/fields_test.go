@@ -16,8 +16,8 @@ import (
 
 // Every field that is reachable from a cluster is copied and encoded, or has one of the marks of package state.
 func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
-	c := newCluster(true)
-	audit := statetest.New(c, newCluster(true))
+	c := cluster.New(core.Default)
+	audit := statetest.New(c, cluster.New(core.Default))
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded
 		src.Reset(seed)

@@ -140,11 +140,11 @@ func (e *env) endsInsideFrame(r replyStream) bool {
 // readReplies emits BytesReceived, and then ReplyRead for each frame that data completes, up to the first that is fatal
 // to the connection.
 func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
-	r := replyStream{data: cs.lastRead.data[:0], framePosition: framePosition{cs.dialers[k.conn], k.read}}
+	r := replyStream{data: cs.replies[:0], framePosition: framePosition{cs.dialers[k.conn], k.read}}
 	if !k.closed && !k.final {
 		r.data = append(append(r.data, k.partial...), data...)
 	}
-	cs.lastRead = r
+	cs.replies = r.data
 
 	e := cs.begin(trace.BytesReceived, c)
 	e.Conn = k.id

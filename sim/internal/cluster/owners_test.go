@@ -19,7 +19,6 @@ import (
 func TestOwnersAreOpaque(t *testing.T) {
 	calm, _ := scenario.Find("calm")
 	c := cluster.New(core.New(newScrambler))
-	c.SetChecks(0, false)
 	var recorder cluster.Recorder
 	c.Listen(&recorder)
 

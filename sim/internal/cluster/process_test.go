@@ -28,7 +28,7 @@ func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*tra
 
 // TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
 func TestPausedProcessDoesNothing(t *testing.T) {
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
@@ -65,7 +65,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 // TestCrashedClientStartsFresh checks that a restarted client has new owners and numbers its connections from the
 // start.
 func TestCrashedClientStartsFresh(t *testing.T) {
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
@@ -95,7 +95,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
 func TestOnlySomeScenariosViolate(t *testing.T) {
-	c := newCluster(false)
+	c := cluster.New(core.Default)
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0

@@ -23,35 +23,31 @@ func collectTrace(c *cluster.Cluster) *[]string {
 }
 
 func TestCloneRunsIdentically(t *testing.T) {
-	for name, reference := range cores {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(reference)
-			clone := newCluster(reference)
-			for i, s := range scenario.All {
-				for seed := range uint64(12) {
-					var src choice.Seeded
-					src.Reset(seed)
-					p := s.Draw(&src, core.Default)
-					c.SetTrace(nil)
-					c.Reset(&p, &src)
-					for range 7 * (int(seed) + i) {
-						c.Step()
-					}
-					clone.CopyFrom(c)
-					same := src
-					clone.SetSource(&same)
-					require.Equal(t, c.AppendState(nil), clone.AppendState(nil))
-					want := collectTrace(c)
-					got := collectTrace(clone)
-					for c.Step() && c.Steps() < 5000 {
-						require.True(t, clone.Step())
-						require.Equal(t, c.AppendState(nil), clone.AppendState(nil), "%s seed %d", s.Name, seed)
-					}
-					clone.Step()
-					require.Equal(t, *want, *got)
-				}
+	c := cluster.New(core.Default)
+	clone := cluster.New(core.Default)
+	for i, s := range scenario.All {
+		for seed := range uint64(12) {
+			var src choice.Seeded
+			src.Reset(seed)
+			p := s.Draw(&src, core.Default)
+			c.SetTrace(nil)
+			c.Reset(&p, &src)
+			for range 7 * (int(seed) + i) {
+				c.Step()
 			}
-		})
+			clone.CopyFrom(c)
+			same := src
+			clone.SetSource(&same)
+			require.Equal(t, c.AppendState(nil), clone.AppendState(nil))
+			want := collectTrace(c)
+			got := collectTrace(clone)
+			for c.Step() && c.Steps() < 5000 {
+				require.True(t, clone.Step())
+				require.Equal(t, c.AppendState(nil), clone.AppendState(nil), "%s seed %d", s.Name, seed)
+			}
+			clone.Step()
+			require.Equal(t, *want, *got)
+		}
 	}
 }
 
@@ -75,10 +71,8 @@ func tiny() *cluster.Params {
 // TestEqualEncodingsBehaveIdentically explores a small state space. Whenever two paths reach the same encoding, their
 // successors must have the same encodings too.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
-	for name, reference := range cores {
-		t.Run(name, func(t *testing.T) { testEqualEncodings(t, reference, tiny(), 2500) })
-		t.Run(name+"/processes", func(t *testing.T) { testEqualEncodings(t, reference, tinyWithProcessFault(), 1000) })
-	}
+	testEqualEncodings(t, tiny(), 2500)
+	testEqualEncodings(t, tinyWithProcessFault(), 1000)
 }
 
 // tinyWithProcessFault extends tiny by pauses, clock jumps, client crashes and nodes that ignore their input.
@@ -100,10 +94,10 @@ func tinyWithProcessFault() *cluster.Params {
 	return p
 }
 
-func testEqualEncodings(t *testing.T, reference bool, p *cluster.Params, statesMax int) {
-	root := newCluster(reference)
+func testEqualEncodings(t *testing.T, p *cluster.Params, statesMax int) {
+	root := cluster.New(core.Default)
 	root.Reset(p, &choice.Replay{})
-	next := newCluster(reference)
+	next := cluster.New(core.Default)
 	successors := func(w *cluster.Cluster, visit func(*cluster.Cluster)) (encodings []string) {
 		var o choice.Odometer
 		for o.Next() {
@@ -127,7 +121,7 @@ func testEqualEncodings(t *testing.T, reference bool, p *cluster.Params, statesM
 		var found []*cluster.Cluster
 		now := successors(w, func(n *cluster.Cluster) {
 			if !known && len(seen)+len(queue) < statesMax {
-				c := newCluster(reference)
+				c := cluster.New(core.Default)
 				c.CopyFrom(n)
 				found = append(found, c)
 			}

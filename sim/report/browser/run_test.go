@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
@@ -154,23 +153,6 @@ func TestHistory(t *testing.T) {
 	const hasChart = `document.querySelector('iframe')?.srcdoc.includes('granted #')`
 	_, err = chromedp.Run(ctx, chromedp.Poll[bool](hasChart))
 	require.NoError(t, err)
-}
-
-// If got and want are similar, the words that differ are bold.
-func TestEvidenceHighlightsDifference(t *testing.T) {
-	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
-	require.NoError(t, err)
-	r := report.Explain(s, file)
-	r.Timelines[0].Evidence = []timeline.Evidence{
-		{Text: "the hint is node 1", Want: "the hint is node 2", Event: 1},
-		{Label: trace.GotLabel, Text: `client 0 writes "acquire a, owner c0a-1, wait 7 ms"`, Event: 1},
-		{Label: trace.WantLabel, Text: `client 0 writes "acquire a, owner c0a-1, wait 8 ms"`},
-	}
-	p := open(t, render(t, r), 1440, 900, "light")
-	require.Regexp(t, `wait 7.ms.*wait 8.ms`, eval[string](p, `document.querySelector('.evidence').textContent`))
-	bold := eval[[]string](p, `[...document.querySelectorAll('.evidence strong')].map(e => e.textContent.trim()[0])`)
-	require.Equal(t, []string{"1", "2", "7", "8"}, bold)
 }
 
 // TestKeyboardOnly switches timelines and moves between events without a mouse.

@@ -55,7 +55,6 @@ const (
 	lastPause    // the process paused, crashed or had its clock set; id is the node's index plus 1, or 0 for a client
 	lastConnEnd  // connection id of the client was closed or ended; id 0 stands for any
 	unusedHint   // the client got a leader hint and has not dialed since
-	recentHints  // the latest (id 0) and the previous (id 1) event that set or used the leader hint
 	partialFrame // the client received the start of a frame on connection id, but not yet its end
 )
 
@@ -243,7 +242,6 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		x.recordReply(e, n)
 	case trace.DialStarted:
 		x.set(unusedHint, e.Client, 0, 0)
-		x.recordHint(e.Client, n)
 	case trace.ConnClosed, trace.ConnEnded:
 		x.set(lastConnEnd, e.Client, 0, n)
 		x.set(lastConnEnd, e.Client, uint64(e.Conn), n)
@@ -278,13 +276,7 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 		x.set(lastOrphan, e.Client, e.Token, 0)
 	case wire.OpMoved, wire.OpNotice:
 		x.set(unusedHint, e.Client, 0, n)
-		x.recordHint(e.Client, n)
 	}
-}
-
-func (x *causeIndex) recordHint(client int16, n int) {
-	x.set(recentHints, client, 1, x.get(recentHints, client, 0))
-	x.set(recentHints, client, 0, n)
 }
 
 // isEffect reports whether events of this kind result from a client's step, and so cannot be its input.

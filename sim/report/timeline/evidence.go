@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -15,30 +14,15 @@ func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
 	ofHistory := slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == res.Property })
 	switch f := res.Failure; {
-	case f != nil && f.Property == sim.Divergence && (f.EffectsDiffer() || f.State != nil):
-		r.explainDivergence(f)
-		return
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
 	case sim.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
 		t.Evidence = r.plainEvidence(res.Evidence)
 		t.Evidence[0].Event = r.findLast(r.index.count, func(e *trace.Event) bool { return e.Step <= res.Step })
-		return
 	case ofHistory && len(r.stamps) > 0:
 		t.Evidence = r.historyEvidence()
 	default:
 		t.Evidence = r.plainEvidence(res.Evidence)
-	}
-
-	// A state that diverged before another check failed is the likely root cause.
-	for _, d := range r.diverged {
-		if d.evidence.Event > 0 && d.evidence.Event < r.index.stepStart {
-			t.Evidence = slices.Insert(t.Evidence, 0, d.evidence)
-			if invariant.SetOf(res.Property) == 0 {
-				t.Run.Rule = cmp.Or(t.Run.Rule, d.rule)
-			}
-			return
-		}
 	}
 }
 
@@ -57,7 +41,7 @@ func (r *Recorder) plainEvidence(lines []string) (evidence []Evidence) {
 // omission, it returns the event that required a reaction, and adds an event where the reaction was overdue.
 func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	n := r.findLast(r.index.count, func(e *trace.Event) bool {
-		return e.Step == f.Event.Step && e.Offset == f.Event.Offset && sameEffect(e, &f.Event)
+		return sameEvent(e, &f.Event)
 	})
 	evidence := []Evidence{{Text: f.Event.String(), Event: cmp.Or(n, r.index.count)}}
 	for _, note := range f.Notes {
@@ -69,12 +53,37 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 
 	related := r.findRelated(r.event(evidence[0].Event), f)
 	if f.Omission {
-		related = r.add(KindWant, f.Notes[0], f.Event.Client, []int{evidence[0].Event, related})
+		related = r.addWant(f.Notes[0], f.Event.Client, []int{evidence[0].Event, related})
 	} else if f.Event.Kind == trace.RunEnded && related > 0 && r.event(related).raw.Kind <= trace.CloseCalled {
-		related = r.add(KindWant, f.Notes[0], r.event(related).raw.Client, r.fateOf(related))
+		related = r.addWant(f.Notes[0], r.event(related).raw.Client, r.fateOf(related))
 	}
 	evidence[1].Event = related
 	return evidence
+}
+
+// sameEvent reports whether a and b are the same event of a run.
+func sameEvent(a, b *trace.Event) bool {
+	same := a.Step == b.Step && a.Kind == b.Kind && a.Client == b.Client && a.Conn == b.Conn && a.Offset == b.Offset
+	if a.Kind == trace.FrameWritten { // Its offset identifies it, and the Recorder may have cleared its Op.
+		return same
+	}
+	return same && a.Op == b.Op && a.Token == b.Token && a.Outcome == b.Outcome
+}
+
+// addWant appends an event that says what an invariant required of a client, and returns its number.
+func (r *Recorder) addWant(text string, client int16, causes []int) int {
+	last := r.timeline.Events[len(r.timeline.Events)-1]
+	r.index.count++
+	r.append(Event{
+		N:      r.index.count,
+		Step:   last.Step,
+		At:     last.At,
+		Kind:   kindWant,
+		Text:   text,
+		Client: hostName(client),
+		Causes: normalize(causes),
+	})
+	return r.index.count
 }
 
 // fateOf returns the events that show how far a call got that never returns: the call, its latest request, and the
@@ -148,27 +157,17 @@ func (r *Recorder) historyEvidence() []Evidence {
 	return evidence
 }
 
-// markCausal marks the evidence and, transitively, its causes. If the states diverged first, diverging effects are only
-// a consequence, so just its direct causes are marked.
+// markCausal marks the evidence and, transitively, its causes.
 func (r *Recorder) markCausal() {
-	var roots, consequences []int
-	for i, evidence := range r.timeline.Evidence {
-		if evidence.Event == 0 {
-			continue
-		}
-		r.event(evidence.Event).isEvidence = true
-		events := append([]int{evidence.Event}, r.event(evidence.Event).Causes...)
-		if i > 0 && r.timeline.Evidence[0].Want != "" && r.timeline.Run.Property == sim.Divergence {
-			consequences = append(consequences, events...)
-		} else {
-			roots = append(roots, events...)
+	var roots []int
+	for _, evidence := range r.timeline.Evidence {
+		if evidence.Event > 0 {
+			e := r.event(evidence.Event)
+			e.isEvidence = true
+			roots = append(append(roots, e.N), e.Causes...)
 		}
 	}
-
 	r.markAncestors(roots)
-	for _, n := range consequences {
-		r.event(n).Causal = true
-	}
 }
 
 // markAncestors marks events and their transitive causes. Every dial is caused by the end of the previous connection,

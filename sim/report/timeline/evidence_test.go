@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
@@ -35,18 +34,14 @@ func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 func TestEvidence(t *testing.T) {
 	for _, c := range []struct {
 		from, to           demux.Outcome
-		checks             sim.Checks
-		property, rules    string
+		property           string
 		got, against, text string
 	}{
-		{demux.Granted, demux.Busy, sim.CheckReference, sim.Divergence,
-			"match register-first grant-wins no-fifo sent-per-frame",
-			"outcome-reached", KindWant, "the acquire of caller"},
-		{demux.Granted, demux.Busy, sim.CheckInvariants, "match", "match",
+		{demux.Granted, demux.Busy, "match",
 			"outcome-reached", "reply-read", `contradicts the reply "granted`},
-		{demux.Indeterminate, demux.NotSent, sim.CheckInvariants, "ends-sent", "ends-sent",
+		{demux.Indeterminate, demux.NotSent, "ends-sent",
 			"outcome-reached", "frame-sent", "accepted a byte"},
-		{demux.Indeterminate, demux.TimedOut, sim.CheckInvariants, "ends-sent", "ends-sent",
+		{demux.Indeterminate, demux.TimedOut, "ends-sent",
 			"outcome-reached", "frame-sent", "without a reply"},
 	} {
 		newCore := func(o demux.Options) (demux.Core, error) {
@@ -57,7 +52,7 @@ func TestEvidence(t *testing.T) {
 		found := 0
 		for seed := range uint64(200) {
 			r := NewRecorder()
-			res, err := run.Run(seed, r.Config(sim.Config{Scenario: "swarm", Checks: c.checks}))
+			res, err := run.Run(seed, r.Config(sim.Config{Scenario: "swarm"}))
 			require.NoError(t, err)
 			s := r.Timeline(&res)
 			if s.Run.Property != c.property {
@@ -66,7 +61,6 @@ func TestEvidence(t *testing.T) {
 			found++
 			events := s.Select(func(e *Event) bool { return e.N > 0 })
 			require.Len(t, s.Evidence, 2)
-			require.Contains(t, strings.Fields(c.rules), s.Run.Rule)
 			require.NotEmpty(t, s.Run.Title)
 			require.Equal(t, c.got, events[s.Evidence[0].Event-1].Kind, "seed %d", seed)
 			require.Contains(t, s.Evidence[1].Text, c.text)
@@ -173,41 +167,6 @@ func TestCallThatNeverReturns(t *testing.T) {
 	}
 	f := &trace.Failure{Event: trace.Event{Kind: trace.RunEnded}, Related: trace.AcquireCalled, Notes: []string{"never"}}
 	require.Equal(t, []int{1, 2, 3}, r.event(r.invariantEvidence(f)[1].Event).Causes)
-}
-
-// forgetful is a client that always reports an empty leader hint.
-type forgetful struct{ *demux.Machine }
-
-func (f forgetful) CopyFrom(from demux.Core) { f.Machine.CopyFrom(from.(forgetful).Machine) }
-
-func (f forgetful) Entries(yield func(demux.Entry)) {
-	f.Machine.Entries(func(e demux.Entry) {
-		if e.Kind == demux.EntryHint {
-			e.N = -1
-		}
-		yield(e)
-	})
-}
-
-// If the states diverge first, the headline describes that difference, and the forgotten reply is among its causes.
-func TestFirstDifference(t *testing.T) {
-	run := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
-		core, err := demux.New(o)
-		return forgetful{core}, err
-	}))
-	found := 0
-	for seed := uint64(0); found < 3; seed++ {
-		s := record(t, run, sim.Config{Scenario: "leader-storm"}, seed)
-		if s.Run.Verdict != "violation" {
-			continue
-		}
-		found++
-		require.Regexp(t, `^The client forgets that node \d is named as the leader$`, s.Run.Title)
-		require.Regexp(t, `: the leader hint is empty; in the reference model: .* node \d$`, s.Evidence[0].String())
-		require.NotEmpty(t, s.Select(func(e *Event) bool {
-			return e.Causal && e.Kind == "reply-read" && regexp.MustCompile("moved|notice").MatchString(e.Text)
-		}))
-	}
 }
 
 // An omission shows the event that required a reaction, on the right connection, and when the reaction was overdue.

@@ -14,20 +14,14 @@ func Example() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
 		recorder := timeline.NewRecorder()
-		res, _ := runner.Run(seed, recorder.Config(sim.Config{Scenario: "calm", Checks: sim.CheckReference}))
+		res, _ := runner.Run(seed, recorder.Config(sim.Config{Scenario: "calm"}))
 		if res.Verdict == sim.Pass {
 			continue
 		}
 
 		t := recorder.Timeline(&res)
-		fmt.Println(t.Run.Property, "under rule", t.Run.Rule)
-		for _, evidence := range t.Evidence {
-			fmt.Println(evidence.Label)
-		}
+		fmt.Println(t.Run.Title)
 		break
 	}
-	// Output:
-	// reference-model under rule values
-	// the client does
-	// the reference model does
+	// Output: The client did not treat “timed out” or “not found” as a result.
 }

@@ -6,7 +6,6 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
@@ -29,8 +28,6 @@ type Recorder struct {
 	now       trace.Time // time of the latest event
 	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
-	diverged  [trace.MaxClients]stateDivergence
-	tables    [trace.MaxClients]string // each client's current value of Event.Tables
 
 	conns   map[connKey]int // indices into timeline.Connections
 	busy    []int           // indices of the connections that have bytes in flight
@@ -83,7 +80,6 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 	}
 	config.Step = func(c *sim.Cluster) {
 		r.params = *c.Params()
-		r.compareStates(c)
 		r.snapshotInFlight(c)
 		if base.Step != nil {
 			base.Step(c)
@@ -105,7 +101,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Title:     property.Title,
 		Statement: property.Statement,
 		Rules:     property.Rules,
-		Rule:      res.Rule,
 		Step:      res.Step,
 		At:        int64(res.At),
 		Steps:     res.Steps,
@@ -127,9 +122,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 
 	if res.Verdict != sim.Pass {
 		r.explain(res)
-	}
-	if t.Run.Rule != "" {
-		t.Run.RuleText = rule.Find(t.Run.Rule).Text
 	}
 	for n := 1; n <= r.index.count; n++ {
 		e := r.event(n)

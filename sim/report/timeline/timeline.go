@@ -6,12 +6,12 @@
 //
 // Each line is an object with a single field, which names the type of the line:
 //
-//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"reference-model",…}}
+//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
 //	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
 //	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
 //	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
 //	{"message":{"id":1,"connection":1,"from":"client","label":"acquire a","sent":5,"fate":"in flight",…}}
-//	{"evidence":{"label":"the client does","text":"…","event":9}}
+//	{"evidence":{"text":"…","event":9}}
 //	{"estimate":{"step":3,"at_ns":0,"failures":59,"runs":64,"turning_point":true}}
 //	{"state":"cluster after step 3 at …"}
 //
@@ -52,12 +52,10 @@ type Run struct {
 	Title     string   `json:"title,omitempty"`     // headline that says what went wrong
 	Statement string   `json:"statement,omitempty"` // what the property requires
 	Rules     []string `json:"rules,omitempty"`     // IDs of the protocol rules behind the property
-	Rule      string   `json:"rule,omitempty"`      // ID of the rule that the failure cites
-	RuleText  string   `json:"rule_text,omitempty"`
-	Step      int64    `json:"step"`  // step in which the failure was detected
-	At        int64    `json:"at_ns"` // simulated time at which the failure was detected
-	Steps     int64    `json:"steps"` // length of the run
-	Hash      string   `json:"hash"`  // hash of the trace
+	Step      int64    `json:"step"`                // step in which the failure was detected
+	At        int64    `json:"at_ns"`               // simulated time at which the failure was detected
+	Steps     int64    `json:"steps"`               // length of the run
+	Hash      string   `json:"hash"`                // hash of the trace
 	Build     string   `json:"build,omitempty"`
 	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
@@ -99,25 +97,19 @@ type Connection struct {
 	orphans           []uint64 // tokens whose orphan release was written
 }
 
-// A timeline adds events of these kinds to the trace of a run that fails.
-const (
-	KindGot           = "got"            // what the client did, if no event of the trace shows it
-	KindWant          = "want"           // what the reference model did instead, or what an invariant required
-	KindStateDiverged = "state-diverged" // the states first differ, possibly long before the effects do
-)
+// kindWant is the kind of the event that a timeline adds to the trace of a failed run, for what an invariant required.
+const kindWant = "want"
 
 // Event is an event of the trace, rendered and linked to its causes.
 type Event struct {
 	N    int    `json:"n,omitempty"` // the event's number, or 0 for a detail that only full traces show
 	Step int64  `json:"step"`
 	At   int64  `json:"at_ns"`
-	Kind string `json:"kind"` // the name of a trace.Kind, or one of the kinds above
+	Kind string `json:"kind"` // the name of a trace.Kind, or "want"
 	Text string `json:"text"` // a self-contained sentence
 
-	// Brief is a shorter Text for use beside a diagram. It is empty for details and for the kinds above.
+	// Brief is a shorter Text for use beside a diagram. It is empty for details and for the kind "want".
 	Brief string `json:"brief,omitempty"`
-	// Tables says how full the reference model's tables are. It is set for the kinds above if one is nearly full.
-	Tables string `json:"tables,omitempty"`
 
 	Client     string `json:"client,omitempty"`
 	Caller     string `json:"caller,omitempty"`
@@ -138,7 +130,7 @@ type Event struct {
 	Causal bool  `json:"causal,omitempty"` // whether the event shows the failure or led to it
 
 	isEvidence bool
-	raw        trace.Event // the event as it was emitted; zero for the kinds that a timeline adds
+	raw        trace.Event // the event as it was emitted; zero for kindWant
 }
 
 // Message is one request or reply.
@@ -171,10 +163,7 @@ const (
 
 // Evidence is one of the observations that together show a failure.
 type Evidence struct {
-	Label string `json:"label,omitempty"` // which side of a divergence this is: trace.GotLabel or trace.WantLabel
 	Text  string `json:"text"`
-	// Want is set if the states differ. It gives the reference model's state, and Text the client's.
-	Want  string `json:"want,omitempty"`
 	Event int    `json:"event,omitempty"` // number of the event that shows the observation, if any
 }
 

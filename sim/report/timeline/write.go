@@ -50,17 +50,6 @@ func (e *Event) mark() string {
 	return " "
 }
 
-// String renders the evidence as one line.
-func (e Evidence) String() string {
-	switch {
-	case e.Label != "":
-		return e.Label + ": " + e.Text
-	case e.Want != "":
-		return e.Text + "; " + e.Want
-	}
-	return e.Text
-}
-
 // WriteJSON writes the timeline in the format that the package documentation describes. It returns w's first error.
 func (t *Timeline) WriteJSON(w io.Writer) error {
 	out := json.NewEncoder(w)

@@ -2,10 +2,9 @@
 //
 //	ticketsim sweep --client full
 //
-// The simulator checks it from the outside like any other client. With the check "reference", the guest adds what is
-// visible only inside:
+// The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
 //
-//   - The core agrees with its reference model, and the I/O loop keeps the contract of demux.Core.
+//   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
 //   - Nothing is left after Close.
 //   - No log or error contains the secret.
@@ -67,10 +66,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 		return nil, fmt.Errorf("this guest runs only as the client named full: %w", err)
 	}
 	tuning.Secret = env.Secret
-	m, err := newMonitor(env, tuning)
-	if err != nil {
-		return nil, err
-	}
+	m := newMonitor(env)
 
 	p := &process{env: env, monitor: m}
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
@@ -84,8 +80,9 @@ func start(env *guest.Env) (*guest.Client, error) {
 	}
 	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
 
+	var err error
 	p.client, err = client.New(o)
-	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: env.Reference}, err
+	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
 }
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
@@ -188,12 +185,8 @@ func (p *process) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// fail reports a violation of property, if checks from the inside are selected. Only the details may vary with the
-// seed.
+// fail reports a violation of property. Only the details may vary with the seed.
 func fail(env *guest.Env, property, problem string, details ...any) {
-	if !env.Reference {
-		return
-	}
 	notes := []string{problem}
 	for _, d := range details {
 		notes = append(notes, fmt.Sprintf("%+v", d))

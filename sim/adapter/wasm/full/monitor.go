@@ -3,22 +3,18 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/guest"
-	"ticketing/sim/internal/reference"
 )
 
-// A monitor watches the steps of a client's core, and checks the core and the I/O loop against each other. It needs no
-// locks, since a guest is never preempted.
+// A monitor watches the steps of a client's core, and checks the I/O loop against them. It needs no locks,
+// since a guest is never preempted.
 type monitor struct {
-	env      *guest.Env
-	core     steppedCore
-	lockstep *reference.Lockstep // nil without a reference model, or after a divergence
+	env *guest.Env
 
 	origin  time.Time   // time zero of the core's clock
 	due     demux.Time  // the core's deadline
@@ -50,15 +46,7 @@ func (d decision) String() string {
 	return fmt.Sprintf("acquire of %q: %v, token %d, lease %v", d.key, d.outcome, d.token, d.lease)
 }
 
-// A steppedCore presents a step that the machine has already taken to a [reference.Lockstep].
-type steppedCore struct {
-	*demux.Machine
-	effects []demux.Effect
-}
-
-func (c *steppedCore) Step(demux.Time, *demux.Input) []demux.Effect { return c.effects }
-
-func newMonitor(env *guest.Env, o demux.Options) (*monitor, error) {
+func newMonitor(env *guest.Env) *monitor {
 	m := &monitor{
 		env:      env,
 		origin:   time.Now(),
@@ -75,47 +63,28 @@ func newMonitor(env *guest.Env, o demux.Options) (*monitor, error) {
 			m.alarmAt = now
 		}
 	})
-
-	if env.Reference {
-		model, err := reference.New(o)
-		if err != nil {
-			return nil, err
-		}
-		m.lockstep = reference.NewLockstep(&m.core, model)
-	}
-	return m, nil
+	return m
 }
 
 // step is the client's step hook.
 func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
-	m.core = steppedCore{core, effects}
-	m.checkTime(now)
+	m.checkTime(now, core.Deadline())
 	if problem := m.checkInput(in); problem != "" {
-		fail(m.env, adapter.PropertyDriver, problem, reference.FormatInput(in))
+		fail(m.env, adapter.PropertyDriver, problem, in)
 	}
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
-
-	if m.lockstep == nil {
-		return
-	}
-	m.lockstep.Step(now, in)
-	if d := m.lockstep.Divergence(); d != nil {
-		notes := strings.Split(d.String(), "\n")
-		m.env.Fail(&trace.Failure{Property: adapter.PropertyDivergence, Rule: d.Rule, Notes: notes})
-		m.lockstep = nil
-	}
 }
 
 // checkTime checks that the loop has not slept through the core's deadline, and sets the alarm for the next.
-func (m *monitor) checkTime(now demux.Time) {
+func (m *monitor) checkTime(now, next demux.Time) {
 	if now > m.alarmAt {
 		fail(m.env, adapter.PropertyDriver, "the core gets a tick late", time.Duration(now-m.alarmAt))
 	}
 	m.alarmAt = demux.Never
 
-	m.due = m.core.Deadline()
+	m.due = next
 	if m.due == demux.Never {
 		m.alarm.Stop()
 	} else {

@@ -48,8 +48,6 @@ type Env struct {
 	OwnerBase uint64
 	// Tuning holds the demux.Options that the scenario drew, as JSON. Only this module's client gets them.
 	Tuning []byte
-	// Reference asks a client that has a reference model to check itself against that.
-	Reference bool
 
 	// A guest has one thread and is never preempted, so the state of this package needs no locks.
 	conns    map[trace.ConnID]*conn // connections that the network has not ended
@@ -105,7 +103,7 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports that a check inside the guest has failed. It uses the Property, Rule, Site and Notes of f. The run
+// Fail reports that a check inside the guest has failed. It uses the Property, Site and Notes of f. The run
 // continues, and only the first report counts.
 func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFinding, f) }
 

@@ -35,7 +35,6 @@ func newProcess(s *abi.Setup) *process {
 			Secret:    string(s.Secret),
 			OwnerBase: s.OwnerBase,
 			Tuning:    s.Tuning,
-			Reference: s.Reference,
 			conns:     map[trace.ConnID]*conn{},
 		},
 		started:    make(chan struct{}),

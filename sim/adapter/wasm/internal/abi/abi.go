@@ -38,7 +38,6 @@ type Setup struct {
 	Seed      uint64
 	OwnerBase uint64
 	Tuning    json.RawMessage
-	Reference bool
 }
 
 // AppendInput appends the encoding of in to dst.
