@@ -37,7 +37,7 @@ const (
 type write struct {
 	pending bool
 	failed  bool
-	halted  bool   // FaultZeroWindow has suspended the write
+	halted  bool   // fault.ZeroWindow has suspended the write
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 

@@ -3,6 +3,7 @@ package network
 import (
 	"fmt"
 
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -72,12 +73,12 @@ func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event 
 	}
 
 	if k.canReset() {
-		if variant := n.fault(src, FaultReset, resetVariants); variant > 0 {
+		if variant := n.fault(src, fault.Reset, resetVariants); variant > 0 {
 			n.reset(q, c, variant)
 			return n.newEvent(EventNone, c, s)
 		}
 	}
-	if s == Dialer && k.phase[Acceptor] == open && n.fault(src, FaultHalfOpen, 1) > 0 {
+	if s == Dialer && k.phase[Acceptor] == open && n.fault(src, fault.HalfOpen, 1) > 0 {
 		k.pipe[Acceptor].blackHole = true
 		e := n.closed(q, c, Acceptor)
 		n.acceptHeld(q, src, c)
@@ -102,7 +103,7 @@ func (n *Net) drawReadSize(now clock.Time, src choice.Source, p *pipe) int {
 	if chunks[0].trickle {
 		return 1
 	}
-	if variant := n.fault(src, FaultSplit, n.numCuts(size-1)); variant > 0 {
+	if variant := n.fault(src, fault.Split, n.numCuts(size-1)); variant > 0 {
 		return 1 + n.cutAt(variant, size-1)
 	}
 
@@ -113,7 +114,7 @@ func (n *Net) drawReadSize(now clock.Time, src choice.Source, p *pipe) int {
 		}
 		due++
 	}
-	for _, c := range chunks[1 : 1+n.fault(src, FaultJoin, due)] {
+	for _, c := range chunks[1 : 1+n.fault(src, fault.Join, due)] {
 		size += c.size
 	}
 	return size

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/model/fault"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -24,22 +26,12 @@ func TestCutsSpread(t *testing.T) {
 	}
 }
 
-// A new fault needs an entry in faultProbes.
-func TestEveryFaultHasAName(t *testing.T) {
-	seen := map[string]Fault{}
-	for c := range Fault(NumFaults) {
-		require.NotEmpty(t, c.String(), "fault %d", c)
-		require.NotContains(t, seen, c.String())
-		seen[c.String()] = c
-	}
-}
-
 func TestOptions(t *testing.T) {
 	require.Equal(t, 65536, Options{}.withDefaults().Buffer)
 	for _, o := range []Options{
 		{Hosts: 65}, {Conns: -1}, {Conns: MaxConns + 1}, {StallMax: -1},
 		{DelayMin: 5, DelayMax: 4}, {StallMin: 5, StallMax: 4},
-		{Faults: Faults{FaultSplit: 32769}}, {Buffer: maxSize + 1}, {KeepAlive: maxTime + 1}, {Cuts: -2}, {Chunks: -1},
+		{Faults: Faults{fault.Split: 32769}}, {Buffer: maxSize + 1}, {KeepAlive: maxTime + 1}, {Cuts: -2}, {Chunks: -1},
 	} {
 		require.Panics(t, func() { o.withDefaults() }, "%+v", o)
 	}
@@ -47,31 +39,31 @@ func TestOptions(t *testing.T) {
 
 func TestWriteFaults(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault  Fault
+		fault  fault.Fault
 		values []int
 		want   string
 	}{
-		"short":           {FaultShortWrite, []int{3}, "dialer: wrote 2; acceptor: received as"},
-		"short, no bytes": {FaultShortWrite, []int{1}, "dialer: wrote 0"},
-		"error":           {FaultWriteError, []int{2}, "dialer: wrote 1 failed; acceptor: received a"},
-		"error at once":   {FaultWriteError, []int{1}, "dialer: wrote 0 failed"},
-		"error at end":    {FaultWriteError, []int{4}, "dialer: wrote 3 failed; acceptor: received ask"},
-		"split": {FaultSplit, []int{1, 1},
+		"short":           {fault.ShortWrite, []int{3}, "dialer: wrote 2; acceptor: received as"},
+		"short, no bytes": {fault.ShortWrite, []int{1}, "dialer: wrote 0"},
+		"error":           {fault.WriteError, []int{2}, "dialer: wrote 1 failed; acceptor: received a"},
+		"error at once":   {fault.WriteError, []int{1}, "dialer: wrote 0 failed"},
+		"error at end":    {fault.WriteError, []int{4}, "dialer: wrote 3 failed; acceptor: received ask"},
+		"split": {fault.Split, []int{1, 1},
 			"dialer: wrote 3; acceptor: received a; acceptor: received s; acceptor: received k"},
-		"trickle": {FaultTrickle, []int{1},
+		"trickle": {fault.Trickle, []int{1},
 			"dialer: wrote 3; acceptor: received a; acceptor: received s; acceptor: received k"},
-		"black hole":   {FaultBlackHole, []int{1}, "dialer: wrote 3"},
-		"half-open":    {FaultHalfOpen, []int{1}, "dialer: wrote 3; acceptor: closed"},
-		"reset":        {FaultReset, []int{1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
-		"reset midway": {FaultReset, []int{0, 1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
-		"late reset": {FaultReset, []int{2},
+		"black hole":   {fault.BlackHole, []int{1}, "dialer: wrote 3"},
+		"half-open":    {fault.HalfOpen, []int{1}, "dialer: wrote 3; acceptor: closed"},
+		"reset":        {fault.Reset, []int{1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
+		"reset midway": {fault.Reset, []int{0, 1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
+		"late reset": {fault.Reset, []int{2},
 			"dialer: wrote 3; acceptor: received ask; acceptor: closed; dialer: closed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := opened(t, Options{}, script{c.fault.String(): c.values})
 			f.write(Dialer, "ask")
 			f.want(strings.Split(c.want+"; silence", "; ")...)
-			require.NotZero(t, f.n.probes.Hits(faultProbes[c.fault]))
+			require.NotZero(t, f.n.probes.Hits(c.fault.Probe()))
 		})
 	}
 }

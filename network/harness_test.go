@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -163,9 +164,9 @@ func (r *harness) take() {
 	if !ok {
 		return
 	}
-	unanswered := r.n.probes.Hits(faultProbes[FaultUnanswered])
+	unanswered := r.n.probes.Hits(fault.Unanswered.Probe())
 	e := r.n.Take(&r.q, &r.src, slot)
-	if l := &r.conn[e.Conn]; r.n.probes.Hits(faultProbes[FaultUnanswered]) > unanswered {
+	if l := &r.conn[e.Conn]; r.n.probes.Hits(fault.Unanswered.Probe()) > unanswered {
 		l.sent[Dialer] = append(l.sent[Dialer], l.pending...) // any part of it may have been accepted
 		l.writing, l.pending = false, nil
 	}

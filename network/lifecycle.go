@@ -1,6 +1,7 @@
 package network
 
 import (
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -27,7 +28,7 @@ func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) 
 		n.current = c
 		k.host = [2]Host{from, to}
 		k.phase[Dialer] = dialing
-		if !lost && n.fault(src, FaultDialHole, 1) == 0 {
+		if !lost && n.fault(src, fault.DialHole, 1) == 0 {
 			k.phase[Acceptor] = dialing
 			n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
 		}
@@ -43,7 +44,7 @@ func (n *Net) acceptDial(q *clock.Queue, src choice.Source, c Conn) *Event {
 	if refused {
 		n.probes.Hit(probeRefused)
 	} else {
-		refused = n.fault(src, FaultRefuse, 1) > 0
+		refused = n.fault(src, fault.Refuse, 1) > 0
 	}
 
 	k.phase[Acceptor] = open
@@ -95,7 +96,7 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	n.current = c
 
 	// Abort a dial in progress, unless it is to succeed late.
-	late := s == Dialer && k.phase[s] == dialing && n.fault(src, FaultLateOpen, 1) > 0
+	late := s == Dialer && k.phase[s] == dialing && n.fault(src, fault.LateOpen, 1) > 0
 	if !late || k.dialResult != resultOpened {
 		n.cancelDial(q, c, s)
 	}
@@ -107,11 +108,11 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	// Notify the peer.
 	p := &k.pipe[s]
 	if k.phase[s.other()] != gone && !p.eof {
-		if n.fault(src, FaultCloseReset, 1) > 0 {
+		if n.fault(src, fault.CloseReset, 1) > 0 {
 			n.lose(c, s)
 		}
 		n.end(q, c, s)
-		if p.hasBytes() && n.fault(src, FaultLeftOver, 1) > 0 {
+		if p.hasBytes() && n.fault(src, fault.LeftOver, 1) > 0 {
 			p.chunks[0].at = n.stalledWindow(q.Now())
 		}
 		n.armBytes(q, c, s)
@@ -132,9 +133,9 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	}
 }
 
-// linger may inject FaultLinger, which stalls an event of a closing dialer.
+// linger may inject fault.Linger, which stalls an event of a closing dialer.
 func (n *Net) linger(q *clock.Queue, src choice.Source, c Conn, slot int) {
-	if n.fault(src, FaultLinger, 1) > 0 {
+	if n.fault(src, fault.Linger, 1) > 0 {
 		n.arm(q, c, slot, n.stalledWindow(q.Now()))
 	}
 }
@@ -287,12 +288,12 @@ func (n *Net) crash(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	n.cancelDial(q, c, s)
 
 	if k.phase[s.other()] != gone {
-		if p.hasBytes() && n.fault(src, FaultCrashLoss, 1) > 0 {
+		if p.hasBytes() && n.fault(src, fault.CrashLoss, 1) > 0 {
 			n.lose(c, s)
 		}
 		switch {
 		case p.eof:
-		case n.fault(src, FaultSilentCrash, 1) > 0:
+		case n.fault(src, fault.SilentCrash, 1) > 0:
 			n.endSilently(q, c, s)
 		default:
 			n.end(q, c, s)

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -166,9 +167,9 @@ func (n *Net) stalledWindow(now clock.Time) window {
 	return window{earliest: now + n.opts.StallMin, latest: now + n.opts.StallMax}
 }
 
-// delay returns the arrival window of something sent now, possibly injecting FaultStall.
+// delay returns the arrival window of something sent now, possibly injecting fault.Stall.
 func (n *Net) delay(now clock.Time, src choice.Source) window {
-	if n.fault(src, FaultStall, 1) > 0 {
+	if n.fault(src, fault.Stall, 1) > 0 {
 		return n.stalledWindow(now)
 	}
 	return n.normalWindow(now)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -150,8 +151,8 @@ func TestDialFails(t *testing.T) {
 	}{
 		"down": {down: true, want: []string{"dialer: closed failed", "silence"}, count: probeRefused},
 		"refused": {values: script{"net.refuse": {1}}, want: []string{"dialer: closed failed", "silence"},
-			count: faultProbes[FaultRefuse]},
-		"hole": {values: script{"net.dial-hole": {1}}, want: []string{"silence"}, count: faultProbes[FaultDialHole]},
+			count: fault.Refuse.Probe()},
+		"hole": {values: script{"net.dial-hole": {1}}, want: []string{"silence"}, count: fault.DialHole.Probe()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, Options{}, c.values)

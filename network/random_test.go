@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -18,7 +19,7 @@ func TestContract(t *testing.T) {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
 		o.Faults = allFaults([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
-		o.Faults[FaultCrashLoss] *= 4 // few crashes happen with bytes in flight
+		o.Faults[fault.CrashLoss] *= 4 // few crashes happen with bytes in flight
 		r := newHarness(t, o, seed)
 		r.n.SetProbes(&counts)
 		for range 400 {
@@ -74,8 +75,8 @@ func TestHealDrainsInBoundedTime(t *testing.T) {
 		}
 		last := r.q.Now()
 		require.LessOrEqual(t, last, healed+2*r.n.opts.KeepAlive+100*r.n.opts.DelayMax)
-		for f := range NumFaults {
-			require.Equal(t, counts.Hits(faultProbes[f]), r.n.probes.Hits(faultProbes[f]))
+		for f := range fault.Fault(fault.NumNetwork) {
+			require.Equal(t, counts.Hits(f.Probe()), r.n.probes.Hits(f.Probe()))
 		}
 		for i := range r.n.conns {
 			k := &r.n.conns[i]
@@ -187,9 +188,9 @@ func TestNothingIsAllocated(t *testing.T) {
 func benchHarness(t testing.TB) *harness {
 	o := Options{Hosts: 4, Conns: 12}
 	o.Faults = allFaults(choice.ProbOne / 256)
-	o.Faults[FaultBlackHole] = 0
-	o.Faults[FaultDialHole] = 0
-	o.Faults[FaultZeroWindow] = 0
+	o.Faults[fault.BlackHole] = 0
+	o.Faults[fault.DialHole] = 0
+	o.Faults[fault.ZeroWindow] = 0
 	r := newHarness(t, o, 1)
 	r.data = make([]byte, 60)
 	for range 20_000 {

@@ -3,6 +3,7 @@ package network
 import (
 	"fmt"
 
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -33,7 +34,7 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	}
 
 	if k.phase[s] == open && k.canReset() {
-		if variant := n.fault(src, FaultReset, resetVariants); variant > 0 {
+		if variant := n.fault(src, fault.Reset, resetVariants); variant > 0 {
 			n.reset(q, c, variant)
 		}
 	}
@@ -99,14 +100,14 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 
 // drawWriteSize draws how many of size bytes a write accepts, and marks w if it then fails or halts.
 func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
-	if variant := n.fault(src, FaultWriteError, n.numCuts(size+1)); variant > 0 {
+	if variant := n.fault(src, fault.WriteError, n.numCuts(size+1)); variant > 0 {
 		w.failed = true
 		return n.cutAt(variant, size+1)
 	}
-	if variant := n.fault(src, FaultShortWrite, n.numCuts(size)); variant > 0 {
+	if variant := n.fault(src, fault.ShortWrite, n.numCuts(size)); variant > 0 {
 		return n.cutAt(variant, size)
 	}
-	if variant := n.fault(src, FaultZeroWindow, n.numCuts(size)); variant > 0 {
+	if variant := n.fault(src, fault.ZeroWindow, n.numCuts(size)); variant > 0 {
 		w.halted = true
 		return n.cutAt(variant, size)
 	}
@@ -156,7 +157,7 @@ func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 	}
 
 	switch {
-	case n.fault(src, FaultStallWrote, 1) > 0:
+	case n.fault(src, fault.StallWrote, 1) > 0:
 		n.arm(q, c, slotWrote, n.stalledWindow(q.Now()))
 	case w.reserved && !w.short: // a healthy socket stays writable
 		n.arm(q, c, slotWrote, window{earliest: q.Now(), latest: q.Now()})
@@ -187,7 +188,7 @@ func (n *Net) wrote(q *clock.Queue, src choice.Source, c Conn) *Event {
 	if k.phase[Dialer] == closing {
 		n.armLocal(q, c, slotDialer)
 		n.linger(q, src, c, slotDialer)
-		if n.fault(src, FaultUnanswered, 1) > 0 {
+		if n.fault(src, fault.Unanswered, 1) > 0 {
 			e.Kind = EventNone
 		}
 	}
@@ -202,7 +203,7 @@ func (n *Net) accept(q *clock.Queue, src choice.Source, c Conn, s Side, data []b
 	}
 	if !k.pipe[Dialer].eof && !k.pipe[Acceptor].eof {
 		// Bit 0 of the variant selects this direction, and bit 1 the reverse.
-		variant := n.fault(src, FaultBlackHole, 3)
+		variant := n.fault(src, fault.BlackHole, 3)
 		k.pipe[s].blackHole = k.pipe[s].blackHole || variant&1 != 0
 		k.pipe[s.other()].blackHole = k.pipe[s.other()].blackHole || variant&2 != 0
 	}
@@ -213,7 +214,7 @@ func (n *Net) accept(q *clock.Queue, src choice.Source, c Conn, s Side, data []b
 
 	at := n.delay(q.Now(), src)
 	p := &k.pipe[s]
-	trickle := n.fault(src, FaultTrickle, 1) > 0
+	trickle := n.fault(src, fault.Trickle, 1) > 0
 	p.push(data, chunk{size: len(data), trickle: trickle, at: at}, n.opts.Chunks)
 	if len(p.chunks) == 1 {
 		n.armBytes(q, c, s)

@@ -3,6 +3,8 @@ package network
 import (
 	"testing"
 
+	"ticketing/model/fault"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -19,7 +21,7 @@ func (f *fixture) send(want string, parts ...string) {
 
 func TestReserve(t *testing.T) {
 	t.Run("short write", func(t *testing.T) {
-		f := opened(t, Options{}, script{FaultShortWrite.String(): {0, 2, 1}})
+		f := opened(t, Options{}, script{fault.ShortWrite.String(): {0, 2, 1}})
 		f.send("abc", "ab", "cd")
 		f.want("dialer: wrote 3", "acceptor: received abc", "silence")
 	})
@@ -29,14 +31,14 @@ func TestReserve(t *testing.T) {
 		f.want("acceptor: received abc", "dialer: wrote 3", "silence")
 	})
 	t.Run("zero window", func(t *testing.T) {
-		f := opened(t, Options{}, script{FaultZeroWindow.String(): {1}})
+		f := opened(t, Options{}, script{fault.ZeroWindow.String(): {1}})
 		f.send("", "ab")
 		f.want("silence")
 		f.n.Heal(&f.q)
 		f.want("dialer: wrote 0", "silence")
 	})
 	t.Run("error", func(t *testing.T) {
-		f := opened(t, Options{}, script{FaultWriteError.String(): {2}})
+		f := opened(t, Options{}, script{fault.WriteError.String(): {2}})
 		f.send("a", "ab")
 		f.want("dialer: wrote 1 failed", "acceptor: received a", "acceptor: closed", "dialer: closed")
 	})

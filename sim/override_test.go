@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/sweep"
 )
@@ -29,8 +30,9 @@ func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
 func TestNamedFaultsOccur(t *testing.T) {
 	const seeds = 40
 	none := faultsOf(t, seeds, sim.Config{Scenario: "calm", Faults: "others=0"})
-	require.Len(t, none, len(sim.FaultNames()))
-	for _, name := range sim.FaultNames() {
+	require.Len(t, none, fault.NumGroups)
+	for g := range fault.Group(fault.NumGroups) {
+		name := g.String()
 		on := faultsOf(t, seeds, sim.Config{Scenario: "calm", Faults: name + "=0.5,others=0"})
 		require.Greater(t, on[name], none[name]+seeds/4, name)
 	}
@@ -66,7 +68,8 @@ func TestExtremeOverridesPass(t *testing.T) {
 			}
 			faultsOf(t, 3, c)
 		}
-		for _, name := range sim.FaultNames() {
+		for g := range fault.Group(fault.NumGroups) {
+			name := g.String()
 			faultsOf(t, 2, sim.Config{Scenario: scenario, Faults: name + "=1"})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ticketing/client/demux"
+	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -56,7 +57,7 @@ func appendField(list []Parameter, group, prefix string, field reflect.StructFie
 	case network.Faults:
 		for f, prob := range value {
 			if prob > 0 {
-				list = append(list, Parameter{Group: group, Name: network.Fault(f).String(), Value: percent(prob)})
+				list = append(list, Parameter{Group: group, Name: fault.Fault(f).String(), Value: percent(prob)})
 			}
 		}
 		return list

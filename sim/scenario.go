@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"slices"
-
 	"ticketing/sim/internal/scenario"
 )
 
@@ -30,22 +28,6 @@ func DescribeScenario(name string) string {
 	default:
 		return s.About
 	}
-}
-
-// FaultNames returns the names that [Config.Faults] accepts. The section [Faults] of a [Summary] has the same.
-func FaultNames() (names []string) {
-	for _, f := range &scenario.Faults {
-		names = append(names, f.Name)
-	}
-	return names
-}
-
-// DescribeFault returns one line on the event whose probability is the rate of a fault, or "" for an unknown name.
-func DescribeFault(name string) string {
-	if i := slices.Index(FaultNames(), name); i >= 0 {
-		return scenario.Faults[i].About
-	}
-	return ""
 }
 
 // Declares reports whether the named scenario breaks the given assumption on purpose. Detecting that violation is then

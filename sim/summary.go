@@ -5,6 +5,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/scenario"
@@ -55,13 +56,9 @@ const maxCounters = 40
 // counters is in the order of presentation. It changes only during package initialization.
 var counters []counter
 
-// newCounter registers a counter of the probes that match the patterns, and returns its index.
-func newCounter(section Section, name string, patterns ...string) int {
-	c := counter{section: section, name: name}
-	for _, pattern := range patterns {
-		c.probes = append(c.probes, probe.Match(pattern)...)
-	}
-	counters = append(counters, c)
+// newCounter registers a counter, and returns its index.
+func newCounter(section Section, name string) int {
+	counters = append(counters, counter{section: section, name: name})
 	return len(counters) - 1
 }
 
@@ -91,21 +88,14 @@ func init() {
 		countOutcome[outcome] = newCounter(Operations, outcome.String())
 	}
 
-	// A reply is reordered if it overtakes the reply to an older request of the same kind on its connection.
-	newCounter(Faults, "reordered-reply", "reordered-reply")
-	// A drop is an injected loss of data in flight, or of a reply. Bytes sent to a closed socket do not count.
-	newCounter(Faults, "drop", "net.black-hole", "net.reset", "server.drop-reply", "byzantine.drop")
-	newCounter(Faults, "leader-change", "leader-change")
-	newCounter(Faults, "lease-expiry", "lease-expiry")
-	newCounter(Faults, "partition", "nemesis.partition")
-	newCounter(Faults, "lost-connection", "lost-connection")
-	newCounter(Faults, "failed-write", "failed-write")
-	newCounter(Faults, "stall", "net.stall", "net.stall-wrote", "net.zero-window")
-	newCounter(Faults, "crash", "node-crash", "client-crash")
-	newCounter(Faults, "pause", "pause")
-	newCounter(Faults, "clock-jump", "clock-jump")
-	newCounter(Faults, "byzantine-fault", "byzantine.*")
-	newCounter(Faults, "cancellation", "cancel")
+	for g := range fault.Group(fault.NumGroups) {
+		c := &counters[newCounter(Faults, g.String())]
+		for f := range fault.Fault(fault.Num) {
+			if f.In(g) {
+				c.probes = append(c.probes, f.Probe())
+			}
+		}
+	}
 }
 
 // summarize sets r.Summary for a run of the given length, from its history, the verdict on that history, and the

@@ -25,7 +25,7 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: "sim/example/locks", mayImport: "client/wire"},
 
 	// The simulated network, clocks and choices know nothing about locks.
-	{packages: "network " + leaves, mayImport: leaves + " model/probe"},
+	{packages: "network " + leaves, mayImport: leaves + " model/fault model/probe"},
 }
 
 const (

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"text/tabwriter"
 
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/explore"
@@ -32,43 +33,41 @@ expire, a queued acquire is overtaken. A server that cheats belongs to its scena
 // Run implements "ticketsim list".
 func (c *listCmd) Run(t *tool) error {
 	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	names, describe := c.items()
-	for _, name := range names {
+	c.items(func(name, about string) {
 		if c.Names {
 			fmt.Fprintln(w, name)
 		} else {
-			fmt.Fprintf(w, "%s\t%s\n", name, describe(name))
+			fmt.Fprintf(w, "%s\t%s\n", name, about)
 		}
-	}
+	})
 	if c.What == "faults" && !c.Names {
 		fmt.Fprint(w, faultsHelp)
 	}
 	return w.Flush()
 }
 
-func (c *listCmd) items() (names []string, describe func(name string) string) {
+// items calls item for each thing to list.
+func (c *listCmd) items(item func(name, about string)) {
 	switch c.What {
 	case "scenarios":
-		return sim.Scenarios(), sim.DescribeScenario
+		for _, name := range sim.Scenarios() {
+			item(name, sim.DescribeScenario(name))
+		}
 	case "faults":
-		return sim.FaultNames(), sim.DescribeFault
+		for g := range fault.Group(fault.NumGroups) {
+			item(g.String(), g.About())
+		}
 	case "rules":
 		for _, r := range rule.Invariants {
-			names = append(names, r.ID)
+			item(r.ID, r.Text)
 		}
-		return names, describeRule
+	case "scopes":
+		for _, name := range explore.Scopes() {
+			about := sim.DescribeScenario(name)
+			if explore.IsLarge(name) {
+				about += " (large)"
+			}
+			item(name, about)
+		}
 	}
-	return explore.Scopes(), describeScope
-}
-
-func describeScope(name string) string {
-	if explore.IsLarge(name) {
-		return sim.DescribeScenario(name) + " (large)"
-	}
-	return sim.DescribeScenario(name)
-}
-
-func describeRule(id string) string {
-	p, _ := sim.FindProperty(id)
-	return p.Statement
 }

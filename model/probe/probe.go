@@ -6,7 +6,6 @@
 package probe
 
 import (
-	"path"
 	"slices"
 )
 
@@ -30,20 +29,6 @@ func New(name string) Probe {
 	}
 	names = append(names, name)
 	return Probe(len(names) - 1)
-}
-
-// Match returns the probes whose names match a pattern of [path.Match]. It panics if there are none, so that renaming
-// a probe cannot silently turn a count into zero.
-func Match(pattern string) (probes []Probe) {
-	for p, name := range names {
-		if ok, _ := path.Match(pattern, name); ok {
-			probes = append(probes, Probe(p))
-		}
-	}
-	if probes == nil {
-		panic("probe: no name matches " + pattern)
-	}
-	return probes
 }
 
 // String returns the name under which p was registered.

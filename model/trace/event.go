@@ -7,7 +7,10 @@
 // All events share the type [Event]. Its [Kind] determines which fields are set.
 package trace
 
-import "ticketing/client/wire"
+import (
+	"ticketing/client/wire"
+	"ticketing/model/fault"
+)
 
 //go:generate go tool stringer -type=Kind -linecomment
 
@@ -196,8 +199,8 @@ type Event struct {
 	Failed  bool   // the write returned an error
 	ToNode  bool   // the lost bytes were sent by the client
 	Reason  Reason
-	Timer   Time   // when the client wants to wake up, on its own clock, or Never
-	Pause   Time   // length of the pause
-	Jump    Time   // how far the clock jumps; negative means backwards
-	Fault   string // a key of FaultTexts
+	Timer   Time // when the client wants to wake up, on its own clock, or Never
+	Pause   Time // length of the pause
+	Jump    Time // how far the clock jumps; negative means backwards
+	Fault   fault.Fault
 }

@@ -219,7 +219,7 @@ func (e *Event) faultSentence() string {
 		if e.Client != None {
 			where = " on " + e.connText() + " of " + process
 		}
-		return fmt.Sprintf("fault%s: %s (%s)", where, FaultTexts[e.Fault], e.Fault)
+		return fmt.Sprintf("fault%s: %s (%s)", where, e.Fault.Text(), e.Fault)
 	case BytesLost:
 		direction := "to"
 		if e.ToNode {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/network"
+	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -65,7 +65,7 @@ func SizeOf(scope string, b Bounds) (Size, error) {
 
 	budgets := []Budget{{"nemesis", p.Nemesis.Budget}, {"forged-reply", p.Server.Byzantine.Budget}}
 	for f, n := range p.Net.Budgets {
-		budgets = append(budgets, Budget{network.Fault(f).String(), int(n)})
+		budgets = append(budgets, Budget{fault.Fault(f).String(), int(n)})
 	}
 	return Size{
 		Nodes: p.Nodes, Keys: len(p.Keys), Clients: p.Clients, Calls: p.Callers, Rounds: p.Ops,

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 	"ticketing/sim/server"
@@ -29,7 +30,7 @@ const (
 // violates draws whether fault f strikes now. It returns false unless f is the fault of this run.
 func (s *servers) violates(f AssumptionFault) bool {
 	p := &s.p.Server
-	return p.AssumptionFault == f && !s.healed && s.fault("assumption.violate", p.ViolateProb)
+	return p.AssumptionFault == f && !s.healed && s.fault(fault.BrokenAssumption, p.ViolateProb)
 }
 
 // restoreBackup may rewind the token counter (TokenFromBackup).

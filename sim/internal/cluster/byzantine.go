@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/server"
 )
@@ -37,7 +38,7 @@ const (
 
 // A tampering is one way to tamper with a reply.
 type tampering struct {
-	fault    string
+	fault    fault.Fault
 	send     func(*byzantine)
 	applies  func(*byzantine) bool // nil means always
 	fallback int                   // the entry to use if this one does not apply
@@ -45,34 +46,34 @@ type tampering struct {
 
 // tamperings lists those of wire 0.3. Replay files record the indices.
 var tamperings = [...]tampering{
-	{fault: "byzantine.drop", send: func(*byzantine) {}},
-	tamperRepeat: {fault: "byzantine.repeat", send: (*byzantine).repeat},
-	{fault: "byzantine.owner", send: (*byzantine).otherOwner, applies: (*byzantine).hasOwner, fallback: tamperToken},
-	{fault: "byzantine.key", send: (*byzantine).otherKey},
+	{fault: fault.ByzantineDrop, send: func(*byzantine) {}},
+	tamperRepeat: {fault: fault.ByzantineRepeat, send: (*byzantine).repeat},
+	{fault: fault.ByzantineOwner, send: (*byzantine).otherOwner, applies: (*byzantine).hasOwner, fallback: tamperToken},
+	{fault: fault.ByzantineKey, send: (*byzantine).otherKey},
 	tamperToken: {
-		fault: "byzantine.token", send: (*byzantine).otherToken,
+		fault: fault.ByzantineToken, send: (*byzantine).otherToken,
 		applies: (*byzantine).hasToken, fallback: tamperOp,
 	},
-	tamperOp: {fault: "byzantine.op", send: (*byzantine).otherOp},
-	{fault: "byzantine.unknown-op", send: (*byzantine).unknownOp},
-	{fault: "byzantine.malformed", send: (*byzantine).malformed},
-	{fault: "byzantine.oversized", send: (*byzantine).oversized},
-	{fault: "byzantine.truncated", send: (*byzantine).truncated},
-	{fault: "byzantine.error", send: (*byzantine).errorFirst},
-	{fault: "byzantine.notice", send: (*byzantine).noticeFirst},
-	{fault: "byzantine.foreign-leader", send: (*byzantine).foreignLeader},
-	{fault: "byzantine.odd-frame", send: (*byzantine).oddFrameFirst},
+	tamperOp: {fault: fault.ByzantineOp, send: (*byzantine).otherOp},
+	{fault: fault.ByzantineUnknownOp, send: (*byzantine).unknownOp},
+	{fault: fault.ByzantineMalformed, send: (*byzantine).malformed},
+	{fault: fault.ByzantineOversized, send: (*byzantine).oversized},
+	{fault: fault.ByzantineTruncated, send: (*byzantine).truncated},
+	{fault: fault.ByzantineError, send: (*byzantine).errorFirst},
+	{fault: fault.ByzantineNotice, send: (*byzantine).noticeFirst},
+	{fault: fault.ByzantineForeignLeader, send: (*byzantine).foreignLeader},
+	{fault: fault.ByzantineOddFrame, send: (*byzantine).oddFrameFirst},
 	tamperSharedGrant: {
-		fault: "byzantine.shared-grant", send: (*byzantine).sharedGrant,
+		fault: fault.ByzantineSharedGrant, send: (*byzantine).sharedGrant,
 		applies: (*byzantine).canShare, fallback: tamperRepeat,
 	},
 	{
-		fault: "byzantine.repeated-grant", send: (*byzantine).repeatedGrant,
+		fault: fault.ByzantineRepeatedGrant, send: (*byzantine).repeatedGrant,
 		applies: (*byzantine).answersRelease, fallback: tamperRepeat,
 	},
-	tamperNearMiss: {fault: "byzantine.near-miss", send: (*byzantine).nearMiss},
-	{fault: "byzantine.long-key", send: (*byzantine).longKey},
-	{fault: "byzantine.corrupt", send: (*byzantine).corrupt},
+	tamperNearMiss: {fault: fault.ByzantineNearMiss, send: (*byzantine).nearMiss},
+	{fault: fault.ByzantineLongKey, send: (*byzantine).longKey},
+	{fault: fault.ByzantineCorrupt, send: (*byzantine).corrupt},
 }
 
 func (b *byzantine) hasOwner() bool       { return answersAcquire(b.honest.Op) }
@@ -149,7 +150,7 @@ func oneOf[T any](b *byzantine, name string, options ...T) T {
 	return options[b.choose(name, len(options))]
 }
 
-func (b *byzantine) inject(fault string) { b.servers.inject(b.conn, fault) }
+func (b *byzantine) inject(f fault.Fault) { b.servers.inject(b.conn, f) }
 
 // taint tells the checkers that the tokens and owners in frames are affected by a forgery, so that they do not blame
 // the client for believing it. It also keeps the server from granting those tokens later.

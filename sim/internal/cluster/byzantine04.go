@@ -3,6 +3,7 @@ package cluster
 import (
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
+	"ticketing/model/fault"
 )
 
 // This file has the Byzantine replies of wire 0.4. A forged ID is always far from those in use: one that the client is
@@ -10,23 +11,23 @@ import (
 
 // tamperings04 is like tamperings.
 var tamperings04 = [...]tampering{
-	{fault: "byzantine.drop", send: func(*byzantine) {}},
-	tamperRepeat: {fault: "byzantine.repeat", send: (*byzantine).repeat},
-	{fault: "byzantine.corrupt", send: (*byzantine).otherID},
-	{fault: "byzantine.near-miss", send: (*byzantine).otherKindFirst},
+	{fault: fault.ByzantineDrop, send: func(*byzantine) {}},
+	tamperRepeat: {fault: fault.ByzantineRepeat, send: (*byzantine).repeat},
+	{fault: fault.ByzantineCorrupt, send: (*byzantine).otherID},
+	{fault: fault.ByzantineNearMiss, send: (*byzantine).otherKindFirst},
 	tamperToken: {
-		fault: "byzantine.token", send: (*byzantine).otherToken,
+		fault: fault.ByzantineToken, send: (*byzantine).otherToken,
 		applies: (*byzantine).isGrant, fallback: tamperOp,
 	},
-	tamperOp: {fault: "byzantine.op", send: (*byzantine).otherOp},
-	{fault: "byzantine.unknown-op", send: (*byzantine).unknownOp04},
-	{fault: "byzantine.malformed", send: (*byzantine).wrongLength},
-	{fault: "byzantine.oversized", send: (*byzantine).oversized04},
-	{fault: "byzantine.truncated", send: (*byzantine).truncated},
-	{fault: "byzantine.error", send: (*byzantine).errorFirst04},
-	{fault: "byzantine.notice", send: (*byzantine).noticeFirst04},
-	{fault: "byzantine.foreign-leader", send: (*byzantine).foreignSlot},
-	{fault: "byzantine.odd-frame", send: (*byzantine).zeroFirst},
+	tamperOp: {fault: fault.ByzantineOp, send: (*byzantine).otherOp},
+	{fault: fault.ByzantineUnknownOp, send: (*byzantine).unknownOp04},
+	{fault: fault.ByzantineMalformed, send: (*byzantine).wrongLength},
+	{fault: fault.ByzantineOversized, send: (*byzantine).oversized04},
+	{fault: fault.ByzantineTruncated, send: (*byzantine).truncated},
+	{fault: fault.ByzantineError, send: (*byzantine).errorFirst04},
+	{fault: fault.ByzantineNotice, send: (*byzantine).noticeFirst04},
+	{fault: fault.ByzantineForeignLeader, send: (*byzantine).foreignSlot},
+	{fault: fault.ByzantineOddFrame, send: (*byzantine).zeroFirst},
 }
 
 func (b *byzantine) tamper04() {
@@ -120,7 +121,7 @@ func (b *byzantine) zeroFirst() {
 
 // unsolicited04 sends a grant of the latest token for an unknown ID.
 func (b *byzantine) unsolicited04() {
-	b.inject("byzantine.unsolicited-grant")
+	b.inject(fault.ByzantineUnsolicitedGrant)
 	b.forged = wire.Message{Op: wire.OpGranted, ID: b.farID(1), Token: max(1, b.servers.server.Token)}
 	b.write(wire04.Append(b.out, &b.forged))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -126,7 +127,7 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	if !ok {
 		v := cs.begin(trace.FaultInjected, c)
 		v.Conn = e.Conn
-		v.Fault = "client.no-connection"
+		v.Fault = fault.NoConnection
 		cs.emit()
 		cs.refuse(c, k)
 		return
@@ -136,7 +137,7 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
 	k.conn = conn
 	if cs.servers.silence[node] != notSilent {
-		cs.servers.inject(int32(conn), "server.silent")
+		cs.servers.inject(int32(conn), fault.SilentNode)
 	}
 }
 
@@ -328,7 +329,7 @@ func (cs *clients) emitFaults() {
 			v.Size = f.Lost
 			v.ToNode = f.From == network.Dialer
 		} else {
-			v.Fault = f.Fault.String()
+			v.Fault = f.Fault
 		}
 		cs.dialers[f.Conn].describe(v)
 		cs.emit()

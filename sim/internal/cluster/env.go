@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -123,11 +124,11 @@ func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 }
 
 // fault is like chance, and emits FaultInjected if the result is true.
-func (c component) fault(name string, prob uint16) bool {
-	if !c.chance(name, prob) {
+func (c component) fault(f fault.Fault, prob uint16) bool {
+	if !c.chance(f.String(), prob) {
 		return false
 	}
-	c.begin(trace.FaultInjected).Fault = name
+	c.begin(trace.FaultInjected).Fault = f
 	c.emit()
 	return true
 }

@@ -5,6 +5,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -28,17 +29,17 @@ func (s *servers) silenceNodes() {
 }
 
 // inject emits a fault that affects connection c.
-func (s *servers) inject(c int32, fault string) {
-	s.beginOn(trace.FaultInjected, c).Fault = fault
+func (s *servers) inject(c int32, f fault.Fault) {
+	s.beginOn(trace.FaultInjected, c).Fault = f
 	s.emit()
 }
 
 // faultOn is like chance, and emits a fault of connection c if the result is true.
-func (s *servers) faultOn(c int32, name string, prob uint16) bool {
-	if !s.chance(name, prob) {
+func (s *servers) faultOn(c int32, f fault.Fault, prob uint16) bool {
+	if !s.chance(f.String(), prob) {
 		return false
 	}
-	s.inject(c, name)
+	s.inject(c, f)
 	return true
 }
 
@@ -54,18 +55,18 @@ func (s *servers) accepted(c int32) {
 	switch {
 	case silent == silentAfterChallenge && !s.paused.node(node):
 		s.server.Challenge(c, s.nonce(c))
-	case silent != notSilent, s.faultOn(c, "server.no-challenge", p.NoChallengeProb):
+	case silent != notSilent, s.faultOn(c, fault.NoChallenge, p.NoChallengeProb):
 	case s.paused.node(node): // the kernel accepts, and the challenge waits for the process
 		s.arm(s.slot[lateChallenge]+int(c), Window{})
-	case s.faultOn(c, "server.close-on-accept", p.CloseOnAcceptProb):
+	case s.faultOn(c, fault.CloseOnAccept, p.CloseOnAcceptProb):
 		s.server.Close(c)
-	case s.faultOn(c, "server.bad-challenge", p.BadChallengeProb):
+	case s.faultOn(c, fault.BadChallenge, p.BadChallengeProb):
 		bad := s.dialect.badChallenges
 		s.send(c, bad[s.choose("server.challenge", len(bad))])
-	case s.faultOn(c, "server.late-challenge", p.LateChallengeProb):
+	case s.faultOn(c, fault.LateChallenge, p.LateChallengeProb):
 		s.arm(s.slot[lateChallenge]+int(c), p.ChallengeDelay)
 	default:
-		s.deaf[c] = s.faultOn(c, "server.ignore-input", p.IgnoreInputProb)
+		s.deaf[c] = s.faultOn(c, fault.IgnoreInput, p.IgnoreInputProb)
 		s.challenge(c)
 	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -76,7 +77,7 @@ func (n *nemesis) stepDown() {
 		return
 	}
 
-	n.begin(trace.FaultInjected).Fault = "nemesis.step-down"
+	n.begin(trace.FaultInjected).Fault = fault.StepDown
 	n.emit()
 
 	n.servers.clearLeader()
@@ -114,7 +115,7 @@ func (n *nemesis) resetConn() {
 	sessions := n.servers.server.Sessions
 	c := n.chooseWhere("nemesis.target", len(sessions), func(c int) bool { return sessions[c].Open })
 	if c >= 0 {
-		n.servers.inject(int32(c), "nemesis.reset")
+		n.servers.inject(int32(c), fault.NemesisReset)
 		n.net.Cut(&n.queue, n.src, network.Conn(c))
 	}
 }
@@ -126,7 +127,7 @@ func (n *nemesis) togglePartition() {
 		return
 	}
 
-	n.begin(trace.FaultInjected).Fault = "nemesis.partition"
+	n.begin(trace.FaultInjected).Fault = fault.Partition
 	n.emit()
 
 	node := network.Host(n.anyNode())

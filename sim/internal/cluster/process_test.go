@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -101,7 +102,7 @@ func TestOnlySomeScenariosViolate(t *testing.T) {
 		violated := 0
 		for seed := range uint64(100) {
 			play(c, s, seed, func(e *trace.Event) {
-				if e.Fault == "assumption.violate" {
+				if e.Fault == fault.BrokenAssumption {
 					violated++
 				}
 			})

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
@@ -163,11 +164,11 @@ func (s *servers) Decide(d server.Decision) bool {
 	p := &s.p.Server
 	switch d {
 	case server.RefuseSecret:
-		return s.fault("server.refuse-secret", p.RefuseSecretProb)
+		return s.fault(fault.RefuseSecret, p.RefuseSecretProb)
 	case server.ExpireSecret:
-		return s.fault("server.expire-secret", p.ExpireSecretProb)
+		return s.fault(fault.ExpireSecret, p.ExpireSecretProb)
 	case server.HideLeader:
-		return s.fault("server.hide-leader", p.HideLeaderProb)
+		return s.fault(fault.HideLeader, p.HideLeaderProb)
 	case server.NoticeFirst:
 		return s.chance("server.notice", p.NoticeProb)
 	case server.KeepSession:
@@ -186,7 +187,7 @@ func (s *servers) Decide(d server.Decision) bool {
 		return s.violates(HeldGrantNotFound)
 	case server.MisrouteReply:
 		// On another connection, a request ID would name another request: a forgery that no client can detect.
-		return !s.healed && !p.Wire04 && s.fault("byzantine.misrouted", p.Byzantine.Probability)
+		return !s.healed && !p.Wire04 && s.fault(fault.ByzantineMisrouted, p.Byzantine.Probability)
 	}
 	return false
 }
@@ -216,7 +217,7 @@ func (s *servers) Observe(e *server.Event) {
 		}
 	case server.EventRefused:
 		if s.secretOf(int(s.clients.dialers[e.Conn].client)) != s.names.Secret {
-			s.inject(e.Conn, "client.wrong-secret")
+			s.inject(e.Conn, fault.WrongSecret)
 		}
 	case server.EventMalformed:
 		s.beginOn(trace.MalformedRead, e.Conn)
@@ -276,7 +277,7 @@ func (s *servers) committed(e *server.Event) {
 // Reply sends, drops or tampers with the reply to a committed request.
 func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
 	switch {
-	case s.fault("server.drop-reply", s.p.Server.DropReplyProb):
+	case s.fault(fault.DropReply, s.p.Server.DropReplyProb):
 		s.server.Close(c)
 	case !s.healed && s.chance("server.in-doubt", s.p.Server.InDoubtProb):
 		s.server.Send(c, &wire.Message{Op: wire.OpIndeterminate, ID: m.ID})

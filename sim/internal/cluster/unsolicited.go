@@ -1,6 +1,9 @@
 package cluster
 
-import "ticketing/client/wire"
+import (
+	"ticketing/client/wire"
+	"ticketing/model/fault"
+)
 
 // sendUnsolicited sends a reply that nobody requested.
 func (b *byzantine) sendUnsolicited(conn int32) {
@@ -17,7 +20,7 @@ func (b *byzantine) unsolicited03() {
 		return
 	}
 
-	b.inject("byzantine.unsolicited-grant")
+	b.inject(fault.ByzantineUnsolicitedGrant)
 	key := b.choose("byzantine.key", len(b.p.Keys))
 	b.frame = append(b.frame[:0], b.p.Keys[key]...)
 	b.forged = wire.Message{Op: wire.OpGranted, Key: b.frame}
@@ -91,7 +94,7 @@ func (b *byzantine) recentToken() uint64 {
 
 // sendReleaseReply sends R or N for a recent token, whose release may be in flight, finished or yet to come.
 func (b *byzantine) sendReleaseReply() {
-	b.inject("byzantine.release-reply")
+	b.inject(fault.ByzantineReleaseReply)
 	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
 	b.frame = append(b.frame[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	b.forged.Key = b.frame
@@ -104,7 +107,7 @@ func (b *byzantine) sendReleaseReply() {
 // gets a second answer.
 func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
 	b.conn = conn
-	b.inject("byzantine.false-leader")
+	b.inject(fault.ByzantineFalseLeader)
 	b.forged = *check
 	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)
 	b.taint(&b.forged)

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -32,25 +33,25 @@ func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe fun
 
 // TestFailedHandshakeSendsNoRequest checks that each fault keeps all acquires off the wire while it lasts.
 func TestFailedHandshakeSendsNoRequest(t *testing.T) {
-	for fault, edit := range map[string]func(*cluster.Params){
-		"client.wrong-secret": func(p *cluster.Params) {
+	for f, edit := range map[fault.Fault]func(*cluster.Params){
+		fault.WrongSecret: func(p *cluster.Params) {
 			p.Clients = 1
 			p.WrongSecret = true
 			p.Recovery = false
 		},
-		"server.no-challenge":  func(p *cluster.Params) { p.Server.NoChallengeProb = choice.ProbOne },
-		"server.bad-challenge": func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },
-		"server.late-challenge": func(p *cluster.Params) {
+		fault.NoChallenge:  func(p *cluster.Params) { p.Server.NoChallengeProb = choice.ProbOne },
+		fault.BadChallenge: func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },
+		fault.LateChallenge: func(p *cluster.Params) {
 			p.Server.LateChallengeProb = choice.ProbOne
 			p.Server.ChallengeDelay = cluster.Window{Min: p.HealAt, Max: 2 * p.HealAt}
 		},
 	} {
-		t.Run(fault, func(t *testing.T) {
+		t.Run(f.String(), func(t *testing.T) {
 			injected := false
 			for seed := range uint64(30) {
 				healed := false
 				playCalm(t, seed, edit, func(e *trace.Event) {
-					injected = injected || e.Fault == fault
+					injected = injected || e.Fault == f
 					healed = healed || e.Kind == trace.FaultsEnded
 					require.True(t, healed || e.Frame != wire.OpAcquire, "seed %d: %v", seed, e)
 				})
@@ -68,7 +69,7 @@ func TestSilentNodesSendAtMostAChallenge(t *testing.T) {
 			p.Nodes = 5
 			p.Server.SilentNodes = 2
 		}, func(e *trace.Event) {
-			if e.Fault == "server.silent" {
+			if e.Fault == fault.SilentNode {
 				silent[e.Node] = true
 			}
 			if e.Kind == trace.ReplyWritten && silent[e.Node] {

@@ -4,18 +4,12 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 )
 
-// The probes of faults that a client meets on its connections. They come from the trace, so they suit any client.
-var (
-	probeReorderedReply = probe.New("reordered-reply")
-	probeLostConnection = probe.New("lost-connection")
-	probeFailedWrite    = probe.New("failed-write")
-)
-
-// connections follows the open connections of one client.
+// connections follows the open connections of one client, and counts the faults that it meets there.
 type connections struct {
 	open       []trace.ConnID
 	unanswered []request // oldest first
@@ -50,13 +44,13 @@ func (c *connections) observe(e *trace.Event, counts *probe.Counts) {
 		c.open = append(c.open, e.Conn)
 	case trace.ConnClosed, trace.ConnEnded:
 		if c.remove(e.Conn) && e.Kind == trace.ConnEnded {
-			counts.Hit(probeLostConnection)
+			counts.Hit(fault.LostConnection.Probe())
 		}
 	case trace.ClientCrashed:
 		c.reset()
 	case trace.WriteEnded:
 		if e.Failed && slices.Contains(c.open, e.Conn) {
-			counts.Hit(probeFailedWrite)
+			counts.Hit(fault.FailedWrite.Probe())
 		}
 	case trace.FrameWritten:
 		if r, ok := requestOf(e); ok {
@@ -64,7 +58,7 @@ func (c *connections) observe(e *trace.Event, counts *probe.Counts) {
 		}
 	case trace.ReplyRead:
 		if r, ok := requestOf(e); ok && c.answer(r) {
-			counts.Hit(probeReorderedReply)
+			counts.Hit(fault.ReorderedReply.Probe())
 		} else if !ok && e.ID != 0 { // M, E or I
 			ended := func(r request) bool { return r.conn == e.Conn && r.wireID == e.ID }
 			c.unanswered = slices.DeleteFunc(c.unanswered, ended)

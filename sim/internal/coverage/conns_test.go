@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 )
@@ -30,7 +31,7 @@ func TestFaultsAreCountedPerConnection(t *testing.T) {
 	} {
 		c.observe(&e, &counts)
 	}
-	for _, p := range []probe.Probe{probeReorderedReply, probeFailedWrite, probeLostConnection} {
+	for _, p := range []probe.Probe{fault.ReorderedReply.Probe(), fault.FailedWrite.Probe(), fault.LostConnection.Probe()} {
 		require.EqualValues(t, 1, counts.Hits(p), p)
 	}
 	require.Empty(t, c.unanswered)

@@ -1,10 +1,9 @@
 package coverage
 
 import (
-	"maps"
 	"slices"
-	"strings"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster"
@@ -36,55 +35,43 @@ const (
 
 var stageNames = [numStages]string{"", "unsent", "writing", "sent", "queued", "granted", "releasing"}
 
-// faultKinds names the kinds of event that are faults in themselves. Other faults have their name in Event.Fault.
-var faultKinds = [trace.NumKinds]string{
-	trace.NodeCrashed:   "node-crash",
-	trace.ClientCrashed: "client-crash",
-	trace.ProcessPaused: "pause",
-	trace.ClockJumped:   "clock-jump",
-	trace.ReplyForged:   "byzantine-reply",
-	trace.CancelCalled:  "cancel",
-	trace.CloseCalled:   "close",
+// faultOf returns the fault that e is, if any.
+func faultOf(e *trace.Event) (f fault.Fault, ok bool) {
+	switch e.Kind {
+	case trace.FaultInjected:
+		return e.Fault, true
+	case trace.NodeCrashed:
+		return fault.NodeCrash, true
+	case trace.ClientCrashed:
+		return fault.ClientCrash, true
+	case trace.ProcessPaused:
+		return fault.Pause, true
+	case trace.ClockJumped:
+		return fault.ClockJump, true
+	case trace.ReplyForged:
+		return fault.ByzantineReply, true
+	case trace.CancelCalled:
+		return fault.Cancel, true
+	case trace.CloseCalled:
+		return fault.Close, true
+	}
+	return 0, false
 }
 
-// stagedFaults lists the faults that can hit a request at any stage. Each has one probe for every stage.
-var stagedFaults = [...]string{"net.stall", "net.stall-wrote", "net.short-write", "net.write-error", "net.zero-window",
-	"net.trickle", "net.reset", "net.black-hole", "net.half-open", "net.close-reset", "net.left-over",
-	"nemesis.partition", "nemesis.reset", "nemesis.step-down", "node-crash", "client-crash", "pause", "clock-jump",
-	"byzantine-reply", "cancel", "close"}
-
-// The probes of faults that are not injected directly.
-var (
-	// LeaderChange counts the elections that a node other than the previous leader wins.
-	LeaderChange = probe.New("leader-change")
-	// LeaseExpiry counts the grants that end without a release.
-	LeaseExpiry = probe.New("lease-expiry")
-)
-
-// Both maps are keyed by the name of a fault. The probes in stageProbes start with that of stageUnsent.
-var faultProbes, stageProbes = registerFaults()
-
-func registerFaults() (map[string]probe.Probe, map[string][]probe.Probe) {
-	faults := map[string]probe.Probe{}
-	for _, name := range slices.Sorted(maps.Keys(trace.FaultTexts)) {
-		if !strings.HasPrefix(name, "net.") { // the network counts its own faults
-			faults[name] = probe.New(name)
-		}
-	}
-	for _, name := range faultKinds {
-		if name != "" {
-			faults[name] = probe.New(name)
-		}
-	}
-
-	stages := map[string][]probe.Probe{}
-	for _, name := range stagedFaults {
+// stageProbes has a probe for every stage from stageUnsent on, for the faults that can hit a request at any stage.
+var stageProbes = func() (all [fault.Num][]probe.Probe) {
+	for _, f := range []fault.Fault{
+		fault.Stall, fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Trickle, fault.Reset,
+		fault.BlackHole, fault.HalfOpen, fault.CloseReset, fault.LeftOver, fault.Partition, fault.NemesisReset,
+		fault.StepDown, fault.NodeCrash, fault.ClientCrash, fault.Pause, fault.ClockJump, fault.ByzantineReply,
+		fault.Cancel, fault.Close,
+	} {
 		for _, stage := range stageNames[stageUnsent:] {
-			stages[name] = append(stages[name], probe.New("stage/"+name+"/"+stage))
+			all[f] = append(all[f], probe.New("stage/"+f.String()+"/"+stage))
 		}
 	}
-	return faults, stages
-}
+	return all
+}()
 
 func (l *faultListener) Reset(p *cluster.Params) {
 	n := p.Clients * p.Callers
@@ -98,10 +85,8 @@ func (l *faultListener) Reset(p *cluster.Params) {
 }
 
 func (l *faultListener) Observe(e *trace.Event) {
-	if name := faultKinds[e.Kind]; name != "" {
-		l.fault(name, e.Client)
-	} else if e.Fault != "" {
-		l.fault(e.Fault, e.Client)
+	if f, ok := faultOf(e); ok {
+		l.count(f, e.Client)
 	}
 	if e.Client != trace.None {
 		l.conns[e.Client].observe(e, l.counts)
@@ -112,7 +97,7 @@ func (l *faultListener) Observe(e *trace.Event) {
 		l.elected(e.Node)
 	case trace.LockFreed:
 		if !e.Released {
-			l.counts.Hit(LeaseExpiry)
+			l.counts.Hit(fault.LeaseExpiry.Probe())
 		}
 	case trace.ClientCrashed:
 		clear(l.stages[int(e.Client)*l.callers:][:l.callers])
@@ -140,22 +125,22 @@ func (l *faultListener) elected(node int16) {
 		return
 	}
 	if l.leader != trace.None && l.leader != node {
-		l.counts.Hit(LeaderChange)
+		l.counts.Hit(fault.LeaderChange.Probe())
 	}
 	l.leader = node
 }
 
-// fault counts a fault that affects one client, or all clients if client is trace.None.
-func (l *faultListener) fault(name string, client int16) {
-	if p, ok := faultProbes[name]; ok {
-		l.counts.Hit(p)
+// count counts a fault that affects one client, or all clients if client is trace.None.
+func (l *faultListener) count(f fault.Fault, client int16) {
+	if int(f) >= fault.NumNetwork { // The network counts its own.
+		l.counts.Hit(f.Probe())
 	}
 
 	stages := l.stages
 	if client != trace.None {
 		stages = stages[int(client)*l.callers:][:l.callers]
 	}
-	for i, p := range stageProbes[name] {
+	for i, p := range stageProbes[f] {
 		if slices.Contains(stages, stageUnsent+stage(i)) {
 			l.counts.Hit(p)
 		}

@@ -1,11 +1,11 @@
 package coverage
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
@@ -20,9 +20,9 @@ func TestFaultsAreCounted(t *testing.T) {
 	var counts probe.Counts
 	Attach(c, &counts)
 	zeroHits := counts.Take()
-	happened := map[string]uint64{}
+	happened := map[fault.Fault]uint64{}
 	c.SetTrace(func(e *trace.Event) {
-		if e.Fault != "" {
+		if e.Kind == trace.FaultInjected {
 			happened[e.Fault]++
 		}
 	})
@@ -37,9 +37,9 @@ func TestFaultsAreCounted(t *testing.T) {
 		}
 	}
 	got := counts.Take()
-	for name, n := range happened {
-		if _, staged := zeroHits["stage/"+name+"/sent"]; !staged && !strings.HasPrefix(name, "net.") {
-			require.Equal(t, n, got[name], name)
+	for f, n := range happened {
+		if int(f) >= fault.NumNetwork { // The network may inject a fault in the step that ends a run.
+			require.Equal(t, n, got[f.String()], f)
 		}
 	}
 	require.Positive(t, got["stage/net.reset/queued"])

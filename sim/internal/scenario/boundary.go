@@ -5,7 +5,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
-	"ticketing/network"
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
@@ -196,6 +196,6 @@ func crowd(p *builder) {
 	}
 
 	// Allow one short write, which returns hundreds of requests to the queue.
-	p.Net.Faults[network.FaultShortWrite] = choice.ProbOne / 8
-	p.Net.Budgets[network.FaultShortWrite] = 1
+	p.Net.Faults[fault.ShortWrite] = choice.ProbOne / 8
+	p.Net.Budgets[fault.ShortWrite] = 1
 }

@@ -1,114 +1,84 @@
 package scenario
 
 import (
+	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
 
-// A Fault is a kind of fault whose rate users can set.
-type Fault struct {
-	Name  string // as in the summary of a sweep
-	About string // the event of which the rate is the probability
-
+// An injection says how to give a group of faults the rate that a user has asked for.
+type injection struct {
 	// ways returns the probabilities that inject the fault. A run gives the rate to one of them, and zero to the rest.
 	ways func(*builder) []*uint16
 	on   func(*builder) // creates opportunities for the fault; may be nil
 	off  func(*builder) // removes further causes of the fault; may be nil
 }
 
-const leaderChangeFault = "leader-change"
-
-// Faults lists the faults in the order of the summary.
-var Faults = [...]Fault{
-	{
-		Name:  "reordered-reply",
-		About: "Per commit with several requests pending: a later request overtakes the oldest.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Server.ReorderProb} },
-		on:    overlapRequests,
+var injections = [fault.NumGroups]injection{
+	fault.Reordering: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.ReorderProb} },
+		on:   overlapRequests,
 	},
-	{
-		Name:  "drop",
-		About: "Per message: it is lost in a black hole, in a reset, or in a node that closes instead of replying.",
+	fault.Drops: {
 		ways: func(p *builder) []*uint16 {
-			return append(p.netFaults(network.FaultBlackHole, network.FaultReset), &p.Server.DropReplyProb)
+			return append(p.netFaults(fault.BlackHole, fault.Reset), &p.Server.DropReplyProb)
 		},
 	},
-	{
-		Name:  leaderChangeFault,
-		About: "Per turn: the leader is deposed, and any node may win the election. Needs 2 nodes.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.StepDownProb} },
+	fault.LeaderChanges: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.StepDownProb} },
 		on: func(p *builder) {
 			p.Nodes = max(p.Nodes, 2)
 			ensureTurns(p)
 		},
 	},
-	{
-		Name:  "lease-expiry",
-		About: "Per grant: the holder never releases it.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Workload.ForgetProb} },
-		off:   shortHolds,
+	fault.LeaseExpiries: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Workload.ForgetProb} },
+		off:  shortHolds,
 	},
-	{
-		Name:  "partition",
-		About: "Per turn: a one-way partition between a client and a node starts, or the current one ends.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PartitionProb} },
-		on:    ensureTurns,
+	fault.Partitions: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PartitionProb} },
+		on:   ensureTurns,
 	},
-	{
-		Name:  "lost-connection",
-		About: "Per turn: an open connection is reset.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ResetProb} },
-		on:    ensureTurns,
-		off:   func(p *builder) { p.Net.Faults[network.FaultHalfOpen], p.Server.CloseOnAcceptProb = 0, 0 },
+	fault.LostConnections: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ResetProb} },
+		on:   ensureTurns,
+		off:  func(p *builder) { p.Net.Faults[fault.HalfOpen], p.Server.CloseOnAcceptProb = 0, 0 },
 	},
-	{
-		Name:  "failed-write",
-		About: "Per write of a client: it fails after any number of bytes.",
-		ways:  func(p *builder) []*uint16 { return p.netFaults(network.FaultWriteError) },
-		off:   func(p *builder) { p.Net.Faults[network.FaultShortWrite] = 0 },
+	fault.FailedWrites: {
+		ways: func(p *builder) []*uint16 { return p.netFaults(fault.WriteError) },
+		off:  func(p *builder) { p.Net.Faults[fault.ShortWrite] = 0 },
 	},
-	{
-		Name:  "stall",
-		About: "Per write: it arrives late, returns late, or blocks partway.",
+	fault.Stalls: {
 		ways: func(p *builder) []*uint16 {
-			return p.netFaults(network.FaultStall, network.FaultStallWrote, network.FaultZeroWindow)
+			return p.netFaults(fault.Stall, fault.StallWrote, fault.ZeroWindow)
 		},
 	},
-	{
-		Name:  "crash",
-		About: "Per turn: a node or a client crashes and restarts.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.CrashProb, &p.Nemesis.RestartClientProb} },
-		on:    ensureTurns,
+	fault.Crashes: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.CrashProb, &p.Nemesis.RestartClientProb} },
+		on:   ensureTurns,
 	},
-	{
-		Name:  "pause",
-		About: "Per turn: a node or a client freezes for up to 6 s.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PauseNodeProb, &p.Nemesis.PauseClientProb} },
-		on:    ensureTurns,
+	fault.Pauses: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PauseNodeProb, &p.Nemesis.PauseClientProb} },
+		on:   ensureTurns,
 	},
-	{
-		Name:  "clock-jump",
-		About: "Per turn: the clock of a client jumps, up to 60 s ahead or 5 s back.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ClockJumpProb} },
-		on:    ensureTurns,
+	fault.ClockJumps: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ClockJumpProb} },
+		on:   ensureTurns,
 	},
-	{
-		Name:  "byzantine-fault",
-		About: "Per reply: the server tampers with it.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Server.Byzantine.Probability} },
-		off:   func(p *builder) { p.Server.Byzantine, p.Nemesis.UnsolicitedProb = cluster.ByzantineParams{}, 0 },
+	fault.Byzantine: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.Byzantine.Probability} },
+		off:  func(p *builder) { p.Server.Byzantine, p.Nemesis.UnsolicitedProb = cluster.ByzantineParams{}, 0 },
 	},
-	{
-		Name:  "cancellation",
-		About: "Per acquire: the caller cancels it unless it returns first. Needs a client that can cancel.",
-		ways:  func(p *builder) []*uint16 { return []*uint16{&p.Workload.CancelProb} },
-		off:   func(p *builder) { p.Workload.LateCancelProb, p.Workload.CancelReleaseProb = 0, 0 },
+	fault.Cancellations: {
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Workload.CancelProb} },
+		off:  func(p *builder) { p.Workload.LateCancelProb, p.Workload.CancelReleaseProb = 0, 0 },
 	},
 }
 
-// set replaces the probabilities that the scenario drew for f.
-func (f *Fault) set(p *builder, r rate) {
+// setRate replaces the probabilities that the scenario drew for g.
+func setRate(p *builder, g fault.Group, r rate) {
+	f := &injections[g]
 	ways := f.ways(p)
 	for _, prob := range ways {
 		*prob = 0
@@ -121,15 +91,15 @@ func (f *Fault) set(p *builder, r rate) {
 	}
 
 	if r == rateDrawn {
-		r = oneOf[rate](p, choice.ScenarioPrefix+f.Name+"-rate", rateOne/20, rateOne/5, rateOne/2)
+		r = oneOf[rate](p, choice.ScenarioPrefix+g.String()+"-rate", rateOne/20, rateOne/5, rateOne/2)
 	}
-	*oneOf(p, choice.ScenarioPrefix+f.Name+"-way", ways...) = uint16(r * choice.ProbOne / rateOne)
+	*oneOf(p, choice.ScenarioPrefix+g.String()+"-way", ways...) = uint16(r * choice.ProbOne / rateOne)
 	if f.on != nil {
 		f.on(p)
 	}
 }
 
-func (p *builder) netFaults(faults ...network.Fault) (probs []*uint16) {
+func (p *builder) netFaults(faults ...fault.Fault) (probs []*uint16) {
 	for _, f := range faults {
 		probs = append(probs, &p.Net.Faults[f])
 	}
@@ -150,7 +120,7 @@ func shortHolds(p *builder) {
 	*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
 }
 
-// disableUnnamedFaults turns off the faults that have no entry in Faults, except for the scenario's AssumptionFault.
+// disableUnnamedFaults turns off the faults that belong to no group, except for the scenario's AssumptionFault.
 func disableUnnamedFaults(p *builder) {
 	s, n := p.Server, p.Nemesis
 	p.Server = cluster.ServerParams{

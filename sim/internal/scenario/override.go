@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/model/fault"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -20,7 +21,7 @@ type Overrides struct {
 
 // Validate returns an error if no simulation can satisfy o.
 func (o Overrides) Validate() error {
-	if o.Nodes == 1 && o.Rates[leaderChangeFault] != 0 {
+	if o.Nodes == 1 && o.Rates[fault.LeaderChanges.String()] != 0 {
 		return errors.New("the fault leader-change needs at least 2 nodes")
 	}
 	return cmp.Or(
@@ -46,9 +47,9 @@ func overrideFaults(p *builder) {
 	if othersOff {
 		disableUnnamedFaults(p)
 	}
-	for i := range Faults {
-		if r, ok := p.given.Rates[Faults[i].Name]; ok || othersOff {
-			Faults[i].set(p, r)
+	for g := range fault.Group(fault.NumGroups) {
+		if r, ok := p.given.Rates[g.String()]; ok || othersOff {
+			setRate(p, g, r)
 			p.FirstCall = p.FirstCall && r == 0 // a fault may fail the first call
 		}
 	}

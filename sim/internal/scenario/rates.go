@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"ticketing/model/fault"
 )
 
 // A rate is a probability in ten-thousandths, or rateDrawn.
@@ -18,7 +20,7 @@ const (
 // others stands for every fault that a list does not name.
 const others = "others"
 
-// Rates maps names of [Faults] to the rates that the user gave them.
+// Rates maps names of groups of faults to the rates that the user gave them.
 type Rates map[string]rate
 
 // ParseRates parses a list such as "drop=0.2,leader-change,others=0". A unique prefix can stand for a name. It returns
@@ -47,9 +49,9 @@ func parseItem(item string) (name string, r rate, err error) {
 	}
 	prefix, number, hasRate := strings.Cut(item, "=")
 	var names []string
-	for _, f := range &Faults {
-		if strings.HasPrefix(f.Name, prefix) {
-			names = append(names, f.Name)
+	for g := range fault.Group(fault.NumGroups) {
+		if strings.HasPrefix(g.String(), prefix) {
+			names = append(names, g.String())
 		}
 	}
 	if len(names) != 1 {
@@ -76,13 +78,13 @@ func parseRate(number string) (rate, error) {
 // String returns the one canonical list that [ParseRates] maps to rs.
 func (rs Rates) String() string {
 	var items []string
-	for _, f := range &Faults {
-		switch r, ok := rs[f.Name]; {
+	for g := range fault.Group(fault.NumGroups) {
+		switch r, ok := rs[g.String()]; {
 		case r == rateDrawn:
-			items = append(items, f.Name)
+			items = append(items, g.String())
 		case ok:
 			number := strings.TrimRight(fmt.Sprintf("%d.%04d", r/rateOne, r%rateOne), "0")
-			items = append(items, f.Name+"="+strings.TrimSuffix(number, "."))
+			items = append(items, g.String()+"="+strings.TrimSuffix(number, "."))
 		}
 	}
 	if _, ok := rs[others]; ok {

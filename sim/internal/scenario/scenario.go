@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -209,7 +210,7 @@ func releasesAtOnce(p *builder) {
 	p.Core.MaxWrite = 6*releaseSizeMax - 1
 	p.Core.Grace = 2 * time.Second
 	p.Server.ProposalsMax = 16
-	p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 8
+	p.Net.Faults[fault.StallWrote] = choice.ProbOne / 8
 }
 
 func cancelStorm(p *builder) {
@@ -238,9 +239,9 @@ func clocks(p *builder) {
 
 func halfOpen(p *builder) {
 	swarm(p)
-	for _, f := range [...]network.Fault{network.FaultDialHole, network.FaultStall, network.FaultStallWrote,
-		network.FaultZeroWindow,
-		network.FaultBlackHole, network.FaultHalfOpen, network.FaultSilentCrash, network.FaultLeftOver} {
+	for _, f := range [...]fault.Fault{fault.DialHole, fault.Stall, fault.StallWrote,
+		fault.ZeroWindow,
+		fault.BlackHole, fault.HalfOpen, fault.SilentCrash, fault.LeftOver} {
 		p.Net.Faults[f] = choice.ProbOne / 16
 	}
 	// A notice makes the client repeat its leader check, which may go unanswered too.
@@ -250,7 +251,7 @@ func halfOpen(p *builder) {
 	if p.rarely("scenario.close-with-orphans", 6) {
 		lateGrants(p)
 		p.Callers = 8
-		p.Net.Faults = network.Faults{network.FaultStallWrote: choice.ProbOne / 4}
+		p.Net.Faults = network.Faults{fault.StallWrote: choice.ProbOne / 4}
 		p.Workload.CloseProb = choice.ProbOne / 16
 		p.Workload.Think = window(p.Net.DelayMax, 4*p.Net.DelayMax)
 	}
@@ -276,7 +277,7 @@ func byzantine(p *builder) {
 		p.Server.Byzantine.AfterDigestProb = choice.ProbOne
 		p.Nemesis.CloseClientProb = choice.ProbOne / 64
 		p.Core.MaxClosing = 16
-		p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 4
+		p.Net.Faults[fault.StallWrote] = choice.ProbOne / 4
 		// With a short timeout, some orphans expire while others wait for room.
 		p.Core.LaneTimeout = oneOf(p, "scenario.flood-timeout", p.Core.LaneTimeout, 500*ms)
 	}
@@ -327,9 +328,9 @@ func violating(f cluster.AssumptionFault) func(*builder) {
 		p.Workload.CancelProb = p.probability("scenario.cancel")
 		p.Workload.Hold = window(500*ms, 1500*ms)
 
-		p.Net.Faults[network.FaultWriteError] = choice.ProbOne / 64
-		p.Net.Faults[network.FaultSplit] = choice.ProbOne / 8
-		p.Net.Faults[network.FaultReset] = choice.ProbOne / 128
+		p.Net.Faults[fault.WriteError] = choice.ProbOne / 64
+		p.Net.Faults[fault.Split] = choice.ProbOne / 8
+		p.Net.Faults[fault.Reset] = choice.ProbOne / 128
 		p.Nemesis.Budget = 12
 		p.Nemesis.Every = window(100*ms, time.Second)
 		p.Server.Election = window(ms, 50*ms)
@@ -340,7 +341,7 @@ func violating(f cluster.AssumptionFault) func(*builder) {
 		case cluster.UnfinishedExecuted:
 			p.Nemesis.Budget = 2
 			p.Net.Cuts = 2 // after the first byte or before the last
-			p.Net.Faults[network.FaultShortWrite] = choice.ProbOne / 4
+			p.Net.Faults[fault.ShortWrite] = choice.ProbOne / 4
 		case cluster.GrantAfterDenial, cluster.LeaseNeverEnds, cluster.HeldGrantNotFound:
 			p.Nemesis.Budget = 2 // these need no leader change
 		case cluster.GrantByOldLeader:

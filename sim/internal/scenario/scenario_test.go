@@ -10,8 +10,8 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
-	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -97,7 +97,7 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 	for _, s := range Scopes {
 		p := s.Draw(&choice.Replay{}, core.Default)
 		for f, prob := range p.Net.Faults {
-			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, network.Fault(f))
+			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, fault.Fault(f))
 		}
 		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
 		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)

@@ -3,6 +3,7 @@ package scenario
 import (
 	"time"
 
+	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
 )
@@ -97,7 +98,7 @@ func quickRedial(p *builder) {
 }
 
 // once allows each of the faults to occur at most once.
-func once(p *builder, faults ...network.Fault) {
+func once(p *builder, faults ...fault.Fault) {
 	for _, f := range faults {
 		p.Net.Faults[f] = enabled
 		p.Net.Budgets[f] = 1
@@ -127,7 +128,7 @@ func leaseExpiry(p *builder) {
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
 	p.Workload.Hold = window(0, 1200*ms) // ends before or after the lease
-	once(p, network.FaultReset)
+	once(p, fault.Reset)
 }
 
 func closeAnyTime(p *builder) {
@@ -137,7 +138,7 @@ func closeAnyTime(p *builder) {
 	p.Nemesis.Budget = 1
 	p.Nemesis.Every = window(0, time.Minute) // outlasts the workload
 	p.Nemesis.CloseClientProb = enabled
-	once(p, network.FaultReset, network.FaultLeftOver)
+	once(p, fault.Reset, fault.LeftOver)
 }
 
 func partialWrite(p *builder) {
@@ -147,7 +148,7 @@ func partialWrite(p *builder) {
 	p.Net.Cuts = 3
 	p.Nemesis.Budget = 1
 	p.Nemesis.StepDownProb = enabled
-	once(p, network.FaultShortWrite, network.FaultWriteError)
+	once(p, fault.ShortWrite, fault.WriteError)
 }
 
 func handshake(p *builder) {
@@ -170,7 +171,7 @@ func orphan(p *builder) {
 	bounded(p, 2)
 	p.Workload.DeadlineProb = enabled
 	p.Workload.Hold = window(100*ms, 110*ms) // ends after the deadline, but within the wait
-	once(p, network.FaultReset)
+	once(p, fault.Reset)
 }
 
 func forgedReply(p *builder) {
@@ -189,7 +190,7 @@ func oneConnection(p *builder) {
 	p.Core.WriteStall = 1750 * ms
 	p.Core.ConnectTimeout = 2 * time.Second
 	p.Core.Backoff = equalBackoffs(800*ms, 800*ms)
-	once(p, network.FaultReset, network.FaultShortWrite, network.FaultWriteError, network.FaultZeroWindow)
+	once(p, fault.Reset, fault.ShortWrite, fault.WriteError, fault.ZeroWindow)
 }
 
 func leaderChange(p *builder) {
@@ -205,7 +206,7 @@ func leaderChanges(p *builder) {
 	leaderChange(p)
 	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
 	p.Nemesis.Budget = 2
-	once(p, network.FaultReset)
+	once(p, fault.Reset)
 }
 
 func lateGrant(p *builder) {
@@ -215,7 +216,7 @@ func lateGrant(p *builder) {
 	p.Workload.CancelReleaseProb = enabled
 	p.Nemesis.Budget = 1
 	p.Nemesis.UnsolicitedProb = enabled
-	once(p, network.FaultStall, network.FaultLeftOver)
+	once(p, fault.Stall, fault.LeftOver)
 }
 
 func replies(p *builder) {
@@ -244,7 +245,7 @@ func notices(p *builder) {
 	p.Workload.CancelProb = enabled
 	p.Nemesis.Budget = 2
 	p.Nemesis.NoticeProb = enabled
-	once(p, network.FaultReset)
+	once(p, fault.Reset)
 }
 
 func deadlines(p *builder) {
@@ -253,7 +254,7 @@ func deadlines(p *builder) {
 	p.Workload.ForgetProb = enabled
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
-	once(p, network.FaultReset)
+	once(p, fault.Reset)
 }
 
 func reconnects(p *builder) {
@@ -262,6 +263,6 @@ func reconnects(p *builder) {
 	p.Server.NoChallengeProb = enabled
 	p.Server.RefuseSecretProb = enabled
 	p.Core.DialTimeout = 400 * ms
-	p.Net.Faults[network.FaultReset] = enabled
-	p.Net.Budgets[network.FaultReset] = 3
+	p.Net.Faults[fault.Reset] = enabled
+	p.Net.Budgets[fault.Reset] = 3
 }

@@ -25,7 +25,7 @@ func (f *finder) observe(e *trace.Event) {
 	case trace.OutcomeReached:
 		name = e.Outcome.String()
 	case trace.FaultInjected:
-		name = e.Fault
+		name = e.Fault.String()
 	}
 	if len(f.missing) > 0 && f.missing[0] == name {
 		f.missing = f.missing[1:]

@@ -3,6 +3,7 @@ package scenario
 import (
 	"time"
 
+	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -116,9 +117,9 @@ func swarm(p *builder) {
 }
 
 // networkLabels holds the name of the draw that sets the probability of each network fault.
-var networkLabels = func() (names [network.NumFaults]string) {
+var networkLabels = func() (names [fault.NumNetwork]string) {
 	for f := range names {
-		names[f] = choice.ScenarioPrefix + network.Fault(f).String()
+		names[f] = choice.ScenarioPrefix + fault.Fault(f).String()
 	}
 	return names
 }()
@@ -129,12 +130,12 @@ func networkFaults(p *builder) {
 	}
 
 	// These faults end a connection or a request. At a high probability the run would make no progress.
-	for _, f := range [...]network.Fault{network.FaultRefuse, network.FaultDialHole, network.FaultStall,
-		network.FaultStallWrote, network.FaultShortWrite, network.FaultWriteError, network.FaultZeroWindow,
-		network.FaultReset, network.FaultBlackHole, network.FaultHalfOpen} {
+	for _, f := range [...]fault.Fault{fault.Refuse, fault.DialHole, fault.Stall,
+		fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow,
+		fault.Reset, fault.BlackHole, fault.HalfOpen} {
 		p.Net.Faults[f] /= 4
 	}
-	p.Net.Faults[network.FaultTrickle] /= 16
+	p.Net.Faults[fault.Trickle] /= 16
 }
 
 func workloadFaults(p *builder) {

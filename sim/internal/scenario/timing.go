@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ticketing/client/demux"
-	"ticketing/network"
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 )
 
@@ -18,11 +18,11 @@ func timingFaults(p *builder) {
 
 	if p.rarely("scenario.slow-ends", 5) {
 		// Several connections are closing while the next ones work.
-		p.Net.Faults[network.FaultLinger] = choice.ProbOne / 2
+		p.Net.Faults[fault.Linger] = choice.ProbOne / 2
 		p.Core.MaxClosing = oneOf(p, "scenario.many-closing", 3, 6)
 		p.Core.Backoff = shortBackoffs
 		p.Core.DialTimeout = oneOf(p, "scenario.short-dial", p.Core.DialTimeout, 50*ms)
-		p.Net.Faults[network.FaultLateOpen] = choice.ProbOne / 2
+		p.Net.Faults[fault.LateOpen] = choice.ProbOne / 2
 		p.Server.GreetingProb = choice.ProbOne / 2
 	}
 	if p.rarely("scenario.late-grants", 10) {
@@ -45,8 +45,8 @@ func lateGrants(p *builder) {
 	w.DeadlineQuarters = 1
 	w.CloseProb = choice.ProbOne / 64
 	p.Keys = keyNames[:]
-	p.Net.Faults[network.FaultStallWrote] = choice.ProbOne / 16
-	p.Net.Faults[network.FaultReset] = choice.ProbOne / 32
+	p.Net.Faults[fault.StallWrote] = choice.ProbOne / 16
+	p.Net.Faults[fault.Reset] = choice.ProbOne / 32
 }
 
 // longOutage leaves the cluster without a leader for two minutes. The nodes reject the client in the same way each

@@ -3,9 +3,9 @@ package timeline
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 )
@@ -91,12 +91,12 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	n := r.index.inStep(r.index.commit(e))
 	if n == 0 {
 		// Without a commit, a well-formed reply is honest unless it is the first one after a Byzantine fault.
-		fault := r.index.inStep(c.lastFault)
-		forged := fault > 0 && strings.HasPrefix(r.event(fault).Fault, "byzantine.") && !r.replied[fault]
+		last := r.index.inStep(c.lastFault)
+		forged := last > 0 && r.event(last).raw.Fault.In(fault.Byzantine) && !r.replied[last]
 		if e.Frame != wire.OpNone && !forged {
 			return ""
 		}
-		r.replied[fault] = true
+		r.replied[last] = true
 		return "forged"
 	}
 

@@ -259,7 +259,6 @@ func (v *Event) setFields(e *trace.Event) {
 	v.Node = hostName(e.Node)
 	v.Lease = e.Lease
 	v.Wait = e.Wait
-	v.Fault = e.Fault
 	if e.Op != 0 && e.Op != trace.CloseOp {
 		caller, _ := trace.CallerOf(e.Op)
 		v.Caller = strconv.Itoa(caller)
@@ -283,6 +282,8 @@ func (v *Event) setFields(e *trace.Event) {
 		}
 	case trace.ConnClosed:
 		v.Reason = e.Reason.String()
+	case trace.FaultInjected:
+		v.Fault = e.Fault.String()
 	case trace.NodeCrashed, trace.ClientCrashed, trace.ProcessPaused, trace.ProcessResumed, trace.ClockJumped,
 		trace.BytesLost:
 		v.Fault = v.Kind
