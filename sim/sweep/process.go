@@ -17,6 +17,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/tail"
 )
 
 const (
@@ -24,7 +25,6 @@ const (
 	workerReady   = "ticketing: the worker is ready\n" // ends what a worker process prints before it calls Isolate
 	messagePrefix = "\x00ticketing:"                   // starts each tick and each reply
 	attemptsMax   = 3                                  // for a job whose process is killed from outside
-	stderrMax     = 128 << 10                          // bytes; enough for the stack dump of a crash
 )
 
 // ErrWorker means that a worker process could not be started, or ended for a reason that no seed reproduces.
@@ -95,7 +95,7 @@ type process struct {
 	cmd     *exec.Cmd // nil unless the process is running
 	jobs    *gob.Encoder
 	replies *bufio.Reader
-	stderr  tail
+	stderr  tail.Buffer
 }
 
 // newProcess returns a process for a, or nil if a does not come from Isolate.
@@ -212,16 +212,6 @@ func (p *process) stop() {
 		_ = p.cmd.Wait()
 		p.cmd = nil
 	}
-}
-
-// A tail keeps the last stderrMax bytes that are written to it.
-type tail []byte
-
-// Write implements io.Writer.
-func (t *tail) Write(p []byte) (int, error) {
-	all := append(*t, p...)
-	*t = all[max(0, len(all)-stderrMax):]
-	return len(p), nil
 }
 
 // fingerprint is sim.Fingerprint, or 0 if the core crashes in one of the runs from which that is computed. Those runs

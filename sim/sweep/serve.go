@@ -15,6 +15,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/internal/tail"
 	"ticketing/sim/replay"
 )
 
@@ -141,7 +142,7 @@ func enforceLimits(progress *atomic.Uint64) {
 		last, lastHeap    uint64
 		cpu               time.Duration
 		stalled, inClient time.Duration
-		dump              = make([]byte, stderrMax)
+		dump              = make([]byte, tail.Size)
 	)
 	for range time.Tick(pollInterval) {
 		used := cpuTime() - cpu

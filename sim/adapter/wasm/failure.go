@@ -9,12 +9,11 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/internal/tail"
 )
 
-const (
-	outputMax = 64 << 10 // bytes of a guest's output that are kept
-	linesMax  = 40       // lines of it in a failure
-)
+// linesMax is how many lines of a guest's output a failure quotes.
+const linesMax = 40
 
 // errBusy aborts a step that does too much without blocking.
 var errBusy = errors.New("too many actions in one step")
@@ -26,15 +25,6 @@ func (s exitStatus) Error() string {
 	return fmt.Sprintf("the program exited with status %d", uint32(s))
 }
 
-// output is the end of what a guest has written to its standard output and standard error.
-type output []byte
-
-func (o *output) Write(p []byte) (int, error) {
-	*o = append(*o, p...)
-	*o = (*o)[max(0, len(*o)-outputMax):]
-	return len(p), nil
-}
-
 // Patterns in what the Go runtime prints.
 var (
 	reportStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ \[)`)
@@ -42,9 +32,9 @@ var (
 	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.|ticketing/sim/adapter/wasm/guest\.)`)
 )
 
-// notes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts each
-// stack frame on one line, and omits those of the runtime.
-func (o output) notes() []string {
+// outputNotes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts
+// each stack frame on one line, and omits those of the runtime.
+func outputNotes(o tail.Buffer) []string {
 	log, report := string(o), ""
 	if at := reportStart.FindIndex(o); at != nil {
 		log, report = log[:at[0]], log[at[0]:]
@@ -66,8 +56,8 @@ func (o output) notes() []string {
 	return notes
 }
 
-// site returns the innermost function outside the runtime and package guest in the first stack trace, or "".
-func (o output) site() string {
+// crashSite returns the innermost function outside the runtime and package guest in the first stack trace, or "".
+func crashSite(o tail.Buffer) string {
 	for _, match := range stackFrame.FindAllSubmatch(o, -1) {
 		if !runtimeFunc.Match(match[1]) {
 			return string(match[1])
@@ -82,8 +72,8 @@ func lines(text string) []string {
 }
 
 // crashFailure describes a call into the guest that ended with err.
-func crashFailure(err error, o output) *trace.Failure {
-	f := &trace.Failure{Property: adapter.PropertyPanic, Site: o.site(), Notes: o.notes()}
+func crashFailure(err error, o tail.Buffer) *trace.Failure {
+	f := &trace.Failure{Property: adapter.PropertyPanic, Site: crashSite(o), Notes: outputNotes(o)}
 	if !reportStart.Match(o) {
 		if status, ok := errors.AsType[exitStatus](err); ok {
 			err = status
@@ -97,10 +87,10 @@ func crashFailure(err error, o output) *trace.Failure {
 var wasmFrame = regexp.MustCompile(`(?m)^\t\.(\S+\.\S+)\(`)
 
 // hangFailure describes a call into the guest that was aborted with err because it did not end.
-func hangFailure(err error, o output) *trace.Failure {
+func hangFailure(err error, o tail.Buffer) *trace.Failure {
 	notes := []string{"endless loop: the client keeps running without waiting for a timer or the network"}
 	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {
 		notes = append(notes, "  at "+match[1])
 	}
-	return &trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: append(notes, o.notes()...)}
+	return &trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: append(notes, outputNotes(o)...)}
 }

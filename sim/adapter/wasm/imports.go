@@ -112,7 +112,7 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		if err := json.Unmarshal(data, f); err != nil {
 			return err
 		}
-		f.Notes = append(f.Notes, m.output.notes()...)
+		f.Notes = append(f.Notes, outputNotes(m.output)...)
 		return f
 	}
 	return fmt.Errorf("the client does not start: %s", data)

@@ -16,6 +16,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
+	"ticketing/sim/internal/tail"
 )
 
 // runtimeEnv configures the guest's runtime. Most runs end before their garbage matters. Stacks must not shrink,
@@ -36,7 +37,7 @@ type machine struct {
 	sleep     trace.Time // from now to its next timer, or trace.Never
 	random    rand.ChaCha8
 	scheduler scheduler
-	output    output
+	output    tail.Buffer    // standard output and standard error
 	finding   *trace.Failure // the first that the guest reported
 
 	// The state of the step.

@@ -3,22 +3,21 @@ package child
 import (
 	"bytes"
 	"fmt"
+
+	"ticketing/sim/internal/tail"
 )
 
 const (
-	stdoutMax  = 1 << 20  // bytes in one step or line
-	stderrMax  = 16 << 20 // bytes in one step
-	stderrKept = 4096
+	stdoutMax = 1 << 20  // bytes in one step or line
+	stderrMax = 16 << 20 // bytes in one step
 )
 
 // A console collects what a process prints.
 type console struct {
 	stdout     []byte // not yet taken
-	stderr     []byte // only the tail
-	stderrSize int    // bytes in this step
+	stderr     tail.Buffer
+	stderrSize int // bytes in this step
 }
-
-func tail(text []byte) []byte { return text[max(0, len(text)-stderrKept):] }
 
 func (c *console) addStdout(text []byte) error {
 	if len(c.stdout)+len(text) > stdoutMax {
@@ -30,7 +29,7 @@ func (c *console) addStdout(text []byte) error {
 }
 
 func (c *console) addStderr(text []byte) error {
-	c.stderr = tail(append(c.stderr, text...))
+	c.stderr.Write(text)
 	if c.stderrSize += len(text); c.stderrSize > stderrMax {
 		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stderr at once", stderrMax>>20)}
 	}

@@ -84,7 +84,7 @@ func compile(ctx context.Context, path string) error {
 	case lacksGlibc(ctx, compiler):
 		return &Error{Kind: ErrUnsupported, Detail: "the compiler uses another C library"}
 	default:
-		return &Error{Kind: ErrNoCompiler, Detail: err.Error(), Stderr: string(tail(output))}
+		return &Error{Kind: ErrNoCompiler, Detail: err.Error(), Stderr: string(output)}
 	}
 }
 

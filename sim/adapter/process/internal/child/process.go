@@ -102,7 +102,7 @@ func (p *Process) Deadline() trace.Time { return p.deadline }
 // Pid returns the ID of the simulated process, which may be a descendant of the command.
 func (p *Process) Pid() int { return p.pid }
 
-// Stderr returns the last few kilobytes that the process wrote there.
+// Stderr returns the end of what the process wrote there.
 func (p *Process) Stderr() string { return string(p.console.stderr) }
 
 // Close kills the process and its descendants. It may be called more than once, and returns nil.
