@@ -43,7 +43,7 @@ func render(effects []demux.Effect) string {
 }
 
 // check replays the inputs on a fresh core, which must produce the same effects. It also checks that the I/O loop kept
-// the driver's contract.
+// the I/O loop's contract.
 func (r *recorder) check(t *testing.T, o demux.Options) {
 	core, err := demux.New(o)
 	require.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 )
 
 // A loop is the I/O loop that drives the core: it waits for an event, steps the core, and performs the effects. It
-// fulfils the driver's contract of package demux and makes no protocol decisions.
+// fulfils the contract of demux.Core and makes no protocol decisions.
 type loop struct {
 	// These fields are immutable.
 	opts   demux.Options // the core's options, without the secret

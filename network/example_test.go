@@ -3,6 +3,7 @@ package network_test
 import (
 	"fmt"
 
+	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -13,7 +14,7 @@ func Example() {
 	const client, server = 0, 1
 
 	var net network.Net
-	net.Reset(network.Options{Faults: network.Faults{network.FaultTrickle: choice.ProbOne}}, 0)
+	net.Reset(network.Options{Faults: network.Faults{fault.Trickle: choice.ProbOne}}, 0)
 	net.SetListening(server, true)
 
 	var q clock.Queue

@@ -14,8 +14,8 @@ type change struct {
 	name  string
 	from  demux.Outcome
 	apply func(*demux.Effect)
-	// The invariants detect the change in most runs if byInvariants is set, and the linearizability checker in some runs
-	// if byHistory is set.
+	// The invariants detect the change in most runs if byInvariants is set, and the linearizability checker in some
+	// runs if byHistory is set.
 	byInvariants, byHistory bool
 }
 

@@ -106,7 +106,7 @@ var properties = []checker.Property{
 		Title:     "The client left something running after it was closed.",
 	},
 	{
-		ID:        adapter.PropertyDriver,
+		ID:        adapter.PropertyIOLoop,
 		Statement: "The I/O loop feeds the core every event once, in order and in time, and performs its effects.",
 		Rules:     []string{"sent-per-frame", "generations"},
 		Title:     "The I/O loop broke its contract with the core.",

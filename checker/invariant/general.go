@@ -65,7 +65,8 @@ func (c *client) returnLimit(e *trace.Event) trace.Time {
 func (c *client) checkReturnsInTime(k *call) {
 	c.exercise(rule.Returns)
 	if c.slow > k.limit && !k.suspect {
-		c.fail(rule.Returns, k.called(), "that is %s later than the client's declared limit", trace.Span(c.slow-k.limit))
+		c.fail(rule.Returns, k.called(),
+			"that is %s later than the client's declared limit", trace.Span(c.slow-k.limit))
 	}
 }
 
@@ -119,6 +120,7 @@ func (c *client) checkRecovers(e *trace.Event, k *call) {
 	case first:
 		c.fail(rule.Recovers, k.called(), "the lock was free and the leader was reachable")
 	case k.recovery == 1:
-		c.fail(rule.Recovers, some(trace.FaultsEnded), "the faults have stopped, yet every try to get this free lock failed")
+		c.fail(rule.Recovers, some(trace.FaultsEnded),
+			"the faults have stopped, yet every try to get this free lock failed")
 	}
 }

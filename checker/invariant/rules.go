@@ -252,7 +252,8 @@ func (c *client) checkBackoff(e *trace.Event, n *conn) {
 func (c *client) checkBackedOff(e *trace.Event) {
 	for node, end := range c.refusals {
 		if c.fast < end && !c.redundant && (node == int(e.Node) || !c.config.Traits.EveryNode) {
-			c.fail(rule.Backoff, some(trace.ReplyRead), "the back-off after the error from node %d lasts at least %v longer",
+			c.fail(rule.Backoff, some(trace.ReplyRead),
+				"the back-off after the error from node %d lasts at least %v longer",
 				node, end-c.fast)
 		}
 	}
@@ -269,7 +270,8 @@ func (c *client) checkFatal(n *conn) {
 // checkWellFormed forbids the client to write such a frame itself.
 func (c *client) checkWellFormed(e *trace.Event, n *conn) {
 	if e.Frame == wire.OpNone && !n.spoiled {
-		c.fail(rule.Fatal, some(trace.ConnOpened), "a client writes the digest of the challenge, then only valid requests")
+		c.fail(rule.Fatal, some(trace.ConnOpened),
+			"a client writes the digest of the challenge, then only valid requests")
 	}
 }
 

@@ -109,7 +109,7 @@ func New(o Options) *Server {
 	}
 	s.stalls = make([]Stall, len(s.Addrs))
 
-	s.state.Driver = (*driver)(s)
+	s.state.Host = (*host)(s)
 	s.state.Reset(&server.Options{
 		Addrs:         s.Addrs,
 		Secret:        o.Secret,

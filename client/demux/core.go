@@ -4,8 +4,8 @@ import "ticketing/client/wire"
 
 //go:generate go tool stringer -type=Outcome,Cause,Reason -linecomment -output=enum_string.go
 
-// Time is an instant on the client's monotonic clock, in nanoseconds since an origin that the driver chooses before the
-// first step. Step clamps it so that it is never negative and never decreases (rule clock).
+// Time is an instant on the client's monotonic clock, in nanoseconds since an origin that the I/O loop chooses before
+// the first step. Step clamps it so that it is never negative and never decreases (rule clock).
 type Time int64
 
 // Never is the Deadline of a core that has no timer running.
@@ -14,7 +14,7 @@ const Never Time = 1<<63 - 1
 // MaxMillis is the maximum wait or lease of an acquire, in milliseconds (rule seconds).
 const MaxMillis = wire.MaxSeconds * 1000
 
-// OpID identifies an operation. The driver chooses it; it must be nonzero and unique among unsettled operations.
+// OpID identifies an operation. The I/O loop chooses it; it must be nonzero and unique among unsettled operations.
 type OpID uint64
 
 // Generation identifies a connection. A core numbers its dials consecutively from Options.First + 1, and every input
@@ -38,7 +38,7 @@ const (
 	InputTick               // no field: time passed
 )
 
-// Input is one event that a driver feeds to a Core.
+// Input is one event that an I/O loop feeds to a Core.
 type Input struct {
 	Kind     InputKind
 	Failed   bool // the write ended with an error
@@ -65,7 +65,7 @@ const (
 	EffectComplete            // Op, Outcome and the fields of that outcome: the operation is settled
 )
 
-// Effect is one instruction to the driver. The driver performs effects in order.
+// Effect is one instruction to the I/O loop. The loop performs effects in order.
 type Effect struct {
 	Kind    EffectKind
 	Outcome Outcome
@@ -167,7 +167,7 @@ const NumReasons = int(ReasonLost) + 1
 // Core is a client's protocol logic as a deterministic state machine. [Machine] is the production implementation; a
 // simulation can run any other.
 //
-// The driver of a Core must:
+// The I/O loop of a Core must:
 //
 //  1. Pass events to Step one at a time, each with the time at which it happened.
 //  2. Perform the effects in order before the next Step, which reuses their slice.
@@ -185,8 +185,8 @@ type Core interface {
 	Step(now Time, in *Input) []Effect
 	// Deadline returns the time at which the core next needs an InputTick, or Never.
 	Deadline() Time
-	// AcquireOf returns the unsettled acquire that owner identifies on the wire, or 0 if there is none. It lets a
-	// driver attribute the requests in a write to their callers without knowing how owners are formed.
+	// AcquireOf returns the unsettled acquire that owner identifies on the wire, or 0 if there is none. It lets an
+	// I/O loop attribute the requests in a write to their callers without knowing how owners are formed.
 	AcquireOf(owner uint64) OpID
 	// CopyFrom makes the receiver a deep copy of src, reusing its own memory. src must have the same concrete type and
 	// options.

@@ -2,13 +2,13 @@
 // matches replies to requests, decides when to close a connection and when to dial the next, and determines the
 // outcome of each operation.
 //
-// The package does no I/O and reads no clock. A driver, either the I/O loop of package client or a simulation, feeds
-// it inputs and performs its effects; [Core] lists the driver's duties. Comments cite the rules of client/PROTOCOL.md
-// by ID, and testdata/rules has a worked example of each rule.
+// The package does no I/O and reads no clock. An I/O loop, either that of package client or a simulation, feeds it
+// inputs and performs its effects; [Core] says what the loop must do. Comments cite the rules of client/PROTOCOL.md by
+// ID, and testdata/rules has a worked example of each rule.
 //
 // # Terms
 //
-//   - A request is queued until it is handed to the driver in an [EffectWrite], writing until the matching
+//   - A request is queued until it is handed to the I/O loop in an [EffectWrite], writing until the matching
 //     [InputWrote], and sent if the transport accepted at least one of its bytes. It is settled once its outcome has
 //     been reported.
 //   - A connection is proven once its first leader check has been answered. It is ready, and carries requests, from

@@ -99,7 +99,7 @@ func TestEncodingDistinguishesStates(t *testing.T) {
 	seen := map[string]int{}
 	clone := new(Machine)
 	for seed := range uint64(60) {
-		d := newDriver(t, variedOptions(seed), splitmix(seed))
+		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		for i := 0; i < 200 && !d.ended; i++ {
 			d.step()
 			state := d.m.AppendState(d.m.now, nil)

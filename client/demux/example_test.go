@@ -8,7 +8,7 @@ import (
 	"ticketing/client/wire"
 )
 
-// This example plays both the driver and the server for one acquire.
+// This example plays both the I/O loop and the server for one acquire.
 func Example() {
 	addrs := []string{"node1:5225"}
 	m, err := demux.New(demux.Options{Addrs: addrs, Secret: "secret", OwnerBase: 100})

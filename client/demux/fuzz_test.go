@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzSteps runs the random driver, drawing its choices from the fuzzer's bytes.
+// FuzzSteps runs the randomLoop, drawing its choices from the fuzzer's bytes.
 func FuzzSteps(f *testing.F) {
 	for seed := range uint64(8) {
 		choose := splitmix(seed)
@@ -29,7 +29,7 @@ func FuzzSteps(f *testing.F) {
 			}
 			return v % n
 		}
-		d := newDriver(t, variedOptions(uint64(choose(60))), choose)
+		d := newRandomLoop(t, variedOptions(uint64(choose(60))), choose)
 		for at < len(script) && !d.ended {
 			d.step()
 		}

@@ -77,7 +77,7 @@ func (m *Machine) Reset(o Options) {
 // Step handles one input and returns the effects to perform, which are valid until the next Step. It ignores inputs
 // that the current state does not allow.
 //
-// Step panics if the driver violates its contract with an unknown input kind, arguments that CheckAcquire or
+// Step panics if the I/O loop violates its contract with an unknown input kind, arguments that CheckAcquire or
 // CheckRelease reject, or a new OpID that is zero or still in use.
 func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.effects = m.effects[:0]
@@ -177,7 +177,7 @@ func CheckRelease(key string, token uint64) error {
 	return wire.CheckKey(key)
 }
 
-// mustBeValid panics on an error, because validating arguments is the driver's job.
+// mustBeValid panics on an error, because validating arguments is the I/O loop's job.
 func mustBeValid(err error) {
 	if err != nil {
 		panic(err)

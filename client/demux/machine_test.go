@@ -59,7 +59,7 @@ func TestSecretIsNotPrinted(t *testing.T) {
 }
 
 func TestResetEqualsNew(t *testing.T) {
-	d := newDriver(t, variedOptions(3), splitmix(3))
+	d := newRandomLoop(t, variedOptions(3), splitmix(3))
 	for range 300 {
 		d.step()
 	}

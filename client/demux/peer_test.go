@@ -8,7 +8,7 @@ import (
 )
 
 // peerBytes generates one read from the peer: correct replies, forged replies and garbage.
-func (d *driver) peerBytes(l *link) []byte {
+func (d *randomLoop) peerBytes(l *link) []byte {
 	if !l.challenged && d.choose(16) != 1 {
 		l.challenged = true
 		return encode("challenge nonce")
@@ -28,7 +28,7 @@ func (d *driver) peerBytes(l *link) []byte {
 	return out
 }
 
-func (d *driver) peerFrame(l *link) []byte {
+func (d *randomLoop) peerFrame(l *link) []byte {
 	switch d.choose(32) {
 	case 1:
 		return encode(fmt.Sprintf("moved n%d:1", 1+d.choose(4)))
@@ -53,7 +53,7 @@ func (d *driver) peerFrame(l *link) []byte {
 }
 
 // reply answers a randomly chosen request that the peer has read. It may answer the same one again later.
-func (d *driver) reply(l *link) []byte {
+func (d *randomLoop) reply(l *link) []byte {
 	if len(l.received) == 0 {
 		return encode("keep-alive")
 	}

@@ -28,14 +28,14 @@ func texts(effects []Effect, newest Generation) (out []string) {
 
 // A clone behaves like its original, even if it was copied into a used Machine.
 func TestCloneBehavesLikeOriginal(t *testing.T) {
-	used := newDriver(t, smallOptions(), splitmix(99))
+	used := newRandomLoop(t, smallOptions(), splitmix(99))
 	for range 300 {
 		used.step()
 	}
 	clone := used.m
 	for seed := range uint64(150) {
 		choose := splitmix(seed + 1000)
-		d := newDriver(t, variedOptions(seed), choose)
+		d := newRandomLoop(t, variedOptions(seed), choose)
 		d.observe = func(now Time, in *Input, effects []Effect) {
 			want := texts(effects, 0)
 			require.Equal(t, want, texts(clone.Step(now, in), 0))
@@ -56,7 +56,7 @@ func TestCloneBehavesLikeOriginal(t *testing.T) {
 // A clone and its original share no mutable memory.
 func TestCloneSharesNoMemory(t *testing.T) {
 	for seed := range uint64(50) {
-		d := newDriver(t, variedOptions(seed), splitmix(seed))
+		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		for range 100 {
 			d.step()
 		}
@@ -77,7 +77,7 @@ func TestEncodingIsCanonical(t *testing.T) {
 	const shift = 12345 * Time(time.Second)
 	shifted := new(Machine)
 	for seed := range uint64(100) {
-		d := newDriver(t, variedOptions(seed), splitmix(seed))
+		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		shifted.Reset(variedOptions(seed))
 		d.observe = func(now Time, in *Input, effects []Effect) {
 			moved := *in
@@ -102,7 +102,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	merged := 0
 	scratch := new(Machine)
 	for seed := range uint64(400) {
-		d := newDriver(t, o, splitmix(seed))
+		d := newRandomLoop(t, o, splitmix(seed))
 		d.nextOp = 10
 		for i := 0; i < 20 && !d.ended; i++ {
 			d.step()

@@ -12,7 +12,7 @@
 //
 // Parsing never allocates, and appending allocates only to grow the buffer.
 //
-// A [Message] can also hold a frame of wire 0.4, which only the server speaks. Its codec is ticketing/client/wire/wire04.
+// A [Message] can also hold a frame of wire 0.4, which only the server speaks. Its codec is package wire04.
 package wire
 
 import "math"

@@ -71,6 +71,6 @@ func TestRuleIndex(t *testing.T) {
 		require.True(t, regexp.MustCompile(`\b`+r.ID+`\b`).Match(code), "%s does not cite %s", file, r.ID)
 
 		require.Contains(t, mutants, name)
-		require.True(t, slices.Contains(strings.Split(mutants[name].rules, ", "), r.ID), "%s does not cite %s", name, r.ID)
+		require.Contains(t, strings.Split(mutants[name].rules, ", "), r.ID, name)
 	}
 }

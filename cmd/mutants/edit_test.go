@@ -40,7 +40,8 @@ func TestEditSurvivesRefactoring(t *testing.T) {
 		"if a < b {\n\t\tm.n = a", "if a <\n\t\tb { // why\n\t\tm.n = a",
 		"const limit = 3", "func other(a, b int) {\n\tif a < b {\n\t\tm.n = a\n\t}\n}",
 	).Replace(sample)
-	files, err := moduleOf(t, "moved.go", refactored).applyEdits("@ p M.less\n- if a < b {\n-     m.n = a\n+ if a > b {\n")
+	const edit = "@ p M.less\n- if a < b {\n-     m.n = a\n+ if a > b {\n"
+	files, err := moduleOf(t, "moved.go", refactored).applyEdits(edit)
 	require.NoError(t, err)
 	require.Contains(t, files["p/moved.go"], "m.probes.Count(1)\n\tif a > b {\n\t}\n")
 }

@@ -101,8 +101,8 @@ var (
 
 func main() {
 	var o options
-	_, err := kong.Must(&o, kong.Description("Injects bugs and checks that they are caught; see go doc ./cmd/mutants.")).
-		Parse(os.Args[1:])
+	description := kong.Description("Injects bugs and checks that they are caught; see go doc ./cmd/mutants.")
+	_, err := kong.Must(&o, description).Parse(os.Args[1:])
 	ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	if err == nil {
 		err = o.run(ctx)

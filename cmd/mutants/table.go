@@ -133,7 +133,8 @@ func (t *table) printExplored(w io.Writer) {
 		len(t.rows), t.count(killedByExplore), t.count(survived), t.count(notRun))
 
 	slices.SortFunc(t.rows, func(a, b result) int {
-		return cmp.Or(cmp.Compare(invariant.SetOf(a.invariant), invariant.SetOf(b.invariant)), cmp.Compare(a.name, b.name))
+		byInvariant := cmp.Compare(invariant.SetOf(a.invariant), invariant.SetOf(b.invariant))
+		return cmp.Or(byInvariant, cmp.Compare(a.name, b.name))
 	})
 	fmt.Fprintf(w, "%-20s  cpu s  mutant: killed by\n", "invariant")
 	for _, r := range t.rows {

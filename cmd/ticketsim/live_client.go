@@ -10,8 +10,9 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/model"
+	"ticketing/model/history"
+	"ticketing/model/trace"
 	"ticketing/sim/adapter/process"
-	"ticketing/sim/adapter/process/lines"
 )
 
 // A liveClient is the client that the live command calls: ours, or that of a driver.
@@ -91,28 +92,12 @@ func (c driverClient) acquire(
 	ctx context.Context, key string, wait, lease time.Duration,
 ) (model.Outcome, *liveGrant, error) {
 	r := c.driver.Acquire(ctx, key, wait, lease)
-	if r.Outcome != lines.Granted {
-		return historyOutcome(r.Outcome), nil, fmt.Errorf("%.200q", strings.TrimSpace(string(r.Outcome)+" "+r.Text))
+	if r.Outcome != trace.Granted {
+		return history.OutcomeOf(r.Outcome), nil, fmt.Errorf("%.200q", strings.TrimSpace(r.Outcome.String()+" "+r.Text))
 	}
 	// A driver does not say how often a release was sent, so not-found may be the answer to a second try.
-	release := func() (model.Outcome, uint8) { return historyOutcome(c.driver.Release(r.Op).Outcome), 2 }
+	release := func() (model.Outcome, uint8) { return history.OutcomeOf(c.driver.Release(r.Op).Outcome), 2 }
 	return model.Granted, &liveGrant{token: r.Token, release: release}, nil
-}
-
-// historyOutcome returns what the outcome of a call that was not granted proves about the service.
-func historyOutcome(o lines.Outcome) model.Outcome {
-	switch o {
-	case lines.Busy:
-		return model.Busy
-	case lines.TimedOut, lines.Refused: // the client's own timer is no proof that the lock was held
-		return model.NotSent
-	case lines.Released:
-		return model.Released
-	case lines.NotFound:
-		return model.NotFound
-	default:
-		return model.Indeterminate
-	}
 }
 
 func (c driverClient) broken() bool { return c.driver.Ended() }

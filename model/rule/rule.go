@@ -224,52 +224,65 @@ var All = [...]Rule{
 		Title: "The server executed a request that it did not receive, or executed it twice.",
 	},
 
-	{ID: "sent-per-frame", Kind: Detail, Text: "A frame counts as sent once the transport accepts its first byte. A " +
-		"cancel or timeout during the write closes the connection, and the result of the write decides the " +
-		"outcome."},
-	{ID: "write-doubt", Kind: Detail, Text: "The driver reports an upper bound on the bytes written: if in doubt, the " +
-		"whole write."},
-	{ID: "drain", Kind: Detail, Text: "A failed write is reported after the replies that had arrived before it."},
-	{ID: "torn-stream", Kind: Detail, Text: "A failed or short write closes the connection, and nothing more is written " +
-		"on it."},
-	{ID: "rest-dropped", Kind: Detail, Text: "A frame is handled once it is complete, unless an earlier frame closed the " +
-		"connection."},
-	{ID: "generations", Kind: Detail, Text: "At most one connection is dialing or open, and events of older connections " +
-		"do not affect it."},
-	{ID: "unsent-moves", Kind: Detail, Text: "When a connection ends, its unsent requests keep their place in the queue " +
-		"for the next one."},
-	{ID: "seconds", Kind: Detail, Text: "Wait and lease are rounded up to whole seconds, and a wait of 0 is never sent."},
-	{ID: "deadline", Kind: Detail, Text: "Calls, dials and writes end at their deadlines. An acquire asks only for its " +
-		"remaining wait, and once sent it awaits its reply even after its caller's deadline."},
-	{ID: "order", Kind: Detail, Text: "Each write has releases of orphans, then callers' releases, then acquires."},
-	{ID: "own-capacity", Kind: Detail, Text: "A request whose table is full is NotSent at once; a held grant reserves a " +
-		"slot for its release."},
-	{ID: "handshake", Kind: Detail, Text: "The client answers the challenge with its digest and a leader check, and sends " +
-		"no request until the check is answered."},
-	{ID: "clock", Kind: Detail, Text: "The client's clock never goes backwards."},
-	{ID: "owners", Kind: Detail, Text: "Each acquire has a unique owner: the client's random base plus a counter."},
-	{ID: "release-again", Kind: Detail, Text: "A release whose connection ended is retried on the next one, on at most " +
-		"three connections."},
-	{ID: "resent-n", Kind: Detail, Text: "A “not found” result after more than one try is marked as resent."},
-	{ID: "one-release", Kind: Detail, Text: "Releases of the same token share one request and its outcome; each caller " +
-		"can cancel separately."},
-	{ID: "lane-end", Kind: Detail, Text: "The release of an orphan is retried until it is answered or the lane timeout " +
-		"passes; a full lane drops the newest orphan."},
-	{ID: "grant-wins", Kind: Detail, Text: "A grant that is read while its caller still waits is delivered, even if a " +
-		"cancel or the deadline follows at once."},
-	{ID: "held-grant", Kind: Detail, Text: "The client never releases a held grant as an orphan. A grant is held until it " +
-		"is released or its lease ends; if it leaves the table unreleased, the high-water mark rises to its " +
-		"token."},
-	{ID: "wrong-key", Kind: Detail, Text: "A grant with the right owner but the wrong key matches no request."},
-	{ID: "one-hint", Kind: Detail, Text: "A leader hint is used for the next dial only; without one, the configured nodes " +
-		"are dialed in turn. After a notice of another leader, unsent requests wait for a new leader check."},
-	{ID: "proven", Kind: Detail, Text: "Only the answer to a leader check proves a connection, and only that resets the " +
-		"back-off."},
-	{ID: "pacing", Kind: Detail, Text: "The client dials only when a request is queued, and only after the back-off for " +
-		"the last connection."},
-	{ID: "shut-down", Kind: Detail, Text: "Close settles every request, dials no more, and leaves no connection and no " +
-		"timer."},
-	{ID: "redact", Kind: Detail, Text: "The secret, its digest and the reasons of unknown errors appear in no output."},
-	{ID: "lease-start", Kind: Detail, Text: "A grant is reported with the full lease that was asked for, regardless of " +
-		"when that lease began."},
+	{ID: "sent-per-frame", Kind: Detail,
+		Text: "A frame counts as sent once the transport accepts its first byte. A cancel or timeout during the " +
+			"write closes the connection, and the result of the write decides the outcome."},
+	{ID: "write-doubt", Kind: Detail,
+		Text: "The I/O loop reports an upper bound on the bytes written: if in doubt, the whole write."},
+	{ID: "drain", Kind: Detail,
+		Text: "A failed write is reported after the replies that had arrived before it."},
+	{ID: "torn-stream", Kind: Detail,
+		Text: "A failed or short write closes the connection, and nothing more is written on it."},
+	{ID: "rest-dropped", Kind: Detail,
+		Text: "A frame is handled once it is complete, unless an earlier frame closed the connection."},
+	{ID: "generations", Kind: Detail,
+		Text: "At most one connection is dialing or open, and events of older connections do not affect it."},
+	{ID: "unsent-moves", Kind: Detail,
+		Text: "When a connection ends, its unsent requests keep their place in the queue for the next one."},
+	{ID: "seconds", Kind: Detail,
+		Text: "Wait and lease are rounded up to whole seconds, and a wait of 0 is never sent."},
+	{ID: "deadline", Kind: Detail,
+		Text: "Calls, dials and writes end at their deadlines. An acquire asks only for its remaining wait, and once " +
+			"sent it awaits its reply even after its caller's deadline."},
+	{ID: "order", Kind: Detail,
+		Text: "Each write has releases of orphans, then callers' releases, then acquires."},
+	{ID: "own-capacity", Kind: Detail,
+		Text: "A request whose table is full is NotSent at once; a held grant reserves a slot for its release."},
+	{ID: "handshake", Kind: Detail,
+		Text: "The client answers the challenge with its digest and a leader check, and sends no request until the " +
+			"check is answered."},
+	{ID: "clock", Kind: Detail,
+		Text: "The client's clock never goes backwards."},
+	{ID: "owners", Kind: Detail,
+		Text: "Each acquire has a unique owner: the client's random base plus a counter."},
+	{ID: "release-again", Kind: Detail,
+		Text: "A release whose connection ended is retried on the next one, on at most three connections."},
+	{ID: "resent-n", Kind: Detail,
+		Text: "A “not found” result after more than one try is marked as resent."},
+	{ID: "one-release", Kind: Detail,
+		Text: "Releases of the same token share one request and its outcome; each caller can cancel separately."},
+	{ID: "lane-end", Kind: Detail,
+		Text: "The release of an orphan is retried until it is answered or the lane timeout passes; a full lane " +
+			"drops the newest orphan."},
+	{ID: "grant-wins", Kind: Detail,
+		Text: "A grant that is read while its caller still waits is delivered, even if a cancel or the deadline " +
+			"follows at once."},
+	{ID: "held-grant", Kind: Detail,
+		Text: "The client never releases a held grant as an orphan. A grant is held until it is released or its " +
+			"lease ends; if it leaves the table unreleased, the high-water mark rises to its token."},
+	{ID: "wrong-key", Kind: Detail,
+		Text: "A grant with the right owner but the wrong key matches no request."},
+	{ID: "one-hint", Kind: Detail,
+		Text: "A leader hint is used for the next dial only; without one, the configured nodes are dialed in turn. " +
+			"After a notice of another leader, unsent requests wait for a new leader check."},
+	{ID: "proven", Kind: Detail,
+		Text: "Only the answer to a leader check proves a connection, and only that resets the back-off."},
+	{ID: "pacing", Kind: Detail,
+		Text: "The client dials only when a request is queued, and only after the back-off for the last connection."},
+	{ID: "shut-down", Kind: Detail,
+		Text: "Close settles every request, dials no more, and leaves no connection and no timer."},
+	{ID: "redact", Kind: Detail,
+		Text: "The secret, its digest and the reasons of unknown errors appear in no output."},
+	{ID: "lease-start", Kind: Detail,
+		Text: "A grant is reported with the full lease that was asked for, regardless of when that lease began."},
 }

@@ -17,7 +17,7 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 		return false
 	case s.opts.Regrant && !s.opts.Wire04 && s.regrant(now, n, p):
 		return false
-	case p.Refuse || s.Driver.Decide(AnswerBusy):
+	case p.Refuse || s.Host.Decide(AnswerBusy):
 		s.Deny(n, wire.OpBusy, p.Key, p.Owner, p.Reply)
 		return true
 	}
@@ -56,9 +56,9 @@ func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied boo
 	l := &s.Locks[p.Key]
 	w := Waiter{Key: p.Key, Lease: p.Lease, Owner: p.Owner, Reply: p.Reply}
 	switch {
-	case !l.Held && len(l.Queue) == 0, l.Held && s.Driver.Decide(GrantHeldLock):
+	case !l.Held && len(l.Queue) == 0, l.Held && s.Host.Decide(GrantHeldLock):
 		s.grant(now, n, &w)
-	case s.opts.Wire04 && p.Wait == 0, s.Driver.Decide(TimeOutEarly):
+	case s.opts.Wire04 && p.Wait == 0, s.Host.Decide(TimeOutEarly):
 		s.Deny(n, wire.OpTimedOut, p.Key, p.Owner, p.Reply)
 		return true
 	case len(l.Queue) >= s.opts.QueueMax || s.Queued >= s.opts.WaitersMax:
@@ -75,7 +75,7 @@ func (s *Server) commitAcquire(now clock.Time, n int16, p *Proposal) (denied boo
 
 func (s *Server) commitRelease(now clock.Time, n int16, p *Proposal) {
 	l := &s.Locks[p.Key]
-	if !l.Held || l.Token != p.Token || s.Driver.Decide(DenyHeldGrant) {
+	if !l.Held || l.Token != p.Token || s.Host.Decide(DenyHeldGrant) {
 		s.emit(Event{Kind: EventNotFound, Node: n, Key: p.Key, Token: p.Token})
 		s.Reply(n, p.Reply, p.Key, wire.Message{Op: wire.OpNotFound, Token: p.Token})
 		return
@@ -87,8 +87,8 @@ func (s *Server) commitRelease(now clock.Time, n int16, p *Proposal) {
 }
 
 func (s *Server) grant(now clock.Time, n int16, w *Waiter) {
-	s.Token += 1 + s.Driver.TokenGap()
-	ends := s.Driver.LeaseTime(s.Token, clock.Time(w.Lease)*clock.Millisecond)
+	s.Token += 1 + s.Host.TokenGap()
+	ends := s.Host.LeaseTime(s.Token, clock.Time(w.Lease)*clock.Millisecond)
 	if ends != clock.Never {
 		ends += s.local(n, now)
 	}

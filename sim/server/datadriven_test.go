@@ -33,13 +33,13 @@ var decisions = map[string]server.Decision{
 //	leader [node=N] [quiet]  change or remove the leader; with quiet, do not tell the old one
 //	commit                   commit all proposals
 //	notices node=N leader=N  send L to the node's clients
-//	decide DECISION=BOOL     set the result of Driver.Decide
+//	decide DECISION=BOOL     set the result of Host.Decide
 //	gap n=N                  skip N tokens before each grant
 //	lease s=N                override the duration of leases; 0 ends the override
 //	waiters                  print the queue
 func TestDataDriven(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
-		d := &driver{}
+		d := &host{}
 		datadriven.RunTest(t, path, func(t *testing.T, td *datadriven.TestData) string {
 			d.command(t, td)
 			return d.output()
@@ -52,7 +52,7 @@ func number(t *testing.T, td *datadriven.TestData, key string, def int) int {
 	return def
 }
 
-func (d *driver) command(t *testing.T, td *datadriven.TestData) {
+func (d *host) command(t *testing.T, td *datadriven.TestData) {
 	conn := int32(number(t, td, "conn", 0))
 	node := int16(number(t, td, "node", 0))
 	at := clock.Time(number(t, td, "s", 0)) * clock.Second

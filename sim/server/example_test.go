@@ -8,22 +8,22 @@ import (
 	"ticketing/sim/server"
 )
 
-// printDriver is a fault-free Driver for a single key. It prints the replies to requests.
-type printDriver struct{}
+// printHost is a fault-free Host for a single key. It prints the replies to requests.
+type printHost struct{}
 
-func (printDriver) Resolve(int32, *wire.Message) int32              { return 0 }
-func (printDriver) AppendKey(dst []byte, _ int32) []byte            { return append(dst, "ledger"...) }
-func (printDriver) Decide(server.Decision) bool                     { return false }
-func (printDriver) TokenGap() uint64                                { return 0 }
-func (printDriver) LeaseTime(_ uint64, lease clock.Time) clock.Time { return lease }
-func (printDriver) Observe(*server.Event)                           {}
-func (printDriver) Reply(_ int32, m *wire.Message, _ []byte)        { fmt.Println(m) }
-func (printDriver) Write(int32, []byte)                             {}
-func (printDriver) Close(int32)                                     {}
+func (printHost) Resolve(int32, *wire.Message) int32              { return 0 }
+func (printHost) AppendKey(dst []byte, _ int32) []byte            { return append(dst, "ledger"...) }
+func (printHost) Decide(server.Decision) bool                     { return false }
+func (printHost) TokenGap() uint64                                { return 0 }
+func (printHost) LeaseTime(_ uint64, lease clock.Time) clock.Time { return lease }
+func (printHost) Observe(*server.Event)                           {}
+func (printHost) Reply(_ int32, m *wire.Message, _ []byte)        { fmt.Println(m) }
+func (printHost) Write(int32, []byte)                             {}
+func (printHost) Close(int32)                                     {}
 
 // Owner 0 gets the lock for 30s. Owner 1 queues, and gets the next fencing token when that lease expires.
 func Example() {
-	s := server.Server{Driver: printDriver{}}
+	s := server.Server{Host: printHost{}}
 	s.Reset(&server.Options{
 		Addrs:        []string{"node:1"},
 		Secret:       "secret",

@@ -51,7 +51,7 @@ func (s *Server) Expired(now clock.Time) (n int) {
 	return n
 }
 
-// Expire ends the k-th lease or wait that is due, which lets the driver choose their order. It requires 0 <= k <
+// Expire ends the k-th lease or wait that is due, which lets the host choose their order. It requires 0 <= k <
 // Expired(now). If it ended a wait, it returns the waiter and true.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	n := s.Leader

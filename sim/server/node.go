@@ -38,7 +38,7 @@ func (s *Server) Propose(c, key int32, m *wire.Message) {
 	sess := &s.Sessions[c]
 	n := &s.Nodes[sess.Node]
 	// At twice the limit, even queueing the request to reply B may be too expensive.
-	if len(n.Proposals) >= 2*s.opts.ProposalsMax && s.Driver.Decide(RejectOverload) {
+	if len(n.Proposals) >= 2*s.opts.ProposalsMax && s.Host.Decide(RejectOverload) {
 		s.SendError(c, "overloaded")
 		return
 	}
@@ -94,7 +94,7 @@ func (s *Server) StepDown(n int16) {
 		return
 	}
 	for c := range s.Sessions {
-		if s.Sessions[c].servedBy(n) && !s.Driver.Decide(KeepSession) {
+		if s.Sessions[c].servedBy(n) && !s.Host.Decide(KeepSession) {
 			s.redirect(int32(c), 0)
 		}
 	}
@@ -160,17 +160,17 @@ func (s *Server) redirect(c int32, id uint64) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader
 	switch {
-	case s.Driver.Decide(HideLeader):
+	case s.Host.Decide(HideLeader):
 		s.Reject(c, id, wire.CodeNotActive)
 		return
 	case leader < 0 || leader == n:
 		s.Reject(c, id, wire.CodeNoLeader)
 		return
-	case s.Driver.Decide(NoticeFirst):
+	case s.Host.Decide(NoticeFirst):
 		s.sendLeader(c, wire.OpNotice, 0, leader)
 	}
 	s.sendLeader(c, wire.OpMoved, id, leader)
-	if !s.opts.Wire04 && !s.Driver.Decide(KeepRedirected) {
+	if !s.opts.Wire04 && !s.Host.Decide(KeepRedirected) {
 		s.Close(c)
 	}
 }

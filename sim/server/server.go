@@ -37,10 +37,10 @@ type Options struct {
 // A Server consists of nodes, their sessions, and the committed state. The committed state stands for what a majority
 // of the nodes has agreed on, and only the leader changes it.
 //
-// The exported fields are read-only, with these exceptions: to inject faults, a driver may change Token and a node's
+// The exported fields are read-only, with these exceptions: to inject faults, a host may change Token and a node's
 // Up, KnownLeader, Leads and Clock.
 type Server struct {
-	Driver   Driver `state:"own"` // must be set before Reset; CopyFrom does not copy it
+	Host     Host   `state:"own"` // must be set before Reset; CopyFrom does not copy it
 	Leader   int16  // the node that can commit, or -1
 	Changes  uint32 `state:"report"` // number of calls to BecomeLeader
 	Token    uint64 // the most recently granted token

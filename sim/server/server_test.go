@@ -13,49 +13,49 @@ import (
 )
 
 // start resets d to a two-node server whose policies depend on seed.
-func start(d *driver, seed uint64) *driver {
+func start(d *host, seed uint64) *host {
 	d.reset(server.Options{Addrs: []string{"n0:1", "n1:1"}, Conns: 6, ProposalsMax: 4, QueueMax: 6, WaitersMax: 14,
 		Regrant: seed%7 < 3, WaitRestart: 20_000, DriftPPM: 100,
 		QueueDies: seed%2 == 0, QueueLost: seed%3 == 0, LeaseRestarts: seed%5 == 0})
 	return d
 }
 
-// randomStep draws a step that can be applied to several drivers.
-func randomStep(r *rand.Rand, i int) func(d *driver) {
+// randomStep draws a step that can be applied to several hosts.
+func randomStep(r *rand.Rand, i int) func(d *host) {
 	pause := clock.Time(r.IntN(3000)) * clock.Millisecond
 	c := int32(r.IntN(6))
 	key := keys[r.IntN(len(keys))]
-	after := func(act func(d *driver)) func(d *driver) {
-		return func(d *driver) { d.advance(d.now + pause); act(d) }
+	after := func(act func(d *host)) func(d *host) {
+		return func(d *host) { d.advance(d.now + pause); act(d) }
 	}
 	switch k := r.IntN(100); {
 	case k < 40:
 		text := fmt.Sprintf("acquire %s, owner %d, wait %d, lease %d", key, i%9, r.IntN(3)*r.IntN(60), 1+r.IntN(30))
-		return after(func(d *driver) { d.Receive(c, frames(text)); d.commit() })
+		return after(func(d *host) { d.Receive(c, frames(text)); d.commit() })
 	case k < 80:
 		back := uint64(r.IntN(3))
-		return after(func(d *driver) {
+		return after(func(d *host) {
 			d.Receive(c, frames(fmt.Sprintf("release %s, token %d", key, d.Token-min(d.Token, back))))
 			d.commit()
 		})
 	case k < 90:
-		return after(func(d *driver) { d.Closed(c); d.open(c, int16(c)%2) })
+		return after(func(d *host) { d.Closed(c); d.open(c, int16(c)%2) })
 	case k < 95:
 		what := server.Decision(r.IntN(int(server.GrantHeldLock) + 1))
-		return after(func(d *driver) { d.decisions[what] = !d.decisions[what] })
+		return after(func(d *host) { d.decisions[what] = !d.decisions[what] })
 	}
 	leader := int16(r.IntN(3) - 1)
-	return after(func(d *driver) { d.setLeader(leader, false) })
+	return after(func(d *host) { d.setLeader(leader, false) })
 }
 
 // A cloned server and a reused one both behave like a fresh one.
 func TestCloneAndReset(t *testing.T) {
-	used := &driver{}
-	clone := &driver{}
+	used := &host{}
+	clone := &host{}
 	written := 0
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		d := start(&driver{}, seed)
+		d := start(&host{}, seed)
 		start(used, seed)
 		start(clone, seed+1)
 		for i := range 300 {
@@ -86,8 +86,8 @@ func TestCloneAndReset(t *testing.T) {
 
 // AppendState distinguishes states if and only if the difference can affect behaviour.
 func TestState(t *testing.T) {
-	state := func(began clock.Time, change func(d *driver)) string {
-		d := start(&driver{}, 1) // LeaseRestarts is off, so Lock.Began matters
+	state := func(began clock.Time, change func(d *host)) string {
+		d := start(&host{}, 1) // LeaseRestarts is off, so Lock.Began matters
 		d.advance(began)
 		d.open(0, 0)
 		d.open(1, 0)
@@ -98,50 +98,50 @@ func TestState(t *testing.T) {
 		change(d)
 		return string(d.AppendState(d.now, nil))
 	}
-	same := state(0, func(*driver) {})
-	require.Equal(t, same, state(clock.Second, func(*driver) {}), "time itself does not matter")
-	require.Equal(t, same, state(0, func(d *driver) { d.Sessions[2].Incarnation++ }))
+	same := state(0, func(*host) {})
+	require.Equal(t, same, state(clock.Second, func(*host) {}), "time itself does not matter")
+	require.Equal(t, same, state(0, func(d *host) { d.Sessions[2].Incarnation++ }))
 	seen := map[string]int{same: -1}
-	for i, change := range []func(d *driver){
-		func(d *driver) { d.now++ },
-		func(d *driver) { d.Token++ },
-		func(d *driver) { d.Leader = 1 },
-		func(d *driver) { d.Leader = -1 },
-		func(d *driver) { d.Locks[0] = server.Lock{} },
-		func(d *driver) { d.Locks[0].Owner = 7 },
-		func(d *driver) { d.Locks[0].Token = 7 },
-		func(d *driver) { d.Locks[0].Lease = 7 },
-		func(d *driver) { d.Locks[0].Began-- },
-		func(d *driver) { d.Locks[0].Ends++ },
-		func(d *driver) { d.Locks[0].Ends = clock.Never },
-		func(d *driver) { d.Locks[0].Queue = nil },
-		func(d *driver) { d.Locks[0].Queue[0].Key = 1 },
-		func(d *driver) { d.Locks[0].Queue[0].Lease = 7 },
-		func(d *driver) { d.Locks[0].Queue[0].Owner = 7 },
-		func(d *driver) { d.Locks[0].Queue[0].Reply.Conn = 1 },
-		func(d *driver) { d.Locks[0].Queue[0].Reply.Incarnation++ },
-		func(d *driver) { d.Locks[0].Queue[0].Ends++ },
-		func(d *driver) { d.Nodes[1].Up = false },
-		func(d *driver) { d.Nodes[1].Leads = true },
-		func(d *driver) { d.Nodes[1].KnownLeader = 1 },
-		func(d *driver) { d.Nodes[1].Clock = clock.NewLocal(0, 50) },
-		func(d *driver) { d.Nodes[0].Proposals = nil },
-		func(d *driver) { d.Nodes[0].Proposals[0].Op = wire.OpRelease },
-		func(d *driver) { d.Nodes[0].Proposals[0].Refuse = true },
-		func(d *driver) { d.Nodes[0].Proposals[0].Key = 2 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Owner = 7 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Token = 7 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Wait = 7 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Lease = 7 },
-		func(d *driver) { d.Nodes[0].Proposals[0].Reply.Conn = 0 },
-		func(d *driver) { d.Sessions[1].Open = false },
-		func(d *driver) { d.Sessions[1].Authenticated = false },
-		func(d *driver) { d.Open(2) },
-		func(d *driver) { d.Open(2); d.Challenge(2, nonce) },
-		func(d *driver) { d.Open(2); d.Challenge(2, nonce[1:]) },
-		func(d *driver) { d.Sessions[1].Node = 1 },
-		func(d *driver) { d.Sessions[1].Partial = nil },
-		func(d *driver) { d.Sessions[1].Partial[0]++ },
+	for i, change := range []func(d *host){
+		func(d *host) { d.now++ },
+		func(d *host) { d.Token++ },
+		func(d *host) { d.Leader = 1 },
+		func(d *host) { d.Leader = -1 },
+		func(d *host) { d.Locks[0] = server.Lock{} },
+		func(d *host) { d.Locks[0].Owner = 7 },
+		func(d *host) { d.Locks[0].Token = 7 },
+		func(d *host) { d.Locks[0].Lease = 7 },
+		func(d *host) { d.Locks[0].Began-- },
+		func(d *host) { d.Locks[0].Ends++ },
+		func(d *host) { d.Locks[0].Ends = clock.Never },
+		func(d *host) { d.Locks[0].Queue = nil },
+		func(d *host) { d.Locks[0].Queue[0].Key = 1 },
+		func(d *host) { d.Locks[0].Queue[0].Lease = 7 },
+		func(d *host) { d.Locks[0].Queue[0].Owner = 7 },
+		func(d *host) { d.Locks[0].Queue[0].Reply.Conn = 1 },
+		func(d *host) { d.Locks[0].Queue[0].Reply.Incarnation++ },
+		func(d *host) { d.Locks[0].Queue[0].Ends++ },
+		func(d *host) { d.Nodes[1].Up = false },
+		func(d *host) { d.Nodes[1].Leads = true },
+		func(d *host) { d.Nodes[1].KnownLeader = 1 },
+		func(d *host) { d.Nodes[1].Clock = clock.NewLocal(0, 50) },
+		func(d *host) { d.Nodes[0].Proposals = nil },
+		func(d *host) { d.Nodes[0].Proposals[0].Op = wire.OpRelease },
+		func(d *host) { d.Nodes[0].Proposals[0].Refuse = true },
+		func(d *host) { d.Nodes[0].Proposals[0].Key = 2 },
+		func(d *host) { d.Nodes[0].Proposals[0].Owner = 7 },
+		func(d *host) { d.Nodes[0].Proposals[0].Token = 7 },
+		func(d *host) { d.Nodes[0].Proposals[0].Wait = 7 },
+		func(d *host) { d.Nodes[0].Proposals[0].Lease = 7 },
+		func(d *host) { d.Nodes[0].Proposals[0].Reply.Conn = 0 },
+		func(d *host) { d.Sessions[1].Open = false },
+		func(d *host) { d.Sessions[1].Authenticated = false },
+		func(d *host) { d.Open(2) },
+		func(d *host) { d.Open(2); d.Challenge(2, nonce) },
+		func(d *host) { d.Open(2); d.Challenge(2, nonce[1:]) },
+		func(d *host) { d.Sessions[1].Node = 1 },
+		func(d *host) { d.Sessions[1].Partial = nil },
+		func(d *host) { d.Sessions[1].Partial[0]++ },
 	} {
 		s := state(0, change)
 		require.NotContains(t, seen, s, "change %d", i)
@@ -149,7 +149,7 @@ func TestState(t *testing.T) {
 	}
 }
 
-// quiet is a driver that keeps only the last frame.
+// quiet is a host that keeps only the last frame.
 type quiet struct {
 	server.Server
 	now  clock.Time
@@ -172,7 +172,7 @@ func (q *quiet) Observe(e *server.Event) {
 
 func TestNoAllocations(t *testing.T) {
 	var q, clone quiet
-	q.Driver = &q
+	q.Host = &q
 	q.Reset(&server.Options{Addrs: []string{"n0:1"}, Secret: "secret", Conns: 2, Keys: 1,
 		ProposalsMax: 4, QueueMax: 64, WaitersMax: 64, QueueDies: true})
 	q.BecomeLeader(0, 0)
@@ -208,7 +208,7 @@ func TestContractViolationsPanic(t *testing.T) {
 		{Addrs: addrs, ProposalsMax: -1}, {Addrs: addrs, QueueMax: -1}, {Addrs: addrs, WaitersMax: -1}} {
 		require.Panics(t, func() { new(server.Server).Reset(&o) }, "%+v", o)
 	}
-	d := start(&driver{}, 0)
+	d := start(&host{}, 0)
 	require.Equal(t, clock.Never, d.Deadline())
 	require.Panics(t, func() { d.Expire(d.now, 0) }, "nothing is due")
 }

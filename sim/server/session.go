@@ -79,7 +79,7 @@ func (s *Server) Open(c int32) {
 }
 
 // Challenge starts the handshake of session c, unless it has closed. The nonce must be valid in a wire.OpChallenge. A
-// driver simulates a slow or silent node by calling Challenge late or never. On wire 0.4, the nonce is cut or padded
+// host simulates a slow or silent node by calling Challenge late or never. On wire 0.4, the nonce is cut or padded
 // to wire04.NonceSize bytes.
 func (s *Server) Challenge(c int32, nonce []byte) {
 	sess := &s.Sessions[c]
@@ -127,7 +127,7 @@ func (s *Server) malformed(c int32, data []byte, err error) {
 	}
 	s.emit(Event{Kind: EventMalformed, Node: s.Sessions[c].Node, Conn: c, Data: data})
 
-	if s.Driver.Decide(CloseSilently) {
+	if s.Host.Decide(CloseSilently) {
 		s.Close(c)
 		return
 	}
@@ -140,11 +140,11 @@ func (s *Server) malformed(c int32, data []byte, err error) {
 }
 
 func (s *Server) handle(c int32, m *wire.Message) {
-	key := s.Driver.Resolve(c, m)
+	key := s.Host.Resolve(c, m)
 	switch {
 	case m.Op == wire.OpDigest:
 		s.authenticate(c, m.Text)
-	case s.Driver.Decide(ExpireSecret):
+	case s.Host.Decide(ExpireSecret):
 		s.SendError(c, wire.CodeAuthFailed)
 	case !s.Nodes[s.Sessions[c].Node].Leads:
 		s.redirect(c, m.ID)
@@ -168,7 +168,7 @@ func (s *Server) authenticate(c int32, digest []byte) {
 		want = want[:wire04.DigestSize]
 	}
 	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, want) == 1
-	if !valid || s.Driver.Decide(RefuseSecret) {
+	if !valid || s.Host.Decide(RefuseSecret) {
 		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
 		s.SendError(c, wire.CodeAuthFailed)
 		return
@@ -184,7 +184,7 @@ func (s *Server) authenticate(c int32, digest []byte) {
 // Send writes m to session c, unless it has closed.
 func (s *Server) Send(c int32, m *wire.Message) {
 	if s.Sessions[c].Open {
-		s.Driver.Write(c, s.encode(m))
+		s.Host.Write(c, s.encode(m))
 	}
 }
 
@@ -222,20 +222,20 @@ func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
 	if key == NoKey {
 		s.key = append(s.key[:0], wire.LeaderCheckKey...)
 	} else {
-		s.key = s.Driver.AppendKey(s.key[:0], key)
+		s.key = s.Host.AppendKey(s.key[:0], key)
 	}
 	s.out = m
 	s.out.Key = s.key
 	s.out.ID = to.ID
 
 	if s.reachable(to) && s.Sessions[to.Conn].Node == n {
-		s.Driver.Reply(to.Conn, &s.out, s.encode(&s.out))
+		s.Host.Reply(to.Conn, &s.out, s.encode(&s.out))
 		return
 	}
 
 	s.emit(Event{Kind: EventUnanswered, Node: n, Conn: to.Conn})
 	other := slices.IndexFunc(s.Sessions, func(sess Session) bool { return sess.servedBy(n) })
-	if other >= 0 && s.Driver.Decide(MisrouteReply) {
+	if other >= 0 && s.Host.Decide(MisrouteReply) {
 		s.Send(int32(other), &s.out)
 	}
 }
@@ -249,7 +249,7 @@ func (s *Server) reachable(to ReplyTo) bool {
 // Close closes session c and its connection from the server side. It does nothing if the session is not open.
 func (s *Server) Close(c int32) {
 	if s.Sessions[c].Open {
-		s.Driver.Close(c)
+		s.Host.Close(c)
 		s.Closed(c)
 	}
 }

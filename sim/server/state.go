@@ -7,7 +7,7 @@ import (
 	"ticketing/sim/state"
 )
 
-// CopyFrom makes s a deep copy of src, except for Driver. It reuses the memory of s.
+// CopyFrom makes s a deep copy of src, except for Host. It reuses the memory of s.
 func (s *Server) CopyFrom(src *Server) {
 	s.Leader = src.Leader
 	s.Changes = src.Changes

@@ -62,7 +62,7 @@ func (s *Server) answerPending(n int16, proposals []Proposal) {
 		}
 	}
 	for c := range s.Sessions {
-		if s.Sessions[c].servedBy(n) && s.Driver.Decide(CloseSilently) {
+		if s.Sessions[c].servedBy(n) && s.Host.Decide(CloseSilently) {
 			s.Close(int32(c))
 		}
 	}

@@ -9,20 +9,6 @@ import (
 	"ticketing/sim/adapter/process/lines"
 )
 
-// outcomes translates every outcome of a driver but [lines.Crashed].
-var outcomes = map[lines.Outcome]trace.Outcome{
-	lines.Granted:       trace.Granted,
-	lines.Busy:          trace.Busy,
-	lines.TimedOut:      trace.Expired, // it may come from the client's own timer
-	lines.Refused:       trace.Refused,
-	lines.Declined:      trace.Declined,
-	lines.Released:      trace.Released,
-	lines.NotFound:      trace.NotFound,
-	lines.Indeterminate: trace.Indeterminate,
-	lines.Failed:        trace.Failed,
-	lines.Cancelled:     trace.Cancelled,
-}
-
 // calls numbers the calls of one process. Unlike the simulator's operation IDs, the numbers are never reused.
 type calls struct {
 	last    uint64
@@ -64,13 +50,13 @@ func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 
 	c := cs.open[i]
 	switch {
-	case c.kind == adapter.Acquire && !r.Outcome.EndsAcquire():
+	case c.kind == adapter.Acquire && !r.EndsAcquire():
 		return adapter.Effect{}, errors.New("the call is an acquire, and only a release has this outcome")
-	case c.kind == adapter.Release && !r.Outcome.EndsRelease():
+	case c.kind == adapter.Release && !r.EndsRelease():
 		return adapter.Effect{}, errors.New("the call is a release; report its errors as failed")
-	case r.Outcome == lines.Granted:
+	case r.Outcome == trace.Granted:
 		cs.granted[c.op] = c.number
 	}
 	cs.open = slices.Delete(cs.open, i, i+1)
-	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: outcomes[r.Outcome], Token: r.Token}, nil
+	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: r.Outcome, Token: r.Token}, nil
 }

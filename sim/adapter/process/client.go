@@ -120,7 +120,7 @@ func (c *client) collect(out child.Output, err error) error {
 		if err != nil {
 			return withStderr(err, c.child.Stderr())
 		}
-		if r.Outcome == lines.Crashed {
+		if r.Crashed {
 			return callCrashed(r, c.child.Stderr())
 		}
 		e, err := c.calls.end(r)

@@ -50,8 +50,8 @@ func withRemedy(err error) error {
 }
 
 func withStderr(err error, stderr string) error {
-	if tail := stderrTail(stderr); len(tail) > 0 {
-		return fmt.Errorf("%w\nits stderr: %s", err, strings.Join(tail, "\n"))
+	if last := stderrTail(stderr); len(last) > 0 {
+		return fmt.Errorf("%w\nits stderr: %s", err, strings.Join(last, "\n"))
 	}
 	return err
 }
@@ -77,7 +77,7 @@ func stepError(err error) error {
 // errorName matches the start of a text, as far as it is unlikely to vary with the seed.
 var errorName = regexp.MustCompile(`^[A-Za-z_.]{0,60}`)
 
-// callCrashed returns the failure for the outcome [lines.Crashed].
+// callCrashed returns the failure for a call that has crashed.
 func callCrashed(r lines.Return, stderr string) *trace.Failure {
 	return &trace.Failure{
 		Property: adapter.PropertyPanic,
@@ -94,12 +94,12 @@ func stderrNotes(stderr string) (notes []string) {
 }
 
 // stderrTail returns the last lines of stderr that are not empty.
-func stderrTail(stderr string) (tail []string) {
+func stderrTail(stderr string) (last []string) {
 	all := strings.FieldsFunc(stderr, func(r rune) bool { return r == '\n' })
 	for _, line := range all[max(0, len(all)-stderrLinesMax):] {
-		tail = append(tail, printable(line))
+		last = append(last, printable(line))
 	}
-	return tail
+	return last
 }
 
 // printable shortens a line and blanks its control characters, which could reach a terminal.

@@ -13,6 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/internal/tail"
 )
 
 // ErrCrashed means that the client of a [Live] driver has crashed.
@@ -21,7 +22,6 @@ var ErrCrashed = errors.New("the client crashed")
 const (
 	liveReadyTimeout = 20 * time.Second // how long a driver may take to print "ready", or to read a line
 	liveOverrun      = 5 * time.Second  // how much longer than its wait a caller waits for a call
-	liveStderrMax    = 16 << 10         // bytes of stderr that are kept
 )
 
 // A Live is a driver that runs in real time, on the real network. It needs no preloaded library, so it works on every
@@ -30,7 +30,7 @@ type Live struct {
 	Traits trace.Traits // as the driver announced them
 
 	stdin  io.Writer
-	stderr tail
+	stderr tail.Buffer
 	ended  context.Context // its cause is the first failure, or context.Canceled after Close
 	end    context.CancelCauseFunc
 	reap   func() // kills the driver and waits for it; may be called again
@@ -41,7 +41,7 @@ type Live struct {
 }
 
 type liveCall struct {
-	canReturn func(lines.Outcome) bool
+	canReturn func(lines.Return) bool
 	returned  chan lines.Return
 }
 
@@ -125,14 +125,14 @@ func (l *Live) finish(line string) error {
 	if err != nil {
 		return err
 	}
-	if r.Outcome == lines.Crashed {
+	if r.Crashed {
 		return fmt.Errorf("%w: %s", ErrCrashed, printable(line))
 	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	call, ok := l.open[r.Op]
-	if !ok || !call.canReturn(r.Outcome) {
+	if !ok || !call.canReturn(r) {
 		return fmt.Errorf("unexpected line %.120q: no open call can have this outcome", line)
 	}
 	delete(l.open, r.Op)
@@ -152,10 +152,10 @@ func (l *Live) Connect(secret string, addrs []string) { l.send(lines.New(secret,
 
 // Acquire requests a lock. If ctx ends first, it cancels the call, provided that the client supports that.
 //
-// A call returns [lines.Failed] if the driver fails, or has not answered 5 seconds after the wait. That is not held
+// A call returns [trace.Failed] if the driver fails, or has not answered 5 seconds after the wait. That is not held
 // against the client, because real time proves nothing on a busy machine.
 func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duration) lines.Return {
-	op, returned := l.begin(lines.Outcome.EndsAcquire)
+	op, returned := l.begin(lines.Return.EndsAcquire)
 	l.send(lines.Acquire(op, key, wait, lease))
 	if l.Traits.Cancel {
 		stop := context.AfterFunc(ctx, func() { l.send(lines.Cancel(op)) })
@@ -166,12 +166,12 @@ func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duratio
 
 // Release releases the grant of the acquire with the given Op. It fails like Acquire.
 func (l *Live) Release(acquire uint64) lines.Return {
-	op, returned := l.begin(lines.Outcome.EndsRelease)
+	op, returned := l.begin(lines.Return.EndsRelease)
 	l.send(lines.Release(op, acquire))
 	return l.await(op, returned, 0)
 }
 
-func (l *Live) begin(canReturn func(lines.Outcome) bool) (op uint64, returned chan lines.Return) {
+func (l *Live) begin(canReturn func(lines.Return) bool) (op uint64, returned chan lines.Return) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last++
@@ -187,7 +187,7 @@ func (l *Live) await(op uint64, returned <-chan lines.Return, wait time.Duration
 	case <-l.ended.Done():
 	case <-time.After(wait + liveOverrun):
 	}
-	return lines.Return{Op: op, Outcome: lines.Failed, Text: "without an answer from the driver"}
+	return lines.Return{Op: op, Outcome: trace.Failed, Text: "without an answer from the driver"}
 }
 
 // Ended reports whether the driver has failed or was closed.
@@ -202,13 +202,4 @@ func (l *Live) Close() error {
 		return withStderr(err, string(l.stderr))
 	}
 	return nil
-}
-
-// A tail is a writer that keeps the last liveStderrMax bytes.
-type tail []byte
-
-func (t *tail) Write(p []byte) (int, error) {
-	all := append(*t, p...)
-	*t = all[max(0, len(all)-liveStderrMax):]
-	return len(p), nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/lines"
@@ -32,26 +33,26 @@ func TestBuildFollowsTheCode(t *testing.T) {
 
 func TestCalls(t *testing.T) {
 	cs := newCalls()
-	end := func(number uint64, o lines.Outcome) error {
+	end := func(number uint64, o trace.Outcome) error {
 		_, err := cs.end(lines.Return{Op: number, Outcome: o})
 		return err
 	}
 	acquire := &adapter.Input{Kind: adapter.Acquire, Op: 7}
 
 	first := cs.begin(acquire)
-	require.ErrorContains(t, end(first, lines.Released), "is an acquire")
-	require.NoError(t, end(first, lines.Granted))
-	require.ErrorContains(t, end(first, lines.Granted), "no such call")
+	require.ErrorContains(t, end(first, trace.Released), "is an acquire")
+	require.NoError(t, end(first, trace.Granted))
+	require.ErrorContains(t, end(first, trace.Granted), "no such call")
 	_, open := cs.numberOf(acquire.Op)
 	require.False(t, open)
 
 	second := cs.begin(acquire)
 	require.NotEqual(t, first, second)
-	require.NoError(t, end(second, lines.Busy))
+	require.NoError(t, end(second, trace.Busy))
 	require.Equal(t, first, cs.granted[acquire.Op])
 
 	release := cs.begin(&adapter.Input{Kind: adapter.Release, Op: 8})
-	require.ErrorContains(t, end(release, lines.TimedOut), "is a release")
+	require.ErrorContains(t, end(release, trace.Expired), "is a release")
 }
 
 func TestRemedy(t *testing.T) {

@@ -46,7 +46,7 @@ func New(a *adapter.Adapter) *Cluster {
 		byzantine: &c.byzantine,
 		paused:    &c.nemesis.pause,
 	}
-	c.servers.server.Driver = &c.servers
+	c.servers.server.Host = &c.servers
 	c.clients = clients{
 		component: e.on(choice.Clocks),
 		adapter:   a,

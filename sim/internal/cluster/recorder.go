@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
 )
@@ -184,28 +185,12 @@ func (r *Recorder) call(e *trace.Event, kind model.Kind) {
 	}
 }
 
-var outcomes = [...]model.Outcome{
-	trace.Granted:       model.Granted,
-	trace.TimedOut:      model.TimedOut,
-	trace.Busy:          model.Busy,
-	trace.NotSent:       model.NotSent,
-	trace.Indeterminate: model.Indeterminate,
-	trace.Released:      model.Released,
-	trace.NotFound:      model.NotFound,
-	trace.Closed:        0,
-	trace.Expired:       model.NotSent, // without a T, there is no proof that the lock was held
-	trace.Refused:       model.NotSent,
-	trace.Declined:      model.Indeterminate, // the caller learns no token
-	trace.Failed:        model.Indeterminate,
-	trace.Cancelled:     model.Indeterminate,
-}
-
 func (r *Recorder) complete(e *trace.Event) {
 	at := slices.IndexFunc(r.calls, func(c openCall) bool { return c.client == e.Client && c.op == e.Op })
 	if at < 0 {
 		return // a Close, or an outcome without a call, which an invariant reports
 	}
-	index, out := r.calls[at].index, outcomes[e.Outcome]
+	index, out := r.calls[at].index, history.OutcomeOf(e.Outcome)
 	if e.Outcome == trace.Expired && r.calls[at].timedOut {
 		out = model.TimedOut
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // servers drives the lock server: it connects the nodes to the simulated network, elects leaders, and draws the
-// decisions that the protocol leaves open. Its exported methods implement server.Driver.
+// decisions that the protocol leaves open. Its exported methods implement server.Host.
 type servers struct {
 	component `state:"own"`
 	server    server.Server

@@ -31,8 +31,8 @@ func TestFaultsAreCountedPerConnection(t *testing.T) {
 	} {
 		c.observe(&e, &counts)
 	}
-	for _, p := range []probe.Probe{fault.ReorderedReply.Probe(), fault.FailedWrite.Probe(), fault.LostConnection.Probe()} {
-		require.EqualValues(t, 1, counts.Hits(p), p)
+	for _, f := range []fault.Fault{fault.ReorderedReply, fault.FailedWrite, fault.LostConnection} {
+		require.EqualValues(t, 1, counts.Hits(f.Probe()), f)
 	}
 	require.Empty(t, c.unanswered)
 }

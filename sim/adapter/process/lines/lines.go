@@ -9,6 +9,8 @@
 //	< ret OP OUTCOME [TEXT]           once for each acquire and release, in any order
 //
 // An OP is a decimal number that is never reused. Calls run concurrently. The driver exits at the end of its input.
+// The outcomes are those of package trace, and "crashed". "timed-out" stands for [trace.Expired], because it may come
+// from the client's own timer.
 //
 // Lines are passed without their newline. Secrets, addresses and keys must not contain white space.
 package lines
@@ -21,6 +23,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ticketing/model/trace"
 )
 
 // New returns the line that creates the client.
@@ -41,48 +45,31 @@ func Release(op, acquire uint64) string { return fmt.Sprintf("release %d %d", op
 // Cancel returns the line that cancels a call.
 func Cancel(op uint64) string { return fmt.Sprintf("cancel %d", op) }
 
-// An Outcome is what the client's API claims about the lock when a call returns.
-type Outcome string
-
-// The outcomes, each with its claim.
-const (
-	Granted       Outcome = "granted"       // the caller holds the lock
-	Busy          Outcome = "busy"          // the server replied B
-	TimedOut      Outcome = "timed-out"     // not granted, because the wait ran out
-	Refused       Outcome = "refused"       // not granted, for another reason
-	Declined      Outcome = "declined"      // granted, and handed back by the client
-	Released      Outcome = "released"      // the server replied R
-	NotFound      Outcome = "not-found"     // the server replied N
-	Indeterminate Outcome = "indeterminate" // none, and the API says so
-	Failed        Outcome = "failed"        // none: any other error
-	Cancelled     Outcome = "cancelled"     // none: the call was cancelled
-	Crashed       Outcome = "crashed"       // a panic, or an exception that is not part of the API
-)
-
+// The outcomes that a driver can report. In a line, each has the name that its String method returns.
 var (
-	ofAcquire = []Outcome{Granted, Busy, TimedOut, Refused, Declined}
-	ofRelease = []Outcome{Released, NotFound}
-	ofAnyCall = []Outcome{Indeterminate, Failed, Cancelled, Crashed}
+	ofAcquire = []trace.Outcome{trace.Granted, trace.Busy, trace.Expired, trace.Refused, trace.Declined}
+	ofRelease = []trace.Outcome{trace.Released, trace.NotFound}
+	ofAnyCall = []trace.Outcome{trace.Indeterminate, trace.Failed, trace.Cancelled}
 	outcomes  = slices.Concat(ofAcquire, ofRelease, ofAnyCall)
 )
 
-// EndsAcquire reports whether an acquire can return o.
-func (o Outcome) EndsAcquire() bool {
-	return slices.Contains(ofAcquire, o) || slices.Contains(ofAnyCall, o)
-}
-
-// EndsRelease reports whether a release can return o.
-func (o Outcome) EndsRelease() bool {
-	return slices.Contains(ofRelease, o) || slices.Contains(ofAnyCall, o)
-}
+// crashed stands in place of an outcome; see [Return.Crashed].
+const crashed = "crashed"
 
 // A Return is the end of a call.
 type Return struct {
 	Op      uint64
-	Outcome Outcome
-	Token   uint64 // the fencing token, if Granted
-	Text    string // the rest of the line: the token, or the API's name of the error
+	Outcome trace.Outcome // what the client's API claims about the lock; none if Crashed
+	Crashed bool          // the call ended with a panic, or an exception that is not part of the API
+	Token   uint64        // the fencing token, if the outcome is Granted
+	Text    string        // the rest of the line: the token, or the API's name of the error
 }
+
+// EndsAcquire reports whether an acquire can have the outcome of r.
+func (r Return) EndsAcquire() bool { return !slices.Contains(ofRelease, r.Outcome) }
+
+// EndsRelease reports whether a release can have the outcome of r.
+func (r Return) EndsRelease() bool { return !slices.Contains(ofAcquire, r.Outcome) }
 
 // ParseReturn parses a "ret" line. An error quotes the line and says what was expected.
 func ParseReturn(line string) (Return, error) {
@@ -100,12 +87,16 @@ func parseReturn(words []string) (r Return, err error) {
 	if r.Op, err = strconv.ParseUint(words[1], 10, 64); err != nil {
 		return r, errors.New("OP must be the number of a call")
 	}
-	r.Outcome = Outcome(words[2])
-	if !slices.Contains(outcomes, r.Outcome) {
-		return r, fmt.Errorf("OUTCOME must be one of %v", outcomes)
+	switch i := slices.IndexFunc(outcomes, func(o trace.Outcome) bool { return o.String() == words[2] }); {
+	case i >= 0:
+		r.Outcome = outcomes[i]
+	case words[2] == crashed:
+		r.Crashed = true
+	default:
+		return r, fmt.Errorf("OUTCOME must be one of %v, or %s", outcomes, crashed)
 	}
 	r.Text = strings.Join(words[3:], " ")
-	if r.Outcome == Granted {
+	if r.Outcome == trace.Granted {
 		if r.Token, err = strconv.ParseUint(r.Text, 10, 64); err != nil {
 			return r, errors.New("granted must be followed by the token, as an unsigned decimal number")
 		}

@@ -70,7 +70,7 @@ func newMonitor(env *guest.Env) *monitor {
 func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
 	m.checkTime(now, core.Deadline())
 	if problem := m.checkInput(in); problem != "" {
-		fail(m.env, adapter.PropertyDriver, problem, in)
+		fail(m.env, adapter.PropertyIOLoop, problem, in)
 	}
 	for i := range effects {
 		m.noteEffect(&effects[i])
@@ -80,7 +80,7 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 // checkTime checks that the loop has not slept through the core's deadline, and sets the alarm for the next.
 func (m *monitor) checkTime(now, next demux.Time) {
 	if now > m.alarmAt {
-		fail(m.env, adapter.PropertyDriver, "the core gets a tick late", time.Duration(now-m.alarmAt))
+		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", time.Duration(now-m.alarmAt))
 	}
 	m.alarmAt = demux.Never
 
@@ -143,7 +143,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 // writing checks that the core asked for a write that has reached the transport.
 func (m *monitor) writing(data []byte) {
 	if m.writes[string(data)] == 0 {
-		fail(m.env, adapter.PropertyDriver, "the transport gets a write that the core did not ask for")
+		fail(m.env, adapter.PropertyIOLoop, "the transport gets a write that the core did not ask for")
 	}
 	m.writes[string(data)]--
 }

@@ -59,7 +59,7 @@ func (s *stream) Close() error {
 }
 
 func (s *stream) SetDeadline(time.Time) error {
-	fail(s.env, adapter.PropertyDriver, "the client sets a deadline, which a transport need not support")
+	fail(s.env, adapter.PropertyIOLoop, "the client sets a deadline, which a transport need not support")
 	return nil
 }
 

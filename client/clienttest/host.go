@@ -8,10 +8,10 @@ import (
 	"ticketing/sim/server"
 )
 
-// driver implements server.Driver without adding its methods to the API of Server. They are called with mu held.
-type driver Server
+// host implements server.Host without adding its methods to the API of Server. They are called with mu held.
+type host Server
 
-func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
+func (d *host) Resolve(_ int32, m *wire.Message) int32 {
 	if m.Op == wire.OpDigest || m.IsLeaderCheck() {
 		return server.NoKey
 	}
@@ -19,9 +19,9 @@ func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
 	return d.names.key
 }
 
-func (d *driver) AppendKey(dst []byte, key int32) []byte { return append(dst, d.names.keys[key]...) }
+func (d *host) AppendKey(dst []byte, key int32) []byte { return append(dst, d.names.keys[key]...) }
 
-func (d *driver) Decide(what server.Decision) bool {
+func (d *host) Decide(what server.Decision) bool {
 	switch what {
 	case server.AnswerBusy:
 		return d.full || d.names.key >= locksMax
@@ -31,20 +31,20 @@ func (d *driver) Decide(what server.Decision) bool {
 	return false
 }
 
-func (d *driver) TokenGap() uint64 { return 0 }
+func (d *host) TokenGap() uint64 { return 0 }
 
-func (d *driver) LeaseTime(token uint64, lease clock.Time) clock.Time {
+func (d *host) LeaseTime(token uint64, lease clock.Time) clock.Time {
 	if d.violates(EarlyExpiry, token) {
 		return lease / 10
 	}
 	return lease
 }
 
-func (d *driver) violates(v Violation, token uint64) bool {
+func (d *host) violates(v Violation, token uint64) bool {
 	return d.opts.Violation == v && token%d.opts.ViolationEvery == 0
 }
 
-func (d *driver) Observe(e *server.Event) {
+func (d *host) Observe(e *server.Event) {
 	if d.opts.Observe != nil {
 		key := ""
 		if int(e.Key) < len(d.names.keys) {
@@ -84,13 +84,13 @@ func (d *driver) Observe(e *server.Event) {
 	}
 }
 
-func (d *driver) Reply(c int32, _ *wire.Message, frame []byte) {
+func (d *host) Reply(c int32, _ *wire.Message, frame []byte) {
 	d.conns[c].answered = true
 	d.Write(c, frame)
 }
 
 // Write queues a frame. It closes the connection if the client has fallen too far behind.
-func (d *driver) Write(c int32, frame []byte) {
+func (d *host) Write(c int32, frame []byte) {
 	conn := d.conns[c]
 	conn.out = append(conn.out, frame...)
 	conn.changed.Broadcast()
@@ -100,7 +100,7 @@ func (d *driver) Write(c int32, frame []byte) {
 }
 
 // Close does nothing, because Observe handles the EventClosed that follows.
-func (d *driver) Close(int32) {}
+func (d *host) Close(int32) {}
 
 // names maps between the keys on the wire and the numbers that the state machine uses.
 type names struct {

@@ -5,9 +5,9 @@ import (
 	"ticketing/sim/clock"
 )
 
-// A Driver is the environment of a Server. It numbers keys, transports bytes, observes events, and makes the
+// A Host is the environment of a Server. It numbers keys, transports bytes, observes events, and makes the
 // decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
-type Driver interface {
+type Host interface {
 	// Resolve is called for each message from a client, except keep-alives, before the server acts on it. It returns
 	// the index of the message's key, or NoKey to make the server reply E to an acquire and N to a release. The result
 	// is ignored for a digest and for the leader check. On wire 0.4, it is not called for a key set, and it may set
@@ -39,7 +39,7 @@ type Driver interface {
 // NoKey is the index of a key that names no lock, such as that of the leader check.
 const NoKey = -1
 
-// A Decision is an optional action of the server; see Driver.Decide.
+// A Decision is an optional action of the server; see Host.Decide.
 type Decision uint8
 
 // The decisions. The last four are bugs; the protocol allows the others.
@@ -99,8 +99,8 @@ const (
 	EventClosed                         // Conn, Node: a session has ended
 )
 
-// emit passes an event to the driver. It reuses s.event to avoid an allocation.
+// emit passes an event to the host. It reuses s.event to avoid an allocation.
 func (s *Server) emit(e Event) {
 	s.event = e
-	s.Driver.Observe(&s.event)
+	s.Host.Observe(&s.event)
 }

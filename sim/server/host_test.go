@@ -11,8 +11,8 @@ import (
 	"ticketing/sim/server"
 )
 
-// driver runs a server with the keys a, b and c, and logs what it does.
-type driver struct {
+// host runs a server with the keys a, b and c, and logs what it does.
+type host struct {
 	server.Server
 	wire04    bool
 	now       clock.Time
@@ -25,7 +25,7 @@ type driver struct {
 
 var keys = []string{"a", "b", "c"}
 
-func (d *driver) reset(o server.Options) {
+func (d *host) reset(o server.Options) {
 	o.Secret = "secret"
 	o.Keys = len(keys)
 	d.wire04 = o.Wire04
@@ -34,16 +34,16 @@ func (d *driver) reset(o server.Options) {
 	d.gap = 0
 	d.lease = 0
 	d.queued = nil
-	d.Driver = d
+	d.Host = d
 	d.Reset(&o)
 	d.setLeader(0, false)
 	d.out.Reset()
 }
 
-func (d *driver) printf(format string, args ...any) { fmt.Fprintf(&d.out, format+"\n", args...) }
+func (d *host) printf(format string, args ...any) { fmt.Fprintf(&d.out, format+"\n", args...) }
 
 // output returns what was written since the last call.
-func (d *driver) output() string {
+func (d *host) output() string {
 	defer d.out.Reset()
 	return d.out.String()
 }
@@ -66,25 +66,25 @@ func frames(texts ...string) (data []byte) {
 	return data
 }
 
-func (d *driver) Resolve(_ int32, m *wire.Message) int32 {
+func (d *host) Resolve(_ int32, m *wire.Message) int32 {
 	if d.wire04 {
 		m.Owner = m.ID
 	}
 	return int32(slices.Index(keys, string(m.Key)))
 }
 
-func (d *driver) AppendKey(dst []byte, key int32) []byte { return append(dst, keys[key]...) }
-func (d *driver) Decide(what server.Decision) bool       { return d.decisions[what] }
-func (d *driver) TokenGap() uint64                       { return d.gap }
+func (d *host) AppendKey(dst []byte, key int32) []byte { return append(dst, keys[key]...) }
+func (d *host) Decide(what server.Decision) bool       { return d.decisions[what] }
+func (d *host) TokenGap() uint64                       { return d.gap }
 
-func (d *driver) LeaseTime(_ uint64, lease clock.Time) clock.Time {
+func (d *host) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	if d.lease != 0 {
 		return d.lease
 	}
 	return lease
 }
 
-func (d *driver) Observe(e *server.Event) {
+func (d *host) Observe(e *server.Event) {
 	switch e.Kind {
 	case server.EventAuthenticated:
 		d.printf("c%d: authenticated", e.Conn)
@@ -120,11 +120,11 @@ func (d *driver) Observe(e *server.Event) {
 	}
 }
 
-func (d *driver) Reply(c int32, _ *wire.Message, frame []byte) { d.Write(c, frame) }
-func (d *driver) Close(c int32)                                { d.printf("c%d: closed by its node", c) }
+func (d *host) Reply(c int32, _ *wire.Message, frame []byte) { d.Write(c, frame) }
+func (d *host) Close(c int32)                                { d.printf("c%d: closed by its node", c) }
 
 // Write logs every frame but the challenge.
-func (d *driver) Write(c int32, frame []byte) {
+func (d *host) Write(c int32, frame []byte) {
 	if d.wire04 {
 		d.write04(c, frame)
 		return
@@ -139,7 +139,7 @@ func (d *driver) Write(c int32, frame []byte) {
 	}
 }
 
-func (d *driver) write04(c int32, frame []byte) {
+func (d *host) write04(c int32, frame []byte) {
 	var m wire.Message
 	for _, parse := range []wire.Parser{wire04.ParseVerdict, wire04.ParseReply} {
 		if n, _ := parse(frame, &m); n > 0 {
@@ -149,7 +149,7 @@ func (d *driver) write04(c int32, frame []byte) {
 }
 
 // frames is like the function frames, for session c on the server's wire.
-func (d *driver) frames(c int32, texts ...string) (data []byte) {
+func (d *host) frames(c int32, texts ...string) (data []byte) {
 	if !d.wire04 {
 		return frames(texts...)
 	}
@@ -171,7 +171,7 @@ func (d *driver) frames(c int32, texts ...string) (data []byte) {
 }
 
 // open opens an authenticated session.
-func (d *driver) open(c int32, node int16) {
+func (d *host) open(c int32, node int16) {
 	d.Begin(c, node)
 	d.Open(c)
 	d.Challenge(c, nonce)
@@ -179,7 +179,7 @@ func (d *driver) open(c int32, node int16) {
 }
 
 // commit commits all proposals.
-func (d *driver) commit() {
+func (d *host) commit() {
 	for n := range d.Nodes {
 		for len(d.Nodes[n].Proposals) > 0 {
 			d.CommitNext(d.now, int16(n))
@@ -188,7 +188,7 @@ func (d *driver) commit() {
 }
 
 // advance moves time forward, expiring leases and waits as they fall due.
-func (d *driver) advance(to clock.Time) {
+func (d *host) advance(to clock.Time) {
 	for at := d.Deadline(); at <= to; at = d.Deadline() {
 		d.now = max(d.now, at)
 		d.Expire(d.now, 0)
@@ -197,7 +197,7 @@ func (d *driver) advance(to clock.Time) {
 }
 
 // setLeader makes n the leader, or removes the leader if n is -1. If quiet is set, the old leader is not told.
-func (d *driver) setLeader(n int16, quiet bool) {
+func (d *host) setLeader(n int16, quiet bool) {
 	old := d.Leader
 	if n < 0 {
 		d.ClearLeader()

@@ -13,10 +13,10 @@ import (
 	"ticketing/model/probe"
 )
 
-// driver drives a Machine with random inputs, including those of a peer that violates the protocol. It checks the
+// randomLoop drives a Machine with random inputs, including those of a peer that violates the protocol. It checks the
 // invariants that hold with any peer: each operation is settled once, its outcome agrees with the bytes accepted,
 // writes and dials obey the contract, and the tables stay within their limits.
-type driver struct {
+type randomLoop struct {
 	t        *testing.T
 	m        *Machine
 	choose   func(n int) int
@@ -43,7 +43,7 @@ type opState struct {
 	accepted  bool // a byte of the request was accepted (acquires only)
 }
 
-// link is the driver's side of a connection.
+// link is the I/O loop's side of a connection.
 type link struct {
 	gen     Generation
 	open    bool
@@ -64,13 +64,13 @@ func smallOptions() Options {
 	}
 }
 
-func newDriver(t *testing.T, o Options, choose func(n int) int) *driver {
+func newRandomLoop(t *testing.T, o Options, choose func(n int) int) *randomLoop {
 	m, err := New(o)
 	require.NoError(t, err)
-	return &driver{t: t, m: m, choose: choose, ops: map[OpID]*opState{}, owners: map[uint64]*opState{}}
+	return &randomLoop{t: t, m: m, choose: choose, ops: map[OpID]*opState{}, owners: map[uint64]*opState{}}
 }
 
-func (d *driver) feed(in Input) {
+func (d *randomLoop) feed(in Input) {
 	effects := d.m.Step(d.now, &in)
 	if d.observe != nil {
 		d.observe(d.now, &in, effects)
@@ -84,7 +84,7 @@ func (d *driver) feed(in Input) {
 	require.True(d.t, m.Deadline() > m.now, "a due timer did not fire")
 }
 
-func (d *driver) perform(e *Effect) {
+func (d *randomLoop) perform(e *Effect) {
 	switch e.Kind {
 	case EffectDial:
 		require.Equal(d.t, d.lastGen+1, e.Gen)
@@ -115,7 +115,7 @@ func (d *driver) perform(e *Effect) {
 	}
 }
 
-func (d *driver) link(gen Generation) *link {
+func (d *randomLoop) link(gen Generation) *link {
 	for _, l := range d.conns {
 		if l.gen == gen {
 			return l
@@ -125,7 +125,7 @@ func (d *driver) link(gen Generation) *link {
 	return nil
 }
 
-func (d *driver) complete(e *Effect) {
+func (d *randomLoop) complete(e *Effect) {
 	if e.Outcome == Closed {
 		require.Empty(d.t, d.live)
 		require.Empty(d.t, d.conns)
@@ -171,7 +171,7 @@ func (l *link) requests() iter.Seq2[int, wire.Message] {
 }
 
 // eachAcquire calls visit with the offset and state of each acquire in the outstanding write.
-func (d *driver) eachAcquire(l *link, visit func(start int, op *opState)) {
+func (d *randomLoop) eachAcquire(l *link, visit func(start int, op *opState)) {
 	for at, msg := range l.requests() {
 		if msg.Op == wire.OpAcquire {
 			require.NotZero(d.t, msg.Wait)
@@ -182,7 +182,7 @@ func (d *driver) eachAcquire(l *link, visit func(start int, op *opState)) {
 }
 
 // written gives the peer the requests that were accepted completely.
-func (d *driver) written(l *link, n int) {
+func (d *randomLoop) written(l *link, n int) {
 	for at, msg := range l.requests() {
 		if at+len(wire.Append(nil, &msg)) <= n && !msg.IsLeaderCheck() {
 			msg.Key = bytes.Clone(msg.Key)
@@ -191,7 +191,7 @@ func (d *driver) written(l *link, n int) {
 	}
 }
 
-func (d *driver) step() {
+func (d *randomLoop) step() {
 	d.now += Time(d.choose(3)) * Time(d.choose(40)) * millisecond
 	switch k := d.choose(16); k {
 	case 0, 1, 2:
@@ -219,7 +219,7 @@ func (d *driver) step() {
 }
 
 // rareInput occasionally shuts down, steps the clock back, or feeds inputs for unknown operations and connections.
-func (d *driver) rareInput() {
+func (d *randomLoop) rareInput() {
 	switch d.choose(40) {
 	case 1:
 		d.nextOp++
@@ -238,7 +238,7 @@ func (d *driver) rareInput() {
 	}
 }
 
-func (d *driver) callAcquire() {
+func (d *randomLoop) callAcquire() {
 	d.nextOp++
 	op := &opState{acquire: true}
 	d.ops[d.nextOp] = op
@@ -255,9 +255,9 @@ func (d *driver) callAcquire() {
 }
 
 // key returns a short key, or one so long that two requests overflow a write.
-func (d *driver) key() string { return []string{"k0", long(wire.MaxKey)}[d.choose(2)] }
+func (d *randomLoop) key() string { return []string{"k0", long(wire.MaxKey)}[d.choose(2)] }
 
-func (d *driver) callRelease() {
+func (d *randomLoop) callRelease() {
 	token := uint64(1 + d.choose(9))
 	if len(d.tokens) > 0 && d.choose(4) > 0 {
 		token = d.tokens[d.choose(len(d.tokens))]
@@ -268,7 +268,7 @@ func (d *driver) callRelease() {
 	d.feed(Input{Kind: InputRelease, Op: d.nextOp, Key: d.key(), Token: token})
 }
 
-func (d *driver) connStep(l *link, k int) {
+func (d *randomLoop) connStep(l *link, k int) {
 	switch {
 	case !l.open && !l.closing && k < 14:
 		l.open = true
@@ -283,7 +283,7 @@ func (d *driver) connStep(l *link, k int) {
 	}
 }
 
-func (d *driver) dropLink(l *link) {
+func (d *randomLoop) dropLink(l *link) {
 	for i := range d.conns {
 		if d.conns[i] == l {
 			d.conns = append(d.conns[:i], d.conns[i+1:]...)
@@ -292,7 +292,7 @@ func (d *driver) dropLink(l *link) {
 	}
 }
 
-func (d *driver) finishWrite(l *link) {
+func (d *randomLoop) finishWrite(l *link) {
 	in := Input{Kind: InputWrote, Gen: l.gen, N: len(l.out)}
 	switch d.choose(12) {
 	case 1:
@@ -310,7 +310,7 @@ func (d *driver) finishWrite(l *link) {
 }
 
 // finish shuts the Machine down and checks that it becomes quiescent.
-func (d *driver) finish() {
+func (d *randomLoop) finish() {
 	if !d.shutDown {
 		d.shutDown = true
 		d.nextOp++
@@ -365,10 +365,10 @@ func variedOptions(seed uint64) Options {
 }
 
 // The invariants hold under random inputs, and those inputs hit every coverage probe.
-func TestRandomDriver(t *testing.T) {
+func TestRandomLoop(t *testing.T) {
 	var total probe.Counts
 	for seed := range uint64(1500) {
-		d := newDriver(t, variedOptions(seed), splitmix(seed))
+		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		d.m.SetProbes(&total)
 		for i := 0; i < 400 && !d.ended; i++ {
 			d.step()
