@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,7 +29,9 @@ func TestContract(t *testing.T) {
 		r.drain()
 	}
 	for name, v := range counts.Take() {
-		require.NotZero(t, v, "%v never happened", name)
+		if strings.HasPrefix(name, "net.") {
+			require.NotZero(t, v, "%v never happened", name)
+		}
 	}
 }
 

@@ -54,7 +54,7 @@ func requirePass(t *testing.T, seed uint64, spec sim.Spec) {
 	runner := sim.NewRunner(client)
 	defer runner.Close()
 
-	res, err := runner.Run(seed, spec.Apply(sim.Config{}))
+	res, err := runner.Run(seed, sim.Config{Spec: spec})
 	require.NoError(t, err)
 	if sweep.Fails(&res) {
 		t.Errorf("seed %d%s: %s%s",

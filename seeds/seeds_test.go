@@ -11,11 +11,11 @@ import (
 
 	"ticketing/seeds"
 	"ticketing/sim"
+	"ticketing/sim/adapter/core"
 )
 
 func TestCorpus(t *testing.T) {
 	require.Equal(t, seeds.Names(), slices.Sorted(maps.Keys(situations)), "each file needs a situation")
-	runner := sim.NewRunner(nil)
 	for _, name := range seeds.Names() {
 		t.Run(name, func(t *testing.T) {
 			file, err := seeds.Load(name)
@@ -23,6 +23,7 @@ func TestCorpus(t *testing.T) {
 			require.NotEmpty(t, file.Comment, "a regression must say what it shows")
 
 			var r run
+			runner := sim.NewRunner(core.New(r.newCore))
 			_, res, err := file.Replay(runner, r.config())
 			hits := runner.TakeProbes()
 			require.NoError(t, err, "the run has diverged, so it no longer tests what its comment says")

@@ -2,6 +2,7 @@ package seeds_test
 
 import (
 	"math"
+	"slices"
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
@@ -47,11 +48,16 @@ type run struct {
 	drifts  bool // the clocks of clients may drift
 }
 
-// config returns a configuration that fills in r.
+// newCore is demux.New, and notes the options that the run has drawn.
+func (r *run) newCore(o demux.Options) (demux.Core, error) {
+	r.options = o
+	return demux.New(o)
+}
+
+// config returns a configuration that fills in the rest of r.
 func (r *run) config() sim.Config {
-	return sim.Config{Event: r.add, Step: func(c *sim.Cluster) {
-		r.options = *c.Params().Tuning.(*demux.Options)
-		r.drifts = c.Params().ClientPPM != 0
+	return sim.Config{Event: r.add, Start: func(h *trace.Header) {
+		r.drifts = slices.ContainsFunc(h.Parameters, func(p trace.Parameter) bool { return p.Name == "ClientPPM" })
 	}}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/spec"
 )
 
 // change changes one outcome that a client reports.
@@ -90,13 +91,13 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
 			r := NewRunner(core.New(newFalsifying))
-			selections := [...]Checks{CheckLinearizability | CheckInvariants, CheckLinearizability}
+			selections := [...]spec.Checks{spec.CheckLinearizability | spec.CheckInvariants, spec.CheckLinearizability}
 			runs, found := 0, [len(selections)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
 				for seed := range uint64(50) {
 					for k, checks := range selections {
 						applied = false
-						res, err := r.Run(seed, Config{Scenario: scenario, Checks: checks, FailFast: true})
+						res, err := r.Run(seed, Config{Spec: Spec{Scenario: scenario, Checks: checks}, FailFast: true})
 						require.NoError(t, err)
 						switch {
 						case !applied:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,7 +9,10 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/spec"
 )
 
 // With the invariants off, the history alone exposes a client that claims to know too much.
@@ -28,10 +32,47 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 		r := NewRunner(core.New(newCore))
 		found := false
 		for seed := uint64(0); seed < 2000 && !found; seed++ {
-			res, err := r.Run(seed, Config{Scenario: "capacity", Checks: CheckLinearizability})
+			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity", Checks: spec.CheckLinearizability}})
 			require.NoError(t, err)
 			found = res.Property == checker.TimedOutWhileFree
 		}
 		require.True(t, found, "%v instead of %v", to, from)
+	}
+}
+
+func TestHistoryFileKeepsVerdict(t *testing.T) {
+	r := NewRunner(nil)
+	for seed := range uint64(1000) {
+		_, err := r.Run(seed, Config{})
+		require.NoError(t, err)
+		var file bytes.Buffer
+		require.NoError(t, history.WriteText(&file, r.history.History()))
+		h, err := history.Read(&file)
+		require.NoError(t, err, "seed %d", seed)
+
+		want, got := checker.Check(r.history.History()), checker.Check(h)
+		require.Equal(t, want.Verdict, got.Verdict, "seed %d", seed)
+		require.Equal(t, want.Property, got.Property, "seed %d", seed)
+		require.Equal(t, r.history.History().Header, h.Header)
+	}
+}
+
+func TestFirstFailureStands(t *testing.T) {
+	for _, c := range []struct {
+		first   Verdict
+		checked checker.Verdict
+		want    Verdict
+		shown   bool
+	}{
+		{first: Assumption, checked: checker.Pass, want: Assumption},
+		{first: Assumption, checked: checker.Violation, want: Assumption},
+		{first: Assumption, checked: checker.Invalid, want: Violation, shown: true},
+		{first: Unknown, checked: checker.InternalError, want: InternalError, shown: true},
+		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},
+	} {
+		res := Result{Verdict: c.first}
+		res.addChecked(&model.History{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
+		require.Equal(t, c.want, res.Verdict)
+		require.Equal(t, c.shown, len(res.Evidence) > 0)
 	}
 }

@@ -8,25 +8,28 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/fault"
+	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 )
 
-// Params is what a seed draws before its run starts: the cluster, the workload and the probabilities of faults.
-type Params = cluster.Params
-
-// A Parameter is one drawn value, formatted for people.
-type Parameter struct {
-	Group string `json:"group"` // the part of the simulation that it configures, such as "workload"
-	Name  string `json:"name"`  // the name of its field, or of a network fault
-	Value string `json:"value"` // for example "3", "1ms..20ms" or "12.50%"
+// headerOf describes the run that p configures.
+func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
+	if !a.Tuned {
+		p.Tuning = nil // The client ignores it.
+	}
+	return &trace.Header{
+		Nodes: p.Nodes, Clients: p.Clients, Callers: p.Callers, Keys: slices.Clone(p.Keys),
+		DriftPPM: p.DriftPPM, Traits: p.Traits, Parameters: listParameters(p),
+	}
 }
 
-// ListParameters lists the fields of a struct such as [Params], group by group. Each struct in it is a group, and its
-// other fields form the group "cluster". Names are left out, and so are zeros, which mean "off" or "default".
-func ListParameters(params any) []Parameter {
-	var general, grouped []Parameter
+// listParameters lists the fields of params, group by group. Each struct in it is a group, and its other fields form
+// the group "cluster". Names are left out, and so are zeros, which mean "off" or "default".
+func listParameters(params cluster.Params) []trace.Parameter {
+	var general, grouped []trace.Parameter
 	for field, v := range reflect.ValueOf(params).Fields() {
 		if v.Kind() == reflect.Interface && !v.IsNil() {
 			v = reflect.Indirect(v.Elem())
@@ -40,24 +43,26 @@ func ListParameters(params any) []Parameter {
 	return slices.Concat(general, grouped)
 }
 
-func appendFields(list []Parameter, group, prefix string, parent reflect.Value) []Parameter {
+func appendFields(list []trace.Parameter, group, prefix string, parent reflect.Value) []trace.Parameter {
 	for field, v := range parent.Fields() {
 		list = appendField(list, group, prefix, field, v)
 	}
 	return list
 }
 
-func appendField(list []Parameter, group, prefix string, field reflect.StructField, v reflect.Value) []Parameter {
+func appendField(
+	list []trace.Parameter, group, prefix string, f reflect.StructField, v reflect.Value,
+) []trace.Parameter {
 	if v.IsZero() || v.Kind() == reflect.String || v.Kind() == reflect.Pointer {
 		return list
 	}
 
-	p := Parameter{Group: group, Name: prefix + field.Name}
+	p := trace.Parameter{Group: group, Name: prefix + f.Name}
 	switch value := v.Interface().(type) {
 	case network.Faults:
-		for f, prob := range value {
+		for i, prob := range value {
 			if prob > 0 {
-				list = append(list, Parameter{Group: group, Name: fault.Fault(f).String(), Value: percent(prob)})
+				list = append(list, trace.Parameter{Group: group, Name: fault.Fault(i).String(), Value: percent(prob)})
 			}
 		}
 		return list
@@ -70,13 +75,13 @@ func appendField(list []Parameter, group, prefix string, field reflect.StructFie
 	case []string:
 		p.Value = fmt.Sprint(len(value))
 	default:
-		if field.Anonymous {
+		if f.Anonymous {
 			return appendFields(list, group, prefix, v)
 		}
 		if v.Kind() == reflect.Struct {
 			return appendFields(list, group, p.Name+".", v)
 		}
-		p.Value = fmt.Sprint(value) + field.Tag.Get("unit")
+		p.Value = fmt.Sprint(value) + f.Tag.Get("unit")
 	}
 	return append(list, p)
 }

@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 const (
@@ -25,7 +28,7 @@ type variation struct {
 
 // variations returns the variations for a client, ordered so that each rules out a cause for those that follow.
 func variations(s Spec) []variation {
-	if s.Driver() != "" { // It shares no memory with the simulator or with earlier runs.
+	if s.Driver != "" { // It shares no memory with the simulator or with earlier runs.
 		return []variation{{
 			runs:    1,
 			how:     "is an exact repetition, with new processes",
@@ -73,10 +76,10 @@ func (r *Result) CloneInterval() int64 { return r.Step/copiesPerRun + 1 }
 // runPredecessor runs a seed shortly before that of first. In turn it does so like a sweep of the mix, like a sweep of
 // one scenario, and only halfway, which leaves the clients' tables filled.
 func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
-	c := first.Spec.Apply(Config{})
+	c := Config{Spec: first.Spec}
 	switch i % 3 {
 	case 0:
-		c.Scenario = Mix
+		c.Scenario = spec.Mix
 	case 2:
 		c.StepsMax = first.Steps/2 + 1
 	}
@@ -95,12 +98,12 @@ type baseline struct {
 // runRepeatedly implements [Config.Repeat].
 func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	b, err := r.runBaseline(seed, c)
-	if err != nil || b.result.Property == Hang && b.result.Driver() == "" {
+	if err != nil || b.result.Property == adapter.PropertyHang && b.result.Driver == "" {
 		return b.result, err
 	}
 
 	other := NewRunner(r.adapter)
-	other.Heartbeat = r.Heartbeat
+	other.Watch = r.Watch
 	defer other.Close()
 	for _, v := range variations(b.result.Spec) {
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)
@@ -129,7 +132,7 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	}
 	c.Repeat = false
 	c.FailFast = true
-	b.config = r.Spec(c).Apply(Config{FailFast: true, StepsMax: c.StepsMax})
+	b.config = Config{Spec: c.Spec, FailFast: true, StepsMax: c.StepsMax}
 
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
@@ -205,11 +208,11 @@ var clientOutputs = []trace.Kind{
 // failure describes a difference that v has brought out. It has no Site, because a client that behaves randomly may
 // differ anywhere and in any variation.
 func (d *difference) failure(v *variation) *trace.Failure {
-	f := &trace.Failure{Property: Nondeterminism}
+	f := &trace.Failure{Property: property.Nondeterminism}
 	if d.blamesClient() {
-		f.Property = ClientDeterminism
+		f.Property = adapter.PropertyDeterminism
 		f.Notes = []string{v.cause}
-	} else if second := d.results[1]; second.Property == Clone {
+	} else if second := d.results[1]; second.Property == property.Clone {
 		return second.Failure
 	}
 
@@ -231,7 +234,7 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	}
 	f.Notes = append(f.Notes, fmt.Sprintf("two runs first differ in step %d; the second %s", f.Step, v.how))
 	f.Notes = append(f.Notes, lines...)
-	if first := &d.results[0]; first.Driver() != "" && first.Verdict != Pass && d.events[0] != nil {
+	if first := &d.results[0]; first.Driver != "" && first.Verdict != Pass && d.events[0] != nil {
 		f.Notes = append(f.Notes, "the first run ends with "+first.Signature())
 	}
 	return f

@@ -11,15 +11,19 @@ import (
 	"ticketing/model"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/property"
+	"ticketing/sim/summary"
 )
 
 // Result is the verdict on one simulation, with its reasons.
 type Result struct {
 	Seed    uint64  `json:"seed"`
-	Spec            // what ran; the scenario is never Mix
+	Spec            // what ran; the scenario is never the mix
 	Verdict Verdict `json:"verdict"`
 
-	// Property is the ID of the violated property or, if the verdict is Unknown, of the limit that was reached.
+	// Property is the ID of the violated property (see package property) or, if the verdict is Unknown, of the
+	// limit that was reached.
 	Property string `json:"property,omitempty"`
 	// Symptom tells apart failures of one property. It is a single line, and the same for most seeds that hit one bug.
 	Symptom string `json:"symptom,omitempty"`
@@ -43,7 +47,7 @@ type Result struct {
 	// Score says which of the selected invariants the run exercised and broke.
 	Score invariant.Score `json:"-"`
 	// Summary says what the run tested.
-	Summary Summary `json:"summary,omitzero"`
+	Summary summary.Summary `json:"summary,omitzero"`
 }
 
 // Signature returns the verdict, property and symptom as one line. Sweeps group failures by it.
@@ -55,27 +59,19 @@ func (r *Result) Signature() string {
 	return signature
 }
 
-// Apply returns c with the settings that show r again, given its seed.
-func (r *Result) Apply(c Config) Config {
-	c.Repeat = c.Repeat || NeedsRepeat(r.Property)
-	return r.Spec.Apply(c)
-}
-
-// NeedsRepeat reports whether a property is about several runs, so that checking it takes [Config.Repeat].
-func NeedsRepeat(property string) bool {
-	return property == ClientDeterminism || property == Nondeterminism || property == Clone
-}
-
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
 	return r.Signature() == other.Signature() && r.Hash == other.Hash && r.Steps == other.Steps &&
 		r.Score == other.Score &&
-		(r.Driver() != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
+		(r.Driver != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
 }
 
 // ClientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
 func (r *Result) ClientAtFault() bool {
-	return slices.Contains([]string{SlotLeak, Panic, Hang, ContractViolation, ClientDeterminism}, r.Property)
+	return slices.Contains([]string{
+		adapter.PropertySlotLeak, adapter.PropertyPanic, adapter.PropertyHang, adapter.PropertyContract,
+		adapter.PropertyDeterminism,
+	}, r.Property)
 }
 
 // setFailure records the first failure of the run.
@@ -83,7 +79,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	switch {
 	case rule.KindOf(f.Property) == rule.Assumption:
 		r.Verdict = Assumption
-	case f.Property == Clone, f.Property == Nondeterminism:
+	case f.Property == property.Clone, f.Property == property.Nondeterminism:
 		r.Verdict = InternalError
 	default:
 		r.Verdict = Violation
@@ -113,7 +109,7 @@ func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
 	case checker.Violation:
 		return r.addViolation(checked.Property)
 	case checker.Invalid:
-		return r.addViolation(ValidHistory)
+		return r.addViolation(property.ValidHistory)
 	case checker.Unknown, checker.InternalError:
 		r.Incomplete = true
 	}
@@ -151,7 +147,7 @@ func (r *Result) setChecked(h *model.History, checked *checker.Result) {
 		r.Property = checked.Property
 	case checker.Invalid:
 		r.Verdict = Violation
-		r.Property = ValidHistory
+		r.Property = property.ValidHistory
 	case checker.Unknown:
 		r.Verdict = Unknown
 		r.Property = "history-steps"

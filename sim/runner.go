@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
@@ -18,6 +19,9 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/coverage"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 const (
@@ -26,18 +30,17 @@ const (
 	stepsAfterFailure = 4096
 	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
 	scrambleSteps = 256
-	// heartbeatSteps is the interval of Runner.Heartbeat.
-	heartbeatSteps = 16
 )
 
 // A Runner executes one simulation after another and reuses its memory. It is not safe for concurrent use.
 type Runner struct {
-	// Heartbeat, if not nil, is called every few steps, also in the repetitions of [Config.Repeat].
-	Heartbeat func()
+	// Watch, if not nil, is called with true before code of the client runs, and with false afterwards, also in the
+	// repetitions of [Config.Repeat]. It tells a supervisor whom to blame for a hang or a crash.
+	Watch func(inClient bool)
 
 	adapter   *adapter.Adapter
-	cluster   *Cluster
-	spare     *Cluster // target of the next copy; nil until Config.CloneEvery is used
+	cluster   *cluster.Cluster
+	spare     *cluster.Cluster // target of the next copy; nil until Config.CloneEvery is used
 	history   cluster.Recorder
 	checker   *checker.Checker
 	source    choice.Seeded
@@ -62,18 +65,33 @@ func (r *Runner) Close() error {
 	return errors.Join(r.cluster.Close(), r.spare.Close())
 }
 
-// Run is like the function [Run], for the Runner's client. It also returns an error if the client could not be tested.
-func (r *Runner) Run(seed uint64, c Config) (Result, error) {
-	spec := r.Spec(c).ForSeed(seed)
-	s, ok := scenario.Find(spec.Scenario)
-	if !ok {
-		return Result{}, fmt.Errorf("there is no scenario %q", c.Scenario)
-	}
-	overrides, err := spec.overrides()
+// Spec returns what r runs when it is given s: the canonical form of s, with the client of r. It returns an error if s
+// is invalid, or names an unknown scenario or another client.
+func (r *Runner) Spec(s Spec) (Spec, error) {
+	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
+	s, err := s.Canonical()
 	if err != nil {
+		return s, err
+	}
+	if _, ok := scenario.Find(s.Scenario); !ok && s.Scenario != spec.Mix {
+		return s, fmt.Errorf("there is no scenario %q", s.Scenario)
+	}
+	if named := s.OnlyClient(); named != (Spec{}) && named != own.OnlyClient() {
+		return s, fmt.Errorf("the runner has the client %q, not %q", own.ClientName(), s.ClientName())
+	}
+	s.Client, s.Driver = own.Client, own.Driver
+	return s, nil
+}
+
+// TakeProbes returns the hits of every coverage probe since the last call, by name, including the probes with none.
+func (r *Runner) TakeProbes() map[string]uint64 { return r.allProbes.Take() }
+
+// Run is like the function [Run], for the Runner's client. It also returns an error if the client could not be tested.
+func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
+	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return Result{}, err
 	}
-
+	c.Spec = scenario.ForSeed(c.Spec, seed)
 	if c.Source == nil {
 		r.source.Reset(seed)
 		c.Source = &r.source
@@ -81,12 +99,14 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	if c.Repeat {
 		return r.runRepeatedly(seed, c)
 	}
-	params := s.DrawWith(c.Source, r.adapter, overrides)
+
+	s, _ := scenario.Find(c.Scenario)
+	params := s.DrawWith(c.Source, r.adapter, c.Spec)
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}
 	if c.Start != nil {
-		c.Start(r.inEffect(params))
+		c.Start(headerOf(params, r.adapter))
 	}
 	if c.Event != nil {
 		r.cluster.SetTrace(c.Event)
@@ -96,13 +116,16 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 	r.probes = probe.Counts{}
 	failure := r.simulate(&params, &c)
 	r.allProbes.Add(&r.probes)
+	if c.Event != nil {
+		r.cluster.TraceInFlight()
+	}
 	if err := r.cluster.Err(); err != nil {
 		return Result{}, err
 	}
 
 	res := Result{
 		Seed:     seed,
-		Spec:     spec,
+		Spec:     c.Spec,
 		At:       r.cluster.Now(),
 		Step:     r.cluster.Steps(),
 		Hash:     Hash(r.cluster.Hash()),
@@ -120,7 +143,7 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 		res.addViolation(f.ID())
 	}
 	r.checkEnding(&res, &params)
-	r.checkHistory(&res)
+	r.checkHistory(&res, s.Breaks)
 	return res, nil
 }
 
@@ -128,12 +151,12 @@ func (r *Runner) Run(seed uint64, c Config) (Result, error) {
 func (r *Runner) serverAtFault() bool { return slices.ContainsFunc(r.cluster.Failures(), isAssumption) }
 
 // checkEnding completes res if the run was stopped before it was quiescent.
-func (r *Runner) checkEnding(res *Result, p *Params) {
+func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
 	switch {
 	case r.cluster.Quiescent(), r.cluster.Halted(), r.serverAtFault():
 	case res.Steps < p.StepsMax && r.cluster.Now() >= p.QuiescentBy:
-		if known := res.addViolation(Quiescence); !known && res.Verdict == 0 {
-			res.setFailure(&trace.Failure{Property: Quiescence, Notes: r.cluster.PendingWork()})
+		if known := res.addViolation(property.Quiescence); !known && res.Verdict == 0 {
+			res.setFailure(&trace.Failure{Property: property.Quiescence, Notes: r.cluster.PendingWork()})
 		}
 	case res.Verdict == 0:
 		res.Verdict = Unknown
@@ -145,35 +168,33 @@ func (r *Runner) checkEnding(res *Result, p *Params) {
 	}
 }
 
-// inEffect returns p without the parameters that the client ignores.
-func (r *Runner) inEffect(p Params) Params {
-	if !r.adapter.Tuned {
-		p.Tuning = nil
-	}
-	return p
-}
-
-// checkHistory completes res with what the history shows, even if the run was cut short.
-func (r *Runner) checkHistory(res *Result) {
+// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary. breaks
+// is the assumption that the scenario breaks on purpose, if any.
+func (r *Runner) checkHistory(res *Result, breaks string) {
 	r.history.Stop(r.cluster.Now())
 	h := r.history.History()
 	res.Ops = int64(len(h.Ops))
 
 	var checked *checker.Result
-	if res.Checks.Has(CheckLinearizability) {
+	if res.Checks.Has(spec.CheckLinearizability) {
 		checked = new(r.checker.Check(h))
 		if known := !r.serverAtFault() && res.addHistoryViolation(checked); !known {
 			res.addChecked(h, checked)
 		}
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
-	res.summarize(r.cluster.Now(), h, checked, &r.probes)
+	res.Summary = summary.Of(&summary.Run{
+		Seed: res.Seed, Length: r.cluster.Now(), Invariants: res.Checks.Invariants(), Score: res.Score,
+		History: h, Checked: checked, Probes: &r.probes,
+		FaultyServer: breaks != "", Caught: breaks != "" && breaks == res.Property,
+	})
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
 // first failure that is not known.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SkipInvariants(invariant.Every &^ c.Checks.Invariants())
+	r.cluster.SetWatch(r.Watch)
 	r.cluster.KeepReads(c.keepReads)
 	r.cluster.Reset(p, c.Source)
 
@@ -181,16 +202,17 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	seen := 0                     // the number of all failures
 	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
 		more = r.cluster.Step()
-		if r.Heartbeat != nil && r.cluster.Steps()%heartbeatSteps == 1 {
-			r.Heartbeat()
-		}
-		if c.Step != nil {
-			c.Step(r.cluster)
+		if step := r.cluster.Steps(); c.Dump != nil && c.DumpFrom <= step && step <= c.DumpTo {
+			var state strings.Builder
+			r.cluster.Dump(&state)
+			c.Dump(step, state.String())
 		}
 
 		if all := r.cluster.Failures(); len(all) > seen {
 			seen = len(all)
-			failures = c.Known.reject(all)
+			failures = slices.DeleteFunc(slices.Clone(all), func(f *trace.Failure) bool {
+				return c.Known.Accepts(f.ID())
+			})
 		}
 		switch {
 		case len(failures) > 0:
@@ -218,6 +240,7 @@ func (r *Runner) continueOnCopy() *trace.Failure {
 		r.spare = cluster.New(r.adapter)
 	}
 	original, clone := r.cluster, r.spare
+	clone.SetWatch(r.Watch)
 	if !original.CopyTo(clone) {
 		return original.Failure()
 	}
@@ -226,7 +249,7 @@ func (r *Runner) continueOnCopy() *trace.Failure {
 	original.SetProbes(nil)
 	r.cluster, r.spare = clone, original
 	if !bytes.Equal(original.AppendState(nil), clone.AppendState(nil)) {
-		return &trace.Failure{Property: Clone, Notes: []string{"the encodings differ"}}
+		return &trace.Failure{Property: property.Clone, Notes: []string{"the encodings differ"}}
 	}
 
 	// Run a different simulation on the original. If the copy shares memory with it, the copy's result changes.

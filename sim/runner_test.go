@@ -1,15 +1,19 @@
 package sim
 
 import (
-	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 // deaf is a client that drops every tenth input from the network.
@@ -39,42 +43,40 @@ func newDeaf(o demux.Options) (demux.Core, error) {
 	return &deaf{Core: m}, err
 }
 
-func TestFingerprint(t *testing.T) {
-	require.Equal(t, Fingerprint(), fingerprint(NewRunner(nil)))
-	require.NotEqual(t, Fingerprint(), fingerprint(NewRunner(core.New(newDeaf))))
-}
-
 func TestHooksChangeNothing(t *testing.T) {
 	r := NewRunner(nil)
 	want, err := r.Run(1, Config{})
 	require.NoError(t, err)
-	var dump bytes.Buffer
-	steps, events := int64(0), 0
-	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }, Step: func(c *cluster.Cluster) {
-		if steps++; steps == 5 {
-			c.Dump(&dump)
-		}
-	}})
+	var dumps []string
+	events, crossings, inside := 0, 0, false
+	r.Watch = func(inClient bool) {
+		require.NotEqual(t, inside, inClient)
+		inside = inClient
+		crossings++
+	}
+	got, err := r.Run(1, Config{
+		Event:    func(*trace.Event) { events++ },
+		Dump:     func(_ int64, state string) { dumps = append(dumps, state) },
+		DumpFrom: 5, DumpTo: 6,
+	})
 	require.NoError(t, err)
 	require.Equal(t, want, got)
-	require.Equal(t, want.Steps+1, steps, "the last call is for the end")
-	require.Greater(t, events, int(steps))
-	require.Contains(t, dump.String(), " after step 5 at ")
+	require.Greater(t, events, int(want.Steps))
+	require.Positive(t, crossings)
+	require.False(t, inside)
+	require.Len(t, dumps, 2)
+	require.Contains(t, dumps[0], " after step 5 at ")
 }
 
 func TestCounters(t *testing.T) {
 	r := NewRunner(nil)
 	none := r.TakeProbes()
 	for seed := range uint64(20) {
-		_, err := r.Run(seed, Config{Scenario: "calm"})
+		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm"}})
 		require.NoError(t, err)
 	}
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
 	require.Equal(t, none, r.TakeProbes())
-	require.EqualValues(t, 10_000, Covered(Spec{Scenario: Mix}, "server.drop-reply"))
-	require.Zero(t, Covered(Spec{Scenario: "calm"}, "server.drop-reply"))
-	require.Zero(t, Covered(Spec{Scenario: Mix}, "held-grant/below-mark"))
-	require.EqualValues(t, 10_000, Covered(Spec{Scenario: "byzantine"}, "held-grant/below-mark"))
 }
 
 func TestText(t *testing.T) {
@@ -107,10 +109,38 @@ func (r *restless) Reset(demux.Options)                   { r.now = 0 }
 
 func TestClusterMustBecomeQuiescent(t *testing.T) {
 	r := NewRunner(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
-	res, err := r.Run(1, Config{Scenario: "calm", Checks: CheckLinearizability})
+	res, err := r.Run(1, Config{Spec: Spec{Scenario: "calm", Checks: spec.CheckLinearizability}})
 	require.NoError(t, err)
 	require.Equal(t, Violation, res.Verdict)
-	require.Equal(t, Quiescence, res.Property)
+	require.Equal(t, property.Quiescence, res.Property)
 	require.NotEmpty(t, res.Evidence)
 	require.GreaterOrEqual(t, res.At, r.cluster.Params().QuiescentBy)
+}
+
+// Going on after a failure finds more broken rules and keeps the verdict. Each of them can be shown alone.
+func TestOneBrokenRuleHidesNoOther(t *testing.T) {
+	hidden := 0
+	for _, faulty := range []*adapter.Adapter{core.New(newDeaf), core.New(demuxtest.New(demuxtest.BusyForTimedOut))} {
+		r := NewRunner(faulty)
+		for seed := range uint64(100) {
+			whole, err := r.Run(seed, Config{})
+			require.NoError(t, err)
+			short, _ := r.Run(seed, Config{FailFast: true})
+			require.Equal(t, short.Signature(), whole.Signature())
+			require.Equal(t, short.Step, whole.Step)
+			require.Equal(t, short.At, whole.At)
+			if whole.Score.Broken != short.Score.Broken {
+				hidden++
+			}
+
+			for _, id := range whole.Summary.Scorecard.With(summary.Broken) {
+				alone, _ := r.Run(seed, Config{Spec: Spec{Checks: spec.Checks(invariant.SetOf(id))}})
+				require.Equal(t, id, alone.Property, "seed %d", seed)
+				if alone.Steps == whole.Steps {
+					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)
+				}
+			}
+		}
+	}
+	require.Positive(t, hidden)
 }

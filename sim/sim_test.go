@@ -10,7 +10,10 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 )
 
 // seedsOf returns the number of seeds to run per scenario: $SEEDS if it is set, otherwise few.
@@ -25,19 +28,19 @@ func seedsOf(t *testing.T, few uint64) uint64 {
 
 // The real core passes every scenario, and continuing on a copy of the cluster does not change the result.
 func TestScenariosPass(t *testing.T) {
-	for _, name := range sim.Scenarios() {
+	for name := range sim.Scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
 			for seed := range seedsOf(t, 200) {
-				res, err := r.Run(seed, sim.Config{Scenario: name})
+				res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}})
 				require.NoError(t, err)
-				if res.Verdict != sim.Assumption || !sim.Declares(res.Scenario, res.Property) {
+				if res.Verdict != sim.Assumption || !scenario.Declares(res.Scenario, res.Property) {
 					require.Equal(t, sim.Pass, res.Verdict, "seed %d: %s %q", seed, res.Property, res.Evidence)
 				}
 				if seed%8 == 0 {
 					every := res.Steps*int64(1+seed%7)/8 + 1
-					got, err := other.Run(seed, sim.Config{Scenario: name, CloneEvery: every})
+					got, err := other.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}, CloneEvery: every})
 					require.NoError(t, err)
 					require.Equal(t, res, got, "seed %d", seed)
 				}
@@ -55,12 +58,12 @@ type faulty struct {
 }
 
 func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	if f.property == sim.Panic {
+	if f.property == adapter.PropertyPanic {
 		in = &demux.Input{} // an invalid input makes the core panic
 	}
 	effects := f.Core.Step(now, in)
 	for i := range effects {
-		if f.property == sim.ContractViolation && effects[i].Kind == demux.EffectWrite {
+		if f.property == adapter.PropertyContract && effects[i].Kind == demux.EffectWrite {
 			effects[i].Gen++
 		}
 	}
@@ -68,7 +71,7 @@ func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
 }
 
 func (f *faulty) Leaks() int {
-	if f.property == sim.SlotLeak {
+	if f.property == adapter.PropertySlotLeak {
 		return 1
 	}
 	return 0
@@ -80,7 +83,7 @@ func (f *faulty) CopyFrom(from demux.Core) {
 }
 
 func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
-	if f.property == sim.ClientDeterminism && f.copied {
+	if f.property == adapter.PropertyDeterminism && f.copied {
 		dst = append(dst, 1)
 	}
 	return f.Core.AppendState(now, dst)
@@ -88,14 +91,14 @@ func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
 
 func TestFaultyClientsAreDetected(t *testing.T) {
 	for property, verdict := range map[string]sim.Verdict{
-		"": sim.Pass, sim.SlotLeak: sim.Violation, sim.Panic: sim.Violation,
-		sim.ContractViolation: sim.Violation, sim.ClientDeterminism: sim.Violation,
+		"": sim.Pass, adapter.PropertySlotLeak: sim.Violation, adapter.PropertyPanic: sim.Violation,
+		adapter.PropertyContract: sim.Violation, adapter.PropertyDeterminism: sim.Violation,
 	} {
 		r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
 			return &faulty{Core: core, property: property, inCluster: o.MaxHeld != 4096}, err
 		}))
-		res, err := r.Run(8190, sim.Config{Scenario: "calm", CloneEvery: 40})
+		res, err := r.Run(8190, sim.Config{Spec: sim.Spec{Scenario: "calm"}, CloneEvery: 40})
 		require.NoError(t, err)
 		require.Equal(t, property, res.Property, "%q", res.Evidence)
 		require.Equal(t, verdict, res.Verdict)
@@ -113,21 +116,21 @@ func TestRefusedOptions(t *testing.T) {
 	for range 2 {
 		res, err := r.Run(1, sim.Config{})
 		require.NoError(t, err)
-		require.Equal(t, sim.ContractViolation, res.Property, "%q", res.Evidence)
+		require.Equal(t, adapter.PropertyContract, res.Property, "%q", res.Evidence)
 	}
 }
 
 // Every property has a unique ID and a statement.
 func TestProperties(t *testing.T) {
 	ids := map[string]bool{}
-	for _, p := range sim.Properties() {
+	for _, p := range property.All() {
 		require.False(t, ids[p.ID], p.ID)
 		ids[p.ID] = true
 		require.NotEmpty(t, p.Statement, p.ID)
-		found, ok := sim.FindProperty(p.ID)
+		found, ok := property.Find(p.ID)
 		require.True(t, ok)
 		require.Equal(t, p, found)
 	}
-	_, ok := sim.FindProperty("nonsense")
+	_, ok := property.Find("nonsense")
 	require.False(t, ok)
 }

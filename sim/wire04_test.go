@@ -9,6 +9,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 func TestWire04PassesACorrectClient(t *testing.T) {
@@ -37,7 +38,7 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 
 func TestWire04ReportsBugsUnderTheirRule(t *testing.T) {
 	for _, rule := range []string{"match", "notice", "backoff", "fatal", "unmatched", "no-resend"} {
-		require.True(t, reports04(t, rule, sim.Mix, rule), rule)
+		require.True(t, reports04(t, rule, spec.Mix, rule), rule)
 	}
 }
 
@@ -54,7 +55,7 @@ func TestWire04ReportsBrokenAssumptions(t *testing.T) {
 func reports04(t *testing.T, bug, scenario, property string) bool {
 	r := sim.NewRunner(adapter04(bug))
 	for seed := range uint64(500) {
-		res, err := r.Run(seed, sim.Config{Scenario: scenario})
+		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
 		if res.Property == property {
 			return true
@@ -64,6 +65,6 @@ func reports04(t *testing.T, bug, scenario, property string) bool {
 }
 
 func TestWire04RefusesAnEvenCluster(t *testing.T) {
-	_, err := sim.NewRunner(adapter04("")).Run(1, sim.Config{Nodes: 2})
+	_, err := sim.NewRunner(adapter04("")).Run(1, sim.Config{Spec: sim.Spec{Nodes: 2}})
 	require.ErrorContains(t, err, "1, 3 or 5 nodes")
 }

@@ -26,9 +26,8 @@ const (
 
 // exceptions lists, by package, the forbidden imports that do not affect its results.
 var exceptions = map[string]patterns{
-	"model/jepsen":         "net/url", // escapes lock names
-	"sim":                  "sync",    // computes the build fingerprint once
-	"sim/internal/cluster": "runtime", // reads the stack of a panic
+	"model/jepsen":       "net/url",       // escapes lock names
+	"sim/internal/stack": "runtime/debug", // reads the stack of a panic
 }
 
 // clockFree lists the names in package time that do not involve a clock.

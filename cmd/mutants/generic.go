@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/sim"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/spec"
 )
 
 // operators maps each binary operator to its replacement.
@@ -35,7 +35,7 @@ type target struct {
 // The excluded parts of the core do not affect the protocol. They format text, count coverage probes, validate
 // arguments, or copy and encode states for model checking.
 var targets = []target{
-	{dir: "client/demux", client: sim.CoreClient, excluded: []string{
+	{dir: "client/demux", client: spec.Core, excluded: []string{
 		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
 		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
 	}},

@@ -66,9 +66,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/alecthomas/kong"
+	"ticketing/sim/spec"
 
-	"ticketing/sim"
+	"github.com/alecthomas/kong"
 )
 
 // options select the mutants and bound the effort spent on each.
@@ -83,11 +83,11 @@ type options struct {
 	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 200000, and 10000 with --generic)."`
 	Jobs   int `placeholder:"N" help:"Run N mutants in parallel (default: one per CPU)."`
 
-	Checks    *sim.Checks `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
-	Min       int         `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
-	Reproduce bool        `help:"Require that the command that a sweep prints shows the same failure in a new process."`
-	Explore   bool        `help:"Only run the model checker, on the mutants that name a scope."`
-	DryRun    bool        `help:"Only check that the mutants apply and compile, and that the known survivors exist."`
+	Checks    *spec.Checks `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
+	Min       int          `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
+	Reproduce bool         `help:"Require that the command which a sweep prints shows the same failure."`
+	Explore   bool         `help:"Only run the model checker, on the mutants that name a scope."`
+	DryRun    bool         `help:"Only check that the mutants apply and compile, and that the known survivors exist."`
 
 	All   bool   `help:"List all mutants, not only the hardest to kill."`
 	Table string `placeholder:"FILE" help:"Also write the list of all mutants to this new file."`

@@ -12,7 +12,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
-	"ticketing/sim"
+	"ticketing/sim/spec"
 )
 
 // packageDir is the directory of this package, relative to the module root.
@@ -111,7 +111,7 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 
 // parseMutant parses a header and what follows it. apply returns the new text of the files that this changes, by path.
 func (m module) parseMutant(name, text string, apply func(body string) (map[string]string, error)) *mutant {
-	x := &mutant{name: name, label: labelOther, client: sim.CoreClient}
+	x := &mutant{name: name, label: labelOther, client: spec.Core}
 	body, err := x.parseHeader(text)
 	if err != nil {
 		x.err = err

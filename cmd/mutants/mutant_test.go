@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/sim"
+	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
 )
@@ -56,7 +56,7 @@ func TestGenericPattern(t *testing.T) {
 		require.NoError(t, err)
 		require.Greater(t, len(all), 400)
 		for _, mutant := range all {
-			require.Equal(t, pattern == "*", mutant.client == sim.CoreClient, mutant.name)
+			require.Equal(t, pattern == "*", mutant.client == spec.Core, mutant.name)
 		}
 	}
 }

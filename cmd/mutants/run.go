@@ -20,6 +20,8 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 // selects reports whether to run a mutant whose name matches. The others are still compiled, so that different
@@ -262,10 +264,10 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 
 // tryScope model-checks the scope of a mutant. If its label names an invariant, the others are off.
 func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
-	if r.client != sim.CoreClient {
+	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")
 	}
-	j := job.Job{Spec: sim.Spec{Scenario: r.scope, Checks: sim.Checks(invariant.SetOf(r.invariant))}, Explore: true}
+	j := job.Job{Spec: sim.Spec{Scenario: r.scope, Checks: spec.Checks(invariant.SetOf(r.invariant))}, Explore: true}
 	kill, seconds, err := mutated.runWorker(ctx, id, j)
 	if err != nil {
 		return notRun, err
@@ -328,7 +330,7 @@ func (p *program) runWorker(ctx context.Context, id int, j job.Job) (kill job.Ki
 	case failed && exit.ExitCode() == 1:
 		err = fmt.Errorf("worker: %s", exit.Stderr)
 	case failed:
-		kill.Property = sim.Crash
+		kill.Property = property.Crash
 		err = nil
 	case len(out) > 0:
 		err = json.Unmarshal(out, &kill)

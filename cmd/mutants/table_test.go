@@ -6,13 +6,13 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/cmd/mutants/internal/job"
-	"ticketing/sim"
+	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
 )
 
 func TestTableByLabel(t *testing.T) {
-	o := &options{Checks: new(sim.CheckInvariants), Min: 50}
+	o := &options{Checks: new(spec.CheckInvariants), Min: 50}
 	table := table{options: o}
 	add := func(breaks, killedBy string) {
 		r := result{mutant: &mutant{label: labelRule, invariant: breaks}, outcome: survived}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/explore"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -54,7 +55,8 @@ func (c *exploreCmd) Run(t *tool) error {
 		if t.ctx.Err() != nil {
 			break
 		}
-		x, searchErr := c.search(t, scope, bounds)
+		bounds.Scenario = scope
+		x, searchErr := c.search(t, bounds)
 		if searchErr != nil {
 			return errors.Join(err, searchErr)
 		}
@@ -85,7 +87,7 @@ func (c *exploreCmd) validate() error {
 	return nil
 }
 
-// A boundFlag is a flag that resizes a scope, and the [sim.Setting] that stands for it in replay files.
+// A boundFlag is a flag that resizes a scope, and the [spec.Setting] that stands for it in replay files.
 type boundFlag struct{ name, setting, value string }
 
 // boundFlags returns those that are given.
@@ -98,14 +100,14 @@ func (c *exploreCmd) boundFlags() []boundFlag {
 }
 
 // bounds validates and returns the bounds.
-func (c *exploreCmd) bounds() (explore.Bounds, error) {
+func (c *exploreCmd) bounds() (sim.Spec, error) {
 	var s sim.Spec
 	for _, f := range c.boundFlags() {
 		if err := s.Set(f.setting, f.value); err != nil {
-			return explore.Bounds{}, fmt.Errorf("%s: %w", f.name, err)
+			return s, fmt.Errorf("%s: %w", f.name, err)
 		}
 	}
-	return explore.Bounds{Clients: s.Clients, Calls: s.Calls, FaultBudget: s.FaultBudget}, nil
+	return s, nil
 }
 
 // scopes returns the scopes to check.
@@ -150,18 +152,17 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 }
 
 // search model-checks one scope.
-func (c *exploreCmd) search(t *tool, scope string, bounds explore.Bounds) (*exploration, error) {
-	size, err := explore.SizeOf(scope, bounds)
+func (c *exploreCmd) search(t *tool, scope sim.Spec) (*exploration, error) {
+	size, err := explore.SizeOf(scope)
 	if err != nil {
 		return nil, err
 	}
 
 	start := time.Now()
-	progress := t.begin(work{unit: "states of " + scope})
+	progress := t.begin(work{unit: "states of " + scope.Scenario})
 	defer progress.end()
 	result, err := explore.Run(scope, explore.Options{
 		Core:      t.newCore,
-		Bounds:    bounds,
 		Workers:   c.Jobs,
 		StatesMax: c.MaxStates,
 		DepthMax:  c.MaxDepth,
@@ -174,7 +175,7 @@ func (c *exploreCmd) search(t *tool, scope string, bounds explore.Bounds) (*expl
 		return nil, err
 	}
 	return &exploration{
-		Scope:     scope,
+		Scope:     scope.Scenario,
 		Complete:  result.Violation == nil && result.Limit == explore.LimitNone,
 		Seconds:   time.Since(start).Seconds(),
 		Report:    result,
@@ -203,7 +204,7 @@ func (c *exploreCmd) conclude(t *tool, x *exploration) error {
 	if err != nil {
 		x.Command = c.command(x.Scope)
 		x.Counterexample = fmt.Sprintf("step %d: %s\n%s\n", v.Step, strings.Join(v.Notes, "\n"), x.Command)
-		if v.Property == explore.Livelock || v.Property == sim.Panic {
+		if v.Property == explore.Livelock || v.Property == adapter.PropertyPanic {
 			return failed // A simulation neither compares states nor asks the client to copy or encode them.
 		}
 		return exitWith(statusInternal, "%s: %v", x.Scope, err)

@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -12,7 +12,7 @@ const knownFlagHelp = "Accept the violations whose IDs are in FILE, one per line
 
 // A knownFlag is the value of --known.
 type knownFlag struct {
-	list  sim.Known
+	list  spec.Known
 	given bool
 }
 
@@ -20,7 +20,7 @@ type knownFlag struct {
 func (k *knownFlag) UnmarshalText(text []byte) (err error) {
 	k.given = true
 	if _, missing := os.Stat(string(text)); missing != nil {
-		if k.list, err = sim.ParseKnown(string(text)); err == nil && k.list != "" {
+		if k.list, err = spec.ParseKnown(string(text)); err == nil && k.list != "" {
 			return nil
 		}
 	}

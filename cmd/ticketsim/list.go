@@ -50,8 +50,8 @@ func (c *listCmd) Run(t *tool) error {
 func (c *listCmd) items(item func(name, about string)) {
 	switch c.What {
 	case "scenarios":
-		for _, name := range sim.Scenarios() {
-			item(name, sim.DescribeScenario(name))
+		for name, about := range sim.Scenarios {
+			item(name, about)
 		}
 	case "faults":
 		for g := range fault.Group(fault.NumGroups) {
@@ -63,7 +63,7 @@ func (c *listCmd) items(item func(name, about string)) {
 		}
 	case "scopes":
 		for _, name := range explore.Scopes() {
-			about := sim.DescribeScenario(name)
+			about := explore.About(name)
 			if explore.IsLarge(name) {
 				about += " (large)"
 			}

@@ -54,10 +54,10 @@ type cli struct {
 type tool struct {
 	ctx    context.Context // canceled by the first signal; the cause carries the exit status
 	stdin  io.Reader
-	out    *bufio.Writer      // results; run flushes it and reports write errors
-	stderr *terminal          // progress and errors
-	quiet  bool               // suppresses progress
-	guests []*adapter.Adapter // the clients that have been compiled
+	out    *bufio.Writer                 // results; run flushes it and reports write errors
+	stderr *terminal                     // progress and errors
+	quiet  bool                          // suppresses progress
+	guests map[sim.Spec]*adapter.Adapter // the other clients that have been opened
 
 	// newCore creates the client core under test. Tests substitute faulty ones.
 	newCore func(demux.Options) (demux.Core, error)
@@ -80,6 +80,7 @@ func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
 		stderr:  stderr,
 		newCore: newCore,
 		core:    isolated,
+		guests:  map[sim.Spec]*adapter.Adapter{},
 	}
 }
 
@@ -104,7 +105,7 @@ func (t *tool) command(args []string) error {
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
 		kong.Vars{"faults": faultsFlagHelp, "known": knownFlagHelp},
-		kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
+		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := kong.Must(&flags, options...).Parse(args)
 	if exited {
 		return nil

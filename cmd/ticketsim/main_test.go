@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 )
 
@@ -17,7 +19,7 @@ import (
 func testTool(stdout, stderr io.Writer) *tool {
 	return &tool{
 		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr}, newCore: newCore,
-		core: core.Default,
+		core: core.Default, guests: map[sim.Spec]*adapter.Adapter{},
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/sim"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
@@ -74,7 +74,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	switch {
 	case c.Why && sweep.Crashed(&r.Result):
 		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
-	case c.Why && sim.NeedsRepeat(r.Result.Property):
+	case c.Why && property.NeedsRepeat(r.Result.Property):
 		err = errors.Join(err, errors.New("--why: the cause is the step in which the runs first differ"))
 	case c.Why && r.State.Fails():
 		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
@@ -139,7 +139,7 @@ func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, mi
 }
 
 // findCause calls s.FindCause and shows its progress.
-func (t *tool) findCause(s *sweep.Session, f *replay.File) []timeline.Estimate {
+func (t *tool) findCause(s *sweep.Session, f *replay.File) []sweep.Estimate {
 	p := t.begin(work{unit: "random continuations", atMost: true})
 	defer p.end()
 	s.Progress = p.track
@@ -156,8 +156,8 @@ func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	if c.Driver != "" && file.Driver() != "" && c.Driver != file.Driver() { // such as a working copy with a fix
-		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver(), c.Driver)
+	if c.Driver != "" && file.Driver != "" && c.Driver != file.Driver { // such as a working copy with a fix
+		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver, c.Driver)
 		if err := file.Set("driver", c.Driver); err != nil {
 			return nil, nil, fmt.Errorf("--driver: %w", err)
 		}
@@ -201,7 +201,7 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 	p := t.begin(work{unit: "running the simulation"})
 	defer p.end()
-	file, res, err := replay.Record(s, seed, spec.Apply(sim.Config{Repeat: true}))
+	file, res, err := replay.Record(s, seed, sim.Config{Spec: spec, Repeat: true})
 	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, nil, err
@@ -213,25 +213,19 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 // replay runs file and collects the events and the state that the flags ask for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
-	var dump bytes.Buffer
 	var config sim.Config
 	if c.At != nil {
-		config.Step = func(cluster *sim.Cluster) {
-			if cluster.Steps() == *c.At {
-				cluster.Dump(&dump)
-			}
-		}
+		config = sim.Config{DumpFrom: *c.At, DumpTo: *c.At, Dump: func(_ int64, state string) { r.dump = state }}
 	}
 
 	recorder := timeline.NewRecorder()
 	recorded := r.Result
 	r.Replayed = s.Replay(file, recorder.Config(config))
-	if sim.NeedsRepeat(recorded.Property) && !r.State.Fails() { // runs that have differed need not differ again
+	if property.NeedsRepeat(recorded.Property) && !r.State.Fails() { // runs that have differed need not differ again
 		r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: recorded, File: file}
 	}
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
-	r.dump = dump.String()
 
 	switch {
 	case c.Trace:

@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	"ticketing/model"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
+	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -129,8 +131,8 @@ func (r *runReport) verdict() string {
 }
 
 // printTested writes what the run of a seed tested, and the parameters that the seed drew.
-func printTested(w io.Writer, res *sim.Result, params []sim.Parameter) {
-	if res.Summary != (sim.Summary{}) { // a run that hangs has none
+func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
+	if res.Summary != (summary.Summary{}) { // a run that hangs has none
 		fmt.Fprint(w, report.SummaryText(&res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
@@ -160,7 +162,7 @@ func (r *runReport) printCause(w io.Writer) {
 	if len(estimates) == 0 {
 		return
 	}
-	cause := slices.IndexFunc(estimates, func(o timeline.Estimate) bool { return o.TurningPoint })
+	cause := slices.IndexFunc(estimates, func(o sweep.Estimate) bool { return o.TurningPoint })
 	if cause < 0 {
 		fmt.Fprintln(w, "no step stands out as the cause")
 		return

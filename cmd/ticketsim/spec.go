@@ -7,20 +7,22 @@ import (
 	"go/build"
 	"path"
 	"path/filepath"
-	"slices"
+	"reflect"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
-// specFlags are the flags that say what to run. There is one for each [sim.Setting] of a seed.
+// specFlags are the flags that say what to run. Each string is the [spec.Setting] of the same name.
 type specFlags struct {
 	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	clientFlags
-	Checks sim.Checks `placeholder:"LIST" help:"Of linearizability,invariants (default both), or rule names."`
+	Checks string `placeholder:"LIST" help:"Of linearizability,invariants (default both), or rule names."`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
@@ -36,26 +38,24 @@ const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {
-	s := sim.Spec{Scenario: cmp.Or(f.Scenario, sim.Mix), Checks: f.Checks, Known: f.Known.list}
-	if !slices.Contains(sim.Scenarios(), s.Scenario) {
-		return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
-	}
-	for _, flag := range []sim.Setting{
-		{Name: "client", Value: string(f.Client)},
-		{Name: "driver", Value: f.Driver},
-		{Name: "nodes", Value: f.Nodes},
-		{Name: "clients", Value: f.Clients},
-		{Name: "keys", Value: f.Keys},
-		{Name: "faults", Value: f.Faults},
-	} {
-		if flag.Value == "" {
+	s := sim.Spec{Scenario: spec.Mix, Known: f.Known.list}
+	for _, field := range reflect.VisibleFields(reflect.TypeOf(*f)) {
+		value := reflect.ValueOf(*f).FieldByIndex(field.Index)
+		if value.Kind() != reflect.String || value.IsZero() {
 			continue
 		}
-		if err := s.Set(flag.Name, flag.Value); err != nil {
-			return s, fmt.Errorf("--%s: %w", flag.Name, err)
+		name := strings.ToLower(field.Name)
+		if err := s.Set(name, value.String()); err != nil {
+			return s, fmt.Errorf("--%s: %w", name, err)
 		}
 	}
-	return s, nil
+
+	for name := range sim.Scenarios {
+		if name == s.Scenario {
+			return s, nil
+		}
+	}
+	return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 }
 
 // clientFlags are the two ways to name a client.
@@ -64,28 +64,24 @@ type clientFlags struct {
 	Driver string     `xor:"c" placeholder:"COMMAND" help:"A client in any language; see sim/drivers."`
 }
 
-// name returns the name of the client's adapter, or "" if both flags are absent.
-func (f clientFlags) name() string {
-	if f.Driver != "" {
-		return adapter.DriverPrefix + f.Driver
-	}
-	return string(f.Client)
-}
-
 // permit returns an error unless the client of s is the one that the user has named or, by default, a built-in one. A
 // Spec may come from anybody's file, so it alone never gets a package compiled or a command started.
 func (f clientFlags) permit(s sim.Spec) error {
-	switch name, named := s.ClientName(), f.name(); {
-	case name == named, named == "" && isBuiltIn(name):
+	named, _ := sim.Spec{Client: string(f.Client), Driver: f.Driver}.Canonical() // Kong permits only one of the two.
+	absent := f == clientFlags{}
+	switch name := s.ClientName(); {
+	case s.OnlyClient() == named.OnlyClient():
 		return nil
-	case s.Driver() != "":
-		return fmt.Errorf("recorded with the driver %.200q: to run that command, name it with --driver", s.Driver())
-	case named == "":
+	case s.Driver != "":
+		return fmt.Errorf("recorded with the driver %.200q: to run that command, name it with --driver", name)
+	case absent && isBuiltIn(name):
+		return nil
+	case absent:
 		return fmt.Errorf("recorded with the client %.200q: to compile and run it, name it with --client", name)
 	case f.Driver != "":
 		return fmt.Errorf("--driver: recorded with the client %.200q, not with a driver", name)
 	default:
-		return fmt.Errorf("--client: recorded with %.200q, not %q", name, named)
+		return fmt.Errorf("--client: recorded with %.200q, not %q", name, f.Client)
 	}
 }
 
@@ -110,7 +106,7 @@ func (c *clientFlag) UnmarshalText(text []byte) error {
 	return nil
 }
 
-func isBuiltIn(client string) bool { return client == sim.CoreClient || client == wasm.Full }
+func isBuiltIn(client string) bool { return client == spec.Core || client == wasm.Full }
 
 // client returns the client of s, which it compiles if necessary. The flags must permit it.
 func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
@@ -129,26 +125,25 @@ var buildGuest = wasm.Build
 
 // adapter returns the client of s. It opens each only once.
 func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
-	name := s.ClientName()
-	if name == sim.CoreClient {
+	if s.OnlyClient() == (sim.Spec{}) {
 		return t.core, nil
 	}
-	if i := slices.IndexFunc(t.guests, func(a *adapter.Adapter) bool { return a.Name == name }); i >= 0 {
-		return t.guests[i], nil
+	if a := t.guests[s.OnlyClient()]; a != nil {
+		return a, nil
 	}
 
 	flag, open, unit := "--client", buildGuest, "compiling the client: the first time takes half a minute"
-	if s.Driver() != "" {
+	if s.Driver != "" {
 		flag, open, unit = "--driver", process.Open, "starting the driver"
-		name = s.Driver()
 	}
 	p := t.begin(work{unit: unit})
 	defer p.end()
-	a, err := open(t.ctx, name)
+	a, err := open(t.ctx, s.ClientName())
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", flag, name, err)
+		return nil, fmt.Errorf("%s %s: %w", flag, s.ClientName(), err)
 	}
-	t.guests = append(t.guests, a)
+	a.Worker = t.core.Worker // Its build hash comes from runs of the core.
+	t.guests[s.OnlyClient()] = a
 	return a, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -35,7 +36,7 @@ func TestSweepStatus(t *testing.T) {
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
 		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0}}, statusPassed, ""},
 	} {
-		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix}, Sum: c.sum}}
+		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)

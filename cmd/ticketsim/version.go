@@ -14,13 +14,13 @@ import (
 type versionFlag bool
 
 // BeforeReset is the kong hook that prints the version and ends parsing.
-func (versionFlag) BeforeReset(k *kong.Kong) error {
+func (versionFlag) BeforeReset(k *kong.Kong, t *tool) error {
 	version := "unknown version"
 	if build, ok := debug.ReadBuildInfo(); ok {
 		version = build.Main.Version // includes the commit if the build had VCS information
 	}
 	fmt.Fprintf(k.Stdout, "ticketsim %s, build %v, %s %s/%s\n",
-		version, sweep.NewSession(nil).Build(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		version, sweep.NewSession(t.core).Build(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	k.Exit(0)
 	return nil
 }

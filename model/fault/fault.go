@@ -208,6 +208,9 @@ func (f Fault) String() string { return table[f].name }
 // Text says what happens, as a clause.
 func (f Fault) Text() string { return table[f].text }
 
+// Groups returns the groups that f counts toward. The caller must not modify them.
+func (f Fault) Groups() []Group { return table[f].groups }
+
 // In reports whether f counts toward g.
 func (f Fault) In(g Group) bool { return slices.Contains(table[f].groups, g) }
 

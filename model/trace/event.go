@@ -149,10 +149,12 @@ const (
 	ReplyWritten // reply-written
 	// Bytes reach a node: Node, the connection, Size.
 	BytesArrived // bytes-arrived
+	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
+	BytesInFlight // bytes-in-flight
 )
 
 // NumKinds is the length of an array indexed by Kind.
-const NumKinds = int(BytesArrived) + 1
+const NumKinds = int(BytesInFlight) + 1
 
 // OfFrame reports whether events of kind k describe one frame of the bytes that a client writes or reads.
 func (k Kind) OfFrame() bool {
@@ -197,7 +199,7 @@ type Event struct {
 	Partial bool   // the received bytes end inside a frame; set only while tracing
 	Size    int    // number of bytes, or the length of the frame
 	Failed  bool   // the write returned an error
-	ToNode  bool   // the lost bytes were sent by the client
+	ToNode  bool   // the bytes were sent by the client
 	Reason  Reason
 	Timer   Time // when the client wants to wake up, on its own clock, or Never
 	Pause   Time // length of the pause

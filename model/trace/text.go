@@ -13,7 +13,8 @@ import (
 // and writes, the frames of a successful handshake, keep-alives, and the FrameSent of a leader check.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
-	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, ReplyForged, RunEnded:
+	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
+		ReplyForged, RunEnded:
 		return true
 	case WriteEnded:
 		return !e.Failed
@@ -33,6 +34,8 @@ func (e *Event) String() string {
 		return e.callSentence()
 	case e.Kind <= StepEnded || e.Kind == GrantOrphaned:
 		return e.clientSentence()
+	case e.Kind == BytesInFlight:
+		return e.connText() + ofClient(e.Client) + " has " + sizeText(e.Size) + " in flight"
 	case e.Kind == LeaderChanged && e.Node == None:
 		return "there is no leader"
 	case e.Kind <= NodeRestarted || e.Kind > RunEnded:

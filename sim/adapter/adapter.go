@@ -12,7 +12,7 @@ import (
 // returns come out. It may use several connections at once and choose its owners freely. It must be deterministic.
 //
 // An error from Start or Step ends the run. A [*trace.Failure] is a failure of the client, such as a panic or a hang.
-// Any other error means that the client could not be tested.
+// Any other error means that the client could not be tested. A panic in any method is a failure of the client.
 //
 // A Client that holds resources other than memory also implements io.Closer.
 type Client interface {
@@ -43,13 +43,17 @@ type Cloner interface {
 	AppendState(now trace.Time, dst []byte) []byte
 }
 
-// DriverPrefix starts the [Adapter.Name] of a client that runs as a child process. The rest is its command.
-const DriverPrefix = "driver:"
-
 // An Adapter describes a client implementation and creates its instances. Concurrent simulations share it.
 type Adapter struct {
 	// Name identifies the implementation in reports and replay files, such as "core" or "./my/client".
 	Name string
+	// Driver is the command of a client that runs as a child process. It stands in place of Name.
+	Driver string
+	// Sandboxed says that the client's code runs apart from the simulator, under limits of its own, so that it can
+	// neither hang nor end this process.
+	Sandboxed bool
+	// Worker is the command line with which this executable serves as a worker process; see sweep.Isolate.
+	Worker []string
 	// Build is a hash of the client's code if that is not compiled into the simulator, and otherwise 0.
 	Build uint64
 	// Cost is roughly how many times longer a run takes than with this module's core; 0 means 1. Batches and search

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,27 +14,22 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// Bounds resizes a scope. The fields are as in [sim.Config]. One that is zero keeps the scope's own bound.
-type Bounds struct {
-	Clients, Calls, FaultBudget int
-}
-
-// spec returns the simulation that runs a scope within b.
-func (b Bounds) spec(scope string) sim.Spec {
-	return sim.Spec{Scenario: scope, Clients: b.Clients, Calls: b.Calls, FaultBudget: b.FaultBudget}
-}
-
-// params returns the parameters of a scope within b.
-func (b Bounds) params(scope string, a *adapter.Adapter) (cluster.Params, error) {
-	i := slices.Index(Scopes(), scope)
+// paramsOf returns the parameters of the scope that s names and resizes.
+func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
+	i := slices.Index(Scopes(), s.Scenario)
 	if i < 0 {
-		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", scope)
+		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
 	}
-	o := scenario.Overrides{Clients: b.Clients, Calls: b.Calls, FaultBudget: b.FaultBudget}
-	if err := o.Validate(); err != nil {
+	supported := sim.Spec{
+		Scenario: s.Scenario, Checks: s.Checks, Clients: s.Clients, Calls: s.Calls, FaultBudget: s.FaultBudget,
+	}
+	if s != supported {
+		return cluster.Params{}, errors.New("explore: a scope takes only Checks, Clients, Calls and FaultBudget")
+	}
+	if _, err := s.Canonical(); err != nil {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
-	return scenario.Scopes[i].DrawWith(&choice.Replay{}, a, o), nil
+	return scenario.Scopes[i].DrawWith(&choice.Replay{}, a, s), nil
 }
 
 // A Size gives the bounds that are in effect in a search.
@@ -56,9 +52,9 @@ type Budget struct {
 	Max   int    `json:"max"`
 }
 
-// SizeOf returns the size of a scope within b, or an error if the scope is unknown or b is out of range.
-func SizeOf(scope string, b Bounds) (Size, error) {
-	p, err := b.params(scope, core.Default)
+// SizeOf returns the size of the scope that s names and resizes, or an error if [Run] would reject s.
+func SizeOf(s sim.Spec) (Size, error) {
+	p, err := paramsOf(s, core.Default)
 	if err != nil {
 		return Size{}, err
 	}
@@ -77,4 +73,12 @@ func SizeOf(scope string, b Bounds) (Size, error) {
 func IsLarge(scope string) bool {
 	s, ok := scenario.Find(scope)
 	return ok && s.Large
+}
+
+// About returns one line on the named scope, or "" if there is none.
+func About(scope string) string {
+	if s, ok := scenario.Find(scope); ok {
+		return s.About
+	}
+	return ""
 }

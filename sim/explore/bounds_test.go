@@ -3,20 +3,21 @@ package explore
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"ticketing/sim"
+	"ticketing/sim/spec"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestBoundsResizeEveryScope(t *testing.T) {
 	for _, name := range Scopes() {
-		want, err := SizeOf(name, Bounds{})
+		want, err := SizeOf(sim.Spec{Scenario: name})
 		require.NoError(t, err)
 		want.Clients, want.Calls = 3, 4
 		for i := range want.Faults {
 			want.Faults[i].Max = 5
 		}
-		got, err := SizeOf(name, Bounds{Clients: 3, Calls: 4, FaultBudget: 5})
+		got, err := SizeOf(sim.Spec{Scenario: name, Clients: 3, Calls: 4, FaultBudget: 5})
 		require.NoError(t, err)
 		require.Equal(t, want, got, name)
 	}
@@ -25,18 +26,21 @@ func TestBoundsResizeEveryScope(t *testing.T) {
 func TestStatesGrowWithFaultBudget(t *testing.T) {
 	for _, name := range []string{"replies", "deadlines", "redirect"} {
 		states := func(budget int) uint64 {
-			r, err := Run(name, Options{Core: newDemux, Bounds: Bounds{Calls: 1, FaultBudget: budget}})
+			r, err := Run(sim.Spec{Scenario: name, Calls: 1, FaultBudget: budget}, Options{Core: newDemux})
 			require.NoError(t, err)
 			require.Nil(t, r.Violation)
 			return r.States
 		}
-		require.Less(t, states(sim.NoFaults), states(1), name)
+		require.Less(t, states(spec.NoFaults), states(1), name)
 	}
 }
 
 func TestInvalidBounds(t *testing.T) {
-	for _, b := range []Bounds{{Clients: 5}, {Calls: -1}, {Calls: 5}, {FaultBudget: -2}, {FaultBudget: 9}} {
-		_, err := Run("redirect", Options{Core: newDemux, Bounds: b})
-		require.Error(t, err, b)
+	for _, s := range []sim.Spec{
+		{Nodes: 3}, {Clients: 5}, {Calls: -1}, {Calls: 5}, {FaultBudget: -2}, {FaultBudget: 9},
+	} {
+		s.Scenario = "redirect"
+		_, err := Run(s, Options{Core: newDemux})
+		require.Error(t, err, s)
 	}
 }

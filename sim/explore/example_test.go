@@ -5,11 +5,12 @@ import (
 	"log"
 
 	"ticketing/client/demux"
+	"ticketing/sim"
 	"ticketing/sim/explore"
 )
 
 func Example() {
-	report, err := explore.Run("redirect", explore.Options{
+	report, err := explore.Run(sim.Spec{Scenario: "redirect"}, explore.Options{
 		Core: func(o demux.Options) (demux.Core, error) { return demux.New(o) },
 	})
 	if err != nil {

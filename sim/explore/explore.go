@@ -29,11 +29,6 @@ const MaxDepth = 1 << 14
 type Options struct {
 	// Core creates the client core to check. It is required, and several goroutines may call it at once.
 	Core func(demux.Options) (demux.Core, error)
-	// Bounds resizes the scope.
-	Bounds Bounds
-	// Only, if not empty, holds the invariants of the client to check. Another check may
-	// then fail earlier on the counterexample, in which case [Violation.Replay] returns an error.
-	Only invariant.Set
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
 	// StatesMax stops the search once it has found more states than this. Each takes about 20 bytes of memory. The
@@ -91,8 +86,7 @@ type Violation struct {
 	Draws    []choice.Draw `json:"-"`        // the draws that lead to the failure
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
 
-	scope  string
-	bounds Bounds
+	spec sim.Spec
 }
 
 // Verdict returns [sim.Assumption] if the server broke an assumption, and [sim.Violation] otherwise.
@@ -108,7 +102,7 @@ func (v *Violation) Verdict() sim.Verdict {
 // [Livelock], which only the model checker detects, and is an internal error otherwise.
 func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
 	file := &replay.File{
-		Spec: v.bounds.spec(v.scope), Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
+		Spec: v.spec, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
 	}
 	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1, FailFast: true})
 	if diverged != nil || !file.Expects(res) {
@@ -127,29 +121,29 @@ func Scopes() []string {
 	return names
 }
 
-// Run searches the named scope until it has visited every state, found a violation, or reached a limit. A panic in
-// this module's client packages counts as a violation; any other panic propagates. Run returns an error only for an
-// unknown scope, invalid bounds, a nil Core or a negative limit.
-func Run(scope string, o Options) (Report, error) {
+// Run searches a scope until it has visited every state, found a violation, or reached a limit. The Scenario of s names
+// the scope, its Clients, Calls and FaultBudget resize it, and its Checks select the invariants.
+//
+// A panic of the core counts as a violation; any other panic propagates. Run returns an error only for an unknown
+// scope, invalid bounds, any other field of s, a nil Core or a negative limit.
+func Run(s sim.Spec, o Options) (Report, error) {
 	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 || o.Workers < 0 {
 		return Report{}, errors.New("explore: Core is nil or a limit is negative")
 	}
 
 	a := core.New(o.Core)
-	params, err := o.Bounds.params(scope, a)
+	params, err := paramsOf(s, a)
 	if err != nil {
 		return Report{}, err
 	}
 	newCluster := func() *cluster.Cluster {
 		c := cluster.New(a)
-		if o.Only != 0 {
-			c.SkipInvariants(invariant.Every &^ o.Only)
-		}
+		c.SkipInvariants(invariant.Every &^ s.Checks.Invariants())
 		return c
 	}
 	r := check(newCluster, &params, o)
 	if r.Violation != nil {
-		r.Violation.bounds = o.Bounds
+		r.Violation.spec = s
 	}
 	return r, nil
 }

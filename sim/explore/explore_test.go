@@ -11,10 +11,12 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
@@ -32,7 +34,7 @@ var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in
 	return effects
 })
 
-func paramsOf(t *testing.T, name string) *cluster.Params {
+func scopeParams(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
 	p := s.Draw(&choice.Replay{}, core.Default)
@@ -41,7 +43,7 @@ func paramsOf(t *testing.T, name string) *cluster.Params {
 
 // small returns a scope with fewer calls and faults, to keep tests fast.
 func small(t *testing.T, name string) *cluster.Params {
-	p := paramsOf(t, name)
+	p := scopeParams(t, name)
 	p.Workload.CancelProb = 0
 	p.Server.Byzantine.Budget = min(p.Server.Byzantine.Budget, 1)
 	p.Nemesis.Budget = min(p.Nemesis.Budget, 1)
@@ -64,7 +66,7 @@ func small(t *testing.T, name string) *cluster.Params {
 func TestEveryScopeKillsMutant(t *testing.T) {
 	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
-			r, err := Run(name, Options{Core: notFoundForReleased, Workers: 1, StatesMax: 10_000})
+			r, err := Run(sim.Spec{Scenario: name}, Options{Core: notFoundForReleased, Workers: 1, StatesMax: 10_000})
 			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
 			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
@@ -79,7 +81,8 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 				return // the limit stopped the search for a shorter path
 			}
 
-			shallow, err := Run(name, Options{Core: notFoundForReleased, DepthMax: int(r.Violation.Step) - 1})
+			tooShallow := Options{Core: notFoundForReleased, DepthMax: int(r.Violation.Step) - 1}
+			shallow, err := Run(sim.Spec{Scenario: name}, tooShallow)
 			require.NoError(t, err)
 			require.Nil(t, shallow.Violation)
 			require.Equal(t, LimitDepth, shallow.Limit)
@@ -91,7 +94,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 func TestScopesReachEveryBasicRule(t *testing.T) {
 	var reached invariant.Set
 	for _, name := range []string{"queue", "handshake", "orphan", "forged-reply"} {
-		r, err := Run(name, Options{Core: newDemux})
+		r, err := Run(sim.Spec{Scenario: name}, Options{Core: newDemux})
 		require.NoError(t, err)
 		require.Nil(t, r.Violation, name)
 		reached |= r.Rules
@@ -102,9 +105,10 @@ func TestScopesReachEveryBasicRule(t *testing.T) {
 }
 
 // The faulty core breaks both rules, depending on when the reply arrives.
-func TestOnlySelectsTheInvariant(t *testing.T) {
+func TestChecksSelectTheInvariant(t *testing.T) {
 	for _, id := range []string{"match", "register-first"} {
-		r, err := Run("queue", Options{Core: notFoundForReleased, Only: invariant.SetOf(id)})
+		s := sim.Spec{Scenario: "queue", Checks: spec.Checks(invariant.SetOf(id))}
+		r, err := Run(s, Options{Core: notFoundForReleased})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation, id)
 		require.Equal(t, id, r.Violation.Property)
@@ -174,10 +178,10 @@ func TestSearchMissesNoState(t *testing.T) {
 
 func TestClientPanicIsAViolation(t *testing.T) {
 	nilInput := func(core demux.Core, now demux.Time, _ *demux.Input) []demux.Effect { return core.Step(now, nil) }
-	r, err := Run("replies", Options{Core: demuxtest.New(nilInput)})
+	r, err := Run(sim.Spec{Scenario: "replies"}, Options{Core: demuxtest.New(nilInput)})
 	require.NoError(t, err)
 	require.NotNil(t, r.Violation)
-	require.Equal(t, sim.Panic, r.Violation.Property)
+	require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
 	require.True(t, r.Violation.Shortest)
 }
 
@@ -188,11 +192,11 @@ func TestOtherPanicPropagates(t *testing.T) {
 }
 
 func TestRunRejectsInvalidArguments(t *testing.T) {
-	_, err := Run("swarm", Options{Core: newDemux})
+	_, err := Run(sim.Spec{Scenario: "swarm"}, Options{Core: newDemux})
 	require.EqualError(t, err, `explore: unknown scope "swarm"`)
 
 	for _, o := range []Options{{}, {Core: newDemux, StatesMax: -1}, {Core: newDemux, DepthMax: -1}} {
-		_, err := Run("redirect", o)
+		_, err := Run(sim.Spec{Scenario: "redirect"}, o)
 		require.Error(t, err)
 	}
 }

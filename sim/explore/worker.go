@@ -191,7 +191,7 @@ func (w *worker) searched(successor mark) {
 func (w *worker) violated(f trace.Failure) {
 	steps := w.depth + 1
 	f.Step = int64(steps)
-	v := &Violation{Failure: f, scope: w.params.Scenario}
+	v := &Violation{Failure: f}
 	for depth := -1; depth < steps; depth++ {
 		v.Draws = append(v.Draws, w.at(depth).choices.Draws()...)
 	}

@@ -12,6 +12,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 )
@@ -114,13 +115,13 @@ func TestClientPanicOutsideStepIsAViolation(t *testing.T) {
 		func(c demux.Core) demux.Core { return uncopyable{c} },
 		func(c demux.Core) demux.Core { return unencodable{c} },
 	} {
-		r, err := Run("replies", Options{Core: func(o demux.Options) (demux.Core, error) {
+		r, err := Run(sim.Spec{Scenario: "replies"}, Options{Core: func(o demux.Options) (demux.Core, error) {
 			c, err := demux.New(o)
 			return wrap(c), err
 		}})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation)
-		require.Equal(t, sim.Panic, r.Violation.Property)
+		require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
 	}
 }
 

@@ -162,8 +162,8 @@ func (f *File) Line() string {
 	short := *f
 	short.Comment = ""
 	short.Build = 0
-	for strings.Contains(short.Client, separator) { // It would not parse, and no command is taken from a file.
-		short.Client = strings.ReplaceAll(short.Client, separator, ";")
+	for strings.Contains(short.Driver, separator) { // It would not parse, and no command is taken from a file.
+		short.Driver = strings.ReplaceAll(short.Driver, separator, ";")
 	}
 	if strings.Contains(f.Symptom, separator) {
 		short.Symptom = "" // It would not parse, and it is optional.

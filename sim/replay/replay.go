@@ -26,12 +26,13 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/property"
 )
 
 // A File is a recorded run with its expected result.
 type File struct {
 	Comment  string   // free text, without the leading "# " of each line
-	sim.Spec          // what ran; the scenario is never [sim.Mix]
+	sim.Spec          // what ran; the scenario is never the mix
 	Seed     uint64   // where the run came from; a replay uses only Draws
 	Build    sim.Hash // identifies the recording simulator and client, or 0 if unknown
 
@@ -91,8 +92,10 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	var src choice.Replay
 	src.Reset(f.Draws)
 	c.Source = &src
+	c.Spec = f.Spec
+	c.Repeat = c.Repeat || property.NeedsRepeat(f.Property)
 
-	recorded, res, err = Record(r, f.Seed, f.Apply(c))
+	recorded, res, err = Record(r, f.Seed, c)
 	if err != nil {
 		return nil, res, err
 	}
@@ -105,12 +108,6 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 		err = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
 	}
 	return recorded, res, err
-}
-
-// Apply returns c with the settings that show the recorded result again, given the draws.
-func (f *File) Apply(c sim.Config) sim.Config {
-	c.Repeat = c.Repeat || sim.NeedsRepeat(f.Property)
-	return f.Spec.Apply(c)
 }
 
 // Expects reports whether res has the recorded verdict, property and symptom.

@@ -1,11 +1,14 @@
 package report
 
 import (
+	"path"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"ticketing/sim"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/sweep"
 )
 
@@ -17,7 +20,7 @@ const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345678
 func Command(args ...string) string {
 	line := "go run ./cmd/ticketsim"
 	if i := slices.Index(args, "--client"); i >= 0 && i+1 < len(args) && strings.ContainsAny(args[i+1], "./") {
-		line = "go run ticketing/cmd/ticketsim"
+		line = "go run " + path.Dir(reflect.TypeFor[sim.Config]().PkgPath()) + "/cmd/ticketsim"
 	}
 	for _, a := range args {
 		if a == "" || strings.Trim(a, shellSafe) != "" {
@@ -30,7 +33,7 @@ func Command(args ...string) string {
 
 // SeedCommand returns the command that runs a seed. It reproduces a result only on the build that produced it.
 func SeedCommand(seed uint64, s sim.Spec) string {
-	if s.ForSeed(seed).Scenario == sim.Mixed(seed) {
+	if scenario.ForSeed(s, seed).Scenario == scenario.Mixed(seed) {
 		s.Scenario = ""
 	}
 	return runCommand(strconv.FormatUint(seed, 10), s)
@@ -39,7 +42,7 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 // ReplayCommand returns the command that replays a file of the given Spec, named by its path or its one-line form. The
 // command repeats the client, because ticketsim runs no package or driver that only a file names.
 func ReplayCommand(file string, s sim.Spec) string {
-	return runCommand(file, sim.Spec{Client: s.Client})
+	return runCommand(file, s.OnlyClient())
 }
 
 func runCommand(target string, s sim.Spec) string {
@@ -56,9 +59,9 @@ func findingCommand(f *sweep.Finding) string {
 	if f.Stale && f.ReplayFile != "" {
 		return ReplayCommand(f.ReplayFile, f.Example.Spec)
 	}
-	spec := f.Example.Spec
+	s := f.Example.Spec
 	if f.Example.Violations != nil {
-		spec.Known, _ = spec.Known.Split(f.Example.Violations) // The whole list may be long.
+		s.Known, _ = s.Known.Split(f.Example.Violations) // The whole list may be long.
 	}
-	return SeedCommand(f.Example.Seed, spec)
+	return SeedCommand(f.Example.Seed, s)
 }

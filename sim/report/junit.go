@@ -8,6 +8,8 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/sim"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -60,12 +62,12 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	for _, t := range r.Totals {
 		suites = append(suites, scorecardSuite(&t.Chunk))
 	}
-	for _, scenario := range sim.Scenarios() {
+	for scenario := range sim.Scenarios {
 		ran := slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool {
-			return t.Scenario == scenario || t.Scenario == sim.Mix
+			return t.Scenario == scenario || t.Scenario == spec.Mix
 		})
 		// A scenario that did not run can still fail through the replay file of an earlier night.
-		if s := r.junitSuite(scenario); scenario != sim.Mix && (ran || s.Failures+s.Errors > 0) {
+		if s := r.junitSuite(scenario); scenario != spec.Mix && (ran || s.Failures+s.Errors > 0) {
 			suites = append(suites, s)
 		}
 	}
@@ -83,7 +85,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 
 func (r *Report) junitSuite(scenario string) junitSuite {
 	s := junitSuite{Name: scenario}
-	for _, p := range sim.Properties() {
+	for _, p := range property.All() {
 		if r.shownByFindings(p.ID) {
 			s.testCase(p.ID)
 		}
@@ -109,14 +111,14 @@ func (r *Report) junitSuite(scenario string) junitSuite {
 // shownByFindings reports whether a property may be listed as passed if no finding names it. That is not so for one
 // that was not checked or is known to be violated, or for an invariant, which the scorecard covers.
 func (r *Report) shownByFindings(id string) bool {
-	var needs sim.Checks
+	var needs spec.Checks
 	switch {
 	case invariant.SetOf(id) != 0:
 		return false
 	case slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool { return onlyKnown(&t.Chunk, id) }):
 		return false
 	case slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id }):
-		needs = sim.CheckLinearizability
+		needs = spec.CheckLinearizability
 	}
 	return slices.ContainsFunc(r.Totals, func(t *sweep.Total) bool { return t.Checks.Has(needs) })
 }

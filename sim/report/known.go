@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
 // KnownText returns an indented line for each violation in c, known or new, and for each entry of c.Known that did not
-// occur. The lines have the IDs that a [sim.Known] list takes.
+// occur. The lines have the IDs that a [spec.Known] list takes.
 func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
 
 // knownRows is like violationRows, but returns nothing for a sweep without known violations.
@@ -39,6 +39,6 @@ func violationRows(c *sweep.Chunk) []row {
 
 // onlyKnown reports whether c violates a property, but only in known ways.
 func onlyKnown(c *sweep.Chunk, property string) bool {
-	of := sim.KnownOf(property).Accepts
+	of := spec.KnownOf(property).Accepts
 	return slices.ContainsFunc(c.ViolationIDs(), of) && !slices.ContainsFunc(c.NewViolations(), of)
 }

@@ -6,7 +6,10 @@ import (
 	"io"
 
 	"ticketing/sim"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -58,7 +61,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	var sum sweep.Sum
 	for _, t := range r.Totals {
 		data.Build = t.Build
-		data.Core = data.Core || t.ClientName() == sim.CoreClient
+		data.Core = data.Core || t.OnlyClient() == sim.Spec{}
 		data.Missing = append(data.Missing, t.NotCovered()...)
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
@@ -73,11 +76,11 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	data.Probes = sum.Probes
 
 	for i, f := range r.Findings {
-		property, _ := sim.FindProperty(f.Example.Property)
+		violated, _ := property.Find(f.Example.Property)
 		row := findingRow{
 			Finding: &f,
-			Title:   cmp.Or(property.Title, f.Signature),
-			Rule:    property.Statement,
+			Title:   cmp.Or(violated.Title, f.Signature),
+			Rule:    violated.Statement,
 			Steps:   f.Example.Step,
 		}
 		if file, err := replay.Load(f.ReplayFile); err == nil && i < runPagesMax && r.Session.Runs(file.Spec) {
@@ -108,21 +111,21 @@ func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 // scenarioRows breaks a total down by scenario. A sweep does not count the passing runs of each scenario in the mix,
 // so their numbers are extrapolated from a sample of seeds.
 func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
-	if t.Scenario != sim.Mix {
+	if t.Scenario != spec.Mix {
 		return []scenarioRow{{Name: t.Label(), Runs: t.Seeds, Failed: t.Failed()}}
 	}
 
 	const sampleSeeds = 1 << 16
 	sample := map[string]uint64{}
 	for i := range uint64(sampleSeeds) {
-		sample[sim.Mixed(t.First+i)]++
+		sample[scenario.Mixed(t.First+i)]++
 	}
 
-	for _, name := range sim.Scenarios() {
+	for name := range sim.Scenarios {
 		if sample[name] == 0 {
 			continue
 		}
-		row := scenarioRow{Name: sim.Spec{Scenario: name, Client: t.Client}.Label()}
+		row := scenarioRow{Name: sim.Spec{Scenario: name, Client: t.Client, Driver: t.Driver}.Label()}
 		for _, f := range t.Findings {
 			row.Failed += f.Scenarios[name]
 		}

@@ -20,6 +20,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -69,7 +70,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Seeds    uint64                 `json:"seeds"`
 		Verdicts map[sim.Verdict]uint64 `json:"verdicts"`
 		Hash     sim.Hash               `json:"hash"`
-		Summary  sim.Summary            `json:"summary"`
+		Summary  summary.Summary        `json:"summary"`
 		Commands map[string]string      `json:"rule_commands,omitempty"`
 		Missing  sweep.Ranges           `json:"missing,omitempty"`
 		Absent   []sweep.Shard          `json:"absent,omitempty"`

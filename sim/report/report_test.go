@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -12,8 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -21,12 +27,12 @@ const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31
 
 // hostileReport returns a report whose texts contain markup and try to close every kind of block.
 func hostileReport(findings int) *Report {
-	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix}}}}}
+	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}}}}}
 	for i := range findings {
 		r.Findings = append(r.Findings, sweep.Finding{
 			Signature: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1}, State: sweep.New,
-			Example: sim.Result{Verdict: sim.Violation, Property: sim.Panic, Spec: sim.Spec{Scenario: "calm"},
-				Evidence: []string{strings.Repeat(hostile, 1000)}},
+			Example: sim.Result{Verdict: sim.Violation, Property: adapter.PropertyPanic,
+				Spec: sim.Spec{Scenario: "calm"}, Evidence: []string{strings.Repeat(hostile, 1000)}},
 			Command: "go run ./cmd/ticketsim run 7",
 		})
 	}
@@ -34,8 +40,8 @@ func hostileReport(findings int) *Report {
 }
 
 func TestBrokenRuleInEveryFormat(t *testing.T) {
-	total := &sweep.Total{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: sim.Mix, Client: "./my/client"}}}
-	total.Summary.Scorecard[0] = sim.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
+	total := &sweep.Total{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix, Client: "./my/client"}}}
+	total.Summary.Scorecard[0] = summary.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
 	r := &Report{Totals: []*sweep.Total{total}}
 	for _, write := range []func(io.Writer) error{r.WriteSummary, r.WriteJUnit, r.WriteJSON} {
 		var b strings.Builder
@@ -47,8 +53,8 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 func TestScorecardNamesUncheckedParts(t *testing.T) {
 	var c sweep.Chunk
 	s := &c.Summary.Scorecard
-	s[rule.Moved] = sim.Tally{Checked: 9, Exercised: 5, Partial: 5}
-	s[rule.Backoff] = sim.Tally{Checked: 9, Exercised: 5, Partial: 2}
+	s[rule.Moved] = summary.Tally{Checked: 9, Exercised: 5, Partial: 5}
+	s[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 5, Partial: 2}
 	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds: following the hint could not be checked")
 	require.Contains(t, ScorecardText(&c), "held in 3 seeds; in 2 more, the next dial could not be checked")
 	require.Contains(t, SummaryText(&c.Summary), "partly checked: moved")
@@ -58,8 +64,8 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	for _, has := range []bool{false, true} {
 		a := *core.Default
 		a.Tuned = has
-		_, err := sim.NewRunner(&a).Run(1, sim.Config{Scenario: "calm", Start: func(p sim.Params) {
-			require.Equal(t, has, strings.Contains(ParametersText(sim.ListParameters(p)), "tuning"))
+		_, err := sim.NewRunner(&a).Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}, Start: func(h *trace.Header) {
+			require.Equal(t, has, strings.Contains(ParametersText(h.Parameters), "tuning"))
 		}})
 		require.NoError(t, err)
 	}
@@ -67,7 +73,7 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 
 func TestStaleFindingUsesReplayFile(t *testing.T) {
 	f := &sweep.Finding{
-		ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: sim.Mixed(7)}},
+		ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}},
 	}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Stale = true
@@ -101,7 +107,7 @@ func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 		Suites []junitSuite `xml:"testsuite"`
 	}
 	require.NoError(t, xml.Unmarshal([]byte(b.String()), &junit))
-	require.Len(t, junit.Suites, len(sim.Scenarios())+1)
+	require.Len(t, junit.Suites, len(maps.Collect(sim.Scenarios))+1)
 	failures := 0
 	for _, s := range junit.Suites {
 		require.Len(t, s.Cases, s.Tests)

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -24,31 +23,30 @@ type Run struct {
 	History string
 }
 
-// statesBytesMax limits the total size of Run.States. A shrunk run needs about 50,000 bytes.
-const statesBytesMax = 120_000
+// Limits on Run.States. A shrunk run needs less than half of each.
+const (
+	statesStepsMax = 150
+	statesBytesMax = 120_000
+)
 
 // Explain replays files on s and collects the content of a page. Pass either one file, or a shrunk file followed by
 // its original.
 func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	r := &Run{States: map[int64]string{}}
 	size := 0
-	saveState := func(c *sim.Cluster) {
-		if size <= statesBytesMax {
-			var b bytes.Buffer
-			c.Dump(&b)
-			r.States[c.Steps()] = b.String()
-			size += b.Len()
-		}
-	}
+	config := sim.Config{DumpFrom: 1, DumpTo: statesStepsMax, Dump: func(step int64, state string) {
+		r.States[step] = state
+		size += len(state)
+	}}
 
 	var recorder *timeline.Recorder
 	for _, f := range files {
 		recorder = timeline.NewRecorder()
-		res := s.Replay(f, recorder.Config(sim.Config{Step: saveState})).Result
+		res := s.Replay(f, recorder.Config(config)).Result
 		r.Timelines = append(r.Timelines, recorder.Timeline(&res))
-		saveState = nil // Only the first run has states.
+		config = sim.Config{} // Only the first run has states.
 	}
-	if size > statesBytesMax {
+	if size > statesBytesMax || r.Timelines[0].Run.Steps > statesStepsMax {
 		r.States = nil
 	}
 

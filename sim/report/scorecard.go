@@ -6,18 +6,19 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
-	"ticketing/sim"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
 // A scoreRow is one line of a scorecard. Every format renders the same rows.
 type scoreRow struct {
-	Rule      string     `json:"rule"`
-	Statement string     `json:"statement"`
-	Status    sim.Status `json:"status"`
-	Detail    string     `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
-	Command   string     `json:"command"` // shows the first violation; empty unless the rule is broken
-	Known     bool       `json:"known"`   // the rule is broken, but only in known ways
+	Rule      string         `json:"rule"`
+	Statement string         `json:"statement"`
+	Status    summary.Status `json:"status"`
+	Detail    string         `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
+	Command   string         `json:"command"` // shows the first violation; empty unless the rule is broken
+	Known     bool           `json:"known"`   // the rule is broken, but only in known ways
 }
 
 func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
@@ -28,16 +29,16 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Statement: rule.Invariants[i].Text, Status: t.Status()}
 		unchecked := rule.Invariants[i].Unchecked + " could not be checked"
 		switch row.Status {
-		case sim.Held:
+		case summary.Held:
 			row.Detail = "in " + Plural(t.Exercised-t.Partial, "seed")
 			if t.Partial > 0 {
 				row.Detail += fmt.Sprintf("; in %s more, %s", FormatNumber(t.Partial), unchecked)
 			}
-		case sim.PartlyChecked:
+		case summary.PartlyChecked:
 			row.Detail = fmt.Sprintf("in %s: %s, the rest held", Plural(t.Partial, "seed"), unchecked)
-		case sim.NotObservable:
+		case summary.NotObservable:
 			row.Detail = "for this kind of client"
-		case sim.Broken:
+		case summary.Broken:
 			row.Detail = fmt.Sprintf("in %s of %s, first in seed %d",
 				FormatNumber(t.Broken), Plural(t.Exercised, "seed"), t.FirstSeed)
 			if row.Known = onlyKnown(c, id); row.Known {
@@ -45,7 +46,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 			}
 			alone := c.Spec // Another check may fail earlier in that seed.
 			alone.Known = ""
-			alone.Checks = sim.Checks(invariant.SetOf(id))
+			alone.Checks = spec.Checks(invariant.SetOf(id))
 			row.Command = SeedCommand(t.FirstSeed, alone)
 		}
 		rows = append(rows, row)
@@ -57,7 +58,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 func RuleCommands(c *sweep.Chunk) map[string]string {
 	commands := map[string]string{}
 	for _, row := range scoreRows(c) {
-		if row.Status == sim.Broken {
+		if row.Status == summary.Broken {
 			commands[row.Rule] = row.Command
 		}
 	}
@@ -79,7 +80,7 @@ func ScorecardText(c *sweep.Chunk) string {
 }
 
 // BrokenText returns indented lines that name all broken invariants, or "" if there is none.
-func BrokenText(s *sim.Scorecard) string {
+func BrokenText(s *summary.Scorecard) string {
 	var items []string
 	for i, t := range s {
 		if t.Broken > 0 {
@@ -93,15 +94,15 @@ func BrokenText(s *sim.Scorecard) string {
 }
 
 // ruleRows condenses a scorecard for a summary. It names the invariants that did not hold, and the rarest that did.
-func ruleRows(s *sim.Scorecard) []row {
-	if len(s.With(sim.NotChecked)) == len(s) {
-		return []row{{Label: "rules", Items: []string{string(sim.NotChecked)}}}
+func ruleRows(s *summary.Scorecard) []row {
+	if len(s.With(summary.NotChecked)) == len(s) {
+		return []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
 	}
 
-	held := []string{fmt.Sprintf("%d of %d held", len(s.With(sim.Held)), len(s))}
+	held := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
 	rarest := -1
 	for i, t := range s {
-		if t.Status() == sim.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
+		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
 			rarest = i
 		}
 	}
@@ -109,12 +110,14 @@ func ruleRows(s *sim.Scorecard) []row {
 		seeds := Plural(s[rarest].Exercised, "seed")
 		held = append(held, fmt.Sprintf("the rarest (%s) in %s", rule.Invariant(rarest), seeds))
 	}
-	if n := len(s.With(sim.NotChecked)); n > 0 {
-		held = append(held, fmt.Sprintf("%d %s", n, sim.NotChecked))
+	if n := len(s.With(summary.NotChecked)); n > 0 {
+		held = append(held, fmt.Sprintf("%d %s", n, summary.NotChecked))
 	}
 
 	rows := []row{{Label: "rules", Items: held}}
-	for _, status := range []sim.Status{sim.Broken, sim.PartlyChecked, sim.NotExercised, sim.NotObservable} {
+	for _, status := range []summary.Status{
+		summary.Broken, summary.PartlyChecked, summary.NotExercised, summary.NotObservable,
+	} {
 		if ids := s.With(status); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})
 		}
@@ -127,13 +130,13 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 	var b strings.Builder
 	b.WriteString("| rule | result | to see it |\n|---|---|---|\n")
 	for _, row := range scoreRows(c) {
-		if row.Status == sim.Broken {
+		if row.Status == summary.Broken {
 			fmt.Fprintf(&b, "| **%s** | %s | <code>%s</code> |\n", row.Rule, row.result(), escapeMarkdown(row.Command))
 		} else {
 			fmt.Fprintf(&b, "| %s | %s | |\n", row.Rule, row.result())
 		}
 	}
-	if c.Summary.Scorecard.With(sim.Broken) != nil {
+	if c.Summary.Scorecard.With(summary.Broken) != nil {
 		return "\n" + b.String()
 	}
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
@@ -145,9 +148,9 @@ func scorecardSuite(c *sweep.Chunk) junitSuite {
 	s := junitSuite{Name: "rules of " + c.Label()}
 	for _, row := range scoreRows(c) {
 		switch test := s.testCase(row.Rule); {
-		case row.Status == sim.Held:
+		case row.Status == summary.Held:
 			test.Output = row.result()
-		case row.Status == sim.Broken && !row.Known:
+		case row.Status == summary.Broken && !row.Known:
 			test.Failure = &junitProblem{Message: row.Command, Text: row.Statement + "\n" + row.result()}
 			s.Failures++
 		default:

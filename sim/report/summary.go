@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"ticketing/checker"
-	"ticketing/sim"
+	"ticketing/model/trace"
+	"ticketing/sim/summary"
 )
 
 // A row is a labeled list. Every format renders summaries and parameters from rows, so that all say the same. A
@@ -18,22 +19,22 @@ type row struct {
 }
 
 // SummaryText returns about ten indented lines that say what the runs of s tested.
-func SummaryText(s *sim.Summary) string { return rowsText(summaryRows(s)) }
+func SummaryText(s *summary.Summary) string { return rowsText(summaryRows(s)) }
 
 // ParametersText returns indented lines with the parameters of a run, group by group.
-func ParametersText(params []sim.Parameter) string { return rowsText(parameterRows(params)) }
+func ParametersText(params []trace.Parameter) string { return rowsText(parameterRows(params)) }
 
-func summaryRows(s *sim.Summary) []row {
-	_, millis := s.Counts(sim.SimulatedTime)
-	operations, total := s.Counts(sim.Operations)
-	faults, _ := s.Counts(sim.Faults)
+func summaryRows(s *summary.Summary) []row {
+	_, millis := s.Counts(summary.SimulatedTime)
+	operations, total := s.Counts(summary.Operations)
+	faults, _ := s.Counts(summary.Faults)
 	rows := []row{
 		{Label: "simulated", Items: []string{formatMillis(millis)}},
 		{Label: "operations", Items: withHeading(FormatNumber(total), countItems(operations, adjective))},
 		{Label: "faults", Items: countItems(faults, noun)},
 		{Label: "Porcupine", Items: historyItems(s)},
 	}
-	if counts, runs := s.Counts(sim.Cheating); runs > 0 {
+	if counts, runs := s.Counts(summary.FaultyServer); runs > 0 {
 		rows = append(rows, row{Label: "cheating", Items: []string{
 			"the server was allowed to cheat in " + Plural(runs, "seed"),
 			"the checker caught it in " + FormatNumber(counts[0].N),
@@ -43,7 +44,7 @@ func summaryRows(s *sim.Summary) []row {
 }
 
 // countItems formats the counts that are not zero.
-func countItems(counts []sim.Count, format func(sim.Count) string) (items []string) {
+func countItems(counts []summary.Count, format func(summary.Count) string) (items []string) {
 	for _, c := range counts {
 		if c.N > 0 {
 			items = append(items, format(c))
@@ -55,7 +56,7 @@ func countItems(counts []sim.Count, format func(sim.Count) string) (items []stri
 	return items
 }
 
-// historyPhrases explains the names of the section sim.Histories that do not speak for themselves.
+// historyPhrases explains the names of the section summary.Histories that do not speak for themselves.
 var historyPhrases = map[string]string{
 	"vacuous":            "without a grant to check",
 	"expected-violation": "not linearizable as expected (server broken on purpose)",
@@ -64,10 +65,10 @@ var historyPhrases = map[string]string{
 }
 
 // historyItems always includes the number of unknown verdicts, because a zero there is good news.
-func historyItems(s *sim.Summary) (items []string) {
-	counts, total := s.Counts(sim.Histories)
+func historyItems(s *summary.Summary) (items []string) {
+	counts, total := s.Counts(summary.Histories)
 	if total == 0 {
-		return []string{string(sim.NotChecked)}
+		return []string{string(summary.NotChecked)}
 	}
 	for _, c := range counts {
 		if c.N > 0 || c.Name == checker.Unknown.String() {
@@ -86,12 +87,12 @@ func withHeading(heading string, items []string) []string {
 }
 
 // adjective formats a count such as "2 timed out".
-func adjective(c sim.Count) string {
+func adjective(c summary.Count) string {
 	return FormatNumber(c.N) + " " + strings.ReplaceAll(c.Name, "-", " ")
 }
 
 // noun formats a count such as "2 lease expiries".
-func noun(c sim.Count) string { return Plural(c.N, strings.ReplaceAll(c.Name, "-", " ")) }
+func noun(c summary.Count) string { return Plural(c.N, strings.ReplaceAll(c.Name, "-", " ")) }
 
 // formatMillis formats a time that may be too long for a time.Duration.
 func formatMillis(millis uint64) string {
@@ -102,7 +103,7 @@ func formatMillis(millis uint64) string {
 	return (time.Duration(millis) * time.Millisecond).String()
 }
 
-func parameterRows(params []sim.Parameter) (rows []row) {
+func parameterRows(params []trace.Parameter) (rows []row) {
 	for i, p := range params {
 		if i == 0 || p.Group != params[i-1].Group {
 			rows = append(rows, row{Label: p.Group})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/sweep"
@@ -21,7 +22,7 @@ import (
 // virtual time at which it was detected.
 func Describe(r *sim.Result) string {
 	text := fmt.Sprintf("%v of %s", r.Verdict, r.Property)
-	if p, ok := sim.FindProperty(r.Property); ok {
+	if p, ok := property.Find(r.Property); ok {
 		text += ": " + p.Statement
 	}
 	for _, line := range r.Evidence {

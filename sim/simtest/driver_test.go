@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/replay"
 	"ticketing/sim/simtest"
 	"ticketing/sim/sweep"
@@ -20,15 +21,15 @@ func TestDriver(t *testing.T) {
 	}
 	const start = "echo ready wire=0.3; read new; read acquire; "
 
-	failures, err := simtest.Failures(simtest.Options{Driver: start + "exit 3", Seeds: 2})
+	failures, err := simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "exit 3"}, Seeds: 2})
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
-	require.Equal(t, sim.Panic, failures[0].Property)
+	require.Equal(t, adapter.PropertyPanic, failures[0].Property)
 
 	file := replay.File{Spec: failures[0].Spec, Verdict: sim.Pass}
 	_, err = replay.ParseLine(file.Line())
 	require.NoError(t, err, "the command contains the separator of the one-line form")
 
-	_, err = simtest.Failures(simtest.Options{Driver: start + "echo oops; read more", Seeds: 1})
+	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo oops; read more"}, Seeds: 1})
 	require.ErrorIs(t, err, sweep.ErrDriver)
 }

@@ -5,6 +5,7 @@ import (
 	"log"
 
 	"ticketing/client/demux"
+	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest"
 )
@@ -25,8 +26,8 @@ func (c buggyCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 // This example finds the bug in a core. A test would pass the same Options to [simtest.Run].
 func Example() {
 	failures, err := simtest.Failures(simtest.Options{
-		Scenario: "calm",
-		Seeds:    20,
+		Spec:  sim.Spec{Scenario: "calm"},
+		Seeds: 20,
 		Adapter: core.New(func(o demux.Options) (demux.Core, error) {
 			c, err := demux.New(o)
 			return buggyCore{Core: c}, err

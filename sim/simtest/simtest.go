@@ -1,7 +1,7 @@
 // Package simtest runs a small sweep inside go test, on this module's client or on your own:
 //
 //	func TestSeeds(t *testing.T) {
-//		simtest.Run(t, simtest.Options{Package: "./simguest"})
+//		simtest.Run(t, simtest.Options{Spec: sim.Spec{Client: "./simguest"}})
 //	}
 //
 // Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
@@ -17,12 +17,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/replay"
@@ -32,28 +32,16 @@ import (
 
 // Options configure a sweep. The zero value tests this module's core on a mix of all scenarios.
 type Options struct {
-	// Package is the main package that connects a Go client to the simulator, as an import path or relative to the
-	// directory of the test. See [wasm.Build]. go test does not know that the test depends on it, so pass -count=1
-	// unless the test imports the code that you have changed.
-	Package string
-	// Driver is the command that connects a client in any language, run in the directory of the test. See
-	// [process.Open]. Pass -count=1, as for Package.
-	Driver string
-	// Adapter is the client under test if it is neither. For a changed core, see package sim/adapter/core.
+	// Spec says what to run. Its Client is a main package that connects a Go client to the simulator, as an import path
+	// or relative to the directory of the test; see [wasm.Build]. Its Driver is the command that connects a client in
+	// any language, run in that directory; see [process.Open]. go test does not know that the test depends on either,
+	// so pass -count=1 unless the test imports the code that you have changed.
+	sim.Spec
+	// Adapter is the client under test if the Spec names none. For a changed core, see package sim/adapter/core.
 	Adapter *adapter.Adapter
-	// Checks selects the checks. The default is all.
-	Checks sim.Checks
-	// Scenario is one of [sim.Scenarios]. The default is [sim.Mix].
-	Scenario string
-	// Nodes, Clients and Keys fix the size of the cluster, as in [sim.Config]. The seed draws those that are zero.
-	Nodes, Clients, Keys int
-	// Faults is a list such as "drop=0.2,leader-change,others=0"; see [sim.Config]. The seed draws whatever it omits.
-	Faults string
-	// Known lists the violations that do not fail the test; see [sweep.LoadKnown].
-	Known sim.Known
 	// First is the first seed.
 	First uint64
-	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a Package.
+	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a guest.
 	// Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 }
@@ -65,29 +53,27 @@ const (
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
 )
 
-// resolve returns o with an Adapter for its Package or Driver, and with the default number of seeds if it has none.
+// resolve returns o with an Adapter, and with the default number of seeds if it has none.
 func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
-	if o.Driver != "" {
-		if o.Package != "" || o.Adapter != nil {
-			return o, errors.New("simtest: Driver is set along with Package or Adapter")
-		}
-		if o.Adapter, err = process.Open(ctx, o.Driver); err != nil {
-			return o, fmt.Errorf("simtest: %w", err)
-		}
-		o.Driver = ""
+	if o.Spec, err = o.Canonical(); err != nil {
+		return o, fmt.Errorf("simtest: %w", err)
 	}
-	if o.Package != "" {
-		if o.Adapter != nil {
-			return o, errors.New("simtest: both Package and Adapter are set")
-		}
-		if o.Adapter, err = wasm.Build(ctx, o.Package); err != nil {
-			return o, fmt.Errorf("simtest: %w", err)
-		}
-		o.Package = ""
+	switch {
+	case o.OnlyClient() == sim.Spec{}:
+		o.Adapter = cmp.Or(o.Adapter, core.Default)
+	case o.Adapter != nil:
+		err = errors.New("an Adapter is set along with Client or Driver")
+	case o.Driver != "":
+		o.Adapter, err = process.Open(ctx, o.Driver)
+	default:
+		o.Adapter, err = wasm.Build(ctx, o.Client)
+	}
+	if err != nil {
+		return o, fmt.Errorf("simtest: %w", err)
 	}
 
 	seeds := uint64(seedsDefault)
-	if o.Adapter != nil && o.Adapter.Cost > 1 {
+	if o.Adapter.Cost > 1 {
 		seeds = seedsSlow
 	}
 	if short {
@@ -97,34 +83,28 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 	return o, nil
 }
 
-func (o Options) config() sim.Config {
-	return sim.Config{
-		Scenario: o.Scenario, Checks: o.Checks, Nodes: o.Nodes, Clients: o.Clients, Keys: o.Keys, Faults: o.Faults,
-		Known: o.Known,
-	}
-}
-
-// Run runs the seeds and reports each of the [Failures] as a failing subtest named "seed=N".
+// Run runs the seeds in a subtest named "sweep", and reports each of the [Failures] as a failing subtest of that, named
+// "seed=N".
 //
-// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a
-// driver, the test binary is started again as a worker process, in which the test runs up to this call.
+// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a driver,
+// the test binary is started again as a worker process, in which the test runs up to this call.
 func Run(t *testing.T, o Options) {
 	t.Helper()
-	if !isolate(t, &o) {
-		return
-	}
-	o, err := o.resolve(t.Context(), testing.Short())
-	if err != nil {
-		t.Fatal(err)
-	}
-	failures, err := Failures(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Run("sweep", func(t *testing.T) {
+		o, err := o.resolve(t.Context(), testing.Short())
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Adapter = isolate(t, o.Adapter)
+		failures, err := o.failures()
+		if err != nil {
+			t.Fatal(err)
+		}
 
-	for _, res := range failures {
-		t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, o.Adapter, res) })
-	}
+		for _, res := range failures {
+			t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, o.Adapter, res) })
+		}
+	})
 }
 
 // Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
@@ -132,16 +112,22 @@ func Run(t *testing.T, o Options) {
 //
 // Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from
 // [sweep.Isolate]. It then stops.
-func Failures(o Options) (failures []sim.Result, err error) {
-	if o, err = o.resolve(context.Background(), false); err != nil {
+func Failures(o Options) ([]sim.Result, error) {
+	o, err := o.resolve(context.Background(), false)
+	if err != nil {
 		return nil, err
 	}
+	return o.failures()
+}
+
+// failures is Failures for options that have been resolved.
+func (o Options) failures() (failures []sim.Result, err error) {
 	s := sweep.NewSession(o.Adapter)
 	defer s.Close()
 
 	seen := map[string]bool{}
 	for i := range o.Seeds {
-		res, err := s.Run(o.First+i, o.config())
+		res, err := s.Run(o.First+i, sim.Config{Spec: o.Spec})
 		if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 			return nil, err
 		}
@@ -149,7 +135,7 @@ func Failures(o Options) (failures []sim.Result, err error) {
 		if sweep.Fails(&res) && !seen[res.Signature()] {
 			seen[res.Signature()] = true
 			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
-			if res.Driver() != "" {
+			if res.Driver != "" {
 				res = s.CheckDeterminism(res)
 			}
 			failures = append(failures, res)
@@ -167,7 +153,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	s := sweep.NewSession(a)
 	defer s.Close()
 
-	original, _, err := replay.Record(s, res.Seed, res.Spec.Apply(sim.Config{Repeat: sim.NeedsRepeat(res.Property)}))
+	original, _, err := replay.Record(s, res.Seed, sweep.ConfigOf(&res))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +167,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	}
 	description := report.Describe(&res) + fmt.Sprintf("    of seed %d%s\n", res.Seed, report.AtCommit(report.Commit()))
 
-	command := fmt.Sprintf("go test -artifacts -run '^%s$'", strings.ReplaceAll(t.Name(), "/", "$/^"))
+	command := fmt.Sprintf("go test -artifacts -run '%s'", pattern(t))
 	page := report.Explain(s, files...)
 	for _, timeline := range page.Timelines {
 		timeline.Run.Command = command

@@ -12,6 +12,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/spec"
 )
 
 func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 300}) }
@@ -21,14 +22,14 @@ func TestPlainClient(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a guest")
 	}
-	Run(t, Options{Package: "../example", Seeds: 100})
+	Run(t, Options{Spec: sim.Spec{Client: "../example"}, Seeds: 100})
 }
 
 func TestInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
-		"both Package and Adapter": {Package: ".", Adapter: core.Default},
-		"cannot compile ./missing": {Package: "./missing"},
-		"no-such-scenario":         {Scenario: "no-such-scenario"},
+		"an Adapter is set along with": {Spec: sim.Spec{Client: "."}, Adapter: core.Default},
+		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}},
+		"no-such-scenario":             {Spec: sim.Spec{Scenario: "no-such-scenario"}},
 	} {
 		_, err := Failures(o)
 		require.ErrorContains(t, err, want)
@@ -36,8 +37,8 @@ func TestInvalidOptions(t *testing.T) {
 }
 
 func TestChecks(t *testing.T) {
-	committed := sim.Checks(invariant.SetOf("committed"))
-	failures, err := Failures(Options{Adapter: core.New(newWrongCore), Scenario: "calm", Seeds: 20, Checks: committed})
+	committed := sim.Spec{Scenario: "calm", Checks: spec.Checks(invariant.SetOf("committed"))}
+	failures, err := Failures(Options{Spec: committed, Adapter: core.New(newWrongCore), Seeds: 20})
 	require.NoError(t, err)
 	require.NotEmpty(t, failures)
 	require.Equal(t, "committed", failures[0].Property)
@@ -83,10 +84,10 @@ func TestFailure(t *testing.T) {
 	require.Error(t, err)
 
 	out := string(log)
-	require.Regexp(t, `--- FAIL: TestWrongCore/seed=\d+ `, out)
+	require.Regexp(t, `--- FAIL: TestWrongCore/sweep/seed=\d+ `, out)
 	require.Contains(t, out, "The client did not treat “timed out” or “not found” as a result.")
 	require.Regexp(t, `\n +\d+\. [0-9.]+ s: the acquire of caller \d of client \d ends: granted`, out)
-	require.Regexp(t, `go test -artifacts -run '\^TestWrongCore\$/\^seed=\d+\$'`, out)
+	require.Regexp(t, `go test -artifacts -run '\^TestWrongCore\$/\^sweep\$/\^seed=\d+\$'`, out)
 
 	page := regexp.MustCompile(`page: (.*)`).FindStringSubmatch(out)
 	require.NotNil(t, page, out)

@@ -7,8 +7,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
-	"ticketing/sim/report/timeline"
 )
 
 const (
@@ -16,6 +16,16 @@ const (
 	branchRunsMin  = 16 // the same for a slow client; with fewer, hardly any rise would be significant
 	causeIntervals = 16 // equal intervals into which FindCause divides a run before it bisects one
 )
+
+// An Estimate measures how likely the failure has become after a step. Of Runs runs that replay the draws up to that
+// step and continue at random, Failures fail with the same signature.
+type Estimate struct {
+	Step         int64 `json:"step"`
+	At           int64 `json:"at_ns"`
+	Failures     int   `json:"failures"`
+	Runs         int   `json:"runs"`
+	TurningPoint bool  `json:"turning_point,omitempty"` // whether this step raises the probability most
+}
 
 func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsMin) }
 
@@ -25,7 +35,7 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 //
 // The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
 // is done, FindCause returns the estimates so far. There are none for a run that is [Crashed].
-func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []timeline.Estimate) {
+func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Estimate) {
 	if IsCrash(f.Property) {
 		return nil
 	}
@@ -60,9 +70,10 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []ti
 const repeatedBranchRuns = 4
 
 // estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
-func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
-	e := timeline.Estimate{Step: step, Runs: s.branchRuns()}
-	if sim.NeedsRepeat(f.Property) {
+func (s *Session) estimate(f *replay.File, step int64) Estimate {
+	e := Estimate{Step: step, Runs: s.branchRuns()}
+	repeat := property.NeedsRepeat(f.Property)
+	if repeat {
 		e.Runs = min(e.Runs, repeatedBranchRuns)
 	}
 	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
@@ -75,7 +86,7 @@ func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
 	var src choice.Branch
 	for i := range uint64(e.Runs) {
 		src.Reset(prefix, uint64(step)<<32|i)
-		res, err := s.Run(f.Seed, f.Apply(sim.Config{Source: &src, FailFast: true}))
+		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, Repeat: repeat})
 		if err == nil && f.Expects(res) {
 			e.Failures++
 		}
@@ -88,7 +99,7 @@ func (s *Session) estimate(f *replay.File, step int64) timeline.Estimate {
 
 // largestRise returns the index of the estimate with the largest significant rise over its predecessor, or 0 if there
 // is none.
-func largestRise(estimates []timeline.Estimate) (index int) {
+func largestRise(estimates []Estimate) (index int) {
 	largest := 0
 	for i := 1; i < len(estimates); i++ {
 		from, to := estimates[i-1].Failures, estimates[i].Failures

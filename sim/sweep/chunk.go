@@ -8,6 +8,9 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/coverage"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/summary"
 )
 
 // ChunkSeeds is the number of seeds in a full chunk. A full chunk starts at a multiple of ChunkSeeds.
@@ -29,7 +32,7 @@ type Sum struct {
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
 	Hash       sim.Hash               `json:"hash"`     // digest of all traces, independent of their order
-	Summary    sim.Summary            `json:"summary"`  // what the runs tested
+	Summary    summary.Summary        `json:"summary"`  // what the runs tested
 	Probes     map[string]uint64      `json:"probes"`   // hits by coverage probe
 	Findings   []Finding              `json:"findings"` // sorted by signature
 
@@ -142,7 +145,7 @@ func (s *Sum) addResult(r *sim.Result) {
 		f.Incomplete = 1
 	}
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
-	f.Example.Summary = sim.Summary{}             // It would only bloat the log.
+	f.Example.Summary = summary.Summary{}         // It would only bloat the log.
 
 	// These fields are not encoded, and a stored sum must equal a fresh one.
 	f.Example.Failure = nil
@@ -168,7 +171,7 @@ func (s *Sum) Signatures() (n int) {
 // reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
 func (c *Chunk) NotCovered() (names []string) {
 	for name, hits := range c.Probes {
-		if seeds := sim.Covered(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
+		if seeds := coverage.Floor(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
 			names = append(names, name)
 		}
 	}
@@ -179,6 +182,6 @@ func (c *Chunk) NotCovered() (names []string) {
 // Fails reports whether r counts as a failure. Every verdict but [sim.Pass] does, except for the violation of an
 // assumption that the scenario breaks on purpose.
 func Fails(r *sim.Result) bool {
-	expected := r.Verdict == sim.Assumption && sim.Declares(r.Scenario, r.Property)
+	expected := r.Verdict == sim.Assumption && scenario.Declares(r.Scenario, r.Property)
 	return r.Verdict != sim.Pass && !expected
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/property"
 )
 
 const (
@@ -16,20 +18,20 @@ const (
 func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
 
 // CheckDeterminism returns first if its seed gives the same result again. Otherwise it returns a violation of
-// [sim.ClientDeterminism] or an internal error, depending on who deviates; see [sim.Config.Repeat].
+// client-determinism or an internal error, depending on who deviates; see [sim.Config.Repeat].
 //
 // Call it for every failure, because an earlier seed or chance may have caused that, and on a different Session from
 // the one that produced first. Failures that are like one that it has examined cost nothing.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	switch {
-	case Crashed(&first) && first.Driver() == "", Untestable(&first) != nil:
+	case Crashed(&first) && first.Driver == "", Untestable(&first) != nil:
 		return first
 	case Fails(&first):
 		return s.checkFailure(first)
 	}
 
-	again := sim.Config{FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
-	second, _ := s.Run(first.Seed, first.Apply(again)) // The scenario has run before.
+	again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
+	second, _ := s.Run(first.Seed, again) // The scenario has run before.
 	if first.SameRun(&second) {
 		return first
 	}
@@ -51,7 +53,7 @@ func (s *Session) checkFailure(first sim.Result) sim.Result {
 		switch {
 		case !Fails(&e.after):
 			return unrepeatable(first, e.after)
-		case e.after.Signature() != signature && !sim.NeedsRepeat(e.after.Property):
+		case e.after.Signature() != signature && !property.NeedsRepeat(e.after.Property):
 			return e.after // This is what the seed shows by itself.
 		}
 		if s.examined == nil || len(s.examined) == examinedMax {
@@ -72,17 +74,17 @@ func (s *Session) checkFailure(first sim.Result) sim.Result {
 }
 
 func (s *Session) repeat(first *sim.Result) sim.Result {
-	res, _ := s.Run(first.Seed, first.Apply(sim.Config{Repeat: true})) // The scenario has run before.
+	res, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}) // The scenario has run before.
 	return res
 }
 
 // unrepeatable returns the failure for two runs of a seed whose difference no repetition has shown again.
 func unrepeatable(first, second sim.Result) sim.Result {
-	verdict, property := sim.InternalError, sim.Nondeterminism
-	if first.ClientAtFault() || second.ClientAtFault() || first.Driver() != "" {
-		verdict, property = sim.Violation, sim.ClientDeterminism
+	verdict, id := sim.InternalError, property.Nondeterminism
+	if first.ClientAtFault() || second.ClientAtFault() || first.Driver != "" {
+		verdict, id = sim.Violation, adapter.PropertyDeterminism
 	}
-	setFailure(&first, verdict, property,
+	setFailure(&first, verdict, id,
 		fmt.Sprintf("first run: %s in step %d, hash %v", first.Signature(), first.Step, first.Hash),
 		fmt.Sprintf("second run: %s in step %d, hash %v", second.Signature(), second.Step, second.Hash))
 	first.Symptom = "only within the sweep"

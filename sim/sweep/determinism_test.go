@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
@@ -60,7 +61,7 @@ func TestClientIsBlamed(t *testing.T) {
 			require.Equal(t, sim.Violation, found.Verdict)
 			require.Contains(t, strings.Join(found.Evidence, "\n"), bug)
 
-			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, found.Apply(sim.Config{}))
+			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, sweep.ConfigOf(&found))
 			require.NoError(t, err)
 			require.Equal(t, found.Evidence, res.Evidence)
 			require.Equal(t, sweep.StillFails, sweep.NewSession(a).Replay(file, sim.Config{}).State)
@@ -75,9 +76,16 @@ func TestSimulatorIsBlamed(t *testing.T) {
 	res.Hash++
 	require.Equal(t, sim.InternalError, s.CheckDeterminism(res).Verdict)
 
-	// Only the first of the repetitions has a callback, which upsets the simulator.
-	upset := func(c *sim.Cluster) { c.Params().Workload.Hold.Min, c.Params().Workload.Hold.Max = 1, 1 }
-	res, err = s.Run(1, sim.Config{Scenario: "calm", Repeat: true, Step: upset})
+	// The clients cannot know that only the first run has callers who cancel.
+	fickle, cancel := *core.Default, true
+	fickle.Traits = func(tuning any) trace.Traits {
+		traits := core.Traits(tuning)
+		traits.Cancel = cancel
+		return traits
+	}
+	res, err = sweep.NewSession(&fickle).Run(1, sim.Config{
+		Spec: sim.Spec{Scenario: "cancel-storm"}, Repeat: true, Start: func(*trace.Header) { cancel = false },
+	})
 	require.NoError(t, err)
 	require.Equal(t, "internal-error nondeterminism", res.Signature(), res.Evidence)
 }
@@ -86,10 +94,12 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 	slow := *core.Default
 	slow.Cost = 100 // one repetition of each kind
 	s := sweep.NewSession(&slow)
-	for seed, scenario := range sim.Scenarios() {
-		once, err := s.Run(uint64(seed), sim.Config{Scenario: scenario, FailFast: true})
+	seed := uint64(0)
+	for scenario := range sim.Scenarios {
+		seed++
+		once, err := s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}, FailFast: true})
 		require.NoError(t, err)
-		repeated, err := s.Run(uint64(seed), sim.Config{Scenario: scenario, Repeat: true})
+		repeated, err := s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}, Repeat: true})
 		require.NoError(t, err)
 		require.Equal(t, once, repeated)
 	}

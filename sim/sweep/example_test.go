@@ -6,6 +6,7 @@ import (
 	"log"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -15,7 +16,7 @@ func Example() {
 	for i := range uint64(2) {
 		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
-			Spec:       sim.Spec{Scenario: sim.Mix},
+			Spec:       sim.Spec{Scenario: spec.Mix},
 			Seeds:      sweep.Range{To: 50},
 			Shard:      shard,
 			ChunkSeeds: 10,

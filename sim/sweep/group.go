@@ -63,7 +63,7 @@ func (f *Finding) sharesCause(g Finding) bool {
 func (f *Finding) leadsTo(g *Finding) bool { return 2*f.Broken[g.Example.Property] >= max(1, f.Runs) }
 
 func (f *Finding) sameClass(g *Finding) bool {
-	return f.Example.Client == g.Example.Client && f.Example.Verdict == g.Example.Verdict &&
+	return f.Example.OnlyClient() == g.Example.OnlyClient() && f.Example.Verdict == g.Example.Verdict &&
 		f.State.rank() == g.State.rank()
 }
 

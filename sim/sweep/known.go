@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 )
 
 const knownBytesMax = 64 << 10
 
-// LoadKnown reads a file of up to 64 KiB in the format of [sim.ParseKnown]. Its errors include the name.
-func LoadKnown(name string) (sim.Known, error) {
+// LoadKnown reads a file of up to 64 KiB in the format of [spec.ParseKnown]. Its errors include the name.
+func LoadKnown(name string) (spec.Known, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return "", err
@@ -27,7 +28,7 @@ func LoadKnown(name string) (sim.Known, error) {
 		return "", fmt.Errorf("%s: more than %d bytes", name, knownBytesMax)
 	}
 
-	k, err := sim.ParseKnown(string(text))
+	k, err := spec.ParseKnown(string(text))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", name, err)
 	}
@@ -63,20 +64,20 @@ func (c *Chunk) UnseenKnown() []string {
 }
 
 // acceptedBy reports whether k accepts every violation in every run of f.
-func (f *Finding) acceptedBy(k sim.Known) bool {
+func (f *Finding) acceptedBy(k spec.Known) bool {
 	// A crash of the worker process, or a difference between runs, is not among the violations of a run.
-	listed := slices.ContainsFunc(f.Violations, sim.KnownOf(f.Example.Property).Accepts)
+	listed := slices.ContainsFunc(f.Violations, spec.KnownOf(f.Example.Property).Accepts)
 	return listed && !slices.ContainsFunc(f.Violations, func(id string) bool { return !k.Accepts(id) })
 }
 
 // SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept
 // what a sweep accepted when it ran, and what the latest sweep did.
-func (r *Results) SetKnown(k sim.Known) { r.known = &k }
+func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
 // withKnown returns a copy of t without the findings that have been accepted since they were found. Their runs pass or,
 // if they were not checked to the end, are unknown.
 func (r *Results) withKnown(t Total) *Total {
-	t.Known = sim.KnownOf(append(t.Known.Entries(), r.current.spec.Known.Entries()...)...)
+	t.Known = spec.KnownOf(append(t.Known.Entries(), r.current.spec.Known.Entries()...)...)
 	if r.known != nil {
 		t.Known = *r.known
 	}

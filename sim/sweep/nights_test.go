@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 )
 
 // testNight is a sweep of 1,000 new seeds, and what Findings returns after it.
@@ -51,7 +52,7 @@ var testNights = []testNight{
 // addNight adds the log entries of one shard of testNights[i].
 func addNight(r *Results, i int, shard Shard) {
 	n := testNights[i]
-	p := Plan{Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, Shard: shard, Timed: true}
+	p := Plan{Build: n.build, Spec: sim.Spec{Scenario: spec.Mix}, Shard: shard, Timed: true}
 	r.add("", entry{Plan: &p, Began: n.hour*3600 + int64(shard.Number)})
 	if n.replay != "" && shard.Number == 0 { // The second shard has no replay file.
 		r.add("", entry{Replay: &replayEntry{Signature: "bug", State: n.replay}})
@@ -61,7 +62,7 @@ func addNight(r *Results, i int, shard Shard) {
 			continue
 		}
 		c := Chunk{
-			Build: n.build, Spec: sim.Spec{Scenario: sim.Mix}, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100},
+			Build: n.build, Spec: sim.Spec{Scenario: spec.Mix}, First: uint64(i)*1000 + chunk*100, Sum: Sum{Seeds: 100},
 		}
 		if failures := min(n.failures, 100); failures > 0 && (chunk == 1 || n.failures == 1000) {
 			f := Finding{Signature: "bug", Runs: failures, Scenarios: map[string]uint64{"calm": failures}}

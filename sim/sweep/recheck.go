@@ -5,6 +5,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 // searchSeeds bounds the search for one finding at the start of a sweep. For a slow client it is divided by the cost.
@@ -13,7 +15,7 @@ const searchSeeds = 4096
 
 // recheck tries to make a finding of an earlier sweep fail on this build: by its replay file, then by its seed, and
 // then by other seeds. If a seed succeeds, its run replaces the replay file. All runs accept what is known now.
-func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
+func (s *Store) recheck(f *Finding, known spec.Known) (*replayEntry, error) {
 	session := NewSession(s.adapter)
 	defer session.Close()
 
@@ -27,7 +29,7 @@ func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
 		return e, nil
 	}
 
-	res, err := session.Run(f.Example.Seed, f.Example.Apply(sim.Config{FailFast: true}))
+	res, err := session.Run(f.Example.Seed, ConfigOf(&f.Example))
 	if err != nil || !Fails(&res) {
 		var found bool
 		if res, found = s.search(session, f, e); !found {
@@ -35,7 +37,7 @@ func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
 		}
 	}
 
-	res.Summary = sim.Summary{}
+	res.Summary = summary.Summary{}
 	res.Evidence = slices.Clone(res.Evidence)
 	e.Example = &res
 	e.State = StillFails
@@ -43,7 +45,7 @@ func (s *Store) recheck(f *Finding, known sim.Known) (*replayEntry, error) {
 		e.State = FailsDifferently
 	}
 
-	file, again, err := replay.Record(session, res.Seed, res.Apply(sim.Config{}))
+	file, again, err := replay.Record(session, res.Seed, ConfigOf(&res))
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +65,7 @@ func (s *Store) search(session *Session, f *Finding, e *replayEntry) (res sim.Re
 		}
 	}
 
-	config := e.Spec.Apply(sim.Config{FailFast: true})
+	config := sim.Config{Spec: e.Spec, FailFast: true}
 	config.Known = f.Example.Known
 	for ; e.Searched < min(needed, uint64(searchSeeds/session.cost())); e.Searched++ {
 		res, err := session.Run(e.Searched, config)

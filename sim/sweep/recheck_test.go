@@ -21,7 +21,7 @@ func storeWithFinding(t *testing.T, edit func(r *sim.Result, passing uint64)) (*
 	var failing, passing sim.Result
 	var file *replay.File
 	for seed := uint64(0); file == nil || passing.Verdict == 0; seed++ {
-		f, res, err := replay.Record(runner, seed, p.Apply(sim.Config{}))
+		f, res, err := replay.Record(runner, seed, sim.Config{Spec: p.Spec})
 		require.NoError(t, err)
 		if !Fails(&res) {
 			passing = res

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 )
 
@@ -36,7 +37,13 @@ func (s ReplayState) overrides(other ReplayState) bool {
 }
 
 // Runs reports whether spec is for the client of s. It is false if s is nil.
-func (s *Session) Runs(spec sim.Spec) bool { return s != nil && s.adapter.Name == spec.ClientName() }
+func (s *Session) Runs(spec sim.Spec) bool {
+	if s == nil {
+		return false
+	}
+	own, _ := s.runner.Spec(sim.Spec{}) // The zero Spec is valid.
+	return own.OnlyClient() == spec.OnlyClient()
+}
 
 // Replayed is the result of [Session.Replay].
 type Replayed struct {
@@ -49,7 +56,7 @@ type Replayed struct {
 // Replay runs f and compares the result with the recorded one. The file's Spec and draws override c. A file of
 // another client is not run, and counts as [Diverged].
 func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
-	if s.runner.Spec(c).Client != f.Client {
+	if !s.Runs(f.Spec) {
 		why := "it was recorded with the client " + f.ClientName()
 		return Replayed{State: Diverged, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
 	}
@@ -103,4 +110,9 @@ func lostSetting(old, recorded *replay.File) string {
 		}
 	}
 	return ""
+}
+
+// ConfigOf returns the Config with which the seed of r shows the same failure again, and ends there.
+func ConfigOf(r *sim.Result) sim.Config {
+	return sim.Config{Spec: r.Spec, FailFast: true, Repeat: property.NeedsRepeat(r.Property)}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 )
 
 // A Plan records what a sweep was asked to run, so that a report can tell which seeds are missing.
@@ -59,8 +60,8 @@ type Total struct {
 type Results struct {
 	totals  []*Total
 	sweeps  map[sweepID]*sweepRecord
-	current sweepID    // the sweep of the most recently added plan
-	known   *sim.Known // see SetKnown
+	current sweepID     // the sweep of the most recently added plan
+	known   *spec.Known // see SetKnown
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
@@ -104,7 +105,7 @@ func SplitByClient(dirs []string) (groups [][]string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		client := r.current.spec.Client
+		client := r.current.spec.OnlyClient().Label()
 		byClient[client] = append(byClient[client], dir)
 	}
 	for _, client := range slices.Sorted(maps.Keys(byClient)) {

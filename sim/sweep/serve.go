@@ -2,66 +2,49 @@ package sweep
 
 import (
 	"encoding/gob"
-	"encoding/json"
-	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
-	"sync/atomic"
 	"syscall"
-	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/tail"
+	"ticketing/sim/choice"
 	"ticketing/sim/replay"
 )
-
-// StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
-// wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
-var StepCPU = 500 * time.Millisecond
-
-// The other limits of a worker process. They leave room for a hard linearizability check.
-const (
-	stackMax     = 16 << 20
-	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
-	heapMax      = 1 << 30
-	simulatorCPU = 30 * time.Second // one step or check of the simulator
-	pollInterval = 50 * time.Millisecond
-)
-
-// statusLimit is the exit status of a worker process that has exceeded a limit of time or memory.
-const statusLimit = 124
 
 // A server is the inside of a worker process.
 type server struct {
 	*worker
-	stdout   *os.File
-	progress atomic.Uint64 // changes with every job, and every few steps
+	*sender
+	watchdog watchdog
+	traced   bool // see runJob.Traced
 }
 
 // serve runs the jobs that arrive on stdin. It does not return.
 func serve(a *adapter.Adapter) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // The parent decides when to stop.
-	runtime.GOMAXPROCS(2)                                          // for the job, and for what watches it
+	// Porcupine starts a goroutine for each history, which would wake a second thread. The watchdog needs none, because
+	// the runtime preempts a loop.
+	runtime.GOMAXPROCS(1)
 	debug.SetMaxStack(stackMax)
 	debug.SetMemoryLimit(heapMax / 8 * 7) // so that garbage alone does not reach the limit
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
-	s := server{worker: newWorker(a), stdout: os.Stdout}
+	s := &server{worker: newWorker(a), sender: newSender(os.Stdout)}
 	os.Stdout = os.Stderr
-	s.primary.heartbeat = func() { s.progress.Add(1) }
-	s.verifier.heartbeat = s.primary.heartbeat
+	s.primary.watch = s.cross
+	s.verifier.watch = s.cross
 
 	jobs := make(chan job)
 	go readJobs(jobs)
-	go enforceLimits(&s.progress)
-	fmt.Fprint(s.stdout, workerReady)
-	for {
-		s.reply(s.handle(<-jobs))
+	s.watchdog.start()
+	for r := (reply{}); ; r = s.handle(<-jobs) {
+		s.watchdog.report(idle)
+		s.send(message{Reply: &r}, true)
 	}
 }
 
@@ -77,50 +60,65 @@ func readJobs(jobs chan<- job) {
 	}
 }
 
-func (s *server) send(message []byte) { fmt.Fprintf(s.stdout, "%s%s\n", messagePrefix, message) }
-
-func (s *server) reply(r reply) {
-	message, err := json.Marshal(r)
-	if err != nil {
-		panic(err)
+// cross is the [sim.Runner.Watch] of all runs.
+func (s *server) cross(entering bool) {
+	if s.traced {
+		s.send(message{Crossing: &crossing{InClient: entering}}, true)
 	}
-	s.send(message)
+	if entering {
+		s.watchdog.report(inClient)
+	} else {
+		s.watchdog.report(inSimulator)
+	}
 }
 
-// jobFunction marks the stack of the goroutine that runs a job.
-const jobFunction = "ticketing/sim/sweep.(*server).handle"
-
 func (s *server) handle(j job) (r reply) {
-	s.progress.Add(1)
-	var spec sim.Spec
-	for _, setting := range j.Spec {
-		if err := spec.Set(setting.Name, setting.Value); err != nil {
-			panic(err)
-		}
-	}
-
+	s.watchdog.report(inSimulator)
+	s.traced = j.Run != nil && j.Run.Traced
 	switch {
 	case j.Batch != nil:
-		r.Sum = new(s.runSeeds(spec, *j.Batch))
-	case j.Trial != nil:
-		s.try(spec, j.Trial)
+		r.Sum = s.runSeeds(*j.Batch)
+	case j.Run != nil:
+		r.Result = s.primary.run(j.Run.Seed, s.config(j.Run))
 	case j.Shrink != nil:
 		s.shrink(j.Shrink)
 	case j.Fingerprint:
-		r.Fingerprint = sim.Fingerprint()
+		runner := sim.NewRunner(nil)
+		runner.Watch = s.cross
+		r.Fingerprint = fingerprint(runner)
 	}
 	return r
 }
 
-func (s *server) try(spec sim.Spec, t *trial) {
-	c := spec.Apply(sim.Config{FailFast: t.FailFast, StepsMax: t.StepsMax, CloneEvery: t.CloneEvery, Repeat: t.Repeat})
-	if t.Source != nil {
-		c.Source = t.Source.Source()
+// config returns the Config of j, with a source and callbacks that send what they see to the parent.
+func (s *server) config(j *runJob) sim.Config {
+	c := j.Config
+	if j.Source != nil {
+		c.Source = sendingSource{Source: j.Source.Source(), server: s}
 	}
-	if t.Traced {
-		c = onTick(c, func() { s.send(nil) })
+	if j.Start {
+		c.Start = func(h *trace.Header) { s.send(message{Header: h}, s.traced) }
 	}
-	_, _ = s.primary.run(t.Seed, c) // The parent repeats the run for its result.
+	if j.Events {
+		c.Event = func(e *trace.Event) { s.send(message{Event: e}, s.traced) }
+	}
+	if j.Dumps {
+		c.Dump = func(step int64, state string) { s.send(message{Dump: &dump{step, state}}, s.traced) }
+	}
+	return c
+}
+
+type sendingSource struct {
+	choice.Source
+	*server
+}
+
+// Choose implements [choice.Source].
+func (s sendingSource) Choose(label choice.Label, n int) int {
+	if n > 1 { // No source takes note of any other draw.
+		s.send(message{Draw: &draw{label, n}}, s.traced)
+	}
+	return s.Source.Choose(label, n)
 }
 
 func (s *server) shrink(j *shrinkJob) {
@@ -130,53 +128,7 @@ func (s *server) shrink(j *shrinkJob) {
 	}
 	// If f does not fail, the parent notices when it confirms the result.
 	_ = s.primary.search(f, j.Budget, func(p shrinking) bool {
-		s.reply(reply{Progress: &p})
+		s.send(message{Progress: &p}, true)
 		return true
 	})
-}
-
-// enforceLimits prints the stack and exits if a job exceeds a limit while progress does not change. Not all
-// work reports progress, so the limits of the client apply only as long as every sample of the stack finds it there.
-func enforceLimits(progress *atomic.Uint64) {
-	var (
-		last, lastHeap    uint64
-		cpu               time.Duration
-		stalled, inClient time.Duration
-		dump              = make([]byte, tail.Size)
-	)
-	for range time.Tick(pollInterval) {
-		used := cpuTime() - cpu
-		cpu += used
-		heap := heapBytes()
-		var s stack
-		if progress.Load() == last || heap > heapMax {
-			s = jobStack(string(dump[:runtime.Stack(dump, true)]))
-		}
-		if s == "" {
-			last, lastHeap = progress.Load(), heap
-			stalled, inClient = 0, 0
-			continue
-		}
-
-		stalled += used
-		switch {
-		case !s.inClient():
-			inClient, lastHeap = 0, heap
-		case s.blocked(): // A deadlock uses no CPU time.
-			inClient += pollInterval
-		default:
-			inClient += used
-		}
-		if inClient > StepCPU || inClient > 0 && heap > lastHeap+stepHeapMax ||
-			stalled > simulatorCPU || heap > heapMax {
-			fmt.Fprintf(os.Stderr, "\n\n%s\n", s)
-			os.Exit(statusLimit)
-		}
-	}
-}
-
-func heapBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
 }

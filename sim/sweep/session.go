@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"runtime/debug"
 	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/internal/stack"
 )
 
 // The values of [sim.Result.Property] for the internal errors that a [Session] detects.
@@ -27,7 +27,7 @@ var ErrDriver = errors.New("the driver cannot be tested")
 
 // Untestable returns an error that wraps [ErrDriver] if r is the [AdapterError] of a driver, and otherwise nil.
 func Untestable(r *sim.Result) error {
-	if r.Property != AdapterError || r.Driver() == "" {
+	if r.Property != AdapterError || r.Driver == "" {
 		return nil
 	}
 	return fmt.Errorf("%w: seed %d: %s", ErrDriver, r.Seed, strings.Join(r.Evidence, "\n"))
@@ -40,17 +40,18 @@ type Session struct {
 	// The total is an upper bound.
 	Progress func(done, total uint64)
 
-	adapter   *adapter.Adapter
-	runner    *sim.Runner
-	process   *process // nil unless the client is isolated
-	heartbeat func()   // see sim.Runner
+	adapter *adapter.Adapter
+	runner  *sim.Runner
+	process *process            // nil unless the runs take place in a worker process
+	watch   func(inClient bool) // see sim.Runner
 
 	examined map[string]examination // by signature; see CheckDeterminism
 }
 
 // NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
 func NewSession(a *adapter.Adapter) *Session {
-	return &Session{adapter: cmp.Or(a, core.Default), runner: sim.NewRunner(a), process: newProcess(a)}
+	a = cmp.Or(a, core.Default)
+	return &Session{adapter: a, runner: sim.NewRunner(a), process: newProcess(a)}
 }
 
 // Close is like [sim.Runner.Close], and also ends the worker process.
@@ -58,10 +59,6 @@ func (s *Session) Close() error {
 	s.process.stop()
 	return s.runner.Close()
 }
-
-// Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
-// Computing it runs only the core, so it is cheap for any client.
-func (s *Session) Build() sim.Hash { return fingerprint() ^ sim.Hash(s.adapter.Build) }
 
 // cost returns how many times slower the session's client is than the core.
 func (s *Session) cost() int { return max(1, s.adapter.Cost) }
@@ -74,40 +71,41 @@ func (s *Session) progress(done, total int64) {
 
 // Run is like [sim.Runner.Run], but the only error is an invalid c.
 //
-// If the client comes from [Isolate], Run first tries the run in a worker process, which doubles its cost. If that
-// crashes or hangs, the callbacks of c see the run up to that point, and the result is [Crashed]. This requires that
-// c.Source is nil or supported by choice.TakeSnapshot.
-func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
+// If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it
+// afterwards. If it crashes or hangs, they see it up to that point, and the result is [Crashed]. c.Source must then be
+// nil or supported by choice.TakeSnapshot.
+func (s *Session) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
+	if c.Spec, err = s.runner.Spec(c.Spec); err != nil {
+		return sim.Result{}, err
+	}
 	if s.process != nil {
 		return s.runIsolated(seed, c)
 	}
-	return s.run(seed, c)
+	return s.run(seed, c), nil
 }
 
-// run is Run without the worker process.
-func (s *Session) run(seed uint64, c sim.Config) (res sim.Result, err error) {
+// run is Run in this process. The Spec of c must be canonical.
+func (s *Session) run(seed uint64, c sim.Config) (res sim.Result) {
+	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
 	defer func() {
 		if v := recover(); v != nil {
+			frames := stack.OfPanic()
 			_ = s.runner.Close() // The panic is the error to report.
 			s.runner = sim.NewRunner(s.adapter)
-			res = sim.Result{Seed: seed, Spec: s.runner.Spec(c).ForSeed(seed)}
-			site := panicSite()
-			setFailure(&res, sim.InternalError, SimulatorPanic, fmt.Sprint(v), "at "+site)
-			res.Symptom, _, _ = strings.Cut(path.Base(site), ":") // Unlike the line, the file name survives edits.
+			res = unfinished
+			setFailure(&res, sim.InternalError, SimulatorPanic, fmt.Sprint(v))
+			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
+			res.Symptom = path.Base(frames[0].File) // Unlike the line, the file name survives edits.
 		}
 	}()
 
-	s.runner.Heartbeat = s.heartbeat
-	res, err = s.runner.Run(seed, c)
-	if err == nil {
-		return res, nil
+	s.runner.Watch = s.watch
+	res, err := s.runner.Run(seed, c)
+	if err != nil {
+		res = unfinished
+		setFailure(&res, sim.InternalError, AdapterError, err.Error())
 	}
-	res = sim.Result{Seed: seed, Spec: s.runner.Spec(c).ForSeed(seed)}
-	if _, ok := scenario.Find(res.Scenario); !ok {
-		return res, err
-	}
-	setFailure(&res, sim.InternalError, AdapterError, err.Error())
-	return res, nil
+	return res
 }
 
 // setFailure replaces the verdict of res with a failure that this package has detected.
@@ -117,15 +115,4 @@ func setFailure(res *sim.Result, v sim.Verdict, property string, evidence ...str
 	res.Evidence = evidence
 	res.Symptom = ""
 	res.Failure = nil
-}
-
-// panicSite returns the file and line of this module's innermost frame in the panic that is being recovered.
-func panicSite() string {
-	// The runner recovers and panics again, so the original panic is the last one in the stack trace.
-	parts := strings.Split(string(debug.Stack()), "\npanic(")
-	_, frames, _ := strings.Cut(parts[len(parts)-1], "\nticketing/")
-	_, site, _ := strings.Cut(frames, "\n\t")
-	site, _, _ = strings.Cut(site, "\n")
-	site, _, _ = strings.Cut(site, " +0x")
-	return site
 }

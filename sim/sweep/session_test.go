@@ -6,18 +6,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
 // failing records a run of more than 20 steps that fails on s.
 func failing(t *testing.T, s *sweep.Session) *replay.File {
 	for seed := range uint64(100) {
-		file, res, err := replay.Record(s, seed, sim.Config{Scenario: "capacity"})
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "capacity"}})
 		require.NoError(t, err)
 		if res.Verdict == sim.Violation && res.Step > 20 {
 			return file
@@ -63,7 +65,7 @@ func TestShrinkRejectsPassingRun(t *testing.T) {
 func TestReplayStates(t *testing.T) {
 	correct, buggy := sweep.NewSession(nil), sweep.NewSession(buggy)
 	bad := failing(t, buggy)
-	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Scenario: bad.Scenario})
+	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Spec: sim.Spec{Scenario: bad.Scenario}})
 	require.NoError(t, err)
 	require.Equal(t, sweep.StillFails, buggy.Replay(bad, sim.Config{}).State)
 	require.Equal(t, sweep.Passes, correct.Replay(bad, sim.Config{}).State)
@@ -71,7 +73,7 @@ func TestReplayStates(t *testing.T) {
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, sim.Config{}).State)
 
 	for seed := uint64(0); ; seed++ {
-		file, res, err := replay.Record(correct, seed, sim.Config{Scenario: "token-from-backup"})
+		file, res, err := replay.Record(correct, seed, sim.Config{Spec: sim.Spec{Scenario: "token-from-backup"}})
 		require.NoError(t, err)
 		if res.Verdict == sim.Assumption {
 			state := correct.Replay(file, sim.Config{}).State
@@ -91,9 +93,16 @@ func TestReplayStates(t *testing.T) {
 	require.Contains(t, ran.Why, "the recording has")
 }
 
+// buggySimulator returns an adapter that panics while the parameters of a run are drawn, outside any client.
+func buggySimulator() *adapter.Adapter {
+	a := *core.Default
+	a.Traits = func(any) trace.Traits { panic("simulator bug") }
+	return &a
+}
+
 func TestSimulatorPanicIsInternalError(t *testing.T) {
 	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
-	o.Adapter = core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") })
+	o.Adapter = buggySimulator()
 	total, _ := run(o)
 	require.Len(t, total.Findings, 1)
 	require.Equal(t, sweep.SimulatorPanic, total.Findings[0].Example.Property)
@@ -102,9 +111,9 @@ func TestSimulatorPanicIsInternalError(t *testing.T) {
 
 // A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
 func TestSimulatorPanicIsReplayable(t *testing.T) {
-	s := sweep.NewSession(core.New(func(demux.Options) (demux.Core, error) { panic("simulator bug") }))
-	for _, scenario := range []string{"", sim.Mix, "calm"} {
-		file, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
+	s := sweep.NewSession(buggySimulator())
+	for _, scenario := range []string{"", spec.Mix, "calm"} {
+		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
 		require.Equal(t, sweep.SimulatorPanic, res.Property)
 		require.Equal(t, "session_test.go", res.Symptom)
@@ -126,4 +135,11 @@ func TestSessionsOfOtherClients(t *testing.T) {
 	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
 	require.Equal(t, sweep.Passes, theirs.Replay(file, sim.Config{}).State)
 	require.Equal(t, sweep.Diverged, ours.Replay(file, sim.Config{}).State)
+}
+
+func TestInvalidConfigIsAnError(t *testing.T) {
+	for _, s := range []sim.Spec{{Scenario: "nonsense"}, {Nodes: 6}, {Client: "full"}} {
+		_, err := sweep.NewSession(nil).Run(1, sim.Config{Spec: s})
+		require.Error(t, err, "%+v", s)
+	}
 }

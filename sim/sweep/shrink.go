@@ -8,6 +8,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/shrink"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 )
 
@@ -28,7 +29,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, errors.New("the run passes, so there is nothing to shrink")
 	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:
 		return f, false, fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
-	case sim.NeedsRepeat(f.Property):
+	case property.NeedsRepeat(f.Property):
 		return f, false, errors.New("a difference between two runs cannot be shrunk")
 	case IsCrash(f.Property):
 		return f, false, errors.New("a run that crashes or hangs cannot be shrunk")
@@ -81,9 +82,9 @@ func (s *Session) search(f *replay.File, budget int64, report func(shrinking) bo
 	)
 	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
-		res, err := s.run(f.Seed, f.Apply(sim.Config{Source: src, StepsMax: stepsMax + 1, FailFast: true}))
+		res := s.run(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
 		p.Steps += startSteps + s.adapter.StartSteps + res.Steps
-		return err == nil && f.Expects(res), res.Steps
+		return f.Expects(res), res.Steps
 	}
 	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
 		Steps:      budget,
@@ -106,6 +107,6 @@ func (s *Session) search(f *replay.File, budget int64, report func(shrinking) bo
 
 // searchIsolated is like search, but runs in the worker process. If a candidate crashes that, the last report stands.
 func (s *Session) searchIsolated(f *replay.File, budget int64, report func(shrinking) bool) error {
-	_, _, err := s.process.do(job{Shrink: &shrinkJob{File: f.Text(), Budget: budget}, report: report})
+	_, err := s.process.do(job{Shrink: &shrinkJob{File: f.Text(), Budget: budget}}, report)
 	return err
 }

@@ -142,7 +142,7 @@ func (s *Store) openLog() (err error) {
 //
 // A directory tracks the findings of one client, so Begin returns an error if it holds those of another.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
-	if last := s.current.spec; last != (sim.Spec{}) && last.Client != p.Client {
+	if last := s.current.spec; last != (sim.Spec{}) && last.OnlyClient() != p.OnlyClient() {
 		return nil, fmt.Errorf("%s holds the results of the client %q; use another directory", s.dir, last.ClientName())
 	}
 
@@ -238,7 +238,7 @@ func (s *Store) addReplayFile(ctx context.Context, f *Finding) error {
 		return nil
 	}
 
-	file, res, err := replay.Record(session, f.Example.Seed, f.Example.Apply(sim.Config{}))
+	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
 	if err != nil || res.Signature() != f.Signature {
 		f.ReplayFile = ""
 		return err

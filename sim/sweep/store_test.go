@@ -11,6 +11,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/spec"
 )
 
 // testPlan asks for four chunks of ten seeds.
@@ -126,7 +127,8 @@ func TestCompactionPreservesResults(t *testing.T) {
 	s := open(t, dir)
 	for build := sim.Hash(1); build <= 3; build++ {
 		p := Plan{
-			Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 0, Count: 2}, Seeds: Range{From: 0, To: 100},
+			Build: build, Spec: sim.Spec{Scenario: "swarm"}, Shard: Shard{Number: 0, Count: 2},
+			Seeds: Range{From: 0, To: 100},
 		}
 		_, err := s.Begin(p, false)
 		require.NoError(t, err)
@@ -136,7 +138,8 @@ func TestCompactionPreservesResults(t *testing.T) {
 			if build == 2 && first == 40 {
 				s.written = compactEveryBytes // Force a compaction in the middle of a sweep.
 			}
-			require.NoError(t, s.AddChunk(&Chunk{Build: build, Spec: sim.Spec{Scenario: "swarm"}, First: first, Sum: sum}))
+			c := Chunk{Build: build, Spec: sim.Spec{Scenario: "swarm"}, First: first, Sum: sum}
+			require.NoError(t, s.AddChunk(&c))
 		}
 	}
 	require.NoError(t, s.Close())
@@ -244,7 +247,7 @@ func TestAnotherProgramRunsAllSeeds(t *testing.T) {
 	require.Equal(t, Ranges{{From: 0, To: 40}}, skip)
 	next := testPlan
 	next.Program = 1
-	for _, next.Scenario = range []string{sim.Mix, testPlan.Scenario} {
+	for _, next.Scenario = range []string{spec.Mix, testPlan.Scenario} {
 		skip, err = s.Begin(next, false)
 		require.NoError(t, err)
 		require.Empty(t, skip)
@@ -288,7 +291,7 @@ func TestStoreHoldsOneClient(t *testing.T) {
 	require.NoError(t, err)
 	defer s.Close()
 
-	p := Plan{Spec: sim.Spec{Scenario: sim.Mix}}
+	p := Plan{Spec: sim.Spec{Scenario: spec.Mix}}
 	_, err = s.Begin(p, false)
 	require.NoError(t, err)
 	p.Client = "full"

@@ -32,7 +32,7 @@ const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
 type Options struct {
-	sim.Spec                     // what to run; Adapter determines the client, and an unknown scenario panics
+	sim.Spec                     // what to run; it need not name the client, which is that of Adapter
 	Seeds       Range            // seeds to run
 	Skip        Ranges           // seeds to leave out, usually because earlier sweeps ran them
 	Shard       Shard            // restricts the sweep to the chunks of one shard
@@ -59,12 +59,15 @@ var (
 )
 
 // Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. The sum is valid even
-// with an error, which is the first error of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or [ErrFindingsMax].
-// Neither failing seeds nor cancellation are errors.
+// with an error, which is for an invalid Spec, the first of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or
+// [ErrFindingsMax]. Neither failing seeds nor cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
 	session := NewSession(o.Adapter)
-	o.Spec = session.runner.Spec(o.Apply(sim.Config{}))
+	var err error
+	if o.Spec, err = session.runner.Spec(o.Spec); err != nil {
+		return &Chunk{}, err
+	}
 	s := &scheduler{
 		Options:    o,
 		batchSeeds: uint64(max(1, batchSeeds/session.cost())),
@@ -141,7 +144,7 @@ func (s *scheduler) work(ctx context.Context) {
 				return
 			}
 		}
-		sum, crashed, err := w.run(s.Spec, batch{First: seeds.From, End: seeds.To})
+		sum, crashed, err := w.run(batch{Spec: s.Spec, Seeds: seeds})
 		if sum.Seeds > 0 && s.finish(t, seeds, sum) {
 			s.commit(&t.done[0])
 		}

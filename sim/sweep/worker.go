@@ -7,64 +7,63 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// A batch is the consecutive seeds from First up to, but not including, End.
+// A batch is consecutive seeds of one Spec.
 type batch struct {
-	First, End   uint64
+	sim.Spec     // canonical
+	Seeds        Range
 	UntilFailure bool // stop after the first seed that fails
 }
 
 // A worker runs batches, one at a time.
 type worker struct {
-	process  *process // nil unless the client is isolated
 	primary  *Session
 	verifier *Session // reruns seeds for the determinism check
 }
 
 func newWorker(a *adapter.Adapter) *worker {
-	return &worker{process: newProcess(a), primary: NewSession(a), verifier: NewSession(a)}
+	return &worker{primary: NewSession(a), verifier: NewSession(a)}
 }
 
 func (w *worker) close() {
-	w.process.stop()
 	w.primary.Close()
 	w.verifier.Close()
 }
 
 // run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
 // error, which wraps ErrWorker or ErrDriver.
-func (w *worker) run(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) {
-	if spec.Driver() != "" {
-		return w.runDriver(spec, b)
+func (w *worker) run(b batch) (sum Sum, crashed bool, err error) {
+	if b.Driver != "" {
+		return w.runDriver(b)
 	}
-	if w.process == nil {
-		return w.runSeeds(spec, b), false, nil
+	if w.primary.process == nil {
+		return w.runSeeds(b), false, nil
 	}
-	r, crash, err := w.process.do(job{Spec: spec.Settings(), Batch: &b})
+	x, err := w.primary.process.do(job{Batch: &b}, nil)
 	switch {
 	case err != nil:
 		return sum, false, err
-	case crash == nil:
-		return *r.Sum, false, nil
-	case b.End-b.First == 1:
-		sum = w.runSeeds(spec, b) // The sessions confirm the crash in processes of their own.
+	case x.crash == nil:
+		return x.Sum, false, nil
+	case b.Seeds.len() == 1:
+		sum = w.runSeeds(b) // The session finds out where it crashes.
 	default:
 		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
-		for seed := b.First; seed < b.End && !crashed && err == nil; seed++ {
+		for seed := b.Seeds.From; seed < b.Seeds.To && !crashed && err == nil; seed++ {
 			var one Sum
-			one, crashed, err = w.run(spec, batch{First: seed, End: seed + 1})
+			one, crashed, err = w.run(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
 			sum.Add(&one)
 		}
 	}
 	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w in seeds %d..%d, but not when they ran again: %s",
-			ErrWorker, b.First, b.End, crash.reason)
+		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s",
+			ErrWorker, b.Seeds, x.crash.reason)
 	}
 	return sum, true, err
 }
 
 // runDriver is run for a driver. A hang counts as a crash, since it takes as long to detect.
-func (w *worker) runDriver(spec sim.Spec, b batch) (sum Sum, crashed bool, err error) {
-	sum = w.runSeeds(spec, b)
+func (w *worker) runDriver(b batch) (sum Sum, crashed bool, err error) {
+	sum = w.runSeeds(b)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := Untestable(res); err != nil {
@@ -76,11 +75,11 @@ func (w *worker) runDriver(spec sim.Spec, b batch) (sum Sum, crashed bool, err e
 }
 
 // runSeeds runs a batch on the sessions.
-func (w *worker) runSeeds(spec sim.Spec, b batch) (sum Sum) {
-	for seed := b.First; seed < b.End && !(b.UntilFailure && sum.Failed() > 0); seed++ {
-		res, err := w.primary.Run(seed, spec.Apply(sim.Config{}))
+func (w *worker) runSeeds(b batch) (sum Sum) {
+	for seed := b.Seeds.From; seed < b.Seeds.To && !(b.UntilFailure && sum.Failed() > 0); seed++ {
+		res, err := w.primary.Run(seed, sim.Config{Spec: b.Spec})
 		if err != nil {
-			panic(err) // The scenario is unknown.
+			panic(err) // The Spec has been validated.
 		}
 		if RunsTwice(seed) || Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
@@ -92,12 +91,17 @@ func (w *worker) runSeeds(spec sim.Spec, b batch) (sum Sum) {
 }
 
 // FirstFailure runs seeds in order, as a sweep of client a does, and returns the first run that [Fails] in the form of
-// [Finding.Example]. It returns nil if all pass. The error wraps [ErrWorker]. The scenario must exist.
+// [Finding.Example]. It returns nil if all pass. It returns an error for an invalid Spec, and one that wraps
+// [ErrWorker] or [ErrDriver].
 func FirstFailure(a *adapter.Adapter, spec sim.Spec, seeds Range) (*sim.Result, error) {
 	w := newWorker(a)
 	defer w.close()
+	spec, err := w.primary.runner.Spec(spec)
+	if err != nil {
+		return nil, err
+	}
 	for seeds.len() > 0 {
-		sum, _, err := w.run(spec, batch{First: seeds.From, End: seeds.head(batchSeeds).To, UntilFailure: true})
+		sum, _, err := w.run(batch{Spec: spec, Seeds: seeds.head(batchSeeds), UntilFailure: true})
 		if err != nil {
 			return nil, err
 		}

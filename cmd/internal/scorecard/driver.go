@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -26,7 +27,7 @@ type driver struct {
 	Defects []defect
 	Sweep   *sweep.Chunk
 
-	known    sim.Known
+	known    spec.Known
 	problems []string // why the results must not be published
 }
 

@@ -6,7 +6,7 @@
 //
 //	build, run            scripts that build and start it
 //	about.md              a paragraph on the client
-//	known.txt             the violations that have been investigated; see sim.Known
+//	known.txt             the violations that have been investigated; see spec.Known
 //	defects/NAME.md       a title, what a caller sees, what it assumes of the server, whether it shows in real time
 //	defects/NAME.replay   a shrunk run that shows the defect
 //

@@ -12,12 +12,13 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
 func TestDefectAndItsFix(t *testing.T) {
 	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
-	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Scenario: "calm"})
+	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.NoError(t, err)
 	d := &driver{Name: "faulty", Defects: []defect{{Name: "busy", Replay: file}}}
 
@@ -25,7 +26,7 @@ func TestDefectAndItsFix(t *testing.T) {
 	require.Len(t, d.problems, 1, "nothing is known")
 
 	d.problems = nil
-	d.known = sim.KnownOf(d.Sweep.ViolationIDs()...)
+	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
 	d.replayDefects(faulty)
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Empty(t, d.problems)

@@ -15,7 +15,8 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
-	"ticketing/sim"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 //go:embed page.md.tmpl
@@ -45,12 +46,12 @@ func (d *driver) Rule(i int) string {
 	switch {
 	case t.Broken > 0 || shown:
 		return brokenCell(t.Broken, t.Exercised)
-	case slices.ContainsFunc(d.known.Entries(), sim.KnownOf(id).Accepts):
+	case slices.ContainsFunc(d.known.Entries(), spec.KnownOf(id).Accepts):
 		return fmt.Sprintf("broken in other seeds <sub>0 of %d</sub>", t.Exercised)
-	case t.Status() == sim.Held:
-		return fmt.Sprintf("%s <sub>%d</sub>", sim.Held, t.Exercised-t.Partial)
-	case t.Status() == sim.PartlyChecked:
-		return fmt.Sprintf("%s <sub>%d</sub>", sim.PartlyChecked, t.Partial)
+	case t.Status() == summary.Held:
+		return fmt.Sprintf("%s <sub>%d</sub>", summary.Held, t.Exercised-t.Partial)
+	case t.Status() == summary.PartlyChecked:
+		return fmt.Sprintf("%s <sub>%d</sub>", summary.PartlyChecked, t.Partial)
 	}
 	return string(t.Status())
 }
@@ -63,9 +64,9 @@ func (d *driver) Others() string {
 			cells = append(cells, fmt.Sprintf("`%s` %s", id, brokenCell(d.Sweep.Violations[id].Runs, d.Sweep.Seeds)))
 		}
 	}
-	return cmp.Or(strings.Join(cells, "<br>"), string(sim.Held))
+	return cmp.Or(strings.Join(cells, "<br>"), string(summary.Held))
 }
 
 func brokenCell(broken, of uint64) string {
-	return fmt.Sprintf("**%s** <sub>%d of %d</sub>", sim.Broken, broken, of)
+	return fmt.Sprintf("**%s** <sub>%d of %d</sub>", summary.Broken, broken, of)
 }

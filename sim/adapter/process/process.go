@@ -44,7 +44,8 @@ func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 	}
 
 	return &adapter.Adapter{
-		Name:       adapter.DriverPrefix + command,
+		Driver:     command,
+		Sandboxed:  true,
 		Build:      buildHash(d.ready, probe.child.Pid()),
 		Cost:       200,
 		StartSteps: 200,

@@ -29,7 +29,7 @@ func (s exitStatus) Error() string {
 var (
 	reportStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ \[)`)
 	stackFrame  = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
-	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.|ticketing/sim/adapter/wasm/guest\.)`)
+	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.|` + regexp.QuoteMeta(guestPackage) + `\.)`)
 )
 
 // outputNotes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts

@@ -1,6 +1,8 @@
 package wasm
 
 import (
+	"reflect"
+
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 )
@@ -9,7 +11,11 @@ import (
 // from the scenario.
 const Full = "full"
 
-const fullPackage = "ticketing/sim/adapter/wasm/full"
+// The import paths of two packages below this one.
+var (
+	fullPackage  = reflect.TypeFor[client]().PkgPath() + "/full"
+	guestPackage = reflect.TypeFor[client]().PkgPath() + "/guest"
+)
 
 // withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {

@@ -35,7 +35,8 @@ func TestFullGetsLocksOverTLS(t *testing.T) {
 	var source withTLS
 	source.Reset(1)
 	granted := false
-	result, err := runner.Run(1, sim.Config{Scenario: "calm", Source: &source, Event: func(e *trace.Event) {
+	calm := sim.Spec{Scenario: "calm"}
+	result, err := runner.Run(1, sim.Config{Spec: calm, Source: &source, Event: func(e *trace.Event) {
 		granted = granted || e.Outcome == trace.Granted
 	}})
 	require.NoError(t, err)

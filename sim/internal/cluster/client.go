@@ -22,7 +22,7 @@ type clients struct {
 	all       []client
 	dialers   []dialer             // indexed by network connection
 	input     adapter.Input        `state:"scratch"` // the input under construction; see newInput
-	orphans   [MaxClients][]uint64 `state:"own"`     // tokens already reported by traceOrphans
+	orphans   [MaxClients][]orphan `state:"own"`     // those already reported by traceOrphans
 	frame     wire.Message         `state:"scratch"` // for parsing
 	replies   []byte               `state:"scratch"` // a read, from the start of its first frame
 	probes    *probe.Counts        `state:"own"`
@@ -87,10 +87,13 @@ func (cs *clients) reset() {
 }
 
 func (cs *clients) newProcess() process {
+	cs.enter()
 	p := process{Client: cs.adapter.New(), setup: new(adapter.Setup)}
+	cs.probes.Attach(p.Client)
+	cs.leave()
+
 	p.attributor, _ = p.Client.(adapter.Attributor)
 	p.checker, _ = p.Client.(adapter.SelfChecker)
-	cs.probes.Attach(p.Client)
 	return p
 }
 
@@ -114,13 +117,16 @@ func (cs *clients) start(c int) {
 		Reserve:   reserve,
 		Probes:    cs.probes,
 	}
-	if err := cl.process.Start(cs.local(c), cl.process.setup); err != nil {
+	cs.enter()
+	err := cl.process.Start(cs.local(c), cl.process.setup)
+	cs.leave()
+	if err != nil {
 		panic(halt{err})
 	}
 
 	cl.seen = 0
 	cl.hasOwners = false
-	cl.wake = cl.process.Deadline()
+	cs.poll(c)
 	cs.armTimer(c)
 }
 
@@ -136,7 +142,9 @@ func (cs *clients) step(c int) {
 	cl := &cs.all[c]
 	now := cs.local(c)
 	cl.seen = max(cl.seen, now)
+	cs.enter()
 	effects, err := cl.process.Step(now, &cs.input)
+	cs.leave()
 	if err != nil {
 		panic(halt{err})
 	}
@@ -153,22 +161,25 @@ func (cs *clients) step(c int) {
 		cs.traceOrphans(c)
 	}
 
-	cs.collectFinding(c)
-
-	cl.wake = cl.process.Deadline()
+	cs.poll(c)
 	cs.begin(trace.StepEnded, c).Timer = cl.wake
 	cs.emit()
 	cs.armTimer(c)
 }
 
-// collectFinding records what client c has found wrong with itself. Only the first finding of a run is kept.
-func (cs *clients) collectFinding(c int) {
-	checker := cs.all[c].process.checker
-	if checker == nil || cs.ending.finding != nil {
-		return
+// poll asks client c for its deadline, and what it has found wrong with itself. A run keeps its first finding.
+func (cs *clients) poll(c int) {
+	cl := &cs.all[c]
+	var finding *trace.Failure
+	cs.enter()
+	cl.wake = cl.process.Deadline()
+	if cl.process.checker != nil {
+		finding = cl.process.checker.Finding()
 	}
-	if f := checker.Finding(); f != nil {
-		cs.ending.finding = cs.stamped(*f)
+	cs.leave()
+
+	if finding != nil && cs.ending.finding == nil {
+		cs.ending.finding = cs.stamped(*finding)
 	}
 }
 
@@ -252,13 +263,23 @@ func (cs *clients) copyFrom(src *clients) {
 		if process.Client == nil {
 			process = cs.newProcess()
 		}
+		cs.enter()
 		process.Client.(adapter.Cloner).CopyFrom(from.process.Client)
+		cs.leave()
 		for k := range conns {
 			conns[k].copyFrom(&from.conns[k])
 		}
 		to.process = process
 		to.conns = conns
 	}
+}
+
+// appendProcess appends the encoding of the state of client c's process.
+func (cs *clients) appendProcess(c int, dst []byte) []byte {
+	cs.enter()
+	dst = cs.all[c].process.Client.(adapter.Cloner).AppendState(cs.local(c), dst)
+	cs.leave()
+	return dst
 }
 
 func (cs *clients) encode(e *encoder) {
@@ -268,7 +289,7 @@ func (cs *clients) encode(e *encoder) {
 	for i := range cs.all {
 		c := &cs.all[i]
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
-		e.Dst = c.process.Client.(adapter.Cloner).AppendState(cs.local(i), e.Dst)
+		e.Dst = cs.appendProcess(i, e.Dst)
 		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.done))
 		if cs.p.forgesOwners() {
 			e.Uint(c.firstOwner, c.lastOwner)

@@ -175,7 +175,10 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 
 // reserve implements [adapter.Setup.Reserve] for client c.
 func (cs *clients) reserve(c int, id trace.ConnID, size int) int {
-	return cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
+	cs.leave()
+	accepted := cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
+	cs.enter()
+	return accepted
 }
 
 func (cs *clients) write(c int, e *adapter.Effect) {

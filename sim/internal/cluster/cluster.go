@@ -231,7 +231,9 @@ func (c *Cluster) Close() error {
 	var errs []error
 	for _, cl := range c.clients.all[:cap(c.clients.all)] {
 		if closer, ok := cl.process.Client.(io.Closer); ok {
+			c.env.enter()
 			errs = append(errs, closer.Close())
+			c.env.leave()
 		}
 	}
 	c.clients.all = nil

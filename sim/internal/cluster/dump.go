@@ -10,8 +10,9 @@ import (
 )
 
 // Dump writes the state of the cluster in a form meant for people. It omits the bytes that clients sent, and hence
-// their digests. It ignores write errors.
+// their digests. It ignores write errors. As in Step, a panic of a client ends the run with a failure.
 func (c *Cluster) Dump(out io.Writer) {
+	defer c.recoverClient()
 	print := func(format string, args ...any) { fmt.Fprintf(out, format+"\n", args...) }
 	e := &c.env
 	n := &c.nemesis
@@ -53,7 +54,9 @@ func (c *Cluster) dumpClient(out io.Writer, i int) {
 	now := trace.Seconds(c.clients.local(i))
 	fmt.Fprintf(out, "client %d clock=%s closing=%v closed=%v\n", i, now, client.closing, client.closed)
 	if inspector, ok := client.process.Client.(adapter.Inspector); ok {
+		c.env.enter()
 		inspector.Dump(out)
+		c.env.leave()
 	}
 
 	for k := range client.conns {
@@ -71,12 +74,16 @@ var slotNames = [numSlotKinds]string{"timer of client", "refused dial of client"
 	"challenge of session", "timer of leader", "election", "nemesis", "restart of a node", "end of pause",
 	"end of faults", "network slot"}
 
-// InFlight calls yield for each direction of each connection that has bytes in flight.
-func (c *Cluster) InFlight(yield func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int)) {
+// TraceInFlight emits BytesInFlight for each direction of each connection that has any. Tracing must be on.
+func (c *Cluster) TraceInFlight() {
 	for i, d := range c.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
 			if n := c.net.InFlight(network.Conn(i), side); n > 0 {
-				yield(d.client, d.incarnation, d.id, side == network.Dialer, n)
+				e := c.env.begin(trace.BytesInFlight)
+				d.describe(e)
+				e.Size = n
+				e.ToNode = side == network.Dialer
+				c.env.emitDetail()
 			}
 		}
 	}

@@ -22,9 +22,11 @@ type env struct {
 	dialect      *dialect          `state:"config"`
 	requests     []numberedRequest `state:"unused: wire 0.4"`
 	log          log
-	ending       ending       `state:"report"`
-	parsed       wire.Message `state:"scratch"` // for parsing
-	event        trace.Event  `state:"scratch"` // the event under construction; see begin
+	inClient     bool                `state:"scratch"` // code of a client is running
+	watch        func(inClient bool) `state:"own"`
+	ending       ending              `state:"report"`
+	parsed       wire.Message        `state:"scratch"` // for parsing
+	event        trace.Event         `state:"scratch"` // the event under construction; see begin
 }
 
 // A slotKind is the purpose of a slot in the event queue.

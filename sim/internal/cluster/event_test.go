@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,10 +35,10 @@ func TestEveryKindHappens(t *testing.T) {
 			})
 		}
 	}
+	// Two kinds need a faulty client, one a client that cannot be closed, and one a run that is cut short.
+	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
 	for kind, n := range kinds[trace.Nothing+1:] {
-		// Two kinds need a faulty client, and one a client that cannot be closed.
-		k := trace.Kind(kind + 1)
-		if k != trace.MalformedRead && k != trace.AcquireRegranted && k != trace.ClientStopped {
+		if k := trace.Kind(kind + 1); !slices.Contains(rare, k) {
 			require.Positive(t, n, "kind %d never happens", k)
 		}
 	}

@@ -3,18 +3,15 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
-	"strings"
 
 	"ticketing/checker/invariant"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
+	"ticketing/sim/internal/stack"
+	"ticketing/sim/property"
 )
-
-// PropertyQuiescence is the ID of the property that a run comes to an end.
-const PropertyQuiescence = "quiescence"
 
 // ending is what is known about the result of a run, apart from the invariants.
 type ending struct {
@@ -96,7 +93,23 @@ func (cs *clients) checkSpin(c int) {
 	}
 	if s.count++; s.count > spinMax {
 		note := fmt.Sprintf("client %d is in a busy loop: it woke up or dialed %d times at one instant", c, spinMax)
-		panic(halt{&trace.Failure{Property: PropertyQuiescence, Site: "busy loop", Notes: []string{note}}})
+		panic(halt{&trace.Failure{Property: property.Quiescence, Site: "busy loop", Notes: []string{note}}})
+	}
+}
+
+// SetWatch sets a function that is called with true before the cluster runs code of a client, and with false when that
+// has returned or panicked. Nil turns that off. Reset and CopyFrom keep the setting.
+func (c *Cluster) SetWatch(watch func(inClient bool)) { c.env.watch = watch }
+
+// enter and leave enclose every call of a client. Whatever goes wrong between them is the client's fault. A panic skips
+// leave, so it must not be deferred.
+func (e *env) enter() { e.cross(true) }
+func (e *env) leave() { e.cross(false) }
+
+func (e *env) cross(inClient bool) {
+	e.inClient = inClient
+	if e.watch != nil {
+		e.watch(inClient)
 	}
 }
 
@@ -106,6 +119,7 @@ func (c *Cluster) recoverClient() {
 	e := &c.env
 	switch recovered := recover().(type) {
 	case nil:
+		return
 	case halt:
 		if f, ok := errors.AsType[*trace.Failure](recovered.err); ok {
 			e.ending.fatal = e.stamped(*f)
@@ -113,32 +127,13 @@ func (c *Cluster) recoverClient() {
 			e.ending.err = recovered.err
 		}
 	default:
-		f := panicFailure(recovered)
-		if f == nil {
+		if !e.inClient {
 			panic(recovered)
 		}
-		e.ending.fatal = e.stamped(*f)
+		frames := stack.OfPanic()
+		notes := append([]string{fmt.Sprint(recovered)}, stack.Lines(frames)...)
+		f := trace.Failure{Property: adapter.PropertyPanic, Site: frames[0].Function, Notes: notes}
+		e.ending.fatal = e.stamped(f)
 	}
-}
-
-// panicFailure returns the failure for the panic in progress, or nil if it did not start in this module's client.
-func panicFailure(recovered any) *trace.Failure {
-	pcs := make([]uintptr, 64)
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
-	belowPanic := false
-	for f, _ := frames.Next(); f.PC != 0; f, _ = frames.Next() {
-		switch {
-		case !belowPanic:
-			belowPanic = f.Function == "runtime.gopanic"
-		case strings.HasPrefix(f.Function, "ticketing/client/"):
-			return &trace.Failure{
-				Property: adapter.PropertyPanic,
-				Site:     f.Function,
-				Notes:    []string{fmt.Sprint(recovered), fmt.Sprintf("at %s line %d", f.Function, f.Line)},
-			}
-		case strings.HasPrefix(f.Function, "ticketing/"):
-			return nil
-		}
-	}
-	return nil
+	e.leave()
 }

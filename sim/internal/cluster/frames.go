@@ -210,17 +210,26 @@ func (cs *clients) traceOrphans(c int) {
 		return
 	}
 
-	known := cs.orphans[c]
-	cs.orphans[c] = nil
-	inspector.Orphans(func(key string, token uint64) {
-		cs.orphans[c] = append(cs.orphans[c], token)
-		if !slices.Contains(known, token) {
+	var now []orphan
+	cs.enter()
+	inspector.Orphans(func(key string, token uint64) { now = append(now, orphan{key, token}) })
+	cs.leave()
+
+	for _, o := range now {
+		if !slices.Contains(cs.orphans[c], o) {
 			e := cs.begin(trace.GrantOrphaned, c)
-			e.Key = cs.keyOf([]byte(key))
-			e.Token = token
+			e.Key = cs.keyOf([]byte(o.key))
+			e.Token = o.token
 			cs.emitDetail()
 		}
-	})
+	}
+	cs.orphans[c] = now
+}
+
+// An orphan is a grant that a client is about to release because no caller has it.
+type orphan struct {
+	key   string
+	token uint64
 }
 
 // wholeSeconds rounds milliseconds up to whole seconds, and at least one (rule seconds). It returns milliseconds.

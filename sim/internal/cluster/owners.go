@@ -51,7 +51,9 @@ func (cs *clients) wroteOwner(c int16, m *wire.Message) {
 
 	var op trace.OpID
 	if a := cl.process.attributor; a != nil {
+		cs.enter()
 		op = a.AcquireOf(n)
+		cs.leave()
 	} else {
 		op = cs.workload.acquireOp(tag{client: int(c), key: cs.keyOf(m.Key), lease: uint32(m.Lease) * 1000})
 	}

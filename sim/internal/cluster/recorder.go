@@ -72,11 +72,16 @@ type ownerOp struct {
 	lease uint32 // the lease in the request, in milliseconds; a grant does not repeat it
 }
 
-// Reset starts an empty history, reusing the memory of the previous one.
+// Reset implements [Listener].
 func (r *Recorder) Reset(p *Params) {
+	r.Start(&trace.Header{Keys: p.Keys, DriftPPM: p.DriftPPM, Traits: p.Traits})
+}
+
+// Start starts an empty history, reusing the memory of the previous one.
+func (r *Recorder) Start(run *trace.Header) {
 	r.h.Ops = r.h.Ops[:0]
 	r.h.Taints = r.h.Taints[:0]
-	r.wire = p.Traits.Wire
+	r.wire = run.Traits.Wire
 	r.seq = 0
 	r.ended = false
 	r.tries = r.tries[:0]
@@ -84,8 +89,8 @@ func (r *Recorder) Reset(p *Params) {
 	r.open = r.open[:0]
 	r.calls = r.calls[:0]
 	r.owners = r.owners[:0]
-	r.h.Keys = p.Keys
-	r.h.Header = model.Header{DriftPPM: uint32(p.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
+	r.h.Keys = run.Keys
+	r.h.Header = model.Header{DriftPPM: uint32(run.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
 
 // History returns the history, which is complete after RunEnded or Stop. It is valid until the next Reset.

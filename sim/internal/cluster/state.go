@@ -45,11 +45,19 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 // encoding, CopyTo ends the run of c with a failure and returns false.
 func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	defer c.recoverClient()
-	clone.CopyFrom(c)
-	for i := range c.clients.all {
-		now := c.clients.local(i)
-		want := c.Client(i).(adapter.Cloner).AppendState(now, nil)
-		if !bytes.Equal(clone.Client(i).(adapter.Cloner).AppendState(now, nil), want) {
+	encodings := make([][]byte, len(c.clients.all))
+	clone.Guard(func() {
+		clone.CopyFrom(c)
+		for i := range encodings {
+			encodings[i] = clone.clients.appendProcess(i, nil)
+		}
+	})
+	if f := clone.env.ending.fatal; f != nil {
+		panic(halt{f})
+	}
+
+	for i, got := range encodings {
+		if !bytes.Equal(got, c.clients.appendProcess(i, nil)) {
 			note := fmt.Sprintf("the copy of client %d has another state encoding than the original", i)
 			panic(halt{&trace.Failure{Property: adapter.PropertyDeterminism, Notes: []string{note}}})
 		}

@@ -246,17 +246,6 @@ func (v *caller) isOpenRelease(part int) bool {
 	return part >= trace.PartRelease && v.open&(1<<part) != 0
 }
 
-// setOutcome copies the result in a Return to an event.
-func setOutcome(o *trace.Event, e *adapter.Effect) {
-	o.Outcome = e.Outcome
-	o.Op = e.Op
-	o.Cause = e.Cause
-	o.Token = e.Token
-	o.Lease = e.Lease
-	o.Resent = e.Resent
-	o.Tries = e.Tries
-}
-
 // completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
 // reports the error.
 func (w *workload) completed(c int, e *adapter.Effect) {
@@ -266,7 +255,13 @@ func (w *workload) completed(c int, e *adapter.Effect) {
 
 	v, part := w.pending(c, e.Op)
 	event := w.clients.begin(trace.OutcomeReached, c)
-	setOutcome(event, e)
+	event.Outcome = e.Outcome
+	event.Op = e.Op
+	event.Cause = e.Cause
+	event.Token = e.Token
+	event.Lease = e.Lease
+	event.Resent = e.Resent
+	event.Tries = e.Tries
 	if v != nil && e.Outcome == trace.Granted && e.Lease == 0 {
 		event.Lease = v.lease
 	}

@@ -2,26 +2,7 @@ package scenario
 
 import (
 	"cmp"
-	"fmt"
 )
-
-// NoFaults is the [Overrides.FaultBudget] that stands for a budget of zero.
-const NoFaults = -1
-
-const (
-	callsMax       = 4 // the size of a client's tables in a scope
-	faultBudgetMax = 8
-)
-
-func (o Overrides) validateBounds() error {
-	switch {
-	case o.Calls < 0 || o.Calls > callsMax:
-		return fmt.Errorf("a client in a scope makes 1 to %d concurrent calls, not %d", callsMax, o.Calls)
-	case o.FaultBudget < NoFaults || o.FaultBudget > faultBudgetMax:
-		return fmt.Errorf("a fault has a budget of 0 to %d, not %d", faultBudgetMax, o.FaultBudget)
-	}
-	return nil
-}
 
 // overrideBounds applies the given number of calls, and replaces every budget that the scope has set.
 func overrideBounds(p *builder) {

@@ -9,6 +9,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 const ms = time.Millisecond
@@ -31,7 +32,7 @@ type builder struct {
 	cluster.Params
 	Core  demux.Options // becomes Params.Tuning
 	src   choice.Source
-	given Overrides
+	given spec.Spec
 
 	// A scenario may reach these steps twice, but they must draw only once, because a replay matches draws by name.
 	hasLongDurations bool

@@ -5,6 +5,7 @@ import (
 	"ticketing/network"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // An injection says how to give a group of faults the rate that a user has asked for.
@@ -77,7 +78,7 @@ var injections = [fault.NumGroups]injection{
 }
 
 // setRate replaces the probabilities that the scenario drew for g.
-func setRate(p *builder, g fault.Group, r rate) {
+func setRate(p *builder, g fault.Group, r spec.Rate) {
 	f := &injections[g]
 	ways := f.ways(p)
 	for _, prob := range ways {
@@ -90,10 +91,10 @@ func setRate(p *builder, g fault.Group, r rate) {
 		return
 	}
 
-	if r == rateDrawn {
-		r = oneOf[rate](p, choice.ScenarioPrefix+g.String()+"-rate", rateOne/20, rateOne/5, rateOne/2)
+	if r == spec.RateDrawn {
+		r = spec.RateOne / oneOf[spec.Rate](p, choice.ScenarioPrefix+g.String()+"-rate", 20, 5, 2)
 	}
-	*oneOf(p, choice.ScenarioPrefix+g.String()+"-way", ways...) = uint16(r * choice.ProbOne / rateOne)
+	*oneOf(p, choice.ScenarioPrefix+g.String()+"-way", ways...) = uint16(r * choice.ProbOne / spec.RateOne)
 	if f.on != nil {
 		f.on(p)
 	}

@@ -18,6 +18,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // A Scenario is a named distribution of simulation parameters.
@@ -26,50 +27,53 @@ type Scenario struct {
 	About  string // one line for users
 	Breaks string // the assumption that the server violates on purpose, such as "a-token"; usually empty
 	Large  bool   // a scope with so many states that it is checked only on request
+	share  uint64 // how many of 64 seeds of the mix select it
 	draw   func(*builder)
 }
 
 // All lists the scenarios for random simulation.
 var All = [...]Scenario{
-	{Name: "swarm", draw: swarm,
+	{Name: "swarm", share: 23, draw: swarm,
 		About: "Every network, server and workload fault, each enabled at random."},
-	{Name: "calm", draw: calm,
+	{Name: "calm", share: 1, draw: calm,
 		About: "No faults: contention, queues and lease expiry."},
-	{Name: "first-call", draw: firstCall,
+	{Name: "first-call", share: 1, draw: firstCall,
 		About: "The first call, with default options, must find the leader among followers and silent nodes."},
-	{Name: "leader-storm", draw: leaderStorm,
+	{Name: "leader-storm", share: 4, draw: leaderStorm,
 		About: "Frequent leader changes and node crashes."},
-	{Name: "lease-edge", draw: leaseEdge,
+	{Name: "lease-edge", share: 4, draw: leaseEdge,
 		About: "Leases, waits and holds that end at the same instants."},
-	{Name: "capacity", draw: capacity,
+	{Name: "capacity", share: 6, draw: capacity,
 		About: "Full client tables and server queues."},
-	{Name: "cancel-storm", draw: cancelStorm,
+	{Name: "cancel-storm", share: 4, draw: cancelStorm,
 		About: "Callers that cancel at every stage, and close their client."},
-	{Name: "clocks", draw: clocks,
+	{Name: "clocks", share: 3, draw: clocks,
 		About: "Clocks that drift and jump; clients and leaders that pause for longer than a lease."},
-	{Name: "half-open", draw: halfOpen,
+	{Name: "half-open", share: 4, draw: halfOpen,
 		About: "Peers that go silent: stalls, black holes, zero windows."},
-	{Name: "byzantine", draw: byzantine,
+	{Name: "byzantine", share: 4, draw: byzantine,
 		About: "A server that sends forged replies and malformed frames."},
-	{Name: "token-from-backup", Breaks: "a-token", draw: violating(cluster.TokenFromBackup),
+
+	// In these scenarios the server breaks an assumption. A few seeds suffice to show that the checks detect it.
+	{Name: "token-from-backup", share: 1, Breaks: "a-token", draw: violating(cluster.TokenFromBackup),
 		About: "A new leader restores its fencing token counter from a stale backup."},
-	{Name: "lease-ends-early", Breaks: "a-lease", draw: violating(cluster.LeaseEndsEarly),
+	{Name: "lease-ends-early", share: 1, Breaks: "a-lease", draw: violating(cluster.LeaseEndsEarly),
 		About: "The leader's clock jumps ahead."},
-	{Name: "lease-never-ends", Breaks: "a-lease", draw: violating(cluster.LeaseNeverEnds),
+	{Name: "lease-never-ends", share: 1, Breaks: "a-lease", draw: violating(cluster.LeaseNeverEnds),
 		About: "Leases that never end."},
-	{Name: "grant-by-old-leader", Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader),
+	{Name: "grant-by-old-leader", share: 1, Breaks: "a-lease", draw: violating(cluster.GrantByOldLeader),
 		About: "An old leader still grants locks."},
-	{Name: "grants-lost", Breaks: "a-lease", draw: violating(cluster.GrantsLost),
+	{Name: "grants-lost", share: 1, Breaks: "a-lease", draw: violating(cluster.GrantsLost),
 		About: "A new leader loses committed grants."},
-	{Name: "grant-after-denial", Breaks: "a-final", draw: violating(cluster.GrantAfterDenial),
+	{Name: "grant-after-denial", share: 1, Breaks: "a-final", draw: violating(cluster.GrantAfterDenial),
 		About: "An acquire is granted after a timed-out or busy reply."},
-	{Name: "denial-too-early", Breaks: "a-final", draw: violating(cluster.DenialTooEarly),
+	{Name: "denial-too-early", share: 1, Breaks: "a-final", draw: violating(cluster.DenialTooEarly),
 		About: "An acquire times out before its wait is over."},
-	{Name: "held-grant-not-found", Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound),
+	{Name: "held-grant-not-found", share: 1, Breaks: "a-final", draw: violating(cluster.HeldGrantNotFound),
 		About: "A release of a held grant gets a not-found reply."},
-	{Name: "denial-by-old-leader", Breaks: "a-final", draw: violating(cluster.DenialByOldLeader),
+	{Name: "denial-by-old-leader", share: 1, Breaks: "a-final", draw: violating(cluster.DenialByOldLeader),
 		About: "An old leader times out a queued acquire."},
-	{Name: "unfinished-line", Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted),
+	{Name: "unfinished-line", share: 1, Breaks: "a-line", draw: violating(cluster.UnfinishedExecuted),
 		About: "A truncated request is executed."},
 }
 
@@ -93,12 +97,12 @@ const usualQuiescentBy = 10 * time.Minute
 
 // Draw draws the parameters of one simulation of the clients of a, from the Scenario stream of src.
 func (s *Scenario) Draw(src choice.Source, a *adapter.Adapter) cluster.Params {
-	return s.DrawWith(src, a, Overrides{})
+	return s.DrawWith(src, a, spec.Spec{})
 }
 
-// DrawWith is like Draw, but applies o, which must be valid.
-func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, o Overrides) cluster.Params {
-	p := &builder{src: src, given: o}
+// DrawWith is like Draw, but keeps the sizes and rates that are given, which must be valid.
+func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, given spec.Spec) cluster.Params {
+	p := &builder{src: src, given: given}
 	base(p)
 	s.draw(p)
 	overrideFaults(p)

@@ -70,7 +70,7 @@ func night(t *testing.T) *report.Report {
 	s := sweep.NewSession(faulty)
 	for i := range chunk.Findings {
 		f := &chunk.Findings[i]
-		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
+		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
 		require.NoError(t, err)
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		f.State = sweep.New

@@ -45,7 +45,7 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
 	for seed := range uint64(1000) {
-		file, res, err := replay.Record(s, seed, sim.Config{Scenario: scenario})
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
 		if res.Verdict != sim.Violation || res.Steps < 100 {
 			continue
@@ -99,7 +99,7 @@ func testCauseIsMarked(t *testing.T, r *report.Run) {
 	original := r.Timelines[1]
 	aside := original.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step > 0 && !e.Causal })
 	step := aside[len(aside)/2].Step
-	original.Estimates = []timeline.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 4, TurningPoint: true}}
+	original.Estimates = []sweep.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 4, TurningPoint: true}}
 	p := open(t, render(t, r), 1440, 900, "light")
 	require.Equal(t, fmt.Sprint("step ", step), eval[string](p, `document.querySelector('.cause a').innerText`))
 	p.click("the original run")
@@ -143,7 +143,7 @@ func TestFilterStepAndLink(t *testing.T) {
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
 	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm"})
+	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.NoError(t, err)
 	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
@@ -178,7 +178,6 @@ func TestHostileStringsStayText(t *testing.T) {
 	for _, s := range r.Timelines {
 		s.Run.Title = hostile
 		s.Run.Command = hostile
-		s.Run.RuleText = hostile
 		s.Run.Seed = hostile
 		s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
 		for i := range s.Events {

@@ -7,6 +7,7 @@ import (
 	"ticketing/checker"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/property"
 )
 
 // explain sets the evidence of a run that did not pass.
@@ -16,7 +17,7 @@ func (r *Recorder) explain(res *sim.Result) {
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
-	case sim.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
+	case property.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
 		t.Evidence = r.plainEvidence(res.Evidence)
 		t.Evidence[0].Event = r.findLast(r.index.count, func(e *trace.Event) bool { return e.Step <= res.Step })
 	case ofHistory && len(r.stamps) > 0:

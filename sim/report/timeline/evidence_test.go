@@ -52,7 +52,7 @@ func TestEvidence(t *testing.T) {
 		found := 0
 		for seed := range uint64(200) {
 			r := NewRecorder()
-			res, err := run.Run(seed, r.Config(sim.Config{Scenario: "swarm"}))
+			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm"}}))
 			require.NoError(t, err)
 			s := r.Timeline(&res)
 			if s.Run.Property != c.property {
@@ -82,7 +82,7 @@ func TestEvidence(t *testing.T) {
 func TestHistoryEvidence(t *testing.T) {
 	r := NewRecorder()
 	config := r.Config(sim.Config{})
-	config.Start(sim.Params{Keys: []string{"a"}})
+	config.Start(&trace.Header{Keys: []string{"a"}})
 	emit := config.Event
 	for client, token := range []uint64{7, 8} {
 		e := trace.Event{Kind: trace.AcquireCalled, Client: int16(client), Op: 1, Node: trace.None}
@@ -165,7 +165,9 @@ func TestCallThatNeverReturns(t *testing.T) {
 	} {
 		emit(&e)
 	}
-	f := &trace.Failure{Event: trace.Event{Kind: trace.RunEnded}, Related: trace.AcquireCalled, Notes: []string{"never"}}
+	f := &trace.Failure{
+		Event: trace.Event{Kind: trace.RunEnded}, Related: trace.AcquireCalled, Notes: []string{"never"},
+	}
 	require.Equal(t, []int{1, 2, 3}, r.event(r.invariantEvidence(f)[1].Event).Causes)
 }
 

@@ -7,7 +7,6 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
-	"ticketing/sim"
 )
 
 // stream is one direction of a connection.
@@ -15,7 +14,7 @@ type stream struct {
 	spans    []span
 	next     int    // index of the first span that has not arrived completely
 	arrived  uint64 // bytes delivered so far
-	inFlight uint64 // bytes in flight after the latest step
+	inFlight uint64 // bytes in flight at the end of the run
 }
 
 // span is the range of bytes that a message occupies in its stream.
@@ -122,22 +121,6 @@ func (r *Recorder) deliver(s *stream, size int, fate Fate) {
 	}
 }
 
-// snapshotInFlight records how many bytes each stream has in flight.
-func (r *Recorder) snapshotInFlight(c *sim.Cluster) {
-	for _, i := range r.busy { // a run can have 100,000 connections, so do not visit them all
-		r.timeline.Connections[i].requests.inFlight = 0
-		r.timeline.Connections[i].replies.inFlight = 0
-	}
-	r.busy = r.busy[:0]
-
-	c.InFlight(func(client int16, incarnation uint8, conn trace.ConnID, toNode bool, bytes int) {
-		if i, ok := r.conns[connKey{client, incarnation, conn}]; ok {
-			r.timeline.Connections[i].stream(toNode).inFlight = uint64(bytes)
-			r.busy = append(r.busy, i)
-		}
-	})
-}
-
 // fateNotes are appended to the sentence of the event that wrote a message.
 var fateNotes = map[Fate]string{
 	Ignored:  "it arrives but is not read",
@@ -148,10 +131,14 @@ var fateNotes = map[Fate]string{
 	InFlight: "it is still in flight at the end of the run",
 }
 
-// finishMessages decides the fate of the messages that did not arrive, and notes every unusual fate in the text.
-func (r *Recorder) finishMessages() {
+// finishMessages decides the fate of the messages that did not arrive, and notes every unusual fate in the text. A run
+// that has crashed does not say what was in flight, so its messages are lost only if their connection is broken.
+func (r *Recorder) finishMessages(crashed bool) {
 	t := &r.timeline
 	for _, c := range t.Connections {
+		if crashed && c.lastFault == 0 && c.Ended == 0 {
+			continue
+		}
 		for _, s := range []stream{c.requests, c.replies} {
 			reach := s.arrived + s.inFlight
 			for _, p := range s.spans[s.next:] {

@@ -9,7 +9,9 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
+	"ticketing/sim/sweep"
 )
 
 // Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
@@ -23,14 +25,12 @@ func Of(runner replay.Runner, f *replay.File) *Timeline {
 // once.
 type Recorder struct {
 	timeline  Timeline
-	drawn     cluster.Params // the parameters before the cluster completed them
-	params    cluster.Params
+	header    trace.Header
 	now       trace.Time // time of the latest event
 	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
 
 	conns   map[connKey]int // indices into timeline.Connections
-	busy    []int           // indices of the connections that have bytes in flight
 	keys    map[int16]bool  // the keys that occur in events
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
@@ -60,11 +60,11 @@ func NewRecorder() *Recorder {
 func (r *Recorder) Config(base sim.Config) sim.Config {
 	config := base
 	config.FailFast = true
-	config.Start = func(p sim.Params) {
-		r.drawn = p
-		r.history.Reset(&p)
+	config.Start = func(h *trace.Header) {
+		r.header = *h
+		r.history.Start(h)
 		if base.Start != nil {
-			base.Start(p)
+			base.Start(h)
 		}
 	}
 	config.Event = func(e *trace.Event) {
@@ -78,43 +78,36 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 			base.Event(e)
 		}
 	}
-	config.Step = func(c *sim.Cluster) {
-		r.params = *c.Params()
-		r.snapshotInFlight(c)
-		if base.Step != nil {
-			base.Step(c)
-		}
-	}
 	return config
 }
 
 // Timeline completes the timeline with the result of the recorded run, and returns it.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	t := &r.timeline
-	property, _ := sim.FindProperty(res.Property)
+	violated, _ := property.Find(res.Property)
 	t.Run = Run{
 		Version:   Version,
 		Seed:      strconv.FormatUint(res.Seed, 10),
 		Spec:      res.Spec,
 		Verdict:   res.Verdict.String(),
 		Property:  res.Property,
-		Title:     property.Title,
-		Statement: property.Statement,
-		Rules:     property.Rules,
+		Title:     violated.Title,
+		Statement: violated.Statement,
+		Rules:     violated.Rules,
 		Step:      res.Step,
 		At:        int64(res.At),
 		Steps:     res.Steps,
 		Hash:      res.Hash.String(),
-		Nodes:     r.params.Nodes,
-		Clients:   r.params.Clients,
-		Callers:   r.params.Callers,
+		Nodes:     r.header.Nodes,
+		Clients:   r.header.Clients,
+		Callers:   r.header.Callers,
 		Locks:     []Name{},
 		Legend:    t.Run.Legend,
 
 		Summary:    res.Summary,
-		Parameters: sim.ListParameters(r.drawn),
+		Parameters: r.header.Parameters,
 	}
-	for i, key := range r.params.Keys {
+	for i, key := range r.header.Keys {
 		if r.keys[int16(i)] {
 			t.Run.Locks = append(t.Run.Locks, Name{Name: trace.KeyText(int16(i)), Full: key})
 		}
@@ -125,9 +118,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	}
 	for n := 1; n <= r.index.count; n++ {
 		e := r.event(n)
-		e.Brief = e.raw.Brief(r.params.Clients)
+		e.Brief = e.raw.Brief(r.header.Clients)
 	}
-	r.finishMessages()
+	r.finishMessages(sweep.Crashed(res))
 	r.markCausal()
 	return t
 }
@@ -146,6 +139,9 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.advanceRecent(e.At)
 	c := r.connection(e)
 	switch {
+	case e.Kind == trace.BytesInFlight:
+		c.stream(e.ToNode).inFlight = uint64(e.Size)
+		return
 	case e.Kind == trace.BytesArrived:
 		r.deliver(&c.requests, e.Size, Ignored)
 	case e.Kind == trace.BytesReceived && c.Closed > 0:
@@ -197,7 +193,7 @@ func (r *Recorder) observe(raw trace.Event) {
 // advanceRecent moves the start of the recent events past those that are older than the client's slack.
 func (r *Recorder) advanceRecent(now trace.Time) {
 	x := &r.index
-	for x.recentStart < x.stepStart && r.event(x.recentStart).At <= int64(now-r.drawn.Traits.Slack) {
+	for x.recentStart < x.stepStart && r.event(x.recentStart).At <= int64(now-r.header.Traits.Slack) {
 		x.recentStart++
 	}
 }

@@ -26,6 +26,8 @@ package timeline
 import (
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/summary"
+	"ticketing/sim/sweep"
 )
 
 // Version is the version of the JSON format. It changes when a field is renamed or changes its meaning.
@@ -38,8 +40,8 @@ type Timeline struct {
 	Events      []Event // numbered events and details, in chronological order
 	Messages    []Message
 	Evidence    []Evidence
-	Estimates   []Estimate // empty unless the turning point was searched for
-	State       string     // a dump of the cluster after one step; empty unless requested
+	Estimates   []sweep.Estimate // empty unless the turning point was searched for
+	State       string           // a dump of the cluster after one step; empty unless requested
 }
 
 // Run identifies a run and gives its verdict.
@@ -67,8 +69,8 @@ type Run struct {
 	Locks   []Name `json:"locks"`            // the keys that occur in the run
 	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
 
-	Summary    sim.Summary     `json:"summary"`    // what the run tested
-	Parameters []sim.Parameter `json:"parameters"` // what the seed drew
+	Summary    summary.Summary   `json:"summary"`    // what the run tested
+	Parameters []trace.Parameter `json:"parameters"` // what the seed drew
 }
 
 // Name pairs an abbreviation with the full name.
@@ -165,14 +167,4 @@ const (
 type Evidence struct {
 	Text  string `json:"text"`
 	Event int    `json:"event,omitempty"` // number of the event that shows the observation, if any
-}
-
-// An Estimate measures how likely the failure has become after a step. Of Runs runs that replay the draws up to that
-// step and continue at random, Failures fail with the same signature.
-type Estimate struct {
-	Step         int64 `json:"step"`
-	At           int64 `json:"at_ns"`
-	Failures     int   `json:"failures"`
-	Runs         int   `json:"runs"`
-	TurningPoint bool  `json:"turning_point,omitempty"` // whether this step raises the probability most
 }

@@ -31,7 +31,7 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
 		for seed := range uint64(20) {
-			s := record(t, run, sim.Config{Scenario: scenario.All[i].Name}, seed)
+			s := record(t, run, sim.Config{Spec: sim.Spec{Scenario: scenario.All[i].Name}}, seed)
 			var events []*Event
 			for k := range s.Events {
 				if e := &s.Events[k]; e.N > 0 {

@@ -44,7 +44,7 @@ func main() {
 // exploreScope returns the violation that the model checker finds, if any.
 func exploreScope(j job.Job) (kill job.Kill, err error) {
 	newCore := func(o demux.Options) (demux.Core, error) { return demux.New(o) }
-	report, err := explore.Run(j.Scenario, explore.Options{Core: newCore, Only: invariant.Set(j.Checks)})
+	report, err := explore.Run(j.Spec, explore.Options{Core: newCore})
 	v := report.Violation
 	if v == nil {
 		return kill, err
@@ -89,6 +89,6 @@ func broken(client *adapter.Adapter, r *sim.Result) (none invariant.Set) {
 	}
 	session := sweep.NewSession(client)
 	defer session.Close()
-	again, _ := session.Run(r.Seed, r.Spec.Apply(sim.Config{})) // The scenario has run before.
+	again, _ := session.Run(r.Seed, sim.Config{Spec: r.Spec}) // The scenario has run before.
 	return again.Score.Broken
 }

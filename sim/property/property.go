@@ -1,4 +1,6 @@
-package sim
+// Package property lists everything that a run can violate: the rules, the conditions of linearizability, and what the
+// simulator itself checks. The property of a result is the ID of one of them, or of a limit that the run has reached.
+package property
 
 import (
 	"slices"
@@ -6,27 +8,20 @@ import (
 	"ticketing/checker"
 	"ticketing/model/rule"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/cluster"
 )
 
-// The IDs of the properties that the simulator itself checks. [Properties] states each.
+// The IDs of the properties that only the simulator reports. Package adapter has those that a client may report too.
 const (
-	Panic             = adapter.PropertyPanic
-	ContractViolation = adapter.PropertyContract
-	Quiescence        = cluster.PropertyQuiescence
-	SlotLeak          = adapter.PropertySlotLeak
-	Hang              = adapter.PropertyHang
-	Crash             = "crash" // see sweep.Isolate
-	Clone             = "clone-differs"
-	ClientDeterminism = adapter.PropertyDeterminism
-	Nondeterminism    = "nondeterminism"
-	ValidHistory      = "valid-history"
+	Quiescence     = "quiescence"
+	Crash          = "crash" // see sweep.Isolate
+	Clone          = "clone-differs"
+	Nondeterminism = "nondeterminism"
+	ValidHistory   = "valid-history"
 )
 
-// Properties returns every property that a run can violate: those of the simulator, the invariants, and those of the
-// linearizability checker.
-func Properties() []checker.Property {
-	all := slices.Clone(properties)
+// All returns every property: those of the simulator, of package rule, and of the linearizability checker.
+func All() []checker.Property {
+	all := slices.Clone(ofSimulator)
 	for _, r := range &rule.All {
 		if r.Kind != rule.Detail {
 			all = append(all, checker.Property{ID: r.ID, Statement: r.Text, Rules: r.Related, Title: r.Title})
@@ -35,9 +30,9 @@ func Properties() []checker.Property {
 	return append(all, checker.Properties...)
 }
 
-// FindProperty returns the property with the given ID, and whether there is one.
-func FindProperty(id string) (checker.Property, bool) {
-	for _, p := range Properties() {
+// Find returns the property with the given ID, and whether there is one.
+func Find(id string) (checker.Property, bool) {
+	for _, p := range All() {
 		if p.ID == id {
 			return p, true
 		}
@@ -45,7 +40,12 @@ func FindProperty(id string) (checker.Property, bool) {
 	return checker.Property{}, false
 }
 
-var properties = []checker.Property{
+// NeedsRepeat reports whether a property is about several runs, so that checking it takes sim.Config.Repeat.
+func NeedsRepeat(id string) bool {
+	return id == adapter.PropertyDeterminism || id == Nondeterminism || id == Clone
+}
+
+var ofSimulator = []checker.Property{
 	{
 		ID:        Quiescence,
 		Statement: "After the faults stop, the cluster becomes quiescent.",
@@ -53,13 +53,13 @@ var properties = []checker.Property{
 		Title:     "The cluster is still busy long after the faults have stopped.",
 	},
 	{
-		ID:        SlotLeak,
+		ID:        adapter.PropertySlotLeak,
 		Statement: "Each slot of the client's tables is either in use or free.",
 		Rules:     []string{"own-capacity"},
 		Title:     "The client leaks slots of its tables.",
 	},
 	{
-		ID:        Panic,
+		ID:        adapter.PropertyPanic,
 		Statement: "The client does not panic.",
 		Title:     "The client panicked.",
 	},
@@ -69,18 +69,18 @@ var properties = []checker.Property{
 		Title:     "The client crashed the process.",
 	},
 	{
-		ID:        Hang,
+		ID:        adapter.PropertyHang,
 		Statement: "The client neither loops endlessly nor deadlocks.",
 		Title:     "The client hangs.",
 	},
 	{
-		ID:        ContractViolation,
+		ID:        adapter.PropertyContract,
 		Statement: "The client keeps the contract of sim.Client.",
 		Rules:     []string{"generations", "order", "torn-stream"},
 		Title:     "The client produced an effect that cannot be performed, or misused a buffer.",
 	},
 	{
-		ID:        ClientDeterminism,
+		ID:        adapter.PropertyDeterminism,
 		Statement: "Given the same inputs, the client does the same.",
 		Title:     "The client behaves differently in two runs of one seed.",
 	},

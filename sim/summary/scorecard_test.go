@@ -1,4 +1,4 @@
-package sim
+package summary
 
 import (
 	"encoding/json"
@@ -7,9 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux/demuxtest"
-	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
 )
 
 func TestScorecardAddsInAnyOrder(t *testing.T) {
@@ -42,32 +39,4 @@ func TestHeldNeedsOneFullCheck(t *testing.T) {
 	for i, want := range []Status{Held, PartlyChecked, NotExercised} {
 		require.Equal(t, want, sum[i].Status())
 	}
-}
-
-// Going on after a failure finds more broken rules and keeps the verdict. Each of them can be shown alone.
-func TestOneBrokenRuleHidesNoOther(t *testing.T) {
-	hidden := 0
-	for _, faulty := range []*adapter.Adapter{core.New(newDeaf), core.New(demuxtest.New(demuxtest.BusyForTimedOut))} {
-		r := NewRunner(faulty)
-		for seed := range uint64(100) {
-			whole, err := r.Run(seed, Config{})
-			require.NoError(t, err)
-			short, _ := r.Run(seed, Config{FailFast: true})
-			require.Equal(t, short.Signature(), whole.Signature())
-			require.Equal(t, short.Step, whole.Step)
-			require.Equal(t, short.At, whole.At)
-			if whole.Score.Broken != short.Score.Broken {
-				hidden++
-			}
-
-			for _, id := range whole.Summary.Scorecard.With(Broken) {
-				alone, _ := r.Run(seed, Config{Checks: Checks(invariant.SetOf(id))})
-				require.Equal(t, id, alone.Property, "seed %d", seed)
-				if alone.Steps == whole.Steps {
-					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)
-				}
-			}
-		}
-	}
-	require.Positive(t, hidden)
 }

@@ -1,4 +1,4 @@
-package sim
+package spec
 
 import (
 	"fmt"
@@ -8,9 +8,10 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/sim/property"
 )
 
-// Known is a list of accepted violations. A run records them in [Result.Violations] and [Result.Score], but goes on and
+// Known is a list of accepted violations. The result of a run lists them, but the run goes on and
 // takes its verdict from the other failures. The calls and connections that are open at a violation are exempt from
 // most invariants, so a known defect can still hide another one that never occurs without it.
 //
@@ -34,12 +35,12 @@ func ParseKnown(text string) (Known, error) {
 		entries = append(entries, strings.Fields(strings.ReplaceAll(line, ",", " "))...)
 	}
 	for _, entry := range entries {
-		property, _, _ := strings.Cut(entry, trace.IDSeparator)
-		switch _, exists := FindProperty(property); {
+		id, _, _ := strings.Cut(entry, trace.IDSeparator)
+		switch _, exists := property.Find(id); {
 		case !exists || !knownEntry.MatchString(entry):
 			return "", fmt.Errorf("%.80q is not the ID of a violation", entry)
-		case NeedsRepeat(property) || rule.KindOf(property) == rule.Assumption:
-			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", property)
+		case property.NeedsRepeat(id) || rule.KindOf(id) == rule.Assumption:
+			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", id)
 		}
 	}
 	return KnownOf(entries...), nil
@@ -62,9 +63,4 @@ func (k Known) Split(ids []string) (used, unused Known) {
 	isUsed := func(entry string) bool { return slices.ContainsFunc(ids, Known(entry).Accepts) }
 	isUnused := func(entry string) bool { return !isUsed(entry) }
 	return KnownOf(slices.DeleteFunc(k.Entries(), isUnused)...), KnownOf(slices.DeleteFunc(k.Entries(), isUsed)...)
-}
-
-// reject returns the failures that k does not accept.
-func (k Known) reject(failures []*trace.Failure) []*trace.Failure {
-	return slices.DeleteFunc(slices.Clone(failures), func(f *trace.Failure) bool { return k.Accepts(f.ID()) })
 }

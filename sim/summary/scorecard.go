@@ -1,4 +1,4 @@
-package sim
+package summary
 
 import (
 	"encoding/json"

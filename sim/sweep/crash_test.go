@@ -1,0 +1,99 @@
+package sweep_test
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/sweep"
+)
+
+func recurse(depth int) int { return recurse(depth+1) + 1 }
+
+// A stranger is a client from outside this module's client packages. Its method of the given name misbehaves.
+type stranger struct {
+	*core.Client
+	method    string
+	misbehave func()
+}
+
+func strangers(method string, misbehave func()) *adapter.Adapter {
+	a := *core.Default
+	a.New = func() adapter.Client {
+		s := &stranger{Client: core.Default.New().(*core.Client), method: method, misbehave: misbehave}
+		s.enter("New")
+		return s
+	}
+	return &a
+}
+
+func (s *stranger) enter(method string) {
+	if method == s.method {
+		s.misbehave()
+	}
+}
+
+func (s *stranger) Start(now trace.Time, setup *adapter.Setup) error {
+	s.enter("Start")
+	return s.Client.Start(now, setup)
+}
+
+func (s *stranger) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	s.enter("Step")
+	return s.Client.Step(now, in)
+}
+
+func (s *stranger) Deadline() trace.Time {
+	s.enter("Deadline")
+	return s.Client.Deadline()
+}
+
+func (s *stranger) Orphans(func(string, uint64)) { s.enter("Orphans") }
+func (s *stranger) Dump(io.Writer)               { s.enter("Dump") }
+
+// observed calls every method of a stranger.
+var observed = sim.Config{Event: func(*trace.Event) {}, Dump: func(int64, string) {}, DumpFrom: 1, DumpTo: 1}
+
+func TestPanicInAnyClientIsAViolation(t *testing.T) {
+	for _, method := range []string{"New", "Start", "Step", "Deadline", "Orphans", "Dump"} {
+		res, err := sweep.NewSession(strangers(method, func() { panic("client bug") })).Run(1, observed)
+		require.NoError(t, err)
+		require.Equal(t, sim.Violation, res.Verdict, method)
+		require.Equal(t, adapter.PropertyPanic, res.Property, method)
+		require.Contains(t, strings.Join(res.Evidence, "\n"), "(*stranger).enter line")
+	}
+}
+
+// runIsolated runs a seed in a worker process, which is the test t.
+func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
+	s := sweep.NewSession(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	defer s.Close()
+	res, err := s.Run(1, observed)
+	require.NoError(t, err)
+	return res
+}
+
+func TestCrashInsideClientIsAViolation(t *testing.T) {
+	res := runIsolated(t, strangers("Step", func() { recurse(0) }))
+	require.Equal(t, "violation crash: stack overflow", res.Signature())
+	require.Contains(t, res.Evidence[1], "recurse line")
+}
+
+func TestCrashOutsideClientIsAnInternalError(t *testing.T) {
+	a := *core.Default
+	a.Traits = func(any) trace.Traits { return trace.Traits{Lane: recurse(0)} }
+	res := runIsolated(t, &a)
+	require.Equal(t, "internal-error simulator-crash: stack overflow", res.Signature())
+}
+
+// Only reports call Dump, but they do so within the limits too.
+func TestHangInDumpEnds(t *testing.T) {
+	res := runIsolated(t, strangers("Dump", func() { select {} }))
+	require.Equal(t, "violation hang", res.Signature())
+}

@@ -1,0 +1,114 @@
+package sweep
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"ticketing/sim/internal/tail"
+)
+
+// StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
+// wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
+var StepCPU = 500 * time.Millisecond
+
+// The other limits of a worker process. They leave room for a hard linearizability check.
+const (
+	stackMax     = 16 << 20
+	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
+	heapMax      = 1 << 30
+	simulatorCPU = 30 * time.Second // the simulator's time between two calls of the client
+	pollInterval = 50 * time.Millisecond
+)
+
+// statusLimit is the exit status of a worker process that has exceeded a limit of time or memory.
+const statusLimit = 124
+
+// An activity is what the goroutine that runs the jobs is doing.
+type activity uint64
+
+const (
+	idle activity = iota
+	inSimulator
+	inClient
+	numActivities
+)
+
+// A watchdog ends a worker process whose job exceeds a limit.
+type watchdog struct {
+	goroutine string        // how the stack of the goroutine that runs the jobs starts
+	reports   activity      // the number of its reports, times numActivities
+	latest    atomic.Uint64 // that number, plus the latest activity
+}
+
+// start makes w watch the calling goroutine.
+func (w *watchdog) start() {
+	w.goroutine, _, _ = strings.Cut(string(debug.Stack()), "[")
+	go w.enforceLimits()
+}
+
+// report says that an activity begins. Each has its own limits.
+func (w *watchdog) report(a activity) {
+	w.reports += numActivities
+	w.latest.Store(uint64(w.reports + a))
+}
+
+// enforceLimits prints the stack and exits if one activity takes too much time or memory.
+func (w *watchdog) enforceLimits() {
+	var (
+		last, heapBefore uint64
+		cpu, spent       time.Duration
+	)
+	for range time.Tick(pollInterval) {
+		used := cpuTime() - cpu
+		cpu += used
+		heap := heapBytes()
+		latest := w.latest.Load()
+		exceeded := heap > heapMax
+
+		switch doing := activity(latest) % numActivities; {
+		case doing == idle:
+			continue
+		case latest != last:
+			last, heapBefore, spent = latest, heap, 0
+		case doing == inSimulator:
+			spent += used
+			exceeded = exceeded || spent > simulatorCPU
+		default:
+			if blockedState.MatchString(w.stack()) { // A deadlock uses no CPU time.
+				used = pollInterval
+			}
+			spent += used
+			exceeded = exceeded || spent > StepCPU || heap > heapBefore+stepHeapMax
+		}
+		if exceeded {
+			fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())
+			os.Exit(statusLimit)
+		}
+	}
+}
+
+var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait)`)
+
+// stack returns the stack of the goroutine that runs the jobs.
+func (w *watchdog) stack() string {
+	all := make([]byte, tail.Size)
+	for s := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		if strings.HasPrefix(s, w.goroutine) {
+			return s
+		}
+	}
+	return ""
+}
+
+func heapBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
