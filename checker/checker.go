@@ -47,9 +47,9 @@ type Result struct {
 	Violations []Finding `json:"violations,omitempty"`
 }
 
-// DefaultBudget is the initial value of Checker.Budget. A history with ordered tokens typically needs one or two steps
+// defaultBudget is the initial value of Checker.Budget. A history with ordered tokens typically needs one or two steps
 // per operation.
-const DefaultBudget = 1_000_000_000
+const defaultBudget = 1_000_000_000
 
 // Check decides whether h is linearizable, using the default budget. It does not modify h.
 func Check(h *model.History) Result { return New().Check(h) }
@@ -67,7 +67,7 @@ type Checker struct {
 
 // New returns a Checker with the default budget.
 func New() *Checker {
-	c := &Checker{Budget: DefaultBudget}
+	c := &Checker{Budget: defaultBudget}
 	c.search = newSearch(&c.analysis)
 	return c
 }

@@ -40,11 +40,11 @@ const (
 )
 
 // LeaseFloor returns the minimum duration of a lease on the recorder's clock, in nanoseconds, allowing for drift.
-// It returns Unending for LeaseNone and 0 for LeaseUnknown.
+// It returns math.MaxInt64 for LeaseNone and 0 for LeaseUnknown.
 func (h *Header) LeaseFloor(leaseMillis uint32) int64 {
 	switch leaseMillis {
 	case LeaseNone:
-		return Unending
+		return unending
 	case LeaseUnknown:
 		return 0
 	}

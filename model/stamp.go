@@ -18,8 +18,8 @@ var (
 	Never  = Stamp{Seq: math.MaxInt64, At: math.MaxInt64}
 )
 
-// Unending is the duration of a lease that never expires.
-const Unending = math.MaxInt64
+// unending is the duration of a lease that never expires.
+const unending = math.MaxInt64
 
 // Before reports whether s precedes t. Stamps with equal times are ordered by position.
 func (s Stamp) Before(t Stamp) bool { return s.At < t.At || s.At == t.At && s.Seq < t.Seq }
@@ -45,9 +45,9 @@ func (s Stamp) Later(t Stamp) Stamp {
 	return s
 }
 
-// After returns the first instant at which nanos nanoseconds have passed since s, or Never if nanos is Unending.
+// After returns the first instant at which nanos nanoseconds have passed since s, or Never if nanos is MaxInt64.
 func (s Stamp) After(nanos int64) Stamp {
-	if nanos == Unending {
+	if nanos == unending {
 		return Never
 	}
 	return s.Later(Stamp{Seq: math.MinInt64, At: s.At + nanos})

@@ -12,7 +12,7 @@ import (
 // Options configures a [Net]. A zero field takes its default. No field may be negative; sizes are limited to 2^24 and
 // durations to 24 hours.
 type Options struct {
-	Hosts int // number of hosts, at most MaxHosts; default 2
+	Hosts int // number of hosts, at most 64; default 2
 	Conns int // simultaneous connections, including closing ones, at most MaxConns; default 8
 	// Buffer limits the bytes in flight in each direction. A dialer that exceeds it blocks; an acceptor that exceeds it
 	// has its connection reset. The default is 65536.
@@ -37,7 +37,7 @@ type Options struct {
 
 // Upper bounds on [Options].
 const (
-	MaxHosts = 64
+	maxHosts = 64
 	MaxConns = clock.MaxSlots / slotsPerConn
 	maxSize  = 1 << 24
 	maxTime  = 24 * 3600 * clock.Second
@@ -57,7 +57,7 @@ func (o Options) withDefaults() Options {
 
 	times := []clock.Time{o.DelayMin, o.DelayMax, o.WroteMax, o.StallMin, o.StallMax, o.KeepAlive}
 	sizesOK := min(o.Hosts, o.Conns, o.Buffer, o.Chunks) >= 1 && o.Cuts >= 0 &&
-		o.Hosts <= MaxHosts && o.Conns <= MaxConns && max(o.Buffer, o.Chunks, o.Cuts) <= maxSize
+		o.Hosts <= maxHosts && o.Conns <= MaxConns && max(o.Buffer, o.Chunks, o.Cuts) <= maxSize
 	timesOK := slices.Min(times) >= 0 && slices.Max(times) <= maxTime &&
 		o.DelayMin <= o.DelayMax && o.StallMin <= o.StallMax
 	if !sizesOK || !timesOK || slices.Max(o.Faults[:]) > choice.ProbOne {

@@ -9,7 +9,7 @@ const second = Time(time.Second)
 
 // acquire queues a caller's request for a lock, or rejects it immediately (rule own-capacity).
 func (m *Machine) acquire(in *Input) {
-	mustBeValid(CheckAcquire(in.Key, in.Wait, in.Lease))
+	mustBeValid(checkAcquire(in.Key, in.Wait, in.Lease))
 	m.mustBeNew(in.Op)
 
 	switch {

@@ -23,7 +23,7 @@ func TestWireWait(t *testing.T) {
 		{wait: 0, want: 1},
 		{wait: 1000, want: 1},
 		{wait: 1001, want: 2},
-		{wait: MaxMillis, want: wire.MaxSeconds},
+		{wait: maxMillis, want: wire.MaxSeconds},
 		{wait: 2001, delay: time.Second - 1, want: 3},
 		{wait: 2001, delay: time.Second, want: 2},
 		{wait: 1000, delay: 1500 * ms, want: 1},
@@ -41,7 +41,7 @@ func TestWireWait(t *testing.T) {
 }
 
 func TestLeaseIsRoundedUp(t *testing.T) {
-	for lease, want := range map[uint32]int{1: 1, 1000: 1, 1001: 2, MaxMillis: wire.MaxSeconds} {
+	for lease, want := range map[uint32]int{1: 1, 1000: 1, 1001: 2, maxMillis: wire.MaxSeconds} {
 		h := newHarness(t, Options{})
 		h.connect()
 		h.feed(Input{Kind: InputAcquire, Op: 1, Key: "k", Lease: lease})

@@ -44,7 +44,7 @@ func (b *loadedMachine) feed(in Input) {
 
 func (b *loadedMachine) acquire() {
 	b.op++
-	b.feed(Input{Kind: InputAcquire, Op: b.op, Key: b.key, Wait: MaxMillis, Lease: 30000})
+	b.feed(Input{Kind: InputAcquire, Op: b.op, Key: b.key, Wait: maxMillis, Lease: 30000})
 }
 
 func (b *loadedMachine) wrote() { b.feed(Input{Kind: InputWrote, Gen: b.m.gen, N: 1 << 20}) }

@@ -11,8 +11,8 @@ type Time int64
 // Never is the Deadline of a core that has no timer running.
 const Never Time = 1<<63 - 1
 
-// MaxMillis is the maximum wait or lease of an acquire, in milliseconds (rule seconds).
-const MaxMillis = wire.MaxSeconds * 1000
+// maxMillis is the maximum wait or lease of an acquire, in milliseconds (rule seconds).
+const maxMillis = wire.MaxSeconds * 1000
 
 // OpID identifies an operation. The I/O loop chooses it; it must be nonzero and unique among unsettled operations.
 type OpID uint64
@@ -46,8 +46,8 @@ type Input struct {
 	Gen      Generation
 	Key      string // must satisfy wire.CheckKey
 	Token    uint64 // fencing token; 1 or more
-	Wait     uint32 // milliseconds; at most MaxMillis; rounded up to whole seconds, at least one (rule seconds)
-	Lease    uint32 // milliseconds; 1 to MaxMillis; rounded up to whole seconds
+	Wait     uint32 // milliseconds, up to wire.MaxSeconds s; rounded up to whole seconds, at least one (rule seconds)
+	Lease    uint32 // milliseconds, from 1 up to wire.MaxSeconds s; rounded up to whole seconds
 	Deadline Time   // the caller's deadline, at which the core ends the acquire (rule deadline); zero means none
 	Data     []byte
 	N        int

@@ -77,8 +77,8 @@ func (m *Machine) Reset(o Options) {
 // Step handles one input and returns the effects to perform, which are valid until the next Step. It ignores inputs
 // that the current state does not allow.
 //
-// Step panics if the I/O loop violates its contract with an unknown input kind, arguments that CheckAcquire or
-// CheckRelease reject, or a new OpID that is zero or still in use.
+// Step panics if the I/O loop violates its contract with an unknown input kind, a key, token, wait or
+// lease that is out of range, or a new OpID that is zero or still in use.
 func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.effects = m.effects[:0]
 	m.advance(now)
@@ -158,19 +158,19 @@ func (m *Machine) Deadline() Time {
 	return d
 }
 
-// CheckAcquire returns an error unless its arguments are valid for an InputAcquire. wait and lease are in milliseconds.
-func CheckAcquire(key string, wait, lease uint32) error {
-	if wait > MaxMillis {
-		return fmt.Errorf("demux: wait is %d ms, more than %d", wait, MaxMillis)
+// checkAcquire returns an error unless its arguments are valid for an InputAcquire. wait and lease are in milliseconds.
+func checkAcquire(key string, wait, lease uint32) error {
+	if wait > maxMillis {
+		return fmt.Errorf("demux: wait is %d ms, more than %d", wait, maxMillis)
 	}
-	if lease < 1 || lease > MaxMillis {
-		return fmt.Errorf("demux: lease is %d ms, not in 1..%d", lease, MaxMillis)
+	if lease < 1 || lease > maxMillis {
+		return fmt.Errorf("demux: lease is %d ms, not in 1..%d", lease, maxMillis)
 	}
 	return wire.CheckKey(key)
 }
 
-// CheckRelease returns an error unless its arguments are valid for an InputRelease.
-func CheckRelease(key string, token uint64) error {
+// checkRelease returns an error unless its arguments are valid for an InputRelease.
+func checkRelease(key string, token uint64) error {
 	if token == 0 {
 		return errors.New("demux: token is 0")
 	}

@@ -22,8 +22,8 @@ func TestStepPanicsOnContractViolations(t *testing.T) {
 		"close without an OpID":  {Kind: InputClose},
 		"key":                    {Kind: InputAcquire, Op: 2, Key: "a b", Lease: 1},
 		"lease":                  {Kind: InputAcquire, Op: 2, Key: "k"},
-		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: MaxMillis + 1},
-		"long lease":             {Kind: InputAcquire, Op: 2, Key: "k", Lease: MaxMillis + 1},
+		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: maxMillis + 1},
+		"long lease":             {Kind: InputAcquire, Op: 2, Key: "k", Lease: maxMillis + 1},
 		"release key":            {Kind: InputRelease, Op: 2, Key: long(wire.MaxKey + 1), Token: 1},
 		"token":                  {Kind: InputRelease, Op: 2, Key: "k"},
 	} {

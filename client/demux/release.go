@@ -6,7 +6,7 @@ const maxTries = 3
 // release queues a caller's release, or rejects it immediately. Either way the grant no longer counts as held (rule
 // one-release). The first release of a held grant takes over the grant's slot, so it always fits (rule own-capacity).
 func (m *Machine) release(in *Input) {
-	mustBeValid(CheckRelease(in.Key, in.Token))
+	mustBeValid(checkRelease(in.Key, in.Token))
 	m.mustBeNew(in.Op)
 
 	held := m.held.remove(in.Key, in.Token)

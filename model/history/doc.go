@@ -80,6 +80,6 @@
 //	{"key":"k","op":"acquire","outcome":"granted","client":3,"call":[5,0],"return":[9,0],"token":"kQ8","lease":"none"}
 //	{"key":"k","op":"acquire","outcome":"indeterminate","client":4,"call":[11,2500]}
 //
-// In both formats a line ends with a newline and has at most LineMax bytes. Empty lines and lines that start with '#'
+// In both formats a line ends with a newline and has at most 4,096 bytes. Empty lines and lines that start with '#'
 // are ignored.
 package history

@@ -145,7 +145,7 @@ func TestReadErrors(t *testing.T) {
 		{"ticketing-history 1 drift 1000001 uncertainty 0 lane recorded\n", "line 1: a drift of 1000001 ppm"},
 		{strings.Replace(textHeader, "recorded", "maybe", 1), `line 1: "lane_recorded" is "maybe"`},
 		{textHeader + "\n# comment\n" + textHeader, "line 4: a second header"},
-		{text + "busy" + strings.Repeat(" ", history.LineMax) + "\n", "line 2: longer than 4096 bytes"},
+		{text + "busy" + strings.Repeat(" ", 4096) + "\n", "line 2: longer than 4096 bytes"},
 		{text + "bu", "line 2: the file ends within the line"},
 		{text + "gone\n", `line 2: "outcome" is "gone", want an outcome`},
 		{text + "busy\r\n", "line 2: ends with CRLF"},

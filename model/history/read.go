@@ -10,8 +10,8 @@ import (
 	"ticketing/model"
 )
 
-// LineMax is the maximum length of a line in bytes, including its newline.
-const LineMax = 4096
+// lineMax is the maximum length of a line in bytes, including its newline.
+const lineMax = 4096
 
 const (
 	version = 1   // the only supported version of both formats
@@ -31,7 +31,7 @@ var wrongEncodings = []struct{ magic, advice string }{
 // Read parses a history in either format. Errors have the form "line N: reason" and wrap any error from in.
 // Read does not check that the operations are consistent; a [Validator] does.
 func Read(in io.Reader) (*model.History, error) {
-	lines := bufio.NewReaderSize(in, LineMax)
+	lines := bufio.NewReaderSize(in, lineMax)
 	start, _ := lines.Peek(3)
 	for _, e := range wrongEncodings {
 		if strings.HasPrefix(string(start), e.magic) {
@@ -62,8 +62,8 @@ func Read(in io.Reader) (*model.History, error) {
 func readLine(in *bufio.Reader) (string, error) {
 	b, err := in.ReadSlice('\n')
 	switch {
-	case err == bufio.ErrBufferFull || len(b) > LineMax: // the caller may have supplied a larger buffer
-		return "", fmt.Errorf("longer than %d bytes", LineMax)
+	case err == bufio.ErrBufferFull || len(b) > lineMax: // the caller may have supplied a larger buffer
+		return "", fmt.Errorf("longer than %d bytes", lineMax)
 	case err == io.EOF && len(b) > 0:
 		return "", errors.New("the file ends within the line")
 	case err != nil:

@@ -17,7 +17,7 @@ const (
 	AtMax               = 1 << 62   // magnitude of Stamp.At; as Unix time, the year 2116
 	SeqMax              = 1<<36 - 1 // Stamp.Seq; the minimum is 0
 	OpsMax              = 1 << 26   // number of operations; this many take 4 GiB
-	KeyBytesMax         = 200       // length of a key or an opaque token
+	keyBytesMax         = 200       // length of a key or an opaque token
 	MillisMax           = 1<<31 - 1 // Op.Wait and Op.Lease
 )
 
@@ -98,14 +98,14 @@ func (v *Validator) validateKeys(keys []string) error {
 	return nil
 }
 
-// ValidateKey returns an error unless key has 1 to KeyBytesMax bytes of valid UTF-8 without a space, CR or LF.
+// ValidateKey returns an error unless key has 1 to 200 bytes of valid UTF-8 without a space, CR or LF.
 // That includes every key of the wire protocol.
 func ValidateKey(key string) error { return validateWord("key", key) }
 
 // validateWord checks a key or an opaque token.
 func validateWord(what, word string) error {
-	if len(word) == 0 || len(word) > KeyBytesMax {
-		return fmt.Errorf("a %s of %d bytes, want 1 to %d", what, len(word), KeyBytesMax)
+	if len(word) == 0 || len(word) > keyBytesMax {
+		return fmt.Errorf("a %s of %d bytes, want 1 to %d", what, len(word), keyBytesMax)
 	}
 	for i, r := range word {
 		invalid := r == utf8.RuneError && !strings.HasPrefix(word[i:], string(utf8.RuneError))

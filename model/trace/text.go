@@ -89,7 +89,7 @@ func (e *Event) callSentence() string {
 	case CloseRepeated:
 		return caller + " is closed again"
 	case OutcomeReached:
-		return "the " + OperationText(e.Client, e.Op) + " ends: " + e.OutcomeText()
+		return "the " + OperationText(e.Client, e.Op) + " ends: " + e.outcomeText()
 	}
 	return ""
 }
@@ -100,11 +100,11 @@ func (e *Event) clientSentence() string {
 	switch e.Kind {
 	case DialStarted:
 		if e.Node == None {
-			return fmt.Sprintf("%s dials %s, which is not configured: %s", client, BytesText(e.Word), conn)
+			return fmt.Sprintf("%s dials %s, which is not configured: %s", client, bytesText(e.Word), conn)
 		}
 		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
 	case FrameWritten:
-		return client + " writes " + e.FrameText() + " on " + conn + e.forText()
+		return client + " writes " + e.frameText() + " on " + conn + e.forText()
 	case WriteStarted:
 		return fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
 	case ConnClosed:
@@ -115,9 +115,9 @@ func (e *Event) clientSentence() string {
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:
-		return client + " learns that a byte of " + e.FrameText() + " was sent"
+		return client + " learns that a byte of " + e.frameText() + " was sent"
 	case FrameUnsent:
-		return client + " learns that no byte of " + e.FrameText() + " was sent"
+		return client + " learns that no byte of " + e.frameText() + " was sent"
 	case WriteEnded:
 		verb := "ends"
 		if e.Failed {
@@ -131,7 +131,7 @@ func (e *Event) clientSentence() string {
 		}
 		return client + " receives " + what + " on " + conn
 	case ReplyRead:
-		return client + " reads " + e.FrameText() + " on " + conn
+		return client + " reads " + e.frameText() + " on " + conn
 	case ConnEnded:
 		return conn + ofClient(e.Client) + " has ended"
 	case TimerFired:
@@ -159,17 +159,17 @@ func (e *Event) nodeAction() string {
 		return fmt.Sprintf("receives %d bytes on %s", e.Size, conn)
 	case RequestRead:
 		if e.Unfinished {
-			return "executes " + e.FrameText() + " on " + conn + ", although the frame was cut off"
+			return "executes " + e.frameText() + " on " + conn + ", although the frame was cut off"
 		}
-		return "reads " + e.FrameText() + " on " + conn
+		return "reads " + e.frameText() + " on " + conn
 	case MalformedRead:
 		return "reads a malformed frame on " + conn
 	case BytesWritten:
 		return fmt.Sprintf("starts a write of %s on %s", sizeText(len(e.Data)), conn)
 	case ReplyWritten:
-		return "writes " + e.FrameText() + " on " + conn
+		return "writes " + e.frameText() + " on " + conn
 	case ReplyForged:
-		return "forges or replaces " + e.FrameText() + " on " + conn
+		return "forges or replaces " + e.frameText() + " on " + conn
 	case AcquireQueued:
 		return "queues owner " + owner + " for lock " + key
 	case LockGranted:
@@ -239,8 +239,8 @@ func (e *Event) faultSentence() string {
 
 func (e *Event) connText() string { return "connection " + NumberText(uint64(e.Conn)) }
 
-// OutcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
-func (e *Event) OutcomeText() string {
+// outcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
+func (e *Event) outcomeText() string {
 	switch {
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
@@ -327,11 +327,11 @@ func addressText(addr string) string {
 // NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
 func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
-// FrameText quotes the frame of the event with all its fields, or says that it is malformed.
-func (e *Event) FrameText() string {
+// frameText quotes the frame of the event with all its fields, or says that it is malformed.
+func (e *Event) frameText() string {
 	switch {
 	case e.Frame == wire.OpNone && len(e.Word) > 0:
-		return e.Label() + " " + BytesText(e.Word)
+		return e.Label() + " " + bytesText(e.Word)
 	case e.Frame == wire.OpNone:
 		return e.Label()
 	}
@@ -360,8 +360,8 @@ func shorten(name string, limit, first, last int) string {
 	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
-// BytesText quotes up to 24 raw bytes.
-func BytesText(data []byte) string {
+// bytesText quotes up to 24 raw bytes.
+func bytesText(data []byte) string {
 	const limit = 24
 	if len(data) <= limit {
 		return fmt.Sprintf("%q", data)

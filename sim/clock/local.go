@@ -7,8 +7,8 @@ import (
 
 // Limits of a [Local] clock.
 const (
-	MaxPPM   = 500_000    // maximum drift in either direction, in parts per million
-	MaxLocal = Never >> 4 // maximum global time and clock reading: about 18 years
+	maxPPM   = 500_000    // maximum drift in either direction, in parts per million
+	maxLocal = Never >> 4 // maximum global time and clock reading: about 18 years
 	million  = 1_000_000
 )
 
@@ -21,9 +21,9 @@ type Local struct {
 }
 
 // NewLocal returns a clock that reads offset at global time 0 and runs fast by ppm parts per million, or slow if ppm is
-// negative. It panics if |ppm| > MaxPPM or |offset| > MaxLocal.
+// negative. It panics if |ppm| > 500,000 or |offset| > 18 years.
 func NewLocal(offset Time, ppm int64) Local {
-	if ppm < -MaxPPM || ppm > MaxPPM {
+	if ppm < -maxPPM || ppm > maxPPM {
 		panic(fmt.Sprintf("clock: drift of %d ppm is out of range", ppm))
 	}
 	checkReading(offset)
@@ -31,15 +31,15 @@ func NewLocal(offset Time, ppm int64) Local {
 }
 
 func checkReading(t Time) {
-	if t < -MaxLocal || t > MaxLocal {
+	if t < -maxLocal || t > maxLocal {
 		panic(fmt.Sprintf("clock: reading of %dns is out of range", t))
 	}
 }
 
-// Local returns the reading at the given global time. It panics if that is before the last jump or after MaxLocal.
+// Local returns the reading at the given global time. It panics if that is before the last jump or after 18 years.
 func (l *Local) Local(global Time) Time {
 	elapsed := global - l.origin
-	if elapsed < 0 || global > MaxLocal {
+	if elapsed < 0 || global > maxLocal {
 		panic(fmt.Sprintf("clock: global time %dns is out of range", global))
 	}
 	if l.ppm == 0 {
@@ -52,12 +52,12 @@ func (l *Local) Local(global Time) Time {
 }
 
 // Global is the inverse of Local: it returns the earliest global time, not before the last jump, at which the clock
-// reads at least local. It assumes no further jumps, and returns Never if local > MaxLocal.
+// reads at least local. It assumes no further jumps, and returns Never if local > 18 years.
 func (l *Local) Global(local Time) Time {
 	if local <= l.base {
 		return l.origin
 	}
-	if local > MaxLocal {
+	if local > maxLocal {
 		return Never
 	}
 
@@ -70,7 +70,7 @@ func (l *Local) Global(local Time) Time {
 }
 
 // Jump moves the clock forward at global time now, or backward if by is negative. It panics if the new reading is
-// outside ±MaxLocal.
+// outside ±18 years.
 func (l *Local) Jump(now, by Time) {
 	base := l.Local(now) + by
 	checkReading(base)

@@ -11,9 +11,9 @@ import (
 // MaxSlots is the maximum number of slots in a [Queue].
 const MaxSlots = 4096
 
-// DefaultInstants is the default number of instants per window that [Queue.Take] chooses from: few enough to
+// defaultInstants is the default number of instants per window that [Queue.Take] chooses from: few enough to
 // enumerate, yet enough to interleave overlapping windows.
-const DefaultInstants = 8
+const defaultInstants = 8
 
 var (
 	labelNext    = choice.Label{Stream: choice.Schedule, Name: "clock.next"}
@@ -41,7 +41,7 @@ type entry struct {
 }
 
 // Reset gives q n idle slots, numbered from 0, and sets the time to 0. Take will choose among the given number of
-// evenly spaced instants per window: 0 means DefaultInstants, and 1 makes every event happen as early as possible.
+// evenly spaced instants per window: 0 means 8, and 1 makes every event happen as early as possible.
 // Reset panics if an argument is negative or n > MaxSlots.
 func (q *Queue) Reset(n, instants int) {
 	if min(n, instants) < 0 || n > MaxSlots {
@@ -49,7 +49,7 @@ func (q *Queue) Reset(n, instants int) {
 	}
 
 	q.now = 0
-	q.instants = cmp.Or(instants, DefaultInstants)
+	q.instants = cmp.Or(instants, defaultInstants)
 	q.armed = q.armed[:0]
 	q.position = state.Resize(q.position, n)
 	clear(q.position)

@@ -17,8 +17,8 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// MaxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes.
-const MaxSize = 16 << 20
+// maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes.
+const maxSize = 16 << 20
 
 // Load reads and parses the named replay file. Its errors include the name.
 func Load(name string) (*File, error) {
@@ -27,7 +27,7 @@ func Load(name string) (*File, error) {
 		return nil, err
 	}
 	defer r.Close()
-	text, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+	text, err := io.ReadAll(io.LimitReader(r, maxSize+1))
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +44,8 @@ func (f *File) Save(name string) error { return maybe.WriteFile(name, f.Text(), 
 
 // Parse parses the text of a replay file. Syntax errors include the line number.
 func Parse(text []byte) (*File, error) {
-	if len(text) > MaxSize {
-		return nil, fmt.Errorf("more than %d bytes", MaxSize)
+	if len(text) > maxSize {
+		return nil, fmt.Errorf("more than %d bytes", maxSize)
 	}
 	if !bytes.HasSuffix(text, []byte("\n")) {
 		return nil, errors.New("truncated: no final newline")

@@ -39,7 +39,7 @@ func (s *Server) Propose(c, key int32, m *wire.Message) {
 	n := &s.Nodes[sess.Node]
 	// At twice the limit, even queueing the request to reply B may be too expensive.
 	if len(n.Proposals) >= 2*s.opts.ProposalsMax && s.Host.Decide(RejectOverload) {
-		s.SendError(c, "overloaded")
+		s.sendError(c, "overloaded")
 		return
 	}
 
@@ -161,10 +161,10 @@ func (s *Server) redirect(c int32, id uint64) {
 	leader := s.Nodes[n].KnownLeader
 	switch {
 	case s.Host.Decide(HideLeader):
-		s.Reject(c, id, wire.CodeNotActive)
+		s.reject(c, id, wire.CodeNotActive)
 		return
 	case leader < 0 || leader == n:
-		s.Reject(c, id, wire.CodeNoLeader)
+		s.reject(c, id, wire.CodeNoLeader)
 		return
 	case s.Host.Decide(NoticeFirst):
 		s.sendLeader(c, wire.OpNotice, 0, leader)

@@ -111,7 +111,7 @@ func (s *Server) Receive(c int32, data []byte) {
 			sess.Partial = append(sess.Partial, data...)
 			return
 		case s.in.Op == wire.OpKeySet:
-			s.Reject(c, s.in.ID, wire04.CodeBadKeySet)
+			s.reject(c, s.in.ID, wire04.CodeBadKeySet)
 		case s.in.Op != wire.OpKeepAlive:
 			s.handle(c, &s.in)
 		}
@@ -132,9 +132,9 @@ func (s *Server) malformed(c int32, data []byte, err error) {
 		return
 	}
 	if reason, ok := err.(wire.Error); ok {
-		s.Reject(c, 0, reason.String())
+		s.reject(c, 0, reason.String())
 	} else if id, code, ok := wire04.Rejection(data, err); ok {
-		s.Reject(c, id, code)
+		s.reject(c, id, code)
 	}
 	s.Close(c)
 }
@@ -145,7 +145,7 @@ func (s *Server) handle(c int32, m *wire.Message) {
 	case m.Op == wire.OpDigest:
 		s.authenticate(c, m.Text)
 	case s.Host.Decide(ExpireSecret):
-		s.SendError(c, wire.CodeAuthFailed)
+		s.sendError(c, wire.CodeAuthFailed)
 	case !s.Nodes[s.Sessions[c].Node].Leads:
 		s.redirect(c, m.ID)
 	case m.IsLeaderCheck():
@@ -153,9 +153,9 @@ func (s *Server) handle(c int32, m *wire.Message) {
 	case key < 0 && m.Op == wire.OpRelease: // no such lock is ever held, so there is nothing to commit
 		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token, ID: m.ID})
 	case key < 0 && s.opts.Wire04:
-		s.Reject(c, m.ID, wire04.CodeBadKey)
+		s.reject(c, m.ID, wire04.CodeBadKey)
 	case key < 0:
-		s.SendError(c, "unknown_key")
+		s.sendError(c, "unknown_key")
 	default:
 		s.Propose(c, key, m)
 	}
@@ -170,7 +170,7 @@ func (s *Server) authenticate(c int32, digest []byte) {
 	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, want) == 1
 	if !valid || s.Host.Decide(RefuseSecret) {
 		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
-		s.SendError(c, wire.CodeAuthFailed)
+		s.sendError(c, wire.CodeAuthFailed)
 		return
 	}
 
@@ -194,9 +194,9 @@ func (s *Server) sendLeader(c int32, op wire.Op, id uint64, leader int16) {
 	s.Send(c, &wire.Message{Op: op, ID: id, Slot: s.slot(leader), Text: s.text})
 }
 
-// Reject answers a request with E instead of executing it. On wire 0.3, where E names no request, it ignores id and
+// reject answers a request with E instead of executing it. On wire 0.3, where E names no request, it ignores id and
 // closes session c. On wire 0.4, reason must be one of that wire's codes.
-func (s *Server) Reject(c int32, id uint64, reason string) {
+func (s *Server) reject(c int32, id uint64, reason string) {
 	s.text = append(s.text[:0], reason...)
 	s.Send(c, &wire.Message{Op: wire.OpError, ID: id, Text: s.text})
 	if !s.opts.Wire04 {
@@ -204,12 +204,12 @@ func (s *Server) Reject(c int32, id uint64, reason string) {
 	}
 }
 
-// SendError sends an E frame with the given reason and closes session c. Wire 0.4 has no error for a whole session,
+// sendError sends an E frame with the given reason and closes session c. Wire 0.4 has no error for a whole session,
 // except for the refusal of a handshake; otherwise it only closes.
-func (s *Server) SendError(c int32, reason string) {
+func (s *Server) sendError(c int32, reason string) {
 	switch sess := &s.Sessions[c]; {
 	case !s.opts.Wire04:
-		s.Reject(c, 0, reason)
+		s.reject(c, 0, reason)
 	case reason == wire.CodeAuthFailed && sess.Challenged && !sess.Authenticated:
 		s.Send(c, &wire.Message{Op: wire.OpRefused})
 	}

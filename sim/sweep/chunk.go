@@ -13,10 +13,10 @@ import (
 	"ticketing/sim/summary"
 )
 
-// ChunkSeeds is the number of seeds in a full chunk. A full chunk starts at a multiple of ChunkSeeds.
-const ChunkSeeds = 4096
+// chunkSeeds is the default number of seeds in a full chunk. A full chunk starts at a multiple of its size.
+const chunkSeeds = 4096
 
-// A Chunk is the result of consecutive seeds of one Spec on one build. It has fewer than [ChunkSeeds] seeds if
+// A Chunk is the result of consecutive seeds of one Spec on one build. It has fewer than [Options.ChunkSeeds] seeds if
 // the sweep was interrupted or its range covers only a part of the chunk.
 type Chunk struct {
 	Build sim.Hash `json:"build"` // see [Session.Build]
@@ -157,8 +157,8 @@ func (s *Sum) addResult(r *sim.Result) {
 // Failed returns the number of runs that did not pass.
 func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
-// Signatures returns the number of findings after [Group], not counting those with the verdict [sim.Unknown].
-func (s *Sum) Signatures() (n int) {
+// numSignatures returns the number of findings after [Group], not counting those with the verdict [sim.Unknown].
+func (s *Sum) numSignatures() (n int) {
 	for _, f := range Group(s.Findings) {
 		if f.Example.Verdict != sim.Unknown {
 			n++

@@ -19,7 +19,7 @@ func Crashed(r *sim.Result) bool { return IsCrash(r.Property) }
 
 // IsCrash reports whether a run that fails with the property of this ID is [Crashed].
 func IsCrash(id string) bool {
-	return slices.Contains([]string{property.Crash, adapter.PropertyHang, SimulatorCrash, SimulatorHang}, id)
+	return slices.Contains([]string{property.Crash, adapter.PropertyHang, simulatorCrash, simulatorHang}, id)
 }
 
 // A crash is the end of a worker process that its job has caused.
@@ -61,7 +61,7 @@ func (x *exchange) crashResult(j *runJob) sim.Result {
 	c := x.crash
 	verdict, crashed, hung := sim.Violation, property.Crash, adapter.PropertyHang
 	if !inClient && c.frames != nil { // The simulator never calls os.Exit, but a goroutine of the client may.
-		verdict, crashed, hung = sim.InternalError, SimulatorCrash, SimulatorHang
+		verdict, crashed, hung = sim.InternalError, simulatorCrash, simulatorHang
 	}
 	if c.hang {
 		setFailure(&res, verdict, hung, c.reason)
@@ -87,7 +87,7 @@ func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 	}
 	if err != nil {
 		res := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
-		setFailure(&res, sim.InternalError, AdapterError, err.Error())
+		setFailure(&res, sim.InternalError, adapterError, err.Error())
 		return res, nil
 	}
 	x.deliver(&c)

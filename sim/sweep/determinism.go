@@ -13,9 +13,9 @@ const (
 	examinedMax      = 1024 // bounds the signatures that a Session remembers
 )
 
-// RunsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed that passes. It selects the last of
+// runsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed that passes. It selects the last of
 // every 128 seeds, so that a very short sweep does not pay for warming up a second runner.
-func RunsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
+func runsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
 
 // CheckDeterminism returns first if its seed gives the same result again. Otherwise it returns a violation of
 // client-determinism or an internal error, depending on who deviates; see [sim.Config.Repeat].

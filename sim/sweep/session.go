@@ -16,18 +16,18 @@ import (
 
 // The values of [sim.Result.Property] for the internal errors that a [Session] detects.
 const (
-	SimulatorPanic = "simulator-panic" // code outside the client panicked
-	SimulatorCrash = "simulator-crash" // code outside the client ended a worker process
-	SimulatorHang  = "simulator-hang"  // code outside the client hung
-	AdapterError   = "adapter-error"   // the client could not be tested
+	simulatorPanic = "simulator-panic" // code outside the client panicked
+	simulatorCrash = "simulator-crash" // code outside the client ended a worker process
+	simulatorHang  = "simulator-hang"  // code outside the client hung
+	adapterError   = "adapter-error"   // the client could not be tested
 )
 
 // ErrDriver means that a driver could not be tested, for example because it broke the line protocol.
 var ErrDriver = errors.New("the driver cannot be tested")
 
-// Untestable returns an error that wraps [ErrDriver] if r is the [AdapterError] of a driver, and otherwise nil.
+// Untestable returns an error that wraps [ErrDriver] if r says that a driver could not be tested, or nil.
 func Untestable(r *sim.Result) error {
-	if r.Property != AdapterError || r.Driver == "" {
+	if r.Property != adapterError || r.Driver == "" {
 		return nil
 	}
 	return fmt.Errorf("%w: seed %d: %s", ErrDriver, r.Seed, strings.Join(r.Evidence, "\n"))
@@ -93,7 +93,7 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result) {
 			_ = s.runner.Close() // The panic is the error to report.
 			s.runner = sim.NewRunner(s.adapter)
 			res = unfinished
-			setFailure(&res, sim.InternalError, SimulatorPanic, fmt.Sprint(v))
+			setFailure(&res, sim.InternalError, simulatorPanic, fmt.Sprint(v))
 			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
 			res.Symptom = path.Base(frames[0].File) // Unlike the line, the file name survives edits.
 		}
@@ -103,7 +103,7 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result) {
 	res, err := s.runner.Run(seed, c)
 	if err != nil {
 		res = unfinished
-		setFailure(&res, sim.InternalError, AdapterError, err.Error())
+		setFailure(&res, sim.InternalError, adapterError, err.Error())
 	}
 	return res
 }

@@ -105,7 +105,7 @@ func TestSimulatorPanicIsInternalError(t *testing.T) {
 	o.Adapter = buggySimulator()
 	total, _ := run(o)
 	require.Len(t, total.Findings, 1)
-	require.Equal(t, sweep.SimulatorPanic, total.Findings[0].Example.Property)
+	require.Equal(t, "simulator-panic", total.Findings[0].Example.Property)
 	require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
 }
 
@@ -115,7 +115,7 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 	for _, scenario := range []string{"", spec.Mix, "calm"} {
 		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
-		require.Equal(t, sweep.SimulatorPanic, res.Property)
+		require.Equal(t, "simulator-panic", res.Property)
 		require.Equal(t, "session_test.go", res.Symptom)
 
 		again, err := replay.Parse(file.Text())

@@ -36,9 +36,9 @@ type Options struct {
 	Seeds       Range            // seeds to run
 	Skip        Ranges           // seeds to leave out, usually because earlier sweeps ran them
 	Shard       Shard            // restricts the sweep to the chunks of one shard
-	ChunkSeeds  uint64           // size of a full chunk; 0 means [ChunkSeeds]
+	ChunkSeeds  uint64           // size of a full chunk; 0 means 4,096
 	Workers     int              // number of concurrent simulations
-	FindingsMax int              // stop once [Sum.Signatures] reaches this number; 0 means no limit
+	FindingsMax int              // stop at this many findings that are not Unknown; 0 means no limit
 	Earlier     []Finding        // findings of earlier sweeps that count toward FindingsMax
 	Adapter     *adapter.Adapter // the client; nil means the core
 
@@ -62,7 +62,7 @@ var (
 // with an error, which is for an invalid Spec, the first of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or
 // [ErrFindingsMax]. Neither failing seeds nor cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
-	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, ChunkSeeds)
+	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, chunkSeeds)
 	session := NewSession(o.Adapter)
 	var err error
 	if o.Spec, err = session.runner.Spec(o.Spec); err != nil {
@@ -186,7 +186,7 @@ func (s *scheduler) stopReason() error {
 		return s.workerErr
 	case s.crashes >= crashesMax:
 		return ErrCrashesMax
-	case s.FindingsMax > 0 && s.seen.Signatures() >= s.FindingsMax:
+	case s.FindingsMax > 0 && s.seen.numSignatures() >= s.FindingsMax:
 		return ErrFindingsMax
 	}
 	return nil
@@ -221,7 +221,7 @@ func (s *scheduler) finish(t *task, batch Range, sum Sum) bool {
 	s.seen.Seeds += sum.Seeds
 	s.seen.addFindings(sum.Findings...)
 	if s.Progress != nil {
-		s.Progress(s.seen.Seeds, s.seen.Signatures())
+		s.Progress(s.seen.Seeds, s.seen.numSignatures())
 	}
 
 	t.add(Chunk{Build: s.total.Build, Spec: s.Spec, First: batch.From, Sum: sum})

@@ -81,7 +81,7 @@ func (w *worker) runSeeds(b batch) (sum Sum) {
 		if err != nil {
 			panic(err) // The Spec has been validated.
 		}
-		if RunsTwice(seed) || Fails(&res) {
+		if runsTwice(seed) || Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
 		}
 		sum.addResult(&res)

@@ -16,7 +16,7 @@ const (
 	ErrLength    Error = "bad_length" // the op has no body of this length
 	ErrID        Error = "bad_id"     // the request ID is 0
 	ErrKey       Error = CodeBadKey   // the key fails wire.CheckKey
-	ErrLease     Error = CodeBadLease // the lease is not 1 to MaxLease
+	ErrLease     Error = CodeBadLease // the lease is not 1 to 250 s
 	ErrToken     Error = CodeBadToken // the token is 0
 	ErrCode      Error = "bad_code"   // an E has an unknown code
 	ErrSlot      Error = "bad_slot"   // the cluster has no such slot
@@ -123,7 +123,7 @@ func validate(m *wire.Message) error {
 		return ErrID
 	case hasKey(m.Op) && wire.CheckKey(string(m.Key)) != nil:
 		return ErrKey
-	case l.times && (m.Lease == 0 || m.Lease > MaxLease):
+	case l.times && (m.Lease == 0 || m.Lease > maxLease):
 		return ErrLease
 	case l.token && m.Token == 0:
 		return ErrToken

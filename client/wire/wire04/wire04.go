@@ -24,10 +24,9 @@ import (
 // Sizes and inclusive bounds.
 const (
 	HeaderSize = 3                 // bytes before the body of a frame
-	MaxFrame   = HeaderSize + 2081 // bytes in the longest frame, the release of a key set
-	MaxWait    = 255               // seconds in a wait
-	MaxLease   = 250               // seconds in a lease
-	MinSecret  = 16                // bytes in a secret that is not empty
+	maxFrame   = HeaderSize + 2081 // bytes in the longest frame, the release of a key set
+	maxLease   = 250               // seconds in a lease
+	minSecret  = 16                // bytes in a secret that is not empty
 )
 
 // NoSlot names no node. It is the only valid slot if there is a single node.
@@ -44,13 +43,13 @@ func Slot(node, nodes int) uint8 {
 	return uint8(node)
 }
 
-// CheckCluster returns an error unless there are 1, 3 or 5 nodes, and the secret is empty or has MinSecret bytes.
+// CheckCluster returns an error unless there are 1, 3 or 5 nodes, and the secret is empty or has at least 16 bytes.
 func CheckCluster(nodes int, secret string) error {
 	switch {
 	case nodes != 1 && nodes != 3 && nodes != maxNodes:
 		return fmt.Errorf("wire 0.4 needs 1, 3 or 5 nodes, not %d", nodes)
-	case secret != "" && len(secret) < MinSecret:
-		return fmt.Errorf("wire 0.4 needs a secret of at least %d bytes, or none", MinSecret)
+	case secret != "" && len(secret) < minSecret:
+		return fmt.Errorf("wire 0.4 needs a secret of at least %d bytes, or none", minSecret)
 	}
 	return nil
 }
@@ -79,7 +78,7 @@ type layout struct {
 var layouts = [...]layout{
 	wire.OpAcquire:       {letter: 'A', id: true, times: true, tail: wire.MaxKey},
 	wire.OpRelease:       {letter: 'R', id: true, token: true, tail: wire.MaxKey},
-	wire.OpKeySet:        {letter: 'S', id: true, tail: MaxFrame - HeaderSize - 8},
+	wire.OpKeySet:        {letter: 'S', id: true, tail: maxFrame - HeaderSize - 8},
 	wire.OpGranted:       {letter: 'A', id: true, token: true},
 	wire.OpTimedOut:      {letter: 'T', id: true},
 	wire.OpBusy:          {letter: 'B', id: true},

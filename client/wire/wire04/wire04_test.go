@@ -132,7 +132,7 @@ func FuzzParse(f *testing.F) {
 			n, err := parse(slices.Clip(data), &m)
 			if n == 0 {
 				require.Zero(t, m)
-				require.True(t, err != nil || len(data) < MaxFrame)
+				require.True(t, err != nil || len(data) < maxFrame)
 				id, _, ok := Rejection(data, err)
 				require.Equal(t, ok, id != 0)
 				continue

@@ -20,12 +20,12 @@ type clients struct {
 	servers   *servers         `state:"own"` // each dial reserves a session there
 	workload  *workload        `state:"own"` // receives the outcomes
 	all       []client
-	dialers   []dialer             // indexed by network connection
-	input     adapter.Input        `state:"scratch"` // the input under construction; see newInput
-	orphans   [MaxClients][]orphan `state:"own"`     // those already reported by traceOrphans
-	frame     wire.Message         `state:"scratch"` // for parsing
-	replies   []byte               `state:"scratch"` // a read, from the start of its first frame
-	probes    *probe.Counts        `state:"own"`
+	dialers   []dialer                   // indexed by network connection
+	input     adapter.Input              `state:"scratch"` // the input under construction; see newInput
+	orphans   [trace.MaxClients][]orphan `state:"own"`     // those already reported by traceOrphans
+	frame     wire.Message               `state:"scratch"` // for parsing
+	replies   []byte                     `state:"scratch"` // a read, from the start of its first frame
+	probes    *probe.Counts              `state:"own"`
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
@@ -109,7 +109,7 @@ func (cs *clients) start(c int) {
 		Addrs:     cs.names.Addrs,
 		Secret:    cs.secretOf(c),
 		Keys:      cs.p.Keys,
-		Seed:      (cs.p.Entropy*MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
+		Seed:      (cs.p.Entropy*trace.MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
 		OwnerBase: cs.ownerBase(c),
 		Tuning:    cs.p.Tuning,
 		OpShift:   cs.p.OpShift,

@@ -115,8 +115,8 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 }
 
 func (p *Params) check() {
-	ok := p.Nodes >= 1 && p.Nodes <= MaxNodes && p.Clients >= 1 && p.Clients <= MaxClients &&
-		p.Callers >= 1 && p.Callers <= MaxCallers && len(p.Keys) >= 1 && len(p.Keys) <= MaxKeys &&
+	ok := p.Nodes >= 1 && p.Nodes <= trace.MaxNodes && p.Clients >= 1 && p.Clients <= trace.MaxClients &&
+		p.Callers >= 1 && p.Callers <= maxCallers && len(p.Keys) >= 1 && len(p.Keys) <= maxKeys &&
 		p.Ops >= 0 && p.Ops <= 1000
 	if !ok {
 		panic(fmt.Sprintf("cluster: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",

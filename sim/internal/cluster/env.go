@@ -14,13 +14,13 @@ type env struct {
 	p            Params `state:"config"`
 	names        Names  `state:"config"` // the addresses that clients are configured with, and the right secret
 	queue        clock.Queue
-	slot         slots             `state:"config"`
-	src          choice.Source     `state:"config"`
-	healed       bool              // the faults have stopped
-	incarnations [MaxClients]uint8 // how many times each client has restarted
-	owners       ownerTable        `state:"derived: the clients"`
-	dialect      *dialect          `state:"config"`
-	requests     []numberedRequest `state:"unused: wire 0.4"`
+	slot         slots                   `state:"config"`
+	src          choice.Source           `state:"config"`
+	healed       bool                    // the faults have stopped
+	incarnations [trace.MaxClients]uint8 // how many times each client has restarted
+	owners       ownerTable              `state:"derived: the clients"`
+	dialect      *dialect                `state:"config"`
+	requests     []numberedRequest       `state:"unused: wire 0.4"`
 	log          log
 	inClient     bool                `state:"scratch"` // code of a client is running
 	watch        func(inClient bool) `state:"own"`

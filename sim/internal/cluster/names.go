@@ -12,7 +12,7 @@ const Secret = "sesame"
 
 // Names holds the strings with which the clients and nodes of a cluster are configured.
 type Names struct {
-	Addrs  []string // at least MaxNodes addresses, assigned to the nodes round-robin
+	Addrs  []string // at least trace.MaxNodes addresses, assigned to the nodes round-robin
 	Secret string   // may be empty
 }
 

@@ -10,10 +10,8 @@ import (
 
 // Upper bounds on Params. They keep tables small and indices within the fields of an event.
 const (
-	MaxNodes   = trace.MaxNodes
-	MaxClients = trace.MaxClients
-	MaxCallers = 2048 // per client
-	MaxKeys    = 2048
+	maxCallers = 2048 // per client
+	maxKeys    = 2048
 )
 
 // A Window is the inclusive range from which a delay is drawn.

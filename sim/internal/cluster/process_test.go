@@ -70,9 +70,9 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 	s, _ := scenario.Find("swarm")
 	crashes := 0
 	for seed := range uint64(2000) {
-		var incarnations [cluster.MaxClients]uint8
+		var incarnations [trace.MaxClients]uint8
 		writers := map[uint64][2]int{}
-		var fresh [cluster.MaxClients]bool
+		var fresh [trace.MaxClients]bool
 		play(c, s, seed, func(e *trace.Event) {
 			switch {
 			case e.Kind == trace.ClientCrashed:

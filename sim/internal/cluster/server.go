@@ -21,7 +21,7 @@ type servers struct {
 	paused    *pause       `state:"own"`
 	deaf      []bool       // per connection, whether the node ignores its input
 	written   []uint64     // per connection, the number of bytes that the node has written
-	silence   [MaxNodes]silence
+	silence   [trace.MaxNodes]silence
 	scratch   []byte `state:"scratch"`
 }
 

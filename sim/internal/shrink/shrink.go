@@ -35,14 +35,14 @@ type Result struct {
 	Minimal bool // true at a local minimum, false if Options stopped the search early
 }
 
-// ErrPasses reports that the run to be shrunk does not fail.
-var ErrPasses = errors.New("shrink: the recorded run does not fail")
+// errPasses reports that the run to be shrunk does not fail.
+var errPasses = errors.New("shrink: the recorded run does not fail")
 
-// Shrink minimizes a failing run. It does not modify draws. The only possible error is [ErrPasses].
+// Shrink minimizes a failing run. It does not modify draws. It returns an error if the run does not fail.
 func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
 	s := &search{simulate: run, Options: o, best: size{steps: math.MaxInt64 - 1}}
 	if !s.try(draws) {
-		return Result{}, ErrPasses
+		return Result{}, errPasses
 	}
 
 	for before := s.best; !s.stopped(); before = s.best {

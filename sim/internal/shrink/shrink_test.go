@@ -113,7 +113,7 @@ func TestBoundsEndTheSearch(t *testing.T) {
 
 func TestPassingRunIsRejected(t *testing.T) {
 	_, err := shrink.Shrink(nil, toy, shrink.Options{})
-	require.ErrorIs(t, err, shrink.ErrPasses)
+	require.ErrorContains(t, err, "does not fail")
 }
 
 // No candidate may run for more steps than the best run so far.

@@ -86,7 +86,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	t := &r.timeline
 	violated, _ := property.Find(res.Property)
 	t.Run = Run{
-		Version:   Version,
+		Version:   formatVersion,
 		Seed:      strconv.FormatUint(res.Seed, 10),
 		Spec:      res.Spec,
 		Verdict:   res.Verdict.String(),

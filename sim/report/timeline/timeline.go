@@ -30,8 +30,8 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// Version is the version of the JSON format. It changes when a field is renamed or changes its meaning.
-const Version = 2
+// formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
+const formatVersion = 2
 
 // A Timeline is the annotated trace of one run.
 type Timeline struct {
