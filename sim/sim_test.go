@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 // seedsOf returns the number of seeds to run per scenario: $SEEDS if it is set, otherwise few.
@@ -98,7 +99,8 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 			core, err := demux.New(o)
 			return &faulty{Core: core, property: property, inCluster: o.MaxHeld != 4096}, err
 		}))
-		res, err := r.Run(8190, sim.Config{Spec: sim.Spec{Scenario: "calm"}, CloneEvery: 40})
+		s := sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability} // No selection turns these checks off.
+		res, err := r.Run(8190, sim.Config{Spec: s, CloneEvery: 40})
 		require.NoError(t, err)
 		require.Equal(t, property, res.Property, "%q", res.Evidence)
 		require.Equal(t, verdict, res.Verdict)

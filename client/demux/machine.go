@@ -77,8 +77,8 @@ func (m *Machine) Reset(o Options) {
 // Step handles one input and returns the effects to perform, which are valid until the next Step. It ignores inputs
 // that the current state does not allow.
 //
-// Step panics if the I/O loop violates its contract with an unknown input kind, a key, token, wait or
-// lease that is out of range, or a new OpID that is zero or still in use.
+// Step panics if the I/O loop violates its contract with an unknown input kind, a key, token, wait or lease that is
+// out of range, or a new OpID that is zero or still in use.
 func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.effects = m.effects[:0]
 	m.advance(now)

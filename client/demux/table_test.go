@@ -75,8 +75,12 @@ func TestEarliestAgainstScan(t *testing.T) {
 	}
 }
 
+// The order does not depend on slots, or states with equal encodings would behave differently.
 func TestTimerTieBreak(t *testing.T) {
 	var p pending
+	first, second := p.add(acquires, "k", 8), p.add(acquires, "k", 9)
+	p.drop(first)
+	p.drop(second) // The slots are reused in reverse.
 	a := p.add(acquires, "k", 1)
 	b := p.add(acquires, "k", 2)
 	c := p.add(releases, "k", 3)
@@ -103,6 +107,7 @@ func TestRequeueRestoresArrival(t *testing.T) {
 	p.drop(slots[1])
 	p.putBack(slots[2])
 	p.putBack(slots[0])
+	require.Zero(t, p.reqs.at(slots[0]).gen, "the state must not depend on which connection failed to send it")
 	p.requeue()
 	var order []int32
 	for s := p.queue.head(acquires); s != 0; s = p.queue.next(s) {

@@ -135,11 +135,13 @@ func TestHeldGrant(t *testing.T) {
 	}{
 		{"granted k, token 50, owner 1", 1},
 		{"granted k, token 50, owner 4", 0},
-		{"granted h, token 20, owner 1", 0}, // held
-		{"granted k, token 20, owner 1", 1}, // that token, but another key
-		{"granted r, token 30, owner 1", 0}, // being released
-		{"granted k, token 30, owner 1", 0}, // likewise, whatever the key
-		{"granted k, token 10, owner 1", 0}, // at the high-water mark
+		{"granted k, token 50, owner 4294967297", 0}, // only its low bits are those of an owner of this client
+		{"granted h, token 20, owner 1", 0},          // held
+		{"granted hh, token 20, owner 1", 1},         // that token, but a key that begins and ends alike
+		{"granted k, token 20, owner 1", 1},          // that token, but another key
+		{"granted r, token 30, owner 1", 0},          // being released
+		{"granted k, token 30, owner 1", 0},          // likewise, whatever the key
+		{"granted k, token 10, owner 1", 0},          // at the high-water mark
 		{"timed-out k, owner 1", 0},
 	} {
 		h := newHarness(t, Options{MaxHeld: 1})
