@@ -39,6 +39,10 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	for seed := range uint64(40) {
 		sample(swarm, seed)
 	}
+	firstCall, _ := scenario.Find("first-call") // has silent nodes, which are rare in the swarm
+	for seed := range uint64(10) {
+		sample(firstCall, seed)
+	}
 	sampleCloseGrace(c, audit)
 
 	for _, problem := range audit.Problems() {
