@@ -37,7 +37,7 @@ type target struct {
 var targets = []target{
 	{dir: "client/demux", client: spec.Core, excluded: []string{
 		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
-		"New", "copyFrom", "live", "countMatched", "mustBeValid", "mustBeNew",
+		"New", "copyFrom", "live",
 	}},
 	{dir: "client", prefix: "client/", client: wasm.Full},
 }
@@ -49,9 +49,10 @@ func (m module) generate(pattern string) (all []*mutant, err error) {
 		if err != nil {
 			return nil, err
 		}
+		skipped := instrumentationOf(sources)
 		for _, s := range sources {
 			if !slices.Contains(t.excluded, path.Base(s.path)) {
-				all = append(all, t.mutate(s, pattern)...)
+				all = append(all, t.mutate(s, pattern, skipped)...)
 			}
 		}
 	}
@@ -59,11 +60,11 @@ func (m module) generate(pattern string) (all []*mutant, err error) {
 }
 
 // mutate returns the mutants of those functions in s whose names match pattern.
-func (t target) mutate(s *source, pattern string) (all []*mutant) {
+func (t target) mutate(s *source, pattern string, skipped instrumentation) (all []*mutant) {
 	for _, f := range s.funcs {
 		ok, _ := path.Match(pattern, t.prefix+f.name())
-		if ok && f.canForward() && !slices.Contains(t.excluded, f.decl.Name.Name) {
-			all = append(all, s.mutate(f)...)
+		if name := f.decl.Name.Name; ok && f.canForward() && !skipped[name] && !slices.Contains(t.excluded, name) {
+			all = append(all, s.mutate(f, skipped)...)
 		}
 	}
 
@@ -79,12 +80,13 @@ func (t target) mutate(s *source, pattern string) (all []*mutant) {
 type mutator struct {
 	source   *source
 	function *function
+	skipped  instrumentation
 	all      []*mutant
 	seen     map[string]int // occurrences of each name, for numbering duplicates
 }
 
-func (s *source) mutate(f *function) []*mutant {
-	m := &mutator{source: s, function: f, seen: map[string]int{}}
+func (s *source) mutate(f *function, skipped instrumentation) []*mutant {
+	m := &mutator{source: s, function: f, skipped: skipped, seen: map[string]int{}}
 	ast.Inspect(f.decl.Body, m.visit)
 	return m.all
 }
@@ -138,7 +140,7 @@ func abbreviate(text string) string {
 func (m *mutator) visit(n ast.Node) bool {
 	switch n := n.(type) {
 	case ast.Stmt:
-		if isInstrumentation(n) {
+		if m.skipped.covers(n) {
 			return false
 		}
 		m.statement(n)
@@ -193,8 +195,47 @@ func (m *mutator) statement(s ast.Stmt) {
 	}
 }
 
-// isInstrumentation reports whether s only hits coverage probes, asserts or panics.
-func isInstrumentation(s ast.Stmt) bool {
+// instrumentation is the set of the names of those functions that only hit coverage probes or panic.
+type instrumentation map[string]bool
+
+// instrumentationOf finds the instrumentation of a package by what its functions do, so that they can have any name.
+func instrumentationOf(sources []*source) instrumentation {
+	set := instrumentation{"Hit": true, "panic": true}
+	for size := 0; size < len(set); {
+		size = len(set)
+		for _, s := range sources {
+			for _, f := range s.funcs {
+				if set.isAllOf(f.decl) {
+					set[f.decl.Name.Name] = true
+				}
+			}
+		}
+	}
+	return set
+}
+
+// isAllOf reports whether f calls instrumentation, and otherwise only decides whether to.
+func (set instrumentation) isAllOf(f *ast.FuncDecl) bool {
+	calls := false
+	for n := range ast.Preorder(f.Body) {
+		switch n := n.(type) {
+		case *ast.ExprStmt:
+			if calls = set.covers(n); !calls {
+				return false
+			}
+		case *ast.AssignStmt:
+			if _, variable := n.Lhs[0].(*ast.Ident); !variable {
+				return false
+			}
+		case *ast.IncDecStmt, *ast.GoStmt, *ast.DeferStmt, *ast.SendStmt:
+			return false
+		}
+	}
+	return calls && f.Type.Results == nil
+}
+
+// covers reports whether s does nothing but call instrumentation.
+func (set instrumentation) covers(s ast.Stmt) bool {
 	switch s := s.(type) {
 	case *ast.ExprStmt:
 		call, ok := s.X.(*ast.CallExpr)
@@ -202,13 +243,11 @@ func isInstrumentation(s ast.Stmt) bool {
 			return false
 		}
 		name := types.ExprString(call.Fun)
-		name = name[strings.LastIndex(name, ".")+1:]
-		return strings.EqualFold(name, "hit") || strings.HasPrefix(name, "count") ||
-			strings.HasPrefix(name, "mustBe") || name == "panic"
+		return set[name[strings.LastIndex(name, ".")+1:]]
 	case *ast.BlockStmt:
-		return !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !isInstrumentation(s) })
+		return !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !set.covers(s) })
 	case *ast.IfStmt:
-		return isInstrumentation(s.Body) && (s.Else == nil || isInstrumentation(s.Else))
+		return set.covers(s.Body) && (s.Else == nil || set.covers(s.Else))
 	}
 	return false
 }

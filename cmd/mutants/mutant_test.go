@@ -16,7 +16,7 @@ const sample = `package p
 const limit = 3
 
 func (m *M) less(a, b int, more ...string) bool {
-	m.probes.Hit(1)
+	m.note(a)
 	if a < b {
 		m.n = a
 	}
@@ -24,6 +24,12 @@ func (m *M) less(a, b int, more ...string) bool {
 }
 
 func unnamed(int) {}
+
+func (m *M) note(a int) {
+	if a > 0 {
+		m.probes.Hit(1)
+	}
+}
 `
 
 func parseSample(t *testing.T) *source {
@@ -35,7 +41,7 @@ func parseSample(t *testing.T) *source {
 func TestGeneric(t *testing.T) {
 	s := parseSample(t)
 	var names []string
-	for _, m := range s.mutate(s.funcs[0]) {
+	for _, m := range s.mutate(s.funcs[0], instrumentationOf([]*source{s})) {
 		names = append(names, m.name)
 	}
 	require.Equal(t, []string{
