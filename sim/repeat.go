@@ -93,6 +93,8 @@ type baseline struct {
 	config Config // without callbacks
 	draws  []choice.Draw
 	events []trace.Event
+
+	firstDeadlines deadlines
 }
 
 // runRepeatedly implements [Config.Repeat].
@@ -147,6 +149,7 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	}
 	b.result, err = r.Run(seed, c)
 	b.draws = recorder.Draws
+	b.firstDeadlines = r.firstDeadlines
 	return b, err
 }
 
@@ -158,6 +161,7 @@ func isCompared(e *trace.Event) bool { return e.Kind <= trace.RunEnded }
 type difference struct {
 	results [2]Result
 	events  [2]*trace.Event // nil for a run that has ended by then
+	atStart bool            // a client has started with another deadline
 }
 
 // compare repeats the run of b on r. It returns nil if nothing changes.
@@ -184,6 +188,7 @@ func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
 	}
 
 	d.results = [2]Result{b.result, second}
+	d.atStart = r.firstDeadlines != b.firstDeadlines
 	if len(rest) > 0 {
 		d.events[0] = &rest[0]
 	}
@@ -193,11 +198,11 @@ func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
 // blamesClient reports whether the client was the first to deviate. Up to then it had the same inputs in both runs.
 func (d *difference) blamesClient() bool {
 	for i, e := range d.events {
-		if e == nil && d.results[i].ClientAtFault() || e != nil && slices.Contains(clientOutputs, e.Kind) {
+		if e == nil && d.results[i].clientAtFault() || e != nil && slices.Contains(clientOutputs, e.Kind) {
 			return true
 		}
 	}
-	return false
+	return d.atStart
 }
 
 // clientOutputs are the kinds of events that the effects and the deadline of a client determine.

@@ -66,8 +66,8 @@ func (r *Result) SameRun(other *Result) bool {
 		(r.Driver != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
 }
 
-// ClientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
-func (r *Result) ClientAtFault() bool {
+// clientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
+func (r *Result) clientAtFault() bool {
 	return slices.Contains([]string{
 		adapter.PropertySlotLeak, adapter.PropertyPanic, adapter.PropertyHang, adapter.PropertyContract,
 		adapter.PropertyDeterminism,

@@ -46,7 +46,12 @@ type Runner struct {
 	source    choice.Seeded
 	probes    probe.Counts // hits of the current run
 	allProbes probe.Counts // hits of the finished runs since TakeProbes
+
+	firstDeadlines deadlines // of the latest run
 }
+
+// deadlines has the deadline of each client. Those that clients start with are their only output without an event.
+type deadlines = [trace.MaxClients]trace.Time
 
 // NewRunner returns a Runner for the clients of a. If a is nil, it runs this module's client core.
 func NewRunner(a *adapter.Adapter) *Runner {
@@ -197,6 +202,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SetWatch(r.Watch)
 	r.cluster.KeepReads(c.keepReads)
 	r.cluster.Reset(p, c.Source)
+	r.firstDeadlines = r.cluster.Deadlines()
 
 	var failures []*trace.Failure // those that are not known
 	seen := 0                     // the number of all failures

@@ -80,8 +80,10 @@ func (s *Session) repeat(first *sim.Result) sim.Result {
 
 // unrepeatable returns the failure for two runs of a seed whose difference no repetition has shown again.
 func unrepeatable(first, second sim.Result) sim.Result {
+	// Clients that are used again can carry over a fault from any earlier seed. If the simulator did that, it would
+	// also show in runs that pass.
 	verdict, id := sim.InternalError, property.Nondeterminism
-	if first.ClientAtFault() || second.ClientAtFault() || first.Driver != "" {
+	if first.Verdict == sim.Violation || second.Verdict == sim.Violation || first.Driver != "" {
 		verdict, id = sim.Violation, adapter.PropertyDeterminism
 	}
 	setFailure(&first, verdict, id,

@@ -20,12 +20,21 @@ type unruly struct {
 	demux.Core
 	bug        string
 	struck     bool
+	stale      bool // it has a timer from an earlier simulation
 	kept, read []byte
 }
 
 func (u *unruly) Reset(o demux.Options) {
 	u.Core.Reset(o)
 	u.struck = u.bug == "Reset"
+	u.stale = u.bug == "incomplete Reset"
+}
+
+func (u *unruly) Deadline() demux.Time {
+	if u.stale {
+		return 0
+	}
+	return u.Core.Deadline()
 }
 
 func (u *unruly) CopyFrom(src demux.Core) {
@@ -34,6 +43,7 @@ func (u *unruly) CopyFrom(src demux.Core) {
 }
 
 func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	u.stale = false
 	switch u.bug {
 	case "keeps Input.Data":
 		u.struck = u.struck || !bytes.Equal(u.kept, u.read)
@@ -48,7 +58,7 @@ func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
 }
 
 func TestClientIsBlamed(t *testing.T) {
-	for _, bug := range []string{"Reset", "CopyFrom", "keeps Input.Data", "overwrites Input.Data"} {
+	for _, bug := range []string{"Reset", "incomplete Reset", "CopyFrom", "keeps Input.Data", "overwrites Input.Data"} {
 		t.Run(bug, func(t *testing.T) {
 			a := core.New(func(o demux.Options) (demux.Core, error) {
 				m, err := demux.New(o)
@@ -103,4 +113,14 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, once, repeated)
 	}
+}
+
+// A client that is used again may fail because of any earlier seed, which no repetition has to hit.
+func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
+	s := sweep.NewSession(nil)
+	res, err := s.Run(1, sim.Config{})
+	require.NoError(t, err)
+	res.Verdict, res.Property = sim.Violation, "recovers"
+	res = s.CheckDeterminism(res)
+	require.Equal(t, "violation client-determinism: only within the sweep", res.Signature())
 }

@@ -226,6 +226,14 @@ func (c *Cluster) SkipInvariants(skip invariant.Set) { c.env.log.skip = skip }
 // Client returns the client with the given index.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }
 
+// Deadlines returns the time for which each client has last asked to be woken, on its own clock.
+func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
+	for i := range c.clients.all {
+		all[i] = c.clients.all[i].wake
+	}
+	return all
+}
+
 // Close releases the resources of the clients. A later Reset creates new ones.
 func (c *Cluster) Close() error {
 	var errs []error
