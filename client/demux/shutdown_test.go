@@ -134,3 +134,12 @@ func TestShutDownReleasesLateGrant(t *testing.T) {
 	h.wroteAll(1)
 	h.want("close 1 shut-down")
 }
+
+// Even the last chance of the lane does not justify writing after half a frame.
+func TestShutDownStopsAfterShortWrite(t *testing.T) {
+	h := fillLane(t)
+	h.shutDown(9)
+	h.wrote(h.m.gen, 1)
+	h.want("close 12 torn")
+	h.wantIdle()
+}

@@ -63,6 +63,13 @@ func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
 
 // compile writes an overlay with the given file contents, keyed by path, and builds the worker.
 func (p *program) compile(ctx context.Context, files map[string]string) error {
+	// The worker does not import every package that has mutants, so it alone would not show that they compile.
+	const worker = "./" + packageDir + "/internal/worker"
+	packages := []string{"-o", os.DevNull, worker}
+	for name := range files {
+		packages = append(packages, "./"+path.Dir(name))
+	}
+
 	files = maps.Clone(files)
 	files["cmd/ticketsim/mutant_guest.go"] = fmt.Sprintf(guestLoader, p.path)
 	replace := map[string]string{}
@@ -77,7 +84,10 @@ func (p *program) compile(ctx context.Context, files map[string]string) error {
 	if err := os.WriteFile(p.overlay(), overlay, 0o600); err != nil {
 		return err
 	}
-	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/internal/worker")
+	if err := p.goBuild(ctx, "build", packages...); err != nil {
+		return err
+	}
+	return p.goBuild(ctx, "build", "-o", p.worker(), worker)
 }
 
 // guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it

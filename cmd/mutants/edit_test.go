@@ -36,14 +36,14 @@ func TestEdits(t *testing.T) {
 // An edit depends on nothing but the name of its declaration and the tokens that it quotes.
 func TestEditSurvivesRefactoring(t *testing.T) {
 	refactored := strings.NewReplacer(
-		"Hit", "Count",
+		"note", "count",
 		"if a < b {\n\t\tm.n = a", "if a <\n\t\tb { // why\n\t\tm.n = a",
 		"const limit = 3", "func other(a, b int) {\n\tif a < b {\n\t\tm.n = a\n\t}\n}",
 	).Replace(sample)
 	const edit = "@ p M.less\n- if a < b {\n-     m.n = a\n+ if a > b {\n"
 	files, err := moduleOf(t, "moved.go", refactored).applyEdits(edit)
 	require.NoError(t, err)
-	require.Contains(t, files["p/moved.go"], "m.probes.Count(1)\n\tif a > b {\n\t}\n")
+	require.Contains(t, files["p/moved.go"], "m.count(1)\n\tif a > b {\n\t}\n")
 }
 
 func TestEditErrors(t *testing.T) {
@@ -54,7 +54,7 @@ func TestEditErrors(t *testing.T) {
 		"@ q M.less\n- a\n":                  "q M.less: open ",
 		"@ p M.more\n- a\n":                  "p M.more: there is no such declaration",
 		"@ p M.less\n- a\n":                  `p M.less: "a" occurs 3 times`,
-		"@ p M.less\n- m.probe\n":            `"m.probe" occurs 0 times`,
+		"@ p M.less\n- m.not\n":              `"m.not" occurs 0 times`,
 		"@ p M.less\n+ return\n":             `"nothing" occurs 0 times`,
 		"@ p limit\n- 3\n@ p limit\n- = 3\n": "two edits of p/p.go overlap",
 	} {

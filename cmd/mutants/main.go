@@ -45,7 +45,8 @@
 //
 // A label follows from the text of the protocol, never from what the checks detect. It is the first that applies:
 //
-//   - other (the default): the bug is not about pairing replies with requests, but in a codec, the API or the tool
+//   - other (the default): the bug is not about pairing replies with requests, but in a codec, the API, the I/O loop or
+//     the tool
 //   - rule ID: it breaks that basic rule, which binds every client
 //   - guarantee ID: it breaks that invariant, or a limit that the client declares in its traits
 //   - policy: it changes only details that another client may decide differently

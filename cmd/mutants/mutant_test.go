@@ -16,7 +16,7 @@ const sample = `package p
 const limit = 3
 
 func (m *M) less(a, b int, more ...string) bool {
-	m.note(a)
+	m.note(1)
 	if a < b {
 		m.n = a
 	}
