@@ -27,6 +27,7 @@ func TestLeaksDetectsCorruption(t *testing.T) {
 	require.Zero(t, new(Machine).Leaks())
 	for name, corrupt := range map[string]func(m *Machine){
 		"requests":          func(m *Machine) { m.pending.reqs.free = nil },
+		"no timer":          func(m *Machine) { m.pending.disarm(m.pending.all.head(acquires)) },
 		"callers":           func(m *Machine) { m.pending.calls.add(call{}) },
 		"grants":            func(m *Machine) { m.held.grants.add(grant{}) },
 		"request index":     func(m *Machine) { m.pending.byID.n++ },

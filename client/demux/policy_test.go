@@ -134,3 +134,17 @@ func TestShutDownWinsTieWithDialTimeout(t *testing.T) {
 	h.shutDown(9)
 	require.Contains(t, h.got, "close 1 shut-down")
 }
+
+// Any reply frees the slot of a waiter whose caller has left.
+func TestKeptWaiterEndsWithItsReply(t *testing.T) {
+	for _, reply := range []string{"busy k, owner 2", "timed-out k, owner 2", "granted k, token 7, owner 2"} {
+		h := newHarness(t, Options{})
+		h.connect()
+		h.acquireWithin(1, "k", 1000, time.Millisecond)
+		h.wroteAll(1)
+		h.advance(time.Millisecond)
+		require.Equal(t, 1, h.m.Sizes().Acquires)
+		h.recv(1, reply)
+		require.Zero(t, h.m.Sizes().Acquires, reply)
+	}
+}

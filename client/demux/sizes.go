@@ -18,8 +18,8 @@ func (m *Machine) Sizes() Sizes {
 	}
 }
 
-// Leaks checks m's internal consistency. It counts entries that are missing from a related table or exceed a limit in
-// Options. Any result other than 0 is a bug.
+// Leaks checks m's internal consistency. It counts entries that are missing from a related table, exceed a limit in
+// Options, or could stay for ever. Any result other than 0 is a bug.
 func (m *Machine) Leaks() int {
 	p := &m.pending
 	h := &m.held
@@ -34,14 +34,18 @@ func (m *Machine) Leaks() int {
 		}
 	}
 
-	ops := n.Releases
+	ops, endless := n.Releases, 0
 	for i := range p.reqs.slots {
-		if p.reqs.slots[i].op != 0 {
+		r := &p.reqs.slots[i]
+		if r.op != 0 {
 			ops++
+		}
+		if r.seq != 0 && r.timer == 0 && r.stage != writing { // Neither a timer nor the end of a write will free it.
+			endless++
 		}
 	}
 
-	leaks := max(0, n.Acquires-o.MaxAcquires, n.Releases-heldSlots-o.MaxReleases, n.Lane-o.MaxLane,
+	leaks := endless + max(0, n.Acquires-o.MaxAcquires, n.Releases-heldSlots-o.MaxReleases, n.Lane-o.MaxLane,
 		n.Held+heldSlots-o.MaxHeld)
 	for _, pair := range [...][2]int{
 		{p.reqs.len(), requests}, {p.byID.n, requests}, {p.byOp.n, ops},
