@@ -71,12 +71,15 @@ func (r *Runner) Close() error {
 }
 
 // Spec returns what r runs when it is given s: the canonical form of s, with the client of r. It returns an error if s
-// is invalid, or names an unknown scenario or another client.
+// is invalid, or names an unknown scenario or another client, or if the adapter is incomplete.
 func (r *Runner) Spec(s Spec) (Spec, error) {
 	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
 	s, err := s.Canonical()
 	if err != nil {
 		return s, err
+	}
+	if r.adapter.New == nil || r.adapter.Traits == nil {
+		return s, errors.New("an Adapter needs both New and Traits")
 	}
 	if _, ok := scenario.Find(s.Scenario); !ok && s.Scenario != spec.Mix {
 		return s, fmt.Errorf("there is no scenario %q", s.Scenario)

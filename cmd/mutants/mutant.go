@@ -106,6 +106,9 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 		}
 		all = append(all, m.parseMutant(name, string(text), m.applyPatch))
 	}
+	if all == nil {
+		return nil, fmt.Errorf("--dir: %s has no file *.patch", dir)
+	}
 	return all, nil
 }
 

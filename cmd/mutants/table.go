@@ -168,7 +168,10 @@ func (r result) describe() string {
 	case notRun:
 		return "ERROR: " + r.problem.Error()
 	case survived:
-		return "SURVIVED, although it breaks " + cmp.Or(r.invariant, r.rules, "the client")
+		if breaks := cmp.Or(r.invariant, r.rules); breaks != "" {
+			return "SURVIVED, although it breaks " + breaks
+		}
+		return "SURVIVED"
 	case knownSurvivor:
 		return "nothing; survivors.txt says why"
 	case killedByTest:

@@ -45,6 +45,15 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		os.Exit(0)
 	case "fatal":
 		new(sync.Mutex).Unlock()
+	case "goexit":
+		runtime.Goexit()
+	case "goroutine":
+		go panic("in the background")
+	case "read":
+		r, w, _ := os.Pipe()
+		defer w.Close()
+		r.Fd() // makes the read a system call that blocks
+		r.Read(make([]byte, 1))
 	case "block":
 		select {}
 	case "loop":

@@ -34,9 +34,10 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 // which the probability rises most.
 //
 // The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
-// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed].
+// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed] or not
+// deterministic.
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Estimate) {
-	if IsCrash(f.Property) {
+	if IsCrash(f.Property) || property.NeedsRepeat(f.Property) {
 		return nil
 	}
 	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))

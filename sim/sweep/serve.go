@@ -63,6 +63,7 @@ func readJobs(jobs chan<- job) {
 // cross is the [sim.Runner.Watch] of all runs.
 func (s *server) cross(entering bool) {
 	if s.traced {
+		yield()
 		s.send(message{Crossing: &crossing{InClient: entering}}, true)
 	}
 	if entering {
@@ -87,7 +88,14 @@ func (s *server) handle(j job) (r reply) {
 		runner.Watch = s.cross
 		r.Fingerprint = fingerprint(runner)
 	}
+	yield()
 	return r
+}
+
+// yield runs the goroutines that a client may have started, so that one that crashes does so while the blame is clear.
+func yield() {
+	runtime.Gosched()
+	runtime.Gosched() // For fairness, the scheduler now and then resumes the caller first.
 }
 
 // config returns the Config of j, with a source and callbacks that send what they see to the parent.

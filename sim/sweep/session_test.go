@@ -142,4 +142,6 @@ func TestInvalidConfigIsAnError(t *testing.T) {
 		_, err := sweep.NewSession(nil).Run(1, sim.Config{Spec: s})
 		require.Error(t, err, "%+v", s)
 	}
+	_, err := sweep.NewSession(&adapter.Adapter{New: core.Default.New}).Run(1, sim.Config{})
+	require.ErrorContains(t, err, "Traits")
 }

@@ -81,7 +81,10 @@ func (w *watchdog) enforceLimits() {
 			spent += used
 			exceeded = exceeded || spent > simulatorCPU
 		default:
-			if blockedState.MatchString(w.stack()) { // A deadlock uses no CPU time.
+			if stack := w.stack(); stack == "" {
+				fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
+				os.Exit(2)
+			} else if blockedState.MatchString(stack) { // A deadlock uses no CPU time.
 				used = pollInterval
 			}
 			spent += used
@@ -94,9 +97,9 @@ func (w *watchdog) enforceLimits() {
 	}
 }
 
-var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait)`)
+var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait|syscall)`)
 
-// stack returns the stack of the goroutine that runs the jobs.
+// stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
 func (w *watchdog) stack() string {
 	all := make([]byte, tail.Size)
 	for s := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {

@@ -19,7 +19,7 @@ type Frame struct{ Function, File, Line string }
 var frame = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*):(\d+)`)
 
 // Top returns up to four of the innermost distinct frames of the first goroutine in dump. It leaves out those of the Go
-// runtime and, if the goroutine is panicking, those that handle the panic.
+// runtime and its system calls and, if the goroutine is panicking, those that handle the panic.
 func Top(dump string) (frames []Frame) {
 	_, dump, _ = strings.Cut("\n"+dump, "\ngoroutine ")
 	dump, _, _ = strings.Cut(dump, "\n\n")
@@ -36,7 +36,7 @@ func Top(dump string) (frames []Frame) {
 	return frames
 }
 
-var inRuntime = regexp.MustCompile(`^(panic$|runtime\.|internal/)`)
+var inRuntime = regexp.MustCompile(`^(panic$|runtime\.|internal/|syscall\.|os\.)`)
 
 // OfPanic returns the [Top] of the panic that the calling goroutine is recovering from. There is at least one frame.
 func OfPanic() []Frame { return Top(string(debug.Stack())) }
