@@ -14,7 +14,13 @@ import (
 	"ticketing/sim/sweep"
 )
 
-func recurse(depth int) int { return recurse(depth+1) + 1 }
+// recurse overflows the stack.
+func recurse(depth int) int {
+	if depth < 0 {
+		panic("no stack is that large")
+	}
+	return recurse(depth+1) + 1
+}
 
 // A stranger is a client from outside this module's client packages. Its method of the given name misbehaves.
 type stranger struct {
