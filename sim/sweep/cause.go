@@ -67,16 +67,9 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Es
 	}
 }
 
-// repeatedBranchRuns bounds the continuations of a run that needs [sim.Config.Repeat], which makes each expensive.
-const repeatedBranchRuns = 4
-
 // estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
 func (s *Session) estimate(f *replay.File, step int64) Estimate {
 	e := Estimate{Step: step, Runs: s.branchRuns()}
-	repeat := property.NeedsRepeat(f.Property)
-	if repeat {
-		e.Runs = min(e.Runs, repeatedBranchRuns)
-	}
 	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
 	if step > 0 {
 		partial, res, _ := f.Replay(s, sim.Config{StepsMax: step})
@@ -87,7 +80,7 @@ func (s *Session) estimate(f *replay.File, step int64) Estimate {
 	var src choice.Branch
 	for i := range uint64(e.Runs) {
 		src.Reset(prefix, uint64(step)<<32|i)
-		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, Repeat: repeat})
+		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true})
 		if err == nil && f.Expects(res) {
 			e.Failures++
 		}
