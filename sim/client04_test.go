@@ -12,7 +12,7 @@ import (
 // The timers of a client04.
 const (
 	pause04    = 100 * trace.Millisecond // before a dial, and before a call is sent again
-	patience04 = 2 * trace.Second        // for a dial, a write, or a reply that is due
+	patience04 = 2 * trace.Second        // for a dial, and for a call beyond its wait
 )
 
 // A client04 is a small client for wire 0.4. It keeps a connection to every node, and tries the nodes in turn.
@@ -47,7 +47,7 @@ type call04 struct {
 func adapter04(bug string) *adapter.Adapter {
 	traits := trace.Traits{
 		Wire: trace.Wire04, EveryNode: true, Cancel: true,
-		Overrun: patience04, Patience: patience04, BackoffMax: pause04,
+		DialTimeout: patience04, ReplyTimeout: patience04, BackoffMax: pause04, DialEvery: pause04,
 	}
 	return &adapter.Adapter{
 		Name:   "client04",
@@ -75,7 +75,7 @@ func (c *client04) Deadline() trace.Time {
 }
 
 func (c *client04) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
-	c.now, c.effects = now, nil
+	c.now, c.effects = max(c.now, now), nil
 	switch i := slices.IndexFunc(c.links, func(l link04) bool { return l.conn == in.Conn }); {
 	case in.Kind == adapter.Acquire:
 		c.call(in, wire.Message{Op: wire.OpAcquire, Wait: uint16(in.Wait / 1000), Lease: uint16(in.Lease / 1000)})
@@ -93,7 +93,7 @@ func (c *client04) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, er
 	case in.Kind == adapter.Wrote:
 		c.links[i].writing = 0
 	}
-	c.giveUp(func(k *call04) bool { return k.deadline <= now })
+	c.giveUp(func(k *call04) bool { return k.deadline <= c.now })
 	c.connect()
 	c.send()
 	return c.effects, nil
@@ -102,7 +102,7 @@ func (c *client04) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, er
 func (c *client04) call(in *adapter.Input, m wire.Message) {
 	m.Key = []byte(in.Key)
 	deadline := c.now + trace.Time(m.Wait)*trace.Second + patience04
-	c.calls = append(c.calls, &call04{op: in.Op, request: m, deadline: deadline})
+	c.calls = append(c.calls, &call04{op: in.Op, request: m, sendAt: c.now, deadline: deadline})
 }
 
 func (c *client04) finish(k *call04, outcome trace.Outcome, token uint64) {

@@ -39,7 +39,7 @@ var changes = []change{
 	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, true},
 	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), true, false},
 	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true, true},
-	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, false, true},
+	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true, true},
 	{"granted instead of timed out", demux.TimedOut, inventing(3), true, true},
 	{"granted instead of busy", demux.Busy, inventing(3), true, true},
 	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), true, false},

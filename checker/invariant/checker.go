@@ -16,15 +16,13 @@ type Checker struct {
 
 // run is the state that the trackers of all clients share.
 type run struct {
-	config   Config       `state:"config"`
-	driftPPM trace.Time   `state:"config"`  // by how much a span on a client's clock can differ from simulated time
-	event    *trace.Event `state:"scratch"` // the event being observed
+	config   Config        `state:"config"`
+	traits   *trace.Traits `state:"own"`     // those in config
+	event    *trace.Event  `state:"scratch"` // the event being observed
 	server   serverMonitor
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
-	score    Score            `state:"report" only:"Exercised Unobservable Partial"`
+	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt"`
 
-	faulty    bool // a fault has occurred
-	forgery   bool // a node has forged a reply
 	firstCall bool // the outcome that Config.FirstCall is about is still to come
 }
 
@@ -39,22 +37,21 @@ func New() *Checker {
 
 // Reset prepares the checker for a new trace.
 func (c *Checker) Reset(config Config) {
-	slowest := million - config.ClientDriftPPM
 	c.run = run{
 		config:    config,
-		driftPPM:  trace.Time((config.ClientDriftPPM*million + slowest - 1) / slowest),
+		traits:    &c.run.config.Traits,
 		server:    c.run.server,
 		firstCall: config.FirstCall && config.Traits.ChecksLeader,
 	}
 	c.run.server.reset(config)
 	if !config.Traits.Cancel {
-		c.run.score.Unobservable = only(rule.Cancel)
+		c.run.score.Unobservable |= only(rule.Cancel)
 	}
-	if config.Traits.EveryNode {
-		c.run.score.Partial = only(rule.Moved) | only(rule.Notice)
+	if !config.Traits.Shutdown {
+		c.run.score.Unobservable |= only(rule.Closes)
 	}
 	for i := range config.Clients {
-		c.clients[i].copyFrom(&client{})
+		c.clients[i].copyFrom(&client{clock: newClock()})
 	}
 }
 
@@ -84,33 +81,23 @@ func (c *Checker) Observe(e *trace.Event) {
 }
 
 func (c *Checker) observeEnvironment(e *trace.Event) {
-	r := &c.run
 	switch e.Kind {
 	case trace.LockGranted:
 		if e.Owner.Client == trace.None {
 			break
 		}
-		if a := c.clients[e.Owner.Client].attempt(e.Owner.N); a != nil {
-			a.token = e.Token
+		if owner := c.clients[e.Owner.Client].owner(e.Owner.N); owner != nil {
+			owner.token = e.Token
 		}
 	case trace.ReplyForged:
-		r.faulty = true
-		r.forgery = true
-	case trace.FaultInjected, trace.NodeCrashed, trace.NodeSteppedDown:
-		r.faulty = true
-	case trace.LeaderChanged:
-		r.faulty = r.faulty || e.Step > 0
-	case trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped:
-		r.faulty = true
+		c.clients[e.Client].recordForgery(e)
+	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
 		if e.Client != trace.None {
 			c.clients[e.Client].observe(e)
 		}
-	case trace.ClientStopped:
-		c.clients[e.Client].observe(e)
 	case trace.RunEnded:
-		for i := range r.config.Clients {
-			c.clients[i].checkDuties(trace.Never)
-			c.clients[i].checkAllReturned()
+		for i := range c.run.config.Clients {
+			c.clients[i].runEnded()
 		}
 	}
 }
@@ -131,6 +118,7 @@ func (c *Checker) CopyFrom(src *Checker) {
 	server := c.run.server
 	server.copyFrom(&src.run.server)
 	c.run = src.run
+	c.run.traits = &c.run.config.Traits
 	c.run.server = server
 	for i := range c.run.config.Clients {
 		c.clients[i].copyFrom(&src.clients[i])
@@ -139,9 +127,9 @@ func (c *Checker) CopyFrom(src *Checker) {
 
 // AppendState appends a canonical encoding of the state, with times relative to now.
 //
-// Of a client it encodes the open calls, requests, connections and duties with their time limits, the leader hint, and
-// the grants that are held or owed. It omits what is settled and the fields that are marked lossy, so that a model
-// checker merges states that differ only in their past. Demands that depend on those are checked along one path to
+// Of a client it encodes the open calls, requests, connections and obligations with their time limits, the leader hint,
+// and the grants that are held or must be released. It omits what is settled and the fields that are marked lossy, so
+// that a model checker merges states that differ only in their past. Checks that depend on those run along one path to
 // each state, which can miss a violation but cannot invent one.
 func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {
 	dst = c.run.server.appendState(now, dst)
@@ -150,31 +138,4 @@ func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {
 		dst = c.clients[i].appendState(dst)
 	}
 	return dst
-}
-
-// exercise notes that the client is in a situation in which it can break an invariant.
-func (r *run) exercise(i rule.Invariant) { r.score.Exercised |= only(i) }
-
-// report records a violation of an invariant, unless an earlier one has the same ID.
-func (r *run) report(i rule.Invariant, e *trace.Event, earlier cause, note string) {
-	if r.config.Skip&only(i) != 0 {
-		return
-	}
-	r.exercise(i)
-	r.score.Broken |= only(i)
-	f := newFailure(e, i.String(), earlier.kind, note)
-	f.At = r.event.At
-	f.Step = r.event.Step
-	f.RelatedStep = earlier.step
-	if !slices.ContainsFunc(r.failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
-		r.failures = append(slices.Clip(r.failures), f)
-	}
-}
-
-// newFailure says that e violates a property. related is the kind of the earlier event that e contradicts, and note
-// explains the contradiction.
-func newFailure(e *trace.Event, property string, related trace.Kind, note string) *trace.Failure {
-	return &trace.Failure{
-		Property: property, At: e.At, Step: e.Step, Event: e.Clone(), Related: related, Notes: []string{note},
-	}
 }

@@ -2,69 +2,117 @@ package invariant
 
 import "ticketing/model/trace"
 
-const million = 1_000_000
+const (
+	// resolution is by how much a timer may miss its limit in either direction, because it counts whole milliseconds.
+	resolution = trace.Millisecond
+	// forever is longer than any run. Three of them can be added without an overflow.
+	forever trace.Time = 1 << 61
+)
 
-// A clock brackets the time that has passed for a client, whose own clock the trace does not show. What a client must
-// do in time is measured on the slow clock, and what it must not do too early on the fast one.
+// never is a moment that does not come.
+var never = moment{reading: 2 * forever, running: 2 * forever}
+
+// A clock measures time as one client does, so drift needs no arithmetic.
+//
+// A client is never to blame if it is woken later than it asked, be it for a late timer, a pause or a jump of its
+// clock. So what it must do in time is measured in running time, which leaves out those delays. What it must not do too
+// early is measured in readings, which include them.
 type clock struct {
-	slow   trace.Time // stands still for as long as the client is paused or its clock was set back
-	fast   trace.Time // includes every jump ahead
-	behind trace.Time // total time for which slow stands still
-	ahead  trace.Time // total of the jumps ahead
+	steps   int64      // the number of the client's current step
+	reading trace.Time // what its clock shows
+	highest trace.Time // the most that it has shown; a client may clamp its clock to that (rule clock)
+	running trace.Time // how long the client has slept by its own choice
+	wake    trace.Time // the reading at which it has asked to be woken
+
+	delay     trace.Time // the sum of the latest delays that lie within the client's slack of each other
+	delayedAt trace.Time // the running time of the last of them
 }
 
-func (c *clock) advance(now trace.Time) {
-	c.slow = max(c.slow, now-c.behind)
-	c.fast = now + c.ahead
+// newClock returns a clock for which the zero moment is long past.
+func newClock() clock { return clock{steps: 1, running: forever / 4} }
+
+// A moment is a point in a client's time.
+type moment struct {
+	steps   int64      `state:"lossy"`
+	reading trace.Time `state:"lossy"`
+	running trace.Time
 }
 
-// latest returns the highest reading that the fast clock can have had at a reading of the slow one.
-func (c *clock) latest(slow trace.Time) trace.Time { return slow + c.behind + c.ahead }
-
-// drift bounds the difference between a span on a client's clock and in simulated time.
-func (r *run) drift(span trace.Time) trace.Time { return (max(0, span)/million + 1) * r.driftPPM }
-
-// atMost returns the time on the slow clock by which the client has acted on a timer that it sets now.
-func (c *client) atMost(span trace.Time) trace.Time {
-	span += c.config.Traits.Slack
-	return c.slow + span + c.drift(span) + c.config.ClientTimerLag
+func (m moment) add(span trace.Time) moment {
+	return moment{steps: m.steps, reading: m.reading + span, running: m.running + span}
 }
 
-// soon returns the time on the slow clock by which the client has reacted to the current input.
-func (c *client) soon() trace.Time {
-	if !c.hasSlack() {
-		return c.slow
+func later(a, b moment) moment {
+	return moment{steps: max(a.steps, b.steps), reading: max(a.reading, b.reading), running: max(a.running, b.running)}
+}
+
+// advance sets the clock to a new reading, and reports whether any running time has passed.
+func (c *client) advance(reading trace.Time) bool {
+	c.reading = reading
+	passed := reading - c.highest
+	if passed <= 0 {
+		return false
 	}
-	return c.atMost(0)
-}
+	slept := min(passed, max(c.wake, c.highest)-c.highest)
+	c.highest = reading
+	c.running += slept
 
-// atLeast returns the time on the fast clock before which a timer that the client sets now does not fire.
-func (c *client) atLeast(span trace.Time) trace.Time { return c.fast + span - c.drift(span) }
-
-// patience returns the time on the fast clock before which an input that is due after wait is surely in time.
-func (c *client) patience(wait trace.Time) trace.Time {
-	return c.atLeast(wait + c.config.Traits.Patience - 2*c.config.Traits.Slack)
-}
-
-// disturbed accounts for a pause, a jump of the clock, or a timer that may be late.
-func (c *client) disturbed(e *trace.Event) {
-	lag := c.config.ClientTimerLag
-	switch {
-	case e.Kind == trace.ProcessPaused:
-		c.behind += e.Pause + lag
-	case e.Kind == trace.ClockJumped && e.Jump < 0:
-		c.behind += -e.Jump + c.drift(-e.Jump) + lag
-	case e.Kind == trace.ClockJumped:
-		c.ahead += e.Jump + c.drift(e.Jump)
-		c.behind += lag
-	case lag > 0 && c.hasSlack(): // its reaction may be a chain of timers
-		c.behind += lag
-	default:
-		return
+	// The first reading is no delay, because a clock may start anywhere.
+	if slept < passed && c.steps > 1 {
+		c.delay = c.recentDelay() + passed - slept
+		c.delayedAt = c.running
 	}
+	return slept > 0
+}
+
+func (c *client) recentDelay() trace.Time {
+	if c.running-c.delayedAt > c.traits.Slack {
+		return 0
+	}
+	return c.delay
+}
+
+// now returns the moment of an input.
+func (c *clock) now() moment { return moment{steps: c.steps, reading: c.reading, running: c.running} }
+
+// begun returns the moment of a dial or a write. A client with slack may have started its timer before the trace shows
+// anything.
+func (c *client) begun() moment {
+	m := c.now()
+	if c.exempt("timer-started-early", c.hasSlack()) {
+		m.reading -= c.traits.Slack + c.recentDelay()
+	}
+	return m
+}
+
+// at returns the moment at which the clock shows a reading, or the present if it has done so already.
+func (c *clock) at(reading trace.Time) moment {
+	return moment{reading: reading, running: c.running + max(0, reading-c.highest)}
+}
+
+// mayHavePassed reports whether a timer that was set for span after m may have fired.
+func (c *clock) mayHavePassed(m moment, span trace.Time) bool {
+	return c.highest+resolution > m.reading+span
+}
+
+// hasPassed reports whether the client has had time to act on a timer that was set for span after m.
+func (c *client) hasPassed(m moment, span trace.Time) bool {
+	return c.running > m.running+span+resolution+c.traits.Slack
+}
+
+// hasReacted reports whether the client has had time to react to an input at m: its slack, or else the rest of that
+// step.
+func (c *client) hasReacted(m moment) bool {
 	if c.hasSlack() {
-		c.excuseAll()
+		return c.hasPassed(m, 0)
 	}
+	return c.steps > m.steps
 }
+
+// hasSlack reports whether the client may lag behind its inputs, and so may handle them in another order.
+func (r *run) hasSlack() bool { return r.traits.Slack > 0 }
 
 func millis(ms uint32) trace.Time { return trace.Time(ms) * trace.Millisecond }
+
+// wholeSeconds rounds a wait or a lease up to what the wire can express, and to at least a second (rule seconds).
+func wholeSeconds(ms uint32) trace.Time { return trace.Time(max(1, (ms+999)/1000)) * trace.Second }

@@ -1,104 +1,134 @@
 package invariant
 
 import (
-	"slices"
+	"encoding/binary"
 
 	"ticketing/model/trace"
 )
 
-// appendState encodes what is pending; see [Checker.AppendState]. The calls are in the order of their IDs.
+// appendState encodes what is pending; see [Checker.AppendState].
 func (c *client) appendState(dst []byte) []byte {
 	for i := range c.calls {
 		dst = c.appendCall(dst, &c.calls[i])
 	}
 	dst = append(dst, 0)
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.owed && c.fast < o.expiry {
-			dst = appendUints(dst, o.id, uint64(o.key), uint64(o.next), uint64(o.repeats))
-			dst = appendFlags(dst, o.release, o.tried, o.overtaken)
-			dst = appendLimits(appendLimits(dst, c.slow, o.due), c.fast, o.expiry)
+		if o := &c.orphans[i]; o.required && !c.closing {
+			dst = appendUints(o.name.append(dst), uint64(o.copies), c.until(o.arrivedAt, c.laneTimeout()))
+			dst = appendFlags(dst, o.tried, o.settled, o.overtaken)
 		}
 	}
-	dst = appendUints(dst, 0, uint64(len(c.duties)))
-	for _, d := range c.duties {
-		dst = appendUints(dst, uint64(d.rule), uint64(d.action), d.subject)
-		dst = appendLimits(dst, c.slow, d.due)
+	dst = appendUints(dst, 0, uint64(len(c.obligations)))
+	for i := range c.obligations {
+		o := &c.obligations[i]
+		dst = appendUints(dst, uint64(o.rules), uint64(o.op), uint64(o.conn), c.until(o.since, c.traits.Slack))
+		dst = o.request.append(dst)
 	}
-	dst = appendFlags(dst, c.closing, slices.ContainsFunc(c.requests, func(r request) bool { return r.withdrawn }))
+	dst = appendFlags(dst, c.closing, first(c.requests, func(req *request) bool { return req.withdrawn }) != nil)
 	if c.closing {
 		return dst
 	}
-	return c.appendKnowledge(dst)
-}
 
-// appendKnowledge encodes what the client knows about connections, grants and the leader.
-func (c *client) appendKnowledge(dst []byte) []byte {
 	for i := range c.conns {
-		if n := &c.conns[i]; c.reads(n) {
-			dst = c.appendConn(dst, n)
+		if conn := &c.conns[i]; !conn.down && !conn.sawFatalFrame() {
+			dst = c.appendConn(dst, conn)
 		}
 	}
 	dst = append(dst, 0)
-	for _, g := range c.grants {
-		if g.held && !g.givenUp {
-			dst = appendUints(dst, g.id, uint64(g.key))
-			dst = appendFlags(dst, g.release, g.claimed, g.orphaned, g.written, g.released, g.notFound)
+	for i := range c.grants {
+		if e := &c.grants[i]; e.value.held && !e.value.givenUp {
+			g := &e.value
+			dst = appendFlags(e.name.append(dst), g.delivered, g.claimed, g.orphaned, g.written, g.released, g.notFound)
 		}
 	}
-	dst = appendUints(dst, 0, uint64(c.hint.frame), uint64(c.revoked.frame), uint64(c.named))
-	if c.hint != (cause{}) || c.revoked != (cause{}) {
-		dst = appendUints(dst, uint64(c.hintNode))
-	}
-	dst = appendLimits(dst, c.fast, c.refusals[:]...)
-	return appendFlags(dst, c.unseen, c.redundant, c.faulty || c.troubled, c.forgery)
+	return c.appendRoute(append(dst, 0))
 }
 
-func (c *client) appendCall(dst []byte, k *call) []byte {
-	dst = appendUints(dst, uint64(k.op), uint64(k.key), uint64(k.reply.frame))
-	dst = appendFlags(dst, k.release, k.writing, k.sent, k.cancelled)
-	dst = appendLimits(dst, c.slow, k.limit)
-	dst = appendLimits(dst, c.fast, k.patience, k.deadline, k.waitEnd)
-	dst = appendUints(dst, uint64(k.lease), uint64(k.replyRule), uint64(k.recovery), uint64(k.hasty))
-	dst = appendFlags(dst, k.sentBefore, k.lost, k.unread, k.ambiguous, k.suspect)
-	if k.release {
-		return appendUints(dst, k.id)
+func (c *client) appendCall(dst []byte, call *call) []byte {
+	dst = appendUints(dst, uint64(call.op), uint64(call.key), uint64(call.stage), uint64(call.wait), uint64(call.lease),
+		uint64(call.replyRule), uint64(call.recovery), c.until(call.deadline, 0))
+	dst = appendFlags(dst, call.release, call.sent, call.sentBefore, call.lost, call.cancelled)
+	dst = appendFlags(dst, call.shared, call.atCapacity, call.unread, call.forged, call.tainted)
+	if call.needsRequest() {
+		dst = appendUints(dst, c.until(call.start, c.queueLimit(millis(call.wait))))
 	}
-	if a := c.attempt(k.id); a != nil && (k.writing || k.sent) {
-		dst = appendFlags(appendUints(dst, a.owner, a.token), a.sent)
+
+	if call.release {
+		return appendUints(dst, call.id)
+	}
+	if call.stage == writing || call.sent {
+		if owner := c.owner(call.id); owner != nil {
+			dst = appendFlags(appendUints(dst, call.id, owner.token), owner.sent)
+		}
 	}
 	return dst
 }
 
-// appendConn encodes a connection that the client still has to read, and its unanswered requests. It leaves out
-// the ID, which only counts earlier dials.
-func (c *client) appendConn(dst []byte, n *conn) []byte {
-	dst = appendUints(dst, 1+uint64(n.node))
-	dst = appendFlags(dst, n.open, n.writing, n.proven, n.hinted && !n.proven, n.excused, n.suspect, n.dismissed,
-		c.leader == n.id)
-	if !n.proven {
-		dst = appendLimits(dst, c.fast, n.dialPatience)
+// appendConn encodes a connection and its unanswered requests. It leaves out the ID, which only counts earlier dials.
+func (c *client) appendConn(dst []byte, conn *conn) []byte {
+	dst = appendUints(dst, 1+uint64(conn.node))
+	dst = appendFlags(dst, conn.open, conn.greeted, conn.proven, conn.writing, conn.torn, conn.forged, conn.tainted)
+	dst = appendFlags(dst, conn.hinted && !conn.proven, c.route.working == conn.id)
+	if !conn.greeted {
+		dst = appendUints(dst, c.until(c.handshakeTimer(conn)))
 	}
-	if n.writing {
-		dst = appendLimits(dst, c.fast, n.writePatience)
+	if conn.writing {
+		dst = appendUints(dst, c.until(conn.writeAt, c.traits.WriteTimeout))
 	}
 	for i := range c.requests {
-		if r := &c.requests[i]; r.conn == n.id {
-			dst = appendFlags(dst, true, r.release, r.sent, r.lane)
-			dst = appendUints(dst, r.id, uint64(r.key), r.wireID)
-			dst = appendLimits(dst, c.fast, r.patience)
+		if req := &c.requests[i]; req.conn == conn.id {
+			dst = appendFlags(dst, true, req.sent, req.lane, req.abandoned)
+			dst = appendUints(req.name.append(dst), req.wireID, c.until(req.due, c.traits.ReplyTimeout))
 		}
 	}
 	return append(dst, 0)
 }
 
-// appendLimits encodes the time that remains until each limit.
-func appendLimits(dst []byte, now trace.Time, limits ...trace.Time) []byte {
-	for _, t := range limits {
-		if t == trace.Never {
-			dst = append(dst, 0)
-		} else {
-			dst = appendUints(dst, 1+until(t, now))
+func (c *client) appendRoute(dst []byte) []byte {
+	r := &c.route
+	dst = appendUints(appendFlags(dst, r.hinted, r.revoked), uint64(r.named))
+	if r.hinted || r.revoked {
+		dst = appendUints(dst, uint64(r.hintNode))
+	}
+	for i := range r.backoffs {
+		if b := &r.backoffs[i]; !c.mayHavePassed(b.since, b.span) {
+			dst = appendUints(dst, 1+uint64(b.node), c.until(b.since, b.span))
 		}
+	}
+	return append(dst, 0)
+}
+
+// append encodes n. The result never starts with 0, which ends a list.
+func (n name) append(dst []byte) []byte {
+	return appendUints(appendFlags(dst, true, n.release), n.id, uint64(n.key))
+}
+
+// until encodes the running time that remains until span after m.
+func (c *client) until(m moment, span trace.Time) uint64 {
+	if m == never {
+		return 0
+	}
+	return 1 + until(m.running+span, c.running)
+}
+
+// until returns the time from now to at, or 0 if at has passed.
+func until(at, now trace.Time) uint64 { return uint64(max(0, at-now)) }
+
+// appendFlags packs up to eight flags into a byte.
+func appendFlags(dst []byte, flags ...bool) []byte {
+	b := byte(0)
+	for i, on := range flags {
+		if on {
+			b |= 1 << i
+		}
+	}
+	return append(dst, b)
+}
+
+// appendUints appends each value as a varint.
+func appendUints(dst []byte, values ...uint64) []byte {
+	for _, v := range values {
+		dst = binary.AppendUvarint(dst, v)
 	}
 	return dst
 }

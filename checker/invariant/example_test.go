@@ -12,9 +12,9 @@ import (
 func Example() {
 	owner := trace.Owner{N: 1}
 	events := []trace.Event{
-		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.AcquireCalled, Op: 1, Wait: 1000, Lease: 1000},
 		{Kind: trace.DialStarted, Conn: 1},
-		{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
+		{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner, Wait: 1000, Lease: 1000},
 		{Kind: trace.FrameSent, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
 		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent},
 	}

@@ -1,24 +1,38 @@
-// Package invariant checks any client against the rules of the protocol, from the trace of a simulation alone. Unlike
-// the linearizability checker, it sees what really happened: the bytes that the transport accepted, the replies that
-// were delivered, and the server's commits.
+// Package invariant checks any client against the rules of the protocol and the guarantees to its callers, from the
+// trace of a simulation alone. Unlike the linearizability checker, it sees what really happened: the bytes that the
+// transport accepted, the replies that were delivered, and the server's commits. It also checks the protocol's
+// assumptions about the server, whose violation is never the client's fault.
 //
-// There is one invariant for each basic rule of client/PROTOCOL.md, and five that no single rule implies; package rule
-// has them all. They allow the protocol's detailed rules and demand none of them. The package also
-// checks the protocol's assumptions about the server, whose violation is never the client's fault.
+// Package rule lists the invariants. They allow the detailed rules of client/PROTOCOL.md and demand none of them. Where
+// the protocol leaves a choice, a client is held to its [trace.Traits].
 //
-// A delivered reply permits an outcome. It demands one unless a cancel, a timeout or a failed write intervenes. A
-// client has to meet a demand within the slack in its [trace.Traits], and without slack in the same step. All limits
-// allow for pauses, late timers, and clocks that drift and jump.
+// # Structure
 //
-// A violation is reported under the most specific rule. The calls and connections that are open at that moment are
-// exempt from further demands, so that its consequences are not blamed on other rules.
+// The tracker (tracker.go, clock.go) records what the trace shows of a client, and decides nothing. For each event,
+// observe.go calls the tracker and the checks. Each group of invariants has one file with their texts, their checks
+// and their exemptions:
+//
+//	replies.go   match, no-fifo, register-first, values, busy, fatal, unmatched, committed
+//	leader.go    moved, notice, backoff, paced
+//	sending.go   ends-sent, close-proves-nothing, no-resend, not-sent, cancel
+//	orphans.go   orphan, lane, holder
+//	requests.go  terms, prompt
+//	limits.go    returns, stall, closes, recovers
+//	causes.go    justified-failure, justified-close
+//	wire04.go    what differs on wire 0.4
+//	server.go    the assumptions
+//
+// # Exemptions
+//
+// An occasion is a situation in which an invariant requires something. An exemption lifts that requirement, because a
+// correct client may act otherwise, or because the trace cannot tell. It is a method whose name starts with "exempt".
+// It belongs to one call, connection or orphan, and ends with it at the latest. A [Score] counts the exempt occasions,
+// and a test disables each exemption in turn.
+//
+// A violation is reported under the most specific invariant.
 package invariant
 
-import (
-	"encoding/binary"
-
-	"ticketing/model/trace"
-)
+import "ticketing/model/trace"
 
 // Config describes the cluster that a trace comes from.
 type Config struct {
@@ -29,10 +43,7 @@ type Config struct {
 	FirstToken uint64     // every granted token is greater than this
 	DriftPPM   int64      // maximum drift of a node's clock, in parts per million
 	TimerLag   trace.Time // maximum lateness of a node's timer
-
-	Addrs          []string   // the clients' configured addresses; address i belongs to node i % Nodes
-	ClientDriftPPM int64      // maximum drift of a client's clock, in parts per million
-	ClientTimerLag trace.Time // maximum lateness of a client's timer
+	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
 
 	// FirstCall promises a stable leader, a free lock, default client options, and no fault except a minority of silent
 	// nodes. The first acquire of a client that checks the leader must then be granted.
@@ -40,26 +51,6 @@ type Config struct {
 
 	Traits trace.Traits // what the clients declare about themselves
 	Skip   Set          // invariants whose violations are not reported
-}
 
-// appendFlags packs up to eight flags into a byte.
-func appendFlags(dst []byte, flags ...bool) []byte {
-	b := byte(0)
-	for i, on := range flags {
-		if on {
-			b |= 1 << i
-		}
-	}
-	return append(dst, b)
+	disabled string // the name of an exemption that does not apply; only tests set it
 }
-
-// appendUints appends each value as a varint.
-func appendUints(dst []byte, values ...uint64) []byte {
-	for _, v := range values {
-		dst = binary.AppendUvarint(dst, v)
-	}
-	return dst
-}
-
-// until returns the time from now to at, or 0 if at has passed.
-func until(at, now trace.Time) uint64 { return uint64(max(0, at-now)) }

@@ -2,7 +2,8 @@ package invariant
 
 import (
 	"fmt"
-	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"ticketing/model/rule"
@@ -71,31 +72,64 @@ func TestCorrectServersPass(t *testing.T) {
 func TestOneViolationHidesNoOther(t *testing.T) {
 	const script = "[sent], read B, timed-out, step, dial conn=2, read M conn=2, step, dial conn=3, read M conn=3, step"
 	require.Equal(t, "busy moved", broken(check(t, script)))
-	require.Equal(t, "moved", broken(check(t, "skip busy: "+script)))
+	require.Equal(t, "moved", broken(check(t, "Skip=busy: "+script)))
 }
 
 func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
-	want := SetOf("match") | SetOf("committed") | SetOf("holder") | SetOf("returns")
-	require.Equal(t, Score{Exercised: want}, check(t, "[held]").Score())
+	var want Set
+	for _, id := range strings.Fields("match committed holder terms prompt returns justified-failure justified-close") {
+		want |= SetOf(id)
+	}
+	require.Equal(t, want, check(t, "[held]").Score().Exercised)
 
 	c := New()
 	c.Reset(Config{})
-	require.Equal(t, Score{Unobservable: SetOf("cancel")}, c.Score())
+	require.Equal(t, Score{Unobservable: SetOf("cancel") | SetOf("closes")}, c.Score())
 }
 
-func TestScoreAdmitsUncheckedParts(t *testing.T) {
-	hints := SetOf("moved") | SetOf("notice")
-	require.Zero(t, check(t, "dial, dial conn=2 node=1").Score().Partial)
-	require.Equal(t, hints, check(t, "every node: dial").Score().Partial)
-	partial := check(t, "dial, dial conn=2").Score().Partial
-	require.Equal(t, hints|SetOf("backoff"), partial)
-	for _, r := range rule.Invariants {
-		require.Equal(t, partial&SetOf(r.ID) != 0, r.Unchecked != "", r.ID)
+func TestScoreCountsExemptOccasions(t *testing.T) {
+	const moved = "dial, read M, hang up, step, dial conn=2 node=1"
+	for script, want := range map[string][2]uint32{
+		moved:                 {2, 0},
+		"EveryNode: " + moved: {2, 1},
+		"close, " + moved:     {1, 1},
+	} {
+		s := check(t, script).Score()
+		require.Equal(t, want, [2]uint32{s.Occasions[rule.Moved], s.Exempt[rule.Moved]}, script)
+		require.Equal(t, want[0] > want[1], s.Exercised&only(rule.Moved) != 0, script)
+	}
+}
+
+// Of a round that has ended, the checker keeps only its owner and its grant.
+func TestWhatHasEndedIsForgotten(t *testing.T) {
+	const rounds = 200
+	script := "Slack=10ms: leader"
+	for i := 1; i <= rounds; i++ {
+		round := "acquire at=#0s deadline=10ms, dial conn=#, open conn=#, read T conn=# owner=0, hang up conn=#, " +
+			"lose conn=#, step, not-sent at=#0.01s, step, " +
+			"acquire deadline=10ms, dial conn=#000, open conn=#000, check conn=#000, checked conn=#000, " +
+			"write A conn=#000 owner=#, sent A conn=#000 owner=#, step, indeterminate at=#0.02s, step, " +
+			"read A conn=#000 owner=# token=#, write R conn=#000 token=#, step, read R conn=#000 token=#, step, " +
+			"read E conn=#000, hang up conn=#000, lose conn=#000, step, step at=#9s"
+		script += ", " + strings.ReplaceAll(round, "#", strconv.Itoa(i))
+	}
+	c := check(t, script)
+	require.Empty(t, c.Failures())
+
+	client := &c.clients[0]
+	require.Len(t, client.owners, rounds)
+	require.Len(t, client.grants, rounds)
+	require.LessOrEqual(t, len(client.unwritten), unwrittenMax)
+	require.LessOrEqual(t, len(client.route.backoffs), 1)
+	for _, list := range []any{
+		client.calls, client.conns, client.requests, client.obligations, client.strays, client.orphans,
+	} {
+		require.Empty(t, list)
 	}
 }
 
 func TestOmissionNamesItsEvent(t *testing.T) {
-	f := check(t, "slack: dial, read M, step, step at=1s").Failures()[0]
+	f := check(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
 		`client 0 reads "moved node 1" on connection 1`,
@@ -106,33 +140,30 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 // A copy has the same encoding as its original, shares no memory with it, and reaches the same verdict.
 func TestCopies(t *testing.T) {
 	original, clone := New(), New()
-	for _, s := range scripts {
-		for _, script := range slices.Concat(s.pass, s.fail) {
-			config, all := parse(t, script)
-			for cut := range all {
-				original.Reset(config)
-				feed(original, all[:cut])
-				clone.CopyFrom(original)
-				require.Equal(t, original.AppendState(0, nil), clone.AppendState(0, nil), script)
+	for _, example := range examples(t) {
+		config, all := parse(t, example.script)
+		for cut := range all {
+			original.Reset(config)
+			feed(original, all[:cut])
+			clone.CopyFrom(original)
+			require.Equal(t, original.AppendState(0, nil), clone.AppendState(0, nil), example.script)
 
-				feed(original, all[cut:])
-				feed(clone, all[cut:])
-				require.Equal(t, original.Score(), clone.Score(), script)
-				require.Equal(t, fmt.Sprint(original.Failures()), fmt.Sprint(clone.Failures()), script)
-			}
+			feed(original, all[cut:])
+			feed(clone, all[cut:])
+			require.Equal(t, original.Score(), clone.Score(), example.script)
+			require.Equal(t, fmt.Sprint(original.Failures()), fmt.Sprint(clone.Failures()), example.script)
 		}
 	}
 }
 
 func TestNoAllocations(t *testing.T) {
 	c := New()
-	for _, s := range scripts {
-		for _, script := range s.pass {
-			config, all := parse(t, script)
+	for _, example := range examples(t) {
+		if config, all := parse(t, example.script); example.broken == "" {
 			require.Zero(t, testing.AllocsPerRun(5, func() {
 				c.Reset(config)
 				feed(c, all)
-			}), script)
+			}), example.script)
 		}
 	}
 }

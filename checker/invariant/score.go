@@ -25,8 +25,23 @@ func SetOf(id string) Set {
 
 // A Score says what one run showed about each invariant.
 type Score struct {
-	Exercised    Set // the client was in a situation in which it could have broken the invariant
+	Exercised    Set // there was an occasion without an exemption, so the client could have broken the invariant
 	Broken       Set // a subset of Exercised
-	Unobservable Set // the client's traits rule out such situations
-	Partial      Set // the client's design kept a part of the invariant from being checked; see [rule.Rule.Unchecked]
+	Unobservable Set // the client's traits rule out any occasion
+
+	Occasions [rule.NumInvariants]uint32 // how often the invariant required something, exempt or not
+	Exempt    [rule.NumInvariants]uint32 // how many of those occasions were exempt
 }
+
+// count records an occasion of an invariant.
+func (r *run) count(i rule.Invariant, exempt bool) {
+	r.score.Occasions[i]++
+	if exempt {
+		r.score.Exempt[i]++
+	} else {
+		r.score.Exercised |= only(i)
+	}
+}
+
+// exempt reports whether the exemption with a name applies, given its condition.
+func (r *run) exempt(name string, condition bool) bool { return condition && name != r.config.disabled }

@@ -1,6 +1,8 @@
 package invariant
 
 import (
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,15 +15,16 @@ import (
 )
 
 // A test script is a comma-separated list of events. An event is one of these phrases, followed by fields
-// that differ from those given here: "read A owner=2 at=5ms". A name in brackets expands to one of the macros.
+// that differ from those given here: "read A owner=2 at=5ms". A name in brackets expands to one of the macros, and
+// "3 x EVENT; EVENT" repeats events. "step" ends a step of the client, which then sleeps until its next input.
 var phrases = map[string]trace.Event{
-	"acquire": {Kind: trace.AcquireCalled, Op: 1, Wait: 1008, Lease: 1008},
+	"acquire": {Kind: trace.AcquireCalled, Op: 1, Wait: 1000, Lease: 1000},
 	"release": {Kind: trace.ReleaseCalled, Op: 2, Token: 7},
 	"close":   {Kind: trace.CloseCalled, Op: trace.CloseOp},
 	"cancel":  {Kind: trace.CancelCalled, Op: 1},
 	"crash":   {Kind: trace.ClientCrashed},
 
-	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7, Lease: 1008},
+	"granted":       {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7, Lease: 1000},
 	"timed-out":     {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.TimedOut},
 	"busy":          {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Busy},
 	"not-sent":      {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent},
@@ -35,38 +38,38 @@ var phrases = map[string]trace.Event{
 	"failed":        {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Failed},
 	"cancelled":     {Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Cancelled},
 
-	"dial":     {Kind: trace.DialStarted, Conn: 1},
-	"open":     {Kind: trace.ConnOpened, Conn: 1},
-	"hang up":  {Kind: trace.ConnClosed, Conn: 1},
-	"lose":     {Kind: trace.ConnEnded, Conn: 1},
-	"write A":  {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}, Lease: 1008},
-	"write R":  {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7},
-	"sent A":   {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}},
-	"sent R":   {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpRelease, Token: 7},
-	"read A":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpGranted, Owner: trace.Owner{N: 1}, Token: 7, Lease: 1008},
-	"read T":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpTimedOut, Owner: trace.Owner{N: 1}},
-	"read B":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpBusy, Owner: trace.Owner{N: 1}},
-	"read R":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpReleased, Token: 7},
-	"read N":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Token: 7},
-	"read L":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice, Key: trace.None, Word: []byte("n1:1")},
-	"read M":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpMoved, Key: trace.None, Word: []byte("n1:1")},
-	"read E":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpError, Key: trace.None, Word: []byte("no_leader")},
-	"read I":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpIndeterminate, Key: trace.None},
-	"read 0":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpRefused, Key: trace.None},
-	"read 1":   {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpAccepted, Key: trace.None},
-	"read ?":   {Kind: trace.ReplyRead, Conn: 1},
-	"write ?":  {Kind: trace.FrameWritten, Conn: 1},
-	"block":    {Kind: trace.WriteStarted, Conn: 1},
-	"unblock":  {Kind: trace.WriteEnded, Conn: 1},
-	"bytes":    {Kind: trace.BytesReceived, Conn: 1},
-	"19 bytes": {Kind: trace.BytesReceived, Conn: 1, Data: make([]byte, 19)},
-	"unsent":   {Kind: trace.FrameUnsent, Conn: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}},
-	"check":    {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
-	"checked":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
-	"step":     {Kind: trace.StepEnded, Timer: trace.Never},
-	"sleep":    {Kind: trace.ProcessPaused, Pause: trace.Second},
-	"skip":     {Kind: trace.ClockJumped, Jump: trace.Second},
-	"rewind":   {Kind: trace.ClockJumped, Jump: -trace.Second},
+	"dial":    {Kind: trace.DialStarted, Conn: 1},
+	"open":    {Kind: trace.ConnOpened, Conn: 1},
+	"hang up": {Kind: trace.ConnClosed, Conn: 1},
+	"lose":    {Kind: trace.ConnEnded, Conn: 1},
+	"write A": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1},
+		Wait: 1000, Lease: 1000},
+	"write R": {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7},
+	"sent A":  {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpAcquire, Op: 1, Owner: trace.Owner{N: 1}},
+	"sent R":  {Kind: trace.FrameSent, Conn: 1, Frame: wire.OpRelease, Token: 7},
+	"read A":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpGranted, Owner: trace.Owner{N: 1}, Token: 7},
+	"read T":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpTimedOut, Owner: trace.Owner{N: 1}},
+	"read B":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpBusy, Owner: trace.Owner{N: 1}},
+	"read R":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpReleased, Token: 7},
+	"read N":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Token: 7},
+	"read L":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotice, Key: trace.None, Word: []byte("n1:1")},
+	"read M":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpMoved, Key: trace.None, Word: []byte("n1:1")},
+	"read E":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpError, Key: trace.None, Word: []byte("no_leader")},
+	"read I":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpIndeterminate, Key: trace.None},
+	"read 0":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpRefused, Key: trace.None},
+	"read 1":  {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpAccepted, Key: trace.None},
+	"read ?":  {Kind: trace.ReplyRead, Conn: 1},
+	"write ?": {Kind: trace.FrameWritten, Conn: 1},
+	"block":   {Kind: trace.WriteStarted, Conn: 1},
+	"unblock": {Kind: trace.WriteEnded, Conn: 1},
+	"bytes":   {Kind: trace.BytesReceived, Conn: 1},
+	"tear":    {Kind: trace.WriteEnded, Conn: 1, Failed: true},
+	"unsent":  {Kind: trace.FrameUnsent, Conn: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}},
+	"check":   {Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
+	"checked": {Kind: trace.ReplyRead, Conn: 1, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
+	"step":    {Kind: trace.StepEnded, Timer: trace.Never},
+	"skip":    {Kind: trace.ClockJumped, Jump: trace.Second},
+	"rewind":  {Kind: trace.ClockJumped, Jump: -trace.Second},
 
 	"leader":    {Kind: trace.LeaderChanged},
 	"request A": {Kind: trace.RequestRead, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 1008},
@@ -79,7 +82,7 @@ var phrases = map[string]trace.Event{
 	"N":         {Kind: trace.GrantNotFound, Token: 7},
 	"free":      {Kind: trace.LockFreed, Token: 7, Released: true},
 	"expire":    {Kind: trace.LockFreed, Token: 7},
-	"forge":     {Kind: trace.ReplyForged, Owner: trace.Owner{N: 1}},
+	"forge":     {Kind: trace.ReplyForged, Conn: 1},
 	"pause":     {Kind: trace.ProcessPaused, Client: trace.None},
 	"resume":    {Kind: trace.ProcessResumed, Client: trace.None},
 	"jump":      {Kind: trace.ClockJumped, Client: trace.None, Jump: 2 * trace.Second},
@@ -89,27 +92,37 @@ var phrases = map[string]trace.Event{
 }
 
 var macros = map[string]string{
-	"[writing]":   "acquire, dial, open, write A, step",
-	"[sent]":      "[writing], sent A, step",
-	"[two]":       "[sent], acquire op=6, write A op=6 owner=2, sent A owner=2, step",
+	"[ready]":     "dial, open, check, step, checked, step",
+	"[writing]":   "[ready], acquire, write A, block, step",
+	"[sent]":      "[writing], sent A, unblock, step",
+	"[second]":    "acquire op=6, write A op=6 owner=2, sent A owner=2, step",
+	"[two]":       "[sent], [second]",
 	"[granted]":   "leader, request A, grant",
-	"[held]":      "[sent], [granted], read A, granted, step",
-	"[releasing]": "[held], release, write R, step, sent R, step",
-	"[left]":      "acquire deadline=1, dial, open, write A, sent A, step, indeterminate at=1ms, step",
+	"[committed]": "leader, request A lease=60000, grant lease=60000",
+	"[held]":      "[sent], [committed], read A, granted, step",
+	"[releasing]": "[held], release, write R op=2, block, step, sent R, unblock, step",
+	"[freed]":     "request R, free",
+	"[left]":      "[ready], acquire deadline=10ms, write A, sent A, step, indeterminate at=10ms, step",
 	"[orphan]":    "[sent], read T, timed-out, step, read A, hang up, step, lose, step",
 	"[again]":     "dial conn=2, open conn=2, check conn=2, step, checked conn=2",
-	"[refused]":   "dial, open, read E, hang up, step",
+	"[refused]":   "dial, open, read E, hang up, step, lose, step",
 
 	// Wire 0.4.
 	"[A 1]": "acquire, dial, open, read 1, write A id=1, step, sent A id=1, step",
 	"[A 2]": "write A id=2 owner=2, step, sent A id=2 owner=2, step",
-	"[R 2]": "[A 1], [granted], read A id=1, granted, step, release, write R id=2, sent R id=2, step",
+	"[R 2]": "[A 1], [committed], read A id=1, granted, step, release, write R op=2 id=2, sent R id=2, step",
 }
 
 func events(t *testing.T, script string) (all []trace.Event) {
 	for text := range strings.SplitSeq(script, ", ") {
 		if part, ok := macros[text]; ok {
 			all = append(all, events(t, part)...)
+			continue
+		}
+		if times, part, ok := strings.Cut(text, " x "); ok {
+			n, err := strconv.Atoi(times)
+			require.NoError(t, err)
+			all = append(all, slices.Repeat(events(t, strings.ReplaceAll(part, ";", ",")), n)...)
 			continue
 		}
 		phrase, fields := text, ""
@@ -133,10 +146,8 @@ func set(t *testing.T, e *trace.Event, field string) {
 		e.Word = []byte(value)
 		return
 	}
-	if name == "at" {
-		at, err := time.ParseDuration(value)
-		require.NoError(t, err)
-		e.At = trace.Time(at)
+	if span, err := time.ParseDuration(value); err == nil && value != "0" {
+		*map[string]*trace.Time{"at": &e.At, "deadline": &e.Deadline, "timer": &e.Timer}[name] = span
 		return
 	}
 	n, err := strconv.Atoi(value)
@@ -150,8 +161,8 @@ func set(t *testing.T, e *trace.Event, field string) {
 		e.Node = int16(n)
 	case "key":
 		e.Key = int16(n)
-	case "deadline":
-		e.Deadline = millis(uint32(n))
+	case "size":
+		e.Size = n
 	case "tries":
 		e.Recovery = uint8(n)
 	case "id":
@@ -169,45 +180,66 @@ func set(t *testing.T, e *trace.Event, field string) {
 	}
 }
 
-// options are the prefixes of a script, such as "slack: ", that change the configuration.
-var options = map[string]func(*Config){
-	"first call": func(c *Config) { c.FirstCall = true },
-	"slack":      func(c *Config) { c.Traits.Slack = 10 * trace.Millisecond },
-	"every node": func(c *Config) { c.Traits.EveryNode = true },
-	"no check":   func(c *Config) { c.Traits.ChecksLeader = false },
-	"detached":   func(c *Config) { c.Traits.DetachedRelease = true },
-	"strict":     func(c *Config) { c.Traits.StrictWait = true },
-	"redials":    func(c *Config) { c.Traits.Redials = true },
-	"no lane":    func(c *Config) { c.Traits.Lane = 0 },
-	"lane of 2":  func(c *Config) { c.Traits.Lane = 2 },
-	"drift":      func(c *Config) { c.ClientDriftPPM = 100_000 },
-	"lag":        func(c *Config) { c.ClientTimerLag = trace.Second },
-	"skip busy":  func(c *Config) { c.Skip = SetOf("busy") },
+// defaultTraits are those of the client in a script, unless it begins with others: "Slack=10ms EveryNode=true: ...".
+var defaultTraits = trace.Traits{
+	DialTimeout: 2 * trace.Second, WriteTimeout: 2 * trace.Second, ReplyTimeout: 500 * trace.Millisecond,
+	QueueTimeout: 3 * trace.Second, CloseTimeout: trace.Second,
+	NoLeaderBackoff: 100 * trace.Millisecond, AuthBackoff: trace.Second, BackoffMax: 4 * trace.Second,
+	Lane: 1, LaneTimeout: 5 * trace.Second,
+	ChecksLeader: true, KeepsWaiters: true, Cancel: true, Shutdown: true,
+}
+
+// configure applies a setting to a field of config or of its traits. A flag may omit "=true".
+func configure(t *testing.T, config *Config, setting string) {
+	name, text, _ := strings.Cut(setting, "=")
+	field := reflect.ValueOf(&config.Traits).Elem().FieldByName(name)
+	switch {
+	case name == "FirstCall":
+		config.FirstCall = true
+	case name == "Skip":
+		config.Skip = SetOf(text)
+	case name == "Wire04":
+		config.Traits.Wire = trace.Wire04
+		config.Traits.ChecksLeader = false
+	case field.Kind() == reflect.Bool:
+		field.SetBool(text != "false")
+	case field.Kind() == reflect.Int:
+		n, err := strconv.Atoi(text)
+		require.NoError(t, err)
+		field.SetInt(int64(n))
+	default:
+		span, err := time.ParseDuration(text)
+		require.NoError(t, err, setting)
+		field.SetInt(int64(span))
+	}
 }
 
 // parse returns the configuration and the events of a script. An event without a time has that of the one before.
 func parse(t *testing.T, script string) (Config, []trace.Event) {
 	config := Config{
 		Clients: 2, Nodes: 3, Keys: 2, QueueMax: 4, DriftPPM: 1000,
-		Addrs: []string{"n0:1", "n1:1", "n2:1"},
-		Traits: trace.Traits{
-			Overrun: trace.Second, Patience: 500 * trace.Millisecond,
-			BackoffMin: 100 * trace.Millisecond, BackoffMax: trace.Second,
-			Lane: 1, LaneTimeout: 5 * trace.Second,
-			ChecksLeader: true, Cancel: true,
-		},
+		Addrs: []string{"n0:1", "n1:1", "n2:1"}, Traits: defaultTraits,
 	}
-	parts := strings.Split(script, ": ")
-	for _, option := range parts[:len(parts)-1] {
-		options[option](&config)
+	if settings, rest, ok := strings.Cut(script, ": "); ok {
+		script = rest
+		for _, setting := range strings.Fields(settings) {
+			configure(t, &config, setting)
+		}
 	}
 
-	all := events(t, parts[len(parts)-1])
-	step, now := int64(1), trace.Time(0)
+	all := events(t, script)
+	if all[0].Kind != trace.StepEnded {
+		all = append(events(t, "step"), all...)
+	}
+	var now, jumps trace.Time
+	step := int64(1)
 	for i := range all {
 		e := &all[i]
 		now = max(now, e.At)
-		e.Step, e.At = step, now
+		if e.Client != trace.None {
+			jumps += e.Jump
+		}
+		e.Step, e.At, e.Local = step, now, now+jumps
 		if e.Kind == trace.StepEnded {
 			step++
 		}

@@ -10,6 +10,8 @@ import (
 	"ticketing/model/trace"
 )
 
+const million = 1_000_000
+
 // serverMonitor checks the protocol's assumptions about the server: a-token, a-lease, a-final and a-line.
 //
 // It measures waits and leases in simulated time, allowing for the drift of the nodes' clocks. Each new leader may
@@ -24,8 +26,9 @@ type serverMonitor struct {
 	nextExpiry trace.Time `state:"derived: locks"` // the earliest time by which some lease must have expired
 	maxToken   uint64     // the highest token committed so far
 	locks      []lock     // indexed by key
-	acquires   []acquire
-	releases   []uint64 // tokens whose release a node has read but not yet executed
+	releases   []uint64   // tokens whose release a node has read but not yet executed
+
+	acquires [trace.MaxClients]table[acquire] // by owner
 }
 
 // lock is the committed state of one key.
@@ -39,7 +42,6 @@ type lock struct {
 
 // acquire records what the server did with one owner.
 type acquire struct {
-	owner           trace.Owner
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
 	lease           uint32     // the lease that was asked for, in milliseconds
@@ -55,8 +57,11 @@ func (s *serverMonitor) reset(c Config) {
 		nextExpiry: trace.Never,
 		maxToken:   c.FirstToken,
 		locks:      s.locks[:0],
-		acquires:   s.acquires[:0],
+		acquires:   s.acquires,
 		releases:   s.releases[:0],
+	}
+	for i := range s.acquires {
+		s.acquires[i] = s.acquires[i][:0]
 	}
 	for range c.Keys {
 		s.locks = append(s.locks, lock{})
@@ -104,11 +109,9 @@ func (s *serverMonitor) observe(e *trace.Event) {
 			s.restartLeases(e.At)
 		}
 	case trace.ClockJumped:
-		// A jump of a node's clock breaks a-lease. Report the early expiry, and excuse the early timeouts.
-		for i := range s.acquires {
-			if e.Client == trace.None {
-				s.acquires[i].timeout -= max(0, e.Jump)
-			}
+		// A jump of a node's clock breaks a-lease. Report the early expiry, and allow the early timeouts.
+		if e.Client == trace.None {
+			s.shortenWaits(max(0, e.Jump))
 		}
 	case trace.RunEnded:
 		s.checkExpired(e, trace.Never)
@@ -261,21 +264,25 @@ func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag
 }
 
-// acquire returns the record of an owner, adding one if needed. Most lookups are for recent owners.
+// acquire returns the record of an owner, adding one if needed.
 func (s *serverMonitor) acquire(owner trace.Owner) *acquire {
-	for i := len(s.acquires) - 1; i >= 0; i-- {
-		if s.acquires[i].owner == owner {
-			return &s.acquires[i]
+	return s.acquires[owner.Client].add(name{id: owner.N})
+}
+
+func (s *serverMonitor) shortenWaits(by trace.Time) {
+	for _, acquires := range &s.acquires {
+		for i := range acquires {
+			acquires[i].value.timeout -= by
 		}
 	}
-	s.acquires = append(s.acquires, acquire{owner: owner})
-	return &s.acquires[len(s.acquires)-1]
 }
 
 func (s *serverMonitor) copyFrom(src *serverMonitor) {
 	clone := *src
 	clone.locks = append(s.locks[:0], clone.locks...)
-	clone.acquires = append(s.acquires[:0], clone.acquires...)
+	for i := range clone.acquires {
+		clone.acquires[i] = append(s.acquires[i][:0], clone.acquires[i]...)
+	}
 	clone.releases = append(s.releases[:0], clone.releases...)
 	*s = clone
 }
@@ -283,18 +290,22 @@ func (s *serverMonitor) copyFrom(src *serverMonitor) {
 func (s *serverMonitor) appendState(now trace.Time, dst []byte) []byte {
 	dst = appendFlags(dst, s.failure != nil)
 	dst = appendFlags(dst, s.paused[:]...)
-	dst = appendUints(dst, uint64(s.leader+1), s.maxToken, uint64(len(s.acquires)), uint64(len(s.releases)))
+	dst = appendUints(dst, uint64(s.leader+1), s.maxToken, uint64(len(s.releases)))
 	for _, l := range s.locks {
 		dst = appendFlags(dst, l.held)
 		if l.held {
 			dst = appendUints(dst, l.token, uint64(l.lease), until(l.earliest, now), until(l.latest, now))
 		}
 	}
-	for _, a := range s.acquires {
-		dst = appendFlags(dst, a.denied, a.granted)
-		dst = appendUints(dst, uint64(a.owner.Client), a.owner.N, uint64(a.pending), until(a.timeout, now))
-		if a.pending > 0 {
-			dst = appendUints(dst, uint64(a.lease))
+	for _, acquires := range &s.acquires {
+		dst = appendUints(dst, uint64(len(acquires)))
+		for _, e := range acquires {
+			a := &e.value
+			dst = appendFlags(dst, a.denied, a.granted)
+			dst = appendUints(e.name.append(dst), uint64(a.pending), until(a.timeout, now))
+			if a.pending > 0 {
+				dst = appendUints(dst, uint64(a.lease))
+			}
 		}
 	}
 	return appendUints(dst, s.releases...)

@@ -2,6 +2,7 @@ package invariant
 
 import (
 	"hash/crc32"
+	"math"
 	"slices"
 
 	"ticketing/client/wire"
@@ -9,43 +10,40 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file holds what the trace has shown of a client. The invariants share it.
+// This file records what the trace has shown of a client. It decides nothing.
 
-// A client tracks one incarnation of a client.
+// A client tracks one incarnation of a client. It forgets a call, a connection or a request once that has ended.
 type client struct {
 	*run  `state:"own"`
 	index int16 `state:"own"`
-	clock `state:"lossy" only:"behind ahead"`
+	clock `state:"lossy" only:"steps reading highest wake delay delayedAt"`
 
-	calls    []call
+	calls    []call // in the order of their IDs
 	conns    []conn
 	requests []request // in the order in which they were written
-	attempts []attempt
-	grants   []grant
-	orphans  []orphan
-	strays   []stray     `state:"lossy"`
-	usedIDs  []requestID `state:"unused: wire 0.4"` // sent on connections that have not ended
-	duties   []duty
-	words    []byte `state:"report"` // see duty.word
 
-	input    input      `state:"lossy"`
-	closing  bool       // Close was called, which ends all duties
-	troubled bool       // something has happened that can explain an Indeterminate
-	unseen   bool       // an acquire became Indeterminate before its frame appeared
-	unparsed int        `state:"lossy"` // upper bound on the grants in bytes that the trace does not parse
-	maxToken uint64     `state:"lossy"` // the highest token delivered for a caller
-	openTill trace.Time `state:"lossy"` // slow clock: until when the client may believe that a lost connection is open
+	// What the rules remember for the whole run.
+	owners   table[owner] // every owner that the client has written
+	grants   table[grant] // every grant that the client may know, by the name of its release
+	maxToken uint64       `state:"lossy"` // the highest token delivered for a caller
 
-	leader    trace.ConnID               // delivered the latest matching reply, and no M, L or E has come since
-	hint      cause                      // the M or L that the next dial must follow, if any
-	revoked   cause                      // the L or E that has revoked the hint, if any
-	hintNode  int16                      // the node that the hint names
-	named     uint8                      // one bit for each node that an M or L has named since another was dialed
-	refusals  [trace.MaxNodes]trace.Time // fast clock: the end of the back-off that each node has asked for, or 0
-	redundant bool                       // the client has had two connections to one node at once
+	input         input  `state:"lossy"`
+	closing       bool   // Close was called
+	secretRefused bool   `state:"lossy"` // a node has refused the secret, and none has accepted it since
+	lostAt        moment `state:"lossy"` // when an open connection last went down
+	endedAt       moment `state:"lossy"` // when a connection last ended
+	pool          int    `state:"lossy"` // the most connections that the client has had to one node at once
 
-	doubtTill trace.Time `state:"lossy"` // slow clock: a reply to a request from before then does not set leader
-	redirect  wire.Op    `state:"lossy"` // the latest M or L
+	// What one group of rules keeps for itself.
+	obligations []obligation
+	words       []byte      `state:"report"` // see obligation.word
+	strays      []stray     `state:"lossy"`
+	unwritten   []unwritten `state:"lossy"`
+	orphans     []orphan
+	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
+	route       route
+	closeBy     moment `state:"lossy"` // when Close must be done
+	closeCall   mark   `state:"report"`
 }
 
 // A name is what a reply has in common with its request (rule match).
@@ -73,260 +71,419 @@ func keyOf(e *trace.Event) int32 {
 	return -2 - int32(crc32.ChecksumIEEE(e.Word)>>2)
 }
 
+// isLeaderCheck reports whether n is the name of the leader check.
+func (n name) isLeaderCheck() bool { return n.key == trace.None }
+
 // A call is an operation that has not returned.
 type call struct {
-	name  // an acquire has its id once it is written
-	op    trace.OpID
-	conn  trace.ConnID `state:"lossy"` // where its request was last written, or 0
-	lease uint32       // milliseconds
+	name     // an acquire has its id once it is written
+	op       trace.OpID
+	stage    stage
+	wait     uint32 // milliseconds
+	lease    uint32 // milliseconds
+	recovery uint8  // see trace.Event.Recovery
 
-	step     int64      `state:"report"` // of the call
-	start    trace.Time `state:"lossy"`  // slow clock
-	limit    trace.Time // slow clock: when it must have returned
-	patience trace.Time // fast clock: from when the client may give it up
-	deadline trace.Time // fast clock: from when the caller's own deadline may have passed, or trace.Never
-	waitEnd  trace.Time // fast clock: from when its wait may be over; 0 without a wait or trace.Traits.StrictWait
+	conn      trace.ConnID `state:"lossy"` // where its request was last written, or 0
+	start     moment
+	deadline  moment // the caller's own, or never
+	replyDue  moment `state:"lossy"` // when the wait in its latest request ends
+	changedAt moment `state:"lossy"` // when it reached its stage
 
-	reply     cause          // the matching reply, if one was delivered
-	replyRule rule.Invariant // the rule that is broken if the call ignores that reply
+	sent       bool // the transport has accepted a byte of a request, which may have been executed
+	sentBefore bool // that was so before its latest request
+	lost       bool // the connection of its latest request has gone down without a reply
+	cancelled  bool
+	shared     bool // its grant has another release, of a caller or of the client itself
+	atCapacity bool // it was made when the client had no room for it
+	unread     bool // the client may have closed the connection before it got to the reply
+	forged     bool // its reply came over a connection on which a node has forged one
+	tainted    bool // it was open during a violation
 
-	rejection  rejection `state:"unused: wire 0.4"` // the M or E for its latest request, if any
-	hasty      int       // how often in a row it was sent again in the instant of a rejection
-	sentBefore bool      // a request before its latest one may have been executed
+	replyRule rule.Invariant // the rule that is broken if the call ignores its reply
+	retries   uint8          `state:"unused: wire 0.4"` // how often in a row it was sent again without a pause
 
-	writing   bool // its request is in a write that has not ended
-	sent      bool // the transport has accepted a byte of its request
-	lost      bool // the connection of its request has ended without a reply
-	cancelled bool
-	recovery  uint8 // see trace.Event.Recovery
-	unread    bool  // the client may have closed the connection before it got to the reply
-	ambiguous bool  // the trace does not tell which request or reply is the call's own
-	suspect   bool  // it was open during a violation, which may have any consequence for it
+	called mark `state:"report"`
+	reply  mark `state:"lossy"` // what was delivered for its latest request, if anything
 }
+
+// A stage is how far the latest request of a call has got.
+type stage uint8
+
+const (
+	queued   stage = iota // there is none, or it has ended without a result
+	writing               // it is in a write that has not ended
+	awaiting              // it was sent, and its connection is up
+	answered              // its result was delivered
+)
 
 // A conn is a connection from its dial to its end.
 type conn struct {
 	id   trace.ConnID
 	node int16
 
-	dialPatience  trace.Time // fast clock: from when the client may give up waiting for the first reply
-	writePatience trace.Time // fast clock: from when it may give up the write in flight
-	writeSize     int        `state:"lossy"` // bytes in that write
-	writeStart    trace.Time `state:"lossy"` // slow clock: when it began
-	received      uint64     `state:"lossy"` // bytes delivered
-	downAt        trace.Time `state:"lossy"` // slow clock: when it was closed
-
 	open    bool
+	greeted bool // its handshake is over
+	proven  bool // it has delivered a matching reply
 	writing bool
+	torn    bool // a write has failed or was short
+	forged  bool // its node has forged a reply on it
+	tainted bool // it was up during a violation
 	down    bool // it was closed, by either side
 	hinted  bool // its dial may have followed a hint
-	hinting bool `state:"lossy"` // it has delivered an M or L since its latest write ended
-	proven  bool // it has delivered a matching reply
-	spoiled bool // it has delivered a frame after which the client need not read on
-	suspect bool // it was open during a violation, and the trace may not show its further replies
-	excused bool // the client may close it, because of a timeout, a cancel or a failed write
 
-	dismissed bool // wire 0.4: it has delivered an M, E or I, so the client may close it or keep it
+	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
+
+	dialedAt  moment
+	openedAt  moment `state:"lossy"`
+	writeAt   moment // when its latest write began
+	idleAt    moment `state:"lossy"` // when that ended
+	causeAt   moment `state:"lossy"` // when a cause to close it last went away
+	causeFrom moment `state:"lossy"` // from when that is one
+
+	dial      mark           `state:"report"`
+	write     mark           `state:"lossy"` // the start of its latest write
+	fatal     mark           `state:"lossy"` // the first frame after which it must be closed, if any
+	fatalRule rule.Invariant `state:"lossy"` // the rule that says so
 }
 
 // A request is a written frame that has no reply yet.
 type request struct {
 	name
 	conn      trace.ConnID
-	wireID    uint64     // its ID on wire 0.4
-	writtenAt trace.Time `state:"lossy"` // slow clock
-	patience  trace.Time // fast clock: from when the client may give up waiting for the reply
+	wireID    uint64 // its ID on wire 0.4
+	due       moment // when its wait ends
 	sent      bool
-	withdrawn bool // its caller was told NotSent
+	withdrawn bool // its caller was told that it was not sent
 	lane      bool // it releases an orphan
+	abandoned bool // its callers have returned
+
+	drift     trace.Time `state:"lossy"` // see driftDuring
+	writtenAt moment     `state:"lossy"`
+	frame     mark       `state:"report"`
 }
 
-// An attempt is what happened to one owner.
-type attempt struct {
-	owner uint64
+// An owner is what happened to one acquire on the wire.
+type owner struct {
 	token uint64 // what the server granted to it, or 0
 	sent  bool
 }
 
-// A grant is a token that was delivered to the client.
+// A grant is a token that the client may know.
 type grant struct {
-	name          // of its release
-	claimed  bool // it was delivered for an open call
-	held     bool // a caller got it
-	givenUp  bool // a caller has called Release
-	orphaned bool // it was delivered for nobody, so the client may release it
-	written  bool // a release was written
-	released bool // R was delivered for a release
-	notFound bool // N was delivered for a release
-}
+	delivered bool // the trace shows a reply with it
+	claimed   bool // it was delivered for an open call
+	held      bool // a caller got it
+	givenUp   bool // a caller has called Release
+	orphaned  bool // it was delivered for nobody, so the client may release it
+	written   bool // a release was written
+	released  bool // R was delivered for a release
+	notFound  bool // N was delivered for a release
+	forged    bool `state:"lossy"` // a reply about it came over a connection on which a node has forged one
 
-// An orphan is a grant that may take up a place in the lane.
-type orphan struct {
-	name               // of its release
-	event  trace.Event `state:"lossy"` // the delivery of the grant, if it is owed
-	since  trace.Time  `state:"lossy"` // slow clock: from when the client knows that it has to write the release
-	expiry trace.Time  // fast clock: from when the client may drop it
-
-	repeats   int        // further deliveries of the grant, each of which may take up another place
-	owed      bool       // the client has to release it
-	tried     bool       // a release was written
-	overtaken bool       // an acquire was written while it was waiting
-	next      action     // what the client can do for it now
-	due       trace.Time // slow clock: by when it has to do that
-}
-
-// A stray is a reply that matched no request when it was delivered. A client with slack may yet match it to a request
-// that it was about to write.
-type stray struct {
-	name
-	conn  trace.ConnID
-	reply cause
+	givenUpAt trace.Time `state:"lossy"` // the reading of the client's clock at the first Release
 }
 
 // An input summarizes what the client is reacting to in the current step.
 type input struct {
-	cause    cause          // the latest reply, or else the read; zero for other inputs
-	conn     trace.ConnID   // the connection that was read
-	rule     rule.Invariant // the rule that governs cause
-	answered bool           // cause is a reply that matches a request
+	mark                    // the latest reply, or else the read; zero for other inputs
+	rule     rule.Invariant // the rule that governs it
+	answered bool           // it is a reply that matches a request
 	settled  bool           // an earlier frame of this read was such a reply
 }
 
 func (c *client) call(op trace.OpID) *call {
-	for i := range c.calls {
-		if c.calls[i].op == op {
-			return &c.calls[i]
-		}
-	}
-	return nil
+	return first(c.calls, func(call *call) bool { return call.op == op })
 }
 
 func (c *client) conn(id trace.ConnID) *conn {
-	for i := range c.conns {
-		if c.conns[i].id == id {
-			return &c.conns[i]
-		}
-	}
-	return nil
+	return first(c.conns, func(conn *conn) bool { return conn.id == id })
 }
 
-// request returns the index of the oldest request with a name on a connection, or -1.
-func (c *client) request(conn trace.ConnID, what name) int {
-	for i := range c.requests {
-		if r := &c.requests[i]; r.name == what && r.conn == conn {
-			return i
-		}
-	}
-	return -1
+// request returns the oldest request with a name on a connection, or nil.
+func (c *client) request(conn trace.ConnID, what name) *request {
+	return first(c.requests, func(req *request) bool { return req.name == what && req.conn == conn })
 }
 
 // inFlight reports whether a request with a name awaits its reply on a connection that is still up.
 func (c *client) inFlight(what name) bool {
-	for i := range c.requests {
-		if r := &c.requests[i]; r.name == what && !c.conn(r.conn).down {
+	return first(c.requests, func(req *request) bool { return req.name == what && !c.conn(req.conn).down }) != nil
+}
+
+// isBeingWritten reports whether a request that may be that of call is in a write that has not ended. With onlyDown,
+// only connections that are down count.
+func (c *client) isBeingWritten(call *call, onlyDown bool) bool {
+	return first(c.requests, func(req *request) bool {
+		return req.name == call.name && !req.sent && (!onlyDown || c.conn(req.conn).down)
+	}) != nil
+}
+
+// awaited reports whether a call waits for the reply to req.
+func (c *client) awaited(req *request) bool {
+	return first(c.calls, func(call *call) bool { return call.waitsFor(req.conn, req.name) }) != nil
+}
+
+func (c *client) owner(id uint64) *owner { return c.owners.find(name{id: id}) }
+
+// wasDelivered reports whether the trace has shown a grant with a token, for whichever key.
+func (c *client) wasDelivered(token uint64) bool {
+	for i := c.grants.search(name{id: token, key: math.MinInt32}); i < len(c.grants) && c.grants[i].id == token; i++ {
+		if c.grants[i].value.delivered {
 			return true
 		}
 	}
 	return false
 }
 
-// attempt returns the record of an owner, or nil if the client has not written it. Most lookups are for recent ones.
-func (c *client) attempt(owner uint64) *attempt {
-	for i := len(c.attempts) - 1; i >= 0; i-- {
-		if c.attempts[i].owner == owner {
-			return &c.attempts[i]
+func (call *call) isAcquire() bool { return !call.release && call.op != trace.CloseOp }
+
+// waitsFor reports whether call waits for the request with a name on a connection.
+func (call *call) waitsFor(conn trace.ConnID, what name) bool {
+	return call.name == what && call.conn == conn && (call.stage == writing || call.stage == awaiting)
+}
+
+func (conn *conn) sawFatalFrame() bool { return conn.fatal.kind != trace.Nothing }
+
+// recordCall records the start of an acquire, a release or Close.
+func (c *client) recordCall(e *trace.Event) *call {
+	i := len(c.calls)
+	for i > 0 && c.calls[i-1].op > e.Op {
+		i--
+	}
+	c.calls = slices.Insert(c.calls, i, call{
+		name: name{key: int32(e.Key)}, op: e.Op, wait: e.Wait, lease: e.Lease, recovery: e.Recovery,
+		start: c.now(), changedAt: c.now(), deadline: never, replyDue: never, called: markOf(e),
+	})
+
+	call := &c.calls[i]
+	switch {
+	case e.Kind == trace.CloseCalled:
+		c.closing = true
+		c.closeCall = call.called
+	case e.Kind == trace.ReleaseCalled:
+		c.recordRelease(call, releaseOf(e))
+	case e.Deadline != 0:
+		call.deadline = c.at(e.Local + e.Deadline)
+	}
+	return call
+}
+
+// recordRelease records that a caller gives up a grant. A request that is under way for it may serve this call too.
+func (c *client) recordRelease(call *call, what name) {
+	call.name = what
+	g := c.grants.add(what)
+	if g.givenUp || g.orphaned {
+		for i := range c.calls {
+			c.calls[i].shared = c.calls[i].shared || c.calls[i].name == what
 		}
 	}
-	return nil
-}
-
-func (c *client) grant(what name) *grant {
-	for i := len(c.grants) - 1; i >= 0; i-- {
-		if c.grants[i].name == what {
-			return &c.grants[i]
-		}
+	if !g.givenUp {
+		g.givenUp = true
+		g.givenUpAt = c.reading
 	}
-	return nil
-}
 
-func (c *client) orphan(what name) *orphan {
-	for i := range c.orphans {
-		if c.orphans[i].name == what {
-			return &c.orphans[i]
-		}
-	}
-	return nil
-}
-
-// waitsFor reports whether k still waits for the request with a name on a connection.
-func (k *call) waitsFor(conn trace.ConnID, what name) bool {
-	return k.name == what && k.conn == conn && !k.answered()
-}
-
-func (k *call) answered() bool { return k.reply.frame != wire.OpNone }
-
-// called returns the event that started k.
-func (k *call) called() cause {
-	kind := trace.AcquireCalled
-	if k.op == trace.CloseOp {
-		kind = trace.CloseCalled
-	} else if k.release {
-		kind = trace.ReleaseCalled
-	}
-	return cause{kind: kind, step: k.step}
-}
-
-// hasSlack reports whether the client may lag behind its inputs, and so may handle them in another order.
-func (r *run) hasSlack() bool { return r.config.Traits.Slack > 0 }
-
-// reads reports whether the client has to handle what n delivers.
-func (c *client) reads(n *conn) bool { return !n.down && !n.spoiled && !c.closing }
-
-// ready reports whether nothing keeps the client from writing on n, such as a leader check.
-func (c *client) ready(n *conn) bool {
-	return c.reads(n) && !n.writing &&
-		!slices.ContainsFunc(c.requests, func(r request) bool { return r.conn == n.id && r.key < 0 })
-}
-
-// waitIsOver reports whether a client with a strict wait may give up k.
-func (c *client) waitIsOver(k *call) bool { return k.waitEnd != 0 && c.fast >= k.waitEnd }
-
-// cutsWait reports whether such a client may close n to give up an acquire.
-func (c *client) cutsWait(n *conn) bool {
-	return c.config.Traits.StrictWait &&
-		slices.ContainsFunc(c.calls, func(k call) bool { return k.conn == n.id && c.waitIsOver(&k) })
-}
-
-// excuse allows the client to close n: in this step or, if it has slack, from now on.
-func (c *client) excuse(n *conn) {
-	n.excused = true
-	c.troubled = true
-}
-
-func (c *client) excuseAll() {
-	c.troubled = true
-	for i := range c.conns {
-		c.conns[i].excused = true
-	}
-}
-
-// excused reports whether the client has a reason of its own to close n, such as having waited long enough.
-func (c *client) excused(n *conn) bool {
-	if n.excused || n.down {
-		return n.excused
-	}
-	late := !n.proven && c.fast >= n.dialPatience || n.writing && c.fast >= n.writePatience
 	for i := range c.requests {
-		late = late || c.requests[i].conn == n.id && c.fast >= c.requests[i].patience
+		if req := &c.requests[i]; req.name == what && !(req.sent && c.conn(req.conn).down) {
+			c.attach(call, req)
+		}
 	}
-	for i := range c.calls {
-		k := &c.calls[i]
-		late = late || (k.conn == n.id || c.hasSlack()) && c.fast >= k.patience
+}
+
+// recordReturn forgets a call.
+func (c *client) recordReturn(e *trace.Event, call *call) {
+	if e.Outcome == trace.Granted {
+		c.grants.add(name{id: e.Token, key: call.key, release: true}).held = true
 	}
-	if late {
-		c.excuse(n)
+	var req *request
+	if call.waitsFor(call.conn, call.name) {
+		req = c.request(call.conn, call.name)
 	}
-	return late
+	c.calls = remove(c.calls, call)
+	if req != nil {
+		req.abandoned = !c.awaited(req)
+	}
+}
+
+func (c *client) recordDial(e *trace.Event) *conn {
+	siblings := 0
+	for i := range c.conns {
+		if conn := &c.conns[i]; conn.node == e.Node && !conn.down && !conn.sawFatalFrame() {
+			siblings++
+		}
+	}
+	c.pool = max(c.pool, siblings+1)
+	c.conns = append(c.conns, conn{id: e.Conn, node: e.Node, dialedAt: c.begun(), dial: markOf(e)})
+	return &c.conns[len(c.conns)-1]
+}
+
+// recordRequest records a written acquire or release. owning is the call of an acquire, or nil.
+func (c *client) recordRequest(e *trace.Event, owning *call) *request {
+	c.requests = append(c.requests, request{
+		name: nameOf(e), conn: e.Conn, wireID: e.ID, writtenAt: c.now(), due: c.begun().add(millis(e.Wait)),
+		frame: markOf(e),
+	})
+	req := &c.requests[len(c.requests)-1]
+
+	if !req.release {
+		c.owners.add(name{id: req.id})
+		if owning != nil {
+			req.drift = driftDuring(wholeSeconds(owning.wait))
+			c.attach(owning, req)
+		}
+		return req
+	}
+	if g := c.grants.find(req.name); g != nil {
+		req.lane = g.orphaned && !g.givenUp
+		g.written = true
+		for i := range c.calls {
+			if call := &c.calls[i]; call.name == req.name {
+				call.shared = call.shared || call.stage != queued || g.orphaned
+				c.attach(call, req)
+			}
+		}
+	}
+	return req
+}
+
+// attach makes req the latest request of call.
+func (c *client) attach(call *call, req *request) {
+	call.sentBefore = call.sent || call.stage == writing
+	req.abandoned = false
+	call.name = req.name
+	call.conn = req.conn
+	call.replyDue = req.due
+	call.lost = false
+	call.reply = mark{}
+	call.tainted = call.tainted || c.conn(req.conn).tainted
+	if req.sent {
+		call.sent = true
+		c.setStage(call, awaiting)
+	} else {
+		c.setStage(call, writing)
+	}
+}
+
+func (c *client) setStage(call *call, s stage) {
+	call.stage = s
+	call.changedAt = c.now()
+}
+
+func (c *client) recordWrite(e *trace.Event, conn *conn) {
+	conn.writing = true
+	conn.writeAt = c.begun()
+	conn.write = markOf(e)
+}
+
+func (c *client) recordWriteEnd(e *trace.Event, conn *conn) {
+	conn.writing = false
+	conn.idleAt = c.now()
+	conn.torn = conn.torn || e.Failed || e.Size < int(conn.write.size)
+
+	// On wire 0.3, nothing answers the digest but the reply to a request.
+	conn.greeted = conn.greeted || c.traits.Wire == trace.Wire03 && !c.traits.ChecksLeader
+}
+
+// recordSent records that the transport has accepted a byte of req.
+func (c *client) recordSent(req *request) {
+	req.sent = true
+	if !req.release {
+		c.owner(req.id).sent = true
+	}
+}
+
+// recordFrameEnd records whether the transport has accepted a byte of the request of call.
+func (c *client) recordFrameEnd(call *call, conn *conn, sent bool) {
+	call.sent = call.sent || sent
+	switch {
+	case !sent:
+		c.setStage(call, queued)
+	case conn.down:
+		c.recordLoss(call)
+	default:
+		c.setStage(call, awaiting)
+	}
+}
+
+// recordLoss records that the request of call was sent, and that no reply will come.
+func (c *client) recordLoss(call *call) {
+	call.lost = true
+	c.setStage(call, queued)
+}
+
+// recordInput records the read or the frame in e as what the client is reacting to.
+func (c *client) recordInput(e *trace.Event) {
+	if e.Frame == wire.OpKeepAlive && c.input.kind == trace.ReplyRead {
+		return // it cannot have prompted anything
+	}
+	settled := e.Kind == trace.ReplyRead && (c.input.settled || c.input.answered)
+	c.input = input{mark: markOf(e), rule: rule.Fatal, settled: settled}
+}
+
+// recordAccepted records that the node of conn has accepted the client.
+func (c *client) recordAccepted(conn *conn) {
+	conn.greeted = true
+	c.secretRefused = false
+}
+
+// recordFatalFrame records that the current input closes conn by a rule.
+func (c *client) recordFatalFrame(conn *conn, by rule.Invariant) {
+	if !conn.sawFatalFrame() {
+		conn.fatal = c.input.mark
+		conn.fatalRule = by
+	}
+}
+
+// recordResult records that the current input is the result of call.
+func (c *client) recordResult(call *call, conn *conn) {
+	call.reply = c.input.mark
+	call.replyRule = c.input.rule
+	call.sent = true
+	call.unread = conn.sawFatalFrame()
+	call.forged = conn.forged
+	c.setStage(call, answered)
+}
+
+// recordGrantReply records the A, R or N in e. claimed says that a call waits for it.
+func (c *client) recordGrantReply(e *trace.Event, conn *conn, claimed bool) {
+	g := c.grants.find(releaseOf(e))
+	if e.Frame == wire.OpGranted {
+		g = c.grants.add(releaseOf(e))
+		g.delivered = true
+		if claimed {
+			g.claimed = true
+			c.maxToken = max(c.maxToken, e.Token)
+		}
+	}
+	if g != nil {
+		g.released = g.released || e.Frame == wire.OpReleased
+		g.notFound = g.notFound || e.Frame == wire.OpNotFound
+		g.forged = g.forged || conn.forged
+	}
+}
+
+// recordForgery records that a node has forged or replaced the reply in e.
+func (c *client) recordForgery(e *trace.Event) {
+	if conn := c.conn(e.Conn); conn != nil {
+		conn.forged = true
+		if e.Frame == wire.OpGranted {
+			c.grants.add(releaseOf(e)).forged = true
+		}
+	}
+}
+
+func (c *client) recordDown(conn *conn) {
+	conn.down = true
+	if conn.open {
+		c.lostAt = c.now()
+	}
+}
+
+// recordEnd forgets a connection and its requests.
+func (c *client) recordEnd(conn *conn) {
+	id := conn.id
+	c.endedAt = c.now()
+	c.conns = remove(c.conns, conn)
+	c.requests = slices.DeleteFunc(c.requests, func(req request) bool { return req.conn == id })
+	c.usedIDs = slices.DeleteFunc(c.usedIDs, func(e entry[bool]) bool { return e.key == int32(id) })
 }
 
 // copyFrom makes c equal to src, and keeps its memory and its place in the checker.
@@ -338,11 +495,13 @@ func (c *client) copyFrom(src *client) {
 	c.calls = append(old.calls[:0], src.calls...)
 	c.conns = append(old.conns[:0], src.conns...)
 	c.requests = append(old.requests[:0], src.requests...)
-	c.attempts = append(old.attempts[:0], src.attempts...)
+	c.owners = append(old.owners[:0], src.owners...)
 	c.grants = append(old.grants[:0], src.grants...)
-	c.orphans = append(old.orphans[:0], src.orphans...)
-	c.strays = append(old.strays[:0], src.strays...)
-	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
-	c.duties = append(old.duties[:0], src.duties...)
+	c.obligations = append(old.obligations[:0], src.obligations...)
 	c.words = append(old.words[:0], src.words...)
+	c.strays = append(old.strays[:0], src.strays...)
+	c.unwritten = append(old.unwritten[:0], src.unwritten...)
+	c.orphans = append(old.orphans[:0], src.orphans...)
+	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
+	c.route.backoffs = append(old.route.backoffs[:0], src.route.backoffs...)
 }

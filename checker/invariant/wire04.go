@@ -1,8 +1,6 @@
 package invariant
 
 import (
-	"slices"
-
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -10,74 +8,31 @@ import (
 
 // This file has the rules that differ on wire 0.4, where every request and its reply have an ID.
 
-// A requestID identifies a request of a client on wire 0.4.
-type requestID struct {
-	conn trace.ConnID
-	id   uint64
-}
-
-// A rejection is an M or E, which says that one request was not executed.
-type rejection struct {
-	cause
-	rule rule.Invariant // moved or backoff if the call may be sent again, otherwise fatal
-	fast trace.Time     // when it was delivered
-}
-
 // match: A reply belongs to the request with its ID, which is used once on a connection.
 // unmatched: A reply with an unknown ID closes the connection. Its key is unknown, so nothing is released.
 
-func (c *client) checkFreshID(r *request) {
-	id := requestID{r.conn, r.wireID}
-	if slices.Contains(c.usedIDs, id) {
+// checkFreshID applies to a request that was sent.
+func (c *client) checkFreshID(req *request) {
+	if req.wireID == 0 {
+		return
+	}
+	used := c.usedIDs.add(name{id: req.wireID, key: int32(req.conn)})
+	if *used {
 		c.fail(rule.Match, some(trace.FrameSent), "a request with this ID was sent on this connection before")
 	}
-	c.usedIDs = append(c.usedIDs, id)
+	*used = true
 }
 
 // deliveredByID handles a reply that has an ID.
-func (c *client) deliveredByID(e *trace.Event, n *conn) {
-	i := slices.IndexFunc(c.requests, func(r request) bool { return r.conn == n.id && r.wireID == e.ID })
+func (c *client) deliveredByID(e *trace.Event, conn *conn) {
+	req := first(c.requests, func(req *request) bool { return req.conn == conn.id && req.wireID == e.ID })
 	switch {
-	case i < 0:
-		c.closeUnmatched(n)
-	case e.Frame == wire.OpMoved || e.Frame == wire.OpError || e.Frame == wire.OpIndeterminate:
-		c.endedWithoutResult(e, n, i)
+	case req == nil:
+		c.checkUnmatched(e, conn)
+	case c.input.isDismissal():
+		c.dismissed(e, conn, req)
 	default:
-		c.answered(e, n, i)
-	}
-}
-
-// endedWithoutResult handles the M, E or I for request i. The client may keep the connection or close it.
-func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
-	r := c.requests[i]
-	c.requests = slices.Delete(c.requests, i, i+1)
-	if !r.sent {
-		c.markSent(&r)
-	}
-	if c.fast >= r.patience {
-		c.excuse(n)
-	}
-	if o := c.orphan(r.name); o != nil {
-		o.owed = false // the client does not say how long it pauses before the next try
-	}
-	n.dismissed = true
-	c.troubled = c.troubled || e.Frame == wire.OpIndeterminate
-	c.doubtLeader()
-
-	switch {
-	case e.Frame == wire.OpIndeterminate:
-		c.input.rule = rule.NoResend
-	case e.Frame == wire.OpMoved:
-		c.input.rule = rule.Moved
-		c.takeHint(e, n)
-	case asksForBackoff(e):
-		c.input.rule = rule.Backoff
-		c.waiveHint()
-	}
-	for i := range c.calls {
-		if k := &c.calls[i]; k.waitsFor(n.id, r.name) {
-			c.checkNoResult(k, n)
-		}
+		c.answered(e, conn, req)
 	}
 }
 
@@ -85,54 +40,88 @@ func (c *client) endedWithoutResult(e *trace.Event, n *conn, i int) {
 // fatal: Any other E fails its call.
 // no-resend: After I, an acquire is Indeterminate. A release may always be sent again.
 
-// checkNoResult applies the current M, E or I to its call.
-func (c *client) checkNoResult(k *call, n *conn) {
-	applies := c.input.rule
-	k.writing = false
-	k.sent = true
-	if applies != rule.NoResend {
-		k.rejection = rejection{cause: c.input.cause, rule: applies, fast: c.fast}
-		k.sent = k.sentBefore
-		k.conn = 0
+// dismissed handles the M, E or I for req. The client may keep the connection or close it.
+func (c *client) dismissed(e *trace.Event, conn *conn, req *request) {
+	what := c.takeRequest(req)
+	conn.rejecting = true
+	c.doubtLeader()
+	if o := c.orphan(what); o != nil {
+		c.dropRequirement(o, c.exemptDismissedOrphan())
 	}
 
+	switch _, backsOff := c.backoffAfter(e); {
+	case e.Frame == wire.OpIndeterminate:
+		c.input.rule = rule.NoResend
+	case e.Frame == wire.OpMoved:
+		c.input.rule = rule.Moved
+		c.takeHint(e, conn)
+	case backsOff:
+		c.input.rule = rule.Backoff
+		c.route.forgetHint()
+	}
+
+	for i := range c.calls {
+		if call := &c.calls[i]; call.waitsFor(conn.id, what) {
+			c.recordDismissal(call, conn)
+			c.checkDismissal(call)
+		}
+	}
+}
+
+func (c *client) recordDismissal(call *call, conn *conn) {
+	c.recordResult(call, conn)
+	call.stage = queued
+	call.sent = call.sentBefore || !call.rejected()
+}
+
+// rejected reports whether the latest request of call is known not to have been executed.
+func (call *call) rejected() bool {
+	return call.reply.frame == wire.OpMoved || call.reply.frame == wire.OpError
+}
+
+func (c *client) checkDismissal(call *call) {
+	c.checkCancel(call)
 	switch {
-	case k.cancelled:
-		c.waive(rule.Cancel, n.id) // the client may see the reply first
-	case !c.reads(n):
-	case applies == rule.Moved || applies == rule.Backoff:
-		c.exercise(applies)
-	case !k.release:
-		c.mustReturn(applies, k)
+	case call.replyRule == rule.Moved, call.replyRule == rule.Backoff:
+		c.count(call.replyRule, c.exemptTainted(call.tainted) || c.exemptUnread(call))
+	case !call.release:
+		c.checkReply(call, only(call.replyRule))
 	}
 }
 
 // checkRejectionUsed forbids answering the rejection of a call's only request with Indeterminate.
-func (c *client) checkRejectionUsed(k *call) {
-	r := &k.rejection
-	if r.frame == wire.OpNone || r.step != c.event.Step || k.sent || k.writing || k.ambiguous || k.cancelled {
+func (c *client) checkRejectionUsed(call *call) {
+	if !call.rejected() || call.sent || call.reply.step != c.event.Step {
 		return
 	}
-	if n := c.conn(c.input.conn); n != nil && c.reads(n) && !c.excused(n) {
-		c.fail(r.rule, r.cause, "%v says that its request was not executed", r.cause)
+	if conn := c.conn(call.conn); c.mustRead(conn) && !c.exemptShared(call) && !c.mayGiveUp(call) {
+		c.fail(call.replyRule, call.reply, "%v says that its request was not executed", call.reply)
 	}
 }
 
-// hastyMax is how often in a row a call may be sent again without a pause. That is enough to try every node.
-const hastyMax = trace.MaxNodes
+// retriesMax is how often in a row a call may be sent again without a pause. That is enough to try every node.
+const retriesMax = trace.MaxNodes
 
-// checkSentAgain checks the request of k that follows a rejection.
-func (c *client) checkSentAgain(k *call) {
-	r := k.rejection
-	k.rejection = rejection{}
-	if k.hasty++; c.fast > r.fast {
-		k.hasty = 0
+// checkSentAgain applies to a request that is being written for call, which may be nil.
+func (c *client) checkSentAgain(call *call) {
+	if call == nil || !call.rejected() {
+		return
 	}
+	call.retries++
+	if c.highest > call.changedAt.reading {
+		call.retries = 0
+	}
+
 	switch {
-	case k.suspect, k.ambiguous:
-	case r.rule == rule.Fatal && !k.release:
-		c.fail(rule.NoResend, r.cause, "%v has failed this call", r.cause)
-	case k.hasty > hastyMax:
-		c.fail(r.rule, r.cause, "the call was rejected %d times in a row, and sent again without a pause", k.hasty)
+	case c.exemptTainted(call.tainted):
+	case call.replyRule == rule.Fatal && !call.release:
+		c.fail(rule.NoResend, call.reply, "%v has failed this call", call.reply)
+	case call.retries > retriesMax && !c.exemptShared(call):
+		c.fail(call.replyRule, call.reply, "the call was rejected %d times in a row, and sent again without a pause",
+			call.retries)
 	}
 }
+
+// exemptDismissedOrphan applies to an orphan whose release got no result. No trait says how long the client pauses
+// before its next try.
+func (c *client) exemptDismissedOrphan() bool { return c.exempt("dismissed-orphan", true) }

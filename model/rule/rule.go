@@ -9,9 +9,8 @@ type Rule struct {
 	Text string // what the rule requires, in one or two sentences
 
 	// The other fields are for rules that a simulation checks.
-	Title     string   // the headline of a violation
-	Related   []string // the IDs of other rules that a violation may have broken
-	Unchecked string   // the part that the design of some clients keeps from being checked, if any
+	Title   string   // the headline of a violation
+	Related []string // the IDs of other rules that a violation may have broken
 }
 
 // A Kind says whom a rule binds, and how it is checked.
@@ -53,8 +52,14 @@ const (
 	CloseProvesNothing
 	Committed
 	Holder
+	Terms
+	Prompt
 	Returns
-	Determinate
+	JustifiedFailure
+	JustifiedClose
+	Stall
+	Paced
+	Closes
 	Recovers
 	NumInvariants = int(iota)
 )
@@ -114,21 +119,18 @@ var All = [...]Rule{
 		ID: "moved", Kind: Basic,
 		Text: "A “moved” reply closes the connection and answers no request; the node that it names becomes the " +
 			"leader hint.",
-		Title:     "The client mishandled a redirect to another node.",
-		Unchecked: "following the hint",
+		Title: "The client mishandled a redirect to another node.",
 	},
 	Notice: {
 		ID: "notice", Kind: Basic,
-		Text:      "A leader notice updates the leader hint: the connection stays open and no request is settled.",
-		Title:     "The client mishandled the notice of a new leader.",
-		Unchecked: "following the hint",
+		Text:  "A leader notice updates the leader hint: the connection stays open and no request is settled.",
+		Title: "The client mishandled the notice of a new leader.",
 	},
 	Backoff: {
 		ID: "backoff", Kind: Basic,
 		Text: "The errors no_leader, not_active and auth_failed close the connection, each with its own back-off. " +
 			"Only no_leader clears the leader hint.",
-		Title:     "The client did not close and back off when a node refused it.",
-		Unchecked: "the next dial",
+		Title: "The client did not close and back off when a node refused it.",
 	},
 	Fatal: {
 		ID: "fatal", Kind: Basic,
@@ -187,15 +189,47 @@ var All = [...]Rule{
 		Text:  "A lock in use is never released behind its holder.",
 		Title: "The client gave up a lock that its caller relies on.",
 	},
+	Terms: {
+		ID: "terms", Kind: Guarantee, Related: []string{"seconds", "deadline"},
+		Text:  "An acquire asks for the lock, the wait and the lease that its caller asked for.",
+		Title: "The client changed the lock, the wait or the lease that its caller asked for.",
+	},
+	Prompt: {
+		ID: "prompt", Kind: Guarantee, Related: []string{"order", "pacing"},
+		Text:  "A request is written as soon as a working connection is idle. Without a connection, the client dials.",
+		Title: "The client held back a request that it could have sent.",
+	},
 	Returns: {
-		ID: "returns", Kind: Guarantee, Related: []string{"deadline", "ends-sent", "shut-down"},
-		Text:  "Every call returns once, within the time that the client declares.",
+		ID: "returns", Kind: Guarantee, Related: []string{"deadline", "ends-sent"},
+		Text:  "Every call returns once, by its deadline and within the time that the client declares.",
 		Title: "A call returned too late, twice or never.",
 	},
-	Determinate: {
-		ID: "determinate", Kind: Guarantee, Related: []string{"handshake", "deadline"},
-		Text:  "Without faults, cancellations and short deadlines, no call is Indeterminate.",
-		Title: "A call was Indeterminate although nothing had gone wrong.",
+	JustifiedFailure: {
+		ID: "justified-failure", Kind: Guarantee, Related: []string{"deadline", "own-capacity"},
+		Text: "A call ends without a result only for a cause: a cancel, Close, a timeout, a full client or a lost " +
+			"connection.",
+		Title: "The client gave up a call early, although nothing had gone wrong.",
+	},
+	JustifiedClose: {
+		ID: "justified-close", Kind: Guarantee, Related: []string{"deadline", "cancel"},
+		Text: "A connection in use is closed only for a cause: a fatal frame, a failed write, a cancel, Close or a " +
+			"timeout.",
+		Title: "The client closed a connection that its callers needed, although nothing had gone wrong.",
+	},
+	Stall: {
+		ID: "stall", Kind: Guarantee, Related: []string{"deadline", "handshake"},
+		Text:  "A dial, handshake, write or reply that stalls is given up within the time that the client declares.",
+		Title: "The client kept waiting on a stalled connection.",
+	},
+	Paced: {
+		ID: "paced", Kind: Guarantee, Related: []string{"pacing", "backoff"},
+		Text:  "While no node serves the client, its dials level off at the pace that it declares.",
+		Title: "The client keeps dialing too fast.",
+	},
+	Closes: {
+		ID: "closes", Kind: Guarantee, Related: []string{"shut-down"},
+		Text:  "Close settles every call, closes every connection and returns, within the declared time.",
+		Title: "Close took too long, or left a call or a connection behind.",
 	},
 	Recovers: {
 		ID: "recovers", Kind: Guarantee, Related: []string{"handshake", "one-hint", "pacing"},

@@ -168,6 +168,8 @@ type Event struct {
 	At   Time
 	Kind Kind
 
+	Local Time // what the clock of Client shows, in the events of callers and clients, and at its exit or clock jump
+
 	Incarnation uint8 // how many times Client has restarted
 	Client      int16 // index, or None
 	Node        int16 // index, or None

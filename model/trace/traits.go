@@ -18,7 +18,9 @@ func (w Wire) String() string {
 }
 
 // Traits are what a client declares about itself where the protocol leaves a choice. The workload makes only calls
-// that the client supports, and the invariants hold the client to its own limits. Times are on the client's clock.
+// that the client supports, and the invariants hold the client to its own limits.
+//
+// Each number is a constant of the client. Times are on the client's clock, and may be off by a millisecond.
 type Traits struct {
 	// Wire is the format that the client speaks.
 	Wire Wire
@@ -28,21 +30,31 @@ type Traits struct {
 	// printable ASCII without spaces, and a latency of at least a millisecond.
 	Sockets bool
 
-	// Slack is how long the client may take to react to an input. With 0, it reacts within the same step.
+	// Slack is how long the client may take to react to an input or a timer. With 0, it reacts within the same step.
 	Slack Time
-	// Overrun is how much longer than its wait an acquire may take, and how long any other call may take. A
-	// thousandth of the wait is allowed on top, for clock drift.
-	Overrun Time
-	// Patience is how long the client waits at least for a dial, a write, or a reply that is due.
-	Patience Time
-	// PatienceMax is how long it waits at most for a dial with its handshake, or for a write. If 0, Overrun applies.
-	PatienceMax Time
-	// BackoffMin is the shortest pause after E no_leader, not_active or auth_failed. With 0, any pause will do.
-	BackoffMin Time
-	// BackoffMax is the longest pause between two dials.
+
+	// The client gives up neither sooner nor later than its timeouts. One that is 0 may be anything from a second up.
+	// A client with one timer for a whole call declares that as ReplyTimeout, and no QueueTimeout.
+	DialTimeout      Time // for a dial with its handshake
+	HandshakeTimeout Time // for the handshake, if that has a timer of its own
+	WriteTimeout     Time // for a write
+	ReplyTimeout     Time // for a reply, after the wait and up to a thousandth more
+	QueueTimeout     Time // for finding a connection, with all retries; an acquire has its wait if that is longer
+
+	// CloseTimeout is how long Close may wait for work in progress. With 0, it does not wait.
+	CloseTimeout Time
+
+	// The shortest pauses before a dial after each error, with jitter taken off. With 0, any pause will do.
+	NoLeaderBackoff, NotActiveBackoff, AuthBackoff Time
+	// BackoffMax is the longest pause before a dial. If it is 0, it is not checked.
 	BackoffMax Time
+	// DialEvery is the shortest pause between dials once the back-off has stopped growing. If it is 0, 10 ms apply.
+	DialEvery Time
+
+	// MaxAcquires and MaxReleases are how many of each the client takes at a time. 0 means any number.
+	MaxAcquires, MaxReleases int
 	// Lane is the number of orphan releases that the client has room for, and LaneTimeout how long it keeps trying
-	// each. If Lane is 0, the client does not say.
+	// each. If Lane is 0, it promises one try for one orphan at a time.
 	Lane        int
 	LaneTimeout Time
 
@@ -53,8 +65,12 @@ type Traits struct {
 	// Redials says that after a connection that has worked, the client dials the same node again unless it has a hint.
 	// Only then can the trace show that it has forgotten a hint.
 	Redials bool
-	// StrictWait says that the client gives up an acquire as soon as its wait is over, without any Patience for the reply.
-	// That excuses a close or an ignored reply at that time. It does not excuse a needless Indeterminate.
+	// KeepsWaiters says that a sent request stays pending after its caller's deadline, and its connection open.
+	KeepsWaiters bool
+	// FailsFast says that an unsent call fails after QueueTimeout however long its wait is, or with its connection.
+	FailsFast bool
+	// StrictWait says that an acquire with a wait ends with it, without QueueTimeout or ReplyTimeout. To close a
+	// connection for that is still a violation, but is not blamed on a reply that arrives at the same time.
 	StrictWait bool
 
 	// The optional parts of the client's API.

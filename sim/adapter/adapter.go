@@ -147,7 +147,7 @@ type Effect struct {
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
 
-	// Optional details for reports. No invariant depends on them.
+	// Optional details for reports. Only Lease is checked.
 	Reason trace.Reason
 	Cause  trace.Cause
 	Resent bool   // NotFound after more than one try

@@ -13,14 +13,22 @@ import (
 )
 
 var traits = trace.Traits{
-	Overrun:     locks.QueueTimeout + locks.IOTimeout + time.Second, // the wait is rounded up
-	Patience:    locks.IOTimeout,
-	BackoffMin:  locks.BackoffMin,
-	BackoffMax:  locks.BackoffMax,
+	DialTimeout:      locks.IOTimeout,
+	HandshakeTimeout: locks.IOTimeout,
+	WriteTimeout:     locks.IOTimeout,
+	ReplyTimeout:     locks.IOTimeout,
+	QueueTimeout:     locks.QueueTimeout,
+
+	NoLeaderBackoff:  locks.BackoffMin,
+	NotActiveBackoff: 2 * locks.BackoffMin,
+	AuthBackoff:      locks.BackoffMax,
+	BackoffMax:       locks.BackoffMax,
+	DialEvery:        locks.BackoffMax,
+
 	Lane:        locks.LaneSize,
 	LaneTimeout: locks.LaneTimeout,
-	EveryNode:   true,
 
+	EveryNode: true, FailsFast: true,
 	Cancel: true, Deadlines: true, Shutdown: true,
 }
 

@@ -50,13 +50,15 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 	}
 }
 
-func TestScorecardNamesUncheckedParts(t *testing.T) {
+func TestScorecardSaysWhatWasExempt(t *testing.T) {
 	var c sweep.Chunk
 	s := &c.Summary.Scorecard
-	s[rule.Moved] = summary.Tally{Checked: 9, Exercised: 5, Partial: 5}
-	s[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 5, Partial: 2}
-	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds: following the hint could not be checked")
-	require.Contains(t, ScorecardText(&c), "held in 3 seeds; in 2 more, the next dial could not be checked")
+	s[rule.Moved] = summary.Tally{Checked: 9, Exercised: 5, Occasions: 20, Exempt: 15}
+	s[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Occasions: 1000, Exempt: 1}
+	s[rule.Lane] = summary.Tally{Checked: 9, Occasions: 2, Exempt: 2}
+	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds; 75% of 20 occasions exempt")
+	require.Contains(t, ScorecardText(&c), "held in 3 seeds; 1% of 1,000 occasions exempt")
+	require.Contains(t, ScorecardText(&c), "not exercised (100% of 2 occasions exempt)")
 	require.Contains(t, SummaryText(&c.Summary), "partly checked: moved")
 }
 

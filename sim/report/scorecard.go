@@ -27,15 +27,13 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	for i, t := range c.Summary.Scorecard {
 		id := rule.Invariants[i].ID
 		row := scoreRow{Rule: id, Statement: rule.Invariants[i].Text, Status: t.Status()}
-		unchecked := rule.Invariants[i].Unchecked + " could not be checked"
 		switch row.Status {
-		case summary.Held:
-			row.Detail = "in " + Plural(t.Exercised-t.Partial, "seed")
-			if t.Partial > 0 {
-				row.Detail += fmt.Sprintf("; in %s more, %s", FormatNumber(t.Partial), unchecked)
+		case summary.Held, summary.PartlyChecked:
+			row.Detail = fmt.Sprintf("in %s; %s", Plural(t.Exercised, "seed"), exemptText(t))
+		case summary.NotExercised:
+			if t.Occasions > 0 {
+				row.Detail = "(" + exemptText(t) + ")"
 			}
-		case summary.PartlyChecked:
-			row.Detail = fmt.Sprintf("in %s: %s, the rest held", Plural(t.Partial, "seed"), unchecked)
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:
@@ -54,6 +52,11 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	return rows
 }
 
+// exemptText says what share of the occasions of t was exempt. It rounds up, so that only none is 0%.
+func exemptText(t summary.Tally) string {
+	return fmt.Sprintf("%d%% of %s exempt", (100*t.Exempt+t.Occasions-1)/t.Occasions, Plural(t.Occasions, "occasion"))
+}
+
 // RuleCommands maps each invariant that a seed of c broke to the command that shows its first violation.
 func RuleCommands(c *sweep.Chunk) map[string]string {
 	commands := map[string]string{}
@@ -69,7 +72,7 @@ func RuleCommands(c *sweep.Chunk) map[string]string {
 func ScorecardText(c *sweep.Chunk) string {
 	const format = "  %-20s  %s\n"
 	var b strings.Builder
-	b.WriteString("rules, with the seeds that exercised them:\n")
+	b.WriteString("rules, with the seeds in which the client could have broken them:\n")
 	for _, row := range scoreRows(c) {
 		fmt.Fprintf(&b, format, row.Rule, row.result())
 		if row.Command != "" {

@@ -13,20 +13,23 @@ import (
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
 type Scorecard [rule.NumInvariants]Tally
 
-// A Tally counts runs for one invariant.
+// A Tally counts the runs and the occasions of one invariant.
 type Tally struct {
 	Checked      uint64 `json:"checked,omitempty"`      // runs whose checks included the invariant
 	Unobservable uint64 `json:"unobservable,omitempty"` // those whose client cannot exercise it
 	Exercised    uint64 `json:"exercised"`              // those in which the client could have broken it
 	Broken       uint64 `json:"broken"`                 // those in which it did
-	Partial      uint64 `json:"partial,omitempty"`      // exercised runs in which a part of it could not be checked
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
+
+	Occasions uint64 `json:"occasions"` // how often the invariant required something
+	Exempt    uint64 `json:"exempt"`    // how often an exemption lifted that
 }
 
 // A Status is the conclusion from a [Tally].
 type Status string
 
-// The statuses. Only Held is evidence that the client obeys the whole rule.
+// The statuses. Only Held is evidence that the client obeys the rule. PartlyChecked says that at least half of its
+// occasions were exempt.
 const (
 	Held          Status = "held"
 	PartlyChecked Status = "partly checked"
@@ -41,7 +44,7 @@ func (t Tally) Status() Status {
 	switch {
 	case t.Broken > 0:
 		return Broken
-	case t.Exercised > t.Partial:
+	case t.Occasions > 2*t.Exempt:
 		return Held
 	case t.Exercised > 0:
 		return PartlyChecked
@@ -72,7 +75,8 @@ func scorecardOf(seed uint64, checked invariant.Set, score invariant.Score) (s S
 			Unobservable: count(score.Unobservable),
 			Exercised:    count(score.Exercised),
 			Broken:       count(score.Broken),
-			Partial:      count(score.Partial & score.Exercised),
+			Occasions:    count(checked) * uint64(score.Occasions[i]),
+			Exempt:       count(checked) * uint64(score.Exempt[i]),
 		}
 		if s[i].Broken > 0 {
 			s[i].FirstSeed = seed
@@ -92,7 +96,8 @@ func (s *Scorecard) add(other *Scorecard) {
 		t.Unobservable += o.Unobservable
 		t.Exercised += o.Exercised
 		t.Broken += o.Broken
-		t.Partial += o.Partial
+		t.Occasions += o.Occasions
+		t.Exempt += o.Exempt
 	}
 }
 

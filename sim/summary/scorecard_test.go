@@ -7,11 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 )
+
+type counts = [rule.NumInvariants]uint32
 
 func TestScorecardAddsInAnyOrder(t *testing.T) {
 	runs := []Scorecard{
-		scorecardOf(3, 0b1111, invariant.Score{Exercised: 0b10011, Unobservable: 0b1000}),
+		scorecardOf(3, 0b1111, invariant.Score{Exercised: 0b10011, Unobservable: 0b1000, Occasions: counts{1: 1}}),
 		scorecardOf(5, 0b1111, invariant.Score{Exercised: 1, Broken: 1, Unobservable: 0b1100}),
 		scorecardOf(9, 0b1111, invariant.Score{Exercised: 1, Broken: 1, Unobservable: 0b1000}),
 	}
@@ -32,9 +35,9 @@ func TestScorecardAddsInAnyOrder(t *testing.T) {
 	require.Equal(t, forward, decoded)
 }
 
-func TestHeldNeedsOneFullCheck(t *testing.T) {
-	sum := scorecardOf(1, 0b111, invariant.Score{Exercised: 0b011, Partial: 0b111})
-	other := scorecardOf(2, 0b111, invariant.Score{Exercised: 0b011, Partial: 0b110})
+func TestMostlyExemptIsPartlyChecked(t *testing.T) {
+	sum := scorecardOf(1, 0b111, invariant.Score{Exercised: 0b011, Occasions: counts{2, 1, 1}, Exempt: counts{0, 0, 1}})
+	other := scorecardOf(2, 0b111, invariant.Score{Occasions: counts{1, 1, 1}, Exempt: counts{1, 1, 1}})
 	sum.add(&other)
 	for i, want := range []Status{Held, PartlyChecked, NotExercised} {
 		require.Equal(t, want, sum[i].Status())

@@ -48,10 +48,8 @@ func (d *driver) Rule(i int) string {
 		return brokenCell(t.Broken, t.Exercised)
 	case slices.ContainsFunc(d.known.Entries(), spec.KnownOf(id).Accepts):
 		return fmt.Sprintf("broken in other seeds <sub>0 of %d</sub>", t.Exercised)
-	case t.Status() == summary.Held:
-		return fmt.Sprintf("%s <sub>%d</sub>", summary.Held, t.Exercised-t.Partial)
-	case t.Status() == summary.PartlyChecked:
-		return fmt.Sprintf("%s <sub>%d</sub>", summary.PartlyChecked, t.Partial)
+	case t.Exercised > 0:
+		return fmt.Sprintf("%s <sub>%d</sub>", t.Status(), t.Exercised)
 	}
 	return string(t.Status())
 }

@@ -4,6 +4,8 @@
 package core
 
 import (
+	"slices"
+
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -44,24 +46,36 @@ func Traits(tuning any) trace.Traits {
 	o, _ = o.WithDefaults() // Start reports invalid options
 	b := &o.Backoff
 
-	backoffMin := min(b.NoLeader.Base, b.NotActive.Base, b.Auth.Base)
-	if o.Jitter != 0 {
-		backoffMin /= 2
+	// Jitter takes off up to half of a back-off.
+	least := func(pause trace.Time) trace.Time {
+		if o.Jitter != 0 {
+			return pause / 2
+		}
+		return pause
 	}
-	backoffMax := max(b.Moved.Cap, b.NoLeader.Cap, b.NotActive.Cap, b.Auth.Cap, b.Broken.Cap, b.Lost.Cap, b.Own.Cap)
+	caps := []trace.Time{b.Moved.Cap, b.NoLeader.Cap, b.NotActive.Cap, b.Auth.Cap, b.Broken.Cap, b.Lost.Cap, b.Own.Cap}
 
 	return trace.Traits{
-		// A request may be sent just before ConnectTimeout, and its wait is rounded up at the call and in the frame.
-		Overrun:     max(o.ConnectTimeout+2*trace.Second+o.Grace, o.CloseGrace),
-		Patience:    min(o.Grace, o.ConnectTimeout, o.DialTimeout, o.WriteStall),
-		PatienceMax: max(o.DialTimeout, o.WriteStall),
-		BackoffMin:  backoffMin,
-		BackoffMax:  max(backoffMax, o.DialSpacing),
+		DialTimeout:  o.DialTimeout,
+		WriteTimeout: o.WriteStall,
+		ReplyTimeout: o.Grace,
+		QueueTimeout: o.ConnectTimeout,
+		CloseTimeout: o.CloseGrace,
+
+		NoLeaderBackoff:  least(b.NoLeader.Base),
+		NotActiveBackoff: least(b.NotActive.Base),
+		AuthBackoff:      least(b.Auth.Base),
+		BackoffMax:       max(slices.Max(caps), o.DialSpacing),
+		DialEvery:        max(least(slices.Min(caps)), o.DialSpacing),
+
+		MaxAcquires: o.MaxAcquires,
+		MaxReleases: o.MaxReleases,
 		Lane:        o.MaxLane,
 		LaneTimeout: o.LaneTimeout,
 
 		ChecksLeader: true,
 		Redials:      true,
+		KeepsWaiters: true,
 
 		Cancel:          true,
 		Deadlines:       true,

@@ -21,7 +21,6 @@ var (
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits := core.Traits(tuning)
 	limits.Slack += t.Slack
-	limits.Overrun += t.Slack
 	limits.DetachedRelease = t.DetachedRelease
 	return limits
 }

@@ -58,9 +58,6 @@ func (s *scheduler) pause(now trace.Time) trace.Time {
 // withPauses adds the delays that a scheduler causes to the traits of a client. One stall can delay the start of a
 // wait, and another the reaction to its end.
 func withPauses(t trace.Traits) trace.Traits {
-	const delay = 2 * stallLength
-	t.Slack += delay
-	t.Overrun += delay
-	t.BackoffMax += delay
+	t.Slack += 2 * stallLength
 	return t
 }

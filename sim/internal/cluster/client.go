@@ -188,6 +188,7 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 	e := cs.env.begin(kind)
 	e.Client = int16(c)
 	e.Incarnation = cs.incarnations[c]
+	e.Local = cs.local(c)
 	return e
 }
 

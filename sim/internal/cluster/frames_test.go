@@ -24,6 +24,7 @@ func TestWritesAreParsedAsAStream(t *testing.T) {
 		for accepted := 1; accepted <= size; accepted++ {
 			c := New(nil)
 			c.env.dialect = &dialect03
+			c.clients.all = make([]client, 1)
 			clear(c.env.log.wanted[:])
 			var got []string
 			c.SetTrace(func(e *trace.Event) {

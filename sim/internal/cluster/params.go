@@ -151,19 +151,17 @@ type NemesisParams struct {
 // invariantConfig returns the parameters that the invariants depend on.
 func (p *Params) invariantConfig(addrs []string, skip invariant.Set) invariant.Config {
 	return invariant.Config{
-		Nodes:          p.Nodes,
-		Clients:        p.Clients,
-		Keys:           len(p.Keys),
-		QueueMax:       p.Server.QueueMax,
-		FirstToken:     p.Server.FirstToken,
-		DriftPPM:       p.DriftPPM,
-		TimerLag:       p.Server.TimerLag,
-		FirstCall:      p.FirstCall,
-		Addrs:          addrs,
-		ClientDriftPPM: p.ClientPPM,
-		ClientTimerLag: p.TimerLag,
-		Traits:         p.Traits,
-		Skip:           skip,
+		Nodes:      p.Nodes,
+		Clients:    p.Clients,
+		Keys:       len(p.Keys),
+		QueueMax:   p.Server.QueueMax,
+		FirstToken: p.Server.FirstToken,
+		DriftPPM:   p.DriftPPM,
+		TimerLag:   p.Server.TimerLag,
+		FirstCall:  p.FirstCall,
+		Addrs:      addrs,
+		Traits:     p.Traits,
+		Skip:       skip,
 	}
 }
 

@@ -1,6 +1,10 @@
 package cluster
 
-import "ticketing/sim/clock"
+import (
+	"cmp"
+
+	"ticketing/sim/clock"
+)
 
 // In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its
 // other work is done, its last caller requests a lock that nobody else uses, until that is granted or the attempts are
@@ -24,7 +28,16 @@ func (p *Params) recoveryAttempts() int {
 // recoveryPause returns the time after a failed attempt, which lets a back-off or a dial run out even on a slow clock.
 // A client may fail at once while it has no connection.
 func (p *Params) recoveryPause() clock.Time {
-	return 2 * max(p.Traits.BackoffMax, p.Traits.PatienceMax, p.Traits.Overrun, 5*clock.Second)
+	t := &p.Traits
+	return 2 * max(t.BackoffMax, t.DialTimeout, t.HandshakeTimeout, t.WriteTimeout, p.Overrun(), 5*clock.Second)
+}
+
+// Overrun returns how much longer than its wait a call of a correct client can take. A request may be written just
+// before the QueueTimeout, and its wait is rounded up at the call and in the frame.
+func (p *Params) Overrun() clock.Time {
+	const undeclared = 20 * clock.Second
+	t := &p.Traits
+	return max(cmp.Or(t.QueueTimeout, undeclared)+2*clock.Second+t.ReplyTimeout, t.CloseTimeout) + t.Slack
 }
 
 // RecoveryTime returns an upper bound on the length of the recovery phase.

@@ -46,7 +46,7 @@ func fit(p *builder, a *adapter.Adapter) {
 	}
 
 	// A round has up to three calls in sequence, and the client's clock may run at about half speed.
-	p.QuiescentBy += time.Duration(p.Ops+1)*6*(p.Traits.Overrun+p.Traits.Slack) + p.RecoveryTime()
+	p.QuiescentBy += time.Duration(p.Ops+1)*6*p.Overrun() + p.RecoveryTime()
 }
 
 // dropUnsupportedCalls limits the workload to the client's API.

@@ -15,15 +15,10 @@ import (
 // numberMax bounds the numbers of a "ready" line. In milliseconds, it is an hour.
 const numberMax = 3_600_000
 
-// ParseReady parses a driver's first line. After "ready" come these words, in any order, of which only wire is
-// required. Each but build sets the field of [trace.Traits] with the same name.
-//
-//	wire=0.3 or wire=0.4
-//	cancel detached-release repeated-release every-node checks-leader redials strict-wait regrant
-//	slack=100 overrun=10000 patience=1000 patience-max=0   milliseconds; these are the defaults
-//	backoff-min=0 backoff-max=5000 lane-timeout=0          likewise
-//	lane=0                                                 a count
-//	build=WORD                                             a version or hash of the client library
+// ParseReady parses a driver's first line. After "ready" come words in any order, of which only wire=0.3 or wire=0.4 is
+// required. Each sets the field of [trace.Traits] with the same name: a flag such as every-node, a count such as
+// lane=8, or milliseconds such as reply-timeout=500. Slack is 100 ms by default. build=WORD names the version of the
+// library. sim/drivers/README.md lists them all.
 //
 // An error quotes the line and says what was expected.
 func ParseReady(line string) (trace.Traits, error) {
@@ -34,13 +29,7 @@ func ParseReady(line string) (trace.Traits, error) {
 		return trace.Traits{}, malformed(line, err)
 	}
 
-	t := trace.Traits{
-		Slack:      100 * time.Millisecond,
-		Overrun:    10 * time.Second,
-		Patience:   time.Second,
-		BackoffMax: 5 * time.Second,
-		Sockets:    true,
-	}
+	t := trace.Traits{Slack: 100 * time.Millisecond, Sockets: true}
 	fields := fieldsOf(&t)
 	for _, word := range words[1:] {
 		name, value, _ := strings.Cut(word, "=")
@@ -59,24 +48,33 @@ func ParseReady(line string) (trace.Traits, error) {
 // fieldsOf maps the names in a "ready" line to pointers into t.
 func fieldsOf(t *trace.Traits) map[string]any {
 	return map[string]any{
-		"wire":             &t.Wire,
-		"cancel":           &t.Cancel,
-		"detached-release": &t.DetachedRelease,
-		"repeated-release": &t.RepeatedRelease,
-		"every-node":       &t.EveryNode,
-		"checks-leader":    &t.ChecksLeader,
-		"redials":          &t.Redials,
-		"strict-wait":      &t.StrictWait,
-		"regrant":          &t.Regrant,
-		"slack":            &t.Slack,
-		"overrun":          &t.Overrun,
-		"patience":         &t.Patience,
-		"patience-max":     &t.PatienceMax,
-		"backoff-min":      &t.BackoffMin,
-		"backoff-max":      &t.BackoffMax,
-		"lane":             &t.Lane,
-		"lane-timeout":     &t.LaneTimeout,
-		"build":            nil, // it only has to change the line
+		"wire":               &t.Wire,
+		"cancel":             &t.Cancel,
+		"detached-release":   &t.DetachedRelease,
+		"repeated-release":   &t.RepeatedRelease,
+		"every-node":         &t.EveryNode,
+		"checks-leader":      &t.ChecksLeader,
+		"redials":            &t.Redials,
+		"strict-wait":        &t.StrictWait,
+		"fails-fast":         &t.FailsFast,
+		"keeps-waiters":      &t.KeepsWaiters,
+		"regrant":            &t.Regrant,
+		"slack":              &t.Slack,
+		"dial-timeout":       &t.DialTimeout,
+		"handshake-timeout":  &t.HandshakeTimeout,
+		"write-timeout":      &t.WriteTimeout,
+		"reply-timeout":      &t.ReplyTimeout,
+		"queue-timeout":      &t.QueueTimeout,
+		"no-leader-backoff":  &t.NoLeaderBackoff,
+		"not-active-backoff": &t.NotActiveBackoff,
+		"auth-backoff":       &t.AuthBackoff,
+		"backoff-max":        &t.BackoffMax,
+		"dial-every":         &t.DialEvery,
+		"max-acquires":       &t.MaxAcquires,
+		"max-releases":       &t.MaxReleases,
+		"lane":               &t.Lane,
+		"lane-timeout":       &t.LaneTimeout,
+		"build":              nil, // it only has to change the line
 	}
 }
 

@@ -1,0 +1,251 @@
+package invariant
+
+import (
+	"cmp"
+
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// returns: Every call returns once: by its deadline, and by the client's own limit while it has no request under way.
+
+// checkReturnsOnce reports whether the call that returns is open.
+func (c *client) checkReturnsOnce(call *call) bool {
+	if call == nil {
+		c.fail(rule.Returns, some(trace.OutcomeReached), "that call has returned already, or was never made")
+		return false
+	}
+	if call.op != trace.CloseOp {
+		c.count(rule.Returns, c.exemptTainted(call.tainted))
+	}
+	return true
+}
+
+// queueLimit returns how long after its start a call with the given wait stops waiting for a connection.
+func (c *client) queueLimit(wait trace.Time) trace.Time {
+	switch {
+	case c.traits.FailsFast:
+		return c.traits.QueueTimeout
+	case c.traits.StrictWait && wait > 0:
+		return wait
+	}
+	return max(wait, atLeast(c.traits.QueueTimeout))
+}
+
+func (c *client) checkReturns() {
+	for i := range c.calls {
+		switch call := &c.calls[i]; {
+		case c.hasPassed(call.deadline, 0):
+			c.failLate(call, "its caller's deadline", call.called.deadline)
+		case call.stage == queued && c.hasPassed(call.start, c.traits.QueueTimeout):
+			c.checkQueueLimit(call)
+		}
+	}
+}
+
+func (c *client) checkQueueLimit(call *call) {
+	var wait trace.Time
+	if call.isAcquire() && (call.wait > 0 || c.traits.Wire == trace.Wire03) {
+		wait = wholeSeconds(call.wait)
+	}
+	limit := c.queueLimit(wait)
+	if call.op != trace.CloseOp && c.hasPassed(call.start, limit) && !c.exemptUndeclared(c.traits.QueueTimeout) {
+		c.failLate(call, "its limit for finding a connection", limit)
+	}
+}
+
+func (c *client) failLate(call *call, what string, limit trace.Time) {
+	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) {
+		c.omit(rule.Returns, c.eventOf(&call.called), call.called,
+			"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
+	}
+}
+
+func (c *client) checkAllReturned() {
+	for i := range c.calls {
+		if call := &c.calls[i]; !c.exemptTainted(call.tainted) {
+			c.fail(rule.Returns, call.called, "the %s never returns", c.callText(call))
+		}
+	}
+}
+
+// exemptAwaitsTransport applies to a call whose connection was closed during a write. Only the end of that write tells
+// the client what was sent. It ends one slack after the write.
+func (c *client) exemptAwaitsTransport(call *call) bool {
+	conn := c.conn(call.conn)
+	waits := conn != nil && conn.down && conn.writing || c.isBeingWritten(call, true)
+	return c.exempt("awaits-transport", waits || !c.hasReacted(call.changedAt))
+}
+
+// atLeast returns how long a client must wait with a timeout that it may not have declared.
+func atLeast(timeout trace.Time) trace.Time { return cmp.Or(timeout, trace.Second) }
+
+// exemptUndeclared applies to a call, dial, write or reply for which the client declares no timeout. It may take
+// any time.
+func (c *client) exemptUndeclared(timeout trace.Time) bool {
+	return c.exempt("undeclared", timeout == 0)
+}
+
+// stall: A dial, handshake, write or reply that stalls is given up within its timeout, by closing the connection.
+
+// handshakeTimer returns the start and the length of the timer that limits the dial or handshake of conn.
+func (c *client) handshakeTimer(conn *conn) (moment, trace.Time) {
+	if conn.open && c.traits.HandshakeTimeout > 0 {
+		return conn.openedAt, c.traits.HandshakeTimeout
+	}
+	return conn.dialedAt, c.traits.DialTimeout
+}
+
+// replyTimeouts returns the least and the most time that the client may allow for a reply to req, once its wait is
+// over.
+func (c *client) replyTimeouts(req *request) (least, most trace.Time) {
+	t := c.traits
+	switch {
+	case req.isLeaderCheck():
+		handshake := cmp.Or(t.HandshakeTimeout, t.DialTimeout)
+		return min(t.ReplyTimeout, handshake), max(t.ReplyTimeout, handshake)
+	case t.StrictWait && !req.release && req.frame.wait == 0:
+		return t.ReplyTimeout, max(t.ReplyTimeout, t.QueueTimeout)
+	}
+	return t.ReplyTimeout, t.ReplyTimeout
+}
+
+func (c *client) checkStalls() {
+	for i := range c.conns {
+		conn := &c.conns[i]
+		if conn.down {
+			continue
+		}
+		if start, timeout := c.handshakeTimer(conn); !conn.greeted && c.hasPassed(start, timeout) {
+			c.failStall(conn, &conn.dial, "the dial with its handshake", timeout)
+		}
+		stalled := conn.writing && c.hasPassed(conn.writeAt, c.traits.WriteTimeout)
+		if stalled && !c.exemptHandshakeWrite(conn) && !c.exemptAcceptedWrite(conn) {
+			c.failStall(conn, &conn.write, "the write", c.traits.WriteTimeout)
+		}
+	}
+
+	for i := range c.requests {
+		req := &c.requests[i]
+		if !c.hasPassed(req.due, c.traits.ReplyTimeout) {
+			continue
+		}
+		conn := c.conn(req.conn)
+		_, most := c.replyTimeouts(req)
+		if conn.down || !c.hasPassed(req.due, most+req.drift) {
+			continue
+		}
+		if !c.exemptClosing() && !c.exemptOrphanRelease(req) && !c.exemptWaiterGone(req) {
+			c.failStall(conn, &req.frame, "the reply, once it is due,", most)
+		}
+	}
+}
+
+func (c *client) failStall(conn *conn, start *mark, what string, timeout trace.Time) {
+	if !c.exemptTainted(conn.tainted) && !c.exemptUndeclared(timeout) {
+		c.omit(rule.Stall, c.eventOf(start), some(trace.DialStarted),
+			"%s takes longer than the %s that the client allows, but it does not close the connection", what,
+			trace.Span(timeout))
+	}
+}
+
+// countStall applies when conn goes down. That is an occasion only if something on it has stalled.
+func (c *client) countStall(conn *conn) {
+	if timeout, stalled := c.stalledTimeout(conn); stalled {
+		c.count(rule.Stall, c.exemptTainted(conn.tainted) || c.exemptUndeclared(timeout))
+	}
+}
+
+// exemptHandshakeWrite applies to a write of the handshake, which may have only the timer of that.
+func (c *client) exemptHandshakeWrite(conn *conn) bool {
+	return c.exempt("handshake-write", !conn.greeted)
+}
+
+// exemptAcceptedWrite applies to a write of a real process whose bytes the socket has taken. For that process it is
+// over.
+func (c *client) exemptAcceptedWrite(conn *conn) bool {
+	return c.exempt("accepted-write", c.traits.Sockets && conn.write.size > 0)
+}
+
+// exemptOrphanRelease applies to the release of an orphan. The protocol gives its reply no timeout.
+func (c *client) exemptOrphanRelease(req *request) bool {
+	g := c.grants.find(req.name)
+	lookalike := req.isLeaderCheck() && c.wasDelivered(req.id) // a node has forged a grant of the check's own token
+	return c.exempt("orphan-release", req.release && g != nil && g.orphaned || lookalike)
+}
+
+// exemptWaiterGone applies to a request whose call has returned. A client may drop its waiter then, and keep the
+// connection.
+func (c *client) exemptWaiterGone(req *request) bool {
+	return c.exempt("waiter-gone", !c.traits.KeepsWaiters && !c.awaited(req))
+}
+
+// closes: Close settles every call, closes every connection and returns, all within its timeout.
+
+// closeReturned notes that nothing may be left from now on.
+func (c *client) closeReturned() {
+	c.count(rule.Closes, false)
+	c.closeBy = c.now()
+}
+
+// checkNotClosed applies to a dial.
+func (c *client) checkNotClosed(conn *conn) {
+	if c.closing && c.hasPassed(c.closeBy, 0) {
+		c.failShutdown(conn.dial, "the client dials")
+	}
+}
+
+func (c *client) checkShutdown() {
+	if !c.closing || !c.hasPassed(c.closeBy, 0) {
+		return
+	}
+	for i := range c.conns {
+		if conn := &c.conns[i]; !conn.down && !c.exemptTainted(conn.tainted) {
+			c.failShutdown(conn.dial, "connection "+trace.NumberText(uint64(conn.id))+" is not closed")
+		}
+	}
+	for i := range c.calls {
+		call := &c.calls[i]
+		if c.exemptTainted(call.tainted) || c.exemptAwaitsTransport(call) || c.exemptAwaitsEnds(call) {
+			continue
+		}
+		c.failShutdown(call.called, "the "+c.callText(call)+" does not return")
+	}
+}
+
+func (c *client) failShutdown(left mark, what string) {
+	over := "Close has returned"
+	if c.call(trace.CloseOp) != nil {
+		over = "the " + trace.Span(c.traits.CloseTimeout) + " that Close may take are over"
+	}
+	c.omit(rule.Closes, c.eventOf(&c.closeCall), left, "%s, but %s", over, what)
+}
+
+// exemptAwaitsEnds applies to Close while the transport has not confirmed the end of every connection.
+func (c *client) exemptAwaitsEnds(call *call) bool {
+	return c.exempt("awaits-ends", call.op == trace.CloseOp && (len(c.conns) > 0 || !c.hasReacted(c.endedAt)))
+}
+
+// recovers: Once the faults have stopped, the client gets a free lock again. With Config.FirstCall, it does so at the
+// first try, which a job that makes a single call depends on.
+
+func (c *client) checkRecovers(e *trace.Event, call *call) {
+	first := c.firstCall
+	c.firstCall = false
+	granted := e.Outcome == trace.Granted
+	lastTry := first || call.recovery == 1
+	if !lastTry && !(granted && call.recovery > 0) {
+		return
+	}
+
+	exempt := c.exemptTainted(call.tainted) || c.exemptClosing()
+	c.count(rule.Recovers, exempt)
+	switch {
+	case granted, exempt:
+	case first:
+		c.fail(rule.Recovers, call.called, "the lock was free and the leader was reachable")
+	default:
+		c.fail(rule.Recovers, some(trace.FaultsEnded),
+			"the faults have stopped, yet every try to get this free lock failed")
+	}
+}

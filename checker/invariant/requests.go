@@ -1,0 +1,179 @@
+package invariant
+
+import (
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// terms: An acquire asks for the lock, the wait and the lease that its caller asked for, and its grant reports that
+// lease.
+
+// checkTerms checks the acquire frame in e. call is the open call that it belongs to, or nil. It reports whether the
+// frame belongs to a call that has ended as not sent.
+func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
+	if call == nil {
+		if u, ok := c.takeUnwritten(e); ok {
+			return !u.maybeYet
+		}
+		if owner := c.owner(e.Owner.N); owner != nil && owner.sent {
+			return false // checkNoResend has reported it
+		}
+		if call = c.likelyCall(e); call == nil {
+			c.fail(rule.Terms, some(trace.AcquireCalled), "no caller is waiting to send an acquire")
+			return false
+		}
+	}
+
+	c.count(rule.Terms, false)
+	switch lease := millis(e.Lease); {
+	case int32(e.Key) != call.key:
+		c.fail(rule.Terms, call.called, "the caller asked for lock %s, and the frame names another",
+			trace.KeyText(int16(call.key)))
+	case lease < millis(call.lease), lease > wholeSeconds(call.lease):
+		c.fail(rule.Terms, call.called, "the caller asked for a lease of %d ms, and the frame says %d ms",
+			call.lease, e.Lease)
+	default:
+		c.checkWait(e, call)
+	}
+	return false
+}
+
+// likelyCall returns the acquire that a frame with the wrong key or lease is meant for, or nil. The simulator tells the
+// frames of most clients apart by those two.
+func (c *client) likelyCall(e *trace.Event) (likely *call) {
+	for i := range c.calls {
+		switch call := &c.calls[i]; {
+		case !call.isAcquire(), call.stage != queued, call.sent:
+		case likely == nil:
+			likely = call
+		case (call.key == int32(e.Key)) != (likely.key == int32(e.Key)):
+			if call.key == int32(e.Key) {
+				likely = call
+			}
+		case call.start.steps < likely.start.steps:
+			likely = call
+		}
+	}
+	return likely
+}
+
+// checkWait allows a wait to be rounded up, and to be shortened by the time that the call has spent so far.
+func (c *client) checkWait(e *trace.Event, call *call) {
+	wait := millis(e.Wait)
+	remaining := call.start.reading + millis(call.wait) - c.highest
+	switch {
+	case wait == 0 && c.traits.Wire == trace.Wire03:
+		c.fail(rule.Terms, call.called,
+			"the caller asked for a wait of %d ms, and the frame says 0, which waits forever", call.wait)
+	case wait > wholeSeconds(call.wait), wait > 0 && call.wait == 0 && c.traits.Wire == trace.Wire04:
+		c.fail(rule.Terms, call.called, "the caller asked for a wait of %d ms, and the frame says %d ms",
+			call.wait, e.Wait)
+	case wait+resolution < remaining && !c.exemptCutByDeadline(call, wait):
+		c.fail(rule.Terms, call.called, "the caller asked for a wait of %d ms, of which %s are left, and the frame "+
+			"says %d ms", call.wait, trace.Span(remaining), e.Wait)
+	}
+}
+
+// checkReportedLease applies to a call that returns a grant.
+func (c *client) checkReportedLease(e *trace.Event, call *call) {
+	if lease := millis(e.Lease); lease < millis(call.lease) || lease > wholeSeconds(call.lease) {
+		c.fail(rule.Terms, call.called, "the caller asked for a lease of %d ms, and its grant says %d ms",
+			call.lease, e.Lease)
+	}
+}
+
+// exemptCutByDeadline applies to a wait that is shortened so that the reply T can arrive before the caller's deadline.
+// One more second must not fit.
+func (c *client) exemptCutByDeadline(call *call, wait trace.Time) bool {
+	longer := wait + trace.Second + atLeast(c.traits.ReplyTimeout) + driftDuring(wholeSeconds(call.wait))
+	return c.exempt("cut-by-deadline", c.mayHavePassed(call.deadline, -longer))
+}
+
+// driftDuring returns what a client may allow for the drift of the server's clock during a wait.
+func driftDuring(wait trace.Time) trace.Time { return wait / 1000 }
+
+// prompt: A request is written as soon as a working connection is idle. Without any connection, the client dials.
+
+// idleSince returns since when a working connection has had nothing to do, and whether there is one.
+func (c *client) idleSince() (moment, bool) {
+	conn := c.conn(c.route.working)
+	if conn == nil || conn.writing || conn.torn || !c.mustRead(conn) {
+		return moment{}, false
+	}
+	// The client may have chosen a connection that has just been lost.
+	return later(later(conn.idleAt, c.route.workingAt), c.lostAt), true
+}
+
+// needsRequest reports whether call can go on only with a request that has not been written.
+func (call *call) needsRequest() bool {
+	return call.stage == queued && call.op != trace.CloseOp && (call.release || !call.sent)
+}
+
+func (c *client) checkPrompt() {
+	since, idle := c.idleSince()
+	if !idle || !c.hasReacted(since) {
+		return
+	}
+	for i := range c.calls {
+		call := &c.calls[i]
+		if !call.needsRequest() || !c.hasReacted(call.changedAt) || c.mayHoldBack(call) {
+			continue
+		}
+		c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.ReplyRead),
+			"connection %s works and is idle, but the client does not write the request",
+			trace.NumberText(uint64(c.route.working)))
+	}
+}
+
+// countPrompt applies when the request of a call is written on conn. call may be nil.
+func (c *client) countPrompt(call *call, conn *conn) {
+	if call != nil && conn.id == c.route.working {
+		c.count(rule.Prompt, c.mayHoldBack(call))
+	}
+}
+
+func (c *client) mayHoldBack(call *call) bool {
+	return c.exemptTainted(call.tainted) || c.exemptEnding(call) || c.exemptAtCapacity(call) ||
+		c.exemptRetryPause(call) || c.exemptBehindOtherWrite()
+}
+
+// checkDialsForCalls requires a dial within the client's longest back-off.
+func (c *client) checkDialsForCalls() {
+	if len(c.conns) > 0 || c.traits.BackoffMax == 0 || c.closing {
+		return
+	}
+	for i := range c.calls {
+		call := &c.calls[i]
+		overdue := call.needsRequest() && c.hasPassed(later(call.start, c.endedAt), c.traits.BackoffMax)
+		if overdue && !c.exemptTainted(call.tainted) {
+			c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.DialStarted),
+				"the client has no connection, and does not dial within its longest back-off of %s",
+				trace.Span(c.traits.BackoffMax))
+		}
+	}
+}
+
+// exemptEnding applies to a call that a client with slack may be about to give up.
+func (c *client) exemptEnding(call *call) bool {
+	return c.exempt("ending-call", c.hasSlack() && c.mayGiveUp(call))
+}
+
+// exemptAtCapacity applies to a call for which the client had no room. It may wait for a place instead of failing.
+func (c *client) exemptAtCapacity(call *call) bool { return c.exempt("at-capacity", call.atCapacity) }
+
+// exemptRetryPause applies to a call that was written before, or had to wait for the working connection. A client that
+// finds the leader by trial and error pauses between its tries. It ends after the client's longest back-off.
+func (c *client) exemptRetryPause(call *call) bool {
+	usable := later(c.route.workingAt, c.lostAt)
+	retries := !c.traits.ChecksLeader && (call.conn != 0 || call.start.steps < usable.steps)
+	return c.exempt("retry-pause", retries && !c.hasPassed(later(call.changedAt, usable), atLeast(c.traits.BackoffMax)))
+}
+
+// exemptBehindOtherWrite applies to a request while a connection other than the working one is being written. A client
+// that has several may have chosen that one. It ends one slack after the write.
+func (c *client) exemptBehindOtherWrite() bool {
+	busy := first(c.conns, func(conn *conn) bool {
+		return conn.id != c.route.working && !conn.down && (conn.writing || !c.hasReacted(conn.idleAt))
+	})
+	return c.exempt("behind-other-write", c.traits.EveryNode && busy != nil)
+}

@@ -1,0 +1,206 @@
+package invariant
+
+import (
+	"slices"
+
+	"ticketing/client/wire"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// ends-sent: However a connection ends, every acquire sent on it without a reply becomes Indeterminate.
+// close-proves-nothing: A closed socket is never taken as a release.
+
+// checkEndsSent applies to a call that may have just lost its connection. A release may be sent again. Any outcome but
+// Indeterminate fails checkMatch or checkNotSent.
+func (c *client) checkEndsSent(call *call) {
+	switch {
+	case !call.lost && !call.unread:
+	case call.release:
+		c.count(rule.CloseProvesNothing, c.exemptTainted(call.tainted))
+	default:
+		c.mustReturn(only(rule.EndsSent)|only(rule.NoResend), call)
+	}
+}
+
+func lossRule(call *call) rule.Invariant {
+	if call.release {
+		return rule.CloseProvesNothing
+	}
+	return rule.EndsSent
+}
+
+// no-resend: Once a byte of an acquire is on the wire, it is never sent again, on any connection.
+
+// checkNoResend checks the acquire frame in e. call is the open call that it belongs to, or nil.
+func (c *client) checkNoResend(e *trace.Event, call *call) {
+	switch owner := c.owner(e.Owner.N); {
+	case call != nil && call.reply.frame == wire.OpBusy:
+		c.fail(rule.Busy, call.reply, "the client retries after %v", call.reply)
+	case owner != nil && owner.sent:
+		c.fail(rule.NoResend, some(trace.FrameSent), "an acquire with this owner was sent before")
+	case call == nil:
+	case call.sent, call.stage == writing:
+		c.fail(rule.NoResend, some(trace.FrameWritten), "an earlier request of this call may have reached the server")
+	}
+}
+
+// not-sent: A request of which provably no byte reached the wire is not Indeterminate, and only such a one is NotSent.
+
+func (c *client) checkNotSent(call *call) {
+	exempt := c.exemptShared(call)
+	c.count(rule.NotSent, exempt)
+
+	const sent = "the transport has accepted a byte of its request"
+	switch {
+	case exempt:
+	case call.sent && call.cancelled:
+		c.fail(rule.Cancel, some(trace.FrameSent), sent)
+	case call.sent && call.lost && !call.release:
+		c.fail(rule.EndsSent, some(trace.FrameSent), sent)
+	case call.sent:
+		c.fail(rule.NotSent, some(trace.FrameSent), sent)
+	case call.stage == writing && !c.exemptJoined(call.name, call.op):
+		c.request(call.conn, call.name).withdrawn = true
+	}
+}
+
+// checkNotGranted requires grounds for the vague claim that an acquire is not granted: it was denied, or not sent.
+func (c *client) checkNotGranted(e *trace.Event, call *call) {
+	switch {
+	case call.reply.frame == wire.OpTimedOut, call.reply.frame == wire.OpBusy:
+		c.checkReplyUsed(call)
+	case call.stage == answered, call.sent && c.input.kind == trace.ReplyRead:
+		c.checkMatch(e, call) // blames the frame that the client has taken for a denial
+	default:
+		c.checkNotSent(call)
+	}
+}
+
+// checkNotWithdrawn applies to a request that turns out to be sent.
+func (c *client) checkNotWithdrawn(req *request) {
+	if req.withdrawn {
+		c.fail(rule.NotSent, some(trace.OutcomeReached), "its call has ended as if it had not been sent")
+	}
+}
+
+// checkMaybeSent requires a doubt for Indeterminate.
+func (c *client) checkMaybeSent(call *call) {
+	if call.sent || call.stage == writing || call.rejected() {
+		return
+	}
+	exempt := c.exemptShared(call) || c.exemptOwnTransport(call) || c.exemptDetached(call)
+	c.count(rule.NotSent, exempt)
+	if !exempt {
+		c.fail(rule.NotSent, call.called, "no byte of its request was sent")
+	}
+}
+
+// An unwritten is an acquire that has returned before its frame appeared.
+type unwritten struct {
+	key      int32
+	lease    trace.Time
+	maybeYet bool // its frame may still be written
+}
+
+// unwrittenMax bounds how many of them are remembered. A frame of an older one is reported as a violation of terms.
+const unwrittenMax = 64
+
+// noteUnwritten remembers an acquire that returns, if the trace has shown no request for it.
+func (c *client) noteUnwritten(e *trace.Event, call *call) {
+	if !call.isAcquire() || call.stage != queued || call.sent && !call.tainted {
+		return
+	}
+	if len(c.unwritten) == unwrittenMax {
+		c.unwritten = slices.Delete(c.unwritten, 0, unwrittenMax/2)
+	}
+	maybeYet := c.exemptTainted(call.tainted) || c.exemptBuffered(e.Outcome)
+	c.unwritten = append(c.unwritten, unwritten{key: call.key, lease: wholeSeconds(call.lease), maybeYet: maybeYet})
+}
+
+// takeUnwritten returns and forgets the latest such acquire that the frame in e can belong to.
+func (c *client) takeUnwritten(e *trace.Event) (_ unwritten, ok bool) {
+	for i, u := range slices.Backward(c.unwritten) {
+		if u.key == int32(e.Key) && u.lease == millis(e.Lease) {
+			c.unwritten = slices.Delete(c.unwritten, i, i+1)
+			return u, true
+		}
+	}
+	return unwritten{}, false
+}
+
+// exemptOwnTransport applies to a call during which a connection was open. A client with slack has a transport of its
+// own between it and the trace, and so no proof that the request was not sent.
+func (c *client) exemptOwnTransport(call *call) bool {
+	open := first(c.conns, func(conn *conn) bool { return conn.open }) != nil
+	return c.exempt("own-transport", c.hasSlack() && (open || c.lostAt.running+c.traits.Slack > call.start.running))
+}
+
+// exemptBuffered applies to the one frame of an acquire whose outcome leaves open whether it was sent. That may be in a
+// buffer from which the client cannot take it back. A cancel withdraws it, unless a write is in the way.
+func (c *client) exemptBuffered(outcome trace.Outcome) bool {
+	inDoubt := outcome.InDoubt()
+	if outcome == trace.Cancelled {
+		inDoubt = first(c.conns, func(conn *conn) bool { return conn.writing }) != nil
+	}
+	return c.exempt("buffered-frame", inDoubt)
+}
+
+// cancel: A cancel before the first byte withdraws a request. A later one makes it Indeterminate and closes the
+// connection.
+
+// checkCancel applies to a cancelled call as soon as it is known whether its request was sent.
+func (c *client) checkCancel(call *call) {
+	if !call.cancelled || call.stage == writing || call.stage == answered {
+		return
+	}
+	c.mustReturn(only(rule.Cancel), call)
+	if call.stage != awaiting {
+		return
+	}
+
+	if c.exemptShared(call) || c.exemptDetached(call) || c.exemptDeadlineFirst(call) {
+		c.count(rule.Cancel, true)
+	} else {
+		c.impose(obligation{rules: only(rule.Cancel), conn: call.conn, request: call.name})
+	}
+}
+
+func (c *client) checkWasCancelled(call *call) {
+	if !call.cancelled {
+		c.fail(rule.Cancel, call.called, "nobody has cancelled it")
+	}
+}
+
+// isExemptFromCancelClose reports whether o is the obligation to close after a cancel, and has become exempt since.
+func (c *client) isExemptFromCancelClose(o *obligation) bool {
+	return o.rules == only(rule.Cancel) && (c.exemptReplyFirst(o) || c.exemptJoined(o.request, o.event.op))
+}
+
+// exemptDetached applies to a cancelled release of a client whose releases go on in the background.
+func (c *client) exemptDetached(call *call) bool {
+	return c.exempt("detached-release", call.release && call.cancelled && c.traits.DetachedRelease)
+}
+
+// exemptDeadlineFirst applies to a cancelled acquire whose deadline the client may notice first. Its waiter may then
+// stay, and with it the connection.
+func (c *client) exemptDeadlineFirst(call *call) bool {
+	return c.exempt("deadline-first", c.mayHavePassed(call.deadline, 0) || c.hasSlack() && call.deadline != never)
+}
+
+// exemptReplyFirst applies to a cancelled request whose reply the client may see before the cancel.
+func (c *client) exemptReplyFirst(o *obligation) bool {
+	return c.exempt("reply-first", c.request(o.conn, o.request) == nil)
+}
+
+// exemptJoined applies to a release request that a call other than op may be waiting for.
+func (c *client) exemptJoined(request name, op trace.OpID) bool {
+	other := first(c.calls, func(call *call) bool { return call.name == request && call.op != op })
+	return c.exempt("joined-release", request.release && other != nil)
+}
+
+// exemptWriteInDoubt applies to a cancelled call whose request was written after all, or may be one of several that are
+// being written. Only the end of that write tells its outcome, and imposes the obligation anew.
+func (c *client) exemptWriteInDoubt(call *call, o *obligation) bool {
+	return c.exempt("write-in-doubt", call.changedAt.steps > o.since.steps || c.isBeingWritten(call, false))
+}
