@@ -51,6 +51,9 @@
 //   - guarantee ID: it breaks that invariant, or a limit that the client declares in its traits
 //   - policy: it changes only details that another client may decide differently
 //
+// The label legal marks no bug, but a legal variant: a change that the protocol allows, with traits to match. It must
+// pass its sweep, which guards the checks against false alarms. They are in builtin/rules/legal.txtar.
+//
 // The exit status is 0 if all mutants end as they should, 1 if not, 2 for a bad argument or a mutant that cannot be
 // run, 3 if none is selected, and 130 after a signal.
 package main
@@ -78,7 +81,7 @@ type options struct {
 	Generic bool    `xor:"source" help:"Generate mutants of the core, or of package client with --only 'client/*'."`
 	Only    string  `default:"*" placeholder:"GLOB" help:"Select mutants by name, or functions with --generic."`
 	Client  string  `placeholder:"CLIENT" help:"Select the mutants of one client: core, full or ./package."`
-	Label   []label `enum:"rule,guarantee,policy,other" help:"Select mutants by label: ${enum}."`
+	Label   []label `enum:"rule,guarantee,policy,legal,other" help:"Select mutants by label: ${enum}."`
 
 	Ranges int `default:"3" placeholder:"N" help:"Sweep N seed ranges per mutant (default ${default})."`
 	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 200000, and 10000 with --generic)."`

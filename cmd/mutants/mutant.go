@@ -26,6 +26,7 @@ const (
 	labelRule      label = "rule"
 	labelGuarantee label = "guarantee"
 	labelPolicy    label = "policy"
+	labelLegal     label = "legal"
 )
 
 // A mutant is one injected bug.
@@ -172,11 +173,11 @@ func (x *mutant) setLabel(text string) error {
 	switch {
 	case x.label == labelRule && rule.KindOf(id) == rule.Basic:
 	case x.label == labelGuarantee && invariant.SetOf(id) != 0:
-	case x.label == labelOther && id == "":
+	case x.label == labelOther && id == "", x.label == labelLegal && id == "":
 	case x.label == labelPolicy && id == "":
 		x.skipSweep = true
 	default:
-		return fmt.Errorf("label %q is not rule ID, guarantee ID, policy or other", text)
+		return fmt.Errorf("label %q is not rule ID, guarantee ID, policy, legal or other", text)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (o *options) selects(m *mutant) bool {
 	case o.Explore:
 		return m.scope != ""
 	case o.Checks != nil: // The checks are meant to kill every mutant that breaks an invariant.
-		return !m.skipSweep || m.invariant != ""
+		return m.label != labelLegal && (!m.skipSweep || m.invariant != "")
 	}
 	return true
 }
@@ -49,6 +49,7 @@ const (
 	notRun          outcome = iota // see result.problem
 	survived                       // nothing failed
 	knownSurvivor                  // it is in survivors.txt, and was not tried
+	passed                         // it is a legal variant, and no seed failed
 	killedBySweep                  // a seed failed in every range
 	killedByTest                   // go test failed
 	killedByExplore                // the model checker found a counterexample
@@ -192,6 +193,11 @@ func (p *program) try(ctx context.Context, id int, r *result, o *options) (outco
 		return p.tryScope(ctx, mutated, id, r)
 	case o.Checks != nil:
 		return p.trySweeps(ctx, mutated, id, r, o)
+	case r.label == labelLegal:
+		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
+			return swept, err
+		}
+		return passed, nil
 	case !r.skipSweep:
 		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
 			return swept, err

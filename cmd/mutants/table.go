@@ -28,7 +28,11 @@ func (t *table) count(o outcome) int {
 func (r result) named() bool { return r.kill.Broken&invariant.SetOf(r.invariant) != 0 }
 
 // needsAttention reports whether a mutant did not end as it should.
-func (r result) needsAttention() bool { return r.outcome == notRun || r.outcome == survived }
+func (r result) needsAttention() bool {
+	return r.outcome == notRun || r.outcome == survived || r.isFalseAlarm()
+}
+
+func (r result) isFalseAlarm() bool { return r.label == labelLegal && r.outcome == killedBySweep }
 
 // A tally counts results.
 type tally struct {
@@ -77,6 +81,9 @@ func (t *table) shortfalls() (problems []string) {
 		if r.outcome == killedByExplore && r.invariant != "" && !r.named() {
 			add("%s was not reported as %s", r.name, r.invariant)
 		}
+		if r.isFalseAlarm() {
+			add("the legal variant %s raised a false alarm", r.name)
+		}
 	}
 	if t.options.Checks == nil {
 		if n := t.count(survived); n > 0 {
@@ -106,6 +113,9 @@ func (t *table) print(w io.Writer, all bool) {
 	fmt.Fprintf(w, "%d mutants: %d killed by a sweep, %d killed by go test, %d known survivors, %d survived, "+
 		"%d could not be run\n", len(t.rows), t.count(killedBySweep), t.count(killedByTest), t.count(knownSurvivor),
 		t.count(survived), t.count(notRun))
+	if n := t.count(passed); n > 0 {
+		fmt.Fprintf(w, "%d are legal variants, and passed\n", n)
+	}
 	if t.options.Checks != nil && !t.options.Generic {
 		t.printByLabel(w)
 	}
@@ -174,6 +184,8 @@ func (r result) describe() string {
 		return "SURVIVED"
 	case knownSurvivor:
 		return "nothing; survivors.txt says why"
+	case passed:
+		return "nothing; it is a legal variant"
 	case killedByTest:
 		return "go test " + r.test
 	case killedByExplore:
