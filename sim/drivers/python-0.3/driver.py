@@ -6,7 +6,7 @@ import sys
 from saro_ticketing import TicketBroker, TicketError
 
 # about.md explains the limits.
-READY = "ready wire=0.3 cancel every-node regrant overrun=30000 patience=3000 backoff-max=3200"
+READY = "ready wire=0.3 cancel every-node regrant backoff-max=3200 dial-every=100"
 
 held = {}  # the grants that callers hold, by the OP of their acquire
 calls = {}  # the tasks that have not returned, by their OP

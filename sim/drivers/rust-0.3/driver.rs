@@ -5,7 +5,7 @@ use ticketing::{Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe};
 
 /// about.md explains the limits.
-const READY: &str = "ready wire=0.3 cancel every-node regrant overrun=30000 patience=3000 backoff-max=3200";
+const READY: &str = "ready wire=0.3 cancel every-node regrant backoff-max=3200 dial-every=100";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());

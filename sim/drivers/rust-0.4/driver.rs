@@ -4,9 +4,10 @@ use std::{collections::BTreeMap, env, error::Error, io, os::fd::AsFd, sync::Mute
 use ticketing::{BrokerMode, ReleaseOutcome, Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe, runtime::Builder, task::AbortHandle, task::JoinHandle};
 
-/// The limits are the crate's RELEASE_RETRY_WINDOW, RELEASE_ATTEMPT_TIMEOUT, HANDSHAKE_TIMEOUT and BACKOFF_MAX.
-const READY: &str =
-    "ready wire=0.4 cancel every-node strict-wait overrun=5000 patience=2000 patience-max=10000 backoff-max=3200";
+/// The limits are the crate's HANDSHAKE_TIMEOUT, WRITE_PROGRESS_TIMEOUT, RELEASE_ATTEMPT_TIMEOUT, RELEASE_RETRY_WINDOW
+/// and BACKOFF_MAX.
+const READY: &str = "ready wire=0.4 cancel every-node strict-wait dial-timeout=10000 write-timeout=3000 \
+    reply-timeout=2000 queue-timeout=5000 backoff-max=3200 dial-every=3200";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());
