@@ -158,7 +158,11 @@ func (c *client) checkClose(conn *conn) {
 				"leaves no time for the reply", c.callText(call))
 		}
 	} else if in.conn == conn.id && (carries || onlyNotice) {
-		c.fail(in.rule, in.mark, "%v is no reason to close it, and nothing has timed out", in.mark)
+		broken := in.rule
+		if in.late {
+			broken = rule.JustifiedClose // the rules for replies are about their calls
+		}
+		c.fail(broken, in.mark, "%v is no reason to close it, and nothing has timed out", in.mark)
 	} else if call := c.userOf(conn); call != nil {
 		c.fail(rule.JustifiedClose, conn.dial,
 			"the %s needs it, and nothing on it has failed, timed out or been cancelled", c.callText(call))

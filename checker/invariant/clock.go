@@ -75,15 +75,18 @@ func (c *client) recentDelay() trace.Time {
 // now returns the moment of an input.
 func (c *clock) now() moment { return moment{steps: c.steps, reading: c.reading, running: c.running} }
 
-// begun returns the moment of a dial or a write. A client with slack may have started its timer before the trace shows
-// anything.
+// begun returns the moment at which the timer of a dial, a handshake, a write or a reply starts.
 func (c *client) begun() moment {
 	m := c.now()
-	if c.exempt("timer-started-early", c.hasSlack()) {
+	if c.exemptEarlyTimer() {
 		m.reading -= c.traits.Slack + c.recentDelay()
 	}
 	return m
 }
+
+// exemptEarlyTimer applies to such a timer of a client with slack, which may have started it before the trace shows
+// anything. It allows one slack, and the delays within that.
+func (c *client) exemptEarlyTimer() bool { return c.exempt("timer-started-early", c.hasSlack()) }
 
 // at returns the moment at which the clock shows a reading, or the present if it has done so already.
 func (c *clock) at(reading trace.Time) moment {

@@ -195,11 +195,16 @@ func (c *client) doubtLeader() {
 	c.route.doubtedAt = c.now()
 }
 
-// noteWriteEnd notes that a client with slack may get to a frame only now.
 func (c *client) noteWriteEnd(conn *conn) {
-	if c.exempt("doubt-behind-write", c.hasSlack() && c.route.doubtedAt.steps >= conn.writeAt.steps) {
+	if c.exemptLateDoubt(conn) {
 		c.doubtLeader()
 	}
+}
+
+// exemptLateDoubt applies to an M, L or E that came during a write on conn. A client with slack may get to it only when
+// the write ends. It ends with the next answer to a later request.
+func (c *client) exemptLateDoubt(conn *conn) bool {
+	return c.exempt("doubt-behind-write", c.hasSlack() && c.route.doubtedAt.steps >= conn.writeAt.steps)
 }
 
 // exemptOldRequest applies to a request from before the client knew of the latest M, L or E. It may have turned to

@@ -144,7 +144,7 @@ func (c *client) checkStalls() {
 func (c *client) failStall(conn *conn, start *mark, what string, timeout trace.Time) {
 	if !c.exemptTainted(conn.tainted) && !c.exemptUndeclared(timeout) {
 		c.omit(rule.Stall, c.eventOf(start), some(trace.DialStarted),
-			"%s takes longer than the %s that the client allows, but it does not close the connection", what,
+			"%s takes longer than the %s that the client allows, but the connection stays open", what,
 			trace.Span(timeout))
 	}
 }

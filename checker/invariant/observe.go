@@ -265,6 +265,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	rules := c.replyRules(e, req)
 	c.input.rule = mostSpecific(rules)
 	c.input.answered = true
+	c.input.late = req.abandoned
 	c.noteCauseOfReply(conn, req)
 	c.accepted(conn)
 	c.noteWorking(conn, req)

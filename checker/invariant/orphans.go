@@ -64,8 +64,7 @@ func (c *client) noteDeclined(e *trace.Event, call *call) {
 	c.addOrphan(what, declined, c.exemptTainted(call.tainted))
 }
 
-// noteUnparsed applies to bytes that follow a fatal frame or a close. The trace does not parse them, but a client may,
-// to release the grants among them.
+// noteUnparsed applies to bytes that may follow a fatal frame or a close. The trace does not parse those.
 func (c *client) noteUnparsed(conn *conn) {
 	if !conn.down && !conn.sawFatalFrame() {
 		return
@@ -73,7 +72,7 @@ func (c *client) noteUnparsed(conn *conn) {
 	for i := range c.requests {
 		if req := &c.requests[i]; req.conn == conn.id && !req.release {
 			what := name{id: c.owner(req.id).token, key: req.key, release: true}
-			if c.exempt("unparsed-grant", what.id != 0 && c.grants.find(what) == nil) {
+			if c.exemptUnparsed(what) {
 				c.addOrphan(what, false, false)
 			}
 		}
@@ -244,6 +243,12 @@ func (c *client) checkTokenKnown(release name) {
 	if release.key >= 0 && c.grants.find(release) == nil {
 		c.fail(rule.Orphan, some(trace.ReplyRead), "no reply has granted this lock with this token")
 	}
+}
+
+// exemptUnparsed applies to what the server has granted to an unanswered acquire, if its connection delivers bytes that
+// the trace does not parse. A client may parse them, to release that grant.
+func (c *client) exemptUnparsed(release name) bool {
+	return c.exempt("unparsed-grant", release.id != 0 && c.grants.find(release) == nil)
 }
 
 // exemptOldToken applies to a grant that is unmatched for the client, and not newer than all grants of its callers. A

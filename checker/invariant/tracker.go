@@ -188,6 +188,7 @@ type input struct {
 	mark                    // the latest reply, or else the read; zero for other inputs
 	rule     rule.Invariant // the rule that governs it
 	answered bool           // it is a reply that matches a request
+	late     bool           // the caller of that request has left
 	settled  bool           // an earlier frame of this read was such a reply
 }
 
