@@ -289,8 +289,12 @@ const (
 func (c *client) checkPace(conn *conn) {
 	every := cmp.Or(c.traits.DialEvery, defaultDialEvery)
 	paidBy := c.pacer(conn)
+	exempt := c.exemptClockBehind()
 	if *paidBy != 0 {
-		c.count(rule.Paced, false)
+		c.count(rule.Paced, exempt)
+	}
+	if exempt {
+		return
 	}
 	*paidBy = max(*paidBy, c.highest) + max(1, every/trace.Time(c.pool))
 
@@ -300,6 +304,10 @@ func (c *client) checkPace(conn *conn) {
 			"than once in %s", dialBurst, trace.Span(every))
 	}
 }
+
+// exemptClockBehind applies to a dial while the client's clock is catching up after it was set back. The trace does not
+// tell whether time passes for the client meanwhile.
+func (c *client) exemptClockBehind() bool { return c.exempt("clock-behind", c.reading < c.highest) }
 
 func (c *client) resetPace(conn *conn) { *c.pacer(conn) = 0 }
 
