@@ -73,8 +73,8 @@ func (c *client) checkAllReturned() {
 // the client what was sent. It ends one slack after the write.
 func (c *client) exemptAwaitsTransport(call *call) bool {
 	conn := c.conn(call.conn)
-	waits := conn != nil && conn.down && conn.writing || c.isBeingWritten(call, true)
-	return c.exempt("awaits-transport", waits || !c.hasReacted(call.changedAt))
+	waits := conn != nil && conn.down && conn.writing
+	return c.exempt("awaits-transport", waits || !c.hasReacted(call.changedAt)) || c.exemptSharedWrite(call)
 }
 
 // atLeast returns how long a client must wait with a timeout that it may not have declared.

@@ -98,7 +98,7 @@ func (c *client) isExempt(o *obligation) bool {
 	case c.exemptTainted(call.tainted):
 		return true
 	case o.rules == only(rule.Cancel):
-		return c.exemptDetached(call) || c.exemptWriteInDoubt(call, o)
+		return c.exemptDetached(call) || c.exemptWriteInDoubt(call, o) || c.exemptSharedWrite(call)
 	}
 	return c.exemptOwnRequest(call) || o.event.kind == trace.ReplyRead && c.exemptUnread(call)
 }

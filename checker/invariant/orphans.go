@@ -153,7 +153,7 @@ func (c *client) noteOvertaken(call *call) {
 func (c *client) checkOrphans() {
 	for i := len(c.orphans) - 1; i >= 0; i-- {
 		switch o := &c.orphans[i]; {
-		case c.inFlight(o.name):
+		case c.inFlight(o.name), c.exemptLookalike(o):
 		case o.required:
 			c.checkOrphanReleased(o)
 		case c.hasLeftLane(o):
@@ -272,6 +272,13 @@ func (c *client) exemptLaneFull() bool {
 func (c *client) exemptLaneTimeout(o *orphan, since moment) bool {
 	overdueFor := c.running - since.running - c.traits.Slack
 	return c.exempt("lane-timeout", c.mayHavePassed(o.arrivedAt, c.laneTimeout()+max(0, overdueFor)))
+}
+
+// exemptLookalike applies to a forged grant of the leader check's own token while a leader check is in flight. That
+// may be its release, so it keeps its place in the lane.
+func (c *client) exemptLookalike(o *orphan) bool {
+	check := name{id: wire.LeaderCheckToken, key: trace.None, release: true}
+	return c.exempt("lookalike", o.id == check.id && c.inFlight(check))
 }
 
 // exemptOneTry applies to an orphan whose release was written once, if the client promises no more.

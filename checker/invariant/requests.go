@@ -134,7 +134,7 @@ func (c *client) countPrompt(call *call, conn *conn) {
 
 func (c *client) mayHoldBack(call *call) bool {
 	return c.exemptTainted(call.tainted) || c.exemptEnding(call) || c.exemptAtCapacity(call) ||
-		c.exemptRetryPause(call) || c.exemptBehindOtherWrite()
+		c.exemptRetryPause(call) || c.exemptSharedWrite(call) || c.exemptBehindOtherWrite()
 }
 
 // checkDialsForCalls requires a dial within the client's longest back-off.

@@ -202,5 +202,13 @@ func (c *client) exemptJoined(request name, op trace.OpID) bool {
 // exemptWriteInDoubt applies to a cancelled call whose request was written after all, or may be one of several that are
 // being written. Only the end of that write tells its outcome, and imposes the obligation anew.
 func (c *client) exemptWriteInDoubt(call *call, o *obligation) bool {
-	return c.exempt("write-in-doubt", call.changedAt.steps > o.since.steps || c.isBeingWritten(call, false))
+	unsent := first(c.requests, func(req *request) bool { return req.name == call.name && !req.sent })
+	return c.exempt("write-in-doubt", call.changedAt.steps > o.since.steps || unsent != nil)
+}
+
+// exemptSharedWrite applies to a shared release while a closed connection has a write in flight. The call may have
+// joined a request in that write, and then learns only at its end what was sent.
+func (c *client) exemptSharedWrite(call *call) bool {
+	closed := first(c.conns, func(conn *conn) bool { return conn.down && conn.writing })
+	return c.exempt("shared-write", call.shared && closed != nil)
 }

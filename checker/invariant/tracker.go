@@ -210,14 +210,6 @@ func (c *client) inFlight(what name) bool {
 	return first(c.requests, func(req *request) bool { return req.name == what && !c.conn(req.conn).down }) != nil
 }
 
-// isBeingWritten reports whether a request that may be that of call is in a write that has not ended. With onlyDown,
-// only connections that are down count.
-func (c *client) isBeingWritten(call *call, onlyDown bool) bool {
-	return first(c.requests, func(req *request) bool {
-		return req.name == call.name && !req.sent && (!onlyDown || c.conn(req.conn).down)
-	}) != nil
-}
-
 // awaited reports whether a call waits for the reply to req.
 func (c *client) awaited(req *request) bool {
 	return first(c.calls, func(call *call) bool { return call.waitsFor(req.conn, req.name) }) != nil
