@@ -55,7 +55,7 @@ func (c *client) checkQueueLimit(call *call) {
 }
 
 func (c *client) failLate(call *call, what string, limit trace.Time) {
-	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) {
+	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) && !c.exemptClosingWrite(call) {
 		c.omit(rule.Returns, c.eventOf(&call.called), call.called,
 			"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
 	}
@@ -75,6 +75,12 @@ func (c *client) exemptAwaitsTransport(call *call) bool {
 	conn := c.conn(call.conn)
 	waits := conn != nil && conn.down && conn.writing
 	return c.exempt("awaits-transport", waits || !c.hasReacted(call.changedAt)) || c.exemptSharedWrite(call)
+}
+
+// exemptClosingWrite applies to a call that is being written during Close. The client may keep the connection for the
+// releases of orphans, instead of closing it to end the write. It ends with the timeout of Close.
+func (c *client) exemptClosingWrite(call *call) bool {
+	return c.exempt("closing-write", c.closing && c.conn(call.conn) != nil && c.conn(call.conn).writing)
 }
 
 // atLeast returns how long a client must wait with a timeout that it may not have declared.
