@@ -125,7 +125,7 @@ func (c *client) exemptOwnRequest(call *call) bool {
 		return false
 	}
 	_, idle := c.idleSince()
-	return c.exempt("own-request", !idle || c.inFlight(call.name))
+	return c.exempt("own-request", !idle || c.inFlight(call.name)) || c.exemptSharedWrite(call)
 }
 
 // exemptSharedReply lets such a release repeat the result of any other release of its grant.
