@@ -1,6 +1,8 @@
 package invariant
 
 import (
+	"slices"
+
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -80,11 +82,16 @@ func (c *client) noteLoad(newest *call) {
 	if newest.release {
 		limit = c.traits.MaxReleases
 	}
-	if limit == 0 || len(c.calls)+len(c.requests) <= limit {
+	if limit == 0 || len(c.calls)+len(c.requests)+len(c.leftovers) <= limit {
 		return
 	}
 
 	load := 0
+	for _, l := range c.leftovers {
+		if l.release == newest.release && c.exemptLeftover(l) {
+			load++
+		}
+	}
 	for i := range c.calls {
 		if call := &c.calls[i]; call.release == newest.release && call.op != trace.CloseOp && call.stage == queued {
 			load++
@@ -96,6 +103,36 @@ func (c *client) noteLoad(newest *call) {
 			call.atCapacity = true
 		}
 	}
+}
+
+// A leftover is work that the trace no longer shows, but that may still take up room in the client.
+type leftover struct {
+	release bool
+	until   moment
+}
+
+func (c *client) addLeftover(release bool, span trace.Time) {
+	c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool { return c.hasPassed(l.until, 0) })
+	c.leftovers = append(c.leftovers, leftover{release: release, until: c.now().add(span)})
+}
+
+// noteDetached applies to a call that returns. A cancelled release may go on until it has had the time for a last try.
+func (c *client) noteDetached(call *call) {
+	if t := c.traits; call.release && call.cancelled && t.DetachedRelease {
+		c.addLeftover(true, atLeast(t.QueueTimeout)+atLeast(t.WriteTimeout)+atLeast(t.ReplyTimeout))
+	}
+}
+
+// noteRequestEnded applies to a request that is answered or lost. A client with slack may not know that yet.
+func (c *client) noteRequestEnded(req *request) {
+	if req.abandoned && c.hasSlack() {
+		c.addLeftover(req.release, 0)
+	}
+}
+
+// exemptLeftover lets l count toward the load of the client. It ends one slack after the time of l.
+func (c *client) exemptLeftover(l leftover) bool {
+	return c.exempt("leftover", !c.hasPassed(l.until, 0))
 }
 
 // underWay counts the releases, or the acquires, that have a request: those of open calls, and those whose caller has

@@ -142,10 +142,15 @@ func hintRule(frame wire.Op) rule.Invariant {
 
 // noteRouteLost forgets what ends with conn. cutShort says that the client may not have read all of it.
 func (c *client) noteRouteLost(conn *conn, cutShort bool) {
-	r := &c.route
-	if r.working == conn.id {
-		r.working = 0
+	if c.route.working == conn.id {
+		c.route.working = 0
 	}
+	c.forgetAdvice(conn, cutShort)
+}
+
+// forgetAdvice forgets the hint and the error from conn that the client need not heed once it has given conn up.
+func (c *client) forgetAdvice(conn *conn, cutShort bool) {
+	r := &c.route
 	if c.exemptHintChain(conn) {
 		r.hinted = false
 	}
@@ -156,6 +161,19 @@ func (c *client) noteRouteLost(conn *conn, cutShort bool) {
 		if b := &r.backoffs[last]; c.exemptUnreadFrame(cutShort, conn, b.error.conn, b.since) {
 			c.count(rule.Backoff, true)
 			r.backoffs = r.backoffs[:last]
+		}
+	}
+}
+
+// noteDial applies before a dial. A client with slack may have given up a connection whose close is yet to show.
+func (c *client) noteDial() {
+	for i := range c.conns {
+		conn := &c.conns[i]
+		if !c.hasSlack() || conn.down {
+			continue
+		}
+		if hasCause := c.hasCause(conn); hasCause || conn.sawFatalFrame() {
+			c.forgetAdvice(conn, hasCause)
 		}
 	}
 }

@@ -99,8 +99,10 @@ func (c *client) isExempt(o *obligation) bool {
 		return true
 	case o.rules == only(rule.Cancel):
 		return c.exemptDetached(call) || c.exemptWriteInDoubt(call, o) || c.exemptSharedWrite(call)
+	case c.exemptOwnRequest(call):
+		return true
 	}
-	return c.exemptOwnRequest(call) || o.event.kind == trace.ReplyRead && c.exemptUnread(call)
+	return o.event.kind == trace.ReplyRead && (c.exemptUnread(call) || c.exemptLaterReply(call, o))
 }
 
 func (c *client) reportNeglected(o *obligation) {

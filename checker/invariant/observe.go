@@ -30,6 +30,7 @@ func (c *client) observe(e *trace.Event) {
 	case trace.OutcomeReached:
 		c.returned(e)
 	case trace.DialStarted:
+		c.noteDial()
 		conn := c.recordDial(e)
 		c.checkDial(conn)
 		c.checkNotClosed(conn)
@@ -75,6 +76,11 @@ func (c *client) observeConn(e *trace.Event, conn *conn) {
 	case trace.ConnEnded:
 		if !conn.down {
 			c.wentDown(conn)
+		}
+		for i := range c.requests {
+			if req := &c.requests[i]; req.conn == conn.id {
+				c.noteRequestEnded(req)
+			}
 		}
 		c.recordEnd(conn)
 	}
@@ -139,6 +145,7 @@ func (c *client) returned(e *trace.Event) {
 		c.noteDeclined(e, call)
 	}
 	c.noteUnwritten(e, call)
+	c.noteDetached(call)
 	c.recordReturn(e, call)
 }
 
@@ -269,6 +276,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	c.noteCauseOfReply(conn, req)
 	c.accepted(conn)
 	c.noteWorking(conn, req)
+	c.noteRequestEnded(req)
 
 	what := c.takeRequest(req)
 	claimed := false

@@ -128,6 +128,11 @@ func (c *client) exemptOwnRequest(call *call) bool {
 	return c.exempt("own-request", !idle || c.inFlight(call.name)) || c.exemptSharedWrite(call)
 }
 
+// exemptLaterReply lets such a release pass over a reply if another has come since, which it must then heed.
+func (c *client) exemptLaterReply(call *call, o *obligation) bool {
+	return c.exempt("later-reply", call.shared && call.stage == answered && call.reply != o.event)
+}
+
 // exemptSharedReply lets such a release repeat the result of any other release of its grant.
 func (c *client) exemptSharedReply(e *trace.Event, call *call) bool {
 	if !call.shared {

@@ -40,6 +40,7 @@ type client struct {
 	strays      []stray     `state:"lossy"`
 	unwritten   []unwritten `state:"lossy"`
 	orphans     []orphan
+	leftovers   []leftover  `state:"lossy"`
 	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
 	route       route
 	closeBy     moment `state:"lossy"` // when Close must be done
@@ -495,6 +496,7 @@ func (c *client) copyFrom(src *client) {
 	c.strays = append(old.strays[:0], src.strays...)
 	c.unwritten = append(old.unwritten[:0], src.unwritten...)
 	c.orphans = append(old.orphans[:0], src.orphans...)
+	c.leftovers = append(old.leftovers[:0], src.leftovers...)
 	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
 	c.route.backoffs = append(old.route.backoffs[:0], src.route.backoffs...)
 }
