@@ -89,6 +89,7 @@ func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event 
 	n.armBytes(q, c, s)
 	n.countReceived(k, s.other())
 	e := n.newEvent(EventReceived, c, s.other())
+	e.Offset = p.delivered - uint64(len(n.out))
 	e.Data = n.out
 	if s == Dialer {
 		n.acceptHeld(q, src, c)

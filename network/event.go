@@ -40,5 +40,6 @@ type Event struct {
 	Failed bool // the write ended with an error, or the dial was refused
 	Conn   Conn
 	N      int    // bytes that the write accepted
+	Offset uint64 // bytes received before Data
 	Data   []byte // bytes received; valid until the next call to a method of the Net
 }

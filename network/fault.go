@@ -15,7 +15,6 @@ type Budgets [fault.NumNetwork]uint8
 // The coverage probes of events other than faults.
 var (
 	probeCut          = probe.New("net.cut")           // Cut was called on a live connection
-	probeOverflow     = probe.New("net.overflow")      // an acceptor overflowed its buffer, causing a reset
 	probeWait         = probe.New("net.wait")          // a write had to wait for room
 	probeEarlyReply   = probe.New("net.early-reply")   // the dialer received bytes before its EventWrote
 	probeStale        = probe.New("net.stale")         // the acceptor received bytes after the dialer's EventClosed
@@ -28,7 +27,7 @@ var (
 // fault draws whether f occurs now on n.current. It returns 0 if not, and otherwise a variant in [1, variants].
 func (n *Net) fault(src choice.Source, f fault.Fault, variants int) int {
 	prob := n.opts.Faults[f]
-	if prob == 0 || variants < 1 {
+	if prob == 0 || n.healed || variants < 1 {
 		return 0
 	}
 	variant := src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: prob}, variants+1)

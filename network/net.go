@@ -88,16 +88,21 @@ func (n *Net) Partition(q *clock.Queue, from, to Host, on bool) {
 // Partitioned reports whether there is a partition in the given direction.
 func (n *Net) Partitioned(from, to Host) bool { return n.partitions[from]>>to&1 != 0 }
 
-// healedBuffer is the minimum buffer size after Heal, in bytes.
-const healedBuffer = 1 << 16
+// buffer returns the limit on the bytes in flight in one direction.
+func (n *Net) buffer() int {
+	if n.healed { // with a buffer smaller than its replies, an acceptor would reset its connections forever
+		return max(n.opts.Buffer, 1<<20)
+	}
+	return n.opts.Buffer
+}
 
-// Heal disables all faults until the next Reset. It ends partitions and stalls, resumes blocked writes and enlarges
+// Resume enables the faults again after Heal.
+func (n *Net) Resume() { n.healed = false }
+
+// Heal disables all faults until Resume or Reset. It ends partitions and stalls, resumes blocked writes and enlarges
 // small buffers. A connection that died silently (black hole, half-open, lost dial) stays dead until a side closes it.
 func (n *Net) Heal(q *clock.Queue) {
 	n.healed = true
-	n.opts.Faults = Faults{}
-	// With a buffer smaller than its replies, an acceptor would reset its connections forever.
-	n.opts.Buffer = max(n.opts.Buffer, healedBuffer)
 	clear(n.partitions)
 
 	now := q.Now()

@@ -242,7 +242,7 @@ func TestOverflowOfAcceptorResets(t *testing.T) {
 	f := opened(t, Options{Buffer: 4}, script{})
 	f.write(Acceptor, "abcd")
 	f.write(Acceptor, "e")
-	f.wantHits(probeOverflow, 1)
+	require.Contains(t, f.n.TakeIncidents(), Incident{Fault: fault.Overflow})
 	f.want("acceptor: closed", "dialer: closed", "silence")
 }
 

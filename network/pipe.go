@@ -15,6 +15,7 @@ type pipe struct {
 	eof       bool         // an EOF follows the last byte
 	eofAt     window       // when the EOF arrives
 	blackHole bool         // everything sent from now on is dropped, including an EOF
+	delivered uint64       `state:"report"` // number of bytes so far
 }
 
 // chunk is a run of bytes that travel together.
@@ -47,6 +48,7 @@ func (p *pipe) push(data []byte, c chunk, chunksMax int) {
 // take moves the first size bytes to dst. If that splits a chunk, the remainder arrives within rest.
 func (p *pipe) take(dst []byte, size int, rest window) []byte {
 	dst = append(dst, p.data.Next(size)...)
+	p.delivered += uint64(size)
 	for size > 0 {
 		c := &p.chunks[0]
 		if c.size > size {
@@ -72,6 +74,7 @@ func (p *pipe) clear() {
 	p.eof = false
 	p.eofAt = window{}
 	p.blackHole = false
+	p.delivered = 0
 }
 
 // endStalls makes everything in flight due by latest. It leaves the EOF of a black hole alone, because that stands for
@@ -96,6 +99,7 @@ func (p *pipe) copyFrom(src *pipe) {
 	p.eof = src.eof
 	p.eofAt = src.eofAt
 	p.blackHole = src.blackHole
+	p.delivered = src.delivered
 }
 
 func (p *pipe) encode(e *state.Encoder, now clock.Time) {

@@ -25,8 +25,8 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 		n.writeDialer(q, src, c, data)
 	case k.phase[s] == closing || len(data) == 0:
 		return
-	case k.pipe[s].size()+len(data) > n.opts.Buffer && !k.losesAll(s):
-		n.probes.Hit(probeOverflow)
+	case k.pipe[s].size()+len(data) > n.buffer() && !k.losesAll(s):
+		n.incidents = append(n.incidents, Incident{Conn: c, Fault: fault.Overflow})
 		n.reset(q, c, resetKeepsNone)
 		return
 	default:
@@ -134,9 +134,9 @@ func (n *Net) cutAt(variant, total int) int {
 func (n *Net) room(c Conn) int {
 	k := &n.conns[c]
 	if k.losesAll(Dialer) {
-		return n.opts.Buffer
+		return n.buffer()
 	}
-	return n.opts.Buffer - k.pipe[Dialer].size()
+	return max(0, n.buffer()-k.pipe[Dialer].size()) // Resume may have made the buffer smaller
 }
 
 // acceptHeld accepts as much of the pending write as fits, and schedules EventWrote once nothing is left.

@@ -13,7 +13,10 @@
 //	go run ./cmd/ticketsim run SEED --record seeds/NAME.replay
 //
 // Also add it to situations_test.go, with the coverage probes or the pattern of events that the run must keep reaching.
-// A file records the verdict that the test expects, so record a failing seed after its bug is fixed.
+// A file records the verdict that the test expects, so record a failing seed after its bug is fixed. When the simulator
+// comes to draw differently, this command searches for each situation again:
+//
+//	go test ./seeds -update
 package seeds
 
 import (

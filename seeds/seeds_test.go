@@ -11,7 +11,6 @@ import (
 
 	"ticketing/seeds"
 	"ticketing/sim"
-	"ticketing/sim/adapter/core"
 )
 
 func TestCorpus(t *testing.T) {
@@ -22,18 +21,12 @@ func TestCorpus(t *testing.T) {
 			require.NoError(t, err)
 			require.NotEmpty(t, file.Comment, "a regression must say what it shows")
 
-			var r run
-			runner := sim.NewRunner(core.New(r.newCore))
-			_, res, err := file.Replay(runner, r.config())
-			hits := runner.TakeProbes()
-			require.NoError(t, err, "the run has diverged, so it no longer tests what its comment says")
-			require.True(t, file.Expects(res), "got %s: %q", res.Signature(), res.Evidence)
-
-			want := situations[name]
-			for _, probe := range want.probes {
-				require.Positive(t, hits[probe], "the run misses probe %s", probe)
+			_, err = show(file, situations[name])
+			if err != nil && *update {
+				require.NoError(t, search(t, file, situations[name]).Save(name))
+				return
 			}
-			require.True(t, want.shows == nil || want.shows(&r), "the run no longer shows what its comment says")
+			require.NoError(t, err, "if the simulator now draws differently, run: go test ./seeds -update")
 		})
 	}
 }

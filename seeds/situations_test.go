@@ -208,12 +208,13 @@ func secondReleaseFindsNoSlot(r *run) bool {
 }
 
 // overflows returns the condition that a node writes a reply of the given type and a reply to a release, and at once
-// loses both although no fault is injected.
+// loses both although no other fault is injected.
 func overflows(first wire.Op) func(*run) bool {
 	return func(r *run) bool {
 		return r.some(event{kind: trace.ReplyWritten, frame: first}, func(e event, rest events) bool {
 			rest = rest.through(event{kind: trace.BytesLost, conn: e.conn})
-			if len(rest) == 0 || rest.has(event{kind: trace.FaultInjected}) || rest.has(read(e, first)) {
+			injected := event{kind: trace.FaultInjected}
+			if len(rest) == 0 || rest.has(injected, injected) || rest.has(read(e, first)) {
 				return false
 			}
 			lastReply := event{kind: trace.ReplyWritten, step: rest[len(rest)-1].step}

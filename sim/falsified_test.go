@@ -48,7 +48,7 @@ var changes = []change{
 	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), true, false},
 	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},
 	{"released instead of not found", demux.NotFound, to(demux.Released), true, true},
-	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, false},
+	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, true},
 	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
 	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), true, false},
 	{"busy instead of not sent", demux.NotSent, to(demux.Busy), true, true},
@@ -97,7 +97,8 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				for seed := range uint64(50) {
 					for k, checks := range selections {
 						applied = false
-						res, err := r.Run(seed, Config{Spec: Spec{Scenario: scenario, Checks: checks}, FailFast: true})
+						s := Spec{Scenario: scenario, Checks: checks, Ops: 40}
+						res, err := r.Run(seed, Config{Spec: s, FailFast: true})
 						require.NoError(t, err)
 						switch {
 						case !applied:

@@ -9,9 +9,9 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
-	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/spec"
 )
 
@@ -71,7 +71,7 @@ func TestFirstFailureStands(t *testing.T) {
 		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},
 	} {
 		res := Result{Verdict: c.first}
-		res.addChecked(&model.History{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
+		res.addChecked(&cluster.Recorder{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
 		require.Equal(t, c.want, res.Verdict)
 		require.Equal(t, c.shown, len(res.Evidence) > 0)
 	}

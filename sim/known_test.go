@@ -16,12 +16,12 @@ func TestKnownHidesNothingElse(t *testing.T) {
 	r := NewRunner(core.New(newDeaf))
 	sameRule := 0
 	for seed := range uint64(30) {
-		all, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm"}})
+		all, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40}})
 		require.NoError(t, err)
 		broken := map[string]bool{}
 		for i, id := range all.Violations {
 			known := spec.KnownOf(all.Violations[:i]...)
-			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Known: known}, FailFast: true})
+			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40, Known: known}, FailFast: true})
 			require.NoError(t, err)
 			require.Equal(t, Violation, res.Verdict)
 			require.True(t, spec.KnownOf(res.Property).Accepts(id), "seed %d: %s, want %s", seed, res.Property, id)
@@ -31,7 +31,8 @@ func TestKnownHidesNothingElse(t *testing.T) {
 			broken[res.Property] = true
 		}
 
-		res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Known: spec.KnownOf(all.Violations...)}})
+		known := spec.KnownOf(all.Violations...)
+		res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40, Known: known}})
 		require.NoError(t, err)
 		require.Equal(t, Pass, res.Verdict)
 		require.Equal(t, all.Hash, res.Hash)

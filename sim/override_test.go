@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,31 +22,29 @@ func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
 		require.False(t, sweep.Fails(&res), "seed %d of %s: %s", seed, res.Label(), res.Signature())
-		counts, _ := res.Summary.Counts(summary.Faults)
-		for _, count := range counts {
-			faults[count.Name] += count.N
-		}
+		summary.AddCounts(faults, res.Summary.Faults)
 	}
 	return faults
 }
 
 func TestNamedFaultsOccur(t *testing.T) {
 	const seeds = 40
-	none := faultsOf(t, seeds, sim.Config{Spec: sim.Spec{Scenario: "calm", Faults: "others=0"}})
-	require.Len(t, none, fault.NumGroups)
 	for g := range fault.Group(fault.NumGroups) {
 		name := g.String()
 		on := faultsOf(t, seeds, sim.Config{Spec: sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0"}})
-		require.Greater(t, on[name], none[name]+seeds/4, name)
+		require.Greater(t, on[name], uint64(seeds/4), name)
 	}
 }
 
 func TestFaultsTurnOff(t *testing.T) {
 	for name, list := range map[string]string{
+		"reordered-reply": "reorder=0",
 		"drop":            "drop=0,byzantine=0",
-		"leader-change":   "leader-change=0,crash=0,pause=0",
+		"leader-change":   "leader-change=0",
+		"lease-expiry":    "lease=0",
+		"lost-connection": "lost=0",
 		"partition":       "partition=0",
-		"failed-write":    "others=0",
+		"failed-write":    "failed-write=0",
 		"stall":           "stall=0",
 		"crash":           "crash=0",
 		"pause":           "pause=0",
@@ -53,16 +52,47 @@ func TestFaultsTurnOff(t *testing.T) {
 		"byzantine-fault": "byzantine=0",
 		"cancellation":    "cancel=0",
 	} {
-		require.Zero(t, faultsOf(t, 64, sim.Config{Spec: sim.Spec{Scenario: "swarm", Faults: list}})[name], list)
+		require.Zero(t, faultsOf(t, 64, sim.Config{Spec: sim.Spec{Faults: list}})[name], list)
+	}
+}
+
+func TestOthersOffLeavesNoFault(t *testing.T) {
+	faults := []trace.Kind{
+		trace.FaultInjected, trace.ReplyForged, trace.NodeCrashed, trace.NodeSteppedDown,
+		trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped, trace.CancelCalled,
+	}
+	r := sim.NewRunner(nil)
+	for seed := range uint64(500) {
+		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Faults: "others=0"}, Event: func(e *trace.Event) {
+			if slices.Contains(faults, e.Kind) {
+				t.Fatalf("seed %d: %v", seed, e)
+			}
+		}})
+		require.NoError(t, err)
+		require.Equal(t, sim.Pass, res.Verdict, "seed %d", seed)
+		require.Zero(t, res.Injected, "seed %d", seed)
+	}
+}
+
+func TestOpsFixesTheLength(t *testing.T) {
+	r := sim.NewRunner(nil)
+	for seed := range uint64(10) {
+		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 3000, Callers: 8}})
+		require.NoError(t, err)
+		require.Equal(t, sim.Pass, res.Verdict)
+		require.InDelta(t, 3000, res.Ops, 300, "the releases of orphans come on top")
 	}
 }
 
 func TestExtremeOverridesPass(t *testing.T) {
 	for scenario := range sim.Scenarios {
-		for _, s := range []sim.Spec{{Nodes: 1, Clients: 1, Keys: 1}, {Nodes: 5, Clients: 4, Keys: 1000}} {
+		for _, s := range []sim.Spec{
+			{Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 1},
+			{Nodes: 5, Clients: 4, Callers: 1000, Keys: 1000, Ops: 100},
+		} {
 			s.Scenario = scenario
 			faultsOf(t, 3, sim.Config{Spec: s, Start: func(h *trace.Header) {
-				require.Equal(t, []int{s.Nodes, s.Clients}, []int{h.Nodes, h.Clients})
+				require.Equal(t, []int{s.Nodes, s.Clients, s.Callers}, []int{h.Nodes, h.Clients, h.Callers})
 				require.Contains(t, []int{s.Keys, s.Keys + 1}, len(h.Keys), "the recovery phase has a key of its own")
 			}})
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,6 +15,8 @@ import (
 const (
 	// variationSteps bounds the steps that the repetitions of one variation take, unless a single one is longer.
 	variationSteps = 100_000
+	// comparedSteps bounds the steps in which runs are compared, because the events of the first are kept in memory.
+	comparedSteps = 100_000
 	// copiesPerRun is how often a run of [Result.CloneInterval] replaces the cluster with a copy.
 	copiesPerRun = 8
 )
@@ -63,7 +66,7 @@ func variations(s Spec) []variation {
 			how:   "continues on copies of the cluster",
 			cause: "the client's CopyFrom omits some state, or shares memory with the original",
 			prepare: func(_ *Runner, c *Config, first *Result, i int) error {
-				c.CloneEvery = max(1, first.CloneInterval()>>i)
+				c.CloneEvery = max(1, min(first.CloneInterval(), comparedSteps/copiesPerRun)>>i)
 				return nil
 			},
 		},
@@ -71,17 +74,17 @@ func variations(s Spec) []variation {
 }
 
 // CloneInterval returns a [Config.CloneEvery] that spreads a few copies over the run of r.
-func (r *Result) CloneInterval() int64 { return r.Step/copiesPerRun + 1 }
+func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
 
 // runPredecessor runs a seed shortly before that of first. In turn it does so like a sweep of the mix, like a sweep of
 // one scenario, and only halfway, which leaves the clients' tables filled.
 func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
-	c := Config{Spec: first.Spec}
+	c := Config{Spec: first.Spec, StepsMax: comparedSteps}
 	switch i % 3 {
 	case 0:
 		c.Scenario = spec.Mix
 	case 2:
-		c.StepsMax = first.Steps/2 + 1
+		c.StepsMax = min(first.Steps/2+1, c.StepsMax)
 	}
 	_, err := r.Run(first.Seed-1-uint64(i/3), c)
 	return err
@@ -134,16 +137,17 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	}
 	c.Repeat = false
 	c.FailFast = true
-	b.config = Config{Spec: c.Spec, FailFast: true, StepsMax: c.StepsMax}
+	b.config = Config{Spec: c.Spec, FailFast: true, StepsMax: min(comparedSteps, cmp.Or(c.StepsMax, comparedSteps))}
 
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
-	observe := c.Event
+	observe, from := c.Event, c.EventsFrom
+	c.EventsFrom = 0
 	c.Event = func(e *trace.Event) {
-		if isCompared(e) {
+		if isCompared(e) && e.Step <= comparedSteps {
 			b.events = append(b.events, e.Clone())
 		}
-		if observe != nil {
+		if observe != nil && e.Step >= from {
 			observe(e)
 		}
 	}
@@ -183,7 +187,8 @@ func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
 		}
 	}
 	second, err := r.Run(b.result.Seed, c)
-	if err != nil || b.result.SameRun(&second) {
+	sameStart := b.result.Steps >= comparedSteps && d.events[1] == nil && len(rest) == 0
+	if err != nil || sameStart || b.result.SameRun(&second) {
 		return nil, err
 	}
 

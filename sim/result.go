@@ -9,9 +9,11 @@ import (
 	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
 )
@@ -46,6 +48,8 @@ type Result struct {
 	FailFast bool `json:"-"`
 	// Score says which of the selected invariants the run exercised and broke.
 	Score invariant.Score `json:"-"`
+	// Injected has the kinds of faults that were injected.
+	Injected fault.Set `json:"-"`
 	// Summary says what the run tested.
 	Summary summary.Summary `json:"summary,omitzero"`
 }
@@ -118,10 +122,10 @@ func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
 
 // addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first
 // failure stands, unless it would hide that the check itself is broken.
-func (r *Result) addChecked(h *model.History, checked *checker.Result) {
+func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
 	broken := checked.Verdict == checker.Invalid || checked.Verdict == checker.InternalError
 	switch {
-	case r.Verdict == 0:
+	case r.Verdict == 0, r.Verdict == Unknown && checked.Verdict == checker.Violation:
 		r.setChecked(h, checked)
 	case broken && (r.Verdict == Violation || r.Verdict == InternalError):
 		// The run fails anyway, and a client that reports impossible outcomes can make its history invalid.
@@ -137,7 +141,7 @@ func (r *Result) addChecked(h *model.History, checked *checker.Result) {
 }
 
 // setChecked records the linearizability checker's verdict on history h.
-func (r *Result) setChecked(h *model.History, checked *checker.Result) {
+func (r *Result) setChecked(h *cluster.Recorder, checked *checker.Result) {
 	switch checked.Verdict {
 	case checker.Pass:
 		r.Verdict = Pass
@@ -158,19 +162,26 @@ func (r *Result) setChecked(h *model.History, checked *checker.Result) {
 
 	r.At = cmp.Or(trace.Time(checked.At), r.At)
 	r.Evidence = checked.Evidence
-	for i, op := range checked.Witness {
-		r.Evidence[i] = operationText(&h.Ops[op])
+	var last int64
+	for i, index := range checked.Witness {
+		op := &h.History().Ops[index]
+		r.Evidence[i] = operationText(op)
+		last = max(last, h.StepOf(op.Call), h.StepOf(op.Return))
 	}
+	r.Step = cmp.Or(last, r.Step)
 }
 
 // operationText describes an operation with the short names that the trace uses.
 func operationText(op *model.Op) string {
 	call := fmt.Sprintf("client %d calls %v of lock %s", op.Client, op.Kind, trace.KeyText(int16(op.Key)))
-	if op.Token != 0 {
-		call += ", token " + trace.NumberText(op.Token)
+	outcome := op.Outcome.String()
+	if token := ", token " + trace.NumberText(op.Token); op.Kind != model.Acquire {
+		call += token
+	} else if op.Token != 0 {
+		outcome += token
 	}
 	return fmt.Sprintf("%s, at %s s; at %s s it returns %v",
-		call, trace.Seconds(trace.Time(op.Call.At)), trace.Seconds(trace.Time(op.Return.At)), op.Outcome)
+		call, trace.Seconds(trace.Time(op.Call.At)), trace.Seconds(trace.Time(op.Return.At)), outcome)
 }
 
 //go:generate go tool stringer -type=Verdict -linecomment

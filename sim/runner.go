@@ -10,6 +10,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -116,15 +117,12 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	if c.Start != nil {
 		c.Start(headerOf(params, r.adapter))
 	}
-	if c.Event != nil {
-		r.cluster.SetTrace(c.Event)
-		defer func() { r.cluster.SetTrace(nil) }()
-	}
+	defer func() { r.cluster.SetTrace(nil) }()
 
 	r.probes = probe.Counts{}
 	failure := r.simulate(&params, &c)
 	r.allProbes.Add(&r.probes)
-	if c.Event != nil {
+	if c.Event != nil && c.EventsFrom <= r.cluster.Steps() {
 		r.cluster.TraceInFlight()
 	}
 	if err := r.cluster.Err(); err != nil {
@@ -141,6 +139,9 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		FailFast: c.FailFast,
 		Score:    r.cluster.Score(),
 	}
+	for f := range fault.Fault(fault.Num) {
+		res.Injected[f] = r.probes.Hits(f.Probe()) > 0
+	}
 	if failure != nil {
 		res.setFailure(failure)
 	}
@@ -151,7 +152,7 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		res.addViolation(f.ID())
 	}
 	r.checkEnding(&res, &params)
-	r.checkHistory(&res, s.Breaks)
+	r.checkHistory(&res)
 	return res, nil
 }
 
@@ -162,7 +163,7 @@ func (r *Runner) serverAtFault() bool { return slices.ContainsFunc(r.cluster.Fai
 func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
 	switch {
 	case r.cluster.Quiescent(), r.cluster.Halted(), r.serverAtFault():
-	case res.Steps < p.StepsMax && r.cluster.Now() >= p.QuiescentBy:
+	case res.Steps < p.StepsMax && r.cluster.Overdue():
 		if known := res.addViolation(property.Quiescence); !known && res.Verdict == 0 {
 			res.setFailure(&trace.Failure{Property: property.Quiescence, Notes: r.cluster.PendingWork()})
 		}
@@ -176,9 +177,8 @@ func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
 	}
 }
 
-// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary. breaks
-// is the assumption that the scenario breaks on purpose, if any.
-func (r *Runner) checkHistory(res *Result, breaks string) {
+// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary.
+func (r *Runner) checkHistory(res *Result) {
 	r.history.Stop(r.cluster.Now())
 	h := r.history.History()
 	res.Ops = int64(len(h.Ops))
@@ -187,14 +187,13 @@ func (r *Runner) checkHistory(res *Result, breaks string) {
 	if res.Checks.Has(spec.CheckLinearizability) {
 		checked = new(r.checker.Check(h))
 		if known := !r.serverAtFault() && res.addHistoryViolation(checked); !known {
-			res.addChecked(h, checked)
+			res.addChecked(&r.history, checked)
 		}
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
 	res.Summary = summary.Of(&summary.Run{
-		Seed: res.Seed, Length: r.cluster.Now(), Invariants: res.Checks.Invariants(), Score: res.Score,
-		History: h, Checked: checked, Probes: &r.probes,
-		FaultyServer: breaks != "", Caught: breaks != "" && breaks == res.Property,
+		Seed: res.Seed, Invariants: res.Checks.Invariants(), Score: res.Score,
+		History: h, Checked: checked, Probes: &r.probes, Caught: r.serverAtFault(),
 	})
 }
 
@@ -204,12 +203,18 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SkipInvariants(invariant.Every &^ c.Checks.Invariants())
 	r.cluster.SetWatch(r.Watch)
 	r.cluster.KeepReads(c.keepReads)
+	if c.EventsFrom == 0 {
+		r.cluster.SetTrace(c.Event)
+	}
 	r.cluster.Reset(p, c.Source)
 	r.firstDeadlines = r.cluster.Deadlines()
 
 	var failures []*trace.Failure // those that are not known
 	seen := 0                     // the number of all failures
-	for more := true; more && r.cluster.Steps() < p.StepsMax && r.cluster.Now() < p.QuiescentBy; {
+	for more := true; more && r.cluster.Steps() < p.StepsMax && !r.cluster.Overdue(); {
+		if c.EventsFrom == r.cluster.Steps()+1 {
+			r.cluster.SetTrace(c.Event)
+		}
 		more = r.cluster.Step()
 		if step := r.cluster.Steps(); c.Dump != nil && c.DumpFrom <= step && step <= c.DumpTo {
 			var state strings.Builder

@@ -114,7 +114,7 @@ func TestClusterMustBecomeQuiescent(t *testing.T) {
 	require.Equal(t, Violation, res.Verdict)
 	require.Equal(t, property.Quiescence, res.Property)
 	require.NotEmpty(t, res.Evidence)
-	require.GreaterOrEqual(t, res.At, r.cluster.Params().QuiescentBy)
+	require.GreaterOrEqual(t, res.At, r.cluster.Params().QuiescentIn)
 }
 
 // Going on after a failure finds more broken rules and keeps the verdict. Each of them can be shown alone.

@@ -53,9 +53,8 @@ func TestScenariosPass(t *testing.T) {
 // faulty is the real core with a bug that violates a property.
 type faulty struct {
 	demux.Core
-	property  string
-	inCluster bool
-	copied    bool
+	property string
+	copied   bool
 }
 
 func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
@@ -80,7 +79,7 @@ func (f *faulty) Leaks() int {
 
 func (f *faulty) CopyFrom(from demux.Core) {
 	f.Core.CopyFrom(from.(*faulty).Core)
-	f.copied = f.inCluster
+	f.copied = true
 }
 
 func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
@@ -97,7 +96,7 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 	} {
 		r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
-			return &faulty{Core: core, property: property, inCluster: o.MaxHeld != 4096}, err
+			return &faulty{Core: core, property: property}, err
 		}))
 		s := sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability} // No selection turns these checks off.
 		res, err := r.Run(8190, sim.Config{Spec: s, CloneEvery: 40})

@@ -50,7 +50,7 @@ func (x *exploration) print(w io.Writer) {
 		verdict = fmt.Sprintf("incomplete (%s)", x.reason())
 	}
 
-	number := report.FormatNumber
+	number := report.FormatNumber[uint64]
 	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
 	printSize(w, x.Bounds)
 	printRow(w, "checked", "%s; not linearizability", strings.Join(x.Checked, ", "))

@@ -23,11 +23,12 @@ const faultsHelp = `
   others=0   inject nothing but the list, not even minor faults such as bad handshakes
 The seed draws whatever is not given. Where a line offers alternatives, it picks one for the run.
 
-Turns are typically half a second apart, and a run has at most 30. Faults of the network, the server and the
-processes stop after 4 or 12 simulated seconds in most runs, so that the client has to recover.
+Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has to
+recover. The rates apply within a burst; only replies are reordered at any time. A burst has up to 30 turns.
 
-The summary also counts faults that were not injected: a crash changes the leader, a lost release lets a lease
-expire, a queued acquire is overtaken. A server that cheats belongs to its scenario; --scenario swarm has none.
+The summary counts what was injected, not what follows from it: a crash also changes the leader, and a queued acquire
+is overtaken anyway. In the seeds of the self-test a faulty server breaks an assumption, unless others=0 is given.
+Even without faults, calls can fail: callers have deadlines, and a seed may draw small limits and short timeouts.
 `
 
 // Run implements "ticketsim list".

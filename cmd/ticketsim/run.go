@@ -11,6 +11,7 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
@@ -76,6 +77,8 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
 	case c.Why && property.NeedsRepeat(r.Result.Property):
 		err = errors.Join(err, errors.New("--why: the cause is the step in which the runs first differ"))
+	case c.Why && r.State.Fails() && r.Replayed.File.Seeded:
+		err = errors.Join(err, errors.New("--why: the run is too long to record"))
 	case c.Why && r.State.Fails():
 		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
 	case c.Why:
@@ -88,6 +91,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 	if c.Record != "" {
 		err = errors.Join(err, r.record(c.Record))
+		if r.Replayed.File.Seeded {
+			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.TooLong)
+		}
 	}
 	err = errors.Join(err, c.writeHistory(r.history))
 
@@ -115,8 +121,17 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 		r.Command += " --shrink"
 	}
 
+	if file.Seeded && file.Verdict == sim.Pass && r.File == "" && !c.needsEvents() {
+		r.State = sweep.Passes // runSeed has found out all that is printed
+		return nil
+	}
 	c.replay(s, file, r)
 	return nil
+}
+
+// needsEvents reports whether a flag asks for more than the summary of a run that passes.
+func (c *runCmd) needsEvents() bool {
+	return c.Trace || c.JSON || c.At != nil || c.History != "" || c.Record != ""
 }
 
 // writeHistory implements --history.
@@ -201,7 +216,7 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 	p := t.begin(work{unit: "running the simulation"})
 	defer p.end()
-	file, res, err := replay.Record(s, seed, sim.Config{Spec: spec, Repeat: true})
+	file, res, err := c.runSeed(s, seed, spec, r)
 	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, nil, err
@@ -211,15 +226,36 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	return s, file, nil
 }
 
+// runSeed runs a seed and checks that it is deterministic. It records the draws of a long run only if a flag needs
+// them, and then repeats it no more often than a sweep would.
+func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
+	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Start: func(h *trace.Header) {
+		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
+	}})
+	if err != nil || res.Steps <= timeline.StepsMax {
+		return replay.Record(s, seed, sim.Config{Spec: spec, Repeat: true})
+	}
+
+	res = s.CheckDeterminism(res)
+	if c.Record != "" || sweep.Fails(&res) && (c.Shrink || c.Why || c.HTML != "") {
+		return replay.Record(s, seed, sweep.ConfigOf(&res))
+	}
+	return replay.OfSeed(&res), res, nil
+}
+
 // replay runs file and collects the events and the state that the flags ask for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	var config sim.Config
 	if c.At != nil {
-		config = sim.Config{DumpFrom: *c.At, DumpTo: *c.At, Dump: func(_ int64, state string) { r.dump = state }}
+		config.DumpFrom, config.DumpTo = *c.At, *c.At
+		config.Dump = func(_ int64, state string) { r.dump = state }
+	}
+	recorded := r.Result
+	if file.Seeded && c.History == "" && !timeline.OfHistory(file.Property) {
+		config.EventsFrom = max(0, cmp.Or(recorded.Steps, file.Step)-timeline.StepsMax)
 	}
 
-	recorder := timeline.NewRecorder()
-	recorded := r.Result
+	recorder := timeline.NewRecorder(file)
 	r.Replayed = s.Replay(file, recorder.Config(config))
 	if property.NeedsRepeat(recorded.Property) && !r.State.Fails() { // runs that have differed need not differ again
 		r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: recorded, File: file}
@@ -228,6 +264,11 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	r.history = recorder.History()
 
 	switch {
+	case c.Trace && r.timeline.Run.Excerpt != nil:
+		r.stream = func(show func(timeline.Event)) {
+			// The first replay has reported any divergence.
+			_, _, _ = file.Replay(s, sim.Config{Event: func(e *trace.Event) { show(timeline.Detail(e)) }})
+		}
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
 	case r.State.Fails() && !c.Why:

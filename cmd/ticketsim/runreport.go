@@ -1,17 +1,20 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/report"
 	"ticketing/sim/report/timeline"
-	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -24,10 +27,11 @@ type runReport struct {
 
 	timeline      *timeline.Timeline
 	history       *model.History
-	shown         []*timeline.Event // events to print
-	dump          string            // cluster state requested by --at
-	originalSteps int64             // length of the run before shrinking; 0 without --shrink
-	minimal       bool              // the shrinker finished within its budget
+	shown         []*timeline.Event               // events to print
+	stream        func(show func(timeline.Event)) // runs again, for a trace that is too long to keep; or nil
+	dump          string                          // cluster state requested by --at
+	originalSteps int64                           // length of the run before shrinking; 0 without --shrink
+	minimal       bool                            // the shrinker finished within its budget
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -57,8 +61,10 @@ func bisectError(r *runReport, err error) error {
 // record saves the run as a new replay file.
 func (r *runReport) record(file string) error {
 	r.Replayed.File.Build = r.Build
-	if r.Replayed.File.Comment == "" {
+	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
 		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)
+	} else if r.Replayed.File.Comment == "" && r.timeline.Run.Excerpt == nil {
+		r.Replayed.File.Comment = r.timeline.Text()
 	}
 	if err := saveNew(file, r.Replayed.File); err != nil {
 		return fmt.Errorf("--record: %w", err)
@@ -106,10 +112,15 @@ func (r *runReport) printDetails(w io.Writer) {
 		if !r.minimal {
 			caveat = "; there may be a shorter run"
 		}
-		fmt.Fprintf(w, "shrunk from %s to %d%s:\n%s",
-			report.Plural(r.originalSteps, "step"), r.Result.Step, caveat, r.timeline.Text())
+		fmt.Fprintf(w, "shrunk from %s to %s, with %s%s:\n%s", report.Plural(r.originalSteps, "step"),
+			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected), caveat, r.timeline.Text())
 	} else {
 		printEvents(w, r.shown)
+	}
+	if r.stream != nil {
+		out := bufio.NewWriter(w)
+		r.stream(func(e timeline.Event) { fmt.Fprintln(out, e.Line()) })
+		out.Flush()
 	}
 
 	fmt.Fprint(w, r.dump)
@@ -117,6 +128,17 @@ func (r *runReport) printDetails(w io.Writer) {
 	if failed {
 		fmt.Fprintln(w, r.Command)
 	}
+}
+
+// faultsText names the kinds of faults in a run.
+func faultsText(injected *fault.Set) string {
+	var names []string
+	for f, has := range injected {
+		if has {
+			names = append(names, fault.Fault(f).String())
+		}
+	}
+	return cmp.Or(strings.Join(names, " and "), "no fault")
 }
 
 // verdict names the seed or replay file and its outcome.
@@ -132,8 +154,8 @@ func (r *runReport) verdict() string {
 
 // printTested writes what the run of a seed tested, and the parameters that the seed drew.
 func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
-	if res.Summary != (summary.Summary{}) { // a run that hangs has none
-		fmt.Fprint(w, report.SummaryText(&res.Summary))
+	if res.Summary.Runs() > 0 { // a run that hangs has none
+		fmt.Fprint(w, report.SummaryText(res.Spec, &res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
 }
@@ -153,7 +175,14 @@ func (r *runReport) writeJSON(w io.Writer) error {
 		run.State = strings.TrimSpace(string(r.State) + " " + r.Why)
 	}
 	r.timeline.State = r.dump
-	return r.timeline.WriteJSON(w)
+	if err := r.timeline.WriteJSON(w); err != nil || r.stream == nil {
+		return err
+	}
+
+	out := bufio.NewWriter(w)
+	lines := json.NewEncoder(out)
+	r.stream(func(e timeline.Event) { _ = lines.Encode(map[string]any{"detail": e}) }) // Flush returns the error.
+	return out.Flush()
 }
 
 // printCause writes the result of --why, if any.

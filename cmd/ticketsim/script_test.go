@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		"ticketbad": func() {
 			t := newTool(newBadCore)
 			t.program = 1
-			sweep.ShrinkSteps = 4_000_000
+			sweep.ShrinkSteps = 1_000_000
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
 			if t.chunkSeeds > 0 {
 				t.core.Cost = 64 // for small batches and little shrinking
@@ -40,13 +40,27 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then.
+// newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then. If
+// $TEST_OUTCOME is set, it reports NotFound for Released instead, which a history shows.
 func newBadCore(o demux.Options) (demux.Core, error) {
+	if os.Getenv("TEST_OUTCOME") != "" {
+		return demuxtest.New(notFoundForReleased)(o)
+	}
 	if os.Getenv("TEST_LEAK") == "" {
 		return demuxtest.New(demuxtest.BusyForTimedOut)(o)
 	}
 	m, err := demux.New(o)
 	return &leakingCore{Machine: m}, err
+}
+
+func notFoundForReleased(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	effects := m.Step(now, in)
+	for i := range effects {
+		if e := &effects[i]; e.Outcome == demux.Released {
+			e.Outcome = demux.NotFound
+		}
+	}
+	return effects
 }
 
 type leakingCore struct {

@@ -27,6 +27,8 @@ type specFlags struct {
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
 	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: drawn from the seed)."`
+	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client (default: drawn from the seed)."`
+	Ops     string `placeholder:"N" help:"Make about N acquires and releases, up to 1000000 (default: drawn)."`
 	Faults  string `placeholder:"LIST" help:"${faults}"`
 
 	Known knownFlag `placeholder:"FILE" help:"${known}"`

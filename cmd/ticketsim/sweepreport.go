@@ -99,8 +99,7 @@ func (r *sweepReport) verdict() string {
 	return "passed"
 }
 
-// print writes the verdict of the sweep and, unless findings need the room, what it tested. It names every broken
-// rule, in the whole scorecard if rules is set.
+// print writes the verdict of the sweep and what it tested, with the whole scorecard if rules is set.
 func (r *sweepReport) print(w io.Writer, rules bool) {
 	name := r.Label()
 	if r.shard.Count > 0 {
@@ -116,13 +115,11 @@ func (r *sweepReport) print(w io.Writer, rules bool) {
 	}
 
 	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, r.verdict(), speed, r.Hash)
-	if r.Seeds > 0 && r.Failed() == 0 {
-		fmt.Fprint(w, report.SummaryText(&r.Summary))
+	if r.Seeds > 0 {
+		fmt.Fprint(w, report.SummaryText(r.Spec, &r.Summary))
 	}
 	if rules {
 		fmt.Fprint(w, report.ScorecardText(r.Chunk))
-	} else if r.Failed() > 0 {
-		fmt.Fprint(w, report.BrokenText(&r.Summary.Scorecard))
 	}
 	if r.listIDs || r.Known != "" {
 		fmt.Fprint(w, report.KnownText(r.Chunk))

@@ -36,9 +36,10 @@ const (
 	NumNetwork  = int(iota)
 )
 
-// The faults that the cluster injects.
+// The faults that the cluster injects. The first two follow from limits of the network, and have no probability.
 const (
-	NoConnection = Fault(NumNetwork + iota)
+	Overflow = Fault(NumNetwork + iota)
+	NoConnection
 	WrongSecret
 	RefuseSecret
 	ExpireSecret
@@ -49,8 +50,12 @@ const (
 	LateChallenge
 	NoChallenge
 	BadChallenge
+	Overloaded
 	DropReply
+	Reorder
+	HoldReply
 	BrokenAssumption
+	Forget
 	StepDown
 	NemesisReset
 	Partition
@@ -78,19 +83,12 @@ const (
 	ByzantineCorrupt
 	ByzantineReleaseReply
 
-	// No event names the remaining faults. They are recognized in the trace, whether injected or not.
+	// The remaining faults have kinds of events of their own.
 	NodeCrash
 	ClientCrash
 	Pause
 	ClockJump
-	ByzantineReply
 	Cancel
-	Close
-	LeaderChange
-	LeaseExpiry
-	ReorderedReply
-	LostConnection
-	FailedWrite
 
 	Num = NumNetwork + iota
 )
@@ -105,15 +103,15 @@ var table = [Num]struct {
 	DialHole:    {"net.dial-hole", nil, "the dial is never answered"},
 	Stall:       {"net.stall", in(Stalls), "data in flight is delayed for a long time"},
 	StallWrote:  {"net.stall-wrote", in(Stalls), "the client learns very late how its write ended"},
-	ShortWrite:  {"net.short-write", nil, "only the beginning of a write is sent"},
-	WriteError:  {"net.write-error", nil, "a write fails"},
+	ShortWrite:  {"net.short-write", in(FailedWrites), "only the beginning of a write is sent"},
+	WriteError:  {"net.write-error", in(FailedWrites), "a write fails"},
 	ZeroWindow:  {"net.zero-window", in(Stalls), "a write halts in the middle"},
 	Split:       {"net.split", nil, "the bytes of one write arrive in separate reads"},
 	Join:        {"net.join", nil, "the bytes of several writes arrive in one read"},
 	Trickle:     {"net.trickle", nil, "bytes arrive one by one"},
 	Reset:       {"net.reset", in(Drops), "the network resets the connection"},
 	BlackHole:   {"net.black-hole", in(Drops), "nothing arrives any more, and the connection stays open"},
-	HalfOpen:    {"net.half-open", nil, "the node's side closes without the client noticing"},
+	HalfOpen:    {"net.half-open", in(LostConnections), "the node's side closes without the client noticing"},
 	CloseReset:  {"net.close-reset", nil, "closing the connection discards the data in flight"},
 	LeftOver:    {"net.left-over", nil, "data sent before the close arrives much later"},
 	CrashLoss:   {"net.crash-loss", nil, "the crash discards the data in flight"},
@@ -122,21 +120,26 @@ var table = [Num]struct {
 	Unanswered:  {"net.unanswered", nil, "the client never learns how its write ended"},
 	LateOpen:    {"net.late-open", nil, "the dial succeeds long after the client abandoned it"},
 
+	Overflow:         {"net.overflow", nil, "the replies overflow the buffer, which resets the connection"},
 	NoConnection:     {"client.no-connection", nil, "the network has no connection left"},
 	WrongSecret:      {"client.wrong-secret", nil, "the client has the wrong secret"},
 	RefuseSecret:     {"server.refuse-secret", nil, "the server rejects a valid secret"},
 	ExpireSecret:     {"server.expire-secret", nil, "the secret has expired"},
 	HideLeader:       {"server.hide-leader", nil, "a node does not name the leader"},
-	CloseOnAccept:    {"server.close-on-accept", nil, "a node closes a new connection at once"},
+	CloseOnAccept:    {"server.close-on-accept", in(LostConnections), "a node closes a new connection at once"},
 	IgnoreInput:      {"server.ignore-input", nil, "a node reads nothing on a new connection"},
 	SilentNode:       {"server.silent", nil, "a node never answers"},
 	LateChallenge:    {"server.late-challenge", nil, "a node delays its challenge"},
 	NoChallenge:      {"server.no-challenge", nil, "a node never sends its challenge"},
 	BadChallenge:     {"server.bad-challenge", nil, "a node sends a malformed challenge"},
+	Overloaded:       {"server.overloaded", nil, "a node with too many requests closes the connection"},
 	DropReply:        {"server.drop-reply", in(Drops), "a node closes the connection and does not reply"},
+	Reorder:          {"server.reorder", in(Reordering), "the leader commits a later request before its oldest"},
+	HoldReply:        {"server.hold-reply", in(Reordering), "a node holds back its reply to a committed request"},
 	BrokenAssumption: {"assumption.violate", nil, "the server breaks an assumption of the protocol on purpose"},
-	StepDown:         {"nemesis.step-down", nil, "the leader is deposed"},
-	NemesisReset:     {"nemesis.reset", nil, "the connection is reset"},
+	Forget:           {"caller.forget", in(LeaseExpiries), "a caller leaves its lock to expire"},
+	StepDown:         {"nemesis.step-down", in(LeaderChanges), "the leader is deposed"},
+	NemesisReset:     {"nemesis.reset", in(LostConnections), "the connection is reset"},
 	Partition:        {"nemesis.partition", in(Partitions), "a one-way partition separates a client and a node"},
 	ByzantineDrop:    {"byzantine.drop", in(Drops, Byzantine), "the node does not send its reply"},
 	ByzantineRepeat:  {"byzantine.repeat", in(Byzantine), "the node sends its reply twice"},
@@ -177,20 +180,11 @@ var table = [Num]struct {
 	ByzantineReleaseReply: {"byzantine.release-reply", in(Byzantine),
 		"the node answers a release that may not exist"},
 
-	NodeCrash:      {"node-crash", in(Crashes), "a node crashes"},
-	ClientCrash:    {"client-crash", in(Crashes), "a client crashes"},
-	Pause:          {"pause", in(Pauses), "a process is paused"},
-	ClockJump:      {"clock-jump", in(ClockJumps), "a clock jumps"},
-	ByzantineReply: {"byzantine-reply", nil, "a node forges a reply"},
-	Cancel:         {"cancel", in(Cancellations), "a caller cancels its call"},
-	Close:          {"close", nil, "a client is closed"},
-	LeaderChange:   {"leader-change", in(LeaderChanges), "a node other than the previous leader wins an election"},
-	LeaseExpiry:    {"lease-expiry", in(LeaseExpiries), "a grant ends without a release"},
-	ReorderedReply: {"reordered-reply", in(Reordering),
-		"a reply overtakes that to an older request of its kind on its connection"},
-	LostConnection: {"lost-connection", in(LostConnections),
-		"an open connection ends without the client closing it"},
-	FailedWrite: {"failed-write", in(FailedWrites), "a write on an open connection fails"},
+	NodeCrash:   {"node-crash", in(Crashes), "a node crashes"},
+	ClientCrash: {"client-crash", in(Crashes), "a client crashes"},
+	Pause:       {"pause", in(Pauses), "a process is paused"},
+	ClockJump:   {"clock-jump", in(ClockJumps), "the clock of a client jumps"},
+	Cancel:      {"cancel", in(Cancellations), "a caller cancels its call"},
 }
 
 func in(groups ...Group) []Group { return groups }
@@ -217,6 +211,19 @@ func (f Fault) In(g Group) bool { return slices.Contains(table[f].groups, g) }
 // Probe returns the coverage probe that counts f.
 func (f Fault) Probe() probe.Probe { return probes[f] }
 
+// A Set is a set of faults. The zero value is empty.
+type Set [Num]bool
+
+// Within reports whether every fault in s is also in other.
+func (s *Set) Within(other *Set) bool {
+	for f, has := range s {
+		if has && !other[f] {
+			return false
+		}
+	}
+	return true
+}
+
 // A Group is a kind of fault that users name in "--faults", and that the summary of a sweep counts.
 type Group uint8
 
@@ -240,7 +247,7 @@ const (
 
 var groups = [NumGroups]struct{ name, about string }{
 	Reordering: {"reordered-reply",
-		"Per commit with several requests pending: a later request overtakes the oldest."},
+		"Per request: it is committed before older ones, or its reply is held back while later ones pass."},
 	Drops: {"drop",
 		"Per message: it is lost in a black hole, in a reset, or in a node that closes instead of replying."},
 	LeaderChanges: {"leader-change",

@@ -80,7 +80,7 @@ const (
 	FrameUnsent // frame-unsent
 	// A write returns: Conn, Size, Failed.
 	WriteEnded // write-ended
-	// A read returns: Conn, Data, Partial.
+	// A read returns: Conn, Offset, Data, Partial.
 	BytesReceived // bytes-received
 	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
@@ -136,7 +136,9 @@ const (
 	FaultInjected // fault-injected
 	// The last bytes sent in one direction will never arrive: the connection, Size, ToNode.
 	BytesLost // bytes-lost
-	// Fault injection stops.
+	// A burst of faults begins.
+	FaultsBegan // faults-began
+	// The burst ends.
 	FaultsEnded // faults-ended
 	// The simulation is quiescent.
 	RunEnded // run-ended
@@ -147,7 +149,7 @@ const (
 	GrantOrphaned // grant-orphaned
 	// The preceding BytesWritten contains a frame: Node, the connection, the frame.
 	ReplyWritten // reply-written
-	// Bytes reach a node: Node, the connection, Size.
+	// Bytes reach a node: Node, the connection, Offset, Size.
 	BytesArrived // bytes-arrived
 	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
 	BytesInFlight // bytes-in-flight

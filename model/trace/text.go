@@ -14,7 +14,7 @@ import (
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
-		ReplyForged, RunEnded:
+		ReplyForged, FaultsBegan, RunEnded:
 		return true
 	case WriteEnded:
 		return !e.Failed
@@ -230,8 +230,10 @@ func (e *Event) faultSentence() string {
 		}
 		return fmt.Sprintf("%s loses the last %s %s %s, and all that follow",
 			e.connText(), sizeText(e.Size), direction, process)
+	case FaultsBegan:
+		return "a burst begins, in which faults may occur"
 	case FaultsEnded:
-		return "the faults end: network and server are healthy from here on"
+		return "the burst ends: network and server are healthy again"
 	default: // RunEnded
 		return "the cluster is quiescent"
 	}

@@ -18,17 +18,23 @@ func (d Draw) String() string { return fmt.Sprintf("%s %d/%d", d.Name, d.Value, 
 
 // Recorder is a [Source] that forwards to another source and records the draws.
 type Recorder struct {
-	Source Source
-	Draws  []Draw
+	Source   Source
+	Draws    []Draw
+	Overflow bool // the run has made more than MaxDraws draws, and Draws has the first of them
 }
 
+// MaxDraws bounds a recording. It suffices for about 200,000 steps.
+const MaxDraws = 1 << 20
+
 // Reset starts a new recording from source. It overwrites the memory of r.Draws.
-func (r *Recorder) Reset(source Source) { r.Source, r.Draws = source, r.Draws[:0] }
+func (r *Recorder) Reset(source Source) { *r = Recorder{Source: source, Draws: r.Draws[:0]} }
 
 // Choose implements [Source].
 func (r *Recorder) Choose(label Label, n int) int {
 	value := r.Source.Choose(label, n)
-	if n > 1 {
+	if n > 1 && len(r.Draws) == MaxDraws {
+		r.Overflow = true
+	} else if n > 1 {
 		r.Draws = append(r.Draws, Draw{Name: label.Name, N: n, Value: value})
 	}
 	return value
@@ -44,9 +50,10 @@ func (r *Recorder) Choose(label Label, n int) int {
 // of the next nearby recorded draw with the same name, clamped to its range, or 0 if there is none.
 type Replay struct {
 	draws        []Draw
-	scenarioLen  int // number of leading draws that belong to the Scenario stream
-	scenarioUsed int // nonzero scenario draws consumed so far
-	next         int // index of the next draw to match in order
+	scenarioLen  int      // number of leading draws that belong to the Scenario stream
+	scenarioUsed int      // nonzero scenario draws consumed so far
+	next         int      // index of the next draw to match in order
+	absent       []string // labels that appear nowhere in draws
 	diverged     *Divergence
 	first        Divergence // storage for *diverged, to avoid an allocation
 }
@@ -73,6 +80,7 @@ func (r *Replay) Reset(draws []Draw) {
 	r.draws = draws
 	r.scenarioLen = ScenarioDraws(draws)
 	r.scenarioUsed = 0
+	r.absent = r.absent[:0]
 	r.diverged = nil
 	r.next = r.scenarioLen
 }
@@ -95,7 +103,7 @@ func (r *Replay) Choose(label Label, n int) int {
 		r.next++
 		return d.Value
 	}
-	if r.diverged == nil && !slices.ContainsFunc(r.draws, func(d Draw) bool { return d.Name == label.Name }) {
+	if r.diverged == nil && r.lacks(label.Name) {
 		return 0
 	}
 
@@ -107,6 +115,17 @@ func (r *Replay) Choose(label Label, n int) int {
 		}
 	}
 	return 0
+}
+
+// lacks reports whether no recorded draw has the name. It searches a long recording only once for each.
+func (r *Replay) lacks(name string) bool {
+	if !slices.Contains(r.absent, name) {
+		if slices.ContainsFunc(r.draws, func(d Draw) bool { return d.Name == name }) {
+			return false
+		}
+		r.absent = append(r.absent, name)
+	}
+	return true
 }
 
 // scenario looks up a draw of the Scenario stream by name.

@@ -7,9 +7,6 @@ import (
 	"strings"
 )
 
-// maxDraws bounds the memory that ParseText allocates for repeat counts.
-const maxDraws = 1 << 20
-
 // AppendText appends draws to dst, one "name value/n" per line. Consecutive equal draws share a line that ends with a
 // repeat count:
 //
@@ -33,7 +30,7 @@ func AppendText(dst []byte, draws []Draw) []byte {
 }
 
 // ParseText parses the format of [AppendText], skipping empty lines and lines that start with '#'. It accepts at most
-// 2^20 draws. Errors include the line number.
+// MaxDraws draws. Errors include the line number.
 func ParseText(text []byte) ([]Draw, error) {
 	// The groups are name, value, n and the optional repeat count.
 	drawLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
@@ -57,7 +54,7 @@ func ParseText(text []byte) ([]Draw, error) {
 		if m[4] != "" {
 			run, _ = strconv.Atoi(m[4])
 		}
-		if value >= n || n < 2 || run > maxDraws-len(draws) {
+		if value >= n || n < 2 || run > MaxDraws-len(draws) {
 			return nil, fmt.Errorf("choice: line %d: invalid draw %d/%d, or too many draws", number, value, n)
 		}
 

@@ -9,7 +9,7 @@ import (
 )
 
 // MaxSlots is the maximum number of slots in a [Queue].
-const MaxSlots = 4096
+const MaxSlots = 8192
 
 // defaultInstants is the default number of instants per window that [Queue.Take] chooses from: few enough to
 // enumerate, yet enough to interleave overlapping windows.
@@ -57,6 +57,9 @@ func (q *Queue) Reset(n, instants int) {
 
 // Now returns the current global time.
 func (q *Queue) Now() Time { return q.now }
+
+// Instants returns the number of instants per window that Take chooses from.
+func (q *Queue) Instants() int { return q.instants }
 
 // Len returns the number of slots, armed or idle.
 func (q *Queue) Len() int { return len(q.position) }

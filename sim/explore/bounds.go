@@ -64,7 +64,7 @@ func SizeOf(s sim.Spec) (Size, error) {
 		budgets = append(budgets, Budget{fault.Fault(f).String(), int(n)})
 	}
 	return Size{
-		Nodes: p.Nodes, Keys: len(p.Keys), Clients: p.Clients, Calls: p.Callers, Rounds: p.Ops,
+		Nodes: p.Nodes, Keys: len(p.Keys), Clients: p.Clients, Calls: p.Callers, Rounds: p.Rounds,
 		Faults: slices.DeleteFunc(budgets, func(b Budget) bool { return b.Max == 0 }),
 	}, nil
 }

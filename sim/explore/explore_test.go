@@ -51,7 +51,7 @@ func small(t *testing.T, name string) *cluster.Params {
 	case "one-connection":
 		p.Net.Cuts = 3
 	case "reconnects":
-		p.Ops = 1
+		p.Rounds = 1
 	case "lease-expiry":
 		p.Clients = 1
 	case "late-grant", "partial-write", "orphan", "forged-reply":

@@ -17,8 +17,9 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes.
-const maxSize = 16 << 20
+// maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes. It has room for
+// [choice.MaxDraws].
+const maxSize = 64 << 20
 
 // Load reads and parses the named replay file. Its errors include the name.
 func Load(name string) (*File, error) {
@@ -97,6 +98,8 @@ func (f *File) parseField(line string) (err error) {
 		err = f.parseVerdict(value)
 	case "step":
 		f.Step, err = strconv.ParseInt(value, 10, 64)
+	case "seeded":
+		f.Seeded = true
 	case "shrunk":
 		f.Shrunk = true
 	default:
@@ -144,6 +147,9 @@ func (f *File) Text() []byte {
 	fmt.Fprintf(&b, "verdict %s\n", verdict)
 	if f.Step != 0 {
 		fmt.Fprintf(&b, "step %d\n", f.Step)
+	}
+	if f.Seeded {
+		b.WriteString("seeded\n")
 	}
 	if f.Shrunk {
 		b.WriteString("shrunk\n")

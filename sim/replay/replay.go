@@ -18,7 +18,8 @@
 //	...
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has
-// the form "verdict VERDICT [PROPERTY[: SYMPTOM]]".
+// the form "verdict VERDICT [PROPERTY[: SYMPTOM]]". A run that is too long to record has the line "seeded" and no
+// draws.
 package replay
 
 import (
@@ -33,7 +34,7 @@ import (
 type File struct {
 	Comment  string   // free text, without the leading "# " of each line
 	sim.Spec          // what ran; the scenario is never the mix
-	Seed     uint64   // where the run came from; a replay uses only Draws
+	Seed     uint64   // where the run came from; a replay uses it only if Seeded is set
 	Build    sim.Hash // identifies the recording simulator and client, or 0 if unknown
 
 	Verdict  sim.Verdict
@@ -43,6 +44,9 @@ type File struct {
 
 	Shrunk bool // shrinking has finished and need not be tried again
 	Draws  []choice.Draw
+
+	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.
+	Seeded bool
 }
 
 // A Runner runs simulations. [sim.Runner] and sweep.Session implement it.
@@ -52,9 +56,11 @@ type Runner interface {
 }
 
 // Record runs a simulation on r and records its draws, which come from c.Source or, if that is nil, from seed. The
-// run ends at its first failure. Record fails only if r does. The caller sets Comment and Build.
+// run ends at its first failure. If it makes more than [choice.MaxDraws] draws, the file is Seeded. Record fails only
+// if r does. The caller sets Comment and Build.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
-	if c.Source == nil {
+	fromSeed := c.Source == nil
+	if fromSeed {
 		var seeded choice.Seeded
 		seeded.Reset(seed)
 		c.Source = &seeded
@@ -68,18 +74,24 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 		return nil, res, err
 	}
 
+	f := OfSeed(&res)
+	if !recorder.Overflow || !fromSeed {
+		f.Seeded = false
+		f.Draws = recorder.Draws
+	}
+	return f, res, nil
+}
+
+// OfSeed returns the Seeded file of a run whose draws came from its seed.
+func OfSeed(res *sim.Result) *File {
 	f := &File{
-		Spec:     res.Spec,
-		Seed:     seed,
-		Verdict:  res.Verdict,
-		Property: res.Property,
-		Symptom:  res.Symptom,
-		Draws:    recorder.Draws,
+		Spec: res.Spec, Seed: res.Seed, Seeded: true,
+		Verdict: res.Verdict, Property: res.Property, Symptom: res.Symptom,
 	}
 	if res.Verdict != sim.Pass {
 		f.Step = res.Step
 	}
-	return f, res, nil
+	return f
 }
 
 // Replay runs f on r and returns a new recording of that run. The file's Spec and draws override c. The caller
@@ -89,13 +101,19 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 // leaves draws unused. In both cases recorded and res describe a similar run (see [choice.Replay]), which can show
 // that a failure persists but not that it is fixed. If r itself fails, recorded is nil.
 func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, err error) {
-	var src choice.Replay
-	src.Reset(f.Draws)
-	c.Source = &src
 	c.Spec = f.Spec
+	c.FailFast = true
 	c.Repeat = c.Repeat || property.NeedsRepeat(f.Property)
 
-	recorded, res, err = Record(r, f.Seed, c)
+	var src choice.Replay
+	src.Reset(f.Draws)
+	if f.Seeded {
+		res, err = r.Run(f.Seed, c)
+		recorded = OfSeed(&res)
+	} else {
+		c.Source = &src
+		recorded, res, err = Record(r, f.Seed, c)
+	}
 	if err != nil {
 		return nil, res, err
 	}

@@ -159,7 +159,8 @@ class Diagram {
   // shownMessages returns the messages that a visible event sends or reads, with their coordinates.
   shownMessages() {
     const shown = new Set(this.events.map(({event}) => event.message));
-    return this.timeline.messages.filter(message => shown.has(message.id)).map(message => {
+    const hasNode = message => connectionOf(this.timeline, message.id).node; // an excerpt may not say which
+    return this.timeline.messages.filter(message => shown.has(message.id) && hasNode(message)).map(message => {
       const {client, node} = connectionOf(this.timeline, message.id);
       const ends = [laneOf('client', client), laneOf('node', node)];
       if (message.from === 'node') ends.reverse();

@@ -40,7 +40,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	}
 
 	for _, t := range r.Totals {
-		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(summaryRows(&t.Summary)))
+		rows := summaryRows(&t.Summary, escapeMarkdown(t.ClientName()))
+		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(rows))
 		b.WriteString(rowsMarkdown(knownRows(&t.Chunk)))
 		b.WriteString(scorecardMarkdown(&t.Chunk))
 	}

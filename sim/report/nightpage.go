@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
@@ -59,6 +60,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	data := nightData{Nights: r.Nights, JobSteps: r.Steps, Findings: []findingRow{}}
 
 	var sum sweep.Sum
+	var clients []string
 	for _, t := range r.Totals {
 		data.Build = t.Build
 		data.Core = data.Core || t.OnlyClient() == sim.Spec{}
@@ -67,12 +69,15 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
 		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
 		sum.Add(&t.Sum)
+		if !slices.Contains(clients, t.ClientName()) {
+			clients = append(clients, t.ClientName())
+		}
 	}
 	data.Runs = sum.Seeds
 	data.Failed = sum.Failed()
 	data.Steps = sum.Steps
 	data.Operations = sum.Operations
-	data.Summary = append(summaryRows(&sum.Summary), data.Summary...)
+	data.Summary = append(summaryRows(&sum.Summary, clients...), data.Summary...)
 	data.Probes = sum.Probes
 
 	for i, f := range r.Findings {

@@ -60,7 +60,7 @@ func TestRunPage(t *testing.T) {
 	}
 
 	data := unpack(t, text.String())
-	require.Len(t, data, 5)
+	require.Len(t, data, 6)
 	require.Contains(t, data["summaries"], "1 history checked")
 	require.Contains(t, data["short"], `"verdict":"violation"`)
 	require.Contains(t, data["states"], "after step 1 at ")

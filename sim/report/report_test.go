@@ -59,7 +59,7 @@ func TestScorecardSaysWhatWasExempt(t *testing.T) {
 	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds; 75% of 20 occasions exempt")
 	require.Contains(t, ScorecardText(&c), "held in 3 seeds; 1% of 1,000 occasions exempt")
 	require.Contains(t, ScorecardText(&c), "not exercised (100% of 2 occasions exempt)")
-	require.Contains(t, SummaryText(&c.Summary), "partly checked: moved")
+	require.Contains(t, SummaryText(c.Spec, &c.Summary), "partly checked: moved")
 }
 
 func TestReportsOmitWhatClientLacks(t *testing.T) {

@@ -5,6 +5,7 @@ const timelines = await Promise.all(
 const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, for the first timeline
 const summaries = JSON.parse(await data('summaries')); // one for each timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
+const plot = JSON.parse(await data('plot')); // of the last timeline, or null
 const byId = id => document.getElementById(id);
 const turningPointHelp = 'No other step makes random continuations of this run so much more likely to fail.';
 const shortRun = 40; // a run with at most this many events gets no strip and no filters
@@ -27,9 +28,11 @@ const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item =>
 
 // viewsOf returns the filters of a timeline. The last one shows everything.
 function viewsOf(timeline) {
-  const views = [{name: `everything: ${count(timeline.events.length, 'event')}`, shows: () => true}];
+  const {excerpt} = timeline.run;
+  const all = excerpt ? `steps ${grouped(excerpt.first_step)} to ${grouped(excerpt.last_step)}` : 'everything';
+  const views = [{name: `${all}: ${count(timeline.events.length, 'event')}`, shows: () => true}];
   if (timeline.events.length > shortRun) {
-    const locks = timeline.run.locks.filter(lock => timeline.events.some(event => event.lock === lock.name));
+    const locks = locksOf(timeline).slice(0, 12);
     views.unshift(
       ...locks.map(({name}) => ({name: 'lock ' + name, shows: event => event.lock === name})),
       ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
@@ -105,7 +108,7 @@ function drawViews() {
       button(view.name, choose(view), {'aria-pressed': String(view.name === page.view.name)})),
     html('span.others',
       picture && button('the history, drawn by Porcupine', () => openPage(picture)),
-      other && button(`${nameOf(other)}: ${count(other.events.length, 'event')}`, change)));
+      other && button(`${nameOf(other)}: ${count(other.run.steps, 'step')}`, change)));
 }
 
 // drawLines draws the list of events, and the diagram beside it.
@@ -249,6 +252,8 @@ function show(timeline) {
 function drawOverview() {
   const {timeline} = page;
   const strip = byId('strip');
+  const title = timelines.length > 1 ? nameOf(timelines.at(-1)) : 'the run';
+  fill(byId('latency'), plot && drawPlot(plot, title, strip.clientWidth));
   fill(strip, timeline.events.length > shortRun && drawStrip(timeline, strip.clientWidth, select));
 }
 

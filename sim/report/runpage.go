@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ticketing/checker"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
@@ -21,12 +22,20 @@ type Run struct {
 	States map[int64]string
 	// History is Porcupine's HTML visualization of the last run. It is empty if there is nothing to show.
 	History string
+
+	plot *plot // of the last run; nil if that is short
 }
 
 // Limits on Run.States. A shrunk run needs less than half of each.
 const (
 	statesStepsMax = 150
 	statesBytesMax = 120_000
+)
+
+// The operations that a run needs for a plot, and the most that Porcupine's visualization can show.
+const (
+	plotOpsMin    = 100
+	pictureOpsMax = 2000
 )
 
 // Explain replays files on s and collects the content of a page. Pass either one file, or a shrunk file followed by
@@ -40,9 +49,16 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	}}
 
 	var recorder *timeline.Recorder
+	var marks *plotter
+	failure := trace.Never
 	for _, f := range files {
-		recorder = timeline.NewRecorder()
+		recorder = timeline.NewRecorder(f)
+		marks = &plotter{began: trace.Never}
+		config.Event = marks.observe
 		res := s.Replay(f, recorder.Config(config)).Result
+		if res.Verdict != sim.Pass {
+			failure = res.At
+		}
 		r.Timelines = append(r.Timelines, recorder.Timeline(&res))
 		config = sim.Config{} // Only the first run has states.
 	}
@@ -52,7 +68,10 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 
 	var history strings.Builder
 	h := recorder.History()
-	if len(h.Ops) > 0 && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
+	if len(h.Ops) >= plotOpsMin {
+		r.plot = marks.plot(h, failure)
+	}
+	if len(h.Ops) > 0 && len(h.Ops) <= pictureOpsMax && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
 	return r
@@ -65,13 +84,15 @@ func (r *Run) Write(w io.Writer) error {
 
 	var summaries [][]row
 	for _, t := range r.Timelines {
-		summaries = append(summaries, append(summaryRows(&t.Run.Summary), parameterRows(t.Run.Parameters)...))
+		rows := summaryRows(&t.Run.Summary, t.Run.ClientName())
+		summaries = append(summaries, append(rows, parameterRows(t.Run.Parameters)...))
 	}
 
 	err := errors.Join(
 		p.addJSON("summaries", summaries),
 		p.add("short", r.Timelines[0].WriteJSON),
 		p.addJSON("states", r.States),
+		p.addJSON("plot", r.plot),
 		p.add("history", func(w io.Writer) error {
 			_, err := io.WriteString(w, r.History)
 			return err
@@ -83,5 +104,5 @@ func (r *Run) Write(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return p.write(w, "run.html", "page.css", "lib.js", "timeline.js", "diagram.js", "strip.js", "run.js")
+	return p.write(w, "run.html", "page.css", "lib.js", "timeline.js", "diagram.js", "strip.js", "plot.js", "run.js")
 }

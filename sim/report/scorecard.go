@@ -82,20 +82,6 @@ func ScorecardText(c *sweep.Chunk) string {
 	return b.String()
 }
 
-// BrokenText returns indented lines that name all broken invariants, or "" if there is none.
-func BrokenText(s *summary.Scorecard) string {
-	var items []string
-	for i, t := range s {
-		if t.Broken > 0 {
-			items = append(items, rule.Invariants[i].ID+" in "+Plural(t.Broken, "seed"))
-		}
-	}
-	if items == nil {
-		return ""
-	}
-	return rowsText([]row{{Label: "rules", Items: withHeading(fmt.Sprintf("%d broken", len(items)), items)}})
-}
-
 // ruleRows condenses a scorecard for a summary. It names the invariants that did not hold, and the rarest that did.
 func ruleRows(s *summary.Scorecard) []row {
 	if len(s.With(summary.NotChecked)) == len(s) {
@@ -104,7 +90,11 @@ func ruleRows(s *summary.Scorecard) []row {
 
 	held := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
 	rarest := -1
+	var broken []string
 	for i, t := range s {
+		if t.Broken > 0 {
+			broken = append(broken, rule.Invariants[i].ID+" in "+Plural(t.Broken, "seed"))
+		}
 		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
 			rarest = i
 		}
@@ -118,9 +108,10 @@ func ruleRows(s *summary.Scorecard) []row {
 	}
 
 	rows := []row{{Label: "rules", Items: held}}
-	for _, status := range []summary.Status{
-		summary.Broken, summary.PartlyChecked, summary.NotExercised, summary.NotObservable,
-	} {
+	if broken != nil {
+		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
+	}
+	for _, status := range []summary.Status{summary.PartlyChecked, summary.NotExercised, summary.NotObservable} {
 		if ids := s.With(status); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})
 		}

@@ -1,4 +1,4 @@
-// The overview strip above a long run. It shows all events from left to right.
+// The overview strip above a long run. It shows the events of a timeline from left to right.
 
 function drawStrip(timeline, width, select) {
   const left = 76;
@@ -22,7 +22,7 @@ function drawStrip(timeline, width, select) {
 
   if (turningPointOf(timeline)) row('failures', 24, drawEstimates(timeline, x, y, width));
   row('leader', 10, bars(timeline.bands.filter(band => band.kind === 'leads')));
-  for (const {name} of timeline.run.locks.slice(0, 6)) {
+  for (const {name} of locksOf(timeline).slice(0, 6)) {
     const grants = timeline.bands.filter(band => band.kind === 'held' && band.lock === name);
     row(name, 10, bars(grants), lockClass(timeline, name));
   }
@@ -34,7 +34,7 @@ function drawStrip(timeline, width, select) {
   for (const n of timeline.badges.keys()) parts.push(svg('path.contradiction', {d: `M${x(n)} 20V${y}`}));
   parts.push(drawAxis(timeline, x, y, plotWidth));
   const jump = click => select(Math.round((click.offsetX - left) / plotWidth * (last - 1)) + 1);
-  const label = 'The whole run: failure rate, leaders, held locks and faults';
+  const label = 'Overview: failure rate, leaders, held locks and faults';
   return svg('svg.strip', {width, height: y + 20, onclick: jump, role: 'img', 'aria-label': label}, parts);
 }
 

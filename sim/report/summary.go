@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"ticketing/checker"
 	"ticketing/model/trace"
+	"ticketing/sim"
 	"ticketing/sim/summary"
 )
 
@@ -18,36 +18,45 @@ type row struct {
 	Items []string `json:"items"`
 }
 
-// SummaryText returns about ten indented lines that say what the runs of s tested.
-func SummaryText(s *summary.Summary) string { return rowsText(summaryRows(s)) }
+// SummaryText returns about ten indented lines that say what the runs of s tested, with the client of spec.
+func SummaryText(spec sim.Spec, s *summary.Summary) string {
+	return rowsText(summaryRows(s, spec.ClientName()))
+}
 
 // ParametersText returns indented lines with the parameters of a run, group by group.
 func ParametersText(params []trace.Parameter) string { return rowsText(parameterRows(params)) }
 
-func summaryRows(s *summary.Summary) []row {
-	_, millis := s.Counts(summary.SimulatedTime)
-	operations, total := s.Counts(summary.Operations)
-	faults, _ := s.Counts(summary.Faults)
+func summaryRows(s *summary.Summary, clients ...string) []row {
+	operations := countItems(s.Operations, summary.OperationNames, adjective)
 	rows := []row{
-		{Label: "simulated", Items: []string{formatMillis(millis)}},
-		{Label: "operations", Items: withHeading(FormatNumber(total), countItems(operations, adjective))},
-		{Label: "faults", Items: countItems(faults, noun)},
-		{Label: "Porcupine", Items: historyItems(s)},
+		{Label: "client", Items: clients},
+		{Label: "operations", Items: withHeading(FormatNumber(s.Operations.Total()), operations)},
 	}
-	if counts, runs := s.Counts(summary.FaultyServer); runs > 0 {
-		rows = append(rows, row{Label: "cheating", Items: []string{
-			"the server was allowed to cheat in " + Plural(runs, "seed"),
-			"the checker caught it in " + FormatNumber(counts[0].N),
+	if s.Runs() > 1 {
+		rows = append(rows, row{Items: []string{
+			FormatNumber(s.Median()) + " in the median run", FormatNumber(s.Longest) + " in the longest",
+		}})
+	}
+	rows = append(rows,
+		row{Label: "injected", Items: countItems(s.Faults, summary.FaultNames, Plural[uint64])},
+		row{Label: "Porcupine", Items: historyItems(s.Histories)})
+	if s.FaultyServer > 0 {
+		caught := FormatNumber(s.Caught)
+		if s.Caught == s.FaultyServer && s.Caught > 1 {
+			caught = "all " + caught
+		}
+		rows = append(rows, row{Label: "self-test", Items: []string{
+			"a faulty server broke an assumption in " + Plural(s.FaultyServer, "seed"), "the checker caught " + caught,
 		}})
 	}
 	return append(rows, ruleRows(&s.Scorecard)...)
 }
 
-// countItems formats the counts that are not zero.
-func countItems(counts []summary.Count, format func(summary.Count) string) (items []string) {
-	for _, c := range counts {
-		if c.N > 0 {
-			items = append(items, format(c))
+// countItems formats the counts that are not zero, in the order of their names.
+func countItems(counts summary.Counts, names []string, format func(uint64, string) string) (items []string) {
+	for _, name := range names {
+		if n := counts[name]; n > 0 {
+			items = append(items, format(n, strings.ReplaceAll(name, "-", " ")))
 		}
 	}
 	if items == nil {
@@ -56,7 +65,7 @@ func countItems(counts []summary.Count, format func(summary.Count) string) (item
 	return items
 }
 
-// historyPhrases explains the names of the section summary.Histories that do not speak for themselves.
+// historyPhrases explains the names in summary.HistoryNames that do not speak for themselves.
 var historyPhrases = map[string]string{
 	"vacuous":            "without a grant to check",
 	"expected-violation": "not linearizable as expected (server broken on purpose)",
@@ -65,43 +74,25 @@ var historyPhrases = map[string]string{
 }
 
 // historyItems always includes the number of unknown verdicts, because a zero there is good news.
-func historyItems(s *summary.Summary) (items []string) {
-	counts, total := s.Counts(summary.Histories)
-	if total == 0 {
+func historyItems(counts summary.Counts) (items []string) {
+	if len(counts) == 0 {
 		return []string{string(summary.NotChecked)}
 	}
-	for _, c := range counts {
-		if c.N > 0 || c.Name == checker.Unknown.String() {
-			items = append(items, FormatNumber(c.N)+" "+cmp.Or(historyPhrases[c.Name], c.Name))
+	for _, name := range summary.HistoryNames {
+		if counts[name] > 0 || name == checker.Unknown.String() {
+			items = append(items, adjective(counts[name], cmp.Or(historyPhrases[name], name)))
 		}
 	}
-	return withHeading(Plural(total, "history")+" checked", items)
+	return withHeading(Plural(counts.Total(), "history")+" checked", items)
 }
 
 func withHeading(heading string, items []string) []string {
-	if len(items) == 0 {
-		return []string{heading}
-	}
 	items[0] = heading + ": " + items[0]
 	return items
 }
 
 // adjective formats a count such as "2 timed out".
-func adjective(c summary.Count) string {
-	return FormatNumber(c.N) + " " + strings.ReplaceAll(c.Name, "-", " ")
-}
-
-// noun formats a count such as "2 lease expiries".
-func noun(c summary.Count) string { return Plural(c.N, strings.ReplaceAll(c.Name, "-", " ")) }
-
-// formatMillis formats a time that may be too long for a time.Duration.
-func formatMillis(millis uint64) string {
-	const day = 24 * 60 * 60 * 1000
-	if millis >= 2*day {
-		return FormatNumber(millis/day) + " days"
-	}
-	return (time.Duration(millis) * time.Millisecond).String()
-}
+func adjective(n uint64, name string) string { return FormatNumber(n) + " " + name }
 
 func parameterRows(params []trace.Parameter) (rows []row) {
 	for i, p := range params {

@@ -31,10 +31,16 @@ func Describe(r *sim.Result) string {
 	return fmt.Sprintf("%s\n    in step %d, at %v\n", text, r.Step, time.Duration(r.At))
 }
 
+// TooLong explains why a replay file is Seeded.
+const TooLong = "the run is too long to record, so the file names it by its seed, which is valid for this build only"
+
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
-	if sweep.Crashed(res) { // Recording a timeline would repeat the crash, which can take seconds.
+	switch {
+	case sweep.Crashed(res): // Recording a timeline would repeat the crash, which can take seconds.
 		return Describe(res)
+	case f.Seeded:
+		return TooLong + "\n" + Describe(res)
 	}
 	return timeline.Of(s, f).Text() + Describe(res)
 }
@@ -136,8 +142,8 @@ func truncate(text string, n int) string {
 }
 
 // FormatNumber formats n with thousands separators, as in "10,000". [sweep.ParseNumber] reads it back.
-func FormatNumber(n uint64) string {
-	s := strconv.FormatUint(n, 10)
+func FormatNumber[N int | int64 | uint64](n N) string {
+	s := strconv.FormatUint(uint64(n), 10)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]
 	}
@@ -146,7 +152,7 @@ func FormatNumber(n uint64) string {
 
 // Plural formats a count with a regular noun, as in "1 seed" and "2,000 lease expiries". n must not be negative.
 func Plural[N int | int64 | uint64](n N, noun string) string {
-	text := FormatNumber(uint64(n)) + " " + noun
+	text := FormatNumber(n) + " " + noun
 	switch {
 	case n == 1:
 		return text

@@ -32,6 +32,12 @@ function readTimeline(id, text) {
   return timeline;
 }
 
+// locksOf returns the locks that events name. Those that led to the failure come first, since there may be hundreds.
+function locksOf({run, events, causal}) {
+  const names = new Set([...causal, ...events].map(event => event.lock));
+  return [...names].map(name => run.locks.find(lock => lock.name === name)).filter(Boolean);
+}
+
 // keepUnits prevents line breaks between a number and its unit.
 const keepUnits = text => text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
 
@@ -129,8 +135,8 @@ function bandsOf(timeline) {
     let slot = 0;
     while (busy.get(place(slot)) > c.dialled) slot++;
     busy.set(place(slot), closed);
-    all.push({kind: 'dials', lane, slot, from: c.dialled, to: c.opened || closed, name: c.number});
-    if (c.opened) all.push({kind: 'open', lane, slot, from: c.opened, to: closed});
+    if (c.dialled) all.push({kind: 'dials', lane, slot, from: c.dialled, to: c.opened || closed, name: c.number});
+    if (c.opened || !c.dialled) all.push({kind: 'open', lane, slot, from: c.opened ?? 0, to: closed});
     if (closed < ended) all.push({kind: 'dials', lane, slot, from: closed, to: ended});
   }
   return placeSideBySide(all.sort((a, b) => a.from - b.from));

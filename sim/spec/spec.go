@@ -44,6 +44,10 @@ type Spec struct {
 	Nodes   int `json:"nodes,omitempty"`
 	Clients int `json:"clients,omitempty"`
 	Keys    int `json:"keys,omitempty"`
+	// Callers (1 to 1,000) fixes the concurrent callers per client, and Ops (1 to 1,000,000) the length of the run: the
+	// callers start no further acquire after this many acquires and releases. The seed draws those that are zero.
+	Callers int `json:"callers,omitempty"`
+	Ops     int `json:"ops,omitempty"`
 
 	// Faults is a comma-separated list of the names of [fault.Group]s, or unique prefixes of them. The seed draws
 	// whatever it omits.
@@ -51,7 +55,7 @@ type Spec struct {
 	//	drop=0.2   on in every run, at this rate from 0 to 1
 	//	drop       on in every run, at a rate that the seed draws
 	//	drop=0     never injected, although one fault can still result from another
-	//	others=0   nothing is injected but the list, and the assumption that the scenario breaks on purpose
+	//	others=0   nothing is injected but the list, and the server breaks no assumption on purpose
 	Faults string `json:"faults,omitempty"`
 	// Known lists the violations that do not count as failures.
 	Known Known `json:"known,omitempty"`
@@ -64,8 +68,10 @@ type Spec struct {
 
 // Upper bounds on the fields of a Spec.
 const (
-	keysMax        = 1000 // far more keys than the callers of most runs can use
-	callsMax       = 4    // the size of a client's tables in a scope
+	keysMax        = 1000      // far more keys than the callers of most runs can use
+	callersMax     = 1000      // each has a slot in the event queue
+	opsMax         = 1_000_000 // the history and its check fit in the memory of a worker process
+	callsMax       = 4         // the size of a client's tables in a scope
 	faultBudgetMax = 8
 )
 
@@ -94,7 +100,9 @@ func (s Spec) Canonical() (Spec, error) {
 	return s, cmp.Or(
 		checkSize("nodes", s.Nodes, trace.MaxNodes),
 		checkSize("clients", s.Clients, trace.MaxClients),
-		checkSize("keys", s.Keys, keysMax))
+		checkSize("keys", s.Keys, keysMax),
+		checkSize("callers per client", s.Callers, callersMax),
+		checkSize("operations", s.Ops, opsMax))
 }
 
 func checkSize(name string, n, limit int) error {
@@ -120,8 +128,8 @@ type budget int
 func (s *Spec) fields() []field {
 	return []field{
 		{"scenario", &s.Scenario}, {"client", &s.Client}, {"driver", &s.Driver}, {"checks", &s.Checks},
-		{"nodes", &s.Nodes}, {"clients", &s.Clients}, {"keys", &s.Keys}, {"faults", &s.Faults},
-		{"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)}, {"known", &s.Known},
+		{"nodes", &s.Nodes}, {"clients", &s.Clients}, {"keys", &s.Keys}, {"callers", &s.Callers}, {"ops", &s.Ops},
+		{"faults", &s.Faults}, {"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)}, {"known", &s.Known},
 	}
 }
 

@@ -67,3 +67,13 @@ func (e *Encoder) Bytes(b []byte) {
 	e.Uint(uint64(len(b)))
 	e.Dst = append(e.Dst, b...)
 }
+
+// Clear returns an empty map, which is m unless that is nil or large. Clearing takes as long as the map has ever been
+// large, so one long run would slow down all later ones.
+func Clear[M ~map[K]V, K comparable, V any](m M) M {
+	if m == nil || len(m) > 256 {
+		return M{}
+	}
+	clear(m)
+	return m
+}

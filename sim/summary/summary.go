@@ -3,8 +3,8 @@
 package summary
 
 import (
-	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"ticketing/checker"
@@ -12,63 +12,51 @@ import (
 	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/probe"
-	"ticketing/model/trace"
 )
 
 // A Summary says what one or more runs tested. The zero value is the summary of no runs.
 //
-// In JSON it is an object with a member for each [Section], which maps names to counts and omits zeros, and the
-// member "scorecard".
+// Its counts are by name, and omit zeros.
 type Summary struct {
-	Scorecard Scorecard
-	Table     [numSections][countsMax]uint64 // see [Summary.Counts]
+	// Operations counts the operations in the histories by outcome.
+	Operations Counts `json:"operations"`
+	// Faults counts the injected faults by group.
+	Faults Counts `json:"faults"`
+	// Histories counts histories by the verdict of the linearizability check.
+	Histories Counts `json:"histories"`
+
+	// Lengths counts the runs by their number of operations, rounded down to two digits.
+	Lengths map[int]uint64 `json:"lengths"`
+	// Longest is the most operations in a run.
+	Longest int `json:"longest"`
+
+	// FaultyServer counts the runs in which the server broke an assumption on purpose, as a self-test of the checker.
+	// Caught counts those in which the checker reported it.
+	FaultyServer uint64 `json:"faulty_server"`
+	Caught       uint64 `json:"faulty_server_caught"`
+
+	Scorecard Scorecard `json:"scorecard"`
 }
 
-// countsMax bounds the counts of a section. That of faults has the most.
-const countsMax = fault.NumGroups
+// Counts maps names to counts.
+type Counts map[string]uint64
 
-// A Section is a group of counts in a [Summary].
-type Section uint8
-
-// The sections.
-const (
-	// SimulatedTime has one count, in milliseconds. It has room for 500 million years.
-	SimulatedTime Section = iota
-	// Operations counts the operations in the histories by outcome.
-	Operations
-	// Faults counts faults by group, whether they were injected or arose from the schedule and from other faults.
-	Faults
-	// Histories counts histories by the verdict of the linearizability check.
-	Histories
-	// FaultyServer counts the runs of scenarios whose server breaks an assumption on purpose. The first count has those
-	// in which the checker caught it, and the second the rest: not every run gives the server an opportunity.
-	FaultyServer
-	numSections
-)
-
-// The names of some counts.
+// The names in Summary.Histories that are no verdicts.
 const (
 	linearizable = "linearizable"
 	vacuous      = "vacuous"            // it passes, but has no grant that could have exposed a violation
 	expected     = "expected-violation" // its server has broken an assumption on purpose
-	caught       = "caught"
-	notObserved  = "not-observed"
 )
 
-// sections has the name of each section and of its counts, in the order of presentation.
-var sections = [numSections]struct {
-	name   string
-	counts []string
-}{
-	SimulatedTime: {"simulated_time", []string{"ms"}},
-	Operations:    {"operations", namesOf(model.Granted, model.NotFound)},
-	Faults:        {"faults", namesOf(0, fault.Group(fault.NumGroups-1))},
-	Histories: {"histories", []string{
+// The names of the counts of a [Summary], in the order of presentation. Callers must not modify them.
+var (
+	OperationNames = namesOf(model.Granted, model.NotFound)
+	FaultNames     = namesOf(0, fault.Group(fault.NumGroups-1))
+	HistoryNames   = []string{
 		linearizable, vacuous, expected,
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
-	}},
-	FaultyServer: {"cheating", []string{caught, notObserved}},
-}
+	}
+)
 
 // namesOf returns the names of the values of an enumeration from first to last.
 func namesOf[E ~uint8](first, last E) (names []string) {
@@ -81,115 +69,120 @@ func namesOf[E ~uint8](first, last E) (names []string) {
 // A Run is what [Of] summarizes.
 type Run struct {
 	Seed       uint64
-	Length     trace.Time
 	Invariants invariant.Set // those that were checked
 	Score      invariant.Score
 	History    *model.History
 	Checked    *checker.Result // the verdict on History; nil if that was not checked
 	Probes     *probe.Counts
-
-	FaultyServer bool // the scenario lets the server break an assumption
-	Caught       bool // the run has failed with that assumption
+	Caught     bool // the checker has found that the server broke an assumption
 }
 
 // Of returns the summary of one run.
 func Of(r *Run) Summary {
-	s := Summary{Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score)}
-	s.Table[SimulatedTime][0] = uint64(r.Length.Milliseconds())
-	for i := range r.History.Ops {
-		if outcome := r.History.Ops[i].Outcome; outcome != 0 { // a faulty core can return without an outcome
-			s.Table[Operations][outcome-model.Granted]++
-		}
+	ops := r.History.Ops
+	s := Summary{
+		Operations: Counts{}, Faults: Counts{}, Histories: Counts{},
+		Lengths: map[int]uint64{twoDigits(len(ops)): 1}, Longest: len(ops),
+		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score),
+	}
+
+	var outcomes [model.NotFound + 1]uint64
+	for i := range ops {
+		outcomes[ops[i].Outcome]++
+	}
+	for i, name := range OperationNames {
+		s.Operations.add(name, outcomes[model.Granted+model.Outcome(i)])
 	}
 	for f := range fault.Fault(fault.Num) {
 		for _, g := range f.Groups() {
-			s.Table[Faults][g] += r.Probes.Hits(f.Probe())
+			s.Faults.add(g.String(), r.Probes.Hits(f.Probe()))
+		}
+	}
+
+	if r.Probes.Hits(fault.BrokenAssumption.Probe()) > 0 {
+		s.FaultyServer = 1
+		if r.Caught {
+			s.Caught = 1
 		}
 	}
 
 	switch {
 	case r.Checked == nil:
 	case r.Checked.Verdict == checker.Pass && r.Checked.Grants == 0:
-		s.count(Histories, vacuous)
+		s.Histories[vacuous]++
 	case r.Checked.Verdict == checker.Pass:
-		s.count(Histories, linearizable)
-	case r.Checked.Verdict == checker.Violation && r.Caught:
-		s.count(Histories, expected)
+		s.Histories[linearizable]++
+	case r.Checked.Verdict == checker.Violation && s.Caught > 0:
+		s.Histories[expected]++
 	default:
-		s.count(Histories, string(r.Checked.Verdict))
-	}
-
-	if r.Caught {
-		s.count(FaultyServer, caught)
-	} else if r.FaultyServer {
-		s.count(FaultyServer, notObserved)
+		s.Histories[string(r.Checked.Verdict)]++
 	}
 	return s
 }
 
-func (s *Summary) count(section Section, name string) {
-	s.Table[section][slices.Index(sections[section].counts, name)]++
+// twoDigits rounds n down to two significant digits.
+func twoDigits(n int) int {
+	if n < 100 {
+		return n
+	}
+	return 10 * twoDigits(n/10)
+}
+
+func (c Counts) add(name string, n uint64) {
+	if n > 0 {
+		c[name] += n
+	}
+}
+
+// Total returns the sum of the counts.
+func (c Counts) Total() (total uint64) {
+	//lint:sorted sums do not depend on the order
+	for _, n := range c {
+		total += n
+	}
+	return total
 }
 
 // Add adds other to s. Addition is commutative and associative.
 func (s *Summary) Add(other *Summary) {
+	s.Operations = AddCounts(s.Operations, other.Operations)
+	s.Faults = AddCounts(s.Faults, other.Faults)
+	s.Histories = AddCounts(s.Histories, other.Histories)
+	s.Lengths = AddCounts(s.Lengths, other.Lengths)
+	s.Longest = max(s.Longest, other.Longest)
+	s.FaultyServer += other.FaultyServer
+	s.Caught += other.Caught
 	s.Scorecard.add(&other.Scorecard)
-	for section := range s.Table {
-		for i, n := range &other.Table[section] {
-			s.Table[section][i] += n
-		}
-	}
 }
 
-// A Count is one number of a [Summary].
-type Count struct {
-	Name string
-	N    uint64
+// AddCounts adds the counts of src to those of dst, which may be nil, and returns the sum.
+func AddCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
+	if dst == nil {
+		dst = make(map[K]uint64, len(src))
+	}
+	//lint:sorted sums do not depend on the order
+	for k, n := range src {
+		dst[k] += n
+	}
+	return dst
 }
 
-// Counts returns the counts of a section, including zeros, and their total.
-func (s *Summary) Counts(section Section) (counts []Count, total uint64) {
-	for i, name := range sections[section].counts {
-		counts = append(counts, Count{Name: name, N: s.Table[section][i]})
-		total += s.Table[section][i]
+// Runs returns the number of runs that have come to an end. One that crashes or hangs has no summary.
+func (s *Summary) Runs() (runs uint64) {
+	//lint:sorted sums do not depend on the order
+	for _, n := range s.Lengths {
+		runs += n
 	}
-	return counts, total
+	return runs
 }
 
-const scorecardMember = "scorecard"
-
-// MarshalJSON encodes s as described at [Summary].
-func (s Summary) MarshalJSON() ([]byte, error) {
-	members := map[string]any{scorecardMember: s.Scorecard}
-	for section, names := range sections {
-		counts := map[string]uint64{}
-		for i, name := range names.counts {
-			if n := s.Table[section][i]; n > 0 {
-				counts[name] = n
-			}
-		}
-		members[names.name] = counts
-	}
-	return json.Marshal(members)
-}
-
-// UnmarshalJSON decodes the output of MarshalJSON. It ignores counts that only other builds have.
-func (s *Summary) UnmarshalJSON(data []byte) error {
-	var members map[string]json.RawMessage
-	err := json.Unmarshal(data, &members)
-	decode := func(member string, into any) {
-		if err == nil && members[member] != nil {
-			err = json.Unmarshal(members[member], into)
+// Median returns the median number of operations in a run, rounded down to two digits.
+func (s *Summary) Median() int {
+	below, runs := uint64(0), s.Runs()
+	for _, length := range slices.Sorted(maps.Keys(s.Lengths)) {
+		if below += s.Lengths[length]; 2*below >= runs {
+			return length
 		}
 	}
-
-	decode(scorecardMember, &s.Scorecard)
-	for section, names := range sections {
-		var counts map[string]uint64
-		decode(names.name, &counts)
-		for i, name := range names.counts {
-			s.Table[section][i] = counts[name]
-		}
-	}
-	return err
+	return 0
 }

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -20,40 +21,36 @@ func summaryOf(t *testing.T, seeds uint64, c sim.Config) (sum summary.Summary) {
 	for seed := range seeds {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
-		_, operations := res.Summary.Counts(summary.Operations)
-		require.EqualValues(t, res.Ops, operations)
+		require.EqualValues(t, res.Ops, res.Summary.Operations.Total())
 		sum.Add(&res.Summary)
 	}
 	return sum
 }
 
-// nonzero returns the counts of a section that are not zero.
-func nonzero(s summary.Summary, section summary.Section) map[string]uint64 {
-	byName := map[string]uint64{}
-	counts, _ := s.Counts(section)
-	for _, c := range counts {
-		if c.N > 0 {
-			byName[c.Name] = c.N
-		}
-	}
-	return byName
-}
-
 func TestSummaryOfMix(t *testing.T) {
 	const seeds = 1000
-	var expiries uint64
+	injected := summary.Counts{}
 	mix := summaryOf(t, seeds, sim.Config{Event: func(e *trace.Event) {
-		if e.Kind == trace.LockFreed && !e.Released {
-			expiries++
+		if e.Kind == trace.FaultInjected {
+			injected[e.Fault.String()]++
 		}
 	}})
 
-	histories := nonzero(mix, summary.Histories)
+	histories := mix.Histories
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
 	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumInvariants)
-	faults, _ := mix.Counts(summary.Faults)
-	require.Len(t, nonzero(mix, summary.Faults), len(faults))
-	require.Equal(t, expiries, nonzero(mix, summary.Faults)["lease-expiry"])
+	for _, name := range summary.FaultNames {
+		require.Greater(t, mix.Faults[name], uint64(100), "the default sweep hardly injects %s", name)
+	}
+	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} {
+		require.Greater(t, injected[f.String()], uint64(100), f)
+	}
+	require.Equal(t, injected["server.reorder"]+injected["server.hold-reply"], mix.Faults["reordered-reply"])
+	require.Equal(t, injected["caller.forget"], mix.Faults["lease-expiry"])
+	require.Positive(t, mix.FaultyServer)
+	require.Equal(t, mix.FaultyServer, mix.Caught)
+	require.Less(t, mix.Median(), 100)
+	require.Greater(t, mix.Longest, 5000)
 
 	text, err := json.Marshal(mix)
 	require.NoError(t, err)
@@ -66,8 +63,17 @@ func TestCalmTestsLess(t *testing.T) {
 	calm := summaryOf(t, 200, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.Contains(t, calm.Scorecard.With(summary.Held), "match")
 	require.Contains(t, calm.Scorecard.With(summary.NotExercised), "fatal")
-	require.NotContains(t, nonzero(calm, summary.Faults), "leader-change")
-	require.NotContains(t, nonzero(calm, summary.Faults), "drop")
+	require.Empty(t, calm.Faults)
+}
+
+func TestMedianAndLongest(t *testing.T) {
+	var sum summary.Summary
+	for _, ops := range []int{7, 1234, 1299, 45678, 3} {
+		h := &model.History{Ops: make([]model.Op, ops)}
+		sum.Add(new(summary.Of(&summary.Run{History: h, Probes: &probe.Counts{}})))
+	}
+	require.Equal(t, 1200, sum.Median())
+	require.Equal(t, 45678, sum.Longest)
 }
 
 // Stopping a correct run at any step leaves a linearizable history.
@@ -76,17 +82,19 @@ func TestStoppedRunsAreLinearizable(t *testing.T) {
 	for seed := range uint64(2000) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm"}, StepsMax: 1 + int64(seed%200)})
 		require.NoError(t, err)
-		histories := nonzero(res.Summary, summary.Histories)
+		histories := res.Summary.Histories
 		require.EqualValues(t, 1, histories["linearizable"]+histories["vacuous"], "seed %d: %v", seed, histories)
 	}
 }
 
 func TestViolationIsExpectedOnlyIfCaught(t *testing.T) {
 	for caught, want := range map[bool]string{true: "expected-violation", false: "violation"} {
+		var probes probe.Counts
+		probes.Hit(fault.BrokenAssumption.Probe())
 		s := summary.Of(&summary.Run{
-			History: &model.History{}, Checked: &checker.Result{Verdict: checker.Violation}, Probes: &probe.Counts{},
-			FaultyServer: true, Caught: caught,
+			History: &model.History{}, Checked: &checker.Result{Verdict: checker.Violation}, Probes: &probes,
+			Caught: caught,
 		})
-		require.Equal(t, map[string]uint64{want: 1}, nonzero(s, summary.Histories))
+		require.Equal(t, summary.Counts{want: 1}, s.Histories)
 	}
 }

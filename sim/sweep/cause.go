@@ -34,16 +34,16 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 // which the probability rises most.
 //
 // The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
-// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed] or not
-// deterministic.
+// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed], not
+// deterministic, or without draws.
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Estimate) {
-	if IsCrash(f.Property) || property.NeedsRepeat(f.Property) {
+	if f.Seeded || IsCrash(f.Property) || property.NeedsRepeat(f.Property) {
 		return nil
 	}
 	estimatesMax := causeIntervals + 1 + bits.Len64(uint64(f.Step/causeIntervals))
 	insert := func(i int, step int64) {
 		s.progress(int64(len(estimates)*s.branchRuns()), int64(estimatesMax*s.branchRuns()))
-		estimates = slices.Insert(estimates, i, s.estimate(f, step))
+		estimates = slices.Insert(estimates, i, s.estimate(f, step, s.branchRuns()))
 	}
 
 	for i := range int64(causeIntervals + 1) {
@@ -67,9 +67,10 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Es
 	}
 }
 
-// estimate counts how many runs reproduce the failure in f when they replay it up to step and then draw at random.
-func (s *Session) estimate(f *replay.File, step int64) Estimate {
-	e := Estimate{Step: step, Runs: s.branchRuns()}
+// estimate counts how many of some runs reproduce the failure in f when they replay it up to step and then draw at
+// random.
+func (s *Session) estimate(f *replay.File, step int64, runs int) Estimate {
+	e := Estimate{Step: step, Runs: runs}
 	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
 	if step > 0 {
 		partial, res, _ := f.Replay(s, sim.Config{StepsMax: step})
@@ -80,7 +81,8 @@ func (s *Session) estimate(f *replay.File, step int64) Estimate {
 	var src choice.Branch
 	for i := range uint64(e.Runs) {
 		src.Reset(prefix, uint64(step)<<32|i)
-		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true})
+		// The rest of a long run says nothing about this step.
+		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, StepsMax: f.Step + 5000})
 		if err == nil && f.Expects(res) {
 			e.Failures++
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/coverage"
@@ -72,22 +73,12 @@ func (s *Sum) Add(other *Sum) {
 	s.Operations += other.Operations
 	s.Summary.Add(&other.Summary)
 	s.Hash += other.Hash
-	s.Verdicts = addCounts(s.Verdicts, other.Verdicts)
-	s.Probes = addCounts(s.Probes, other.Probes)
+	s.Verdicts = summary.AddCounts(s.Verdicts, other.Verdicts)
+	s.Probes = summary.AddCounts(s.Probes, other.Probes)
 	s.addFindings(other.Findings...)
 	for id, o := range other.Violations {
 		s.addViolation(id, o)
 	}
-}
-
-func addCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
-	if dst == nil {
-		dst = make(map[K]uint64, len(src))
-	}
-	for k, n := range src {
-		dst[k] += n
-	}
-	return dst
 }
 
 // addFindings merges findings into s by signature.
@@ -98,7 +89,7 @@ func (s *Sum) addFindings(findings ...Finding) {
 		})
 		if !found {
 			f.Scenarios = maps.Clone(f.Scenarios)
-			f.Broken = addCounts(nil, f.Broken)
+			f.Broken = summary.AddCounts(nil, f.Broken)
 			s.Findings = slices.Insert(s.Findings, i, f)
 			continue
 		}
@@ -107,8 +98,8 @@ func (s *Sum) addFindings(findings ...Finding) {
 		old.Runs += f.Runs
 		old.Incomplete += f.Incomplete
 		old.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Violations, f.Violations))))
-		old.Broken = addCounts(old.Broken, f.Broken)
-		old.Scenarios = addCounts(old.Scenarios, f.Scenarios)
+		old.Broken = summary.AddCounts(old.Broken, f.Broken)
+		old.Scenarios = summary.AddCounts(old.Scenarios, f.Scenarios)
 		if cmp.Or(cmp.Compare(f.Example.Step, old.Example.Step), cmp.Compare(f.Example.Seed, old.Example.Seed)) < 0 {
 			old.Example = f.Example
 			old.Commit = f.Commit
@@ -150,6 +141,7 @@ func (s *Sum) addResult(r *sim.Result) {
 	// These fields are not encoded, and a stored sum must equal a fresh one.
 	f.Example.Failure = nil
 	f.Example.FailFast = false
+	f.Example.Injected = fault.Set{}
 	f.Example.Score = invariant.Score{}
 	s.addFindings(f)
 }

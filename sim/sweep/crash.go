@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
@@ -44,23 +45,47 @@ func newCrash(status int, stderr string) *crash {
 	return c
 }
 
-// crashResult returns the result of a traced run that has crashed. Its messages say how far it came, and whether it was
-// inside the client.
-func (x *exchange) crashResult(j *runJob) sim.Result {
-	res := sim.Result{Seed: j.Seed, Spec: scenario.ForSeed(j.Config.Spec, j.Seed), Step: 1}
-	inClient := false
-	for _, m := range x.messages {
-		if m.Crossing != nil {
-			inClient = m.Crossing.InClient
-		} else if m.Event != nil {
-			res.Step, res.At = max(1, m.Event.Step), m.Event.At
-		}
-	}
-	res.Steps = res.Step
+// A relay lets the source and the callbacks of a Config see a run that takes place in a worker process.
+type relay struct {
+	*sim.Config
+	delivered int // the highest message.Index so far; a run that is repeated sends its messages again
 
-	c := x.crash
+	// How far a traced run has come.
+	step     int64
+	at       trace.Time
+	inClient bool
+}
+
+func (r *relay) handle(m *message) bool {
+	if m.Crossing != nil {
+		r.inClient = m.Crossing.InClient
+	} else if m.Event != nil {
+		r.step, r.at = m.Event.Step, m.Event.At
+	}
+	if m.Index <= r.delivered {
+		return true
+	}
+
+	r.delivered = m.Index
+	switch {
+	case m.Draw != nil:
+		r.Source.Choose(m.Draw.Label, m.Draw.N)
+	case m.Header != nil:
+		r.Start(m.Header)
+	case m.Dump != nil:
+		r.Dump(m.Dump.Step, m.Dump.State)
+	default:
+		r.Event(m.Event)
+	}
+	return true
+}
+
+// crashResult returns the result of a traced run that has ended with c.
+func (r *relay) crashResult(seed uint64, c *crash) sim.Result {
+	step := max(1, r.step)
+	res := sim.Result{Seed: seed, Spec: scenario.ForSeed(r.Spec, seed), Step: step, Steps: step, At: r.at}
 	verdict, crashed, hung := sim.Violation, property.Crash, adapter.PropertyHang
-	if !inClient && c.frames != nil { // The simulator never calls os.Exit, but a goroutine of the client may.
+	if !r.inClient && c.frames != nil { // The simulator never calls os.Exit, but a goroutine of the client may.
 		verdict, crashed, hung = sim.InternalError, simulatorCrash, simulatorHang
 	}
 	if c.hang {
@@ -76,62 +101,49 @@ func (x *exchange) crashResult(j *runJob) sim.Result {
 // runIsolated is Run in the worker process. The Spec of c must be canonical.
 func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 	j := runJob{Seed: seed, Config: c, Start: c.Start != nil, Events: c.Event != nil, Dumps: c.Dump != nil}
+	_, branches := c.Source.(*choice.Branch) // It keeps no record, and sending the draws takes longer than the run.
+	j.Draws = c.Source != nil && !branches
 	j.Config.Source = nil
 	if j.Source = choice.TakeSnapshot(c.Source); j.Source == nil && c.Source != nil {
 		return sim.Result{}, errors.New("sweep: this kind of source cannot be sent to a worker process")
 	}
 
-	x, err := s.process.do(job{Run: &j}, nil)
+	r := &relay{Config: &c}
+	x, err := s.process.do(job{Run: &j}, r.handle)
 	if x.crash != nil {
-		x, err = s.retrace(j)
+		x, err = s.retrace(j, r)
 	}
 	if err != nil {
 		res := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
 		setFailure(&res, sim.InternalError, adapterError, err.Error())
 		return res, nil
 	}
-	x.deliver(&c)
 	return x.Result, nil
 }
 
 // retrace repeats a run that has crashed, to find out where. If a check fails before the crash, the run ends there
 // instead.
-func (s *Session) retrace(j runJob) (exchange, error) {
-	trace := func(repeat bool) (exchange, error) {
-		j.Traced, j.Events = true, true
+func (s *Session) retrace(j runJob, r *relay) (exchange, error) {
+	run := func(repeat bool) (exchange, error) {
+		j.Traced = true
+		r.step, r.at, r.inClient = 0, 0, false
 		j.Config.FailFast, j.Config.Repeat = true, repeat
-		x, err := s.process.do(job{Run: &j}, nil)
+		x, err := s.process.do(job{Run: &j}, r.handle)
 		if x.crash != nil {
-			x.Result = x.crashResult(&j)
+			x.Result = r.crashResult(j.Seed, x.crash)
 		}
 		return x, err
 	}
 
 	repeat := j.Config.Repeat
-	once, err := trace(false)
+	once, err := run(false)
 	if err != nil || !repeat || Fails(&once.Result) {
 		return once, err
 	}
-	repeated, err := trace(true)
+	repeated, err := run(true)
 	if res := &repeated.Result; repeated.crash != nil && res.Verdict == sim.Violation {
 		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"
 		setFailure(res, sim.Violation, adapter.PropertyDeterminism, append([]string{note}, res.Evidence...)...)
 	}
 	return repeated, err
-}
-
-// deliver lets the source and the callbacks of c see the run that has taken place in the worker process.
-func (x *exchange) deliver(c *sim.Config) {
-	for _, m := range x.messages {
-		switch {
-		case m.Draw != nil:
-			c.Source.Choose(m.Draw.Label, m.Draw.N)
-		case m.Header != nil:
-			c.Start(m.Header)
-		case m.Dump != nil:
-			c.Dump(m.Dump.Step, m.Dump.State)
-		case m.Event != nil && c.Event != nil: // A traced run sends them in any case.
-			c.Event(m.Event)
-		}
-	}
 }

@@ -10,13 +10,13 @@ import (
 // fingerprintSeeds is the number of seeds per scenario that a fingerprint covers.
 const fingerprintSeeds = 8
 
-// fingerprint hashes the traces of a few seeds of every scenario. In a build with another fingerprint, a seed may name
-// a different simulation.
+// fingerprint hashes the start of the traces of a few seeds of every scenario. In a build with another fingerprint, a
+// seed may name a different simulation.
 func fingerprint(r *sim.Runner) sim.Hash {
 	var sum uint64
 	for name := range sim.Scenarios {
 		for seed := range uint64(fingerprintSeeds) {
-			res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}})
+			res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}, StepsMax: 1000})
 			if err != nil {
 				panic(err)
 			}

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/replay"
 )
 
 // A job is a request to a worker process. Exactly one field is set.
@@ -29,6 +30,7 @@ type runJob struct {
 	Source *choice.Snapshot // nil for the draws of Seed
 
 	Start, Events, Dumps bool // which callbacks there are
+	Draws                bool // the source has to see the draws
 
 	// Traced makes the worker send every message at once, and say when it enters and leaves the client. That is slow,
 	// but the messages are then complete up to a crash.
@@ -37,12 +39,14 @@ type runJob struct {
 
 // A shrinkJob holds the arguments of Session.search.
 type shrinkJob struct {
-	File   []byte // the text of a replay file
+	File   *replay.File
 	Budget int64
 }
 
-// A message comes from a worker process. Exactly one field is set.
+// A message comes from a worker process. Exactly one of its pointers is set.
 type message struct {
+	Index int // counts the messages of a runJob that a source or a callback has to see, from 1; 0 for all others
+
 	Reply *reply // ends a job; the first says that the worker is ready
 
 	Header   *trace.Header

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ticketing/sim"
+	"ticketing/sim/summary"
 )
 
 // nightSeconds is the window within which all sweeps of a night start.
@@ -132,10 +133,10 @@ func (n *night) add(s *sweepRecord) {
 	spec := ignoreKnown(s.spec)
 	t := n.specs[spec]
 	t.seeds.add(s.seeds...)
-	t.failures = addCounts(t.failures, s.failures)
+	t.failures = summary.AddCounts(t.failures, s.failures)
 	n.specs[spec] = t
 
-	n.failures = addCounts(n.failures, s.failures)
+	n.failures = summary.AddCounts(n.failures, s.failures)
 	for _, e := range s.replays {
 		if t := n.specs[e.Spec]; e.Searched > t.searched {
 			t.searched = e.Searched

@@ -55,15 +55,15 @@ func newProcess(a *adapter.Adapter) *process {
 	return &process{argv: a.Worker}
 }
 
-// An exchange is what a worker process has sent for one job.
+// An exchange is how a job has ended.
 type exchange struct {
 	reply
-	messages []message // those before the reply, except for progress
-	crash    *crash    // nil unless the job has ended the process, in place of a reply
+	crash *crash // nil unless the job has ended the process, in place of a reply
 }
 
-// do runs a job. progress gets the reports of a shrinkJob, and returns false to end it. The error wraps ErrWorker.
-func (p *process) do(j job, progress func(shrinking) bool) (x exchange, err error) {
+// do runs a job. handle gets each message before the reply, and returns false to end the job. If the process is killed,
+// the job starts again, and so do its messages. The error wraps ErrWorker.
+func (p *process) do(j job, handle func(*message) bool) (x exchange, err error) {
 	for range attemptsMax {
 		x = exchange{}
 		ready := p.cmd != nil
@@ -73,7 +73,7 @@ func (p *process) do(j job, progress func(shrinking) bool) (x exchange, err erro
 			}
 			ready = p.receive(&x, nil)
 		}
-		if ready && p.jobs.Encode(j) == nil && p.receive(&x, progress) {
+		if ready && p.jobs.Encode(j) == nil && p.receive(&x, handle) {
 			return x, nil
 		}
 
@@ -125,8 +125,8 @@ func (p *process) start() error {
 	return nil
 }
 
-// receive adds messages to x until the job is over. It returns false if the process ends first.
-func (p *process) receive(x *exchange, progress func(shrinking) bool) bool {
+// receive handles messages until the job is over. It returns false if the process ends first.
+func (p *process) receive(x *exchange, handle func(*message) bool) bool {
 	for {
 		var m message
 		switch err := p.messages.Decode(&m); {
@@ -138,9 +138,7 @@ func (p *process) receive(x *exchange, progress func(shrinking) bool) bool {
 		case m.Reply != nil:
 			x.reply = *m.Reply
 			return true
-		case m.Progress == nil:
-			x.messages = append(x.messages, m)
-		case !progress(*m.Progress):
+		case !handle(&m):
 			p.stop()
 			return true
 		}

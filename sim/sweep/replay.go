@@ -68,7 +68,10 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 		r.State = StillFails
 	case Fails(&res):
 		r.State = FailsDifferently
-	case diverged == nil && (f.Verdict == sim.Pass || f.Expects(res)):
+	case f.Seeded && f.Build != 0 && f.Build != s.Build():
+		r.State = Diverged
+		r.Why = "the run was too long to record, and its seed is valid only for the build " + f.Build.String()
+	case f.Seeded, diverged == nil && (f.Verdict == sim.Pass || f.Expects(res)):
 		// The run passes, as it did when it was recorded.
 	case f.Verdict == sim.Pass:
 		r.State = Diverged
@@ -79,11 +82,15 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 	return r
 }
 
+// confirmSteps is about the most steps that confirmFix spends on repeating a long run.
+const confirmSteps = 100_000
+
 // confirmFix examines a recorded failure that now passes. It corrects r if the failure has merely moved, or if the
 // run diverges before it reaches the step that used to fail.
 func (s *Session) confirmFix(f *replay.File, r *Replayed) {
 	lastGood := max(0, f.Step-1)
-	if e := s.estimate(f, lastGood); e.Failures > 0 {
+	runs := max(2, min(s.branchRuns(), int(confirmSteps/(lastGood+1))))
+	if e := s.estimate(f, lastGood, runs); e.Failures > 0 {
 		r.State = StillFails
 		r.Why = fmt.Sprintf("not in this run, but in %d of %d runs with the same prefix", e.Failures, e.Runs)
 		r.Result.Verdict = f.Verdict

@@ -12,7 +12,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
-	"ticketing/sim/replay"
 )
 
 // A server is the inside of a worker process.
@@ -100,42 +99,53 @@ func yield() {
 
 // config returns the Config of j, with a source and callbacks that send what they see to the parent.
 func (s *server) config(j *runJob) sim.Config {
+	index := 0
+	send := func(wanted bool, m message) {
+		if wanted {
+			index++
+			m.Index = index
+		}
+		s.send(m, j.Traced)
+	}
+
 	c := j.Config
 	if j.Source != nil {
-		c.Source = sendingSource{Source: j.Source.Source(), server: s}
+		c.Source = j.Source.Source()
+	}
+	if j.Draws {
+		c.Source = sendingSource{Source: c.Source, send: func(d *draw) { send(true, message{Draw: d}) }}
 	}
 	if j.Start {
-		c.Start = func(h *trace.Header) { s.send(message{Header: h}, s.traced) }
+		c.Start = func(h *trace.Header) { send(true, message{Header: h}) }
 	}
-	if j.Events {
-		c.Event = func(e *trace.Event) { s.send(message{Event: e}, s.traced) }
+	if j.Events || j.Traced {
+		c.Event = func(e *trace.Event) { send(j.Events && e.Step >= j.Config.EventsFrom, message{Event: e}) }
+	}
+	if j.Traced {
+		c.EventsFrom = 0
 	}
 	if j.Dumps {
-		c.Dump = func(step int64, state string) { s.send(message{Dump: &dump{step, state}}, s.traced) }
+		c.Dump = func(step int64, state string) { send(true, message{Dump: &dump{step, state}}) }
 	}
 	return c
 }
 
 type sendingSource struct {
 	choice.Source
-	*server
+	send func(*draw)
 }
 
 // Choose implements [choice.Source].
 func (s sendingSource) Choose(label choice.Label, n int) int {
 	if n > 1 { // No source takes note of any other draw.
-		s.send(message{Draw: &draw{label, n}}, s.traced)
+		s.send(&draw{label, n})
 	}
 	return s.Source.Choose(label, n)
 }
 
 func (s *server) shrink(j *shrinkJob) {
-	f, err := replay.Parse(j.File)
-	if err != nil {
-		panic(err)
-	}
-	// If f does not fail, the parent notices when it confirms the result.
-	_ = s.primary.search(f, j.Budget, func(p shrinking) bool {
+	// If the file does not fail, the parent notices when it confirms the result.
+	_ = s.primary.search(j.File, j.Budget, func(p shrinking) bool {
 		s.send(message{Progress: &p}, true)
 		return true
 	})

@@ -72,8 +72,8 @@ func (s *Session) progress(done, total int64) {
 // Run is like [sim.Runner.Run], but the only error is an invalid c.
 //
 // If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it
-// afterwards. If it crashes or hangs, they see it up to that point, and the result is [Crashed]. c.Source must then be
-// nil or supported by choice.TakeSnapshot.
+// with some delay. If it crashes or hangs, they see it up to that point, and the result is [Crashed]. c.Source must
+// then be nil or supported by choice.TakeSnapshot.
 func (s *Session) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = s.runner.Spec(c.Spec); err != nil {
 		return sim.Result{}, err

@@ -12,17 +12,18 @@ import (
 	"ticketing/sim/replay"
 )
 
-// ShrinkSteps is the budget of one Shrink, about 15 seconds of CPU time. It counts simulation steps so that every
-// machine gets the same result. For a slow client it is divided by the cost. Change it only before shrinking.
-var ShrinkSteps = 20_000_000
+// ShrinkSteps is the budget of one Shrink, about 10 seconds of CPU time. It counts simulation steps so that every
+// machine gets the same result. A slow client gets fewer. Change it only before shrinking.
+var ShrinkSteps = 3_000_000
 
 // startSteps is what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
-const startSteps = 32
+const startSteps = 24
 
-// Shrink searches for the shortest run with the same signature as f. If ctx is done or its budget of steps
+// Shrink searches for the run with the same signature as f that has the fewest kinds of faults, all of which f has, and
+// then the fewest steps. If ctx is done or its budget of steps
 // runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
 //
-// Shrink returns f and an error if f is not a reproducible violation, or is [Crashed].
+// Shrink returns f and an error if f is not a reproducible violation, is [Crashed], or has no draws.
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
 	switch {
 	case f.Verdict == sim.Pass:
@@ -33,6 +34,8 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, errors.New("a difference between two runs cannot be shrunk")
 	case IsCrash(f.Property):
 		return f, false, errors.New("a run that crashes or hangs cannot be shrunk")
+	case f.Seeded:
+		return f, false, errors.New("the run is too long to shrink; look for the failure with fewer --ops")
 	}
 
 	search := s.search
@@ -40,9 +43,12 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		search = s.searchIsolated
 	}
 	best := shrinking{Draws: f.Draws}
-	budget := int64(ShrinkSteps / s.cost())
+	budget := int64(ShrinkSteps / max(1, s.cost()/4)) // with the core, most of the time goes to recording and editing
 	err = search(f, budget, func(p shrinking) bool {
-		best = p
+		if p.Draws != nil {
+			best.Draws = p.Draws
+		}
+		best.Minimal = p.Minimal
 		s.progress(p.Steps, budget)
 		return ctx.Err() == nil
 	})
@@ -64,7 +70,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 
 // shrinking is the progress of a search for a shorter run.
 type shrinking struct {
-	Draws   []choice.Draw // the best run so far
+	Draws   []choice.Draw // the best run so far, or nil if that has been reported
 	Steps   int64         // the part of the budget that is spent
 	Minimal bool          // the search has ended at a local minimum
 }
@@ -73,40 +79,36 @@ type shrinking struct {
 const shrinkReports = 200
 
 // search shrinks f in this process. It reports its progress now and then, and at the end. It stops early once report
-// returns false. The reported draws are valid until the next report.
+// returns false. The reported draws are valid until others are reported.
 func (s *Session) search(f *replay.File, budget int64, report func(shrinking) bool) error {
-	var (
-		p          shrinking
-		nextReport int64
-		stopped    bool
-	)
-	fails := func(src choice.Source, stepsMax int64) (bool, int64) {
+	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res := s.run(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
-		p.Steps += startSteps + s.adapter.StartSteps + res.Steps
-		return f.Expects(res), res.Steps
+		return shrink.Outcome{Fails: f.Expects(res), Steps: res.Steps, Faults: res.Injected, Late: res.Failure == nil}
 	}
-	best, err := shrink.Shrink(f.Draws, fails, shrink.Options{
+
+	var reported int64
+	best, err := shrink.Shrink(f.Draws, run, shrink.Options{
 		Steps:      budget,
 		StartSteps: startSteps + s.adapter.StartSteps,
-		Improved:   func(draws []choice.Draw) { p.Draws = draws },
-		Stop: func() bool {
-			if !stopped && p.Steps >= nextReport {
-				nextReport = p.Steps + budget/shrinkReports
-				stopped = !report(p)
+		Progress: func(steps int64, improved []choice.Draw) bool {
+			if improved == nil && steps < reported+budget/shrinkReports {
+				return true
 			}
-			return stopped
+			reported = steps
+			return report(shrinking{Draws: improved, Steps: steps})
 		},
 	})
 	if err == nil {
-		p.Minimal = best.Minimal
-		report(p)
+		report(shrinking{Draws: best.Draws, Steps: reported, Minimal: best.Minimal})
 	}
 	return err
 }
 
 // searchIsolated is like search, but runs in the worker process. If a candidate crashes that, the last report stands.
 func (s *Session) searchIsolated(f *replay.File, budget int64, report func(shrinking) bool) error {
-	_, err := s.process.do(job{Shrink: &shrinkJob{File: f.Text(), Budget: budget}}, report)
+	_, err := s.process.do(job{Shrink: &shrinkJob{File: f, Budget: budget}}, func(m *message) bool {
+		return report(*m.Progress)
+	})
 	return err
 }

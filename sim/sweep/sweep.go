@@ -24,8 +24,11 @@ import (
 )
 
 // batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
-// progress, so a slow client gets smaller ones.
+// progress, so a slow client and long runs get smaller ones.
 const batchSeeds = 256
+
+// usualOps is about the mean number of operations of a seed.
+const usualOps = 128
 
 // crashesMax is the number of crashed runs at which a sweep stops. Each can take seconds.
 const crashesMax = 5
@@ -70,7 +73,7 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	}
 	s := &scheduler{
 		Options:    o,
-		batchSeeds: uint64(max(1, batchSeeds/session.cost())),
+		batchSeeds: uint64(max(1, batchSeeds/session.cost()/max(1, o.Ops/usualOps))),
 		remaining:  o.Seeds,
 		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
 	}

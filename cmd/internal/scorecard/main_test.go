@@ -27,7 +27,7 @@ func TestDefectAndItsFix(t *testing.T) {
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
-	d.replayDefects(faulty)
+	require.NoError(t, d.replayDefects(t.Context(), faulty, false))
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Empty(t, d.problems)
 	page, err := render([]*driver{d})
@@ -37,7 +37,7 @@ func TestDefectAndItsFix(t *testing.T) {
 	d.Sweep.Violations["panic:exit"] = sweep.Occurrences{Runs: 1}
 	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
 
-	d.replayDefects(core.Default)
+	require.NoError(t, d.replayDefects(t.Context(), core.Default, false))
 	require.Len(t, d.problems, 1, "the defect is gone")
 }
 

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -27,17 +29,19 @@ const (
 	UnfinishedExecuted                 // a-line: a truncated request is executed
 )
 
-// violates draws whether fault f strikes now. It returns false unless f is the fault of this run.
+// violates draws whether fault f strikes now. It returns false unless f is the fault of this run. Ask only where
+// the fault is sure to take effect: a sweep counts these runs, and the checker must catch every one.
 func (s *servers) violates(f AssumptionFault) bool {
 	p := &s.p.Server
-	return p.AssumptionFault == f && !s.healed && s.fault(fault.BrokenAssumption, p.ViolateProb)
+	return p.AssumptionFault == f && s.fault(fault.BrokenAssumption, p.ViolateProb)
 }
 
-// restoreBackup may rewind the token counter (TokenFromBackup).
-func (s *servers) restoreBackup() {
-	if s.server.Token > s.p.Server.FirstToken && s.violates(TokenFromBackup) {
-		s.server.Token -= 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
+// tokensLost may draw how many tokens a new leader has forgotten, and so uses again (TokenFromBackup).
+func (s *servers) tokensLost() uint64 {
+	if s.server.Changes > 1 && s.server.Token > s.p.Server.FirstToken && s.violates(TokenFromBackup) {
+		return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 	}
+	return 0
 }
 
 // recentTokens returns how many of the latest tokens a fault may reuse, at most 8.
@@ -49,37 +53,43 @@ func (s *servers) recentTokens() int {
 // loseGrants may free locks before their leases expire (GrantsLost).
 func (s *servers) loseGrants(n int16) {
 	for key := range s.server.Locks {
-		// Losing a grant whose lease may be over would not violate a-lease, and only strand its waiters. The last tenth
-		// of the lease covers any clock drift.
-		l := &s.server.Locks[key]
-		running := s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
-		if l.Held && running && s.violates(GrantsLost) {
+		if s.leaseRuns(s.server.Locks[key]) && s.violates(GrantsLost) {
 			s.server.Free(n, int32(key), false)
 		}
 	}
 }
 
-// jumpLeaderClock may advance the leader's clock by far more than the drift bound (LeaseEndsEarly).
+// leaseRuns reports whether ending l now would violate a-lease. The last tenth of the lease covers any clock drift.
+func (s *servers) leaseRuns(l server.Lock) bool {
+	return l.Held && s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
+}
+
+// jumpLeaderClock may advance the leader's clock to the end of a lease (LeaseEndsEarly).
 func (s *servers) jumpLeaderClock() {
 	n := s.server.Leader
-	if n < 0 || !s.violates(LeaseEndsEarly) {
+	if n < 0 || s.p.Server.AssumptionFault != LeaseEndsEarly {
+		return
+	}
+	key := slices.IndexFunc(s.server.Locks, s.leaseRuns)
+	if key < 0 || !s.violates(LeaseEndsEarly) {
 		return
 	}
 
-	by := clock.Time(1+s.choose("assumption.clock-jump", 4)) * clock.Second
-	s.server.Nodes[n].Clock.Jump(s.queue.Now(), by)
+	now, leader := s.queue.Now(), &s.server.Nodes[n].Clock
+	by := s.server.Locks[key].Ends - leader.Local(now)
+	leader.Jump(now, by)
 	s.begin(trace.ClockJumped, n).Jump = by
 	s.emit()
+	s.server.ExpireAll(now)
 	s.armTimer()
 }
 
 // queueDenied may queue an acquire that has just been denied (GrantAfterDenial).
-func (s *servers) queueDenied(n int16, key int32, owner uint64, lease uint32, reply server.ReplyTo) {
-	if len(s.server.Locks[key].Queue) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
+func (s *servers) queueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
+	if l := &s.server.Locks[key]; !l.Held || len(l.Queue) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
 		return
 	}
-	until := s.server.Nodes[n].Clock.Local(s.queue.Now()) + clock.Time(s.p.Server.WaitRestart)*clock.Millisecond
-	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: until})
+	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: clock.Never})
 }
 
 // denyAsOldLeader may make leaders that n has deposed send T for queued acquires (DenialByOldLeader).

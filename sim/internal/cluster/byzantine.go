@@ -123,6 +123,10 @@ func (b *byzantine) apply(all []tampering, i int) {
 	for t.applies != nil && !t.applies(b) {
 		t = &all[t.fallback]
 	}
+	if !b.confirm(t.fault.String()) {
+		b.prepend(b.out)
+		return
+	}
 	b.inject(t.fault)
 	t.send(b)
 }

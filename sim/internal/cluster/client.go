@@ -79,7 +79,7 @@ func (cs *clients) reset() {
 		}
 
 		offset := p.Uptime
-		if p.HealAt > 0 { // in model checking, the draw would quadruple the states per client
+		if !p.IsScope() { // the draw would quadruple the states per client
 			offset += clock.Time(cs.choose("clock.offset", 4)) * clock.Second
 		}
 		*c = client{process: c.process, conns: c.conns[:0], clock: clock.NewLocal(offset, cs.clockRate(p.ClientPPM))}

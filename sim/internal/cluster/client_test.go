@@ -54,6 +54,7 @@ func (s *scripted) run() (*cluster.Cluster, map[trace.Kind]int) {
 	}
 	calm, _ := scenario.Find("calm")
 	p := calm.Draw(&choice.Replay{}, a)
+	p.Ops, p.Rounds = 0, 1 // otherwise the minimal draws would end the workload at once
 	c := cluster.New(a)
 	events := map[trace.Kind]int{}
 	c.SetTrace(func(e *trace.Event) { events[e.Kind]++ })

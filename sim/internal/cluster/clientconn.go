@@ -229,7 +229,7 @@ func (cs *clients) handle(c int, e *network.Event) {
 	case network.EventWrote:
 		cs.wrote(c, k, e.N, e.Failed)
 	case network.EventReceived:
-		cs.received(c, k, e.Data)
+		cs.received(c, k, e.Offset, e.Data)
 	case network.EventClosed:
 		cs.ended(c, k)
 	}
@@ -285,8 +285,8 @@ const poison = 0xdb
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
 // received lends client c a copy of data, so that it cannot reach the memory of the network.
-func (cs *clients) received(c int, k *clientConn, data []byte) {
-	cs.readReplies(c, k, data)
+func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte) {
+	cs.readReplies(c, k, offset, data)
 
 	p := &cs.all[c].process
 	p.read = append(p.read[:0], data...)

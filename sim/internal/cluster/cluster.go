@@ -15,6 +15,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
+	"ticketing/sim/state"
 )
 
 // A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.
@@ -54,7 +55,7 @@ func New(a *adapter.Adapter) *Cluster {
 		servers:   &c.servers,
 		workload:  &c.workload,
 	}
-	c.workload = workload{component: e.on(choice.Workload), clients: &c.clients}
+	c.workload = workload{component: e.on(choice.Workload), clients: &c.clients, nemesis: &c.nemesis}
 	c.byzantine = byzantine{component: e.on(choice.Server), servers: &c.servers, clients: &c.clients}
 	c.nemesis = nemesis{
 		component: e.on(choice.Server),
@@ -78,9 +79,11 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e := &c.env
 	e.p = *p
 	e.src = src
-	e.healed = false
+	e.healed = !p.IsScope()
+	e.opsLeft = p.Ops
+	e.quiescentBy = p.QuiescentIn
 	e.ending = ending{}
-	e.owners = e.owners[:0]
+	e.owners = state.Clear(e.owners)
 	e.dialect = dialects[p.Traits.Wire]
 	e.requests = e.requests[:0]
 	e.useNames(cmp.Or(p.Names, shortNames))
@@ -104,10 +107,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 
 	c.servers.becomeLeader(int16(c.servers.choose("server.elect", p.Nodes)))
 	c.servers.silenceNodes()
-	c.nemesis.armNext()
-	if p.HealAt > 0 {
-		e.queue.Set(e.slot[endOfFaults], p.HealAt, p.HealAt)
-	}
+	c.nemesis.start()
 	c.workload.start()
 	for i := range p.Clients {
 		c.clients.start(i)
@@ -117,7 +117,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 func (p *Params) check() {
 	ok := p.Nodes >= 1 && p.Nodes <= trace.MaxNodes && p.Clients >= 1 && p.Clients <= trace.MaxClients &&
 		p.Callers >= 1 && p.Callers <= maxCallers && len(p.Keys) >= 1 && len(p.Keys) <= maxKeys &&
-		p.Ops >= 0 && p.Ops <= 1000
+		p.Ops >= 0
 	if !ok {
 		panic(fmt.Sprintf("cluster: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",
 			p.Nodes, p.Clients, p.Callers, len(p.Keys), p.Ops))
@@ -159,6 +159,8 @@ func (c *Cluster) step() bool {
 		c.servers.work(int16(i))
 	case lateChallenge:
 		c.servers.challenge(int32(i))
+	case heldReply:
+		c.servers.sendHeld(int32(i))
 	case leaderTimer:
 		c.servers.expire()
 	case election:
@@ -248,15 +250,18 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Params returns the parameters of the run, as completed by Reset. The cluster zeroes some probabilities when their
-// faults stop. The caller must not modify them.
+// Params returns the parameters of the run, as completed by Reset. The cluster zeroes a probability when its budget
+// is spent. The caller must not modify them.
 func (c *Cluster) Params() *Params { return &c.env.p }
+
+// Overdue reports whether the time by which the cluster had to be quiescent has come; see Params.QuiescentIn.
+func (c *Cluster) Overdue() bool { return c.Now() >= c.env.quiescentBy }
 
 // PendingWork describes, for people, what keeps the cluster from being quiescent.
 func (c *Cluster) PendingWork() []string {
 	p := &c.env.p
-	lines := []string{fmt.Sprintf("the faults ended at %s s, and at %s s there is still work", trace.Seconds(p.HealAt),
-		trace.Seconds(c.Now()))}
+	lines := []string{fmt.Sprintf("the last fault and the last acquire were by %s s, and at %s s there is still work",
+		trace.Seconds(c.env.quiescentBy-p.QuiescentIn), trace.Seconds(c.Now()))}
 	for i := range c.clients.all {
 		client := &c.clients.all[i]
 		open := 0

@@ -11,15 +11,17 @@
 //
 // # What varies
 //
-// Package scenario draws the [Params] of each run. The faults stop at Params.HealAt, and the cluster must then become
-// quiescent. In one run of eight, a client must first show that it can get a free lock again. Slow clients get smaller
-// and shorter runs than those described here.
+// Package scenario draws the [Params] of each run. The faults come in bursts, and a healthy period between two lasts
+// until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In one run
+// of eight, a client must first show that it can get a free lock again. Slow clients get smaller and shorter runs than
+// those described here.
 //
-//   - Sizes: 1 to 5 nodes, 1 to 3 clients, 1 to 12 keys and a few callers, so that most runs take less than a
-//     millisecond and counterexamples are short. Occasionally a client has 200 or 1,100 callers, as many keys, and
-//     tables of the default size.
+//   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
+//     keys, so that they take less than a millisecond and counterexamples are short. One in 22 has up to 16,384
+//     operations, 256 callers per client and 256 keys. Occasionally up to 1,024 callers start at once.
+//   - Order: the leader may commit requests in any order, and a node may hold back a reply while later ones pass.
 //   - Times: most delays are milliseconds. In some runs waits and leases last up to 65,535 s, back-offs an hour, and
-//     partitions days. Some servers reject a client until the faults stop, so that its back-off reaches the cap.
+//     partitions days. Some servers reject a client throughout a burst, so that its back-off reaches the cap.
 //   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
 //     use only a few distinct delays, so that many events coincide.
 //   - Counters: in some runs clocks, owners, dials, tokens and operation IDs start near a boundary of 31, 32, 53, 63 or
@@ -48,8 +50,7 @@
 //     client sees the same events when they come in sequence.
 //   - Invalid arguments, or releases with the key or token of another grant. Unit tests cover the former, and package
 //     client makes the latter impossible.
-//   - More than 1,100 pending requests, or a full table of held grants at its default size of 4,096. Such a run would
-//     cost as much as 4,000 others.
+//   - More than 1,024 callers per client, or a full table of held grants at its default size of 4,096.
 //   - Overflow of a token or dial counter, which would take 584 years at one per nanosecond. Owners do wrap around.
 //   - Real sockets, and threads that run in parallel.
 //

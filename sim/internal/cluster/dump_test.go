@@ -22,7 +22,7 @@ func TestDump(t *testing.T) {
 		for seed := range uint64(10) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := s.Draw(&src, core.Default)
+			p := s.DrawWith(&src, core.Default, short)
 			c.Reset(&p, &src)
 			for c.Step() {
 				if c.Steps()%7 != 0 {

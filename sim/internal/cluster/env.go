@@ -16,7 +16,9 @@ type env struct {
 	queue        clock.Queue
 	slot         slots                   `state:"config"`
 	src          choice.Source           `state:"config"`
-	healed       bool                    // the faults have stopped
+	healed       bool                    // no burst of faults is under way
+	opsLeft      int                     // what remains of Params.Ops
+	quiescentBy  clock.Time              `state:"report"` // see Params.QuiescentIn
 	incarnations [trace.MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable              `state:"derived: the clients"`
 	dialect      *dialect                `state:"config"`
@@ -38,6 +40,7 @@ const (
 	callerTurn
 	nodeWork
 	lateChallenge
+	heldReply
 	leaderTimer
 	election
 	nemesisTurn
@@ -52,9 +55,11 @@ const (
 type slots [numSlotKinds]int
 
 func (s *slots) layout(p *Params) {
-	challenges := 0 // every slot slows the queue down, so only the runs that need these have them
-	if p.Server.LateChallengeProb > 0 || p.Nemesis.PauseNodeProb > 0 {
-		challenges = p.Net.Conns
+	perConn := func(needed bool) int { // every slot slows the queue down
+		if needed {
+			return p.Net.Conns
+		}
+		return 0
 	}
 
 	counts := [...]int{
@@ -62,7 +67,8 @@ func (s *slots) layout(p *Params) {
 		refusedDial:   p.Clients,
 		callerTurn:    p.Clients * p.Callers,
 		nodeWork:      p.Nodes,
-		lateChallenge: challenges,
+		lateChallenge: perConn(p.Server.LateChallengeProb > 0 || p.Nemesis.PauseNodeProb > 0),
+		heldReply:     perConn(p.Server.HoldReplyProb > 0),
 		leaderTimer:   1,
 		election:      1,
 		nemesisTurn:   1,
@@ -104,6 +110,9 @@ func (c component) chance(name string, prob uint16) bool {
 	return prob != 0 && c.src.Choose(choice.Label{Stream: c.stream, Name: name, Probability: prob}, 2) == 1
 }
 
+// confirm is a draw that a seed always answers with true. It lets a shrinker leave out what would be certain otherwise.
+func (c component) confirm(name string) bool { return c.p.IsScope() || c.chance(name, choice.ProbOne) }
+
 // chooseWhere draws a number in [0, n) for which fits is true. It returns -1 if there is none.
 func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 	count := 0
@@ -125,9 +134,12 @@ func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 	}
 }
 
-// fault is like chance, and emits FaultInjected if the result is true.
+// strikes is like chance, but always false between bursts.
+func (c component) strikes(name string, prob uint16) bool { return !c.healed && c.chance(name, prob) }
+
+// fault is like strikes, and emits FaultInjected if the result is true.
 func (c component) fault(f fault.Fault, prob uint16) bool {
-	if !c.chance(f.String(), prob) {
+	if !c.strikes(f.String(), prob) {
 		return false
 	}
 	c.begin(trace.FaultInjected).Fault = f
@@ -136,9 +148,21 @@ func (c component) fault(f fault.Fault, prob uint16) bool {
 }
 
 // arm schedules a slot within a window relative to now.
-func (e *env) arm(slot int, in Window) {
-	now := e.queue.Now()
-	e.queue.Set(slot, now+in.Min, now+in.Max)
+//
+// The queue is as likely to take one open window as another, so in a busy cluster each ends almost at its start. So arm
+// first draws a part of the window. A scope has only one part, and gets its interleavings from the whole window.
+func (c component) arm(slot int, in Window) {
+	from, span := c.queue.Now()+in.Min, in.Max-in.Min
+	if parts := c.queue.Instants(); span > 0 {
+		span /= clock.Time(parts)
+		from += span * clock.Time(c.choose("clock.part", parts))
+	}
+	c.queue.Set(slot, from, from+span)
+}
+
+// extendDeadline notes that the cluster has a reason to be busy until the given time.
+func (e *env) extendDeadline(busyUntil clock.Time) {
+	e.quiescentBy = max(e.quiescentBy, busyUntil+e.p.QuiescentIn)
 }
 
 // clockRate draws the drift of a clock, within ±bound parts per million.

@@ -21,7 +21,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded
 		src.Reset(seed)
-		p := s.Draw(&src, core.Default)
+		p := s.DrawWith(&src, core.Default, short)
 		for c.Reset(&p, &src); c.Step() && c.Steps() < 300; {
 			require.Nil(t, c.Failure())
 			if c.Steps()%5 == int64(seed%5) {

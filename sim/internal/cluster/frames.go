@@ -139,7 +139,7 @@ func (e *env) endsInsideFrame(r replyStream) bool {
 
 // readReplies emits BytesReceived, and then ReplyRead for each frame that data completes, up to the first that is fatal
 // to the connection.
-func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
+func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte) {
 	r := replyStream{data: cs.replies[:0], framePosition: framePosition{cs.dialers[k.conn], k.read}}
 	if !k.closed && !k.final {
 		r.data = append(append(r.data, k.partial...), data...)
@@ -148,6 +148,7 @@ func (cs *clients) readReplies(c int, k *clientConn, data []byte) {
 
 	e := cs.begin(trace.BytesReceived, c)
 	e.Conn = k.id
+	e.Offset = offset
 	e.Data = data
 	e.Partial = cs.log.trace != nil && cs.endsInsideFrame(r)
 	cs.emit()

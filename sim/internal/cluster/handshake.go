@@ -34,9 +34,9 @@ func (s *servers) inject(c int32, f fault.Fault) {
 	s.emit()
 }
 
-// faultOn is like chance, and emits a fault of connection c if the result is true.
+// faultOn is like strikes, and emits a fault of connection c if the result is true.
 func (s *servers) faultOn(c int32, f fault.Fault, prob uint16) bool {
-	if !s.chance(f.String(), prob) {
+	if !s.strikes(f.String(), prob) {
 		return false
 	}
 	s.inject(c, f)
@@ -103,7 +103,7 @@ func (s *servers) nonce(c int32) []byte {
 	case s.chance("server.odd-nonce", s.p.Server.OddNonceProb):
 		s.clients.probes.Hit(probeOddNonce)
 		s.scratch = append(s.scratch, oddNonces[s.choose("server.nonce", len(oddNonces))]...)
-	case s.p.HealAt == 0:
+	case s.p.IsScope():
 		s.scratch = append(s.scratch, '0')
 	default:
 		s.scratch = strconv.AppendUint(s.scratch, uint64(s.clients.dialers[c].id), 10)

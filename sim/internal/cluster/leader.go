@@ -38,7 +38,6 @@ func (s *servers) becomeLeader(n int16) {
 	s.begin(trace.LeaderChanged, n)
 	s.emit()
 
-	s.restoreBackup()
 	s.loseGrants(n)
 	s.server.BecomeLeader(s.queue.Now(), n)
 	s.denyAsOldLeader(n)
@@ -47,7 +46,7 @@ func (s *servers) becomeLeader(n int16) {
 	for i := range s.server.Nodes {
 		d := &s.server.Nodes[i]
 		if int16(i) == n || d.Leads || s.paused.node(int16(i)) ||
-			s.chance("server.stale-leader", s.p.Server.StaleProb) {
+			s.strikes("server.stale-leader", s.p.Server.StaleProb) {
 			continue
 		}
 		d.KnownLeader = n
@@ -95,7 +94,7 @@ func (s *servers) restart(n int16) {
 	s.net.SetListening(network.Host(n), true)
 }
 
-// heal stops the server's faults, and ensures that there is a leader and that every node knows it.
+// heal ensures that there is a leader and that every node knows it.
 func (s *servers) heal() {
 	if s.server.Leader < 0 {
 		s.queue.Clear(s.slot[election])
@@ -108,15 +107,4 @@ func (s *servers) heal() {
 		}
 		s.server.Nodes[i].KnownLeader = s.server.Leader
 	}
-
-	v := &s.p.Server
-	v.DropReplyProb = 0
-	v.RefuseSecretProb = 0
-	v.HideLeaderProb = 0
-	v.ExpireSecretProb = 0
-	v.CloseOnAcceptProb = 0
-	v.IgnoreInputProb = 0
-	v.LateChallengeProb = 0
-	v.NoChallengeProb = 0
-	v.BadChallengeProb = 0
 }

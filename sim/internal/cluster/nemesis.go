@@ -8,7 +8,8 @@ import (
 	"ticketing/sim/clock"
 )
 
-// nemesis injects faults into whole processes and connections until its budget is spent or the cluster heals.
+// nemesis begins and ends the bursts of faults. During each, it injects faults into whole processes and connections
+// until its budget is spent.
 type nemesis struct {
 	component   `state:"own"`
 	net         *network.Net `state:"own"`
@@ -17,6 +18,7 @@ type nemesis struct {
 	workload    *workload    `state:"own"`
 	byzantine   *byzantine   `state:"own"`
 	pause       pause
+	calm        int          // grants until the next burst, or 0
 	left        int          // remaining turns
 	down        int16        // the crashed node, or -1
 	partitioned bool         // a one-way partition is in effect
@@ -24,15 +26,67 @@ type nemesis struct {
 }
 
 func (n *nemesis) reset() {
-	n.left = n.p.Nemesis.Budget
+	n.calm = 0
+	n.left = 0
 	n.down = -1
 	n.partitioned = false
 	n.from, n.to = 0, 0
 	n.pause.host = -1
 }
 
+// start begins a run with a burst or with a healthy period, which leaves most of a short run to the faults.
+func (n *nemesis) start() {
+	if n.p.IsScope() {
+		n.left = n.p.Nemesis.Budget
+		n.armNext()
+		return
+	}
+
+	n.net.Heal(&n.queue)
+	switch {
+	case n.p.Nemesis.Burst.Max == 0:
+	case n.choose("nemesis.first-burst", 5) == 0:
+		n.beginBurst()
+	default:
+		n.calm = min(n.drawCalm(), 1+n.p.Ops/16)
+	}
+}
+
+// drawCalm draws the number of grants in a healthy period, log-uniformly.
+func (n *nemesis) drawCalm() int { return max(1, n.p.Nemesis.CalmMax>>n.choose("nemesis.calm", 4)) }
+
+// countGrant begins a burst if the healthy period is over, and the recovery phase cannot have begun.
+func (n *nemesis) countGrant() {
+	if n.calm > 0 && (n.opsLeft > 0 || !n.p.Recovery) {
+		if n.calm--; n.calm == 0 {
+			n.beginBurst()
+		}
+	}
+}
+
+func (n *nemesis) beginBurst() {
+	n.begin(trace.FaultsBegan)
+	n.emit()
+
+	n.healed = false
+	n.net.Resume()
+	n.left = n.p.Nemesis.Budget
+	n.armNext()
+	n.arm(n.slot[endOfFaults], n.p.Nemesis.Burst)
+	n.extendDeadline(n.burstEnd())
+}
+
+// burstEnd returns a time by which the current burst has ended, if there is one, and otherwise the present.
+func (n *nemesis) burstEnd() clock.Time {
+	if n.healed {
+		return n.queue.Now()
+	}
+	_, latest := n.queue.Window(n.slot[endOfFaults])
+	return latest
+}
+
 func (n *nemesis) armNext() {
-	if n.left == 0 || n.healed {
+	if n.left == 0 {
 		n.queue.Clear(n.slot[nemesisTurn])
 		return
 	}
@@ -166,7 +220,7 @@ func (n *nemesis) unsolicited() {
 
 // closeClient closes a client, even if it has requests in flight.
 func (n *nemesis) closeClient() {
-	if c := n.anyClient(); !n.clients.all[c].closing && !n.pause.client(c) {
+	if c := n.anyClient(); n.workload.mayClose() && !n.clients.all[c].closing && !n.pause.client(c) {
 		n.workload.close(c)
 	}
 }
@@ -222,9 +276,10 @@ func (n *nemesis) restartClient() {
 	n.workload.crashed(c)
 }
 
-// heal stops all faults. From here on the cluster must become quiescent.
+// heal ends a burst.
 func (n *nemesis) heal() {
 	n.healed = true
+	n.calm = n.drawCalm()
 	n.queue.Clear(n.slot[nemesisTurn])
 	n.pause.end()
 	n.endPartition()
@@ -238,6 +293,7 @@ func (n *nemesis) heal() {
 }
 
 func (n *nemesis) copyFrom(src *nemesis) {
+	n.calm = src.calm
 	n.left = src.left
 	n.down = src.down
 	n.partitioned = src.partitioned
@@ -248,7 +304,7 @@ func (n *nemesis) copyFrom(src *nemesis) {
 }
 
 func (n *nemesis) encode(e *encoder) {
-	e.Uint(uint64(n.left), uint64(n.down+1), uint64(n.pause.host+1))
+	e.Uint(uint64(n.calm), uint64(n.left), uint64(n.down+1), uint64(n.pause.host+1))
 	e.Bool(n.partitioned)
 	if n.partitioned {
 		e.Uint(uint64(n.from), uint64(n.to))

@@ -9,31 +9,29 @@ import (
 //
 // The table is not part of the state encoding: clients use distinct owners, and the operation of a pending acquire is
 // in the state of the client.
-type ownerTable []ownerEntry
+type ownerTable map[uint64]ownerEntry
 
 type ownerEntry struct {
-	owner trace.Owner
-	op    trace.OpID // the acquire for which the owner was last written
+	client int16
+	op     trace.OpID // the acquire for which the owner was last written
 }
 
 // describe sets the owner of e to n, and returns the acquire for which n was written. If nobody has written n, it is
 // attributed to the client of e, because a forged reply can anticipate a request.
 func (t ownerTable) describe(e *trace.Event, n uint64) trace.OpID {
-	for i := len(t) - 1; i >= 0; i-- {
-		if t[i].owner.N == n {
-			e.Owner = t[i].owner
-			return t[i].op
-		}
+	entry, written := t[n]
+	if !written {
+		entry.client = e.Client
 	}
-	e.Owner = trace.Owner{Client: e.Client, N: n}
-	return 0
+	e.Owner = trace.Owner{Client: entry.client, N: n}
+	return entry.op
 }
 
 // ownerBase returns the adapter.Setup.OwnerBase of the current incarnation of client c. Bases are a power of ten apart,
 // so that owners are distinct and easy to read.
 func (e *env) ownerBase(c int) uint64 {
 	stride := uint64(100)
-	for stride <= uint64(e.p.Callers*(e.p.Ops+1)+e.p.recoveryAttempts()) {
+	for stride <= uint64(e.p.Ops+e.p.Callers*(e.p.Rounds+1)+e.p.recoveryAttempts()) {
 		stride *= 10
 	}
 	return e.p.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
@@ -57,5 +55,5 @@ func (cs *clients) wroteOwner(c int16, m *wire.Message) {
 	} else {
 		op = cs.workload.acquireOp(tag{client: int(c), key: cs.keyOf(m.Key), lease: uint32(m.Lease) * 1000})
 	}
-	cs.owners = append(cs.owners, ownerEntry{owner: trace.Owner{Client: c, N: n}, op: op})
+	cs.owners[n] = ownerEntry{client: c, op: op}
 }

@@ -24,13 +24,14 @@ type Params struct {
 	Nodes   int
 	Clients int
 	Callers int // callers per client
-	Ops     int // acquires per caller, at most 1,000
+	Ops     int // the callers start no further acquire once they have made this many acquires and releases
+	Rounds  int // if positive, the run is a scope: this many acquires per caller replace Ops, and there are no bursts
 	Keys    []string
 	Names   *Names // nil selects short names
 	Aliases bool   // use all of Names.Addrs, giving each node several addresses
 	OpShift int    // 0 to 47; see adapter.Setup
 
-	WrongSecret bool // the last client has the wrong secret, even after the faults stop, so all its calls time out
+	WrongSecret bool // the last client has the wrong secret, even between bursts, so all its calls time out
 	FirstCall   bool // the first acquire must be granted; see invariant.Config
 	Recovery    bool // client 0 ends with a recovery phase, for which the last key is reserved
 
@@ -51,31 +52,35 @@ type Params struct {
 	Server   ServerParams
 	Nemesis  NemesisParams
 
-	HealAt      clock.Time // when the faults stop; if 0, only their budgets limit them
-	QuiescentBy clock.Time // work that remains at this time is a liveness violation
+	QuiescentIn clock.Time // work that remains this long after the latest acquire and burst is a liveness violation
 	StepsMax    int64      // a run that takes more steps has the verdict unknown
 }
 
-// WorkloadParams configures the callers.
+// IsScope reports whether the run is meant for model checking. It then makes no draw that would only add states, and
+// only their budgets limit the faults.
+func (p *Params) IsScope() bool { return p.Rounds > 0 }
+
+// WorkloadParams configures the callers. They cancel, forget and close only during bursts.
 type WorkloadParams struct {
 	Think    Window // delay before each acquire
+	Retry    Window // the same after an acquire that has failed; it grows while they are not sent
 	Hold     Window // delay between grant and release
 	CancelIn Window // delay between a call and its cancellation or repetition
 	WaitsMax uint32 `unit:"ms"` // maximum wait; an acquire uses all, an eighth or none of it
 	LeaseMin uint32 `unit:"ms"`
 	LeaseMax uint32 `unit:"ms"`
 
-	CancelProb        uint16 // an acquire is cancelled
-	LateCancelProb    uint16 // an acquire is cancelled after it was granted
-	CancelReleaseProb uint16 // a release is cancelled
-	DeadlineProb      uint16 // an acquire has a deadline
-	DeadlineQuarters  int    // time from the call to the deadline, in quarters of the wait; may be negative
-	ForgetProb        uint16 // a lock is never released
-	JoinProb          uint16 // a lock is released again while its release is in flight
-	JoinsMax          int    // maximum number of such additional releases, 1 to trace.JoinsMax
-	ReleaseAgainProb  uint16 // a lock is released again after its release has returned
-	CloseProb         uint16 // a caller closes its client instead of acquiring
-	CloseAgainProb    uint16 // a client is closed twice
+	CancelProb        uint16     // an acquire is cancelled
+	LateCancelProb    uint16     // an acquire is cancelled after it was granted
+	CancelReleaseProb uint16     // a release is cancelled
+	DeadlineProb      uint16     // an acquire has a deadline
+	Deadline          clock.Time // time from the call to that deadline; not zero, but it may be negative
+	ForgetProb        uint16     // a lock is never released
+	JoinProb          uint16     // a lock is released again while its release is in flight
+	JoinsMax          int        // maximum number of such additional releases, 1 to trace.JoinsMax
+	ReleaseAgainProb  uint16     // a lock is released again after its release has returned
+	CloseProb         uint16     // a caller closes its client instead of acquiring
+	CloseAgainProb    uint16     // a client is closed twice
 }
 
 // ServerParams configures the lock server.
@@ -89,6 +94,9 @@ type ServerParams struct {
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
 	ReorderProb       uint16 // the leader commits a later proposal before its oldest
+	HoldReplyProb     uint16 // a node holds back its reply to a committed request, by HoldReply
+	HoldReply         Window
+	OverloadedProb    uint16 // a node with twice ProposalsMax requests closes the connection of the next
 	DropReplyProb     uint16 // a node closes the connection instead of replying to a committed request
 	InDoubtProb       uint16 // a node answers a committed request with I; only for wire 0.4
 	RefuseSecretProb  uint16 // a valid digest gets auth_failed
@@ -107,7 +115,7 @@ type ServerParams struct {
 	OddNonceProb      uint16 // a challenge has an unusual but valid nonce
 	ChallengeDelay    Window
 
-	// SilentNodes is the number of followers that never answer, even after the faults stop, and are never elected. Each
+	// SilentNodes is the number of followers that never answer, even between bursts, and are never elected. Each
 	// ignores dials, or sends no challenge, or sends nothing after it. They must be a minority.
 	SilentNodes int
 
@@ -128,9 +136,13 @@ type ByzantineParams struct {
 	ReleaseReplyProb uint16 // an unsolicited reply is R or N rather than a grant
 }
 
-// NemesisParams configures faults of whole processes and connections. The probabilities apply to each turn.
+// NemesisParams configures the bursts in which all faults come, and the faults of whole processes and connections. The
+// probabilities apply to each turn.
 type NemesisParams struct {
-	Budget  int    // number of turns
+	Burst   Window // duration of a burst; if it is zero, there are none
+	CalmMax int    // most grants between two bursts, so that the client gets work done however slow the cluster is
+
+	Budget  int    // number of turns per burst
 	Every   Window // delay between turns
 	Restart Window // downtime of a crashed node
 	Pause   Window // duration of a pause

@@ -83,7 +83,7 @@ func (p *pause) hostOf(id int) int16 {
 		return int16(p.clientHost(i / p.p.Callers))
 	case nodeWork:
 		return int16(i)
-	case lateChallenge:
+	case lateChallenge, heldReply:
 		return p.servers.server.Sessions[i].Node
 	case leaderTimer:
 		return p.servers.server.Leader

@@ -10,10 +10,11 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim/clock"
+	"ticketing/sim/state"
 )
 
 // A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the
-// callers and their sockets could see, and marks forged tokens as tainted. The zero value is ready to use.
+// callers and their sockets could see, and marks forged tokens as tainted. Call Start before the first event.
 //
 // It assumes no policy of the client, nor that the client reacts at once. Overlapping release calls for one grant form
 // one operation, and every R for that grant written meanwhile is one of its tries. Any other R belongs to a lane
@@ -22,13 +23,20 @@ import (
 type Recorder struct {
 	h      model.History
 	wire   trace.Wire
-	seq    int64
 	ended  bool
 	open   []openOp
 	calls  []openCall
 	tries  []openTry
-	owners []ownerOp // every acquire that was written
-	grants []uint64  // the token of every delivered grant
+	steps  []int64                 // steps[seq-1] is the step of the call or return with this sequence number
+	owners map[trace.Owner]ownerOp // every acquire that was written
+	tokens map[uint64]tokenUse     // every token that was delivered or released
+	prior  []int32                 // for each release in the history, the previous tokenUse.release of its token
+}
+
+// A tokenUse is what has happened to a token.
+type tokenUse struct {
+	grants  int32 // how often it was delivered
+	release int32 // 1 + the index of its latest release in the history, or 0
 }
 
 // An openOp is an operation of the history that has not returned.
@@ -64,10 +72,9 @@ type openCall struct {
 	timedOut bool        // a T was delivered for that owner
 }
 
-// An ownerOp links an owner to the index of its acquire in the history. A late grant is found by its owner, because the
+// An ownerOp has the index of the acquire of an owner in the history. A late grant is found by its owner, because the
 // caller may have reused the ID of the operation by then.
 type ownerOp struct {
-	owner trace.Owner
 	index int32
 	lease uint32 // the lease in the request, in milliseconds; a grant does not repeat it
 }
@@ -82,13 +89,14 @@ func (r *Recorder) Start(run *trace.Header) {
 	r.h.Ops = r.h.Ops[:0]
 	r.h.Taints = r.h.Taints[:0]
 	r.wire = run.Traits.Wire
-	r.seq = 0
+	r.steps = r.steps[:0]
 	r.ended = false
 	r.tries = r.tries[:0]
-	r.grants = r.grants[:0]
+	r.tokens = state.Clear(r.tokens)
+	r.prior = r.prior[:0]
 	r.open = r.open[:0]
 	r.calls = r.calls[:0]
-	r.owners = r.owners[:0]
+	r.owners = state.Clear(r.owners)
 	r.h.Keys = run.Keys
 	r.h.Header = model.Header{DriftPPM: uint32(run.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
@@ -149,11 +157,30 @@ func (r *Recorder) Stop(at clock.Time) {
 
 // Stamps returns the sequence number of the latest call or return. Reading it after each event links the history to the
 // trace.
-func (r *Recorder) Stamps() int { return int(r.seq) }
+func (r *Recorder) Stamps() int { return len(r.steps) }
 
-func (r *Recorder) stamp(at clock.Time) model.Stamp {
-	r.seq++
-	return model.Stamp{Seq: r.seq, At: int64(at)}
+// StepOf returns the step of a call or return of the history, or 0 if Stop has added it.
+func (r *Recorder) StepOf(s model.Stamp) int64 { return r.steps[s.Seq-1] }
+
+func (r *Recorder) stamp(e *trace.Event) model.Stamp {
+	r.steps = append(r.steps, e.Step)
+	return model.Stamp{Seq: int64(len(r.steps)), At: int64(e.At)}
+}
+
+// begin adds an open operation on the key and token of e to the history.
+func (r *Recorder) begin(e *trace.Event, kind model.Kind) (*openOp, *model.Op) {
+	index := int32(len(r.h.Ops))
+	r.open = append(r.open, openOp{client: e.Client, index: index})
+	r.h.Ops = append(r.h.Ops, model.Op{Kind: kind, Call: r.stamp(e), Client: int32(e.Client), Key: int32(e.Key),
+		Token: e.Token})
+
+	var use tokenUse
+	if kind == model.Release {
+		use = r.tokens[e.Token]
+		r.tokens[e.Token] = tokenUse{grants: use.grants, release: 1 + index}
+	}
+	r.prior = append(r.prior, use.release)
+	return &r.open[len(r.open)-1], &r.h.Ops[index]
 }
 
 // crashed ends the open operations of a crashed client. A release that was never sent becomes NotSent, and everything
@@ -174,19 +201,17 @@ func (r *Recorder) crashed(e *trace.Event) {
 		default:
 			op.Outcome = model.Indeterminate
 		}
-		op.Return = r.stamp(e.At)
+		op.Return = r.stamp(e)
 		r.drop(o)
 	}
 }
 
 func (r *Recorder) call(e *trace.Event, kind model.Kind) {
-	index := int32(len(r.h.Ops))
-	r.open = append(r.open, openOp{client: e.Client, calls: 1, index: index})
-	r.calls = append(r.calls, openCall{client: e.Client, index: index, op: e.Op})
-	r.h.Ops = append(r.h.Ops, model.Op{Kind: kind, Call: r.stamp(e.At), Client: int32(e.Client), Key: int32(e.Key),
-		Token: e.Token})
+	o, op := r.begin(e, kind)
+	o.calls = 1
+	r.calls = append(r.calls, openCall{client: e.Client, index: o.index, op: e.Op})
 	if kind == model.Acquire {
-		r.h.Ops[index].Wait = wireWait(r.wire, e.Wait)
+		op.Wait = wireWait(r.wire, e.Wait)
 	}
 }
 
@@ -207,7 +232,7 @@ func (r *Recorder) complete(e *trace.Event) {
 	if op.Outcome == 0 || out != model.NotSent && !certain {
 		op.Outcome = out
 	}
-	op.Return = r.stamp(e.At)
+	op.Return = r.stamp(e)
 	if e.Outcome == trace.Granted {
 		op.Token = e.Token
 		op.Lease = e.Lease
@@ -262,16 +287,15 @@ func (r *Recorder) written(e *trace.Event) {
 		for i := range r.calls {
 			if c := &r.calls[i]; c.client == e.Client && c.op == e.Op {
 				c.owner = e.Owner
-				r.owners = append(r.owners, ownerOp{owner: e.Owner, index: c.index, lease: e.Lease})
+				r.owners[e.Owner] = ownerOp{index: c.index, lease: e.Lease}
 			}
 		}
 	case e.Frame == wire.OpRelease:
 		o := cmp.Or(r.release(e, false), r.release(e, true))
 		if o == nil {
-			r.open = append(r.open, openOp{client: e.Client, index: int32(len(r.h.Ops))})
-			r.h.Ops = append(r.h.Ops, model.Op{Kind: model.Release, Call: r.stamp(e.At), Client: int32(e.Client),
-				Key: int32(e.Key), Token: e.Token, Lane: true})
-			o = &r.open[len(r.open)-1]
+			var op *model.Op
+			o, op = r.begin(e, model.Release)
+			op.Lane = true
 		}
 		o.conn = e.Conn
 		if op := &r.h.Ops[o.index]; op.Tries < math.MaxUint8 {
@@ -293,7 +317,7 @@ func (r *Recorder) reply(e *trace.Event) {
 
 		op := &r.h.Ops[o.index]
 		op.Outcome = model.Released
-		op.Return = r.stamp(e.At)
+		op.Return = r.stamp(e)
 		if e.Frame == wire.OpNotFound {
 			op.Outcome = model.NotFound
 		}
@@ -304,24 +328,32 @@ func (r *Recorder) reply(e *trace.Event) {
 			c.timedOut = c.timedOut || c.client == e.Client && c.owner == e.Owner
 		}
 	case wire.OpGranted:
-		r.grants = append(r.grants, e.Token)
-		for _, g := range r.owners {
-			op := &r.h.Ops[g.index]
-			if g.owner == e.Owner && op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
-				op.Outcome = model.Granted
-				op.Token = e.Token
-				op.Lease = g.lease
-				op.Return = r.stamp(e.At)
-			}
-		}
+		r.granted(e)
+	}
+}
+
+// granted counts a delivered grant, and completes its acquire if that has ended Indeterminate.
+func (r *Recorder) granted(e *trace.Event) {
+	use := r.tokens[e.Token]
+	use.grants++
+	r.tokens[e.Token] = use
+
+	acquire, written := r.owners[e.Owner]
+	if !written {
+		return
+	}
+	if op := &r.h.Ops[acquire.index]; op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
+		op.Outcome = model.Granted
+		op.Token = e.Token
+		op.Lease = acquire.lease
+		op.Return = r.stamp(e)
 	}
 }
 
 // sentByOther reports whether the client has sent an R for the grant of the release op in another operation.
 func (r *Recorder) sentByOther(op *model.Op) bool {
-	for i := range r.h.Ops {
-		o := &r.h.Ops[i]
-		if o != op && o.Tries > 0 && o.Client == op.Client && o.Key == op.Key && o.Token == op.Token {
+	for n := r.tokens[op.Token].release; n > 0; n = r.prior[n-1] {
+		if o := &r.h.Ops[n-1]; o != op && o.Tries > 0 && o.Client == op.Client && o.Key == op.Key {
 			return true
 		}
 	}
@@ -331,9 +363,8 @@ func (r *Recorder) sentByOther(op *model.Op) bool {
 // reconcile handles a release whose outcome does not fit its number of tries. Unless there is an innocent explanation,
 // the history records what the caller was told, and the checker decides whether that can be true.
 func (r *Recorder) reconcile(op *model.Op) {
-	first := slices.Index(r.grants, op.Token)
-	switch grantedTwice := slices.Contains(r.grants[first+1:], op.Token); {
-	case op.Outcome == model.NotSent && grantedTwice:
+	switch {
+	case op.Outcome == model.NotSent && r.tokens[op.Token].grants > 1:
 		op.Outcome = model.Indeterminate // the R may be the lane's, for the second copy of the grant
 	case op.Outcome == model.NotSent:
 		op.Tries = 0

@@ -14,6 +14,7 @@ import (
 // A lane release may get N because of an earlier try whose write has not been reported yet (rule resent-n).
 func TestRecorderCountsUnreportedTry(t *testing.T) {
 	var r Recorder
+	r.Start(&trace.Header{})
 	r.Observe(&trace.Event{Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7})
 	r.Observe(&trace.Event{Kind: trace.FrameWritten, Conn: 2, Frame: wire.OpRelease, Token: 7})
 	r.Observe(&trace.Event{Kind: trace.ReplyRead, Conn: 2, Frame: wire.OpNotFound, Token: 7})
@@ -45,6 +46,7 @@ func TestRecorderAssumesNoPolicy(t *testing.T) {
 		"call released":         "released 1",
 	} {
 		var r Recorder
+		r.Start(&trace.Header{})
 		for name := range strings.FieldsSeq(script) {
 			e := events[name]
 			r.Observe(&e)

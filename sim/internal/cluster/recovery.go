@@ -40,11 +40,6 @@ func (p *Params) Overrun() clock.Time {
 	return max(cmp.Or(t.QueueTimeout, undeclared)+2*clock.Second+t.ReplyTimeout, t.CloseTimeout) + t.Slack
 }
 
-// RecoveryTime returns an upper bound on the length of the recovery phase.
-func (p *Params) RecoveryTime() clock.Time {
-	return clock.Time(p.recoveryAttempts()) * 2 * (p.recoveryPause() + recoveryWait*clock.Millisecond)
-}
-
 // sharedKeys returns the number of keys that ordinary acquires use.
 func (p *Params) sharedKeys() int {
 	if p.Recovery {
@@ -57,7 +52,7 @@ func (p *Params) sharedKeys() int {
 func (w *workload) scheduleRecovery(v *caller) {
 	delay := w.p.recoveryPause()
 	if w.attempts == w.p.recoveryAttempts() {
-		delay = max(0, w.p.HealAt-w.queue.Now()) + clock.Millisecond
+		delay = w.nemesis.burstEnd() - w.queue.Now() + clock.Millisecond
 	}
 	v.state = recovering
 	w.schedule(v, Window{Min: delay, Max: delay})
@@ -68,6 +63,7 @@ func (w *workload) attemptRecovery(v *caller) {
 	v.key = int16(w.p.sharedKeys())
 	w.beginAcquire(v, recoveryWait, recoveryLease).Recovery = uint8(w.attempts)
 	w.attempts--
+	w.extendDeadline(w.queue.Now() + w.p.recoveryPause())
 	w.emit()
 	w.clients.step(v.client)
 }

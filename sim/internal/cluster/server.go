@@ -21,6 +21,7 @@ type servers struct {
 	paused    *pause       `state:"own"`
 	deaf      []bool       // per connection, whether the node ignores its input
 	written   []uint64     // per connection, the number of bytes that the node has written
+	held      []heldFrame
 	silence   [trace.MaxNodes]silence
 	scratch   []byte `state:"scratch"`
 }
@@ -47,6 +48,7 @@ func (s *servers) reset() {
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
 	clear(s.silence[:])
+	s.held = s.held[:0]
 	s.written = state.Resize(s.written, p.Net.Conns)
 }
 
@@ -57,7 +59,9 @@ func (s *servers) handle(e *network.Event) {
 		s.accepted(c)
 	case network.EventReceived:
 		if s.log.trace != nil {
-			s.beginOn(trace.BytesArrived, c).Size = len(e.Data)
+			v := s.beginOn(trace.BytesArrived, c)
+			v.Offset = e.Offset
+			v.Size = len(e.Data)
 			s.emitDetail()
 		}
 		if !s.deaf[c] {
@@ -74,22 +78,13 @@ func (s *servers) work(n int16) {
 	case s.server.Leader == n:
 		s.reorder(n)
 		if p, denied := s.server.CommitNext(s.queue.Now(), n); denied {
-			s.queueDenied(n, p.Key, p.Owner, p.Lease, p.Reply)
+			s.queueDenied(p.Key, p.Owner, p.Lease, p.Reply)
 		}
 		s.armTimer()
 	case !s.grantAsOldLeader(n):
 		s.server.CommitNext(s.queue.Now(), n)
 	}
 	s.armNode(n)
-}
-
-// reorder may swap the oldest proposal of node n with a later one, whose reply then overtakes.
-func (s *servers) reorder(n int16) {
-	pending := s.server.Nodes[n].Proposals
-	if len(pending) > 1 && !s.healed && s.chance("server.reorder", s.p.Server.ReorderProb) {
-		i := 1 + s.choose("server.overtaker", len(pending)-1)
-		pending[0], pending[i] = pending[i], pending[0]
-	}
 }
 
 func (s *servers) armNode(n int16) {
@@ -115,7 +110,7 @@ func (s *servers) expire() {
 	now := s.queue.Now()
 	if n := s.server.Expired(now); n > 0 {
 		if v, wait := s.server.Expire(now, s.choose("server.expire", n)); wait {
-			s.queueDenied(s.server.Leader, v.Key, v.Owner, v.Lease, v.Reply)
+			s.queueDenied(v.Key, v.Owner, v.Lease, v.Reply)
 		}
 	}
 	s.armTimer()
@@ -140,7 +135,7 @@ func (s *servers) Resolve(c int32, m *wire.Message) int32 {
 	key := s.beginRequest(c, m).Key
 	s.emit()
 
-	if m.IsLeaderCheck() && !s.healed && s.chance("byzantine.false-leader", s.p.Server.Byzantine.FalseLeaderProb) {
+	if m.IsLeaderCheck() && s.strikes("byzantine.false-leader", s.p.Server.Byzantine.FalseLeaderProb) {
 		s.byzantine.answerCheck(c, m)
 	}
 	return int32(key)
@@ -174,32 +169,33 @@ func (s *servers) Decide(d server.Decision) bool {
 	case server.KeepSession:
 		return s.choose("server.keep-session", 2) != 0
 	case server.KeepRedirected:
-		return s.p.HealAt > 0 && s.choose("server.keep-redirected", 2) != 0 // in model checking it only adds states
+		return !s.p.IsScope() && s.choose("server.keep-redirected", 2) != 0
 	case server.CloseSilently:
 		return !p.Wire04 || s.choose("server.close-silently", 4) == 3
 	case server.RejectOverload:
-		// Rejection must stop with the other faults. Otherwise a client with more releases than a node can hold
-		// would never make progress.
-		return !s.healed
+		return s.fault(fault.Overloaded, p.OverloadedProb)
 	case server.TimeOutEarly:
 		return s.violates(DenialTooEarly)
 	case server.DenyHeldGrant:
 		return s.violates(HeldGrantNotFound)
 	case server.MisrouteReply:
 		// On another connection, a request ID would name another request: a forgery that no client can detect.
-		return !s.healed && !p.Wire04 && s.fault(fault.ByzantineMisrouted, p.Byzantine.Probability)
+		return !p.Wire04 && s.fault(fault.ByzantineMisrouted, p.Byzantine.Probability)
 	}
 	return false
 }
 
 // TokenGap draws the number of tokens to skip.
 func (s *servers) TokenGap() uint64 {
+	if lost := s.tokensLost(); lost > 0 {
+		return -lost // modulo 2^64
+	}
 	return s.p.Server.TokenStep + uint64(s.choose("server.token-gap", 1+s.p.Server.TokenGapMax))
 }
 
-// LeaseTime returns lease, unless the fault LeaseNeverEnds strikes.
+// LeaseTime returns lease, unless the fault LeaseNeverEnds strikes. That takes a holder who releases too late.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
-	if s.violates(LeaseNeverEnds) {
+	if lease < s.p.Workload.Hold.Min && s.violates(LeaseNeverEnds) {
 		return clock.Never
 	}
 	return lease
@@ -212,7 +208,7 @@ func (s *servers) Observe(e *server.Event) {
 		if s.p.Server.Wire04 {
 			s.greet(e.Conn)
 		}
-		if !s.healed && s.chance("byzantine.after-digest", s.p.Server.Byzantine.AfterDigestProb) {
+		if s.strikes("byzantine.after-digest", s.p.Server.Byzantine.AfterDigestProb) {
 			s.byzantine.sendUnsolicited(e.Conn)
 		}
 	case server.EventRefused:
@@ -234,6 +230,7 @@ func (s *servers) Observe(e *server.Event) {
 		s.executeUnfinished(e.Conn, e.Data)
 	case server.EventClosed:
 		s.cancelChallenge(e.Conn)
+		s.dropHeld(e.Conn)
 		if s.p.Server.QueueDies && e.Node == s.server.Leader {
 			s.armTimer()
 		}
@@ -274,23 +271,32 @@ func (s *servers) committed(e *server.Event) {
 	s.emit()
 }
 
-// Reply sends, drops or tampers with the reply to a committed request.
+// Reply sends, holds back, drops or tampers with the reply to a committed request.
 func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
 	switch {
 	case s.fault(fault.DropReply, s.p.Server.DropReplyProb):
 		s.server.Close(c)
-	case !s.healed && s.chance("server.in-doubt", s.p.Server.InDoubtProb):
+	case s.strikes("server.in-doubt", s.p.Server.InDoubtProb):
 		s.server.Send(c, &wire.Message{Op: wire.OpIndeterminate, ID: m.ID})
 	case m.IsLeaderCheck() && s.p.Server.Byzantine.GrantsOnly,
-		s.healed || !s.chance("server.byzantine", s.p.Server.Byzantine.Probability):
-		s.Write(c, frame)
+		!s.strikes("server.byzantine", s.p.Server.Byzantine.Probability):
+		if !s.hold(c, frame) {
+			s.writeFrame(c, frame)
+		}
 	default:
+		s.sendHeld(c) // later, they could complete a truncated frame, and so forge a token that has no taint
 		s.byzantine.reply(c, frame)
 	}
 }
 
-// Write sends a well-formed frame on connection c, sometimes with keep-alives around it.
+// Write sends a frame that is no reply to a committed request. It may be the last that the client reads.
 func (s *servers) Write(c int32, frame []byte) {
+	s.sendHeld(c)
+	s.writeFrame(c, frame)
+}
+
+// writeFrame sends a well-formed frame on connection c, sometimes with keep-alives around it.
+func (s *servers) writeFrame(c int32, frame []byte) {
 	if !s.chance("server.keep-alive", s.p.Server.KeepAliveProb) {
 		s.send(c, frame)
 		return
@@ -324,4 +330,7 @@ func (s *servers) send(c int32, frame []byte) {
 }
 
 // Close closes the node's end of connection c.
-func (s *servers) Close(c int32) { s.net.Close(&s.queue, s.src, network.Conn(c), network.Acceptor) }
+func (s *servers) Close(c int32) {
+	s.sendHeld(c)
+	s.net.Close(&s.queue, s.src, network.Conn(c), network.Acceptor)
+}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"maps"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -22,8 +23,11 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.slot = from.slot
 	e.src = from.src
 	e.healed = from.healed
+	e.opsLeft = from.opsLeft
+	e.quiescentBy = from.quiescentBy
 	e.incarnations = from.incarnations
-	e.owners = append(e.owners[:0], from.owners...)
+	e.owners = state.Clear(e.owners)
+	maps.Copy(e.owners, from.owners)
 	e.dialect = from.dialect
 	e.requests = append(e.requests[:0], from.requests...)
 	e.queue.CopyFrom(&from.queue)
@@ -33,6 +37,7 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	c.servers.silence = src.servers.silence
 	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
 	c.servers.written = append(c.servers.written[:0], src.servers.written...)
+	c.servers.held = append(c.servers.held[:0], src.servers.held...)
 	c.clients.copyFrom(&src.clients)
 	c.workload.copyFrom(&src.workload)
 	c.nemesis.copyFrom(&src.nemesis)
@@ -89,6 +94,12 @@ func (c *Cluster) TakeLog(from *Cluster) {
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
 	e.Bool(c.env.healed)
+	e.Uint(uint64(c.env.opsLeft), uint64(len(c.servers.held)))
+	for i := range c.servers.held {
+		held := &c.servers.held[i]
+		e.Uint(uint64(held.conn))
+		e.Bytes(held.bytes())
+	}
 	e.Dst = c.env.queue.AppendState(e.Dst)
 	e.Dst = c.net.AppendState(e.now, e.Dst)
 	e.Dst = c.servers.server.AppendState(e.now, e.Dst)
@@ -119,7 +130,7 @@ func (c *Cluster) OutOfOrder() bool {
 	p := &c.env.p
 	begun := func(client, k int) bool {
 		v := c.workload.of(client, k)
-		return v.state != thinking || int(v.left) != p.Ops
+		return v.state != thinking || int(v.left) != p.Rounds
 	}
 
 	for client := range p.Clients {

@@ -29,7 +29,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 		for seed := range uint64(12) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := s.Draw(&src, core.Default)
+			p := s.DrawWith(&src, core.Default, short)
 			c.SetTrace(nil)
 			c.Reset(&p, &src)
 			for range 7 * (int(seed) + i) {
@@ -58,7 +58,8 @@ func tiny() *cluster.Params {
 	p.Nodes = 1
 	p.Clients = 1
 	p.Callers = 2
-	p.Ops = 1
+	p.Ops = 0
+	p.Rounds = 1
 	p.Keys = []string{"a"}
 	p.Net.Conns = 3
 	p.Instants = 1

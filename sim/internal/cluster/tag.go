@@ -8,7 +8,7 @@ import (
 )
 
 // A tag identifies an acquire by its arguments, for clients that cannot say which call a frame belongs to. No two open
-// calls have the same tag. The tag of an Indeterminate call is never used again, because its frame may yet be written.
+// calls have the same tag. The tag of an Indeterminate call is retired, because its frame may yet be written.
 type tag struct {
 	client int
 	key    int16
@@ -25,6 +25,17 @@ func (w *workload) acquireOp(t tag) trace.OpID {
 		}
 	}
 	return 0
+}
+
+// retiredMax bounds the retired tags, so that the leases of a long run fit in the byte of wire 0.4.
+const retiredMax = 96
+
+// retire keeps t from being used for a while.
+func (w *workload) retire(t tag) {
+	if len(w.retired) == retiredMax {
+		w.retired = slices.Delete(w.retired, 0, 1)
+	}
+	w.retired = append(w.retired, t)
 }
 
 // uniqueLease returns the first lease, from that of t on, which makes the tag unique.

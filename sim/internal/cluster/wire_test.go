@@ -13,14 +13,18 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
+
+// short keeps a test from drawing long runs.
+var short = spec.Spec{Ops: 32}
 
 // playCalm runs the fault-free scenario with edited parameters, and requires that nothing fails.
 func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe func(*trace.Event)) {
 	calm, _ := scenario.Find("calm")
 	var src choice.Seeded
 	src.Reset(seed)
-	p := calm.Draw(&src, core.Default)
+	p := calm.DrawWith(&src, core.Default, short)
 	edit(&p)
 
 	w := cluster.New(core.Default)
@@ -43,17 +47,19 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 		fault.BadChallenge: func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },
 		fault.LateChallenge: func(p *cluster.Params) {
 			p.Server.LateChallengeProb = choice.ProbOne
-			p.Server.ChallengeDelay = cluster.Window{Min: p.HealAt, Max: 2 * p.HealAt}
+			p.Server.ChallengeDelay = cluster.Window{Min: p.Nemesis.Burst.Max, Max: 2 * p.Nemesis.Burst.Max}
 		},
 	} {
 		t.Run(f.String(), func(t *testing.T) {
 			injected := false
 			for seed := range uint64(30) {
-				healed := false
+				failing := f == fault.WrongSecret
 				playCalm(t, seed, edit, func(e *trace.Event) {
 					injected = injected || e.Fault == f
-					healed = healed || e.Kind == trace.FaultsEnded
-					require.True(t, healed || e.Frame != wire.OpAcquire, "seed %d: %v", seed, e)
+					if e.Kind == trace.FaultsBegan && e.Step == 0 || e.Kind == trace.FaultsEnded {
+						failing = e.Step == 0 // a later burst finds a connection that works
+					}
+					require.True(t, !failing || e.Frame != wire.OpAcquire, "seed %d: %v", seed, e)
 				})
 			}
 			require.True(t, injected)
@@ -108,6 +114,7 @@ func TestEveryForgeryIsTainted(t *testing.T) {
 // not to the next one with the same operation ID.
 func TestRecorderFollowsKeptWaiter(t *testing.T) {
 	var r cluster.Recorder
+	r.Start(&trace.Header{})
 	r.Reset(&cluster.Params{Keys: []string{"a"}})
 	for _, e := range []trace.Event{
 		{Kind: trace.AcquireCalled, Op: 1, Wait: 0, Lease: 1500},

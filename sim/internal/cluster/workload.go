@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"math/bits"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
@@ -29,20 +31,22 @@ const (
 type workload struct {
 	component `state:"own"`
 	clients   *clients `state:"own"`
+	nemesis   *nemesis `state:"own"`
 	all       []caller
-	retired   []tag // the tags of Indeterminate acquires, if the clients need tags
+	retired   []tag // the tags of the latest Indeterminate acquires, if the clients need tags
 	attempts  int   // acquires that remain of the recovery phase
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
 type caller struct {
 	state    callerState
-	left     int16 // remaining acquires
+	left     int16 // remaining acquires, in a scope
 	key      int16
 	open     uint8  // pending operations, one bit per part (see trace.PartAcquire)
 	again    bool   // release once more when the pending releases have returned
 	repeated bool   // that extra release has been scheduled in this round
 	joins    uint8  // remaining releases to start while the first is pending
+	unsent   uint8  // how many acquires since its last grant were not sent, up to unsentMax
 	token    uint64 // token of the latest grant
 
 	client int        `state:"config"`
@@ -66,7 +70,7 @@ func (w *workload) reset() {
 	w.attempts = w.p.recoveryAttempts()
 	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
 	for i := range w.all {
-		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Ops)}
+		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Rounds)}
 	}
 }
 
@@ -88,15 +92,11 @@ func (w *workload) schedule(v *caller, in Window) { w.arm(w.slotOf(v), in) }
 func (w *workload) act(v *caller) {
 	switch v.state {
 	case thinking:
-		if w.chance("caller.close", w.p.Workload.CloseProb) {
-			w.close(v.client)
-			return
-		}
-		w.acquire(v)
+		w.startRound(v)
 	case acquiring:
 		w.cancel(v, trace.PartAcquire)
 	case holding:
-		if w.chance("caller.late-cancel", w.p.Workload.LateCancelProb) {
+		if w.strikes("caller.late-cancel", w.p.Workload.LateCancelProb) {
 			w.cancel(v, trace.PartAcquire) // must have no effect (rule grant-wins)
 		}
 		w.endHold(v)
@@ -111,18 +111,41 @@ func (w *workload) act(v *caller) {
 	}
 }
 
+// startRound starts an acquire, unless the workload is over or the caller closes its client.
+func (w *workload) startRound(v *caller) {
+	if w.opsLeft > 0 && !w.confirm("caller.go-on") { // so a long run ends soon after its recording does
+		w.opsLeft = 0
+	}
+
+	switch {
+	case !w.hasWork(v):
+		w.finish(v)
+	case w.mayClose() && w.strikes("caller.close", w.p.Workload.CloseProb):
+		w.close(v.client)
+	default:
+		w.acquire(v)
+	}
+}
+
+func (w *workload) hasWork(v *caller) bool { return v.left > 0 || w.opsLeft > 0 }
+
+// mayClose reports whether a client may be closed before its callers are done. That must not cut a long run short.
+func (w *workload) mayClose() bool { return w.opsLeft <= 100 }
+
 func (w *workload) acquire(v *caller) {
 	p := &w.p.Workload
-	v.left--
+	v.left = max(0, v.left-1)
+	w.opsLeft = max(0, w.opsLeft-1)
+	w.extendDeadline(w.queue.Now())
 	v.key = int16(w.choose("caller.key", w.p.sharedKeys()))
 	wait, lease := w.terms()
 
 	e := w.beginAcquire(v, wait, lease)
 	if w.chance("caller.deadline", p.DeadlineProb) {
-		e.Deadline = 1 + clock.Time(wait)*clock.Millisecond/4*clock.Time(p.DeadlineQuarters)
-		w.clients.input.Deadline = w.clients.local(v.client) + e.Deadline
+		e.Deadline = p.Deadline
+		w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+e.Deadline, -1) // 0 would mean none
 	}
-	if w.chance("caller.cancel", p.CancelProb) {
+	if w.strikes("caller.cancel", p.CancelProb) {
 		w.schedule(v, p.CancelIn)
 	}
 	w.emit()
@@ -187,18 +210,19 @@ func (w *workload) cancel(v *caller, part int) {
 // endHold releases the lock, or abandons it to expire.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
-	if w.chance("caller.forget", p.ForgetProb) {
-		w.next(v)
+	if w.fault(fault.Forget, p.ForgetProb) {
+		w.next(v, p.Think)
 		return
 	}
 
+	w.opsLeft = max(0, w.opsLeft-1)
 	v.state = releasing
 	v.again = !v.repeated && w.chance("caller.release-again", p.ReleaseAgainProb)
 	v.joins = 0
 	if w.chance("caller.join", p.JoinProb) {
 		v.joins = 1 + uint8(w.choose("caller.joins", p.JoinsMax))
 	}
-	if v.joins > 0 || w.chance("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins > 0 || w.strikes("caller.cancel-release", p.CancelReleaseProb) {
 		w.schedule(v, p.CancelIn)
 	}
 	w.release(v, trace.PartRelease)
@@ -225,7 +249,7 @@ func (w *workload) release(v *caller, part int) {
 func (w *workload) joinOrCancel(v *caller) {
 	p := &w.p.Workload
 	open := bits.OnesCount8(v.open >> trace.PartRelease)
-	if v.joins == 0 || open > 1 && w.chance("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins == 0 || open > 1 && w.strikes("caller.cancel-release", p.CancelReleaseProb) {
 		if v.joins > 0 {
 			w.schedule(v, p.CancelIn)
 		}
@@ -234,7 +258,7 @@ func (w *workload) joinOrCancel(v *caller) {
 	}
 
 	v.joins--
-	if v.joins > 0 || w.chance("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins > 0 || w.strikes("caller.cancel-release", p.CancelReleaseProb) {
 		w.schedule(v, p.CancelIn)
 	}
 
@@ -291,7 +315,7 @@ func (w *workload) pending(c int, op trace.OpID) (*caller, int) {
 func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 	v.open &^= 1 << part
 	if part == trace.PartAcquire && e.Outcome.InDoubt() && w.tagged() {
-		w.retired = append(w.retired, v.tag())
+		w.retire(v.tag())
 	}
 
 	switch {
@@ -299,9 +323,11 @@ func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 		if int(v.key) == w.p.sharedKeys() {
 			w.attempts = 0
 		}
+		v.unsent = 0
 		v.state = holding
 		v.token = e.Token
 		w.probeGrant(v, v.lease)
+		w.nemesis.countGrant()
 		w.schedule(v, w.p.Workload.Hold)
 	case v.open != 0: // wait for the other releases
 	case part != trace.PartAcquire && v.again:
@@ -310,21 +336,40 @@ func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 		v.repeated = true
 		v.state = holding
 		w.schedule(v, w.p.Workload.CancelIn)
+	case part == trace.PartAcquire:
+		w.backOff(v, e.Outcome)
 	default:
-		w.next(v)
+		w.next(v, w.p.Workload.Think)
 	}
 }
 
-// next schedules the next round of v, or finishes v.
-func (w *workload) next(v *caller) {
+// unsentMax is how often the pause of a caller doubles.
+const unsentMax = 5
+
+// backOff pauses after an acquire that has failed. Otherwise the callers that fail at once would use up the run.
+func (w *workload) backOff(v *caller, outcome trace.Outcome) {
+	if outcome == trace.NotSent && w.opsLeft > 0 {
+		v.unsent = min(v.unsent+1, unsentMax)
+	}
+	in := w.p.Workload.Retry
+	w.next(v, Window{Min: in.Min << v.unsent, Max: in.Max << v.unsent})
+}
+
+// next schedules the next round of v within a window, or finishes v.
+func (w *workload) next(v *caller, in Window) {
 	v.joins = 0
 	v.repeated = false
-	cl := &w.clients.all[v.client]
-	if v.left > 0 && !cl.closing {
-		v.state = thinking
-		w.schedule(v, w.p.Workload.Think)
+	if !w.hasWork(v) || w.clients.all[v.client].closing {
+		w.finish(v)
 		return
 	}
+	v.state = thinking
+	w.schedule(v, in)
+}
+
+// finish ends the rounds of v. The last caller of a client goes on to the recovery phase, and closes the client.
+func (w *workload) finish(v *caller) {
+	cl := &w.clients.all[v.client]
 	if v.client == 0 && w.attempts > 0 && cl.done == w.p.Callers-1 && !cl.closing {
 		w.scheduleRecovery(v)
 		return
@@ -345,7 +390,7 @@ func (w *workload) crashed(c int) {
 		if v := w.of(c, k); v.open != 0 || v.state == holding {
 			v.open = 0
 			v.again = false
-			w.next(v)
+			w.next(v, w.p.Workload.Think)
 		}
 	}
 }
@@ -385,7 +430,7 @@ func (w *workload) callClose(c int, kind trace.Kind) {
 func (w *workload) closeAgain(v *caller) {
 	v.state = finished
 	w.callClose(v.client, trace.CloseRepeated)
-	if v.left > 0 {
+	if w.hasWork(v) {
 		w.acquire(v)
 	}
 }
@@ -403,7 +448,7 @@ func (w *workload) encode(e *encoder) {
 	}
 	for i := range w.all {
 		v := &w.all[i]
-		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins))
+		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins), uint64(v.unsent))
 		e.Bool(v.again, v.repeated)
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))

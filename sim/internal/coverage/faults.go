@@ -14,9 +14,6 @@ type faultListener struct {
 	counts  *probe.Counts
 	callers int     // callers per client
 	stages  []stage // the stage of each caller's request
-	leader  int16   // the latest leader, or trace.None before the first
-
-	conns [trace.MaxClients]connections
 }
 
 // A stage says how far a caller's request has progressed.
@@ -35,71 +32,58 @@ const (
 
 var stageNames = [numStages]string{"", "unsent", "writing", "sent", "queued", "granted", "releasing"}
 
-// faultOf returns the fault that e is, if any.
-func faultOf(e *trace.Event) (f fault.Fault, ok bool) {
-	switch e.Kind {
-	case trace.FaultInjected:
-		return e.Fault, true
-	case trace.NodeCrashed:
-		return fault.NodeCrash, true
-	case trace.ClientCrashed:
-		return fault.ClientCrash, true
-	case trace.ProcessPaused:
-		return fault.Pause, true
-	case trace.ClockJumped:
-		return fault.ClockJump, true
-	case trace.ReplyForged:
-		return fault.ByzantineReply, true
-	case trace.CancelCalled:
-		return fault.Cancel, true
-	case trace.CloseCalled:
-		return fault.Close, true
+// stageProbes returns a probe for every stage from stageUnsent on.
+func stageProbes(name string) (probes []probe.Probe) {
+	for _, stage := range stageNames[stageUnsent:] {
+		probes = append(probes, probe.New("stage/"+name+"/"+stage))
 	}
-	return 0, false
+	return probes
 }
 
-// stageProbes has a probe for every stage from stageUnsent on, for the faults that can hit a request at any stage.
-var stageProbes = func() (all [fault.Num][]probe.Probe) {
-	for _, f := range []fault.Fault{
-		fault.Stall, fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Trickle, fault.Reset,
-		fault.BlackHole, fault.HalfOpen, fault.CloseReset, fault.LeftOver, fault.Partition, fault.NemesisReset,
-		fault.StepDown, fault.NodeCrash, fault.ClientCrash, fault.Pause, fault.ClockJump, fault.ByzantineReply,
-		fault.Cancel, fault.Close,
-	} {
-		for _, stage := range stageNames[stageUnsent:] {
-			all[f] = append(all[f], probe.New("stage/"+f.String()+"/"+stage))
+// The probes for the events that can hit a request at any stage.
+var (
+	forgeryProbes = stageProbes("byzantine-reply")
+	closeProbes   = stageProbes("close")
+	faultProbes   = func() (all [fault.Num][]probe.Probe) {
+		for _, f := range []fault.Fault{
+			fault.Stall, fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Trickle,
+			fault.Reset, fault.BlackHole, fault.HalfOpen, fault.CloseReset, fault.LeftOver, fault.Partition,
+			fault.NemesisReset, fault.StepDown, fault.NodeCrash, fault.ClientCrash, fault.Pause, fault.ClockJump,
+			fault.Cancel,
+		} {
+			all[f] = stageProbes(f.String())
 		}
-	}
-	return all
-}()
+		return all
+	}()
+)
 
 func (l *faultListener) Reset(p *cluster.Params) {
 	n := p.Clients * p.Callers
-	l.leader = trace.None
 	l.callers = p.Callers
 	l.stages = slices.Grow(l.stages[:0], n)[:n]
 	clear(l.stages)
-	for i := range l.conns {
-		l.conns[i].reset()
-	}
 }
 
 func (l *faultListener) Observe(e *trace.Event) {
-	if f, ok := faultOf(e); ok {
-		l.count(f, e.Client)
-	}
-	if e.Client != trace.None {
-		l.conns[e.Client].observe(e, l.counts)
-	}
-
 	switch e.Kind {
-	case trace.LeaderChanged:
-		l.elected(e.Node)
-	case trace.LockFreed:
-		if !e.Released {
-			l.counts.Hit(fault.LeaseExpiry.Probe())
+	case trace.FaultInjected:
+		l.count(e.Fault, e.Client)
+	case trace.NodeCrashed:
+		l.count(fault.NodeCrash, e.Client)
+	case trace.ProcessPaused:
+		l.count(fault.Pause, e.Client)
+	case trace.ClockJumped:
+		if e.Client != trace.None { // that of a node is a BrokenAssumption
+			l.count(fault.ClockJump, e.Client)
 		}
+	case trace.CancelCalled:
+		l.count(fault.Cancel, e.Client)
+	case trace.ReplyForged:
+		l.hitStages(forgeryProbes, e.Client)
+	case trace.CloseCalled:
+		l.hitStages(closeProbes, e.Client)
 	case trace.ClientCrashed:
+		l.count(fault.ClientCrash, e.Client)
 		clear(l.stages[int(e.Client)*l.callers:][:l.callers])
 	case trace.AcquireCalled:
 		l.move(e, stageNone, stageReleasing, stageUnsent)
@@ -120,27 +104,21 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 }
 
-func (l *faultListener) elected(node int16) {
-	if node == trace.None {
-		return
-	}
-	if l.leader != trace.None && l.leader != node {
-		l.counts.Hit(fault.LeaderChange.Probe())
-	}
-	l.leader = node
-}
-
 // count counts a fault that affects one client, or all clients if client is trace.None.
 func (l *faultListener) count(f fault.Fault, client int16) {
 	if int(f) >= fault.NumNetwork { // The network counts its own.
 		l.counts.Hit(f.Probe())
 	}
+	l.hitStages(faultProbes[f], client)
+}
 
+// hitStages hits the probes of the stages that the requests of a client are in.
+func (l *faultListener) hitStages(probes []probe.Probe, client int16) {
 	stages := l.stages
 	if client != trace.None {
 		stages = stages[int(client)*l.callers:][:l.callers]
 	}
-	for i, p := range stageProbes[f] {
+	for i, p := range probes {
 		if slices.Contains(stages, stageUnsent+stage(i)) {
 			l.counts.Hit(p)
 		}

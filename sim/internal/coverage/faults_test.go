@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 // Every fault that occurs hits the probe of the same name.
@@ -30,7 +31,7 @@ func TestFaultsAreCounted(t *testing.T) {
 		for seed := range uint64(200) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := scenario.All[i].Draw(&src, core.Default)
+			p := scenario.All[i].DrawWith(&src, core.Default, spec.Spec{Ops: 32})
 			c.Reset(&p, &src)
 			for c.Step() {
 			}

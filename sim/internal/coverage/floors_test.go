@@ -25,6 +25,6 @@ func TestFloorHoldsOnlyWhereItWasMeasured(t *testing.T) {
 	require.Zero(t, Floor(spec.Spec{Scenario: "calm"}, "server.drop-reply"))
 	require.Zero(t, Floor(spec.Spec{Scenario: spec.Mix, Faults: "drop=0"}, "server.drop-reply"))
 	require.Zero(t, Floor(spec.Spec{Scenario: spec.Mix, Client: "full"}, "server.drop-reply"))
-	require.Zero(t, Floor(mix, "held-grant/below-mark"))
-	require.EqualValues(t, 10_000, Floor(spec.Spec{Scenario: "byzantine"}, "held-grant/below-mark"))
+	require.Zero(t, Floor(mix, "moved/self"))
+	require.EqualValues(t, 10_000, Floor(spec.Spec{Scenario: "byzantine"}, "moved/self"))
 }

@@ -18,7 +18,7 @@ type injection struct {
 
 var injections = [fault.NumGroups]injection{
 	fault.Reordering: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.ReorderProb} },
+		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.ReorderProb, &p.Server.HoldReplyProb} },
 		on:   overlapRequests,
 	},
 	fault.Drops: {
@@ -47,8 +47,7 @@ var injections = [fault.NumGroups]injection{
 		off:  func(p *builder) { p.Net.Faults[fault.HalfOpen], p.Server.CloseOnAcceptProb = 0, 0 },
 	},
 	fault.FailedWrites: {
-		ways: func(p *builder) []*uint16 { return p.netFaults(fault.WriteError) },
-		off:  func(p *builder) { p.Net.Faults[fault.ShortWrite] = 0 },
+		ways: func(p *builder) []*uint16 { return p.netFaults(fault.WriteError, fault.ShortWrite) },
 	},
 	fault.Stalls: {
 		ways: func(p *builder) []*uint16 {
@@ -121,15 +120,19 @@ func shortHolds(p *builder) {
 	*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
 }
 
-// disableUnnamedFaults turns off the faults that belong to no group, except for the scenario's AssumptionFault.
+// disableUnnamedFaults turns off the faults that belong to no group.
 func disableUnnamedFaults(p *builder) {
 	s, n := p.Server, p.Nemesis
 	p.Server = cluster.ServerParams{
 		Options: s.Options, Work: s.Work, Election: s.Election, TimerLag: s.TimerLag, TokenGapMax: s.TokenGapMax,
-		TokenStep: s.TokenStep, AssumptionFault: s.AssumptionFault, ViolateProb: s.ViolateProb,
+		TokenStep: s.TokenStep, HoldReply: s.HoldReply,
 	}
-	p.Nemesis = cluster.NemesisParams{Budget: n.Budget, Every: n.Every, Restart: n.Restart, Pause: n.Pause}
+	p.Nemesis = cluster.NemesisParams{
+		Burst: n.Burst, CalmMax: n.CalmMax, Budget: n.Budget, Every: n.Every, Restart: n.Restart, Pause: n.Pause,
+	}
 	p.Net.Faults = network.Faults{}
+	p.Net.Buffer = 1 << 20
+	p.Net.Conns = max(p.Net.Conns, 8)
 	p.Workload.CloseProb = 0
 	p.WrongSecret = false
 }

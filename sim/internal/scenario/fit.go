@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,19 +33,22 @@ func fit(p *builder, a *adapter.Adapter) {
 		p.Net.Conns += p.Clients * 2 * p.Nodes
 	}
 	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.Core.MaxClosing+1), network.MaxConns)
-	if p.HealAt == 0 {
-		return // model checking
+
+	if !p.IsScope() {
+		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
+		mayRecover := !p.FirstCall && !p.WrongSecret && p.Server.AssumptionFault == cluster.NoAssumptionFault
+		p.Recovery = mayRecover && p.rarely("scenario.recovery", 8)
+	}
+	for i := range p.keys {
+		p.Keys = append(p.Keys, p.keyName(i))
+	}
+	if p.Recovery {
+		p.Keys = append(p.Keys, "spare")
 	}
 
-	p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
-	mayRecover := !p.FirstCall && !p.WrongSecret && p.Server.AssumptionFault == cluster.NoAssumptionFault
-	if mayRecover && p.rarely("scenario.recovery", 8) {
-		p.Recovery = true
-		p.Keys = append(slices.Clip(p.Keys), "spare")
-	}
-
-	// A round has up to three calls in sequence, and the client's clock may run at about half speed.
-	p.QuiescentBy += time.Duration(p.Ops+1)*6*p.Overrun() + p.RecoveryTime()
+	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
+	p.QuiescentIn += 8 * p.Overrun()
+	p.StepsMax = 200_000 + 1000*int64(p.Ops)
 }
 
 // dropUnsupportedCalls limits the workload to the client's API.
@@ -70,20 +72,19 @@ func dropUnsupportedCalls(p *builder) {
 func fitProcess(p *builder) {
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
-	p.Keys = slices.Clone(p.Keys)
-	for i, key := range p.Keys {
-		p.Keys[i] = strings.Map(printable, key)
-	}
+	keyName := p.keyName
+	p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
 
 	// Such a client may redial without a pause for as long as a node rejects it.
 	p.WrongSecret = false
-	p.HealAt = min(p.HealAt, usualHealAt)
+	limitBurst(p, 12*time.Second)
 	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
 }
 
 // fitWire04 keeps a run within what wire 0.4 can express, and adds the reply I.
 func fitWire04(p *builder) {
-	limitWork(p) // waits and leases must fit in a byte, even if each acquire has a lease of its own
+	limitWork(p)
+	p.Callers = min(p.Callers, 128) // each acquire has a lease of its own, which must fit in a byte
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
@@ -103,13 +104,11 @@ func printable(r rune) rune {
 	return r
 }
 
-// limitWork keeps the runs of a slow client short. It gives up rounds before it gives up concurrency.
+// limitWork bounds the sizes that were drawn for a slow client.
 func limitWork(p *builder) {
-	const acquiresMax = 32
 	p.Clients = cmp.Or(p.given.Clients, min(p.Clients, 2))
-	p.Callers = min(p.Callers, acquiresMax/p.Clients)
-	p.Ops = min(p.Ops, acquiresMax/(p.Clients*p.Callers))
-	p.Keys = p.Keys[:cmp.Or(p.given.Keys, min(len(p.Keys), keysMax))]
+	p.Callers = cmp.Or(p.given.Callers, min(p.Callers, 32))
+	p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 1024))
 	limitIdleTime(p)
 }
 
@@ -121,9 +120,9 @@ func limitIdleTime(p *builder) {
 		*millis = min(*millis, uint32(limit/ms))
 	}
 	w.Hold.Max = min(w.Hold.Max, limit/4)
-	p.HealAt = min(p.HealAt, limit)
+	limitBurst(p, limit)
 	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)
-	p.QuiescentBy = min(p.QuiescentBy, usualQuiescentBy)
+	p.QuiescentIn = usualQuiescentIn
 
 	// With some latency, time passes even if the client redials without a pause.
 	p.Net.DelayMin = max(p.Net.DelayMin, ms)

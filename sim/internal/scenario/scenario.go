@@ -1,7 +1,8 @@
 // Package scenario defines the distributions from which the parameters of a simulation are drawn.
 //
 // Most scenarios build on swarm testing (Groce et al., ISSTA 2012): each run enables its own random subset of the
-// faults, so that no fault masks another in every run.
+// faults, so that no fault masks another in every run. Sizes, limits and times are drawn log-uniformly. Set them by
+// hand only where a mutant of a rule or a coverage probe of one would otherwise be out of reach, and say which.
 //
 // Replay files store each draw by name and by index of the option. Renaming a draw or changing its options changes what
 // those files mean.
@@ -89,11 +90,8 @@ func Find(name string) (*Scenario, bool) {
 	return nil, false
 }
 
-// usualHealAt is the time by which faults stop in most runs.
-const usualHealAt = 12 * time.Second
-
-// usualQuiescentBy is the liveness deadline of most runs. The longest of 500,000 runs of the core took 83 seconds.
-const usualQuiescentBy = 10 * time.Minute
+// usualQuiescentIn is the Params.QuiescentIn of most runs.
+const usualQuiescentIn = 10 * time.Minute
 
 // Draw draws the parameters of one simulation of the clients of a, from the Scenario stream of src.
 func (s *Scenario) Draw(src choice.Source, a *adapter.Adapter) cluster.Params {
@@ -103,22 +101,21 @@ func (s *Scenario) Draw(src choice.Source, a *adapter.Adapter) cluster.Params {
 // DrawWith is like Draw, but keeps the sizes and rates that are given, which must be valid.
 func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, given spec.Spec) cluster.Params {
 	p := &builder{src: src, given: given}
-	base(p)
+	defaults(p)
 	s.draw(p)
 	overrideFaults(p)
 	overrideSizes(p)
 	overrideBounds(p)
 
-	// A partitioned client dials once per back-off, so limit the fault phase to about 60 dials.
-	limit := cmp.Or(p.Core.Backoff.Lost.Cap, 2*time.Second)
-	p.HealAt = min(p.HealAt, max(usualHealAt, 60*limit))
+	// A partitioned client dials once per back-off, so limit a burst to about 60 dials.
+	limitBurst(p, max(12*time.Second, 60*cmp.Or(p.Core.Backoff.Lost.Cap, 2*time.Second)))
 	// A dial with its handshake takes up to five messages and a commit, and the client's clock may run fast.
 	if p.Core.DialTimeout != 0 {
 		p.Core.DialTimeout = max(p.Core.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
 	}
 
-	// A wrong secret outlasts the fault phase. With long waits or short back-offs, it would cause thousands of dials.
-	p.WrongSecret = p.WrongSecret && p.QuiescentBy < quiescentByMax
+	// A wrong secret outlasts the bursts. With long waits or short back-offs, it would cause thousands of dials.
+	p.WrongSecret = p.WrongSecret && p.QuiescentIn == usualQuiescentIn
 	if p.WrongSecret {
 		p.Core.Backoff.Auth = demux.Backoff{}
 	}
@@ -129,7 +126,15 @@ func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, given spec.Sp
 	return p.Params
 }
 
+func limitBurst(p *builder, limit time.Duration) {
+	if p.Nemesis.Burst.Max > limit {
+		p.Nemesis.Burst = window(limit/4, limit)
+	}
+}
+
 func calm(p *builder) {
+	base(p)
+	p.TimerLag = 0
 	p.DriftPPM = 0
 	p.ClientPPM = 0
 }
@@ -150,7 +155,6 @@ func leaderStorm(p *builder) {
 	swarm(p)
 	p.Nodes = oneOf(p, "scenario.storm-nodes", 3, 2, 5)
 	p.Nemesis.Budget = 30
-	p.Nemesis.Every = window(ms, oneOf(p, "scenario.every", 300*ms, 50*ms))
 	p.Nemesis.StepDownProb = choice.ProbOne / 2
 	p.Nemesis.CrashProb = choice.ProbOne / 8
 	p.Server.StaleProb = choice.ProbOne / 4
@@ -169,52 +173,42 @@ func leaseEdge(p *builder) {
 	p.Workload.ForgetProb = choice.ProbOne / 4
 	p.TimerLag = 0
 	p.Server.TimerLag = 0
+	p.Workload.Think = window(0, edge/2)
+	p.Workload.CancelIn = p.Workload.Think
 }
 
 func capacity(p *builder) {
 	swarm(p)
-	p.Callers = oneOf(p, "scenario.crowd", 8, 12, 16)
 	p.Clients = 1
-	p.Workload.Think = window(0, 5*ms)
-	p.Core.MaxAcquires = oneOf(p, "scenario.few-acquires", 2, 4, 16)
-	p.Core.MaxReleases = oneOf(p, "scenario.few-releases", 1, 2, 16)
+	p.Callers = max(p.Callers, logUniform(p, "scenario.crowd", 8, 24))
+	p.Ops = max(p.Ops, 4*p.Callers)
+	p.keys = max(p.keys, logUniform(p, "scenario.crowd-keys", 1, 24))
 
-	if oneOf(p, "scenario.every-key", false, true) {
-		// Use many keys, so that the holders' releases can fill a write.
-		all := oneOf(p, "scenario.keys-of-all", 8, keysMax)
-		p.Keys = keyNames[:all]
-		// This holds three of the longest releases and a short acquire, but no fourth release.
-		p.Core.MaxWrite = oneOf(p, "scenario.few-bytes", p.Core.MaxWrite, 4*releaseSizeMax-1)
-		if p.Names == cluster.LongNames {
-			p.Keys = oneOf(p, "scenario.keys-of-mixed", longKeys[:all], mixedKeys[:all])
-		}
-	}
-
-	p.Server.ProposalsMax = oneOf(p, "scenario.few-proposals", 1, 2, 16)
-	p.Server.QueueMax = oneOf(p, "scenario.few-waiters", 1, 2)
-	switch {
-	case p.rarely("scenario.crowd-of-callers", 256):
+	// Each limit is a fraction of the demand.
+	share := func(name string) int { return max(1, p.Callers/logUniform(p, name, 1, 8)) }
+	p.Core.MaxAcquires = share("scenario.few-acquires")
+	p.Core.MaxReleases = share("scenario.few-releases")
+	p.Server.ProposalsMax = share("scenario.few-proposals")
+	p.Server.QueueMax = share("scenario.few-waiters")
+	if !p.long && p.rarely("scenario.crowd-of-hundreds", 48) {
 		crowd(p)
-	case p.rarely("scenario.releases-at-once", 8):
-		releasesAtOnce(p)
 	}
 }
 
-// releasesAtOnce gives all callers the same hold time and slows down writes. More releases then queue up than fit in
-// one write, with shorter acquires behind them.
-func releasesAtOnce(p *builder) {
-	p.Callers = 16
-	p.Names = nil
-	p.Keys = oneShortKey[:]
-	p.Workload.Hold = window(200*ms, 200*ms)
-	p.Workload.CancelIn = p.Workload.Think
-	p.Core.MaxAcquires = 16
-	p.Core.MaxReleases = 16
-	p.Core.MaxHeld = 16
-	p.Core.MaxWrite = 6*releaseSizeMax - 1
-	p.Core.Grace = 2 * time.Second
-	p.Server.ProposalsMax = 16
-	p.Net.Faults[fault.StallWrote] = choice.ProbOne / 8
+// crowd starts hundreds of callers at once, so that a single write, read or lost connection concerns hundreds of
+// requests, as the mutants large-* need. No long run gets there: it spreads its requests over time.
+func crowd(p *builder) {
+	p.Callers = logUniform(p, "scenario.hundreds", 128, 1024)
+	p.Ops = 2 * p.Callers
+	p.keys = p.Callers
+	p.Workload.Think = window(0, ms)
+	p.Server.Work = window(0, ms/64)
+	p.Net.DelayMin = p.Net.DelayMax / 2
+
+	p.Core.MaxAcquires = p.Callers * 3 / 4
+	p.Core.MaxWrite = 1 << 20
+	p.Server.ProposalsMax = p.Callers
+	p.Net.Faults[fault.ShortWrite] = choice.ProbOne / 4
 }
 
 func cancelStorm(p *builder) {
@@ -225,14 +219,13 @@ func cancelStorm(p *builder) {
 	w.JoinProb = choice.ProbOne / 2
 	w.JoinsMax = oneOf(p, "scenario.joins", 1, trace.JoinsMax)
 	w.ReleaseAgainProb = choice.ProbOne / 4
+	w.DeadlineProb = max(w.DeadlineProb, choice.ProbOne/4)
 	w.CloseProb = choice.ProbOne / 32
-	w.CancelIn = window(0, oneOf(p, "scenario.storm-in", 10*ms, 100*ms, time.Second))
 }
 
 func clocks(p *builder) {
 	swarm(p)
 	p.Nemesis.Budget = 20
-	p.Nemesis.Every = window(ms, 400*ms)
 	p.Nemesis.ClockJumpProb = choice.ProbOne / 2
 	p.Nemesis.PauseClientProb = choice.ProbOne / 4
 	p.Nemesis.PauseNodeProb = choice.ProbOne / 4
@@ -243,21 +236,26 @@ func clocks(p *builder) {
 
 func halfOpen(p *builder) {
 	swarm(p)
-	for _, f := range [...]fault.Fault{fault.DialHole, fault.Stall, fault.StallWrote,
-		fault.ZeroWindow,
-		fault.BlackHole, fault.HalfOpen, fault.SilentCrash, fault.LeftOver} {
-		p.Net.Faults[f] = choice.ProbOne / 16
+	for _, f := range [...]fault.Fault{fault.DialHole, fault.Stall, fault.ZeroWindow, fault.BlackHole, fault.HalfOpen} {
+		p.Net.Faults[f] = choice.ProbOne / 32
+	}
+	for _, f := range [...]fault.Fault{
+		fault.StallWrote, fault.SilentCrash, fault.LeftOver, fault.Linger, fault.LateOpen,
+	} {
+		p.Net.Faults[f] = choice.ProbOne / 4
 	}
 	// A notice makes the client repeat its leader check, which may go unanswered too.
 	p.Nemesis.NoticeProb = choice.ProbOne / 2
 	// Send orphan grants, so that the release lane also faces a silent peer.
-	p.Server.Byzantine.AfterDigestProb = oneOf[uint16](p, "scenario.half-open-after-digest", 0, 0, choice.ProbOne/4)
-	if p.rarely("scenario.close-with-orphans", 6) {
-		lateGrants(p)
-		p.Callers = 8
+	p.Server.Byzantine.AfterDigestProb = oneOf[uint16](p, "scenario.half-open-after-digest", 0, 0, choice.ProbOne/2)
+	if p.rarely("scenario.close-with-orphans", 4) {
+		// The probes of the rule shut-down need Close to find late grants in the lane, behind a slow write.
+		p.Callers, p.keys = 8, 16
 		p.Net.Faults = network.Faults{fault.StallWrote: choice.ProbOne / 4}
+		p.Workload.DeadlineProb, p.Workload.Deadline = choice.ProbOne/2, p.Net.DelayMax
+		p.Workload.Think = window(0, 4*p.Net.DelayMax)
+		p.Workload.Retry = p.Workload.Think
 		p.Workload.CloseProb = choice.ProbOne / 16
-		p.Workload.Think = window(p.Net.DelayMax, 4*p.Net.DelayMax)
 	}
 }
 
@@ -268,68 +266,25 @@ func byzantine(p *builder) {
 		choice.ProbOne/2, choice.ProbOne)
 	p.Nemesis.UnsolicitedProb = choice.ProbOne / 2
 	p.Server.Byzantine.ReleaseReplyProb = oneOf[uint16](p, "scenario.byzantine-release-reply", 0, choice.ProbOne/8)
-	p.Nemesis.CloseClientProb = choice.ProbOne / 16
-
-	if oneOf(p, "scenario.flood", false, false, false, true) {
-		// More orphans than one write can take.
-		p.Names = cluster.LongNames
-		p.Keys = oneOf(p, "scenario.flood-keys", longKeys[:len(p.Keys)], mixedKeys[:len(p.Keys)])
-		p.Core.MaxLane = oneOf(p, "scenario.flooded-lane", 12, 12, 64)
-		p.Core.Backoff = shortBackoffs
-		// Seven releases fill a write exactly.
-		p.Core.MaxWrite = oneOf(p, "scenario.max-write", p.Core.MaxWrite, 7*releaseSizeMax)
-		p.Server.Byzantine.AfterDigestProb = choice.ProbOne
-		p.Nemesis.CloseClientProb = choice.ProbOne / 64
-		p.Core.MaxClosing = 16
-		p.Net.Faults[fault.StallWrote] = choice.ProbOne / 4
-		// With a short timeout, some orphans expire while others wait for room.
-		p.Core.LaneTimeout = oneOf(p, "scenario.flood-timeout", p.Core.LaneTimeout, 500*ms)
-	}
-
-	p.Nemesis.Budget = 12
-	if p.rarely("scenario.slow-byzantine", 8) {
-		longDurations(p) // keeps orphans in the lane for long
-	}
-	if p.rarely("scenario.grants-again", 4) {
-		duplicateGrants(p)
-	}
-}
-
-// duplicateGrants makes the server repeat grants to a single client, and give some to two callers.
-func duplicateGrants(p *builder) {
-	p.Clients = 1
-	p.Callers = 5
-	p.Ops = 12
-
-	b := &p.Server.Byzantine
-	n := &p.Nemesis
-	b.Probability = choice.ProbOne / 4
-	b.GrantsOnly = true
-	b.AfterDigestProb = 0
-	b.OwnGrantProb = choice.ProbOne
-	n.UnsolicitedProb = choice.ProbOne
-	n.Budget = 24
-	n.Every = window(125*ms, 500*ms)
-	p.Workload.ForgetProb = choice.ProbOne / 4
-	p.Workload.ReleaseAgainProb = choice.ProbOne / 2
-	if oneOf(p, "scenario.grants-in-one-instant", false, true) {
-		alignedTimes(p)
-	}
+	p.Server.Byzantine.GrantsOnly = p.rarely("scenario.grants-only", 4)
+	p.Nemesis.CloseClientProb = choice.ProbOne / 32
 }
 
 // violating returns a scenario whose server violates one assumption and is otherwise correct. Network faults are rare,
 // so that they do not mask the violation.
 func violating(f cluster.AssumptionFault) func(*builder) {
 	return func(p *builder) {
+		base(p)
 		p.Callers = oneOf(p, "scenario.violating-callers", 3, 5)
-		p.Ops = 4
-		p.Keys = p.Keys[:1]
+		p.Ops = 32 // the run ends as soon as the server is caught
+		p.keys = 1
+		p.Nemesis.CalmMax = 1
 		p.Server.AssumptionFault = f
 		p.Server.ViolateProb = choice.ProbOne / 2
 		p.Server.QueueLost = false
-		p.Server.QueueDies = p.Server.QueueDies && f != cluster.DenialByOldLeader
-		p.Workload.ForgetProb = p.probability("scenario.forget")
-		p.Workload.CancelProb = p.probability("scenario.cancel")
+		p.Server.QueueDies = p.Server.QueueDies && f != cluster.DenialByOldLeader && f != cluster.GrantAfterDenial
+		p.Workload.ForgetProb = p.probability("scenario.forget", 4)
+		p.Workload.CancelProb = p.probability("scenario.cancel", 4)
 		p.Workload.Hold = window(500*ms, 1500*ms)
 
 		p.Net.Faults[fault.WriteError] = choice.ProbOne / 64
@@ -346,8 +301,13 @@ func violating(f cluster.AssumptionFault) func(*builder) {
 			p.Nemesis.Budget = 2
 			p.Net.Cuts = 2 // after the first byte or before the last
 			p.Net.Faults[fault.ShortWrite] = choice.ProbOne / 4
-		case cluster.GrantAfterDenial, cluster.LeaseNeverEnds, cluster.HeldGrantNotFound:
-			p.Nemesis.Budget = 2 // these need no leader change
+		case cluster.GrantAfterDenial, cluster.HeldGrantNotFound:
+			p.Nemesis.Budget = 0 // these need no leader change
+		case cluster.LeaseNeverEnds:
+			p.Nemesis.Budget = 0
+			p.Workload.LeaseMax = 1000
+			p.Workload.CancelProb = 0
+			p.Workload.Hold = window(3*time.Second, 4*time.Second) // an earlier release would hide the fault
 		case cluster.GrantByOldLeader:
 			// The next request to the old leader must be an acquire: a release or leader check makes it step down.
 			p.Workload.ForgetProb = choice.ProbOne

@@ -68,8 +68,8 @@ func TestParamsAreConsistent(t *testing.T) {
 	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
 		require.Equal(t, s.Name, p.Scenario)
 		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
-		require.Positive(t, p.HealAt)
-		require.Less(t, p.HealAt, p.QuiescentBy)
+		require.False(t, p.IsScope())
+		require.Positive(t, p.Nemesis.Burst.Max)
 		require.True(t, p.FirstCall || p.Tuning.(*demux.Options).DialTimeout > 5*p.Net.DelayMax)
 		require.Less(t, 2*p.Server.SilentNodes, p.Nodes)
 		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
@@ -88,7 +88,7 @@ func TestMinimalSwarmHasNoFaults(t *testing.T) {
 	s, _ := Find("swarm")
 	p := s.Draw(&choice.Replay{}, core.Default)
 	require.Zero(t, p.Net.Faults)
-	require.Zero(t, p.Nemesis.Budget)
+	require.Zero(t, p.Nemesis.StepDownProb|p.Nemesis.CrashProb|p.Server.ReorderProb|p.Server.HoldReplyProb)
 	require.Zero(t, p.Server.Byzantine)
 }
 
@@ -117,8 +117,8 @@ func TestScenariosFitTheClient(t *testing.T) {
 			require.Zero(t, w.CancelProb|w.LateCancelProb|w.CancelReleaseProb|w.DeadlineProb)
 			require.Zero(t, w.JoinProb|w.ReleaseAgainProb|w.CloseProb|w.CloseAgainProb|p.Nemesis.CloseClientProb)
 			require.Positive(t, p.Ops)
-			require.LessOrEqual(t, p.Clients*p.Callers*p.Ops, 32)
-			require.Less(t, p.QuiescentBy, time.Hour)
+			require.LessOrEqual(t, p.Ops, 1024)
+			require.Less(t, p.QuiescentIn, time.Hour)
 			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
 			require.Positive(t, p.Net.DelayMin)
 		}

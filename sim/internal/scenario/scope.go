@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"ticketing/model/fault"
-	"ticketing/network"
 	"ticketing/sim/choice"
 )
 
@@ -58,12 +57,10 @@ func bounded(p *builder, callers int) {
 	p.Nodes = 1
 	p.Clients = 1
 	p.Callers = callers
-	p.Ops = 1
-	p.Keys = keyNames[:1]
+	p.Rounds = 1
+	p.keys = 1
 	p.Instants = 1
-	p.HealAt = 0
 
-	p.Net.Faults = network.Faults{}
 	p.Net.Buffer = 1 << 12
 	p.Net.Conns = 1
 
@@ -77,6 +74,7 @@ func bounded(p *builder, callers int) {
 	p.Core.Backoff = equalBackoffs(400*ms, 400*ms)
 
 	p.Workload.Think = window(0, 10*ms)
+	p.Workload.Retry = p.Workload.Think
 	p.Workload.Hold = window(0, 10*ms)
 	p.Workload.CancelIn = window(0, 10*ms)
 	p.Workload.WaitsMax = 0    // one second on the wire
@@ -88,6 +86,7 @@ func bounded(p *builder, callers int) {
 	p.Nemesis.Restart = window(0, 20*ms)
 	// Leases and waits that end within this lag of each other end in every order.
 	p.Server.TimerLag = 16 * ms
+	p.Server.QueueMax = 16 // the checker allows for that lag once per waiter
 }
 
 // quickRedial makes the dial after a redirect or a cancellation fall within the windows of the callers and the nemesis,
@@ -259,7 +258,7 @@ func deadlines(p *builder) {
 
 func reconnects(p *builder) {
 	bounded(p, 1)
-	p.Ops = 2
+	p.Rounds = 2
 	p.Server.NoChallengeProb = enabled
 	p.Server.RefuseSecretProb = enabled
 	p.Core.DialTimeout = 400 * ms

@@ -3,6 +3,7 @@ package scenario
 import (
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -10,109 +11,136 @@ import (
 	"ticketing/sim/server"
 )
 
-// base draws the starting point of every scenario: a small cluster with no faults and a well-behaved workload.
-func base(p *builder) {
-	p.Params = cluster.Params{
-		Nodes:       oneOf(p, "scenario.nodes", 3, 1, 2),
-		Clients:     oneOf(p, "scenario.clients", 1, 1, 1, 2, 2, 3),
-		Callers:     oneOf(p, "scenario.callers", 1, 3, 4, 7),
-		Ops:         oneOf(p, "scenario.ops", 2, 4, 6),
-		Keys:        keyNames[:oneOf(p, "scenario.keys", 1, 2, 4)],
-		TimerLag:    oneOf(p, "scenario.timer-lag", 0, 0, 2*ms, 40*ms),
-		DriftPPM:    oneOf[int64](p, "scenario.drift", 0, 100, 20_000),
-		ClientPPM:   oneOf[int64](p, "scenario.client-drift", 0, 200, 100_000),
-		HealAt:      oneOf(p, "scenario.heal-at", 4*time.Second, 12*time.Second),
-		QuiescentBy: usualQuiescentBy,
-		StepsMax:    200_000,
-	}
+// defaults sets the starting point of every scenario and scope: a cluster with no faults and a well-behaved workload.
+func defaults(p *builder) {
+	p.keyName = shortKey
+	p.QuiescentIn = usualQuiescentIn
 	p.Net = network.Options{
 		Conns:    4, // spares for lingering connections; fit adds those that the clients need
 		Cuts:     8,
-		DelayMax: oneOf(p, "scenario.delay", 2*ms, 20*ms, 200*ms),
+		DelayMax: 2 * ms,
+		StallMin: 200 * ms,
 	}
-
-	p.Core.Jitter = oneOf[uint64](p, "scenario.jitter", 0, 0x5eed)
-	p.Core.MaxAcquires = oneOf(p, "scenario.max-acquires", 16, 16, 4)
-	p.Core.MaxReleases = oneOf(p, "scenario.max-releases", 16, 16, 4)
-	p.Core.MaxLane = 4
-	p.Core.MaxHeld = oneOf(p, "scenario.max-held", 16, 16, 2)
-	p.Core.MaxClosing = oneOf(p, "scenario.max-closing", 3, 1)
-	p.Core.MaxWrite = 2048
-	p.Core.Grace = oneOf(p, "scenario.grace", 500*ms, 100*ms, 2*time.Second)
-	p.Core.ConnectTimeout = oneOf(p, "scenario.connect-timeout", 3*time.Second, 1500*ms, 300*ms)
-	p.Core.DialTimeout = 2 * time.Second
-	p.Core.WriteStall = oneOf(p, "scenario.write-stall", 2*time.Second, 500*ms)
-	p.Core.CloseGrace = time.Second
-	p.Core.LaneTimeout = 3 * time.Second
-	p.Core.DialSpacing = 5 * ms
-
-	// Most of these waits and leases are not whole seconds, so the client must round them.
-	p.Workload = cluster.WorkloadParams{
-		Think:    window(0, 300*ms),
-		Hold:     oneOf(p, "scenario.hold", window(0, 50*ms), window(0, 4*time.Second), window(900*ms, 1500*ms)),
-		WaitsMax: oneOf[uint32](p, "scenario.wait", 2000, 400, 1001, 8400),
-		LeaseMin: 64,
-		LeaseMax: oneOf[uint32](p, "scenario.lease", 4000, 800),
-		JoinsMax: 1,
-
-		DeadlineQuarters: 2,
-		CancelIn:         window(0, oneOf(p, "scenario.cancel-in", 100*ms, 2*time.Second)),
+	p.Core = demux.Options{
+		MaxAcquires: 1024, MaxReleases: 1024, MaxLane: 64, MaxHeld: 4096, MaxClosing: 4, MaxWrite: 1 << 16,
+		Grace: 500 * ms, ConnectTimeout: 3 * time.Second, DialTimeout: 2 * time.Second, WriteStall: 2 * time.Second,
+		CloseGrace: time.Second, LaneTimeout: 3 * time.Second, DialSpacing: 5 * ms,
 	}
+	p.Workload = cluster.WorkloadParams{LeaseMin: 64, JoinsMax: 1, Deadline: 1}
 	p.Server = cluster.ServerParams{
+		Options: server.Options{
+			ProposalsMax: 1024, QueueMax: 256, QueueDies: true, QueueLost: true, LeaseRestarts: true,
+		},
 		Election:       window(ms, 400*ms),
 		ChallengeDelay: window(ms, 3*time.Second), // on both sides of the dial timeout
-		Work:           window(0, oneOf(p, "scenario.work", ms, 10*ms)),
-		Options: server.Options{
-			ProposalsMax: 16, QueueMax: 16,
-			Regrant:       oneOf(p, "scenario.regrant", false, true),
-			QueueDies:     oneOf(p, "scenario.queue-dies", true, false),
-			QueueLost:     oneOf(p, "scenario.queue-lost", true, false),
-			LeaseRestarts: oneOf(p, "scenario.lease-restarts", true, false),
-		},
-		TimerLag: oneOf(p, "scenario.server-lag", 0, ms),
+		Work:           window(0, ms),
 	}
-	p.Nemesis = cluster.NemesisParams{
-		// The longer minimum keeps the nemesis from spending its budget on the first handshake.
-		Every:   window(oneOf(p, "scenario.nemesis-gap", 10*ms, 2*p.Net.DelayMax), time.Second),
-		Restart: window(10*ms, 2*time.Second),
-		Pause:   window(10*ms, oneOf(p, "scenario.pause-length", time.Second, 6*time.Second)),
+	p.Nemesis = cluster.NemesisParams{Restart: window(10*ms, 2*time.Second), Pause: window(10*ms, time.Second)}
+}
+
+// Most runs are short, so that a sweep tries many combinations of faults. The few long ones get most of its time: some
+// bugs need a history, such as a hundred reconnects, or many requests in flight.
+const (
+	shortOpsMax = 64
+	longOneIn   = 22
+	doublings   = 8 // the most by which a long run is longer
+)
+
+// sizes draws the size of the cluster and the length of the run.
+func sizes(p *builder) {
+	p.Nodes = oneOf(p, "scenario.nodes", 3, 1, 2, 3, 5)
+	p.Clients = logUniform(p, "scenario.clients", 1, 3)
+	p.Callers = logUniform(p, "scenario.callers", 1, 8)
+	p.keys = logUniform(p, "scenario.keys", 1, 8)
+	p.Nemesis.CalmMax = logUniform(p, "scenario.calm", 1, 8)
+
+	if p.Ops = p.given.Ops; p.Ops == 0 {
+		p.Ops = logUniform(p, "scenario.ops", 16, shortOpsMax)
+		p.Ops <<= p.chooseRarely("scenario.longer", 1+doublings, choice.ProbOne/longOneIn)
 	}
-	p.Server.TokenGapMax = oneOf(p, "scenario.token-gap", 0, 3)
+	if p.long = p.Ops > shortOpsMax; p.long {
+		wider := min(logUniform(p, "scenario.wider", 1, 32), p.Ops/shortOpsMax)
+		p.Callers *= wider
+		p.keys *= wider
+		p.Nemesis.CalmMax *= logUniform(p, "scenario.more-calm", 4, 256)
+	}
+}
+
+// base draws a healthy cluster and its workload.
+func base(p *builder) {
+	sizes(p)
+	p.TimerLag = oneOf(p, "scenario.timer-lag", 0, 0, 0, 2*ms, 40*ms, 640*ms)
+	p.DriftPPM = oneOf[int64](p, "scenario.drift", 0, 100, 20_000)
+	p.ClientPPM = oneOf[int64](p, "scenario.client-drift", 0, 200, 100_000)
+	p.Instants = oneOf(p, "scenario.instants", 8, 8, 8, 2) // with few distinct delays, many events are simultaneous
+	p.Core.Jitter = oneOf[uint64](p, "scenario.jitter", 0, 0x5eed)
+	p.Net.DelayMax = logUniform(p, "scenario.delay", 2*ms, 128*ms)
+	p.Net.DelayMin = oneOf(p, "scenario.least-delay", 0, p.Net.DelayMax/2)
+
+	// Most of these waits and leases are not whole seconds, so the client must round them.
+	w := &p.Workload
+	w.Think = window(0, logUniform(p, "scenario.think", 4*ms, 512*ms))
+	w.Retry = window(0, logUniform(p, "scenario.retry", 250*ms, 2*time.Second))
+	w.Hold = window(0, logUniform(p, "scenario.hold", 8*ms, 4096*ms))
+	w.CancelIn = window(0, logUniform(p, "scenario.cancel-in", 8*ms, 2048*ms))
+	w.WaitsMax = logUniform[uint32](p, "scenario.wait", 400, 10_000)
+	w.LeaseMax = logUniform[uint32](p, "scenario.lease", 800, 10_000)
+
+	s := &p.Server
+	vary(p, "scenario.work", &s.Work.Max, ms/16, 8*ms)
+	s.Regrant = oneOf(p, "scenario.regrant", false, true)
+	s.QueueDies = oneOf(p, "scenario.queue-dies", true, false)
+	s.QueueLost = oneOf(p, "scenario.queue-lost", true, false)
+	s.LeaseRestarts = oneOf(p, "scenario.lease-restarts", true, false)
+	s.TimerLag = oneOf(p, "scenario.server-lag", 0, ms)
+	s.TokenGapMax = oneOf(p, "scenario.token-gap", 0, 3)
+	s.HoldReply = window(0, logUniform(p, "scenario.hold-reply-for", 8*ms, 512*ms))
+
+	n := &p.Nemesis
+	n.Burst.Max = 4 * time.Second
+	vary(p, "scenario.burst", &n.Burst.Max, 500*ms, 128*time.Second)
+	n.Burst.Min = n.Burst.Max / 4
+	n.Every = window(ms, logUniform(p, "scenario.every", 64*ms, 1024*ms))
+	vary(p, "scenario.pause-length", &n.Pause.Max, 100*ms, 6*time.Second)
+
+	// A run with few kinds of faults gets further than one with many.
+	p.density = oneOf[uint16](p, "scenario.density", choice.ProbOne/2, choice.ProbOne/2, choice.ProbOne/8)
 }
 
 // swarm enables a random subset of all faults.
 func swarm(p *builder) {
+	base(p)
+	limits(p)
+	boundaryValues(p)
 	networkFaults(p)
 	workloadFaults(p)
 	serverFaults(p)
 	handshakeFaults(p)
-	boundaryValues(p)
+	nemesisFaults(p)
+}
 
-	n := &p.Nemesis
-	b := &p.Server.Byzantine
-	n.Budget = oneOf(p, "scenario.nemesis", 0, 2, 6, 12)
-	n.StepDownProb = 3 * p.probability("scenario.step-down")
-	n.CrashProb = p.probability("scenario.crash")
-	n.ResetProb = 2 * p.probability("scenario.reset")
-	n.PartitionProb = p.probability("scenario.partition")
-	n.NoticeProb = 2 * p.probability("scenario.wrong-notice")
-	n.PauseNodeProb = p.probability("scenario.pause-node")
-	n.PauseClientProb = p.probability("scenario.pause-client")
-	n.ClockJumpProb = p.probability("scenario.clock-jump")
-	n.RestartClientProb = p.probability("scenario.restart-client") / 2
+// limits draws the capacities and timeouts of the client and the server.
+func limits(p *builder) {
+	o := &p.Core
+	vary(p, "scenario.max-acquires", &o.MaxAcquires, 2, 1024)
+	vary(p, "scenario.max-releases", &o.MaxReleases, 1, 64)
+	vary(p, "scenario.max-held", &o.MaxHeld, 1, 64)
+	vary(p, "scenario.max-lane", &o.MaxLane, 1, 8)
+	vary(p, "scenario.max-closing", &o.MaxClosing, 1, 6)
+	vary(p, "scenario.max-write", &o.MaxWrite, 256, 2048)
+	vary(p, "scenario.proposals", &p.Server.ProposalsMax, 2, 256)
+	vary(p, "scenario.queue", &p.Server.QueueMax, 1, 64)
 
-	b.Probability = oneOf[uint16](p, "scenario.byzantine", 0, 0, 0, 0, 0, 0, choice.ProbOne/64, choice.ProbOne/8)
-	b.NearMisses = oneOf(p, "scenario.near-misses", false, true)
-	if b.Probability > 0 {
-		n.UnsolicitedProb = p.probability("scenario.unsolicited")
-		b.ReleaseReplyProb = p.probability("scenario.release-reply")
-		b.AfterDigestProb = p.probability("scenario.after-digest")
-		b.FalseLeaderProb = p.probability("scenario.false-leader")
-	}
-
-	timingFaults(p)
-	if p.rarely("scenario.refusing", 100) {
-		longOutage(p)
+	vary(p, "scenario.grace", &o.Grace, 125*ms, 2*time.Second)
+	vary(p, "scenario.connect-timeout", &o.ConnectTimeout, 250*ms, 8*time.Second)
+	vary(p, "scenario.dial-timeout", &o.DialTimeout, 125*ms, 2*time.Second)
+	vary(p, "scenario.write-stall", &o.WriteStall, 250*ms, 4*time.Second)
+	vary(p, "scenario.close-grace", &o.CloseGrace, 16*ms, time.Second)
+	vary(p, "scenario.lane-timeout", &o.LaneTimeout, ms, 32*time.Second)
+	vary(p, "scenario.dial-spacing", &o.DialSpacing, ms, 256*ms)
+	o.Backoff = oneOf(p, "scenario.back-off", demux.Backoffs{}, shortBackoffs, variedBackoffs)
+	if p.rarely("scenario.no-back-off", 4) {
+		o.Backoff.Own = demux.Backoff{Base: 1, Cap: 1} // half of 1 ns rounds to zero
 	}
 }
 
@@ -125,57 +153,94 @@ var networkLabels = func() (names [fault.NumNetwork]string) {
 }()
 
 func networkFaults(p *builder) {
-	for f := range p.Net.Faults {
-		p.Net.Faults[f] = p.probability(networkLabels[f])
+	for f := range fault.Fault(fault.NumNetwork) {
+		switch f {
+		case fault.Trickle: // each byte takes a step
+			p.Net.Faults[f] = p.probability(networkLabels[f], 32)
+		case fault.Stall, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Reset, fault.BlackHole,
+			fault.HalfOpen: // any higher, and hardly a handshake would succeed
+			p.Net.Faults[f] = p.probability(networkLabels[f], 8)
+		default:
+			p.Net.Faults[f] = p.probability(networkLabels[f], 2)
+		}
 	}
-
-	// These faults end a connection or a request. At a high probability the run would make no progress.
-	for _, f := range [...]fault.Fault{fault.Refuse, fault.DialHole, fault.Stall,
-		fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow,
-		fault.Reset, fault.BlackHole, fault.HalfOpen} {
-		p.Net.Faults[f] /= 4
+	vary(p, "scenario.stall-length", &p.Net.StallMin, 25*ms, 8*time.Second)
+	if p.rarely("scenario.small-buffer", 8) {
+		p.Net.Buffer = 70 + 2*len(p.keyName(0)) // a few frames
 	}
-	p.Net.Faults[fault.Trickle] /= 16
+	p.Net.Conns = oneOf(p, "scenario.spare-conns", p.Net.Conns, p.Net.Conns, 0)
 }
 
 func workloadFaults(p *builder) {
 	w := &p.Workload
-	w.CancelProb = p.probability("scenario.cancel")
-	w.CancelReleaseProb = p.probability("scenario.cancel-release")
-	w.DeadlineProb = p.probability("scenario.deadline")
-	w.DeadlineQuarters = oneOf(p, "scenario.deadline-at", 2, 2, 0, 5, -4, 1<<12)
-	w.ForgetProb = p.probability("scenario.forget")
-	w.JoinProb = p.probability("scenario.join")
-	w.ReleaseAgainProb = p.probability("scenario.release-again")
-	w.CloseProb = p.probability("scenario.close") / 16
-	w.LateCancelProb = p.probability("scenario.late-cancel")
-	w.CloseAgainProb = p.probability("scenario.close-again")
-	p.Nemesis.CloseClientProb = p.probability("scenario.close-client") / 4
+	w.CancelProb = p.probability("scenario.cancel", 2)
+	w.CancelReleaseProb = p.probability("scenario.cancel-release", 2)
+	w.LateCancelProb = p.probability("scenario.late-cancel", 2)
+	w.ForgetProb = p.probability("scenario.forget", 2)
+	w.JoinProb = p.probability("scenario.join", 2)
+	w.ReleaseAgainProb = p.probability("scenario.release-again", 2)
+	w.CloseProb = p.probability("scenario.close", 16)
+	w.CloseAgainProb = p.probability("scenario.close-again", 2)
+
+	// A caller that leaves at its deadline is the only way for a correct server to fill the lane.
+	w.DeadlineProb = oneOf[uint16](p, "scenario.deadline", 0, 0, 0, choice.ProbOne/8, choice.ProbOne/2)
+	wait := time.Duration(w.WaitsMax) * ms
+	trips := p.Net.DelayMax / 2 * logUniform[time.Duration](p, "scenario.deadline-in", 2, 16)
+	w.Deadline = oneOf(p, "scenario.deadline-at", trips, trips, trips, wait/2, wait/2, 1000*wait, 1, -time.Second)
 }
 
 func serverFaults(p *builder) {
 	s := &p.Server
-	s.ProposalsMax = oneOf(p, "scenario.proposals", 16, 16, 2)
-	s.QueueMax = oneOf(p, "scenario.queue", 16, 16, 1)
-	s.DropReplyProb = p.probability("scenario.drop-reply") / 4
-	s.ExpireSecretProb = p.probability("scenario.expire-secret") / 8
-	s.CloseOnAcceptProb = p.probability("scenario.close-on-accept") / 2
-	s.IgnoreInputProb = p.probability("scenario.ignore-input") / 4
-	s.HideLeaderProb = p.probability("scenario.hide-leader")
-	s.NoticeProb = p.probability("scenario.notice")
-	s.StaleProb = p.probability("scenario.stale-leader")
-	s.KeepAliveProb = p.probability("scenario.keep-alive")
+	s.ReorderProb = oneOf[uint16](p, "scenario.reorder", 0, choice.ProbOne/16, choice.ProbOne/2)
+	s.HoldReplyProb = oneOf[uint16](p, "scenario.hold-reply", 0, choice.ProbOne/16, choice.ProbOne/2)
+	s.DropReplyProb = p.probability("scenario.drop-reply", 8)
+	s.OverloadedProb = p.probability("scenario.overloaded", 1)
+	s.ExpireSecretProb = p.probability("scenario.expire-secret", 16)
+	s.HideLeaderProb = p.probability("scenario.hide-leader", 1)
+	s.StaleProb = p.probability("scenario.stale-leader", 1)
+	s.NoticeProb = p.probability("scenario.notice", 2)
+	s.KeepAliveProb = p.probability("scenario.keep-alive", 4)
+
+	b := &s.Byzantine
+	b.NearMisses = oneOf(p, "scenario.near-misses", false, true)
+	b.OwnGrantProb = oneOf[uint16](p, "scenario.own-grants", 0, choice.ProbOne/2)
+	if p.rarely("scenario.byzantine", 6) {
+		b.Probability = oneOf[uint16](p, "scenario.tamper", choice.ProbOne/64, choice.ProbOne/8)
+		b.ReleaseReplyProb = p.probability("scenario.release-reply", 4)
+		b.AfterDigestProb = p.probability("scenario.after-digest", 1)
+		b.FalseLeaderProb = p.probability("scenario.false-leader", 2)
+		p.Nemesis.UnsolicitedProb = p.probability("scenario.unsolicited", 1)
+	}
 }
 
+// handshakeFaults may reject a client in the same way throughout a burst, so that its back-off grows to the cap.
 func handshakeFaults(p *builder) {
 	s := &p.Server
-	s.LateChallengeProb = p.probability("scenario.late-challenge") / 2
-	s.NoChallengeProb = p.probability("scenario.no-challenge") / 8
-	s.BadChallengeProb = p.probability("scenario.bad-challenge") / 4
-	s.OddNonceProb = p.probability("scenario.odd-nonce")
-	s.RefuseSecretProb = p.probability("scenario.refuse-secret") / 4
-	p.WrongSecret = p.rarely("scenario.wrong-secret", 50)
+	s.CloseOnAcceptProb = p.probability("scenario.close-on-accept", 1)
+	s.IgnoreInputProb = p.probability("scenario.ignore-input", 4)
+	s.LateChallengeProb = p.probability("scenario.late-challenge", 4)
+	s.NoChallengeProb = p.probability("scenario.no-challenge", 4)
+	s.BadChallengeProb = p.probability("scenario.bad-challenge", 1)
+	s.RefuseSecretProb = p.probability("scenario.refuse-secret", 1)
+	s.OddNonceProb = p.probability("scenario.odd-nonce", 4)
+	s.GreetingProb = p.probability("scenario.greeting", 2)
+	p.WrongSecret = !p.long && p.rarely("scenario.wrong-secret", 50)
 	if p.rarely("scenario.silent-node", 25) {
 		s.SilentNodes = 1
 	}
+}
+
+func nemesisFaults(p *builder) {
+	n := &p.Nemesis
+	n.Budget = logUniform(p, "scenario.turns", 2, 24)
+	n.StepDownProb = oneOf[uint16](p, "scenario.step-down", 0, choice.ProbOne/16, choice.ProbOne/2)
+	n.CrashProb = p.probability("scenario.crash", 2)
+	n.ResetProb = p.probability("scenario.reset", 1)
+	n.PartitionProb = p.probability("scenario.partition", 2)
+	n.NoticeProb = p.probability("scenario.wrong-notice", 1)
+	n.PauseNodeProb = p.probability("scenario.pause-node", 2)
+	n.PauseClientProb = p.probability("scenario.pause-client", 2)
+	n.ClockJumpProb = p.probability("scenario.clock-jump", 2)
+	n.RestartClientProb = p.probability("scenario.restart-client", 4)
+	n.CloseClientProb = p.probability("scenario.close-client", 4)
 }

@@ -1,9 +1,10 @@
 // Package shrink minimizes the recorded draws of a failing simulation.
 //
-// It edits the recording, replays it with [choice.Replay], and records the draws that the run actually made. It keeps
-// the new recording if the run still fails and is smaller. Runs are ordered by steps, then by the number of nonzero
-// draws, the sum of their values, and the number of draws. That order is well-founded, so shrinking terminates. The
-// result is a local minimum.
+// It edits the recording and replays it, or runs a similar scenario at random, and records the draws that the run
+// actually made. It keeps the new recording if the run fails, has no kind of fault that the original lacks, and is
+// smaller. A run with an honest server is smaller than one without. Runs are then ordered by their kinds of faults,
+// their steps, the number of nonzero draws, the sum of their values, and the number of draws. That order is
+// well-founded, so shrinking terminates. The result is a local minimum.
 package shrink
 
 import (
@@ -11,21 +12,32 @@ import (
 	"errors"
 	"math"
 
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 )
 
-// Run executes one simulation, drawing from src, and reports whether it failed and how many steps it took. It must be
-// deterministic. It may abandon a simulation that exceeds stepsMax steps and report false.
-type Run func(src choice.Source, stepsMax int64) (fails bool, steps int64)
+// Run executes one simulation, drawing from src. It must be deterministic. It may abandon a simulation that exceeds
+// stepsMax steps.
+type Run func(src choice.Source, stepsMax int64) Outcome
+
+// An Outcome is the result of a [Run].
+type Outcome struct {
+	Fails  bool
+	Steps  int64
+	Faults fault.Set // the kinds that were injected
+
+	// Late says that the run went on after its failure, which shows only in the history at the end.
+	Late bool
+}
 
 // Options limits the effort spent on shrinking.
 type Options struct {
-	Steps      int64       // budget of steps over all runs; 0 means unlimited
-	StartSteps int64       // charged to the budget for each run, besides its steps
-	Stop       func() bool // optional; polled between runs, and stops the search by returning true
+	Steps      int64 // budget of steps over all runs; 0 means unlimited
+	StartSteps int64 // charged to the budget for each run, besides its steps
 
-	// Improved, if not nil, is called with each new best recording, which stays valid until the next call.
-	Improved func([]choice.Draw)
+	// Progress, if not nil, is called between runs with the steps spent and with the best recording, if that has
+	// changed since the last call. It stops the search by returning false.
+	Progress func(steps int64, improved []choice.Draw) bool
 }
 
 // Result is the smallest failing run found.
@@ -38,92 +50,136 @@ type Result struct {
 // errPasses reports that the run to be shrunk does not fail.
 var errPasses = errors.New("shrink: the recorded run does not fail")
 
+// unlimited is a stepsMax that no run reaches.
+const unlimited = math.MaxInt64 / 4
+
 // Shrink minimizes a failing run. It does not modify draws. It returns an error if the run does not fail.
 func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
-	s := &search{simulate: run, Options: o, best: size{steps: math.MaxInt64 - 1}}
-	if !s.try(draws) {
+	s := &search{simulate: run, Options: o}
+	s.random.Reset(0)
+	s.replay.Reset(draws)
+	first := s.run(&s.replay, unlimited)
+	if !first.Fails {
 		return Result{}, errPasses
 	}
+	s.allowed = first.Faults
+	s.keep(first)
+	s.original = activeNames(s.draws)
 
-	for before := s.best; !s.stopped(); before = s.best {
-		s.round()
-		if s.best == before {
-			break
-		}
+	for before := (size{}); s.best != before && !s.stopped(); s.round() {
+		before = s.best
 	}
 	return Result{Draws: s.draws, Steps: s.best.steps, Minimal: !s.stopped()}, nil
 }
 
 type search struct {
 	Options
-	simulate Run
-	steps    int64 // total over all runs
+	simulate  Run
+	steps     int64     // total over all runs
+	cancelled bool      // Progress has returned false
+	allowed   fault.Set // the faults of the original run
+	original  []string  // its activeNames
 
-	draws      []choice.Draw // the smallest failing recording so far
-	best       size          // the size of that recording
-	candidate  []choice.Draw // scratch space for edits
-	replay     choice.Replay
-	branch     choice.Branch
-	record     choice.Recorder
-	branchSeed uint64 // seed of the most recent restart
+	draws []choice.Draw // the smallest failing recording so far
+	best  size          // the size of that recording
+	late  bool          // its Outcome.Late
+
+	candidate []choice.Draw // scratch space for edits
+	replay    choice.Replay
+	record    choice.Recorder
+	random    choice.Seeded
 }
 
 // size is the measure that shrinking minimizes. Its fields are compared in order.
 type size struct {
-	steps   int64
-	nonzero int // number of nonzero draws
-	sum     int // sum of the drawn values
-	draws   int
+	byzantine int // 1 if a fault is of that group
+	kinds     int
+	steps     int64
+	nonzero   int // number of nonzero draws
+	sum       int // sum of the drawn values
+	draws     int
+}
+
+func (a size) compareFaults(b size) int {
+	return cmp.Or(cmp.Compare(a.byzantine, b.byzantine), cmp.Compare(a.kinds, b.kinds))
 }
 
 func (a size) less(b size) bool {
-	return cmp.Or(cmp.Compare(a.steps, b.steps), cmp.Compare(a.nonzero, b.nonzero), cmp.Compare(a.sum, b.sum),
-		cmp.Compare(a.draws, b.draws)) < 0
+	return cmp.Or(a.compareFaults(b), cmp.Compare(a.steps, b.steps), cmp.Compare(a.nonzero, b.nonzero),
+		cmp.Compare(a.sum, b.sum), cmp.Compare(a.draws, b.draws)) < 0
 }
 
-func sizeOf(steps int64, draws []choice.Draw) size {
-	s := size{steps: steps, draws: len(draws)}
+func sizeOf(o Outcome, draws []choice.Draw) size {
+	s := size{steps: o.Steps, draws: len(draws)}
+	for f, injected := range o.Faults {
+		if injected {
+			s.kinds++
+		}
+		if injected && fault.Fault(f).In(fault.Byzantine) {
+			s.byzantine = 1
+		}
+	}
 	for _, d := range draws {
 		s.sum += d.Value
-		if d.Value != 0 {
-			s.nonzero++
-		}
+		s.nonzero += min(d.Value, 1)
 	}
 	return s
 }
 
 // stopped reports whether the budget is spent or the caller asked to stop.
-func (s *search) stopped() bool {
-	return s.Steps > 0 && s.steps >= s.Steps || s.Stop != nil && s.Stop()
-}
+func (s *search) stopped() bool { return s.cancelled || s.Steps > 0 && s.steps >= s.Steps }
 
 // try replays an edited recording and reports whether it became the new best.
 func (s *search) try(draws []choice.Draw) bool {
+	before := s.best
+	s.steps += int64(len(draws) / 64) // an edit copies the recording, even if its run ends at once
 	s.replay.Reset(draws)
-	return s.run(&s.replay)
+	s.consider(&s.replay, s.best.steps)
+	return s.best != before
 }
 
-// run executes one simulation and keeps its recording if it fails and is the smallest so far.
-func (s *search) run(src choice.Source) bool {
-	if s.steps > 0 && s.stopped() {
+// consider executes one simulation, and keeps its recording if it is the smallest failure so far. It reports whether
+// the run fails with no worse faults than the best one.
+func (s *search) consider(src choice.Source, stepsMax int64) bool {
+	if s.stopped() {
+		return false
+	}
+	o := s.run(src, stepsMax)
+	if o.Fails && o.Steps > stepsMax && o.Late { // without further draws, the workload comes to an end
+		s.candidate = append(s.candidate[:0], s.record.Draws...)
+		s.replay.Reset(s.candidate)
+		o = s.run(&s.replay, unlimited)
+	}
+	if !o.Fails || !o.Faults.Within(&s.allowed) || s.record.Overflow {
 		return false
 	}
 
+	found := sizeOf(o, s.record.Draws)
+	if found.less(s.best) {
+		s.keep(o)
+	}
+	return found.compareFaults(s.best) <= 0
+}
+
+// run executes and records one simulation.
+func (s *search) run(src choice.Source, stepsMax int64) Outcome {
 	s.record.Reset(src)
-	fails, steps := s.simulate(&s.record, s.best.steps)
-	s.steps += s.StartSteps + steps
-	if !fails {
-		return false
-	}
+	o := s.simulate(&s.record, stepsMax)
+	s.steps += s.StartSteps + o.Steps
+	s.report(nil)
+	return o
+}
 
-	found := sizeOf(steps, s.record.Draws)
-	if !found.less(s.best) {
-		return false
-	}
-	s.best = found
+// keep makes the latest run the best one.
+func (s *search) keep(o Outcome) {
 	s.draws = append(s.draws[:0], s.record.Draws...)
-	if s.Improved != nil {
-		s.Improved(s.draws)
+	s.best = sizeOf(o, s.draws)
+	s.late = o.Late
+	s.report(s.draws)
+}
+
+func (s *search) report(improved []choice.Draw) {
+	if s.Progress != nil && !s.cancelled {
+		s.cancelled = !s.Progress(s.steps, improved)
 	}
-	return true
 }

@@ -1,11 +1,11 @@
 package shrink_test
 
 import (
-	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/shrink"
 )
@@ -19,7 +19,8 @@ var (
 
 // toy simulates up to 40 or 80 steps of four kinds. A step of kind 3 may inject a fault of severity 0 to 5. The run
 // fails at the second fault of severity above 2.
-func toy(src choice.Source, stepsMax int64) (fails bool, steps int64) {
+func toy(src choice.Source, stepsMax int64) shrink.Outcome {
+	steps := int64(0)
 	size := int64(40 * (1 + src.Choose(labelSize, 2)))
 	severe := 0
 	for steps < min(size, stepsMax) {
@@ -28,10 +29,10 @@ func toy(src choice.Source, stepsMax int64) (fails bool, steps int64) {
 			severe++
 		}
 		if severe == 2 {
-			return true, steps
+			return shrink.Outcome{Fails: true, Steps: steps}
 		}
 	}
-	return false, steps
+	return shrink.Outcome{Steps: steps}
 }
 
 // record returns the draws of a failing run of toy.
@@ -40,7 +41,7 @@ func record(t *testing.T, seed uint64) []choice.Draw {
 		var src choice.Seeded
 		src.Reset(seed)
 		r := choice.Recorder{Source: &src}
-		if fails, _ := toy(&r, 1<<60); fails {
+		if toy(&r, 1<<60).Fails {
 			return r.Draws
 		}
 		require.Less(t, seed, uint64(100_000))
@@ -72,9 +73,7 @@ func TestResultReplaysExactly(t *testing.T) {
 		require.NoError(t, err)
 		var r choice.Replay
 		r.Reset(got.Draws)
-		fails, steps := toy(&r, 1<<60)
-		require.True(t, fails)
-		require.Equal(t, got.Steps, steps)
+		require.Equal(t, shrink.Outcome{Fails: true, Steps: got.Steps}, toy(&r, 1<<60))
 		require.Nil(t, r.Divergence())
 		require.Zero(t, r.Left())
 	}
@@ -91,21 +90,21 @@ func TestShrinkIsDeterministic(t *testing.T) {
 func TestBoundsEndTheSearch(t *testing.T) {
 	draws := record(t, 11)
 	total := int64(0)
-	got, err := shrink.Shrink(draws, func(src choice.Source, stepsMax int64) (bool, int64) {
+	got, err := shrink.Shrink(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
 		require.Less(t, total, int64(100))
-		fails, steps := toy(src, stepsMax)
-		total += steps
-		return fails, steps
+		o := toy(src, stepsMax)
+		total += o.Steps
+		return o
 	}, shrink.Options{Steps: 100})
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, total, int64(100))
 	require.False(t, got.Minimal)
 
 	polls, runs := 0, 0
-	got, err = shrink.Shrink(draws, func(src choice.Source, stepsMax int64) (bool, int64) {
+	got, err = shrink.Shrink(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
 		runs++
 		return toy(src, stepsMax)
-	}, shrink.Options{Stop: func() bool { polls++; return polls > 5 }})
+	}, shrink.Options{Progress: func(int64, []choice.Draw) bool { polls++; return polls < 5 }})
 	require.NoError(t, err)
 	require.LessOrEqual(t, runs, 5)
 	require.False(t, got.Minimal)
@@ -116,25 +115,10 @@ func TestPassingRunIsRejected(t *testing.T) {
 	require.ErrorContains(t, err, "does not fail")
 }
 
-// No candidate may run for more steps than the best run so far.
-func TestRunsAreCapped(t *testing.T) {
-	best := int64(math.MaxInt64)
-	_, err := shrink.Shrink(record(t, 5), func(src choice.Source, stepsMax int64) (bool, int64) {
-		require.LessOrEqual(t, stepsMax, best)
-		fails, steps := toy(src, stepsMax)
-		if fails {
-			require.LessOrEqual(t, steps, stepsMax)
-			best = min(best, steps)
-		}
-		return fails, steps
-	}, shrink.Options{})
-	require.NoError(t, err)
-	require.Equal(t, int64(2), best)
-}
-
 // lottery simulates 10, 20, 30 or 40 steps and fails at the end of one run in a thousand. Failure depends on a hash of
 // all draws, so editing a failing run rarely yields another.
-func lottery(src choice.Source, stepsMax int64) (fails bool, steps int64) {
+func lottery(src choice.Source, stepsMax int64) shrink.Outcome {
+	steps := int64(0)
 	size := 10 * int64(1+src.Choose(labelSize, 4))
 	h := uint64(0)
 	for steps < min(size, stepsMax) {
@@ -142,7 +126,7 @@ func lottery(src choice.Source, stepsMax int64) (fails bool, steps int64) {
 		h = (h ^ uint64(src.Choose(labelLevel, 6))) * 0x9e3779b97f4a7c15
 		h ^= h >> 31
 	}
-	return steps == size && h%1000 == 0, steps
+	return shrink.Outcome{Fails: steps == size && h%1000 == 0, Steps: steps}
 }
 
 // Random restarts find a shorter failure where edits cannot.
@@ -151,7 +135,7 @@ func TestRestartEscapesLocalMinimum(t *testing.T) {
 		var src choice.Seeded
 		src.Reset(seed)
 		r := choice.Recorder{Source: &src}
-		if fails, steps := lottery(&r, 1<<60); !fails || steps < 40 {
+		if o := lottery(&r, 1<<60); !o.Fails || o.Steps < 40 {
 			continue
 		}
 		got, err := shrink.Shrink(r.Draws, lottery, shrink.Options{})
@@ -162,19 +146,36 @@ func TestRestartEscapesLocalMinimum(t *testing.T) {
 	}
 }
 
-// The shorter failure needs a fault that is switched off, and more new draws than an edit makes.
-func TestShrinkTradesOneFaultForAnother(t *testing.T) {
-	run := func(src choice.Source, _ int64) (bool, int64) {
-		if src.Choose(choice.Label{Stream: choice.Scenario, Name: "scenario.resets"}, 2) == 0 {
-			return true, 9
+// faulty runs for up to 1,000 steps. It fails at its first forged reply, after a reset and a stall, or at its tenth
+// reset.
+func faulty(src choice.Source, stepsMax int64) (o shrink.Outcome) {
+	resets := 0
+	for !o.Fails && o.Steps < min(1000, stepsMax) {
+		o.Steps++
+		for _, f := range []fault.Fault{fault.Reset, fault.Stall, fault.ByzantineToken} {
+			label := choice.Label{Stream: choice.Network, Name: f.String(), Probability: choice.ProbOne / 4}
+			if src.Choose(label, 2) == 1 {
+				o.Faults[f] = true
+				if f == fault.Reset {
+					resets++
+				}
+			}
 		}
-		sum := 0
-		for range 5 {
-			sum += src.Choose(choice.Label{Stream: choice.Schedule, Name: "reset"}, 2)
-		}
-		return sum == 5, 5
+		o.Fails = o.Faults[fault.ByzantineToken] || resets > 0 && o.Faults[fault.Stall] || resets == 10
 	}
-	best, err := shrink.Shrink(nil, run, shrink.Options{})
-	require.NoError(t, err)
-	require.EqualValues(t, 5, best.Steps)
+	return o
+}
+
+func TestFewerKindsOfFaultsComeFirst(t *testing.T) {
+	hit := func(f fault.Fault, value int) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: value} }
+	for name, forged := range map[string]int{"it adds no kind": 0, "it prefers an honest server": 1} {
+		draws := []choice.Draw{hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, forged)}
+		best, err := shrink.Shrink(draws, faulty, shrink.Options{})
+		require.NoError(t, err)
+
+		var r choice.Replay
+		r.Reset(best.Draws)
+		want := shrink.Outcome{Fails: true, Steps: 10, Faults: fault.Set{fault.Reset: true}}
+		require.Equal(t, want, faulty(&r, 1000), name)
+	}
 }

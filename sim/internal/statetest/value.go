@@ -3,6 +3,7 @@ package statetest
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 )
 
@@ -29,10 +30,13 @@ func snapshot(v reflect.Value) reflect.Value {
 	return s
 }
 
-// same is ==, except that it tells functions and maps apart by their address.
+// same is ==, except that it tells functions apart by their address, and maps by their content.
 func same(v, w reflect.Value) bool {
-	if v.Kind() == reflect.Func || v.Kind() == reflect.Map {
+	switch v.Kind() {
+	case reflect.Func:
 		return v.Pointer() == w.Pointer()
+	case reflect.Map:
+		return fmt.Sprint(v) == fmt.Sprint(w) // unlike DeepEqual, it takes nil for empty
 	}
 	return v.Equal(w)
 }

@@ -45,7 +45,7 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
 	for seed := range uint64(1000) {
-		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario}})
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}})
 		require.NoError(t, err)
 		if res.Verdict != sim.Violation || res.Steps < 100 {
 			continue
@@ -91,6 +91,53 @@ func TestRun(t *testing.T) {
 				p.screenshot(name + "-full")
 			})
 		}
+	}
+}
+
+// late is a buggy client whose bug needs 3,000 calls.
+type late struct {
+	buggy
+	calls int
+}
+
+func (l *late) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	if in.Kind == demux.InputAcquire {
+		l.calls++
+	}
+	if l.calls < 3000 {
+		return l.Core.Step(now, in)
+	}
+	return l.buggy.Step(now, in)
+}
+
+func (l *late) Reset(o demux.Options) {
+	l.Core.Reset(o)
+	l.calls = 0
+}
+
+// The page of a long run opens on what led to the failure, below a plot of all operations.
+func TestLongRun(t *testing.T) {
+	s := sweep.NewSession(core.New(func(o demux.Options) (demux.Core, error) {
+		core, err := demux.New(o)
+		return &late{buggy: buggy{core}}, err
+	}))
+	spec := sim.Spec{Scenario: "leader-storm", Ops: 20_000, Clients: 1, Callers: 16, Keys: 16}
+	res, err := s.Run(1, sim.Config{Spec: spec, FailFast: true})
+	require.NoError(t, err)
+	require.Equal(t, sim.Violation, res.Verdict)
+	text := render(t, report.Explain(s, replay.OfSeed(&res)))
+	require.Less(t, len(text), 1<<20)
+
+	for _, scheme := range []string{"light", "dark"} {
+		p := open(t, text, 1440, 900, scheme)
+		p.requireReadable()
+		p.screenshot("long-" + scheme)
+		require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
+		require.Less(t, eval[int](p, countEventsJS), 100)
+		require.Regexp(t, `(?s)of the [\d,]{5,} operations.*granted.*burst of faults.*leader change.*failure`,
+			eval[string](p, `document.querySelector('.plot figcaption').innerText`))
+		p.click("steps ")
+		require.Greater(t, eval[int](p, countEventsJS), 1000)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -51,6 +52,7 @@ const (
 	ownerCommit // the server's latest action on the owner
 	ownerReply  // the first reply with the owner that the client read in a step
 
+	reordering   // the fault that has reordered the commit or the reply of event id
 	lastFree     // the lock with key id was freed
 	lastPause    // the process paused, crashed or had its clock set; id is the node's index plus 1, or 0 for a client
 	lastConnEnd  // connection id of the client was closed or ended; id 0 stands for any
@@ -118,6 +120,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 	frame := since(call, x.get(lastFrame, e.Client, op)) // operation IDs are reused, so ignore older events
 	fault := c.lastFault
 	anyOrphan := x.get(lastOrphan, e.Client, 0)
+	reordered := x.get(reordering, trace.None, uint64(x.count))
 
 	switch e.Kind {
 	case trace.CancelCalled:
@@ -153,12 +156,16 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 	case trace.ReplyRead:
 		return []int{sent, x.get(partialFrame, e.Client, uint64(e.Conn))}
 	case trace.ReplyWritten:
-		return []int{cmp.Or(x.inStep(x.commit(e)), x.stepInput), x.inStep(fault)}
+		commit := x.commit(e)
+		if held := x.get(reordering, e.Client, uint64(commit)); held > 0 && x.inStep(fault) == 0 {
+			return []int{commit, held}
+		}
+		return []int{cmp.Or(x.inStep(commit), x.stepInput), x.inStep(fault)}
 	case trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted:
 		freed := x.inStep(x.get(lastFree, trace.None, uint64(e.Key)))
-		return []int{x.get(ownerCommit, e.Owner.Client, e.Owner.N), freed}
+		return []int{x.get(ownerCommit, e.Owner.Client, e.Owner.N), freed, reordered}
 	case trace.LockFreed, trace.GrantNotFound:
-		return []int{x.get(tokenCommit, trace.None, e.Token)}
+		return []int{x.get(tokenCommit, trace.None, e.Token), reordered}
 	case trace.GrantOrphaned:
 		return []int{cmp.Or(x.inStep(x.get(tokenReply, e.Client, e.Token)), x.inStep(x.lastReply))}
 	case trace.ProcessResumed, trace.NodeRestarted:
@@ -246,7 +253,7 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		x.set(lastConnEnd, e.Client, 0, n)
 		x.set(lastConnEnd, e.Client, uint64(e.Conn), n)
 	case trace.FaultInjected, trace.BytesLost:
-		c.lastFault = n
+		x.recordFault(e, c, n)
 	case trace.ProcessPaused, trace.NodeCrashed, trace.ClockJumped:
 		x.set(lastPause, e.Client, uint64(e.Node+1), n)
 	case trace.RequestRead, trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted,
@@ -260,6 +267,17 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 		if e.Kind == trace.LockFreed {
 			x.set(lastFree, trace.None, uint64(e.Key), n)
 		}
+	}
+}
+
+func (x *causeIndex) recordFault(e *trace.Event, c *Connection, n int) {
+	switch e.Fault {
+	case fault.Reorder: // the commit follows
+		x.set(reordering, trace.None, uint64(n+1), n)
+	case fault.HoldReply: // the commit has come just before
+		x.set(reordering, e.Client, uint64(n-1), n)
+	default:
+		c.lastFault = n
 	}
 }
 

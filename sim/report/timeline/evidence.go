@@ -10,18 +10,22 @@ import (
 	"ticketing/sim/property"
 )
 
+// OfHistory reports whether the property with this ID is one of the history, which is checked at the end of a run.
+func OfHistory(id string) bool {
+	return slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id })
+}
+
 // explain sets the evidence of a run that did not pass.
 func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
-	ofHistory := slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == res.Property })
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
 	case property.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
 		t.Evidence = r.plainEvidence(res.Evidence)
 		t.Evidence[0].Event = r.findLast(r.index.count, func(e *trace.Event) bool { return e.Step <= res.Step })
-	case ofHistory && len(r.stamps) > 0:
-		t.Evidence = r.historyEvidence()
+	case OfHistory(res.Property) && len(r.stamps) > 0:
+		t.Evidence = r.historyEvidence(res)
 	default:
 		t.Evidence = r.plainEvidence(res.Evidence)
 	}
@@ -141,14 +145,16 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 }
 
 // historyEvidence returns the returns of the operations that make the history non-linearizable, then the reason.
-func (r *Recorder) historyEvidence() []Evidence {
+func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
 	checked := checker.New().Check(h)
 
 	var evidence []Evidence
-	for _, i := range checked.Witness {
-		if n := r.stamps[h.Ops[i].Return.Seq-1]; n > 0 {
+	for i, op := range checked.Witness {
+		if n := r.stamps[int(h.Ops[op].Return.Seq)]; n > 0 {
 			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
+		} else { // it is outside the excerpt
+			evidence = append(evidence, Evidence{Text: res.Evidence[i]})
 		}
 	}
 	slices.SortFunc(evidence, func(a, b Evidence) int { return a.Event - b.Event })
@@ -172,10 +178,12 @@ func (r *Recorder) markCausal() {
 }
 
 // markAncestors marks events and their transitive causes. Every dial is caused by the end of the previous connection,
-// which would mark all connections. So that link is followed only to a connection that is involved anyway.
+// which would mark all connections. So that link is followed only to a connection that is involved anyway. Likewise,
+// a grant from a queue is caused by the end of the previous grant, and only one such link is followed.
 func (r *Recorder) markAncestors(stack []int) {
 	involved := map[int]bool{0: true}
 	deferred := map[int][]int{} // causes of dials, by their connection
+	handedOver := false
 	for len(stack) > 0 {
 		e := r.event(stack[len(stack)-1])
 		stack = stack[:len(stack)-1]
@@ -188,9 +196,13 @@ func (r *Recorder) markAncestors(stack []int) {
 		delete(deferred, e.Connection)
 
 		for _, cause := range e.Causes {
-			if conn := r.event(cause).Connection; e.raw.Kind == trace.DialStarted && !involved[conn] {
-				deferred[conn] = append(deferred[conn], cause)
-			} else {
+			switch by := r.event(cause); {
+			case e.raw.Kind == trace.DialStarted && !involved[by.Connection]:
+				deferred[by.Connection] = append(deferred[by.Connection], cause)
+			case e.raw.Kind != trace.LockGranted || by.raw.Kind != trace.LockFreed:
+				stack = append(stack, cause)
+			case !handedOver:
+				handedOver = true
 				stack = append(stack, cause)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -51,7 +52,7 @@ func TestEvidence(t *testing.T) {
 		run := sim.NewRunner(core.New(newCore))
 		found := 0
 		for seed := range uint64(200) {
-			r := NewRecorder()
+			r := NewRecorder(nil)
 			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm"}}))
 			require.NoError(t, err)
 			s := r.Timeline(&res)
@@ -78,12 +79,17 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-// The evidence against a history is the returns of the conflicting operations.
-func TestHistoryEvidence(t *testing.T) {
-	r := NewRecorder()
+// start starts a run with one key on r, and returns the function that takes its events.
+func start(r *Recorder) func(*trace.Event) {
 	config := r.Config(sim.Config{})
 	config.Start(&trace.Header{Keys: []string{"a"}})
-	emit := config.Event
+	return config.Event
+}
+
+// The evidence against a history is the returns of the conflicting operations.
+func TestHistoryEvidence(t *testing.T) {
+	r := NewRecorder(nil)
+	emit := start(r)
 	for client, token := range []uint64{7, 8} {
 		e := trace.Event{Kind: trace.AcquireCalled, Client: int16(client), Op: 1, Node: trace.None}
 		emit(&e)
@@ -99,8 +105,8 @@ func TestHistoryEvidence(t *testing.T) {
 
 // A cancellation is a cause of the outcome, and the first write of a frame is a cause of the second.
 func TestCauses(t *testing.T) {
-	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	r := NewRecorder(nil)
+	emit := start(r)
 	for _, e := range []trace.Event{
 		{Kind: trace.ReleaseCalled},
 		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Conn: 1},
@@ -112,15 +118,14 @@ func TestCauses(t *testing.T) {
 		emit(&e)
 	}
 	var causes [][]int
-	for i := range r.timeline.Events {
-		causes = append(causes, r.timeline.Events[i].Causes)
+	for _, e := range r.Timeline(&sim.Result{Verdict: sim.Pass}).Events {
+		causes = append(causes, e.Causes)
 	}
 	require.Equal(t, [][]int{{}, {1}, {1}, {1, 2}, {1, 3, 4}}, causes)
 }
 
 func TestCloseIsCauseOfOutcomeInSameStep(t *testing.T) {
-	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	r := NewRecorder(nil)
 	for _, e := range []trace.Event{
 		{Kind: trace.AcquireCalled, Op: 1, Step: 1},
 		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1, Step: 1},
@@ -128,15 +133,14 @@ func TestCloseIsCauseOfOutcomeInSameStep(t *testing.T) {
 		{Kind: trace.ConnClosed, Conn: 2, Step: 2},
 		{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate, Op: 1, Step: 2},
 	} {
-		emit(&e)
+		r.observe(e)
 	}
 	require.Equal(t, []int{1, 2, 3}, r.event(5).Causes)
 }
 
 // If the client matched a reply with the wrong request, that reply is part of the evidence.
 func TestReplyToAnother(t *testing.T) {
-	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	r := NewRecorder(nil)
 	for _, e := range []trace.Event{
 		{Kind: trace.AcquireCalled},
 		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Conn: 1},
@@ -144,7 +148,7 @@ func TestReplyToAnother(t *testing.T) {
 		{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7},
 	} {
 		e.Op, e.Owner.N, e.Step = 1, 1, 1
-		emit(&e)
+		r.observe(e)
 	}
 	f := &trace.Failure{
 		Property: "match", Event: r.event(4).raw, Related: trace.ReplyRead, RelatedStep: 1, Notes: []string{"no match"},
@@ -155,15 +159,14 @@ func TestReplyToAnother(t *testing.T) {
 }
 
 func TestCallThatNeverReturns(t *testing.T) {
-	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	r := NewRecorder(nil)
 	for _, e := range []trace.Event{
 		{Kind: trace.AcquireCalled, Op: 1},
 		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1},
 		{Kind: trace.FaultInjected, Conn: 1},
 		{Kind: trace.FaultInjected, Conn: 2},
 	} {
-		emit(&e)
+		r.observe(e)
 	}
 	f := &trace.Failure{
 		Event: trace.Event{Kind: trace.RunEnded}, Related: trace.AcquireCalled, Notes: []string{"never"},
@@ -173,8 +176,7 @@ func TestCallThatNeverReturns(t *testing.T) {
 
 // An omission shows the event that required a reaction, on the right connection, and when the reaction was overdue.
 func TestOmission(t *testing.T) {
-	r := NewRecorder()
-	emit := r.Config(sim.Config{}).Event
+	r := NewRecorder(nil)
 	for i, e := range []trace.Event{
 		{Kind: trace.ConnOpened, Conn: 1},
 		{Kind: trace.ConnOpened, Conn: 2},
@@ -182,11 +184,26 @@ func TestOmission(t *testing.T) {
 		{Kind: trace.ConnEnded, Conn: 2},
 	} {
 		e.Step, e.Owner.Client = int64(i+1), trace.None
-		emit(&e)
+		r.observe(e)
 	}
 	f := &trace.Failure{Event: r.event(3).raw, Omission: true, Related: trace.ConnOpened, Notes: []string{"must close"}}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "moved", Failure: f})
 	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
 	require.Equal(t, []int{1, 3}, r.event(5).Causes)
 	require.Regexp(t, `\n> +3\. .*\n +4\. .*\n> +5\. .*must close\n$`, s.Text())
+}
+
+// The reply that a node has held back is caused by its commit and by that fault, however many steps later it comes.
+func TestCausesOfHeldReply(t *testing.T) {
+	r := NewRecorder(nil)
+	for _, e := range []trace.Event{
+		{Kind: trace.FaultInjected, Fault: fault.Reorder, Client: trace.None, Step: 1},
+		{Kind: trace.LockFreed, Client: trace.None, Token: 7, Step: 1},
+		{Kind: trace.FaultInjected, Fault: fault.HoldReply, Conn: 1, Step: 1},
+		{Kind: trace.ReplyWritten, Frame: wire.OpReleased, Conn: 1, Token: 7, Step: 9},
+	} {
+		r.observe(e)
+	}
+	require.Equal(t, []int{1}, r.event(2).Causes)
+	require.Equal(t, []int{2, 3}, r.event(4).Causes)
 }

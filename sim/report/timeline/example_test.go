@@ -13,7 +13,7 @@ func Example() {
 	// This core reports Busy for an acquire that timed out.
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
-		recorder := timeline.NewRecorder()
+		recorder := timeline.NewRecorder(nil)
 		res, _ := runner.Run(seed, recorder.Config(sim.Config{Spec: sim.Spec{Scenario: "calm"}}))
 		if res.Verdict == sim.Pass {
 			continue

@@ -111,9 +111,10 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	return ""
 }
 
-// deliver records the arrival of size bytes. The messages that are now complete get the given fate until they are read.
-func (r *Recorder) deliver(s *stream, size int, fate Fate) {
-	s.arrived += uint64(size)
+// deliver records that a stream has arrived up to end. The messages that are now complete get the given fate until they
+// are read.
+func (r *Recorder) deliver(s *stream, end uint64, fate Fate) {
+	s.arrived = end
 	for ; s.next < len(s.spans) && s.spans[s.next].end <= s.arrived; s.next++ {
 		if m := &r.timeline.Messages[s.spans[s.next].message-1]; m.Fate == InFlight {
 			m.Fate = fate

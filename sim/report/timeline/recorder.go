@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"math"
 	"slices"
 	"strconv"
 
@@ -16,14 +17,20 @@ import (
 
 // Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
 func Of(runner replay.Runner, f *replay.File) *Timeline {
-	r := NewRecorder()
+	r := NewRecorder(f)
 	_, res, _ := f.Replay(runner, r.Config(sim.Config{}))
 	return r.Timeline(&res)
 }
 
+// StepsMax is the most steps that a timeline has. Of a longer run it has those up to the failure, or else the last.
+const StepsMax = 4000
+
 // A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
 // once.
 type Recorder struct {
+	recent   []stamped // the events of at least the latest StepsMax steps
+	lastStep int64     // later events are left out
+
 	timeline  Timeline
 	header    trace.Header
 	now       trace.Time // time of the latest event
@@ -35,7 +42,13 @@ type Recorder struct {
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
 	history cluster.Recorder
-	stamps  []int // stamps[seq-1] is the event that has this sequence number in the history
+	stamps  map[int]int // the number of the event that has a sequence number in the history
+}
+
+// stamped is an event, with the calls and returns that it adds to the history.
+type stamped struct {
+	trace.Event
+	from, to int // sequence numbers, from excluded
 }
 
 // connKey identifies a connection in the trace.
@@ -45,13 +58,19 @@ type connKey struct {
 	conn        trace.ConnID
 }
 
-// NewRecorder returns an empty Recorder.
-func NewRecorder() *Recorder {
+// NewRecorder returns an empty Recorder for a replay of f, which says where to expect the failure. f may be nil.
+func NewRecorder(f *replay.File) *Recorder {
+	lastStep := int64(math.MaxInt64)
+	if f != nil && OfHistory(f.Property) {
+		lastStep = max(StepsMax, f.Step+StepsMax/8)
+	}
 	return &Recorder{
-		index:   causeIndex{stepStart: 1, recentStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
-		conns:   map[connKey]int{},
-		keys:    map[int16]bool{},
-		replied: map[int]bool{},
+		lastStep: lastStep,
+		stamps:   map[int]int{},
+		index:    causeIndex{stepStart: 1, recentStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
+		conns:    map[connKey]int{},
+		keys:     map[int16]bool{},
+		replied:  map[int]bool{},
 	}
 }
 
@@ -68,11 +87,12 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		}
 	}
 	config.Event = func(e *trace.Event) {
-		r.observe(e.Clone())
 		r.now = e.At
+		from := r.history.Stamps()
 		r.history.Observe(e)
-		for len(r.stamps) < r.history.Stamps() {
-			r.stamps = append(r.stamps, r.index.count)
+		if e.Step <= r.lastStep {
+			r.recent = append(r.recent, stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
+			r.forget(2 * StepsMax) // not every time, because that moves the rest
 		}
 		if base.Event != nil {
 			base.Event(e)
@@ -81,8 +101,24 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 	return config
 }
 
-// Timeline completes the timeline with the result of the recorded run, and returns it.
+// forget keeps the events of only the latest StepsMax steps, if there are those of more than limit.
+func (r *Recorder) forget(limit int64) {
+	if last := len(r.recent) - 1; last > 0 && r.recent[last].Step-r.recent[0].Step > limit {
+		first := r.recent[last].Step - StepsMax
+		r.recent = slices.DeleteFunc(r.recent, func(e stamped) bool { return e.Step < first })
+	}
+}
+
+// Timeline returns the timeline of the recorded run, which has the given result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
+	r.forget(StepsMax)
+	for _, e := range r.recent {
+		r.observe(e.Event)
+		for seq := e.from + 1; seq <= e.to; seq++ {
+			r.stamps[seq] = r.index.count
+		}
+	}
+
 	t := &r.timeline
 	violated, _ := property.Find(res.Property)
 	t.Run = Run{
@@ -107,6 +143,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Summary:    res.Summary,
 		Parameters: r.header.Parameters,
 	}
+	if res.Steps > StepsMax && len(r.recent) > 0 {
+		t.Run.Excerpt = &Excerpt{First: r.recent[0].Step, Last: r.recent[len(r.recent)-1].Step}
+	}
 	for i, key := range r.header.Keys {
 		if r.keys[int16(i)] {
 			t.Run.Locks = append(t.Run.Locks, Name{Name: trace.KeyText(int16(i)), Full: key})
@@ -125,10 +164,16 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	return t
 }
 
-// History returns the calls and returns of the recorded run, which must be over.
+// History returns the calls and returns of the recorded run, which must be over. It is complete only if
+// the Config had no EventsFrom.
 func (r *Recorder) History() *model.History {
 	r.history.Stop(r.now)
 	return r.history.History()
+}
+
+// Detail renders an event by itself, without a number or causes.
+func Detail(e *trace.Event) Event {
+	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String()}
 }
 
 // observe appends an event of the trace to the timeline.
@@ -143,11 +188,11 @@ func (r *Recorder) observe(raw trace.Event) {
 		c.stream(e.ToNode).inFlight = uint64(e.Size)
 		return
 	case e.Kind == trace.BytesArrived:
-		r.deliver(&c.requests, e.Size, Ignored)
+		r.deliver(&c.requests, e.Offset+uint64(e.Size), Ignored)
 	case e.Kind == trace.BytesReceived && c.Closed > 0:
-		r.deliver(&c.replies, len(e.Data), Late)
+		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Late)
 	case e.Kind == trace.BytesReceived:
-		r.deliver(&c.replies, len(e.Data), Ignored)
+		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Ignored)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
 		// If both the client and a caller release a token on one connection, the client goes first (rule order).
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
@@ -156,7 +201,8 @@ func (r *Recorder) observe(raw trace.Event) {
 		}
 	}
 
-	v := Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: raw}
+	v := Detail(e)
+	v.raw = raw
 	if e.IsDetail() && !x.startsPartialFrame(e) {
 		if e.Kind == trace.ReplyRead {
 			x.set(partialFrame, e.Client, uint64(e.Conn), 0)
@@ -229,10 +275,13 @@ func (r *Recorder) connection(e *trace.Event) *Connection {
 			Client:      hostName(e.Client),
 			Incarnation: int(e.Incarnation),
 			Number:      trace.NumberText(uint64(e.Conn)),
-			Node:        hostName(e.Node),
 		})
 	}
-	return &t.Connections[r.conns[key]]
+	c := &t.Connections[r.conns[key]]
+	if e.Kind == trace.DialStarted || e.Kind == trace.RequestRead || e.Kind == trace.ReplyWritten {
+		c.Node = hostName(e.Node) // an excerpt may lack the dial
+	}
+	return c
 }
 
 // record notes that event n, of the given kind, happened on c.

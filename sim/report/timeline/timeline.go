@@ -6,7 +6,7 @@
 //
 // Each line is an object with a single field, which names the type of the line:
 //
-//	{"run":{"version":2,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
+//	{"run":{"version":3,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
 //	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
 //	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
 //	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
@@ -17,6 +17,8 @@
 //
 // The lines come in this order, except that events and details are interleaved chronologically. The types of this
 // package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
+//
+// A long run has only an [Excerpt]. With "ticketsim run --trace", all its events follow at the end, as details.
 //
 // Clients, callers, nodes, locks, owners and tokens are strings even where they look like numbers, since a token can
 // exceed 2^53. Events, connections and messages are numbered from 1. Texts abbreviate long names, and the run's legend
@@ -31,7 +33,7 @@ import (
 )
 
 // formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
-const formatVersion = 2
+const formatVersion = 3
 
 // A Timeline is the annotated trace of one run.
 type Timeline struct {
@@ -62,6 +64,7 @@ type Run struct {
 	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
+	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
@@ -71,6 +74,12 @@ type Run struct {
 
 	Summary    summary.Summary   `json:"summary"`    // what the run tested
 	Parameters []trace.Parameter `json:"parameters"` // what the seed drew
+}
+
+// Excerpt is the range of steps that the timeline of a long run has; see [StepsMax].
+type Excerpt struct {
+	First int64 `json:"first_step"`
+	Last  int64 `json:"last_step"`
 }
 
 // Name pairs an abbreviation with the full name.
@@ -87,7 +96,7 @@ type Connection struct {
 	Number      string `json:"number"`                // the 2 in "connection 2"; each incarnation counts anew
 	Node        string `json:"node"`                  // empty if the dialled address is not configured
 
-	// These are event numbers, or 0 if the event did not happen.
+	// These are event numbers, or 0 if the timeline has no such event.
 	Dialled int `json:"dialled"`
 	Opened  int `json:"opened,omitempty"`
 	Closed  int `json:"closed,omitempty"` // the client closed the connection

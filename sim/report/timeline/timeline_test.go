@@ -14,7 +14,7 @@ import (
 
 func record(t *testing.T, run *sim.Runner, c sim.Config, seed uint64) *Timeline {
 	t.Helper()
-	r := NewRecorder()
+	r := NewRecorder(nil)
 	res, err := run.Run(seed, r.Config(c))
 	require.NoError(t, err)
 	s := r.Timeline(&res)
@@ -31,7 +31,11 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
 		for seed := range uint64(20) {
-			s := record(t, run, sim.Config{Spec: sim.Spec{Scenario: scenario.All[i].Name}}, seed)
+			spec := sim.Spec{Scenario: scenario.All[i].Name, Ops: 40}
+			if seed == 0 {
+				spec.Ops = 1000 // for an excerpt
+			}
+			s := record(t, run, sim.Config{Spec: spec}, seed)
 			var events []*Event
 			for k := range s.Events {
 				if e := &s.Events[k]; e.N > 0 {

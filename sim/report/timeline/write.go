@@ -21,6 +21,9 @@ func (t *Timeline) Text() string {
 	}
 
 	var b strings.Builder
+	if x := t.Run.Excerpt; x != nil {
+		fmt.Fprintf(&b, "(the events are numbered from step %d on)\n", x.First)
+	}
 	for _, e := range events {
 		fmt.Fprintf(&b, "%s%3d. %s s: %s\n", e.mark(), e.N, trace.Seconds(trace.Time(e.At)), e.Text)
 	}
