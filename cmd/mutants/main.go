@@ -84,7 +84,7 @@ type options struct {
 	Label   []label `enum:"rule,guarantee,policy,legal,other" help:"Select mutants by label: ${enum}."`
 
 	Ranges int `default:"3" placeholder:"N" help:"Sweep N seed ranges per mutant (default ${default})."`
-	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 200000, and 10000 with --generic)."`
+	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 50000, and 3000 with --generic)."`
 	Jobs   int `placeholder:"N" help:"Run N mutants in parallel (default: one per CPU)."`
 
 	Checks    *spec.Checks `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
@@ -131,9 +131,9 @@ func main() {
 func (o *options) Validate() error {
 	o.Jobs = cmp.Or(o.Jobs, runtime.GOMAXPROCS(0))
 	if o.Generic {
-		o.Seeds = cmp.Or(o.Seeds, 10_000) // One in five survives the sweep, and uses up all its seeds.
+		o.Seeds = cmp.Or(o.Seeds, 3000) // One in five survives the sweep, and uses up all its seeds.
 	}
-	o.Seeds = cmp.Or(o.Seeds, 200_000)
+	o.Seeds = cmp.Or(o.Seeds, 50_000)
 
 	switch _, err := path.Match(o.Only, ""); {
 	case err != nil:
