@@ -305,11 +305,17 @@ func (c *client) givesCause(call *call, conn *conn) bool {
 	return c.mayHavePassed(call.deadline, 0)
 }
 
+// A pastCause is a cause to close a connection that has gone away, or would have been one from some moment on.
+type pastCause struct {
+	conn       trace.ConnID
+	from, gone moment
+}
+
 // noteCause notes that the current event ends what is a cause to close conn from the given moment on.
 func (c *client) noteCause(conn *conn, from moment) {
-	if from != never && (c.mayHavePassed(from, 0) || !c.exemptRecentCause(conn)) {
-		conn.causeFrom = from
-		conn.causeAt = c.now()
+	c.pastCauses = slices.DeleteFunc(c.pastCauses, func(p pastCause) bool { return c.hasReacted(p.gone) })
+	if from != never && (c.hasSlack() || c.mayHavePassed(from, 0)) {
+		c.pastCauses = append(c.pastCauses, pastCause{conn: conn.id, from: from, gone: c.now()})
 	}
 }
 
@@ -334,7 +340,10 @@ func (c *client) noteCauseOfReply(conn *conn, req *request) {
 // exemptRecentCause applies to a connection whose cause has just gone away, as when an overdue reply comes after all.
 // The client may have decided before, or not have stopped its timer yet. It ends with the step, or after one slack.
 func (c *client) exemptRecentCause(conn *conn) bool {
-	return c.exempt("recent-cause", !c.hasReacted(conn.causeAt) && c.mayHavePassed(conn.causeFrom, 0))
+	recent := first(c.pastCauses, func(p *pastCause) bool {
+		return p.conn == conn.id && !c.hasReacted(p.gone) && c.mayHavePassed(p.from, 0)
+	})
+	return c.exempt("recent-cause", recent != nil)
 }
 
 // exemptHandedOver applies to a connection while a client with slack gives up a call without a request. It may have

@@ -41,6 +41,7 @@ type client struct {
 	unwritten   []unwritten `state:"lossy"`
 	orphans     []orphan
 	leftovers   []leftover  `state:"lossy"`
+	pastCauses  []pastCause `state:"lossy"`
 	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
 	route       route
 	closeBy     moment `state:"lossy"` // when Close must be done
@@ -134,12 +135,10 @@ type conn struct {
 
 	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
 
-	dialedAt  moment
-	openedAt  moment `state:"lossy"`
-	writeAt   moment // when its latest write began
-	idleAt    moment `state:"lossy"` // when that ended
-	causeAt   moment `state:"lossy"` // when a cause to close it last went away
-	causeFrom moment `state:"lossy"` // from when that is one
+	dialedAt moment
+	openedAt moment `state:"lossy"`
+	writeAt  moment // when its latest write began
+	idleAt   moment `state:"lossy"` // when that ended
 
 	dial      mark           `state:"report"`
 	write     mark           `state:"lossy"` // the start of its latest write
@@ -496,6 +495,7 @@ func (c *client) copyFrom(src *client) {
 	c.strays = append(old.strays[:0], src.strays...)
 	c.unwritten = append(old.unwritten[:0], src.unwritten...)
 	c.orphans = append(old.orphans[:0], src.orphans...)
+	c.pastCauses = append(old.pastCauses[:0], src.pastCauses...)
 	c.leftovers = append(old.leftovers[:0], src.leftovers...)
 	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
 	c.route.backoffs = append(old.route.backoffs[:0], src.route.backoffs...)
