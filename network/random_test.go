@@ -29,7 +29,7 @@ func TestContract(t *testing.T) {
 		r.drain()
 	}
 	for name, v := range counts.Take() {
-		if strings.HasPrefix(name, "net.") {
+		if strings.HasPrefix(name, "net.") && name != fault.Overflow.String() { // that is only an Incident
 			require.NotZero(t, v, "%v never happened", name)
 		}
 	}
