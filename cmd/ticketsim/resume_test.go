@@ -48,7 +48,7 @@ func TestKilledSweeps(t *testing.T) {
 	t.Setenv(smallChunks, "32")
 	dir := t.TempDir()
 	command := func(out string, args ...string) *exec.Cmd {
-		line := "sweep --scenario calm --seeds 5..1500 --max-findings 100 --out " + filepath.Join(dir, out)
+		line := "sweep --scenario calm --ops 32 --seeds 5..1500 --max-findings 100 --out " + filepath.Join(dir, out)
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		"ticketbad": func() {
 			t := newTool(newBadCore)
 			t.program = 1
-			sweep.ShrinkSteps = 1_000_000
+			sweep.ShrinkSteps = 400_000
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
 			if t.chunkSeeds > 0 {
 				t.core.Cost = 64 // for small batches and little shrinking

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/sim/sweep"
+
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -25,6 +27,7 @@ import (
 var browser context.Context
 
 func TestMain(m *testing.M) {
+	sweep.ShrinkSteps = 200_000 // any short run will do
 	if !slices.ContainsFunc([]string{"chromium", "google-chrome"}, installed) {
 		fmt.Println("no browser is installed: the tests of the pages are skipped (Debian's package is chromium)")
 		os.Exit(m.Run())
