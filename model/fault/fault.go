@@ -47,10 +47,15 @@ const (
 	CloseOnAccept
 	IgnoreInput
 	SilentNode
+	MuteNode // this node and the next three pass the leader check
+	RefusingNode
+	MisleadingNode
+	HangingUpNode
 	LateChallenge
 	NoChallenge
 	BadChallenge
 	Overloaded
+	HangUp
 	DropReply
 	Reorder
 	HoldReply
@@ -129,10 +134,15 @@ var table = [Num]struct {
 	CloseOnAccept:    {"server.close-on-accept", in(LostConnections), "a node closes a new connection at once"},
 	IgnoreInput:      {"server.ignore-input", nil, "a node reads nothing on a new connection"},
 	SilentNode:       {"server.silent", nil, "a node never answers"},
+	MuteNode:         {"server.mute", nil, "a node passes the leader check, but never answers a request"},
+	RefusingNode:     {"server.refusing", nil, "a node passes the leader check, but refuses every request"},
+	MisleadingNode:   {"server.misleading", nil, "a node passes the leader check, but misdirects every request"},
+	HangingUpNode:    {"server.hanging-up", nil, "a node passes the leader check, but hangs up at every request"},
 	LateChallenge:    {"server.late-challenge", nil, "a node delays its challenge"},
 	NoChallenge:      {"server.no-challenge", nil, "a node never sends its challenge"},
 	BadChallenge:     {"server.bad-challenge", nil, "a node sends a malformed challenge"},
 	Overloaded:       {"server.overloaded", nil, "a node with too many requests closes the connection"},
+	HangUp:           {"server.hang-up", nil, "a node closes the connection instead of taking a request"},
 	DropReply:        {"server.drop-reply", in(Drops), "a node closes the connection and does not reply"},
 	Reorder:          {"server.reorder", in(Reordering), "the leader commits a later request before its oldest"},
 	HoldReply:        {"server.hold-reply", in(Reordering), "a node holds back its reply to a committed request"},

@@ -46,6 +46,7 @@ type Decision uint8
 const (
 	RefuseSecret   Decision = iota // reject a valid digest
 	ExpireSecret                   // fail a request because the session's secret has expired (a-auth)
+	HangUp                         // close a session instead of taking a request, other than a leader check
 	HideLeader                     // as a follower, reply not_active instead of redirecting
 	NoticeFirst                    // send L before the M of a redirect
 	KeepSession                    // keep a session open when its node steps down (wire 0.3)

@@ -16,8 +16,36 @@ type Node struct {
 	Up          bool
 	Leads       bool
 	KnownLeader int16 // the node that it believes to be the leader, or -1
+	Defect      Defect
 	Clock       clock.Local
 	Proposals   []Proposal
+}
+
+// A Defect is the way in which a node fails every request, although it accepts clients and answers leader checks from
+// memory (which violates a-check). Such a node must not lead.
+type Defect uint8
+
+// The defects.
+const (
+	NoDefect   Defect = iota
+	Mute              // it does not reply
+	Refusing          // it replies not_active
+	Misleading        // it redirects to its KnownLeader
+	HangingUp         // it closes the connection
+)
+
+// mishandle treats the request m on session c as the Defect of its node says.
+func (s *Server) mishandle(c int32, m *wire.Message) {
+	switch defect := s.Nodes[s.Sessions[c].Node].Defect; {
+	case m.IsLeaderCheck():
+		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token, ID: m.ID})
+	case defect == Refusing:
+		s.reject(c, m.ID, wire.CodeNotActive)
+	case defect == Misleading:
+		s.redirect(c, m.ID)
+	case defect == HangingUp:
+		s.Close(c)
+	}
 }
 
 // A Proposal is a request that a node has accepted but not yet committed.

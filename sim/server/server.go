@@ -38,7 +38,7 @@ type Options struct {
 // of the nodes has agreed on, and only the leader changes it.
 //
 // The exported fields are read-only, with these exceptions: to inject faults, a host may change Token and a node's
-// Up, KnownLeader, Leads and Clock.
+// Up, KnownLeader, Leads, Defect and Clock.
 type Server struct {
 	Host     Host   `state:"own"` // must be set before Reset; CopyFrom does not copy it
 	Leader   int16  // the node that can commit, or -1

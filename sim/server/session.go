@@ -146,6 +146,10 @@ func (s *Server) handle(c int32, m *wire.Message) {
 		s.authenticate(c, m.Text)
 	case s.Host.Decide(ExpireSecret):
 		s.sendError(c, wire.CodeAuthFailed)
+	case !m.IsLeaderCheck() && s.Host.Decide(HangUp):
+		s.Close(c)
+	case s.Nodes[s.Sessions[c].Node].Defect != NoDefect:
+		s.mishandle(c, m)
 	case !s.Nodes[s.Sessions[c].Node].Leads:
 		s.redirect(c, m.ID)
 	case m.IsLeaderCheck():

@@ -102,7 +102,7 @@ func (e *encoder) lock(l *Lock) {
 func (e *encoder) node(n *Node) {
 	e.Bool(n.Up, n.Leads)
 	e.Dst = n.Clock.AppendState(e.now, e.Dst)
-	e.Uint(uint64(n.KnownLeader+1), uint64(len(n.Proposals)))
+	e.Uint(uint64(n.KnownLeader+1), uint64(n.Defect), uint64(len(n.Proposals)))
 	for i := range n.Proposals {
 		p := &n.Proposals[i]
 		e.Bool(p.Refuse)

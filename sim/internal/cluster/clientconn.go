@@ -120,7 +120,8 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 		return
 	}
 	dial := (*network.Net).Dial
-	if cs.servers.silence[node] == silentOnDial {
+	broken := cs.servers.broken[node]
+	if broken == frozenOnDial {
 		dial = (*network.Net).DialLost
 	}
 	conn, ok := dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
@@ -136,8 +137,8 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.servers.server.Begin(int32(conn), node)
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
 	k.conn = conn
-	if cs.servers.silence[node] != notSilent {
-		cs.servers.inject(int32(conn), fault.SilentNode)
+	if broken != notBroken {
+		cs.servers.inject(int32(conn), breakages[broken].fault)
 	}
 }
 

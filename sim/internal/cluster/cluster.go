@@ -106,7 +106,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	}
 
 	c.servers.becomeLeader(int16(c.servers.choose("server.elect", p.Nodes)))
-	c.servers.silenceNodes()
+	c.servers.breakFollowers()
 	c.nemesis.start()
 	c.workload.start()
 	for i := range p.Clients {

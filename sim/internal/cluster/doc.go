@@ -29,7 +29,8 @@
 //   - Names: most are short, some have the maximum length. In some runs keys and addresses differ
 //     in a single byte, and each node has many addresses.
 //   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
-//     challenge can be late, malformed or missing, a client can have the wrong secret, and a node can be silent.
+//     challenge can be late, malformed or missing, and a client can have the wrong secret.
+//   - Broken nodes: a minority may freeze for good, or pass the leader check and then fail every request.
 //   - Faults: each is disabled, rare or frequent in a given run (swarm testing).
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.

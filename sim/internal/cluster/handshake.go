@@ -9,25 +9,6 @@ import (
 	"ticketing/model/trace"
 )
 
-// A silence is the way in which a node never answers; see ServerParams.SilentNodes.
-type silence uint8
-
-const (
-	notSilent silence = iota
-	silentOnDial
-	silentOnAccept
-	silentAfterChallenge
-)
-
-// silenceNodes draws the silent nodes from the followers.
-func (s *servers) silenceNodes() {
-	answering := func(n int) bool { return int16(n) != s.server.Leader && s.silence[n] == notSilent }
-	for range s.p.Server.SilentNodes {
-		n := s.chooseWhere("server.silent-node", s.p.Nodes, answering)
-		s.silence[n] = silentOnDial + silence(s.choose("server.silence", 3))
-	}
-}
-
 // inject emits a fault that affects connection c.
 func (s *servers) inject(c int32, f fault.Fault) {
 	s.beginOn(trace.FaultInjected, c).Fault = f
@@ -47,15 +28,15 @@ func (s *servers) faultOn(c int32, f fault.Fault, prob uint16) bool {
 func (s *servers) accepted(c int32) {
 	p := &s.p.Server
 	node := s.server.Sessions[c].Node
-	silent := s.silence[node]
+	broken := s.broken[node]
 	s.server.Open(c)
 	s.written[c] = 0
-	s.deaf[c] = silent != notSilent
+	s.deaf[c] = broken.frozen()
 
 	switch {
-	case silent == silentAfterChallenge && !s.paused.node(node):
+	case broken == frozenAfterChallenge && !s.paused.node(node):
 		s.server.Challenge(c, s.nonce(c))
-	case silent != notSilent, s.faultOn(c, fault.NoChallenge, p.NoChallengeProb):
+	case broken.frozen(), s.faultOn(c, fault.NoChallenge, p.NoChallengeProb):
 	case s.paused.node(node): // the kernel accepts, and the challenge waits for the process
 		s.arm(s.slot[lateChallenge]+int(c), Window{})
 	case s.faultOn(c, fault.CloseOnAccept, p.CloseOnAcceptProb):

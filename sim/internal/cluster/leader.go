@@ -29,7 +29,7 @@ func (s *servers) elect() {
 }
 
 func (s *servers) running(n int) bool {
-	return s.server.Nodes[n].Up && !s.paused.node(int16(n)) && s.silence[n] == notSilent
+	return s.server.Nodes[n].Up && !s.paused.node(int16(n)) && s.broken[n] == notBroken
 }
 
 // becomeLeader makes n the leader. Followers usually learn of it at once; a deposed leader finds out when it tries to
@@ -45,7 +45,7 @@ func (s *servers) becomeLeader(n int16) {
 
 	for i := range s.server.Nodes {
 		d := &s.server.Nodes[i]
-		if int16(i) == n || d.Leads || s.paused.node(int16(i)) ||
+		if int16(i) == n || d.Leads || s.paused.node(int16(i)) || s.broken[i] != notBroken ||
 			s.strikes("server.stale-leader", s.p.Server.StaleProb) {
 			continue
 		}
@@ -57,7 +57,7 @@ func (s *servers) becomeLeader(n int16) {
 }
 
 func (s *servers) sendNotices(n, leader int16) {
-	if !s.paused.node(n) {
+	if !s.paused.node(n) && !s.broken[n].frozen() {
 		s.server.SendNotices(n, leader)
 	}
 }
@@ -94,7 +94,7 @@ func (s *servers) restart(n int16) {
 	s.net.SetListening(network.Host(n), true)
 }
 
-// heal ensures that there is a leader and that every node knows it.
+// heal ensures that there is a leader and that every working node knows it.
 func (s *servers) heal() {
 	if s.server.Leader < 0 {
 		s.queue.Clear(s.slot[election])
@@ -105,6 +105,8 @@ func (s *servers) heal() {
 		if d := &s.server.Nodes[i]; d.Leads && int16(i) != s.server.Leader {
 			s.server.StepDown(int16(i))
 		}
-		s.server.Nodes[i].KnownLeader = s.server.Leader
+		if s.broken[i] == notBroken {
+			s.server.Nodes[i].KnownLeader = s.server.Leader
+		}
 	}
 }

@@ -36,7 +36,9 @@ func (n *nemesis) reset() {
 
 // start begins a run with a burst or with a healthy period, which leaves most of a short run to the faults.
 func (n *nemesis) start() {
-	if n.p.IsScope() {
+	if n.p.IsScope() { // it is one burst without an end
+		n.begin(trace.FaultsBegan)
+		n.emit()
 		n.left = n.p.Nemesis.Budget
 		n.armNext()
 		return
@@ -104,6 +106,7 @@ func (n *nemesis) act() {
 		inject func(*nemesis)
 	}{
 		{choice.Server, "nemesis.step-down", p.StepDownProb, (*nemesis).stepDown},
+		{choice.Server, "nemesis.break-leader", p.BreakLeaderProb, (*nemesis).breakLeader},
 		{choice.Server, "nemesis.crash", p.CrashProb, (*nemesis).crash},
 		{choice.Server, "nemesis.reset", p.ResetProb, (*nemesis).resetConn},
 		{choice.Server, "nemesis.partition", p.PartitionProb, (*nemesis).togglePartition},
@@ -139,6 +142,8 @@ func (n *nemesis) stepDown() {
 		n.servers.server.StepDown(old)
 	}
 }
+
+func (n *nemesis) breakLeader() { n.servers.breakLeader() }
 
 func (n *nemesis) crash() {
 	if n.down >= 0 {

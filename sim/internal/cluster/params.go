@@ -101,6 +101,7 @@ type ServerParams struct {
 	InDoubtProb       uint16 // a node answers a committed request with I; only for wire 0.4
 	RefuseSecretProb  uint16 // a valid digest gets auth_failed
 	ExpireSecretProb  uint16 // a request after the digest gets auth_failed
+	HangUpProb        uint16 // a node closes the connection at a request, other than a leader check
 	CloseOnAcceptProb uint16 // a node closes a connection right after accepting it
 	IgnoreInputProb   uint16 // a node ignores all input on a connection
 	HideLeaderProb    uint16 // a follower replies not_active instead of naming the leader
@@ -115,9 +116,7 @@ type ServerParams struct {
 	OddNonceProb      uint16 // a challenge has an unusual but valid nonce
 	ChallengeDelay    Window
 
-	// SilentNodes is the number of followers that never answer, even between bursts, and are never elected. Each
-	// ignores dials, or sends no challenge, or sends nothing after it. They must be a minority.
-	SilentNodes int
+	BrokenNodes int // number of followers that are broken for good; they must be a minority
 
 	Byzantine       ByzantineParams
 	AssumptionFault AssumptionFault
@@ -148,6 +147,7 @@ type NemesisParams struct {
 	Pause   Window // duration of a pause
 
 	StepDownProb      uint16 // the leader is deposed
+	BreakLeaderProb   uint16 // the leader breaks for good, unless that would leave no majority
 	CrashProb         uint16 // a node crashes
 	ResetProb         uint16 // a connection is reset
 	PartitionProb     uint16 // a one-way partition starts or ends

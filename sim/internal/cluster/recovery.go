@@ -37,7 +37,7 @@ func (p *Params) recoveryPause() clock.Time {
 func (p *Params) Overrun() clock.Time {
 	const undeclared = 20 * clock.Second
 	t := &p.Traits
-	return max(cmp.Or(t.QueueTimeout, undeclared)+2*clock.Second+t.ReplyTimeout, t.CloseTimeout) + t.Slack
+	return max(cmp.Or(t.QueueTimeout, undeclared)+2*clock.Second+t.ReplyTimeout+t.ReplyStall, t.CloseTimeout) + t.Slack
 }
 
 // sharedKeys returns the number of keys that ordinary acquires use.

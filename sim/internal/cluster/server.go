@@ -22,7 +22,7 @@ type servers struct {
 	deaf      []bool       // per connection, whether the node ignores its input
 	written   []uint64     // per connection, the number of bytes that the node has written
 	held      []heldFrame
-	silence   [trace.MaxNodes]silence
+	broken    [trace.MaxNodes]breakage
 	scratch   []byte `state:"scratch"`
 }
 
@@ -47,7 +47,7 @@ func (s *servers) reset() {
 
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
-	clear(s.silence[:])
+	clear(s.broken[:])
 	s.held = s.held[:0]
 	s.written = state.Resize(s.written, p.Net.Conns)
 }
@@ -162,6 +162,8 @@ func (s *servers) Decide(d server.Decision) bool {
 		return s.fault(fault.RefuseSecret, p.RefuseSecretProb)
 	case server.ExpireSecret:
 		return s.fault(fault.ExpireSecret, p.ExpireSecretProb)
+	case server.HangUp:
+		return s.fault(fault.HangUp, p.HangUpProb)
 	case server.HideLeader:
 		return s.fault(fault.HideLeader, p.HideLeaderProb)
 	case server.NoticeFirst:

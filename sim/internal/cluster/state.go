@@ -34,7 +34,7 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 
 	c.net.CopyFrom(&src.net)
 	c.servers.server.CopyFrom(&src.servers.server)
-	c.servers.silence = src.servers.silence
+	c.servers.broken = src.servers.broken
 	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
 	c.servers.written = append(c.servers.written[:0], src.servers.written...)
 	c.servers.held = append(c.servers.held[:0], src.servers.held...)
@@ -107,10 +107,8 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 		open := c.servers.server.Sessions[i].Open
 		e.Bool(open && deaf, open && c.servers.written[i] > 0)
 	}
-	if c.env.p.Server.SilentNodes > 0 {
-		for _, s := range c.servers.silence {
-			e.Uint(uint64(s))
-		}
+	for _, b := range c.servers.broken[:c.env.p.Nodes] {
+		e.Uint(uint64(b))
 	}
 
 	c.nemesis.encode(&e)

@@ -67,13 +67,13 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 	}
 }
 
-func TestSilentNodesSendAtMostAChallenge(t *testing.T) {
+func TestBrokenNodesSendAtMostAChallenge(t *testing.T) {
 	found := 0
 	for seed := range uint64(50) {
 		silent := map[int16]bool{}
 		playCalm(t, seed, func(p *cluster.Params) {
 			p.Nodes = 5
-			p.Server.SilentNodes = 2
+			p.Server.BrokenNodes = 2
 		}, func(e *trace.Event) {
 			if e.Fault == fault.SilentNode {
 				silent[e.Node] = true

@@ -26,7 +26,7 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 	return f.seeds
 }
 
-// common is the floor of every probe that is not in rare. Each was hit in at least 100 of 30,000 runs.
+// common is the floor of every probe that is not in rare. Each was hit in at least 80 of 30,000 runs.
 var common = floor{spec.Mix, 10_000}
 
 // rare has the floors of the probes that the default mix seldom hits. Within its floor, each is hit in at least 30 runs
@@ -40,7 +40,4 @@ var rare = map[string]floor{
 	"moved/self":           {"byzantine", 10_000},
 	"overlap.shared-token": {"byzantine", 10_000},
 	"server.overloaded":    {"capacity", 10_000},
-	"shut-down/grace":      {"half-open", 10_000},
-	"shut-down/lane-write": {"half-open", 10_000},
-	"shut-down/unread":     {"half-open", 10_000},
 }

@@ -53,6 +53,7 @@ func longDurations(p *builder) {
 	o.Backoff = oneOf(p, "scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
 		equalBackoffs(hour, hour))
 	o.Grace = oneOf(p, "scenario.slow-grace", o.Grace, hour)
+	o.ReplyStall = oneOf(p, "scenario.slow-stall", o.ReplyStall, hour)
 	o.DialTimeout = oneOf(p, "scenario.slow-dial", o.DialTimeout, hour)
 	o.WriteStall = oneOf(p, "scenario.slow-write", o.WriteStall, hour)
 	o.ConnectTimeout = oneOf(p, "scenario.slow-connect", o.ConnectTimeout, hour)

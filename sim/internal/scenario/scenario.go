@@ -15,7 +15,6 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
-	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -34,7 +33,7 @@ type Scenario struct {
 
 // All lists the scenarios for random simulation.
 var All = [...]Scenario{
-	{Name: "swarm", share: 23, draw: swarm,
+	{Name: "swarm", share: 21, draw: swarm,
 		About: "Every network, server and workload fault, each enabled at random."},
 	{Name: "calm", share: 1, draw: calm,
 		About: "No faults: contention, queues and lease expiry."},
@@ -52,6 +51,8 @@ var All = [...]Scenario{
 		About: "Clocks that drift and jump; clients and leaders that pause for longer than a lease."},
 	{Name: "half-open", share: 4, draw: halfOpen,
 		About: "Peers that go silent: stalls, black holes, zero windows."},
+	{Name: "broken-nodes", share: 2, draw: brokenNodes,
+		About: "Leaders that freeze, fall mute, refuse or hang up for good, while another node takes over."},
 	{Name: "byzantine", share: 4, draw: byzantine,
 		About: "A server that sends forged replies and malformed frames."},
 
@@ -114,12 +115,17 @@ func (s *Scenario) DrawWith(src choice.Source, a *adapter.Adapter, given spec.Sp
 		p.Core.DialTimeout = max(p.Core.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
 	}
 
+	// Each heartbeat takes several steps, so a wait has only a few.
+	if p.Core.Heartbeat != 0 {
+		p.Core.Heartbeat = max(p.Core.Heartbeat, min(time.Duration(p.Workload.WaitsMax)*ms/16, time.Hour))
+	}
+
 	// A wrong secret outlasts the bursts. With long waits or short back-offs, it would cause thousands of dials.
 	p.WrongSecret = p.WrongSecret && p.QuiescentIn == usualQuiescentIn
 	if p.WrongSecret {
 		p.Core.Backoff.Auth = demux.Backoff{}
 	}
-	p.Server.SilentNodes = min(p.Server.SilentNodes, (p.Nodes-1)/2)
+	p.Server.BrokenNodes = min(p.Server.BrokenNodes, (p.Nodes-1)/2)
 
 	p.Scenario = s.Name
 	fit(p, a)
@@ -147,7 +153,7 @@ func firstCall(p *builder) {
 	p.Callers = 1
 	p.Ops = 1
 	p.Nodes = oneOf(p, "scenario.first-call-nodes", 3, 5, 5, 2)
-	p.Server.SilentNodes = oneOf(p, "scenario.silent-nodes", 0, 1, 2)
+	p.Server.BrokenNodes = oneOf(p, "scenario.silent-nodes", 0, 1, 2)
 	p.Net.Conns = 8
 }
 
@@ -248,14 +254,33 @@ func halfOpen(p *builder) {
 	p.Nemesis.NoticeProb = choice.ProbOne / 2
 	// Send orphan grants, so that the release lane also faces a silent peer.
 	p.Server.Byzantine.AfterDigestProb = oneOf[uint16](p, "scenario.half-open-after-digest", 0, 0, choice.ProbOne/2)
-	if p.rarely("scenario.close-with-orphans", 4) {
-		// The probes of the rule shut-down need Close to find late grants in the lane, behind a slow write.
-		p.Callers, p.keys = 8, 16
-		p.Net.Faults = network.Faults{fault.StallWrote: choice.ProbOne / 4}
-		p.Workload.DeadlineProb, p.Workload.Deadline = choice.ProbOne/2, p.Net.DelayMax
-		p.Workload.Think = window(0, 4*p.Net.DelayMax)
-		p.Workload.Retry = p.Workload.Think
-		p.Workload.CloseProb = choice.ProbOne / 16
+}
+
+func brokenNodes(p *builder) {
+	base(p)
+	limits(p)
+	workloadFaults(p)
+	p.Nodes = oneOf(p, "scenario.broken-of", 3, 5)
+	p.Server.BrokenNodes = oneOf(p, "scenario.broken-followers", 0, 0, 1)
+	p.Nemesis.Budget = 4
+	p.Nemesis.BreakLeaderProb = choice.ProbOne / 2
+
+	w := &p.Workload
+	switch p.choose("scenario.outage", 4) {
+	case 1, 2:
+		// Only a wait that outlasts all timeouts shows whether the client notices a frozen node. In half of these runs,
+		// that happens after the first heartbeats.
+		w.WaitsMax = 300_000
+		p.QuiescentIn = time.Hour
+		if p.rarely("scenario.long-hold", 2) {
+			w.LeaseMax, w.Hold = 200_000, window(0, 100*time.Second)
+			p.Nemesis.Burst, p.Nemesis.Every = window(time.Minute, 2*time.Minute), window(ms, time.Minute)
+		}
+	case 3:
+		// Only a hundred failed requests in a row show whether the back-off grows.
+		p.Server.HangUpProb = choice.ProbOne
+		p.Nemesis.Burst = window(12*time.Second, 12*time.Second)
+		p.Ops, w.Retry = max(p.Ops, 256), window(0, 16*ms)
 	}
 }
 

@@ -25,6 +25,7 @@ func defaults(p *builder) {
 		MaxAcquires: 1024, MaxReleases: 1024, MaxLane: 64, MaxHeld: 4096, MaxClosing: 4, MaxWrite: 1 << 16,
 		Grace: 500 * ms, ConnectTimeout: 3 * time.Second, DialTimeout: 2 * time.Second, WriteStall: 2 * time.Second,
 		CloseGrace: time.Second, LaneTimeout: 3 * time.Second, DialSpacing: 5 * ms,
+		ReplyStall: time.Second, Heartbeat: 10 * time.Second,
 	}
 	p.Workload = cluster.WorkloadParams{LeaseMin: 64, JoinsMax: 1, Deadline: 1}
 	p.Server = cluster.ServerParams{
@@ -132,6 +133,8 @@ func limits(p *builder) {
 	vary(p, "scenario.queue", &p.Server.QueueMax, 1, 64)
 
 	vary(p, "scenario.grace", &o.Grace, 125*ms, 2*time.Second)
+	vary(p, "scenario.reply-stall", &o.ReplyStall, 125*ms, 4*time.Second)
+	vary(p, "scenario.heartbeat", &o.Heartbeat, 250*ms, 8*time.Second)
 	vary(p, "scenario.connect-timeout", &o.ConnectTimeout, 250*ms, 8*time.Second)
 	vary(p, "scenario.dial-timeout", &o.DialTimeout, 125*ms, 2*time.Second)
 	vary(p, "scenario.write-stall", &o.WriteStall, 250*ms, 4*time.Second)
@@ -225,8 +228,8 @@ func handshakeFaults(p *builder) {
 	s.OddNonceProb = p.probability("scenario.odd-nonce", 4)
 	s.GreetingProb = p.probability("scenario.greeting", 2)
 	p.WrongSecret = !p.long && p.rarely("scenario.wrong-secret", 50)
-	if p.rarely("scenario.silent-node", 25) {
-		s.SilentNodes = 1
+	if p.rarely("scenario.broken-node", 25) {
+		s.BrokenNodes = 1
 	}
 }
 
@@ -234,6 +237,7 @@ func nemesisFaults(p *builder) {
 	n := &p.Nemesis
 	n.Budget = logUniform(p, "scenario.turns", 2, 24)
 	n.StepDownProb = oneOf[uint16](p, "scenario.step-down", 0, choice.ProbOne/16, choice.ProbOne/2)
+	n.BreakLeaderProb = p.probability("scenario.break-leader", 16)
 	n.CrashProb = p.probability("scenario.crash", 2)
 	n.ResetProb = p.probability("scenario.reset", 1)
 	n.PartitionProb = p.probability("scenario.partition", 2)

@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"slices"
+
+	"ticketing/model/fault"
+	"ticketing/model/trace"
+	"ticketing/sim/server"
+)
+
+// A minority of the nodes may break for good. Such a node keeps its sockets open, is never elected, and stays broken
+// between bursts, so a client has to find its way around it (the liveness mode of TigerBeetle's simulator).
+
+// A breakage is the way in which a node is broken.
+type breakage uint8
+
+const (
+	notBroken breakage = iota
+
+	// A frozen node sends nothing on the connections that it has. These say how far a new one gets.
+	frozenOnDial
+	frozenOnAccept
+	frozenAfterChallenge
+
+	mute
+	refusing
+	misleading
+	hangingUp
+)
+
+var breakages = [...]struct {
+	fault  fault.Fault
+	defect server.Defect
+}{
+	frozenOnDial:         {fault: fault.SilentNode},
+	frozenOnAccept:       {fault: fault.SilentNode},
+	frozenAfterChallenge: {fault: fault.SilentNode},
+	mute:                 {fault.MuteNode, server.Mute},
+	refusing:             {fault.RefusingNode, server.Refusing},
+	misleading:           {fault.MisleadingNode, server.Misleading},
+	hangingUp:            {fault.HangingUpNode, server.HangingUp},
+}
+
+func (b breakage) frozen() bool { return b != notBroken && b < mute }
+
+// breakFollowers breaks the nodes that are so from the start.
+func (s *servers) breakFollowers() {
+	follows := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
+	for range s.p.Server.BrokenNodes {
+		s.breakNode(int16(s.chooseWhere("server.broken-node", s.p.Nodes, follows)))
+	}
+}
+
+// breakLeader breaks the leader, provided that a majority remains to elect another.
+func (s *servers) breakLeader() {
+	working := 0
+	for _, b := range s.broken[:s.p.Nodes] {
+		if b == notBroken {
+			working++
+		}
+	}
+	n := s.server.Leader
+	if n < 0 || 2*(working-1) <= s.p.Nodes {
+		return
+	}
+
+	s.breakNode(n)
+	s.begin(trace.FaultInjected, n).Fault = breakages[s.broken[n]].fault
+	s.emit()
+	s.clearLeader()
+}
+
+func (s *servers) breakNode(n int16) {
+	b := s.drawBreakage()
+	s.broken[n] = b
+
+	node := &s.server.Nodes[n]
+	node.Defect = breakages[b].defect
+	node.Leads = false
+	node.Proposals = node.Proposals[:0]
+	s.armNode(n)
+	s.mislead(n)
+
+	for c := range s.server.Sessions {
+		if b.frozen() && s.server.Sessions[c].Node == n {
+			s.deaf[c] = true
+			s.dropHeld(int32(c))
+		}
+	}
+}
+
+// drawBreakage draws how the next node breaks. Half of the time it follows an earlier one, as if for a common cause.
+func (s *servers) drawBreakage() breakage {
+	if earlier := slices.Max(s.broken[:]); earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
+		return earlier
+	}
+	last := hangingUp
+	if s.p.FirstCall { // a node that passes the leader check would cost that call
+		last = frozenAfterChallenge
+	}
+	return 1 + breakage(s.choose("server.breakage", int(last)))
+}
+
+// mislead decides whom the misleading nodes name, now that node n has broken. Two of them name each other.
+func (s *servers) mislead(n int16) {
+	if s.broken[n] == misleading {
+		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))
+	}
+	for other, b := range s.broken {
+		if b == misleading && int16(other) != n {
+			s.server.Nodes[other].KnownLeader = n
+			s.server.Nodes[n].KnownLeader = int16(other)
+		}
+	}
+}
