@@ -55,8 +55,14 @@ func (c *client) mayFail(outcome trace.Outcome, call *call) bool {
 
 // mayGiveUp reports whether call has a cause to end that does not depend on its connection.
 func (c *client) mayGiveUp(call *call) bool {
-	return call.cancelled || c.closing || c.mayHavePassed(call.deadline, 0) || c.mayHaveQueuedOut(call) ||
+	return call.cancelled || c.isEndedByClose(call) || c.mayHavePassed(call.deadline, 0) || c.mayHaveQueuedOut(call) ||
 		c.mayHavePassed(call.replyDue, atLeast(c.traits.ReplyTimeout)) || c.exemptTimedFromCall(call)
+}
+
+// isEndedByClose reports whether Close may end call. A client that drains goes on with the releases that it has taken.
+func (c *client) isEndedByClose(call *call) bool {
+	taken := call.release && call.start.running+c.traits.Slack < c.closedAt.running
+	return c.closing && !(taken && c.isDraining())
 }
 
 // mayHaveQueuedOut reports whether the time for which call waits for a connection, or is tried again, may be over.
@@ -185,6 +191,10 @@ func (c *client) checkClose(conn *conn) {
 	if !c.mustRead(conn) || c.hasCause(conn) {
 		return
 	}
+	if c.closing {
+		c.checkDrained()
+		return
+	}
 	in := &c.input
 	carries := first(c.requests, func(req *request) bool { return req.conn == conn.id }) != nil
 	onlyNotice := in.rule == rule.Notice && !in.settled
@@ -283,7 +293,7 @@ func (c *client) stalledTimeout(conn *conn) (trace.Time, bool) {
 		return c.traits.WriteTimeout, true
 	}
 	overdue := first(c.requests, func(req *request) bool {
-		return req.conn == conn.id && c.mayHavePassed(c.replyExpiry(conn, req), 0)
+		return req.conn == conn.id && (c.mayHavePassed(c.replyExpiry(conn, req), 0) || c.exemptForgedCheck(req))
 	})
 	return c.traits.ReplyTimeout, overdue != nil
 }
@@ -324,6 +334,7 @@ func (c *client) noteCauseOf(call *call) {
 	for i := range c.conns {
 		if conn := &c.conns[i]; c.givesCause(call, conn) {
 			c.noteCause(conn, c.now())
+			conn.callerLeft = conn.callerLeft || c.leaves(call, conn)
 		}
 	}
 }

@@ -20,6 +20,7 @@ type run struct {
 	traits   *trace.Traits `state:"own"`     // those in config
 	event    *trace.Event  `state:"scratch"` // the event being observed
 	server   serverMonitor
+	health   health           `state:"lossy"`
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
 	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt"`
 
@@ -81,7 +82,12 @@ func (c *Checker) Observe(e *trace.Event) {
 }
 
 func (c *Checker) observeEnvironment(e *trace.Event) {
+	c.run.health.observe(e)
 	switch e.Kind {
+	case trace.FaultsBegan:
+		for i := range c.run.config.Clients {
+			c.clients[i].search = search{}
+		}
 	case trace.LockGranted:
 		if e.Owner.Client == trace.None {
 			break

@@ -200,9 +200,12 @@ func (c *client) exemptUnreadFrame(cutShort bool, conn *conn, from trace.ConnID,
 // then has no reason to hold requests back (see prompt and orphan).
 
 func (c *client) noteWorking(conn *conn, req *request) {
-	conn.proven = conn.proven || !conn.sawFatalFrame()
+	if !req.isLeaderCheck() {
+		conn.proven = conn.proven || !conn.sawFatalFrame()
+		c.resetPace(conn)
+	}
 	r := &c.route
-	if r.working != conn.id && c.mustRead(conn) && !c.exemptOldRequest(req) {
+	if (r.working != conn.id || req.isLeaderCheck()) && c.mustRead(conn) && !c.exemptOldRequest(req) {
 		r.working = conn.id
 		r.workingAt = c.now()
 	}
@@ -326,6 +329,13 @@ func (c *client) checkPace(conn *conn) {
 // exemptClockBehind applies to a dial while the client's clock is catching up after it was set back. The trace does not
 // tell whether time passes for the client meanwhile.
 func (c *client) exemptClockBehind() bool { return c.exempt("clock-behind", c.reading < c.highest) }
+
+// notePace applies when conn goes down. To have been admitted counts as service, unless the node then failed a request.
+func (c *client) notePace(conn *conn) {
+	if conn.admitted && !conn.used || c.exemptCallerLeft(conn) {
+		c.resetPace(conn)
+	}
+}
 
 func (c *client) resetPace(conn *conn) { *c.pacer(conn) = 0 }
 

@@ -7,7 +7,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// returns: Every call returns once: by its deadline, and by the client's own limit while it has no request under way.
+// returns: Every call returns once: by its deadline, and by the client's own limits for a connection and for a reply.
 
 // checkReturnsOnce reports whether the call that returns is open.
 func (c *client) checkReturnsOnce(call *call) bool {
@@ -39,6 +39,8 @@ func (c *client) checkReturns() {
 			c.failLate(call, "its caller's deadline", call.called.deadline)
 		case call.stage == queued && c.hasPassed(call.start, c.traits.QueueTimeout):
 			c.checkQueueLimit(call)
+		case call.stage == awaiting && !call.release && c.traits.ReplyStall > 0:
+			c.checkReplyLimit(call)
 		}
 	}
 }
@@ -54,8 +56,16 @@ func (c *client) checkQueueLimit(call *call) {
 	}
 }
 
+// checkReplyLimit applies to an acquire of a client that keeps its connection when the reply is overdue.
+func (c *client) checkReplyLimit(call *call) {
+	limit := c.traits.ReplyTimeout + driftDuring(wholeSeconds(call.wait))
+	if c.hasPassed(call.replyDue, limit) && !c.exemptUndeclared(c.traits.ReplyTimeout) {
+		c.failLate(call, "its limit for the reply", call.replyDue.reading+limit-call.start.reading)
+	}
+}
+
 func (c *client) failLate(call *call, what string, limit trace.Time) {
-	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) && !c.exemptClosingWrite(call) {
+	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) {
 		c.omit(rule.Returns, c.eventOf(&call.called), call.called,
 			"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
 	}
@@ -77,12 +87,6 @@ func (c *client) exemptAwaitsTransport(call *call) bool {
 	return c.exempt("awaits-transport", waits || !c.hasReacted(call.changedAt)) || c.exemptSharedWrite(call)
 }
 
-// exemptClosingWrite applies to a call that is being written during Close. The client may keep the connection for the
-// releases of orphans, instead of closing it to end the write. It ends with the timeout of Close.
-func (c *client) exemptClosingWrite(call *call) bool {
-	return c.exempt("closing-write", c.closing && c.conn(call.conn) != nil && c.conn(call.conn).writing)
-}
-
 // atLeast returns how long a client must wait with a timeout that it may not have declared.
 func atLeast(timeout trace.Time) trace.Time { return cmp.Or(timeout, trace.Second) }
 
@@ -102,18 +106,19 @@ func (c *client) handshakeTimer(conn *conn) (moment, trace.Time) {
 	return conn.dialedAt, c.traits.DialTimeout
 }
 
-// replyTimeouts returns the least and the most time that the client may allow for a reply to req, once its wait is
-// over.
+// replyTimeouts returns the least and the most time for which the client may keep a connection without the reply to
+// req, once its wait is over.
 func (c *client) replyTimeouts(req *request) (least, most trace.Time) {
 	t := c.traits
+	reply := t.ReplyTimeout + t.ReplyStall
 	switch {
 	case req.isLeaderCheck():
 		handshake := cmp.Or(t.HandshakeTimeout, t.DialTimeout)
-		return min(t.ReplyTimeout, handshake), max(t.ReplyTimeout, handshake)
+		return min(reply, handshake), max(reply, handshake)
 	case t.StrictWait && !req.release && req.frame.wait == 0:
-		return t.ReplyTimeout, max(t.ReplyTimeout, t.QueueTimeout)
+		return reply, max(reply, t.QueueTimeout)
 	}
-	return t.ReplyTimeout, t.ReplyTimeout
+	return reply, reply
 }
 
 func (c *client) checkStalls() {
@@ -129,6 +134,9 @@ func (c *client) checkStalls() {
 		if stalled && !c.exemptHandshakeWrite(conn) && !c.exemptAcceptedWrite(conn) {
 			c.failStall(conn, &conn.write, "the write", c.traits.WriteTimeout)
 		}
+		if c.traits.Heartbeat > 0 && c.hasPassed(conn.heardAt, c.traits.Heartbeat) {
+			c.checkHeartbeat(conn)
+		}
 	}
 
 	for i := range c.requests {
@@ -141,9 +149,28 @@ func (c *client) checkStalls() {
 		if conn.down || !c.hasPassed(req.due, most+req.drift) {
 			continue
 		}
-		if !c.exemptClosing() && !c.exemptOrphanRelease(req) && !c.exemptWaiterGone(req) {
+		if !c.exemptClosing() && !c.exemptForgedCheck(req) && !c.exemptWaiterGone(req) {
 			c.failStall(conn, &req.frame, "the reply, once it is due,", most)
 		}
+	}
+}
+
+// checkHeartbeat applies to a connection that has delivered no reply for the time of a heartbeat.
+func (c *client) checkHeartbeat(conn *conn) {
+	oldest := first(c.requests, func(req *request) bool {
+		return req.conn == conn.id && !req.release && !c.exemptWaiterGone(req)
+	})
+	if oldest == nil || !c.hasPassed(oldest.writtenAt, c.traits.Heartbeat) {
+		return
+	}
+	if conn.writing || conn.torn || !c.hasReacted(conn.idleAt) || !c.mustRead(conn) {
+		return // the client cannot write, or need not
+	}
+	// A test is a request for a key that no caller uses.
+	if first(c.requests, func(req *request) bool { return req.conn == conn.id && req.key < 0 }) == nil {
+		c.omit(rule.Stall, c.eventOf(&oldest.frame), some(trace.ReplyRead),
+			"its connection has delivered no reply for %s, but the client does not test it",
+			trace.Span(c.traits.Heartbeat))
 	}
 }
 
@@ -173,11 +200,10 @@ func (c *client) exemptAcceptedWrite(conn *conn) bool {
 	return c.exempt("accepted-write", c.traits.Sockets && conn.write.size > 0)
 }
 
-// exemptOrphanRelease applies to the release of an orphan. The protocol gives its reply no timeout.
-func (c *client) exemptOrphanRelease(req *request) bool {
-	g := c.grants.find(req.name)
-	lookalike := req.isLeaderCheck() && c.wasDelivered(req.id) // a node has forged a grant of the check's own token
-	return c.exempt("orphan-release", req.release && g != nil && g.orphaned || lookalike)
+// exemptForgedCheck applies to what looks like a leader check after a node has forged a grant of the check's own token.
+// It may be the release of that orphan, and the trace cannot tell which of the two a reply answers.
+func (c *client) exemptForgedCheck(req *request) bool {
+	return c.exempt("forged-check", req.isLeaderCheck() && c.wasDelivered(req.id))
 }
 
 // exemptWaiterGone applies to a request whose call has returned. A client may drop its waiter then, and keep the
@@ -191,7 +217,49 @@ func (c *client) exemptWaiterGone(req *request) bool {
 // closeReturned notes that nothing may be left from now on.
 func (c *client) closeReturned() {
 	c.count(rule.Closes, false)
+	c.checkDrained()
 	c.closeBy = c.now()
+}
+
+// isDraining reports whether Close was called, and the client has to go on with the releases that it owes.
+func (c *client) isDraining() bool {
+	return c.closing && c.traits.Drains && !c.mayHavePassed(c.closeBy, 0)
+}
+
+// checkDrained applies when the client closes a connection for Close alone, and when Close returns.
+func (c *client) checkDrained() {
+	if !c.isDraining() {
+		return
+	}
+	if req := c.unanswered(); req != nil && !c.exemptTainted(c.conn(req.conn).tainted) {
+		c.failUndrained(req.frame, "a request has no reply")
+	}
+	if o := first(c.orphans, func(o *orphan) bool { return o.required && !c.exemptLaneTimeout(o, c.now()) }); o != nil {
+		c.failUndrained(o.delivery, "a grant that no caller got is not released")
+	}
+}
+
+func (c *client) failUndrained(left mark, what string) {
+	c.fail(rule.Closes, left, "%s, so a lock may be left to its lease, although Close may take %s", what,
+		trace.Span(c.traits.CloseTimeout))
+}
+
+// unanswered returns a request whose reply may still come, other than a leader check, or nil.
+func (c *client) unanswered() *request {
+	return first(c.requests, func(req *request) bool { return !req.isLeaderCheck() && !c.conn(req.conn).down })
+}
+
+// noteDrained ends the time for Close once a client that drains surely has nothing left to do.
+func (c *client) noteDrained() {
+	if !c.isDraining() || !c.hasReacted(c.closedAt) { // with slack, a later call may still overtake Close
+		return
+	}
+	if len(c.calls) > 1 || len(c.orphans) > 0 || c.unanswered() != nil {
+		return
+	}
+	if first(c.leftovers, func(l *leftover) bool { return c.exemptLeftover(*l) }) == nil {
+		c.closeBy = c.now()
+	}
 }
 
 // checkNotClosed applies to a dial.
@@ -221,7 +289,11 @@ func (c *client) checkShutdown() {
 
 func (c *client) failShutdown(left mark, what string) {
 	over := "Close has returned"
-	if c.call(trace.CloseOp) != nil {
+	switch {
+	case c.call(trace.CloseOp) == nil:
+	case c.closeBy.running < c.closedAt.running+c.traits.CloseTimeout:
+		over = "Close has no release to wait for"
+	default:
 		over = "the " + trace.Span(c.traits.CloseTimeout) + " that Close may take are over"
 	}
 	c.omit(rule.Closes, c.eventOf(&c.closeCall), left, "%s, but %s", over, what)
@@ -244,7 +316,7 @@ func (c *client) checkRecovers(e *trace.Event, call *call) {
 		return
 	}
 
-	exempt := c.exemptTainted(call.tainted) || c.exemptClosing()
+	exempt := c.exemptTainted(call.tainted) || c.closing
 	c.count(rule.Recovers, exempt)
 	switch {
 	case granted, exempt:

@@ -143,6 +143,6 @@ func (c *client) exemptBehindWrite(conn *conn) bool {
 	return c.exempt("behind-write", c.hasSlack() && (conn.writing || !c.hasReacted(conn.idleAt)))
 }
 
-// exemptClosing applies to the calls and connections of a client that is being closed, which may drop all its work. The
-// guarantee closes limits how long they last.
-func (c *client) exemptClosing() bool { return c.exempt("closing", c.closing) }
+// exemptClosing applies to the calls and connections of a client that is being closed, which may drop all its work. If
+// it drains, that begins only when the time for Close is up. The guarantee closes limits how long they last.
+func (c *client) exemptClosing() bool { return c.exempt("closing", c.closing && !c.isDraining()) }

@@ -10,8 +10,9 @@ import (
 
 func (c *client) observe(e *trace.Event) {
 	// The clock did show the reading from before a jump, and a client may have seen it when it started.
-	if c.advance(e.Local - e.Jump) {
+	if from := c.running; c.advance(e.Local - e.Jump) {
 		c.checkOverdue()
+		c.checkTryTime(from)
 	}
 
 	switch e.Kind {
@@ -22,6 +23,7 @@ func (c *client) observe(e *trace.Event) {
 	case trace.CloseCalled:
 		c.recordCall(e)
 		c.closeBy = c.now().add(c.traits.CloseTimeout)
+		clear(c.route.paced[:]) // the client may hurry, since its time is short
 	case trace.CancelCalled:
 		if call := c.call(e.Op); call != nil {
 			call.cancelled = true
@@ -110,6 +112,7 @@ func (c *client) stepEnded(e *trace.Event) {
 	if !c.hasSlack() {
 		c.checkReactions()
 	}
+	c.noteDrained()
 }
 
 // runEnded checks a client that will never be woken again.
@@ -193,6 +196,9 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		req.withdrawn = withdrawn
 		c.noteStrayClaimed(req)
 	}
+	if conn.used && !e.LeaderCheck {
+		c.noteLeaderReached(conn)
+	}
 }
 
 // frameEnded handles the news of whether a frame was sent.
@@ -264,7 +270,6 @@ func (c *client) delivered(e *trace.Event, conn *conn) {
 func (c *client) accepted(conn *conn) {
 	c.noteCause(conn, c.handshakeExpiry(conn))
 	c.recordAccepted(conn)
-	c.resetPace(conn)
 }
 
 // answered handles the reply that has the result of req.
@@ -275,6 +280,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	c.input.late = req.abandoned
 	c.noteCauseOfReply(conn, req)
 	c.accepted(conn)
+	conn.heardAt = c.now()
 	c.noteWorking(conn, req)
 	c.noteRequestEnded(req)
 
@@ -310,6 +316,8 @@ func (c *client) takeRequest(req *request) name {
 func (c *client) wentDown(conn *conn) {
 	cutShort := c.mayCutShort(conn)
 	c.countStall(conn)
+	c.checkTries(conn)
+	c.notePace(conn)
 	c.meet(0, conn.id)
 	c.noteRouteLost(conn, cutShort)
 	c.noteOrphansLost(conn, cutShort)

@@ -97,7 +97,7 @@ func driftDuring(wait trace.Time) trace.Time { return wait / 1000 }
 // idleSince returns since when a working connection has had nothing to do, and whether there is one.
 func (c *client) idleSince() (moment, bool) {
 	conn := c.conn(c.route.working)
-	if conn == nil || conn.writing || conn.torn || !c.mustRead(conn) {
+	if conn == nil || conn.writing || conn.torn || !c.mustRead(conn) || c.exemptChecking(conn) {
 		return moment{}, false
 	}
 	// The client may have chosen a connection that has just been lost.
@@ -139,7 +139,7 @@ func (c *client) mayHoldBack(call *call) bool {
 
 // checkDialsForCalls requires a dial within the client's longest back-off.
 func (c *client) checkDialsForCalls() {
-	if len(c.conns) > 0 || c.traits.BackoffMax == 0 || c.closing {
+	if len(c.conns) > 0 || c.traits.BackoffMax == 0 || c.exemptClosing() {
 		return
 	}
 	for i := range c.calls {
@@ -151,6 +151,13 @@ func (c *client) checkDialsForCalls() {
 				trace.Span(c.traits.BackoffMax))
 		}
 	}
+}
+
+// exemptChecking applies to a connection while a leader check is in flight on it. The client may hold back requests
+// until it knows that the node is alive. The guarantee stall limits how long that takes.
+func (c *client) exemptChecking(conn *conn) bool {
+	check := first(c.requests, func(req *request) bool { return req.conn == conn.id && req.isLeaderCheck() })
+	return c.exempt("checking", check != nil)
 }
 
 // exemptEnding applies to a call that a client with slack may be about to give up.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -91,8 +92,10 @@ var phrases = map[string]trace.Event{
 	"resume":    {Kind: trace.ProcessResumed, Client: trace.None},
 	"jump":      {Kind: trace.ClockJumped, Client: trace.None, Jump: 2 * trace.Second},
 
-	"heal": {Kind: trace.FaultsEnded},
-	"end":  {Kind: trace.RunEnded},
+	"mute":  {Kind: trace.FaultInjected, Fault: fault.MuteNode},
+	"burst": {Kind: trace.FaultsBegan},
+	"heal":  {Kind: trace.FaultsEnded},
+	"end":   {Kind: trace.RunEnded},
 }
 
 var macros = map[string]string{
@@ -107,6 +110,7 @@ var macros = map[string]string{
 	"[releasing]": "[held], release, write R op=2, block, step, sent R, unblock, step",
 	"[freed]":     "request R, free",
 	"[left]":      "[ready], acquire deadline=10ms, write A, sent A, step, indeterminate at=10ms, step",
+	"[long wait]": "[ready], acquire wait=3600000, write A wait=3600000, sent A, step",
 	"[orphan]":    "[sent], read T, timed-out, step, read A, hang up, step, lose, step",
 	"[again]":     "dial conn=2, open conn=2, check conn=2, step, checked conn=2",
 	"[refused]":   "dial, open, read E, hang up, step, lose, step",

@@ -44,7 +44,9 @@ type client struct {
 	pastCauses  []pastCause `state:"lossy"`
 	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
 	route       route
-	closeBy     moment `state:"lossy"` // when Close must be done
+	search      search `state:"lossy"`
+	closedAt    moment `state:"lossy"` // when Close was called
+	closeBy     moment `state:"lossy"` // when it must be done
 	closeCall   mark   `state:"report"`
 }
 
@@ -125,7 +127,7 @@ type conn struct {
 
 	open    bool
 	greeted bool // its handshake is over
-	proven  bool // it has delivered a matching reply
+	proven  bool // it has delivered a matching reply, other than that to a leader check
 	writing bool
 	torn    bool // a write has failed or was short
 	forged  bool // its node has forged a reply on it
@@ -133,12 +135,17 @@ type conn struct {
 	down    bool // it was closed, by either side
 	hinted  bool // its dial may have followed a hint
 
+	admitted   bool `state:"lossy"` // its node has accepted the client
+	used       bool `state:"lossy"` // a request other than a leader check was written on it
+	callerLeft bool `state:"lossy"` // a call has returned whose caller gave a cause to close it
+
 	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
 
 	dialedAt moment
 	openedAt moment `state:"lossy"`
 	writeAt  moment // when its latest write began
 	idleAt   moment `state:"lossy"` // when that ended
+	heardAt  moment `state:"lossy"` // when it last delivered a matching reply
 
 	dial      mark           `state:"report"`
 	write     mark           `state:"lossy"` // the start of its latest write
@@ -252,6 +259,7 @@ func (c *client) recordCall(e *trace.Event) *call {
 	case e.Kind == trace.CloseCalled:
 		c.closing = true
 		c.closeCall = call.called
+		c.closedAt = c.now()
 	case e.Kind == trace.ReleaseCalled:
 		c.recordRelease(call, releaseOf(e))
 	case e.Deadline != 0:
@@ -315,6 +323,9 @@ func (c *client) recordRequest(e *trace.Event, owning *call) *request {
 		frame: markOf(e),
 	})
 	req := &c.requests[len(c.requests)-1]
+	if !req.isLeaderCheck() {
+		c.conn(e.Conn).used = true
+	}
 
 	if !req.release {
 		c.owners.add(name{id: req.id})
@@ -414,6 +425,7 @@ func (c *client) recordInput(e *trace.Event) {
 // recordAccepted records that the node of conn has accepted the client.
 func (c *client) recordAccepted(conn *conn) {
 	conn.greeted = true
+	conn.admitted = true
 	c.secretRefused = false
 }
 

@@ -61,6 +61,7 @@ const (
 	Paced
 	Closes
 	Recovers
+	Progress
 	NumInvariants = int(iota)
 )
 
@@ -237,6 +238,11 @@ var All = [...]Rule{
 		Text:  "A client gets a free lock when it is new, and again after the faults have stopped.",
 		Title: "The client did not get a free lock from a healthy cluster.",
 	},
+	Progress: {
+		ID: "progress", Kind: Guarantee, Related: []string{"proven", "heartbeat", "one-hint"},
+		Text:  "While a leader is reachable, calls get through to it within a bound that follows from the traits.",
+		Title: "The client stayed with broken nodes, although the leader was reachable.",
+	},
 
 	{
 		ID: TokenGrows, Kind: Assumption,
@@ -311,11 +317,19 @@ var All = [...]Rule{
 		Text: "A leader hint is used for the next dial only; without one, the configured nodes are dialed in turn. " +
 			"After a notice of another leader, unsent requests wait for a new leader check."},
 	{ID: "proven", Kind: Detail,
-		Text: "Only the answer to a leader check proves a connection, and only that resets the back-off."},
+		Text: "Only the reply to a request proves a connection, resets the back-off and makes the client return to " +
+			"its node."},
+	{ID: "overdue", Kind: Detail,
+		Text: "An overdue reply ends its acquire and causes a leader check. Only a reply that stays missing closes " +
+			"the connection."},
+	{ID: "heartbeat", Kind: Detail,
+		Text: "A leader check tests a connection that is silent while a reply is awaited."},
+	{ID: "wrong-secret", Kind: Detail,
+		Text: "Once every node has refused the secret, the calls that wait for a connection fail."},
 	{ID: "pacing", Kind: Detail,
 		Text: "The client dials only when a request is queued, and only after the back-off for the last connection."},
 	{ID: "shut-down", Kind: Detail,
-		Text: "Close settles every request, dials no more, and leaves no connection and no timer."},
+		Text: "Close ends the acquires, finishes the releases that it owes, and leaves no connection and no timer."},
 	{ID: "redact", Kind: Detail,
 		Text: "The secret, its digest and the reasons of unknown errors appear in no output."},
 	{ID: "lease-start", Kind: Detail,

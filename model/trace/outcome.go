@@ -45,14 +45,15 @@ func (o Outcome) InDoubt() bool { return o == Indeterminate || o == Failed || o 
 // A Cause explains the outcome NotSent.
 type Cause uint8
 
-// A request is not sent if the client is at capacity, or if it is cancelled, its deadline passes or the client is
-// closed before the transport accepts its first byte.
+// A request is not sent if the client is at capacity, or if it is cancelled, its deadline passes, the client is
+// closed or every node refuses the secret before the transport accepts its first byte.
 const (
 	CauseNone      Cause = iota // none
 	CauseFull                   // full
 	CauseCancelled              // cancelled
 	CauseDeadline               // deadline
 	CauseClosed                 // closed
+	CauseRefused                // refused
 )
 
 // A Reason explains why a client closed a connection.
@@ -74,7 +75,7 @@ const (
 	ReasonUnmatched // unmatched
 	// A request was cancelled after it was sent.
 	ReasonCancel // cancel
-	// A reply was overdue.
+	// A reply was missing.
 	ReasonDeadline // deadline
 	// A write failed or was short.
 	ReasonTorn // torn

@@ -221,6 +221,8 @@ func (e *Event) faultSentence() string {
 		where := ""
 		if e.Client != None {
 			where = " on " + e.connText() + " of " + process
+		} else if e.Node != None {
+			where = " of " + process
 		}
 		return fmt.Sprintf("fault%s: %s (%s)", where, e.Fault.Text(), e.Fault)
 	case BytesLost:

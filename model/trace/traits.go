@@ -41,6 +41,13 @@ type Traits struct {
 	ReplyTimeout     Time // for a reply, after the wait and up to a thousandth more
 	QueueTimeout     Time // for finding a connection, with all retries; an acquire has its wait if that is longer
 
+	// ReplyStall is how long the client keeps a connection after a reply on it has missed its ReplyTimeout. An acquire
+	// returns before that. With 0, it closes the connection at once.
+	ReplyStall Time
+	// Heartbeat is how long a connection with an acquire may go without any reply, before the client tests it with a
+	// request of its own, such as a leader check. If it is 0, the client has a minute to leave a frozen node.
+	Heartbeat Time
+
 	// CloseTimeout is how long Close may wait for work in progress. With 0, it does not wait.
 	CloseTimeout Time
 
@@ -62,11 +69,14 @@ type Traits struct {
 	EveryNode bool
 	// ChecksLeader says that the client sends the requests of callers only to a node that has shown that it leads.
 	ChecksLeader bool
-	// Redials says that after a connection that has worked, the client dials the same node again unless it has a hint.
-	// Only then can the trace show that it has forgotten a hint.
+	// Redials says that after a connection that has answered a request, the client dials the same node again unless it
+	// has a hint. Only then can the trace show that it has forgotten a hint.
 	Redials bool
 	// KeepsWaiters says that a sent request stays pending after its caller's deadline, and its connection open.
 	KeepsWaiters bool
+	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
+	// included, and does not wait if there are none.
+	Drains bool
 	// FailsFast says that an unsent call fails after QueueTimeout however long its wait is, or with its connection.
 	FailsFast bool
 	// StrictWait says that an acquire with a wait ends with it, without QueueTimeout or ReplyTimeout. To close a

@@ -64,6 +64,8 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"handshake-timeout":  &t.HandshakeTimeout,
 		"write-timeout":      &t.WriteTimeout,
 		"reply-timeout":      &t.ReplyTimeout,
+		"reply-stall":        &t.ReplyStall,
+		"heartbeat":          &t.Heartbeat,
 		"queue-timeout":      &t.QueueTimeout,
 		"no-leader-backoff":  &t.NoLeaderBackoff,
 		"not-active-backoff": &t.NotActiveBackoff,
