@@ -179,6 +179,20 @@ func TestRegrant(t *testing.T) {
 	})
 }
 
+func TestLeasesRunOn(t *testing.T) {
+	inBubble(t, clienttest.Options{Nodes: 2, LeasesRunOn: true}, func(t *testing.T, s *clienttest.Server) {
+		l := dial(t, s, 0)
+		l.send("acquire k, owner 1, lease 3")
+		l.receive("granted k, token 1, owner 1")
+		time.Sleep(2 * time.Second)
+		s.SetLeader(1)
+		time.Sleep(time.Second - 1)
+		require.Equal(t, 1, s.Status().Locks)
+		time.Sleep(1)
+		require.Zero(t, s.Status().Locks)
+	})
+}
+
 // A node hangs at each stage in turn, and resumes after a second.
 func TestStalls(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
@@ -216,7 +230,7 @@ func TestFull(t *testing.T) {
 	})
 }
 
-// Connections that do not authenticate time out, so they cannot use up the connection limit for long.
+// Connections that do not authenticate make room for new ones, and time out.
 func TestSilentClients(t *testing.T) {
 	refused := map[string]int{}
 	o := clienttest.Options{Refused: func(_ net.Addr, why string) { refused[why]++ }}
@@ -227,8 +241,7 @@ func TestSilentClients(t *testing.T) {
 		for range 1023 {
 			connect(t, s, 0).next(wire.ParseChallenge)
 		}
-		_, err := connect(t, s, 0).Read(make([]byte, 1))
-		require.ErrorIs(t, err, io.EOF)
+		dial(t, s, 0)
 		time.Sleep(11 * time.Second)
 		wrong := connect(t, s, 0)
 		wrong.send(wrong.digest("wrong"))
@@ -238,8 +251,9 @@ func TestSilentClients(t *testing.T) {
 		served.send("release k, token 1")
 		served.receive("released k, token 1")
 	})
-	require.Equal(t, map[string]int{"too many connections": 1, "no handshake in 10s": 1023, "wrong secret": 1},
-		refused)
+	require.Equal(t, map[string]int{
+		"no handshake, and too many connections": 1, "no handshake in 10s": 1022, "wrong secret": 1,
+	}, refused)
 }
 
 func TestViolations(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -13,6 +14,7 @@ import (
 // A nodeConn is the server side of a connection. One goroutine executes requests, and another writes replies.
 type nodeConn struct {
 	net            net.Conn
+	opened         time.Time
 	handshakeTimer *time.Timer // closes the connection unless the client authenticates in time
 
 	// Server.mu guards the remaining fields.
@@ -37,43 +39,68 @@ func (s *Server) accept(node int16, l net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			time.Sleep(10 * time.Millisecond) // probably out of file descriptors
+			s.lock()
+			s.evict() // probably out of file descriptors
+			s.unlock()
+			time.Sleep(time.Millisecond)
 		}
 	}
 }
 
-// open starts a session in a free slot, or closes conn if there is none.
+// open starts a session, or closes conn if there is no slot for it.
 func (s *Server) open(node int16, conn net.Conn) {
 	s.lock()
 	defer s.unlock()
 
-	for i := range s.conns {
-		if s.conns[i] != nil || s.closed {
-			continue
-		}
-
-		c := &nodeConn{net: conn, changed: sync.NewCond(&s.mu)}
-		slot := int32(i)
-		c.handshakeTimer = time.AfterFunc(handshakeTimeout, func() {
-			s.lock()
-			s.refused(conn, fmt.Sprint("no handshake in ", handshakeTimeout))
-			if !c.ended {
-				s.state.Closed(slot)
-			}
-			s.unlock()
-			conn.Close()
-		})
-		s.conns[i] = c
-
-		s.state.Begin(slot, node)
-		s.state.Open(slot)
-		s.running.Go(func() { s.read(c, node, slot) })
-		s.running.Go(func() { s.write(c, slot) })
+	slot := int32(slices.Index(s.conns[:], nil))
+	if slot < 0 {
+		slot = s.evict()
+	}
+	if slot < 0 || s.closed {
+		s.refused(conn, "too many connections")
+		conn.Close()
 		return
 	}
 
-	s.refused(conn, "too many connections")
-	conn.Close()
+	c := &nodeConn{net: conn, opened: time.Now(), changed: sync.NewCond(&s.mu)}
+	c.handshakeTimer = time.AfterFunc(handshakeTimeout, func() {
+		s.lock()
+		defer s.unlock()
+		s.expel(c, slot, fmt.Sprint("no handshake in ", handshakeTimeout))
+	})
+	s.conns[slot] = c
+
+	s.state.Begin(slot, node)
+	s.state.Open(slot)
+	s.running.Go(func() { s.read(c, node, slot) })
+	s.running.Go(func() { s.write(c, slot) })
+}
+
+// evict expels the oldest peer that has not authenticated, and returns its slot, or -1. So peers without the secret
+// keep a client out only if they open connsMax connections during its handshake.
+func (s *Server) evict() int32 {
+	oldest := -1
+	for i, c := range s.conns {
+		if c == nil || s.state.Sessions[i].Authenticated {
+			continue
+		}
+		if oldest < 0 || c.opened.Before(s.conns[oldest].opened) {
+			oldest = i
+		}
+	}
+	if oldest >= 0 {
+		s.expel(s.conns[oldest], int32(oldest), "no handshake, and too many connections")
+	}
+	return int32(oldest)
+}
+
+// expel ends the session of a peer that has not authenticated.
+func (s *Server) expel(c *nodeConn, slot int32, why string) {
+	if !c.ended {
+		s.refused(c.net, why)
+		s.state.Closed(slot)
+	}
+	s.running.Go(func() { c.net.Close() }) // closing a TLS connection can block on the client
 }
 
 // refused reports a rejected client. s.mu must be held.
@@ -138,5 +165,7 @@ func (s *Server) write(c *nodeConn, slot int32) {
 	if !c.ended {
 		s.state.Closed(slot)
 	}
-	s.conns[slot] = nil
+	if s.conns[slot] == c { // or else it was evicted
+		s.conns[slot] = nil
+	}
 }

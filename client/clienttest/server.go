@@ -20,6 +20,10 @@ type Options struct {
 	Secret     string // what clients must authenticate with; may be empty
 	FirstToken uint64 // all granted tokens are higher than this
 
+	// LeasesRunOn makes a new leader take over what is left of each lease. By default it restarts them in full, so that
+	// a lease never ends while leaders change more often than it lasts.
+	LeasesRunOn bool
+
 	// Wire04 makes the server speak wire 0.4, without key sets, for clients other than package client. Nodes and
 	// Secret must then pass wire04.CheckCluster.
 	Wire04 bool
@@ -54,7 +58,7 @@ const (
 )
 
 const (
-	connsMax = 1024    // limit on connections; further ones are closed immediately
+	connsMax = 1024    // limit on connections; a further one replaces one that has not authenticated, or is closed
 	locksMax = 1 << 16 // limit on held locks; further acquires are Busy
 	queueMax = 1 << 16 // limit on queued acquires; further ones are Busy
 )
@@ -123,7 +127,7 @@ func New(o Options) *Server {
 		Regrant:       true,
 		QueueDies:     true,
 		QueueLost:     true,
-		LeaseRestarts: true,
+		LeaseRestarts: !o.LeasesRunOn,
 	})
 	s.timer = time.AfterFunc(time.Hour, func() {
 		s.lock()
@@ -171,8 +175,8 @@ func (s *Server) ClientOptions() client.Options {
 }
 
 // SetLeader makes the given node the leader; -1 leaves the server without one. The old leader disconnects its clients,
-// or on wire 0.4 redirects their queued acquires. A new leader restarts all leases and drops all queued acquires.
-// SetLeader panics if there is no such node.
+// or on wire 0.4 redirects their queued acquires. A new leader drops all queued acquires, and by default restarts all
+// leases. SetLeader panics if there is no such node.
 func (s *Server) SetLeader(node int) {
 	s.lock()
 	defer s.unlock()

@@ -11,8 +11,10 @@
 //
 // The secret comes from --secret-file or TICKETD_SECRET. It may be empty only if all nodes listen on loopback.
 //
-// Nothing is persisted, so a restart loses all locks. Fencing tokens start at the Unix time in nanoseconds: they keep
-// increasing across restarts, unless the system clock is set back.
+// It is a server for tests. Nothing is persisted, so a restart forgets all locks, even those that are still in use.
+// Fencing tokens start at the Unix time in nanoseconds: they keep increasing across restarts, unless the system clock
+// is set back. It trusts every client that has the secret: such a client can release any lock, and use up the server's
+// connections and queues.
 //
 // The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands are
 // read from standard input, one per line:
@@ -98,6 +100,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 		Wire04:      c.Wire == "0.4",
 		Fingerprint: fingerprint,
 		FirstToken:  uint64(time.Now().UnixNano()),
+		LeasesRunOn: true,
 		Violation:   clienttest.Violation(c.Violate),
 		Refused:     func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
 	})
@@ -155,6 +158,10 @@ func serveCommands(srv *clienttest.Server, stdin io.Reader, out printer) {
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	for {
 		line, more, err := in.ReadLine()
+		if errors.Is(err, syscall.EIO) { // the job is in the background, and may yet come to the foreground
+			time.Sleep(time.Second)
+			continue
+		}
 		if err != nil {
 			return
 		}
