@@ -98,12 +98,12 @@ func TestShortDeadline(t *testing.T) {
 		h.advance(10 * time.Second)
 		h.wantIdle()
 	})
-	t.Run("reply missing", func(t *testing.T) {
+	t.Run("reply overdue", func(t *testing.T) {
 		h := leave(t)
 		h.advance(1105*time.Millisecond - 1)
 		h.wantIdle()
 		h.advance(1)
-		h.want("close 1 deadline", "9 indeterminate")
+		h.want("write 1 leader check")
 		h.wantIdle()
 	})
 	t.Run("cancelled at the deadline", func(t *testing.T) {

@@ -1,6 +1,10 @@
 package demux
 
-import "ticketing/client/wire"
+import (
+	"math/bits"
+
+	"ticketing/client/wire"
+)
 
 // numClasses is the number of fields of Backoffs.
 const numClasses = 7
@@ -29,17 +33,28 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 		m.hint = 0
 	}
 
+	// A cancel says nothing about the node, but must not hide that a reply was overdue (rule proven).
+	blameless := reason == ReasonCancel && !c.late
+	if blameless {
+		m.cursor = c.addr
+	}
+
 	k := backoffClass[reason]
 	b := &m.opts.Backoff
 	all := [numClasses]Backoff{b.Moved, b.NoLeader, b.NotActive, b.Auth, b.Broken, b.Lost, b.Own}
+	if reason == ReasonAuth && !m.allRefused() {
+		// One node with the wrong secret must not keep the client from the others for long (rule wrong-secret).
+		all[k].Cap = min(b.Auth.Cap, max(b.Auth.Base, b.Lost.Cap))
+	}
 	d, capped := all[k].delay(m.failures[k])
 	if capped {
 		m.count(probePacingCapped)
-	} else {
+	} else if !blameless {
 		// Counting stops at the cap, so that states that behave the same have the same encoding.
 		m.failures[k]++
 	}
 	m.dialAfter = max(m.dialAfter, after(m.now, m.jitter(d)))
+	m.dialFloor = max(m.dialFloor, after(m.now, m.jitter(Time(all[k].Base))))
 }
 
 // delay returns the backoff after the given number of earlier failures, and whether it has reached the cap.
@@ -67,7 +82,7 @@ func (m *Machine) jitter(d Time) Time {
 }
 
 // errorFrame handles E (rules backoff, fatal). It drops an unknown reason (rule redact).
-func (m *Machine) errorFrame(reason []byte) {
+func (m *Machine) errorFrame(c *conn, reason []byte) {
 	switch string(reason) {
 	case wire.CodeNoLeader:
 		m.count(probeBackoffNoLeader)
@@ -78,9 +93,27 @@ func (m *Machine) errorFrame(reason []byte) {
 		m.closeCurrent(ReasonNotActive)
 	case wire.CodeAuthFailed:
 		m.count(probeBackoffAuthFailed)
+		m.refusals |= 1 << c.addr
 		m.closeCurrent(ReasonAuth)
+		m.failIfAllRefused()
 	default:
 		m.count(probeFatalError)
 		m.closeCurrent(ReasonFatal)
+	}
+}
+
+// SecretRefused reports whether a node has refused the secret since a leader check was last answered.
+func (m *Machine) SecretRefused() bool { return m.refusals != 0 }
+
+func (m *Machine) allRefused() bool { return bits.OnesCount64(m.refusals) == len(m.opts.Addrs) }
+
+// failIfAllRefused fails the queued requests once every node has refused the secret (rule wrong-secret).
+func (m *Machine) failIfAllRefused() {
+	if !m.allRefused() {
+		return
+	}
+	m.count(probeWrongSecretEveryNode)
+	for slot := range m.pending.queue.slots {
+		m.abandon(slot, CauseRefused)
 	}
 }

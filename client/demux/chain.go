@@ -66,3 +66,17 @@ func (c *chain) copyFrom(src *chain) {
 	c.nodes = append(c.nodes[:0], src.nodes...)
 	c.ends = src.ends
 }
+
+// slots yields the slots of both sides in order, releases first. The loop may remove the slot that it is given, but no
+// other.
+func (c *chain) slots(yield func(slot int32) bool) {
+	for s := range numSides {
+		for slot := c.head(s); slot != 0; {
+			next := c.next(slot)
+			if !yield(slot) {
+				return
+			}
+			slot = next
+		}
+	}
+}

@@ -13,15 +13,18 @@ type conn struct {
 	phase  phase
 	addr   int32
 	hinted bool // the address came from a leader hint
-	proven bool // a leader check was answered (rule proven)
+	proven bool // a request was answered (rule proven)
+	late   bool // a reply has been overdue
 
-	writing         bool    // one write is outstanding
-	hasLaneReleases bool    // the write includes lane entries
-	length          int     // size of the write in bytes
-	frames          []frame `state:"derived: pending"` // the requests in the write
-	buf             []byte  `state:"own"`              // backs the write's Effect.Data
+	checkOverdue bool // the answer to the leader check in flight is overdue
 
-	checkBy Time   // when the dial, handshake or leader check times out, or Never
+	writing bool    // one write is outstanding
+	length  int     // size of the write in bytes
+	frames  []frame `state:"derived: pending"` // the requests in the write
+	buf     []byte  `state:"own"`              // backs the write's Effect.Data
+
+	checkBy Time   // when the dial with its handshake times out, or a later leader check is overdue or missing
+	quietBy Time   // when a heartbeat is due, unless a reply comes first; 0 until the handshake is over
 	writeBy Time   // when the outstanding write times out
 	partial []byte // an incomplete received frame, shorter than wire.MaxFrame
 }
@@ -71,13 +74,13 @@ func (m *Machine) hasQueued() bool {
 
 // wantsDial reports whether requests are waiting for a connection and a slot is free for one (rule pacing).
 func (m *Machine) wantsDial() bool {
-	return m.cur == 0 && m.hasQueued() && !m.shuttingDown && m.used < len(m.conns)
+	return m.cur == 0 && m.hasQueued() && m.used < len(m.conns)
 }
 
 // dial starts a connection if one is needed and the backoff has elapsed.
 func (m *Machine) dial() {
 	if !m.wantsDial() {
-		if m.cur == 0 && !m.shuttingDown && m.used == len(m.conns) {
+		if m.cur == 0 && m.used == len(m.conns) {
 			m.count(probeGenerationsNoSlot)
 		}
 		return
@@ -100,9 +103,13 @@ func (m *Machine) dial() {
 	c.addr, c.hinted = m.nextAddr()
 	c.checkBy = after(m.now, Time(m.opts.DialTimeout))
 
+	if m.draining {
+		m.count(probeShutDownDial)
+	}
 	m.cur = i + 1
 	m.used++
 	m.dialAfter = after(m.now, Time(m.opts.DialSpacing))
+	m.dialFloor = m.dialAfter
 	m.emit(Effect{Kind: EffectDial, Gen: c.gen, Addr: int(c.addr)})
 }
 
@@ -125,9 +132,15 @@ func (m *Machine) closeCurrent(reason Reason) {
 	m.endConnection(c, reason)
 }
 
+// isCarried reports whether r is writing or sent on a connection that has not ended.
+func (m *Machine) isCarried(r *request) bool {
+	c := m.current()
+	return c != nil && c.gen == r.gen
+}
+
 // closeCarrier closes the connection that carries r, unless it has ended already.
 func (m *Machine) closeCarrier(r *request, reason Reason) {
-	if c := m.current(); c != nil && c.gen == r.gen {
+	if m.isCarried(r) {
 		m.closeCurrent(reason)
 	}
 }
@@ -156,13 +169,9 @@ func (m *Machine) endConnection(c *conn, reason Reason) {
 	c.state = closing
 
 	requeued := false
-	for s := range numSides {
-		for slot := m.pending.all.head(s); slot != 0; {
-			next := m.pending.all.next(slot)
-			if r := m.pending.reqs.at(slot); r.gen == c.gen && r.stage == sent {
-				requeued = m.endSent(slot) || requeued
-			}
-			slot = next
+	for slot := range m.pending.all.slots {
+		if r := m.pending.reqs.at(slot); r.gen == c.gen && r.stage == sent {
+			requeued = m.endSent(slot) || requeued
 		}
 	}
 	if requeued {
@@ -183,11 +192,15 @@ func (m *Machine) endSent(slot int32) bool {
 	return false
 }
 
-// expireConnection closes the current connection if its earliest timer is due at or before by.
+// expireConnection fires the timers of the current connection that are due at or before by.
 func (m *Machine) expireConnection(by Time) {
 	c := m.current()
 	if c == nil {
 		return
+	}
+	if c.checkBy <= by && c.greeted() && !c.checkOverdue {
+		c.checkOverdue = true
+		c.checkBy = m.overdue()
 	}
 	if at, reason := m.connectionTimer(c); at <= by {
 		m.countTimeout(c, reason)
@@ -198,11 +211,11 @@ func (m *Machine) expireConnection(by Time) {
 // connectionTimer returns when the current connection times out, or Never, and the reason to close it with.
 func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
+	if c.greeted() {
+		reason = ReasonDeadline
+	}
 	if c.writing && c.writeBy < at {
 		at, reason = c.writeBy, ReasonStall
-	}
-	if m.shuttingDown && m.closeAt < at {
-		at, reason = m.closeAt, ReasonShut
 	}
 	return at, reason
 }

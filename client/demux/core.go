@@ -124,6 +124,8 @@ const (
 	CauseDeadline // deadline
 	// CauseClosed means that the client was closed.
 	CauseClosed // closed
+	// CauseRefused means that every node has refused the secret (rule wrong-secret).
+	CauseRefused // refused
 )
 
 // Reason is why a connection ended. It selects the backoff before the next dial (rule pacing).
@@ -147,13 +149,13 @@ const (
 	ReasonUnmatched // unmatched
 	// ReasonCancel is the cancellation of a request that is sent or being written (rule cancel).
 	ReasonCancel // cancel
-	// ReasonDeadline is a missing reply, or a request that expired while being written (rule deadline).
+	// ReasonDeadline is a missing reply, or a caller's deadline during its write (rules overdue, deadline).
 	ReasonDeadline // deadline
 	// ReasonTorn is a failed or short write (rule torn-stream).
 	ReasonTorn // torn
 	// ReasonStall is a write that did not finish within Options.WriteStall.
 	ReasonStall // stall
-	// ReasonDial is a dial with its handshake, or a later leader check, that exceeded Options.DialTimeout.
+	// ReasonDial is a dial with its handshake that exceeded Options.DialTimeout.
 	ReasonDial // dial-timeout
 	// ReasonShut is the shutdown of the client (rule shut-down).
 	ReasonShut // shut-down

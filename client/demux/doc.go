@@ -11,9 +11,9 @@
 //   - A request is queued until it is handed to the I/O loop in an [EffectWrite], writing until the matching
 //     [InputWrote], and sent if the transport accepted at least one of its bytes. It is settled once its outcome has
 //     been reported.
-//   - A connection is proven once its first leader check has been answered. It is ready, and carries requests, from
-//     the answer to a leader check until an L names another configured node.
-//   - A kept waiter is a sent acquire whose caller's deadline has passed. It has no caller, but still matches a reply.
+//   - A connection is ready, and carries requests, from the answer to a leader check until an L names another
+//     configured node or a new check is due. It is proven once it has delivered the reply to a request.
+//   - A kept waiter is a sent acquire whose call has returned. It has no caller, but still matches a reply.
 //   - An orphan is a grant that no caller is waiting for. The lane is the queue of releases for orphans.
 //   - The leader hint is the address named by the latest M or L frame. Single capital letters are the frame types of
 //     package wire.
@@ -36,16 +36,17 @@
 //   - R or N answers the check from its EffectWrite on, in preference to any release with the same key and token. A
 //     second answer is unmatched. The answer leaves the leader hint alone.
 //   - After an L has ended readiness, the new check is written, alone, as soon as a request or lane entry is queued
-//     and no write is outstanding. Requests in flight are unaffected, and the connection stays proven. An L on a
-//     connection that is not ready affects only the hint. No L restores readiness.
-//   - The first check must be answered within DialTimeout of the dial, and a later one within DialTimeout of its
-//     EffectWrite. Otherwise the connection is closed with ReasonDial. WriteStall applies too, but loses a tie.
+//     and no write is outstanding. After an overdue reply or for a heartbeat, it does not wait for a request.
+//     Requests in flight are unaffected. An L on a connection that is not ready affects only the hint. No L restores
+//     readiness.
+//   - The first check must be answered within DialTimeout of the dial, or the connection is closed with ReasonDial. The
+//     answer to a later one can be overdue and missing like that to a release. WriteStall applies too, but loses a tie.
 //
 // # Writes
 //
 //   - A write holds whole frames and at most MaxWrite bytes. A connection has at most one outstanding write.
-//   - If an acquire is cancelled or expires during its write, its connection is closed at once, unless that has ended
-//     already. The acquire loses its timer, keeps this first cause, and is settled at InputWrote.
+//   - If an acquire is cancelled or its deadline passes during its write, its connection is closed at once, unless
+//     that has ended already. The acquire loses its timer, keeps this first cause, and is settled at InputWrote.
 //   - If a connection ends during a write, the requests in that write wait for InputWrote. An acquire is then
 //     Indeterminate if any of its bytes were accepted; otherwise it is requeued in arrival order. An unexpired lane
 //     entry is requeued as soon as the connection ends.
@@ -57,16 +58,17 @@
 //     grace is Options.Grace plus a thousandth of that rounded wait.
 //   - The wait in a frame, in seconds, is max(1, min(ceil(call + wait - now), floor(Input.Deadline - grace - now))).
 //   - A request has one timer. While it is queued, also for a second time, that is call + max(wait, ConnectTimeout).
-//     From its EffectWrite on, it is the time when the reply is missing: write time + wait in the frame + grace. A
-//     release has a wait of 0. An acquire's Input.Deadline replaces either time if it is earlier.
+//     From its EffectWrite on, it is the time when the reply is overdue: write time + wait in the frame + grace. A
+//     release has a wait of 0. When that fires, it is set to ReplyStall. An acquire's Input.Deadline replaces any of
+//     these times if it is earlier.
 //   - A queued request that expires is NotSent with CauseDeadline, or Indeterminate if it has used a try.
-//   - A sent acquire that expires is Indeterminate. If the timer was that of the missing reply, the connection is then
-//     closed with ReasonDeadline. Otherwise the acquire becomes a kept waiter, and its timer moves to that time.
-//   - A kept waiter counts toward MaxAcquires, but its OpID is free. T, B, shutdown and the end of its connection
-//     remove it without an effect.
+//   - A sent acquire whose deadline passes or whose reply is overdue is Indeterminate, and becomes a kept waiter. One
+//     that is overdue during its write does so at InputWrote.
+//   - A kept waiter counts toward MaxAcquires, but its OpID is free. T, B and the end of its connection remove it
+//     without an effect.
 //   - InputCancel for an acquire whose Input.Deadline has been reached is ignored: its timer fires in the same step.
-//   - If the reply to a writing or sent release is missing, the release loses its timer, and its connection is closed
-//     with ReasonDeadline unless that has ended already. It is then retried like any release whose connection ended.
+//   - If a reply is missing, its connection is closed with ReasonDeadline. The request then ends or is retried like any
+//     other on that connection.
 //   - Timers fire in deadline order, once the clock has reached them. On a tie the connection's timer fires first,
 //     then those of releases, then those of acquires, each in arrival order.
 //
@@ -75,15 +77,15 @@
 //   - A connection occupies one of MaxClosing slots from its dial until its InputClosed. Dialing needs a free slot.
 //   - Of several reasons to close a connection, the first is reported. If the peer or the network ended it, the reason
 //     is ReasonLost. A short or failed write is ReasonTorn.
-//   - Each class in [Backoffs] counts its failures since a connection was last proven. After the nth, the next dial
+//   - Each class in [Backoffs] counts its failures since a request was last answered. After the nth, the next dial
 //     is delayed by d = min(Base * 2^(n-1), Cap). With Jitter the delay is d/2 + x mod (d/2+1), where x is output g of
 //     SplitMix64 seeded with Jitter, and g is the generation of the next dial. Dials are always at least DialSpacing
-//     apart.
+//     apart. A cancel on a connection without an overdue reply is delayed like a failure, but not counted.
 //
 // # Addresses
 //
 //   - Without a leader hint, a dial takes the address at a round-robin cursor and advances the cursor. A hinted dial
-//     leaves the cursor alone. Proving a connection moves the cursor to its address.
+//     leaves the cursor alone. Proving a connection moves the cursor to its address, and so does such a cancel.
 //   - The hint is cleared by E no_leader, and when a hinted connection ends unproven, even if that connection supplied
 //     a newer hint.
 //   - M or L with an address outside the allowlist leaves the hint unchanged, as does an M that names its sender. An L
@@ -107,18 +109,18 @@
 //   - The A of a kept waiter leaves the connection open. It enters the lane unless the grant is held or its token is
 //     being released. The high-water mark applies only to an unmatched A.
 //   - A lane entry expires at receipt time + LaneTimeout. If it is queued then, it is dropped. If it is in
-//     flight, it waits for its reply but is never requeued. The lane holds each token at most once.
+//     flight, it awaits its reply like any release, but is never requeued. The lane holds each token at most once.
 //   - Held grants are kept in arrival order. Before one is added, the oldest is evicted for as long as its lease has
 //     expired or the table is full. Each eviction raises the high-water mark. The first release call for a grant
 //     takes over its slot until that call is settled.
 //
 // # Shutdown
 //
-//   - InputClose settles queued requests as NotSent, except that a release with an earlier try is Indeterminate. Sent
-//     requests are Indeterminate. Requests being written lose their timers, can no longer be cancelled, and wait for
-//     their InputWrote.
-//   - The current connection stays open only while lane entries are being written on it, or are queued and it is
-//     ready, and for at most CloseGrace.
+//   - InputClose settles queued acquires as NotSent, and makes sent ones kept waiters. One that is being written
+//     becomes either at InputWrote, or a kept waiter at its reply.
+//   - Every backoff returns to its Base, also one that is running.
+//   - Everything else goes on until no request or lane entry is left, or for CloseGrace. Then the connection is closed
+//     with ReasonShut, and the remaining releases are settled as if they had been cancelled, but with CauseClosed.
 //   - InputClose completes as Closed when every request is settled and every connection has had its InputClosed. A
 //     second InputClose is ignored. Later requests are NotSent with CauseClosed.
 package demux

@@ -53,29 +53,35 @@ func flags(bits ...bool) (v byte) {
 // it.
 func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	e := encoder{dst: dst, now: max(now, m.now), gen: m.gen}
-	e.dst = append(e.dst, flags(m.shuttingDown, m.opts.Jitter != 0, m.held.len() > 0, len(m.lane.entries) > 0))
-	if m.opts.Jitter != 0 && !m.shuttingDown {
-		e.uint(uint64(m.gen))
-	}
-
+	stopped := m.shuttingDown && !m.draining
+	e.dst = append(e.dst, flags(m.shuttingDown, stopped, m.opts.Jitter != 0, m.held.len() > 0, len(m.lane.entries) > 0))
 	m.encodeRequests(&e)
 	m.encodeConns(&e)
-	if len(m.lane.entries) > 0 {
-		m.lane.encode(&e)
-	}
-
 	if m.shuttingDown {
 		e.uint(uint64(m.closeOp))
-		if m.cur != 0 {
-			e.time(m.closeAt)
-		}
+	}
+	if stopped {
 		return e.dst
 	}
 
+	if m.draining {
+		e.time(m.closeAt)
+	}
+	if m.opts.Jitter != 0 {
+		e.uint(uint64(m.gen))
+	}
+	if len(m.lane.entries) > 0 {
+		m.lane.encode(&e)
+	}
+	if c := m.current(); c != nil {
+		e.time(m.heartbeatAt(c))
+	}
+	e.uint(m.refusals)
 	e.uint(m.counter)
 	e.dst = append(e.dst, byte(m.hint), byte(m.cursor))
 	e.dst = append(e.dst, m.failures[:]...)
 	e.time(m.dialAfter)
+	e.time(m.dialFloor)
 	e.uint(m.held.highWater)
 	if m.held.len() > 0 {
 		m.held.encode(&e)
@@ -94,7 +100,7 @@ func (m *Machine) encodeRequests(e *encoder) {
 
 func (p *pending) encode(e *encoder, slot int32) {
 	r := p.reqs.at(slot)
-	e.dst = append(e.dst, byte(r.stage)|byte(r.endCause)<<2|r.tries<<5|flags(r.timer != 0)<<7)
+	e.dst = append(e.dst, byte(r.stage)|byte(r.endCause)<<2|r.tries<<5, flags(r.timer != 0, r.overdue))
 	e.string(r.key)
 	e.uint(r.id)
 	if r.stage == writing {
@@ -117,7 +123,7 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 
 	e.uint(uint64(r.op))
-	if r.kept() || r.endCause != CauseNone {
+	if r.kept() || r.endCause != CauseNone && r.timer == 0 {
 		return
 	}
 	e.time(r.deadline)
@@ -153,7 +159,7 @@ func (c *conn) encode(e *encoder) {
 		return
 	}
 
-	e.dst = append(e.dst, byte(c.state)|flags(c.writing, c.hinted, c.proven, c.hasLaneReleases)<<2|byte(c.phase)<<6)
+	e.dst = append(e.dst, byte(c.state)|flags(c.writing, c.hinted, c.proven, c.late, c.checkOverdue)<<2, byte(c.phase))
 	e.uint(uint64(c.addr))
 	e.time(c.checkBy)
 	if c.writing {
@@ -169,7 +175,9 @@ func (l *lane) encode(e *encoder) {
 		o := &l.entries[i]
 		e.uint(o.token)
 		e.time(o.expiry)
+		e.time(o.timer())
 		e.generation(o.gen)
+		e.dst = append(e.dst, flags(o.overdue))
 		e.string(o.key)
 	}
 }

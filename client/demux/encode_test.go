@@ -19,7 +19,7 @@ var perturbations = map[string]func(m *Machine) bool{
 		return m.held.len() > 0 && later(m, &m.held.grants.at(m.held.order.head(heldSide)).expiry)
 	},
 	"close":    func(m *Machine) bool { m.closeOp++; return m.shuttingDown },
-	"close at": func(m *Machine) bool { return m.shuttingDown && m.cur != 0 && later(m, &m.closeAt) },
+	"close at": func(m *Machine) bool { return m.draining && later(m, &m.closeAt) },
 	"lane": func(m *Machine) bool {
 		return len(m.lane.entries) > 0 && later(m, &m.lane.entries[0].expiry)
 	},
@@ -32,8 +32,16 @@ var perturbations = map[string]func(m *Machine) bool{
 	},
 	"hinted":        onOpen(func(c *conn) bool { c.hinted = !c.hinted; return true }),
 	"proven":        onOpen(func(c *conn) bool { c.proven = !c.proven; return true }),
-	"lane releases": onOpen(func(c *conn) bool { c.hasLaneReleases = !c.hasLaneReleases; return c.writing }),
-	"length":        onOpen(func(c *conn) bool { c.length++; return c.writing }),
+	"late":          onOpen(func(c *conn) bool { c.late = !c.late; return true }),
+	"check overdue": onOpen(func(c *conn) bool { c.checkOverdue = !c.checkOverdue; return true }),
+	"dial floor":    func(m *Machine) bool { return !m.shuttingDown && later(m, &m.dialFloor) },
+	"refusals":      func(m *Machine) bool { m.refusals ^= 1; return !m.shuttingDown },
+	"heartbeat": func(m *Machine) bool {
+		c := m.current()
+		return c != nil && m.heartbeatAt(c) != Never && later(m, &c.quietBy)
+	},
+	"overdue": onRequest(releases, func(r *request) bool { r.overdue = !r.overdue; return true }),
+	"length":  onOpen(func(c *conn) bool { c.length++; return c.writing }),
 	"partial frame": onOpen(func(c *conn) bool {
 		if len(c.partial) == 0 {
 			return false

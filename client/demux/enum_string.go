@@ -39,11 +39,12 @@ func _() {
 	_ = x[CauseCancelled-2]
 	_ = x[CauseDeadline-3]
 	_ = x[CauseClosed-4]
+	_ = x[CauseRefused-5]
 }
 
-const _Cause_name = "nonefullcancelleddeadlineclosed"
+const _Cause_name = "nonefullcancelleddeadlineclosedrefused"
 
-var _Cause_index = [...]uint8{0, 4, 8, 17, 25, 31}
+var _Cause_index = [...]uint8{0, 4, 8, 17, 25, 31, 38}
 
 func (i Cause) String() string {
 	idx := int(i) - 0

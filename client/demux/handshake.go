@@ -2,7 +2,7 @@ package demux
 
 import "ticketing/client/wire"
 
-// phase is how far a connection is from carrying requests (rules handshake, one-hint).
+// phase is how far a connection is from carrying requests (rules handshake, one-hint, overdue, heartbeat).
 type phase uint8
 
 const (
@@ -10,6 +10,7 @@ const (
 	checking                  // a leader check is in flight
 	ready                     // the check was answered, so requests may be written
 	doubted                   // an L named another leader, so requests need a new check
+	suspected                 // a reply is overdue or the node is silent, so a new check is due at once
 	challenged                // the digest is in conn.buf; this phase ends within the step
 )
 
@@ -26,12 +27,14 @@ func (c *conn) appendCheck() {
 	c.phase = checking
 }
 
-// prove handles the answer to a leader check, the only evidence that a connection works (rule proven).
-func (m *Machine) prove(c *conn) {
-	if c.proven {
-		m.count(probeOneHintStillLeader)
-	} else {
-		m.count(probeProvenAnswered)
+// greeted reports whether c has passed its first leader check.
+func (c *conn) greeted() bool { return c.quietBy != 0 }
+
+// checked handles the answer to a leader check. It shows that the node is alive and accepts the secret, but not that it
+// commits anything.
+func (m *Machine) checked(c *conn) {
+	if c.greeted() {
+		m.count(probeHeartbeatAnswered)
 	}
 	if c.writing {
 		m.count(probeHandshakeBeforeWrote)
@@ -39,7 +42,51 @@ func (m *Machine) prove(c *conn) {
 
 	c.phase = ready
 	c.checkBy = Never
+	c.checkOverdue = false
+	m.refusals = 0
+	m.postponeHeartbeat(c)
+}
+
+// prove handles the reply to a request, the only evidence that a node works (rule proven).
+func (m *Machine) prove(c *conn) {
+	if !c.proven {
+		m.count(probeProvenAnswered)
+	}
 	c.proven = true
 	m.cursor = c.addr
 	m.failures = [numClasses]uint8{}
+	m.postponeHeartbeat(c)
+}
+
+// suspect holds back new requests until c has passed a leader check. One that is in flight will do.
+func (c *conn) suspect() {
+	if c.phase != checking {
+		c.phase = suspected
+	}
+}
+
+// overdue handles a reply that is overdue on the current connection, and returns when it is missing (rule overdue).
+// That time counts from now, because the reply may have been waiting in the socket while the process was paused.
+func (m *Machine) overdue() Time {
+	c := m.current()
+	c.late = true
+	c.suspect()
+	return after(m.now, Time(m.opts.ReplyStall))
+}
+
+// awaitsAcquire reports whether an acquire is in flight. Releases need no heartbeat: they are overdue sooner.
+func (m *Machine) awaitsAcquire() bool {
+	return m.pending.all.len(acquires) > m.pending.queue.len(acquires)
+}
+
+func (m *Machine) postponeHeartbeat(c *conn) {
+	c.quietBy = after(m.now, Time(m.opts.Heartbeat+m.opts.Grace))
+}
+
+// heartbeatAt returns when the silence of c calls for a leader check, or Never (rule heartbeat).
+func (m *Machine) heartbeatAt(c *conn) Time {
+	if (c.phase == ready || c.phase == doubted) && m.awaitsAcquire() {
+		return c.quietBy
+	}
+	return Never
 }

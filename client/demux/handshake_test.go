@@ -112,11 +112,11 @@ func TestLeaderCheckAfterNotice(t *testing.T) {
 	h.recv(1, "notice n3:1")
 	h.acquire(2, "k", 0)
 	h.wroteAll(1)
-	h.advance(2*time.Second - 1)
+	h.advance(3500*time.Millisecond - 1)
 	h.wantWrite(1, "leader check")
 	h.wantIdle()
 	h.advance(100 * time.Millisecond)
-	h.want("close 1 dial-timeout", "1 indeterminate", "dial 2 addr 2")
+	h.want("close 1 deadline", "1 indeterminate", "dial 2 addr 2")
 }
 
 // If the handshake and its write time out together, the reason is ReasonDial.

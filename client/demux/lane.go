@@ -7,7 +7,7 @@ import "ticketing/client/wire"
 type lane struct {
 	entries []orphan // in order of arrival
 	queued  int      `state:"derived: entries"` // number of entries waiting for a connection
-	next    Time     `state:"derived: entries"` // earliest expiry of a queued entry, or Never
+	next    Time     `state:"derived: entries"` // earliest timer of an entry, or Never
 }
 
 type orphan struct {
@@ -15,6 +15,17 @@ type orphan struct {
 	token  uint64
 	expiry Time       // the release is not sent from this time on (rule lane-end)
 	gen    Generation // the connection that carries the release; zero while queued
+
+	replyBy Time // as in request
+	overdue bool
+}
+
+// timer returns when o expires if it is queued, and otherwise when its reply is overdue or missing.
+func (o *orphan) timer() Time {
+	if o.gen == 0 {
+		return o.expiry
+	}
+	return o.replyBy
 }
 
 // add queues the release of an orphan. A full lane drops it.
@@ -41,8 +52,8 @@ func (l *lane) recount() {
 	for i := range l.entries {
 		if l.entries[i].gen == 0 {
 			l.queued++
-			l.next = min(l.next, l.entries[i].expiry)
 		}
+		l.next = min(l.next, l.entries[i].timer())
 	}
 }
 
@@ -58,30 +69,40 @@ func (l *lane) retain(keep func(o *orphan) bool) {
 	l.recount()
 }
 
-// expire drops the queued entries that have expired.
+// expire drops the queued entries that have expired, and handles the replies that are overdue or missing.
 func (l *lane) expire(m *Machine) {
 	if l.next > m.now {
 		return
 	}
+
+	missing := false
 	l.retain(func(o *orphan) bool {
-		if o.gen == 0 && o.expiry <= m.now {
+		switch {
+		case o.timer() > m.now:
+		case o.gen == 0:
 			m.count(probeLaneEndQueued)
 			return false
+		case o.overdue:
+			missing = true
+		default:
+			m.count(probeOverdueLane)
+			o.overdue = true
+			o.replyBy = m.overdue()
 		}
 		return true
 	})
+	if missing {
+		m.closeCurrent(ReasonDeadline)
+	}
 }
 
-// endConnection requeues the unexpired entries that connection gen carried. During shutdown it drops all entries.
+// endConnection requeues the unexpired entries that connection gen carried.
 func (l *lane) endConnection(m *Machine, gen Generation) {
 	if len(l.entries) == 0 {
 		return
 	}
 	l.retain(func(o *orphan) bool {
 		switch {
-		case m.shuttingDown:
-			m.count(probeShutDownLaneDropped)
-			return false
 		case o.gen != gen:
 			return true
 		case o.expiry <= m.now:
@@ -90,6 +111,7 @@ func (l *lane) endConnection(m *Machine, gen Generation) {
 		}
 		m.count(probeLaneSurvived)
 		o.gen = 0
+		o.overdue = false
 		return true
 	})
 }
@@ -133,6 +155,7 @@ func (m *Machine) flushLane(c *conn) bool {
 			return false
 		}
 		o.gen = c.gen
+		o.replyBy = after(m.now, Time(m.opts.Grace))
 	}
 	return true
 }

@@ -317,21 +317,19 @@ func (d *randomLoop) finish() {
 		d.feed(Input{Kind: InputClose, Op: d.nextOp})
 	}
 	for !d.ended {
-		if len(d.conns) == 0 {
-			break
-		}
-		switch l := d.conns[0]; {
-		case l.writing:
-			d.finishWrite(l)
-		case l.closing:
-			d.dropLink(l)
-			d.feed(Input{Kind: InputClosed, Gen: l.gen})
+		switch conns := d.conns; {
+		case len(conns) > 0 && conns[0].writing:
+			d.finishWrite(conns[0])
+		case len(conns) > 0 && conns[0].closing:
+			gen := conns[0].gen
+			d.dropLink(conns[0])
+			d.feed(Input{Kind: InputClosed, Gen: gen})
 		default:
+			require.NotEqual(d.t, Never, d.m.Deadline(), "Close did not settle")
 			d.now = d.m.Deadline()
 			d.feed(Input{Kind: InputTick})
 		}
 	}
-	require.True(d.t, d.ended, "Close did not settle")
 	require.Empty(d.t, d.live)
 	require.Equal(d.t, Never, d.m.Deadline())
 }
@@ -360,6 +358,10 @@ func variedOptions(seed uint64) Options {
 		o.WriteStall = 400 * time.Millisecond
 		o.LaneTimeout = time.Second
 		o.MaxAcquires = 20
+		o.Grace = 20 * time.Millisecond
+		o.ReplyStall = 20 * time.Millisecond
+		o.Heartbeat = 100 * time.Millisecond
+		o.Addrs = o.Addrs[:1]
 	}
 	return o
 }
@@ -374,10 +376,6 @@ func TestRandomLoop(t *testing.T) {
 			d.step()
 		}
 		d.finish()
-	}
-	// Random inputs rarely hit these probes. The tests in shutdown_test.go cover them.
-	for _, c := range []probe.Probe{probeShutDownLaneWrite, probeShutDownGrace, probeShutDownUnread} {
-		total.Hit(c)
 	}
 	var missed []string
 	for name, hits := range total.Take() {

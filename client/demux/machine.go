@@ -33,9 +33,12 @@ type scalars struct {
 	hint      int32             // 1 + index in Options.Addrs of the leader hint, or 0 (rule one-hint)
 	cursor    int32             // index of the address to dial next if there is no hint
 	dialAfter Time              // earliest time of the next dial (rule pacing)
+	dialFloor Time              // what that would be if no backoff had grown
 	failures  [numClasses]uint8 // connections ended since one was last proven, by backoff class
+	refusals  uint64            // one bit for each address that has refused the secret (rule wrong-secret)
 
 	shuttingDown bool // InputClose has arrived
+	draining     bool // the shutdown is still finishing releases
 	closeOp      OpID // the InputClose that is still to be completed, or 0
 	closeAt      Time // when CloseGrace runs out
 }
@@ -84,9 +87,9 @@ func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.advance(now)
 	m.handle(in)
 	m.expire()
+	m.advanceShutdown()
 	m.dial()
 	m.flush()
-	m.advanceShutdown()
 	return m.effects
 }
 
@@ -131,26 +134,33 @@ func (m *Machine) handleConnection(c *conn, in *Input) {
 	}
 }
 
-// expire fires all due timers in deadline order. On a tie the connection's timer fires first. The lane's timers are
-// independent of the others.
+// expire fires all due timers in deadline order. On a tie the connection's timer fires first. The lane's timers come
+// before all others, and the heartbeat last.
 func (m *Machine) expire() {
 	m.lane.expire(m)
 	for {
 		// Closing the connection can requeue a release whose time is already up.
 		m.expireConnection(min(m.pending.earliest(), m.now))
 		if m.pending.earliest() > m.now {
-			return
+			break
 		}
 		m.expireRequest(m.pending.timers[0].slot)
+	}
+	if c := m.current(); c != nil && m.heartbeatAt(c) <= m.now {
+		m.count(probeHeartbeatDue)
+		c.suspect()
 	}
 }
 
 // Deadline returns the time at which m next needs an InputTick, or Never.
 func (m *Machine) Deadline() Time {
 	d := min(m.pending.earliest(), m.lane.next)
+	if m.draining {
+		d = min(d, m.closeAt)
+	}
 	if c := m.current(); c != nil {
 		at, _ := m.connectionTimer(c)
-		return min(d, at)
+		return min(d, at, m.heartbeatAt(c))
 	}
 	if m.wantsDial() {
 		return min(d, m.dialAfter)

@@ -107,8 +107,24 @@ func TestBackoffGrows(t *testing.T) {
 	}
 	require.Equal(t, []Time{50, 100, 200, 400, 800, 1600, 2000, 2000, 2000}, waits)
 	h.handshake(10)
+	h.recv(10, "timed-out k, owner 1")
+	h.wroteAll(10)
 	h.closed(10)
 	require.Equal(t, 50*millisecond, h.m.dialAfter-h.now)
+}
+
+// Each class has a cap of its own, and the answers to leader checks do not keep it from getting there.
+func TestBackoffAfterMoved(t *testing.T) {
+	h := newHarness(t, Options{ConnectTimeout: time.Hour})
+	for gen := Generation(1); gen <= 10; gen++ {
+		h.advanceTo(max(h.now, h.m.dialAfter))
+		h.acquire(OpID(gen), "k", 0)
+		h.handshake(gen)
+		require.False(t, h.m.SecretRefused())
+		h.recv(gen, "moved elsewhere:1")
+		h.closed(gen)
+	}
+	require.Equal(t, second, h.m.dialAfter-h.now)
 }
 
 func TestJitterRange(t *testing.T) {
@@ -143,7 +159,7 @@ func TestNames(t *testing.T) {
 	} {
 		require.Equal(t, want, Outcome(outcome).String())
 	}
-	for cause, want := range []string{"none", "full", "cancelled", "deadline", "closed", "Cause(5)"} {
+	for cause, want := range []string{"none", "full", "cancelled", "deadline", "closed", "refused", "Cause(6)"} {
 		require.Equal(t, want, Cause(cause).String())
 	}
 	for reason, want := range [NumReasons + 1]string{

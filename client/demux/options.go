@@ -44,16 +44,22 @@ type Options struct {
 	// Grace is the time allowed for a reply on top of the wait (rule deadline). The default of 500ms covers a round
 	// trip and a commit.
 	Grace time.Duration
+	// ReplyStall is how long an overdue reply is still awaited before its connection is closed (rule overdue). With the
+	// default of 3s, a release outlasts two tries at a mute node.
+	ReplyStall time.Duration
+	// Heartbeat is the longest wait that needs no leader check: one is sent once a connection that owes a reply has
+	// been silent for Heartbeat plus Grace (rule heartbeat). The default is 10s.
+	Heartbeat time.Duration
 	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
 	// release is retried (rules deadline, release-again). The default of 10s finds the leader among five nodes of which
 	// two are silent.
 	ConnectTimeout time.Duration
-	// DialTimeout limits a dial with its handshake, and each later leader check (rules deadline, one-hint). The default
-	// of 2s lets TCP retransmit a lost SYN once.
+	// DialTimeout limits a dial with its handshake (rule deadline). The default of 2s lets TCP retransmit a lost SYN
+	// once.
 	DialTimeout time.Duration
 	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
 	WriteStall time.Duration
-	// CloseGrace limits how long shutdown waits for the lane to be written (rule shut-down). The default is 1s.
+	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). The default is 1s.
 	CloseGrace time.Duration
 	// LaneTimeout is how long the release of an orphan is retried (rule lane-end). The default is 30s.
 	LaneTimeout time.Duration
@@ -65,7 +71,7 @@ type Options struct {
 }
 
 // Backoff is an exponential backoff. The delay starts at Base, doubles with each failure up to Cap, and is reset when a
-// connection is proven. It requires 1ns <= Base <= Cap <= 1h. The zero Backoff selects the default.
+// node answers a request. It requires 1ns <= Base <= Cap <= 1h. The zero Backoff selects the default.
 type Backoff struct{ Base, Cap time.Duration }
 
 // Backoffs has one Backoff for each class of reasons (rules backoff, pacing).
@@ -73,10 +79,10 @@ type Backoffs struct {
 	Moved     Backoff // M; default 10ms to 1s: the hint is usually right
 	NoLeader  Backoff // E no_leader; default 100ms to 2s: an election is in progress
 	NotActive Backoff // E not_active; default 250ms to 2s: the node is starting or draining
-	Auth      Backoff // E auth_failed; default 1s to 60s: an operator has to intervene
+	Auth      Backoff // E auth_failed; default 1s to 60s, or to Lost.Cap until all nodes have sent it
 	Broken    Backoff // fatal or unmatched frame; default 100ms to 2s: the peer violates the protocol
 	Lost      Backoff // failed or timed-out dial or write, or a close by the peer; default 50ms to 2s
-	Own       Backoff // the client's own cancellation or deadline; default 10ms to 1s
+	Own       Backoff // a cancellation, a deadline or a missing reply; default 10ms to 1s
 }
 
 // Inclusive upper bounds on the fields of Options.
@@ -110,6 +116,8 @@ func (o Options) WithDefaults() (Options, error) {
 		setSize("MaxClosing", &o.MaxClosing, 4, 1, 64),
 		setSize("MaxWrite", &o.MaxWrite, 65536, 256, 1<<24),
 		setDuration("Grace", &o.Grace, 500*ms),
+		setDuration("ReplyStall", &o.ReplyStall, 3*s),
+		setDuration("Heartbeat", &o.Heartbeat, 10*s),
 		setDuration("ConnectTimeout", &o.ConnectTimeout, 10*s),
 		setDuration("DialTimeout", &o.DialTimeout, 2*s),
 		setDuration("WriteStall", &o.WriteStall, 5*s),

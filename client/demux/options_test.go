@@ -25,6 +25,8 @@ func documentedDefaults() Options {
 	o.MaxClosing = 4
 	o.MaxWrite = 65536
 	o.Grace = 500 * ms
+	o.ReplyStall = 3 * time.Second
+	o.Heartbeat = 10 * time.Second
 	o.DialTimeout = 2 * time.Second
 	o.WriteStall = 5 * time.Second
 	o.ConnectTimeout = 10 * time.Second
@@ -93,6 +95,8 @@ func TestDurationOptions(t *testing.T) {
 	var o Options
 	for name, field := range map[string]*time.Duration{
 		"Grace":          &o.Grace,
+		"ReplyStall":     &o.ReplyStall,
+		"Heartbeat":      &o.Heartbeat,
 		"DialTimeout":    &o.DialTimeout,
 		"WriteStall":     &o.WriteStall,
 		"ConnectTimeout": &o.ConnectTimeout,

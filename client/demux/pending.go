@@ -47,7 +47,7 @@ type request struct {
 	op        OpID       // the caller's operation (acquires only); zero for a kept waiter
 	gen       Generation // the connection that carries the request; zero while queued
 	sendBy    Time       // when the request stops waiting for a connection
-	replyBy   Time       // when the reply is missing; meaningless while queued
+	replyBy   Time       // when the reply is overdue, and from then on when it is missing; meaningless while queued
 	deadline  Time       // the caller's deadline; Never if there is none, and for releases and kept waiters
 	waitEnd   Time       // call time + wait (acquires only)
 	grace     Time       // time allowed for the reply after the wait (acquires only)
@@ -59,10 +59,11 @@ type request struct {
 	side      side
 	stage     stage
 	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
+	overdue   bool  // the reply is overdue on the connection that carries the request (rule overdue)
 	endCause  Cause // set if the request was abandoned during its write (rule sent-per-frame)
 }
 
-// kept reports whether r is a kept waiter: a sent acquire whose caller has left at its deadline (rule deadline).
+// kept reports whether r is a kept waiter: a sent acquire whose call has returned (rules deadline, overdue, shut-down).
 func (r *request) kept() bool { return r.side == acquires && r.op == 0 }
 
 // call is one caller of a release (rule one-release).
@@ -169,7 +170,7 @@ func (p *pending) releasing(token uint64) bool {
 	return false
 }
 
-// take dequeues a request whose frame begins at offset start of a write on connection gen. Its reply is missing at
+// take dequeues a request whose frame begins at offset start of a write on connection gen. Its reply is overdue at
 // replyBy.
 func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	r := p.reqs.at(slot)
@@ -186,17 +187,16 @@ func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
 	r.stage = queued
 	r.gen = 0
+	r.overdue = false
 	p.arm(slot, r.sendBy)
 }
 
 // requeue rebuilds the queues in arrival order.
 func (p *pending) requeue() {
 	p.queue.ends = [numSides]ends{}
-	for s := range numSides {
-		for slot := p.all.head(s); slot != 0; slot = p.all.next(slot) {
-			if p.reqs.at(slot).stage == queued {
-				p.queue.push(s, slot)
-			}
+	for slot := range p.all.slots {
+		if r := p.reqs.at(slot); r.stage == queued {
+			p.queue.push(r.side, slot)
 		}
 	}
 }

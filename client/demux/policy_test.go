@@ -119,20 +119,11 @@ func TestExpiredOrphanEndsWithItsConnection(t *testing.T) {
 
 // The reason of a close selects the backoff and what is logged. A write that never ends explains the missing reply.
 func TestStallWinsTieWithMissingReply(t *testing.T) {
-	h := newHarness(t, Options{Grace: time.Second, WriteStall: time.Second})
+	h := newHarness(t, Options{Grace: time.Second / 2, ReplyStall: time.Second / 2, WriteStall: time.Second})
 	h.connect()
 	h.release(1, "k", 7)
 	h.advance(time.Second)
 	h.want("write 1 release k, token 7", "close 1 "+ReasonStall.String())
-}
-
-// A client that is being closed does not report its dial as failed.
-func TestShutDownWinsTieWithDialTimeout(t *testing.T) {
-	h := newHarness(t, Options{DialTimeout: time.Second})
-	h.acquire(1, "k", 0)
-	h.now += Time(time.Second)
-	h.shutDown(9)
-	require.Contains(t, h.got, "close 1 shut-down")
 }
 
 // Any reply frees the slot of a waiter whose caller has left.

@@ -69,14 +69,18 @@ var (
 	probeDeadlineUnsent               = probe.New("deadline/unsent")
 	probeDeadlineConnectTimeout       = probe.New("deadline/connect-timeout")
 	probeDeadlineWriting              = probe.New("deadline/writing")
-	probeDeadlineSent                 = probe.New("deadline/sent")
 	probeDeadlineKept                 = probe.New("deadline/kept")
 	probeDeadlineKeptRefused          = probe.New("deadline/kept-refused")
-	probeDeadlineKeptMissing          = probe.New("deadline/kept-missing")
 	probeDeadlineMinimumWait          = probe.New("deadline/minimum-wait")
 	probeDeadlineCapped               = probe.New("deadline/capped")
 	probeDeadlineDial                 = probe.New("deadline/dial")
 	probeDeadlineStall                = probe.New("deadline/stall")
+	probeOverdueLane                  = probe.New("overdue/lane")
+	probeOverdueMissing               = probe.New("overdue/missing")
+	probeHeartbeatDue                 = probe.New("heartbeat/due")
+	probeHeartbeatAnswered            = probe.New("heartbeat/answered")
+	probeHeartbeatNoAnswer            = probe.New("heartbeat/no-answer")
+	probeWrongSecretEveryNode         = probe.New("wrong-secret/every-node")
 	probeOrderWriteFull               = probe.New("order/write-full")
 	probeOwnCapacityAcquires          = probe.New("own-capacity/acquires")
 	probeOwnCapacityReleases          = probe.New("own-capacity/releases")
@@ -91,7 +95,6 @@ var (
 	probeClockBackwards               = probe.New("clock/backwards")
 	probeReleaseAgainQueued           = probe.New("release-again/queued")
 	probeReleaseAgainSpent            = probe.New("release-again/spent")
-	probeReleaseAgainMissing          = probe.New("release-again/missing")
 	probeResentNMarked                = probe.New("resent-n/marked")
 	probeOneReleaseJoined             = probe.New("one-release/joined")
 	probeOneReleaseCancelAlone        = probe.New("one-release/cancel-alone")
@@ -108,15 +111,12 @@ var (
 	probeWrongKeyGranted              = probe.New("wrong-key/granted")
 	probeOneHintDialled               = probe.New("one-hint/dialled")
 	probeOneHintUnproven              = probe.New("one-hint/unproven")
-	probeOneHintNewCheck              = probe.New("one-hint/new-check")
-	probeOneHintStillLeader           = probe.New("one-hint/still-leader")
-	probeOneHintNoAnswer              = probe.New("one-hint/no-answer")
 	probePacingWaits                  = probe.New("pacing/waits")
 	probePacingCapped                 = probe.New("pacing/capped")
-	probeShutDownLaneWrite            = probe.New("shut-down/lane-write")
-	probeShutDownLaneDropped          = probe.New("shut-down/lane-dropped")
+	probeShutDownRelease              = probe.New("shut-down/release")
+	probeShutDownKept                 = probe.New("shut-down/kept")
+	probeShutDownDial                 = probe.New("shut-down/dial")
 	probeShutDownGrace                = probe.New("shut-down/grace")
-	probeShutDownUnread               = probe.New("shut-down/unread")
 	probeShutDownLateRequest          = probe.New("shut-down/late-request")
 )
 
@@ -126,6 +126,9 @@ var cancelProbes = [...]probe.Probe{
 	writing: probe.New("cancel/writing"),
 	sent:    probe.New("cancel/sent"),
 }
+
+// overdueProbes is indexed by the side of the request.
+var overdueProbes = [...]probe.Probe{releases: probe.New("overdue/release"), acquires: probe.New("overdue/acquire")}
 
 // countFatal hits the coverage probe for a frame that the parser rejected with err.
 func (m *Machine) countFatal(c *conn, err error) {
@@ -144,10 +147,6 @@ func (m *Machine) countFatal(c *conn, err error) {
 // countExpired hits the coverage probe for a request that is abandoned because its timer fired.
 func (m *Machine) countExpired(r *request) {
 	switch {
-	case r.kept():
-		m.count(probeDeadlineKeptMissing)
-	case r.stage == sent:
-		m.count(probeDeadlineSent)
 	case r.stage == writing:
 		m.count(probeDeadlineWriting)
 	case r.deadline < r.sendBy:
@@ -160,16 +159,14 @@ func (m *Machine) countExpired(r *request) {
 // countTimeout hits the coverage probe for a connection whose timer fired.
 func (m *Machine) countTimeout(c *conn, reason Reason) {
 	switch {
-	case reason == ReasonShut:
-		m.count(probeShutDownGrace)
 	case reason == ReasonStall:
 		m.count(probeDeadlineStall)
 	case c.state == dialing:
 		m.count(probeDeadlineDial)
 	case c.phase != checking:
 		m.count(probeHandshakeNoChallenge)
-	case c.proven:
-		m.count(probeOneHintNoAnswer)
+	case c.greeted():
+		m.count(probeHeartbeatNoAnswer)
 	default:
 		m.count(probeHandshakeNoAnswer)
 	}
@@ -197,7 +194,7 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 	if reason == ReasonLost {
 		m.count(probeGenerationsLost)
 	}
-	if reason == ReasonMoved && !c.proven {
+	if reason == ReasonMoved && !c.greeted() {
 		m.count(probeHandshakeRefused)
 	}
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {

@@ -5,11 +5,6 @@ import "ticketing/client/wire"
 // received parses the bytes that arrived on a connection, frame by frame. It drops everything after a frame that
 // closes the connection (rule rest-dropped), as an invalid one does (rule fatal).
 func (m *Machine) received(c *conn, data []byte) {
-	if c.state == open && m.shuttingDown {
-		m.count(probeShutDownUnread)
-		return
-	}
-
 	var reply wire.Message
 	for len(data) > 0 {
 		if c.state != open {
@@ -65,7 +60,7 @@ func (m *Machine) reply(c *conn, r *wire.Message) {
 	case wire.OpNotice:
 		m.notice(c, r.Text)
 	case wire.OpError:
-		m.errorFrame(r.Text)
+		m.errorFrame(c, r.Text)
 	}
 }
 
@@ -105,8 +100,12 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 		return
 	}
 	m.countMatched(slot)
+	m.prove(c)
 
 	r := m.pending.reqs.at(slot)
+	if m.shuttingDown {
+		m.keep(slot) // a caller could no longer release a grant
+	}
 	if r.kept() {
 		if reply.Op != wire.OpGranted {
 			m.count(probeDeadlineKeptRefused)
@@ -136,13 +135,14 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 // released the grant (rule resent-n).
 func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	if c.phase == checking && reply.IsLeaderCheck() {
-		m.prove(c)
+		m.checked(c)
 		return
 	}
 
 	slot := m.match(c, releases, reply.Token, reply)
 	if slot == 0 {
 		if m.lane.acknowledge(m, c.gen, reply) {
+			m.prove(c)
 			return
 		}
 		m.count(probeUnmatchedRelease)
@@ -150,6 +150,8 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 		return
 	}
 	m.countMatched(slot)
+	m.prove(c)
+
 	r := m.pending.reqs.at(slot)
 	if r.stage == writing {
 		// A matched reply proves that the request was sent (rule sent-per-frame).

@@ -77,7 +77,7 @@ func TestNotFoundIsMarkedResent(t *testing.T) {
 	h.got = nil
 	h.advanceTo(max(h.now, h.m.dialAfter))
 	h.handshake(2)
-	h.want("dial 2 addr 0", "write 2 release k, token 5")
+	h.want("dial 2 addr 1", "write 2 release k, token 5")
 	h.recv(2, "not-found k, token 5")
 	h.wantComplete(1, "not-found resent tries 2")
 	h.wantIdle()

@@ -152,6 +152,7 @@ func (a *arguments) options() demux.Options {
 		MaxClosing:     a.int("max-closing"),
 		MaxWrite:       a.int("max-write"),
 		Grace:          a.duration("grace", "0"),
+		ReplyStall:     a.duration("reply-stall", "0"),
 		ConnectTimeout: a.duration("connect-timeout", "0"),
 		LaneTimeout:    a.duration("lane-timeout", "0"),
 		CloseGrace:     a.duration("close-grace", "0"),

@@ -1,5 +1,7 @@
 package demux
 
+import "cmp"
+
 // result is what the callers of a settled request are told.
 type result struct {
 	outcome Outcome
@@ -92,27 +94,29 @@ func (m *Machine) settleCancelled(slot int32) bool {
 	return true
 }
 
-// abandon gives up on a request after a cancellation, deadline or shutdown (rules cancel, deadline). A request that is
-// being written is settled when the write finishes, any other immediately. Its connection, if it has one, is closed,
-// which also ends a stalled write (rule sent-per-frame). Only shutdown leaves it open, for the lane.
+// keep makes a sent acquire a kept waiter, unless it is one already. Its caller gets Indeterminate.
+func (m *Machine) keep(slot int32) {
+	if r := m.pending.reqs.at(slot); !r.kept() {
+		m.settleAcquire(slot, result{outcome: Indeterminate})
+		m.pending.arm(slot, r.replyBy)
+	}
+}
+
+// abandon gives up on a request (rules cancel, deadline). A request that is being written is settled when the write
+// finishes, any other immediately. Its connection, if it has one, is closed, which also ends a stalled write (rule
+// sent-per-frame).
 func (m *Machine) abandon(slot int32, cause Cause) {
 	r := m.pending.reqs.at(slot)
 	switch r.stage {
 	case queued:
 		m.settle(slot, m.resultWithoutReply(slot, cause))
 	case writing:
-		if r.endCause == CauseNone {
-			r.endCause = cause
-		}
+		r.endCause = cmp.Or(r.endCause, cause)
 		m.pending.disarm(slot)
-		if cause != CauseClosed {
-			m.closeCarrier(r, reasonOf(cause))
-		}
+		m.closeCarrier(r, reasonOf(cause))
 	case sent:
 		m.settle(slot, result{outcome: Indeterminate})
-		if cause != CauseClosed {
-			m.closeCurrent(reasonOf(cause))
-		}
+		m.closeCurrent(reasonOf(cause))
 	}
 }
 
@@ -124,22 +128,29 @@ func reasonOf(cause Cause) Reason {
 	return ReasonCancel
 }
 
-// expireRequest handles the timer of a request (rule deadline).
+// expireRequest handles the timer of a request (rules deadline, overdue).
 func (m *Machine) expireRequest(slot int32) {
 	r := m.pending.reqs.at(slot)
 	switch {
-	case r.side == releases && r.stage != queued:
-		// The end of the connection requeues the release (rule release-again).
-		m.count(probeReleaseAgainMissing)
-		m.pending.disarm(slot)
-		m.closeCarrier(r, ReasonDeadline)
-	case r.stage == sent && r.deadline < r.replyBy:
-		m.count(probeDeadlineKept)
-		m.settleAcquire(slot, result{outcome: Indeterminate})
-		m.pending.arm(slot, r.replyBy)
-	default:
+	case r.stage == queued, r.stage == writing && r.deadline <= m.now:
 		m.countExpired(r)
 		m.abandon(slot, CauseDeadline)
+	case r.deadline <= m.now:
+		m.count(probeDeadlineKept)
+		m.keep(slot)
+	case !r.overdue && m.isCarried(r):
+		m.count(overdueProbes[r.side])
+		r.overdue = true
+		r.replyBy = m.overdue()
+		m.pending.arm(slot, r.replyBy)
+		if r.side == acquires && r.stage == sent {
+			m.keep(slot)
+		}
+	default:
+		// The end of the connection, or of the write, settles or requeues the request.
+		m.count(probeOverdueMissing)
+		m.pending.disarm(slot)
+		m.closeCarrier(r, ReasonDeadline)
 	}
 }
 
@@ -149,9 +160,6 @@ func (m *Machine) cancel(op OpID) {
 	if i < 0 {
 		m.count(probeGrantWinsLateCancel)
 		return
-	}
-	if m.shuttingDown {
-		return // every request has been abandoned already
 	}
 
 	ref := m.pending.byOp.at(i)

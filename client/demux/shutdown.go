@@ -1,7 +1,9 @@
 package demux
 
-// shutDown handles InputClose (rule shut-down). It abandons all requests and gives the lane a last chance to be written
-// on the current connection.
+import "cmp"
+
+// shutDown handles InputClose (rule shut-down). It ends the calls of all acquires, and keeps those that were sent, so
+// that their grants can be released. Releases go on as before.
 func (m *Machine) shutDown(op OpID) {
 	if m.shuttingDown {
 		return
@@ -9,50 +11,58 @@ func (m *Machine) shutDown(op OpID) {
 
 	m.mustBeNew(op)
 	m.shuttingDown = true
+	m.draining = true
 	m.closeOp = op
 	m.closeAt = after(m.now, Time(m.opts.CloseGrace))
 
-	for s := range numSides {
-		for slot := m.pending.all.head(s); slot != 0; {
-			next := m.pending.all.next(slot)
+	// A backoff that has grown could use up that time without a single dial.
+	m.dialAfter = min(m.dialAfter, m.dialFloor)
+	m.failures = [numClasses]uint8{}
+
+	for slot := range m.pending.all.slots {
+		switch r := m.pending.reqs.at(slot); {
+		case r.side == releases:
+			m.count(probeShutDownRelease)
+		case r.stage == queued:
 			m.abandon(slot, CauseClosed)
-			slot = next
+		case r.stage == writing:
+			r.endCause = cmp.Or(r.endCause, CauseClosed)
+		default:
+			m.count(probeShutDownKept)
+			m.keep(slot)
 		}
 	}
-	m.held.reset()
-
-	switch c := m.current(); {
-	case c == nil:
-		m.lane.endConnection(m, 0)
-	case c.phase == ready && m.lane.queued > 0:
-		m.count(probeShutDownLaneWrite)
-	}
-	m.closeIfLaneFlushed()
 }
 
-// advanceShutdown closes the current connection after its last write, and completes InputClose when nothing is left.
+// advanceShutdown stops once no release is owed or the time is up, and completes InputClose when nothing is left.
 func (m *Machine) advanceShutdown() {
-	if !m.shuttingDown {
-		return
+	if m.draining && (!m.owesRelease() || m.closeAt <= m.now) {
+		m.stop()
 	}
-	m.closeIfLaneFlushed()
 
 	// Checking the connections is enough: any remaining request is being written to one of them.
-	if m.closeOp == 0 || m.used > 0 {
+	if m.closeOp == 0 || m.draining || m.used > 0 {
 		return
 	}
 	m.emit(Effect{Kind: EffectComplete, Op: m.closeOp, Outcome: Closed})
 	m.closeOp = 0
 }
 
-// closeIfLaneFlushed closes the current connection unless it still has lane entries to write.
-func (m *Machine) closeIfLaneFlushed() {
-	if c := m.current(); c != nil && !m.laneUnflushed(c) {
+// owesRelease reports whether a release has no reply yet, or an acquire may still be granted.
+func (m *Machine) owesRelease() bool { return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 }
+
+// stop closes the current connection and gives up all that is left.
+func (m *Machine) stop() {
+	if m.owesRelease() {
+		m.count(probeShutDownGrace)
+	}
+	m.draining = false
+	if m.cur != 0 {
 		m.closeCurrent(ReasonShut)
 	}
-}
-
-// laneUnflushed reports whether lane entries are part of c's outstanding write, or are queued and c can carry them.
-func (m *Machine) laneUnflushed(c *conn) bool {
-	return c.hasLaneReleases || (c.phase == ready && m.lane.queued > 0)
+	for slot := range m.pending.all.slots {
+		m.abandon(slot, CauseClosed)
+	}
+	m.lane.reset()
+	m.held.reset()
 }

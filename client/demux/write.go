@@ -14,19 +14,20 @@ func (m *Machine) flush() {
 	switch {
 	case c.phase == challenged:
 		c.appendCheck()
+	case c.phase == suspected, c.phase == doubted && m.hasQueued():
+		c.buf = c.buf[:0]
+		c.appendCheck()
+		c.checkBy = after(m.now, Time(m.opts.Grace))
 	case !m.hasQueued():
 		return
 	case c.phase == ready:
+		if !m.awaitsAcquire() {
+			m.postponeHeartbeat(c) // the node has owed nothing so far
+		}
 		c.buf = c.buf[:0]
-		c.hasLaneReleases = m.lane.queued > 0
 		if whole := m.flushLane(c) && m.flushReleases(c) && m.flushAcquires(c); !whole {
 			m.count(probeOrderWriteFull)
 		}
-	case c.phase == doubted:
-		m.count(probeOneHintNewCheck)
-		c.buf = c.buf[:0]
-		c.appendCheck()
-		c.checkBy = after(m.now, Time(m.opts.DialTimeout))
 	default:
 		m.count(probeHandshakeHeldBack)
 		return
@@ -98,7 +99,6 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 		return
 	}
 	c.writing = false
-	c.hasLaneReleases = false
 
 	requeued := false
 	for _, f := range c.frames {
@@ -136,11 +136,14 @@ func (m *Machine) frameSent(slot int32, alive bool) bool {
 	}
 
 	switch {
-	case r.endCause != CauseNone:
-		m.count(probeSentPerFrameRememberedSent)
 	case alive:
 		r.stage = sent
+		if r.side == acquires && (r.overdue || m.shuttingDown) {
+			m.keep(slot) // its caller has only waited to learn whether it was sent
+		}
 		return false
+	case r.endCause != CauseNone:
+		m.count(probeSentPerFrameRememberedSent)
 	case r.side == releases:
 		return m.retryRelease(slot)
 	default:

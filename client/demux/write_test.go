@@ -60,7 +60,7 @@ func TestEveryPartialWrite(t *testing.T) {
 			}
 			h.closed(1)
 			h.advanceTo(h.m.dialAfter)
-			h.want("dial 2 addr 0")
+			h.want("dial 2 addr 1")
 			h.handshake(2)
 			h.wantWrite(2, rest)
 			h.recv(2, "released k, token 5")

@@ -59,6 +59,8 @@ func Traits(tuning any) trace.Traits {
 		DialTimeout:  o.DialTimeout,
 		WriteTimeout: o.WriteStall,
 		ReplyTimeout: o.Grace,
+		ReplyStall:   o.ReplyStall,
+		Heartbeat:    o.Heartbeat + o.Grace,
 		QueueTimeout: o.ConnectTimeout,
 		CloseTimeout: o.CloseGrace,
 
@@ -76,6 +78,7 @@ func Traits(tuning any) trace.Traits {
 		ChecksLeader: true,
 		Redials:      true,
 		KeepsWaiters: true,
+		Drains:       true,
 
 		Cancel:          true,
 		Deadlines:       true,
