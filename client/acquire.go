@@ -31,13 +31,17 @@ type AcquireOptions struct {
 //
 // There is no try-lock: an acquire of a held lock queues for o.Wait rounded up to whole seconds, and for at least one.
 // If it can be sent at once, Acquire returns within that wait plus Options.Grace. Otherwise it first waits for a
-// connection to the leader, and the bound is max(wait, Options.ConnectTimeout) + 1s + Options.Grace. With the default
-// options and a wait of zero, these bounds are 1.5s and 11.5s.
+// connection to the leader, and the bound is max(wait, Options.ConnectTimeout) + 1s + Options.Grace. A write that
+// stalls adds up to Options.ReplyStall. With the default options and a wait of zero, Acquire thus takes up to 1.5s in
+// the first case and 14.5s in any. The client adds 0.1% of the wait to Options.Grace.
+//
+// If the reply is late, Acquire returns ErrIndeterminate, and the client releases a grant that still arrives. During a
+// long wait, the client notices within 14s that the node has frozen, and returns ErrIndeterminate too.
 //
 // If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first. If there is
 // no time for even one second plus Options.Grace, a lock that stays held yields ErrIndeterminate at the deadline. The
-// request then stays queued for the rest of its second, and the client releases a late grant, provided that the
-// client and its connection are still open. Other callers are not affected, unless the request was still being written.
+// request then stays queued for the rest of its second, and the client releases a late grant, provided that its
+// connection is still open. Other callers are not affected, unless the request was still being written.
 //
 // In contrast, cancelling ctx after the acquire was sent returns ErrIndeterminate and closes the shared connection; see
 // Safety in the package documentation.

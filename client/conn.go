@@ -30,8 +30,8 @@ type conn struct {
 	// The remaining fields are owned by the I/O loop.
 	opened   bool     // the dial succeeded
 	received bool     // at least one byte has arrived
-	greeted  bool     // the first write, which answers the challenge, has started
-	proven   bool     // a second write has started, so the handshake succeeded
+	answered bool     // the first write, which answers the challenge, has started
+	greeted  bool     // a second write has started, so the handshake succeeded
 	failure  *failure // why the connection ended or was closed; nil until then
 	ended    bool     // the core has been given InputClosed
 	writing  bool     // a write is in flight

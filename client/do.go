@@ -11,7 +11,7 @@ import "context"
 //
 // Do takes as long as [Client.Acquire], fn and [Grant.Release] together. There is no try-lock: even with a wait of
 // zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do
-// can return up to Options.ConnectTimeout plus Options.Grace (10.5s by default) after fn.
+// can return as long after fn as Release may take: 13.5s by default.
 //
 // fn receives ctx unchanged. The context is not cancelled when the lease expires, because the client cannot know when
 // that happens.

@@ -27,8 +27,10 @@
 // call returns in bounded time, whatever the service does. The names below are fields of [Options].
 //
 //	Acquire, if sent at once  wait + Grace
-//	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace, or the deadline of ctx if that is earlier
-//	Release                   ConnectTimeout + Grace
+//	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or the deadline of ctx if earlier
+//	Release                   ConnectTimeout + Grace + ReplyStall
+//	Do                        Acquire + the function + Release
+//	Close                     CloseGrace
 //
 // A transport that is slow to abort a write adds up to 50ms.
 //
@@ -43,6 +45,7 @@
 //     leases.
 //   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. Cancelling an acquire that
 //     was already sent closes the connection, which fails every other acquire in flight with ErrIndeterminate.
+//     And a client whose calls are all cancelled before their reply is overdue never finds out that its node is broken.
 //
 // # Implementation
 //

@@ -34,8 +34,8 @@ var (
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed means that a node rejected Options.Secret. The client keeps trying, so a request fails only once it
-	// stops waiting for a connection; Options.Logger gets a warning at once.
+	// ErrAuthFailed means that a node rejected Options.Secret. Waiting requests fail as soon as every node has, and
+	// otherwise once they stop waiting for a connection. A later request makes the client try again, after a back-off.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")

@@ -52,7 +52,7 @@ var nodeFailures = []struct {
 	{afterDigest(hangUp), nil, notSent + "timed out: the connection to n1:1 failed: the node closed it",
 		client.ErrConnection},
 	{afterDigest(sends(frame("error auth_failed"))), nil,
-		notSent + "timed out: n1:1 says that authentication failed: see Options.Secret", client.ErrAuthFailed},
+		notSent + "n1:1 says that authentication failed: see Options.Secret", client.ErrAuthFailed},
 	{afterDigest(sends(frame("error no_leader"))), nil, notSent + "timed out: n1:1 says that there is no leader",
 		client.ErrNoLeader},
 	{afterDigest(sends(frame("error not_active"))), nil,

@@ -30,7 +30,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
-	defer c.Close(ctx)
+	defer c.Close(context.Background())
 
 	var l ledger
 	g, ok, err := c.Acquire(ctx, "ledger", client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second})
@@ -61,7 +61,7 @@ func ExampleClient_Do() {
 	if err != nil {
 		panic(err)
 	}
-	defer c.Close(ctx)
+	defer c.Close(context.Background())
 
 	var l ledger
 	ending, err := c.Do(ctx, "ledger", client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second},

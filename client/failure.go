@@ -92,6 +92,9 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 
 	c.failure = &f
 	l.failure = &f
+	if why == demux.ReasonAuth {
+		l.refusal = &f
+	}
 	if why == demux.ReasonLost && len(l.calls) == 0 {
 		l.failure = nil // losing an idle connection does not explain a later error
 	}
@@ -99,8 +102,12 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 }
 
 // explain returns the best explanation for a request that fails in the current step, or nil if there is none. A
-// connection that is still being set up does not hide why the previous one failed, such as a wrong secret.
+// connection that is still being set up does not hide why the previous one failed, and no failure hides a wrong
+// secret (rule wrong-secret).
 func (l *loop) explain() *failure {
+	if l.core.SecretRefused() {
+		return l.refusal
+	}
 	if source := l.conns[l.in.Gen]; source != nil && source.failure != nil {
 		return source.failure
 	}
@@ -117,7 +124,7 @@ func (c *conn) waitingFor() string {
 		return " has not accepted the connection, or the TLS handshake"
 	case !c.received && c.loop.tls == nil: // a TLS server waits for the client to speak first
 		return " has not sent a challenge; does it need TLS?"
-	case !c.proven:
+	case !c.greeted:
 		return " has not completed the handshake"
 	case c.writing:
 		return " has not read a request"

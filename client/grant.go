@@ -70,9 +70,9 @@ func (e Ending) String() string {
 // cases, either call Release again or let the lease expire. Once a reply has arrived, further calls return the same
 // Ending. Concurrent calls share one result.
 //
-// If the connection fails or no reply arrives within Options.Grace, the client sends the release again on a new
-// connection, up to three times in all. Release returns within Options.ConnectTimeout plus Options.Grace, which is
-// 10.5s by default.
+// If the connection fails, or no reply arrives within Options.Grace plus Options.ReplyStall, the client sends the
+// release again on a new connection, up to three times in all. Release returns within those two plus
+// Options.ConnectTimeout, which is 13.5s by default.
 //
 // ctx never cancels the request, since that would leave the lock held and close the shared connection. If ctx becomes
 // done during the call, Release returns ErrIndeterminate and the request continues in the background; a later call

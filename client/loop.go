@@ -37,7 +37,8 @@ type loop struct {
 	calls    map[demux.OpID]*call       // calls that await their result
 	conns    map[demux.Generation]*conn // connections that have not posted connGone
 	closed   bool                       // the core has shut down
-	failure  *failure                   // why the last connection failed; nil once another is proven
+	failure  *failure                   // why the last connection failed; nil once another is greeted
+	refusal  *failure                   // the latest refusal of the secret
 	current  *conn                      // the most recently dialled connection
 	dials    uint64                     // total number of dials
 	outcomes [demux.Closed + 1]uint64   // total number of calls, by outcome
@@ -280,9 +281,9 @@ func (l *loop) perform(e *demux.Effect) {
 		c.start()
 	case demux.EffectWrite:
 		c := l.conns[e.Gen]
-		c.proven = c.greeted
-		c.greeted = true
-		if c.proven {
+		c.greeted = c.answered
+		c.answered = true
+		if c.greeted {
 			l.failure = nil
 		}
 		c.writing = true

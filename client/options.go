@@ -45,7 +45,7 @@ type Options struct {
 	Trace Trace
 
 	// MaxAcquires limits the number of pending acquires; default 1024. Further acquires fail with ErrFull. An acquire
-	// that returned at the deadline of its context counts until its reply arrives.
+	// that returned before its reply counts until that arrives or the connection ends.
 	MaxAcquires int
 	// MaxReleases limits the number of pending releases; default 1024. Further releases fail with ErrFull. The first
 	// release of a tracked grant (see MaxHeld) does not count and is never rejected.
@@ -57,6 +57,9 @@ type Options struct {
 	// Grace is the time allowed for a reply on top of the request's wait; default 500ms. It should cover a round trip
 	// and a commit. The client adds 0.1% of the wait.
 	Grace time.Duration
+	// ReplyStall is how much longer a reply that has missed its Grace is awaited; default 3s. After that the client
+	// closes the connection, which fails the other acquires in flight.
+	ReplyStall time.Duration
 	// ConnectTimeout is how long a request waits for a connection to the leader, unless its own wait is longer; default
 	// 10s. It also limits how long a release is resent. Allow one DialTimeout for each node that may be unresponsive.
 	ConnectTimeout time.Duration
@@ -64,7 +67,7 @@ type Options struct {
 	DialTimeout time.Duration
 	// WriteStall limits a single write; default 5s.
 	WriteStall time.Duration
-	// CloseGrace limits how long Close takes; default 1s.
+	// CloseGrace limits how long Close tries to finish releases; default 1s.
 	CloseGrace time.Duration
 
 	hooks testhook.Hooks // set through clienttest.Hooks
@@ -93,6 +96,7 @@ func (o *Options) coreOptions() (demux.Options, error) {
 		MaxLane:        maxOrphans,
 		MaxHeld:        o.MaxHeld,
 		Grace:          o.Grace,
+		ReplyStall:     o.ReplyStall,
 		ConnectTimeout: o.ConnectTimeout,
 		DialTimeout:    o.DialTimeout,
 		WriteStall:     o.WriteStall,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httptest"
@@ -199,10 +200,10 @@ func TestSlowClose(t *testing.T) {
 func TestHangingClose(t *testing.T) {
 	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.Network.SetFaults(clienttest.Faults{CloseDelay: time.Hour})
-		for range 200 {
+		for i := range 200 {
 			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 			began := time.Now()
-			c.Acquire(ctx, "key", minute)
+			c.Acquire(ctx, fmt.Sprint(i), minute)
 			require.LessOrEqual(t, time.Since(began), 150*time.Millisecond)
 			cancel()
 			s.Network.Reset()

@@ -58,13 +58,7 @@ func TestFailedHandshakeWrite(t *testing.T) {
 func TestReleaseWithoutReplies(t *testing.T) {
 	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
-		listener := s.Network.Listen(s.Addrs[0])
-		defer listener.Close()
-		go func() {
-			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-				go afterRequest(silent)(conn)
-			}
-		}()
+		replaceNode(t, s, afterRequest(silent))
 		s.SetStall(0, clienttest.AfterHandshake)
 
 		_, err := g.Release(background)
@@ -92,10 +86,9 @@ func TestMissingReplies(t *testing.T) {
 
 		s.Network.HoldReplies(true)
 		began := time.Now()
-		_, _, err = c.Acquire(context.Background(), "key", minute)
-		require.ErrorIs(t, err, client.ErrIndeterminate)
+		require.ErrorIs(t, try(c, 5*time.Second), client.ErrIndeterminate)
 		// The wait, Grace, and a thousandth of the wait.
-		require.Equal(t, time.Minute+560*time.Millisecond, time.Since(began))
+		require.Equal(t, 5505*time.Millisecond, time.Since(began))
 	})
 }
 
