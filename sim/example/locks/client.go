@@ -58,6 +58,8 @@ type Client struct {
 	mu      sync.Mutex     // guards the fields below, and those of every conn and request
 	changed *sync.Cond     // wakes the writers
 	leader  int            // the node that gets new requests, as an index into addrs
+	hinted  bool           // a hint has named that node, and it has not answered since
+	turn    int            // the node that has last answered, or been tried without a hint
 	queue   []*request     // unsent requests, at most one for each blocked caller
 	lane    []orphan       // grants to release on nobody's behalf
 	owners  []uint64       // the latest owners, oldest first

@@ -92,7 +92,8 @@ func (c *Client) retire(cn *conn) {
 		r.finish(ErrIndeterminate)
 	}
 	if c.leader == cn.node && !errors.Is(context.Cause(cn.ctx), errCancelled) {
-		c.leader = (c.leader + 1) % len(c.addrs)
+		c.turn = (c.turn + 1) % len(c.addrs)
+		c.leader, c.hinted = c.turn, false
 		c.changed.Broadcast()
 	}
 }
@@ -163,7 +164,9 @@ func (c *Client) handle(cn *conn, m *wire.Message) {
 	case wire.OpNotice:
 		c.hint(string(m.Text))
 	case wire.OpMoved:
-		c.hint(string(m.Text))
+		if !c.hinted { // broken nodes may name each other
+			c.hint(string(m.Text))
+		}
 		cn.close(errMoved)
 	case wire.OpError:
 		cn.pause = max(cn.pause, backoffs[string(m.Text)])
@@ -176,7 +179,7 @@ func (c *Client) handle(cn *conn, m *wire.Message) {
 // hint directs new requests to addr if that is a configured address (rules moved and notice). The mutex must be held.
 func (c *Client) hint(addr string) {
 	if node := slices.Index(c.addrs, addr); node >= 0 {
-		c.leader = node
+		c.leader, c.hinted = node, true
 	}
 }
 
@@ -205,6 +208,9 @@ func (c *Client) answer(cn *conn, m *wire.Message) {
 	}
 	c.lane = slices.DeleteFunc(c.lane, func(o orphan) bool { return o.grant == g })
 	cn.pause = pauseMin
+	if cn.node == c.leader {
+		c.turn, c.hinted = cn.node, false
+	}
 	r.finish(results[m.Op])
 }
 
