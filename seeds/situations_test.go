@@ -34,6 +34,11 @@ var situations = map[string]situation{
 	"release-after-close.replay":                   {shows: releaseAfterClose},
 	"second-release-with-full-table.replay":        {shows: secondReleaseFindsNoSlot},
 
+	"frozen-leader.replay":       {probes: []string{"server.silent", "heartbeat/due", "heartbeat/no-answer"}},
+	"misleading-node.replay":     {probes: []string{"server.misleading", "proven/answered"}},
+	"node-hangs-up.replay":       {probes: []string{"server.hanging-up", "proven/answered"}},
+	"orphan-release-lost.replay": {probes: []string{"net.black-hole", "overdue/lane"}},
+
 	"server-buffer-overflow-with-grant.replay": {probes: []string{"net.overflow"}, shows: overflows(wire.OpGranted)},
 	"server-buffer-overflow.replay":            {probes: []string{"net.overflow"}, shows: overflows(wire.OpNotFound)},
 	"three-callers-one-token.replay":           {shows: threeCallsShareRelease},
@@ -137,7 +142,7 @@ func cancelAfterDeadline(r *run) bool {
 
 func closeAsDialTimesOut(r *run) bool {
 	return r.exactClock() && r.some(event{kind: trace.DialStarted}, func(e event, rest events) bool {
-		dialing := rest.through(closed(e, trace.ReasonShut))
+		dialing := rest.through(closed(e, 0))
 		return !dialing.has(event{kind: trace.ConnOpened, conn: e.conn}) &&
 			dialing.has(event{kind: trace.CloseCalled, at: e.at + r.options.DialTimeout})
 	})
@@ -150,7 +155,8 @@ func closeWaitsForLane(r *run) bool {
 }
 
 func deadlineTiesWithStall(r *run) bool {
-	return r.options.Grace == r.options.WriteStall && r.some(releaseWritten, func(e event, rest events) bool {
+	tie := r.options.Grace+r.options.ReplyStall == r.options.WriteStall
+	return tie && r.some(releaseWritten, func(e event, rest events) bool {
 		stalled := closed(e, trace.ReasonStall)
 		return rest.through(writeEnded(e)).has(stalled) && rest.through(returned(e)).has(stalled)
 	})
