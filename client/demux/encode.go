@@ -155,11 +155,12 @@ func (m *Machine) encodeConns(e *encoder) {
 func (c *conn) encode(e *encoder) {
 	e.generation(c.gen)
 	if c.state == closing {
-		e.dst = append(e.dst, byte(closing)|flags(false, false, c.writing))
+		e.dst = append(e.dst, byte(closing), flags(c.writing))
 		return
 	}
 
-	e.dst = append(e.dst, byte(c.state)|flags(c.writing, c.hinted, c.proven, c.late, c.checkOverdue)<<2, byte(c.phase))
+	e.dst = append(e.dst, byte(c.state)|byte(c.phase)<<2)
+	e.dst = append(e.dst, flags(c.writing, c.hinted, c.greeted(), c.proven, c.late, c.checkOverdue))
 	e.uint(uint64(c.addr))
 	e.time(c.checkBy)
 	if c.writing {

@@ -35,6 +35,7 @@ var perturbations = map[string]func(m *Machine) bool{
 	"late":          onOpen(func(c *conn) bool { c.late = !c.late; return true }),
 	"check overdue": onOpen(func(c *conn) bool { c.checkOverdue = !c.checkOverdue; return true }),
 	"dial floor":    func(m *Machine) bool { return !m.shuttingDown && later(m, &m.dialFloor) },
+	"greeted":       onOpen(func(c *conn) bool { was := c.greeted(); c.quietBy = 0; return was }),
 	"refusals":      func(m *Machine) bool { m.refusals ^= 1; return !m.shuttingDown },
 	"heartbeat": func(m *Machine) bool {
 		c := m.current()
