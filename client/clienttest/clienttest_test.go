@@ -186,9 +186,9 @@ func TestLeasesRunOn(t *testing.T) {
 		l.receive("granted k, token 1, owner 1")
 		time.Sleep(2 * time.Second)
 		s.SetLeader(1)
-		time.Sleep(time.Second - 1)
+		time.Sleep(time.Second - time.Nanosecond)
 		require.Equal(t, 1, s.Status().Locks)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		require.Zero(t, s.Status().Locks)
 	})
 }
