@@ -339,7 +339,7 @@ func (r *Recorder) granted(e *trace.Event) {
 	r.tokens[e.Token] = use
 
 	acquire, written := r.owners[e.Owner]
-	if !written {
+	if !written || use.release != 0 { // a copy that follows the release of the grant does not tell when that was made
 		return
 	}
 	if op := &r.h.Ops[acquire.index]; op.Outcome == model.Indeterminate && op.Key == int32(e.Key) {
