@@ -13,7 +13,7 @@ func (c *client) appendState(dst []byte) []byte {
 	}
 	dst = append(dst, 0)
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.required && !c.exemptClosing() {
+		if o := &c.orphans[i]; o.required && !c.closing {
 			dst = appendUints(o.name.append(dst), uint64(o.copies), c.until(o.arrivedAt, c.laneTimeout()))
 			dst = appendFlags(dst, o.tried, o.settled, o.overtaken)
 		}
@@ -25,7 +25,7 @@ func (c *client) appendState(dst []byte) []byte {
 		dst = o.request.append(dst)
 	}
 	dst = appendFlags(dst, c.closing, first(c.requests, func(req *request) bool { return req.withdrawn }) != nil)
-	if c.exemptClosing() {
+	if c.closing {
 		return dst
 	}
 
