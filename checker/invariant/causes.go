@@ -61,8 +61,12 @@ func (c *client) mayGiveUp(call *call) bool {
 
 // isEndedByClose reports whether Close may end call. A client that drains goes on with the releases that it has taken.
 func (c *client) isEndedByClose(call *call) bool {
-	taken := call.release && call.start.running+c.traits.Slack < c.closedAt.running
-	return c.closing && !(taken && c.isDraining())
+	return c.closing && !(call.release && c.wasTaken(call) && c.isDraining())
+}
+
+// wasTaken reports whether the client has surely seen call before Close.
+func (c *client) wasTaken(call *call) bool {
+	return call.start.running+c.traits.Slack < c.closedAt.running
 }
 
 // mayHaveQueuedOut reports whether the time for which call waits for a connection, or is tried again, may be over.

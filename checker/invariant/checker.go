@@ -20,7 +20,7 @@ type run struct {
 	traits   *trace.Traits `state:"own"`     // those in config
 	event    *trace.Event  `state:"scratch"` // the event being observed
 	server   serverMonitor
-	health   health           `state:"lossy"`
+	health   health           `state:"unused: healthy periods"`
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
 	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt"`
 
@@ -131,17 +131,17 @@ func (c *Checker) CopyFrom(src *Checker) {
 	}
 }
 
-// AppendState appends a canonical encoding of the state, with times relative to now.
+// AppendState appends a canonical encoding of the state between two steps. Times are relative to now, and to the
+// present readings of the clients' clocks.
 //
-// Of a client it encodes the open calls, requests, connections and obligations with their time limits, the leader hint,
-// and the grants that are held or must be released. It omits what is settled and the fields that are marked lossy, so
-// that a model checker merges states that differ only in their past. Checks that depend on those run along one path to
-// each state, which can miss a violation but cannot invent one.
-func (c *Checker) AppendState(now trace.Time, dst []byte) []byte {
+// Checkers with equal encodings give equal verdicts from then on, in the runs of a model checker: those have no healthy
+// periods, and their clients have the traits of the core and are never delayed. What only other runs need is marked as
+// unused, and left out.
+func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	dst = c.run.server.appendState(now, dst)
 	dst = appendFlags(appendUints(dst, uint64(c.run.score.Broken)), c.run.firstCall)
 	for i := range c.run.config.Clients {
-		dst = c.clients[i].appendState(dst)
+		dst = c.clients[i].appendState(readings[i], dst)
 	}
 	return dst
 }

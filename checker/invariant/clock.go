@@ -33,8 +33,8 @@ func newClock() clock { return clock{steps: 1, running: forever / 4} }
 
 // A moment is a point in a client's time.
 type moment struct {
-	steps   int64      `state:"lossy"`
-	reading trace.Time `state:"lossy"`
+	steps   int64      `state:"neutral: an order that matters after the step is encoded"`
+	reading trace.Time `state:"unused: delays of a client"`
 	running trace.Time
 }
 
@@ -53,7 +53,7 @@ func (c *client) advance(reading trace.Time) bool {
 	if passed <= 0 {
 		return false
 	}
-	slept := min(passed, max(c.wake, c.highest)-c.highest)
+	slept := c.sleptUntil(reading)
 	c.highest = reading
 	c.running += slept
 
@@ -63,6 +63,11 @@ func (c *client) advance(reading trace.Time) bool {
 		c.delayedAt = c.running
 	}
 	return slept > 0
+}
+
+// sleptUntil returns the running time that passes until the clock shows a reading.
+func (c *clock) sleptUntil(reading trace.Time) trace.Time {
+	return max(0, min(reading, c.wake)-c.highest)
 }
 
 func (c *client) recentDelay() trace.Time {

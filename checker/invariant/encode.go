@@ -2,113 +2,178 @@ package invariant
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"ticketing/model/trace"
 )
 
-// appendState encodes what is pending; see [Checker.AppendState].
-func (c *client) appendState(dst []byte) []byte {
-	for i := range c.calls {
-		dst = c.appendCall(dst, &c.calls[i])
-	}
-	dst = append(dst, 0)
-	for i := range c.orphans {
-		if o := &c.orphans[i]; o.required && !c.closing {
-			dst = appendUints(o.name.append(dst), uint64(o.copies), c.until(o.arrivedAt, c.laneTimeout()))
-			dst = appendFlags(dst, o.tried, o.settled, o.overtaken)
-		}
-	}
-	dst = appendUints(dst, 0, uint64(len(c.obligations)))
-	for i := range c.obligations {
-		o := &c.obligations[i]
-		dst = appendUints(dst, uint64(o.rules), uint64(o.op), uint64(o.conn), c.until(o.since, c.traits.Slack))
-		dst = o.request.append(dst)
-	}
-	dst = appendFlags(dst, c.closing, first(c.requests, func(req *request) bool { return req.withdrawn }) != nil)
+// An encoder builds the encoding of one client; see [Checker.AppendState]. It leaves out a time that no check will read
+// again.
+type encoder struct {
+	*client
+	dst     []byte
+	present moment // the clock of the client stands at its latest event, which may be earlier
+}
+
+func (c *client) appendState(reading trace.Time, dst []byte) []byte {
+	present := moment{reading: max(c.highest, reading), running: c.running + c.sleptUntil(reading)}
+	e := encoder{client: c, dst: dst, present: present}
+	e.uints(uint64(len(c.calls)), uint64(len(c.conns)), uint64(len(c.orphans)),
+		uint64(len(c.owners)), uint64(len(c.grants)), uint64(len(c.unwritten)), c.maxToken, uint64(c.pool))
+	e.flags(c.closing, c.secretRefused)
 	if c.closing {
-		return dst
+		e.timer(c.closeBy, 0)
 	}
 
+	for i := range c.calls {
+		e.addCall(&c.calls[i])
+	}
 	for i := range c.conns {
-		if conn := &c.conns[i]; !conn.down && !conn.sawFatalFrame() {
-			dst = c.appendConn(dst, conn)
-		}
+		e.addConn(&c.conns[i])
 	}
-	dst = append(dst, 0)
-	for i := range c.grants {
-		if e := &c.grants[i]; e.value.held && !e.value.givenUp {
-			g := &e.value
-			dst = appendFlags(e.name.append(dst), g.delivered, g.claimed, g.orphaned, g.written, g.released, g.notFound)
-		}
+	for i := range c.orphans {
+		e.addOrphan(&c.orphans[i])
 	}
-	return c.appendRoute(append(dst, 0))
+	e.addPast()
+	e.addRoute(&c.route)
+	return e.dst
 }
 
-func (c *client) appendCall(dst []byte, call *call) []byte {
-	dst = appendUints(dst, uint64(call.op), uint64(call.key), uint64(call.stage), uint64(call.wait), uint64(call.lease),
-		uint64(call.replyRule), uint64(call.recovery), c.until(call.deadline, 0))
-	dst = appendFlags(dst, call.release, call.sent, call.sentBefore, call.lost, call.cancelled)
-	dst = appendFlags(dst, call.shared, call.atCapacity, call.unread, call.forged, call.tainted)
-	if call.needsRequest() {
-		dst = appendUints(dst, c.until(call.start, c.queueLimit(millis(call.wait))))
+func (e *encoder) addCall(call *call) {
+	e.dst = call.name.append(e.dst)
+	e.uints(uint64(call.op), uint64(call.stage), uint64(call.wait), uint64(call.lease), uint64(call.recovery),
+		e.connRank(call.conn), uint64(call.replyRule), uint64(call.reply.frame), call.reply.token)
+	e.flags(call.sent, call.sentBefore, call.lost, call.cancelled, call.release && e.closing && e.wasTaken(call))
+	e.flags(call.shared, call.atCapacity, call.unread, call.forged, call.tainted)
+	e.timer(call.deadline, 0)
+	e.timer(call.replyDue, e.traits.ReplyTimeout+driftDuring(wholeSeconds(call.wait)))
+	if call.release || !call.sent {
+		e.timer(call.start, e.queueLimit(wholeSeconds(call.wait)))
+		e.dialTimer(call.start)
 	}
-
-	if call.release {
-		return appendUints(dst, call.id)
-	}
-	if call.stage == writing || call.sent {
-		if owner := c.owner(call.id); owner != nil {
-			dst = appendFlags(appendUints(dst, call.id, owner.token), owner.sent)
-		}
-	}
-	return dst
 }
 
-// appendConn encodes a connection and its unanswered requests. It leaves out the ID, which only counts earlier dials.
-func (c *client) appendConn(dst []byte, conn *conn) []byte {
-	dst = appendUints(dst, 1+uint64(conn.node))
-	dst = appendFlags(dst, conn.open, conn.greeted, conn.proven, conn.writing, conn.torn, conn.forged, conn.tainted)
-	dst = appendFlags(dst, conn.hinted && !conn.proven, c.route.working == conn.id)
+func (e *encoder) addConn(conn *conn) {
+	e.uints(uint64(conn.node+1), uint64(conn.fatalRule))
+	e.flags(conn.open, conn.greeted, conn.writing, conn.torn, conn.down)
+	e.flags(conn.forged, conn.tainted, conn.sawFatalFrame())
+	for i := range e.requests {
+		if req := &e.requests[i]; req.conn == conn.id {
+			e.addRequest(req, conn)
+		}
+	}
+	e.flags(false) // ends the list
+	if conn.down {
+		return
+	}
+	e.flags(conn.proven, conn.hinted && !conn.proven, conn.admitted, conn.used, conn.callerLeft)
 	if !conn.greeted {
-		dst = appendUints(dst, c.until(c.handshakeTimer(conn)))
+		e.timer(e.handshakeTimer(conn))
 	}
 	if conn.writing {
-		dst = appendUints(dst, c.until(conn.writeAt, c.traits.WriteTimeout))
+		e.timer(conn.writeAt, e.traits.WriteTimeout)
 	}
-	for i := range c.requests {
-		if req := &c.requests[i]; req.conn == conn.id {
-			dst = appendFlags(dst, true, req.sent, req.lane, req.abandoned)
-			dst = appendUints(req.name.append(dst), req.wireID, c.until(req.due, c.traits.ReplyTimeout))
-		}
-	}
-	return append(dst, 0)
 }
 
-func (c *client) appendRoute(dst []byte) []byte {
-	r := &c.route
-	dst = appendUints(appendFlags(dst, r.hinted, r.revoked), uint64(r.named))
+func (e *encoder) addRequest(req *request, conn *conn) {
+	e.flags(true, req.sent, req.withdrawn, req.lane, req.abandoned)
+	e.dst = req.name.append(e.dst)
+	e.uints(req.wireID)
+	if !conn.down {
+		_, most := e.replyTimeouts(req)
+		e.flags(e.exemptOldRequest(req))
+		e.uints(uint64(req.drift))
+		e.timer(req.due, most+req.drift)
+		if !req.release {
+			e.timer(later(req.writtenAt, conn.heardAt), e.traits.Heartbeat)
+		}
+	}
+}
+
+func (e *encoder) addOrphan(o *orphan) {
+	e.dst = o.name.append(e.dst)
+	e.uints(uint64(o.copies))
+	e.flags(o.required, o.tried, o.settled, o.overtaken)
+	e.timer(o.arrivedAt, e.laneTimeout())
+	if o.required {
+		e.dialTimer(o.changedAt)
+	}
+}
+
+// addPast encodes what the checks remember of calls that have returned.
+func (e *encoder) addPast() {
+	for _, o := range e.owners {
+		e.dst = o.name.append(e.dst)
+		e.uints(o.value.token)
+		e.flags(o.value.sent)
+	}
+	for i := range e.grants {
+		g := &e.grants[i].value
+		e.dst = e.grants[i].name.append(e.dst)
+		e.flags(g.delivered, g.claimed, g.held, g.givenUp, g.orphaned, g.written, g.released, g.notFound)
+		e.flags(g.forged)
+		if g.givenUp {
+			e.uints(until(g.givenUpAt+e.queueLimit(0), e.present.reading))
+		}
+	}
+	for _, u := range e.unwritten {
+		e.uints(uint64(u.key), uint64(u.lease))
+		e.flags(u.maybeYet)
+	}
+}
+
+func (e *encoder) addRoute(r *route) {
+	e.flags(r.hinted, r.revoked)
+	e.uints(uint64(r.named), e.connRank(r.working), uint64(hintRule(r.redirect)))
 	if r.hinted || r.revoked {
-		dst = appendUints(dst, uint64(r.hintNode))
+		e.uints(uint64(r.hintNode), uint64(r.hint.frame))
+	}
+	for _, paidBy := range r.paced {
+		e.uints(until(paidBy, e.present.reading))
 	}
 	for i := range r.backoffs {
-		if b := &r.backoffs[i]; !c.mayHavePassed(b.since, b.span) {
-			dst = appendUints(dst, 1+uint64(b.node), c.until(b.since, b.span))
+		b := &r.backoffs[i]
+		if left := until(b.since.running+b.span, e.present.running); left > 0 {
+			e.uints(left, uint64(b.node))
 		}
 	}
-	return append(dst, 0)
+	e.uints(0)
 }
 
-// append encodes n. The result never starts with 0, which ends a list.
-func (n name) append(dst []byte) []byte {
-	return appendUints(appendFlags(dst, true, n.release), n.id, uint64(n.key))
-}
-
-// until encodes the running time that remains until span after m.
-func (c *client) until(m moment, span trace.Time) uint64 {
-	if m == never {
+// connRank stands for the ID of a connection, which only counts earlier dials. It is 0 for none, and 1 for one that has
+// ended.
+func (e *encoder) connRank(id trace.ConnID) uint64 {
+	if id == 0 {
 		return 0
 	}
-	return 1 + until(m.running+span, c.running)
+	return uint64(2 + slices.IndexFunc(e.conns, func(conn conn) bool { return conn.id == id }))
+}
+
+// timer encodes the running time that remains until span has passed after m.
+func (e *encoder) timer(m moment, span trace.Time) {
+	left := until(m.running+span+2*resolution, e.present.running)
+	switch {
+	case m == never:
+		e.uints(0)
+	case left == 0 && e.present.running > e.running: // the next event finds it overdue, even one that comes at once
+		e.uints(1)
+	default:
+		e.uints(2 + left)
+	}
+}
+
+// dialTimer encodes by when the client has to dial for what it has needed since m.
+func (e *encoder) dialTimer(m moment) {
+	if len(e.conns) == 0 {
+		e.timer(later(m, e.endedAt), e.traits.BackoffMax)
+	}
+}
+
+func (e *encoder) uints(values ...uint64) { e.dst = appendUints(e.dst, values...) }
+func (e *encoder) flags(values ...bool)   { e.dst = appendFlags(e.dst, values...) }
+
+func (n name) append(dst []byte) []byte {
+	return appendUints(appendFlags(dst, n.release), n.id, uint64(n.key))
 }
 
 // until returns the time from now to at, or 0 if at has passed.

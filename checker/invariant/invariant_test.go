@@ -140,13 +140,15 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 // A copy has the same encoding as its original, shares no memory with it, and reaches the same verdict.
 func TestCopies(t *testing.T) {
 	original, clone := New(), New()
+	var readings [trace.MaxClients]trace.Time
 	for _, example := range examples(t) {
 		config, all := parse(t, example.script)
 		for cut := range all {
 			original.Reset(config)
 			feed(original, all[:cut])
 			clone.CopyFrom(original)
-			require.Equal(t, original.AppendState(0, nil), clone.AppendState(0, nil), example.script)
+			want := original.AppendState(0, readings, nil)
+			require.Equal(t, want, clone.AppendState(0, readings, nil), example.script)
 
 			feed(original, all[cut:])
 			feed(clone, all[cut:])

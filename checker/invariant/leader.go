@@ -18,13 +18,14 @@ type route struct {
 	backoffs []backoff
 
 	working   trace.ConnID // the connection that the client must take for the leader's, or 0
-	workingAt moment       `state:"lossy"` // since when
-	doubtedAt moment       `state:"lossy"` // the latest M, L or E
+	workingAt moment       `state:"unused: slack"` // since when
+	doubtedAt moment       // the latest M, L or E
 
-	hint     mark                       `state:"lossy"` // the frame that has given or revoked the hint
-	hintAt   moment                     `state:"lossy"`
-	redirect wire.Op                    `state:"lossy"` // the latest M or L
-	paced    [trace.MaxNodes]trace.Time `state:"lossy"` // see checkPace
+	// The frame that has given or revoked the hint.
+	hint     mark                       `state:"neutral: its frame is encoded"`
+	hintAt   moment                     `state:"unused: slack"`
+	redirect wire.Op                    // the latest M or L
+	paced    [trace.MaxNodes]trace.Time // see checkPace
 }
 
 // A backoff is the pause that an error requires.

@@ -17,8 +17,8 @@ type obligation struct {
 	request name         // for rule cancel: the cancelled request
 	since   moment
 
-	event mark   `state:"report"` // what imposed it
-	word  [2]int `state:"report"` // the bounds of that event's Word in client.words
+	event mark   // what imposed it
+	word  [2]int // the bounds of that event's Word in client.words
 }
 
 // mustReturn requires call to return because of the current event.

@@ -21,8 +21,8 @@ type orphan struct {
 	settled   bool   // a release was answered
 	overtaken bool   // an acquire was written while it was waiting
 	arrivedAt moment // its latest delivery
-	changedAt moment `state:"lossy"` // its arrival, the answer, the overtaking, or the latest loss of a connection
-	delivery  mark   `state:"lossy"`
+	changedAt moment // its arrival, the answer, the overtaking, or the latest loss of a connection
+	delivery  mark   `state:"neutral: without slack, it only decides what counts as an occasion"`
 }
 
 func (c *client) orphan(what name) *orphan {

@@ -16,7 +16,7 @@ import (
 type client struct {
 	*run  `state:"own"`
 	index int16 `state:"own"`
-	clock `state:"lossy" only:"steps reading highest wake delay delayedAt"`
+	clock `state:"unused: slack and delays of a client" only:"steps reading delay delayedAt"`
 
 	calls    []call // in the order of their IDs
 	conns    []conn
@@ -25,28 +25,28 @@ type client struct {
 	// What the rules remember for the whole run.
 	owners   table[owner] // every owner that the client has written
 	grants   table[grant] // every grant that the client may know, by the name of its release
-	maxToken uint64       `state:"lossy"` // the highest token delivered for a caller
+	maxToken uint64       // the highest token delivered for a caller
 
-	input         input  `state:"lossy"`
+	input         input  `state:"scratch"`
 	closing       bool   // Close was called
-	secretRefused bool   `state:"lossy"` // a node has refused the secret, and none has accepted it since
-	lostAt        moment `state:"lossy"` // when an open connection last went down
-	endedAt       moment `state:"lossy"` // when a connection last ended
-	pool          int    `state:"lossy"` // the most connections that the client has had to one node at once
+	secretRefused bool   // a node has refused the secret, and none has accepted it since
+	lostAt        moment `state:"unused: slack"` // when an open connection last went down
+	endedAt       moment // when a connection last ended
+	pool          int    // the most connections that the client has had to one node at once
 
 	// What one group of rules keeps for itself.
-	obligations []obligation
-	words       []byte      `state:"report"` // see obligation.word
-	strays      []stray     `state:"lossy"`
-	unwritten   []unwritten `state:"lossy"`
+	obligations []obligation `state:"unused: slack"`
+	words       []byte       `state:"report"` // see obligation.word
+	strays      []stray      `state:"unused: slack"`
+	unwritten   []unwritten
 	orphans     []orphan
-	leftovers   []leftover  `state:"lossy"`
-	pastCauses  []pastCause `state:"lossy"`
+	leftovers   []leftover  `state:"unused: slack, DetachedRelease"`
+	pastCauses  []pastCause `state:"unused: slack"`
 	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
 	route       route
-	search      search `state:"lossy"`
-	closedAt    moment `state:"lossy"` // when Close was called
-	closeBy     moment `state:"lossy"` // when it must be done
+	search      search `state:"unused: healthy periods"`
+	closedAt    moment // when Close was called
+	closeBy     moment // when it must be done
 	closeCall   mark   `state:"report"`
 }
 
@@ -87,11 +87,11 @@ type call struct {
 	lease    uint32 // milliseconds
 	recovery uint8  // see trace.Event.Recovery
 
-	conn      trace.ConnID `state:"lossy"` // where its request was last written, or 0
+	conn      trace.ConnID // where its request was last written, or 0
 	start     moment
 	deadline  moment // the caller's own, or never
-	replyDue  moment `state:"lossy"` // when the wait in its latest request ends
-	changedAt moment `state:"lossy"` // when it reached its stage
+	replyDue  moment // when the wait in its latest request ends
+	changedAt moment `state:"unused: slack"` // when it reached its stage
 
 	sent       bool // the transport has accepted a byte of a request, which may have been executed
 	sentBefore bool // that was so before its latest request
@@ -107,7 +107,8 @@ type call struct {
 	retries   uint8          `state:"unused: wire 0.4"` // how often in a row it was sent again without a pause
 
 	called mark `state:"report"`
-	reply  mark `state:"lossy"` // what was delivered for its latest request, if anything
+	// What was delivered for its latest request, if anything.
+	reply mark `state:"neutral: its frame and token are encoded"`
 }
 
 // A stage is how far the latest request of a call has got.
@@ -135,22 +136,22 @@ type conn struct {
 	down    bool // it was closed, by either side
 	hinted  bool // its dial may have followed a hint
 
-	admitted   bool `state:"lossy"` // its node has accepted the client
-	used       bool `state:"lossy"` // a request other than a leader check was written on it
-	callerLeft bool `state:"lossy"` // a call has returned whose caller gave a cause to close it
+	admitted   bool // its node has accepted the client
+	used       bool // a request other than a leader check was written on it
+	callerLeft bool // a call has returned whose caller gave a cause to close it
 
 	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
 
 	dialedAt moment
-	openedAt moment `state:"lossy"`
+	openedAt moment `state:"unused: HandshakeTimeout"`
 	writeAt  moment // when its latest write began
-	idleAt   moment `state:"lossy"` // when that ended
-	heardAt  moment `state:"lossy"` // when it last delivered a matching reply
+	idleAt   moment `state:"unused: slack"` // when that ended
+	heardAt  moment // when it last delivered a matching reply
 
 	dial      mark           `state:"report"`
-	write     mark           `state:"lossy"` // the start of its latest write
-	fatal     mark           `state:"lossy"` // the first frame after which it must be closed, if any
-	fatalRule rule.Invariant `state:"lossy"` // the rule that says so
+	write     mark           `state:"derived: the write"`               // the start of its latest write
+	fatal     mark           `state:"neutral: its presence is encoded"` // the first frame after which it must be closed
+	fatalRule rule.Invariant // the rule that says so
 }
 
 // A request is a written frame that has no reply yet.
@@ -164,9 +165,9 @@ type request struct {
 	lane      bool // it releases an orphan
 	abandoned bool // its callers have returned
 
-	drift     trace.Time `state:"lossy"` // see driftDuring
-	writtenAt moment     `state:"lossy"`
-	frame     mark       `state:"report"`
+	drift     trace.Time // see driftDuring
+	writtenAt moment
+	frame     mark `state:"report"`
 }
 
 // An owner is what happened to one acquire on the wire.
@@ -185,9 +186,9 @@ type grant struct {
 	written   bool // a release was written
 	released  bool // R was delivered for a release
 	notFound  bool // N was delivered for a release
-	forged    bool `state:"lossy"` // a reply about it came over a connection on which a node has forged one
+	forged    bool // a reply about it came over a connection on which a node has forged one
 
-	givenUpAt trace.Time `state:"lossy"` // the reading of the client's clock at the first Release
+	givenUpAt trace.Time // the reading of the client's clock at the first Release
 }
 
 // An input summarizes what the client is reacting to in the current step.

@@ -84,6 +84,8 @@ type Setup struct {
 	Tuning any
 	// OpShift asks a client that passes operation IDs on to shift them left by this many bits, to test large ones.
 	OpShift int
+	// Scope says that the run is one of a model checker, so a [SelfChecker] must check itself in every step.
+	Scope bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
 	// Reserve is for a client that must know during a Step how much it has sent, like the caller of send(2). Given a

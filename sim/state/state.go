@@ -22,7 +22,6 @@
 //   - derived: follows from the encoded state that the tag names
 //   - neutral: cannot change a verdict, for the reason in the tag
 //   - unused: serves the feature that the tag names, which model checking does not use
-//   - lossy: records the past for a check, and is left out to keep the number of states down; see package explore
 //
 // A mark covers all parts of the field, unless a second tag lists some: only:"start end". The test rejects a mark
 // that is not needed. It cannot tell whether the reason is true.

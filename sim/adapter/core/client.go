@@ -26,7 +26,7 @@ type Client struct {
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
 	setup   adapter.Setup  `state:"config"`
-	steps   int            `state:"lossy: decides when the core is checked for leaks"`
+	steps   int            `state:"unused: leak checks at intervals"`
 	finding *trace.Failure `state:"report"`
 }
 
@@ -79,10 +79,11 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 // leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
 const leakCheckInterval = 16
 
-// checkLeaks looks for leaked slots now and then, and after Close. A leak has no other symptom until memory runs out.
+// checkLeaks looks for leaked slots now and then, after Close, and in every step of a scope. A leak has no other
+// symptom until memory runs out.
 func (c *Client) checkLeaks() *trace.Failure {
 	closed := len(c.effects) > 0 && c.effects[len(c.effects)-1].Outcome == trace.Closed
-	if !closed && c.steps%leakCheckInterval != 0 {
+	if !closed && !c.setup.Scope && c.steps%leakCheckInterval != 0 {
 		return nil
 	}
 	core, ok := c.core.(interface{ Leaks() int })

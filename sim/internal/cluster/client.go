@@ -113,6 +113,7 @@ func (cs *clients) start(c int) {
 		OwnerBase: cs.ownerBase(c),
 		Tuning:    cs.p.Tuning,
 		OpShift:   cs.p.OpShift,
+		Scope:     cs.p.IsScope(),
 		Source:    cs.env,
 		Reserve:   reserve,
 		Probes:    cs.probes,

@@ -89,8 +89,8 @@ func (c *Cluster) TakeLog(from *Cluster) {
 	old.trace = nil
 }
 
-// AppendState appends the canonical encoding of the state to dst. Clusters with equal parameters and encodings behave
-// identically from then on, given equal draws.
+// AppendState appends the canonical encoding of the state to dst. Clusters of one scope that have equal encodings
+// behave identically from then on, given equal draws.
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
 	e.Bool(c.env.healed)
@@ -117,7 +117,12 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	}
 	c.clients.encode(&e)
 	c.workload.encode(&e)
-	return c.env.log.checker.AppendState(e.now, e.Dst)
+
+	var readings [trace.MaxClients]clock.Time
+	for i := range c.clients.all {
+		readings[i] = c.clients.local(i)
+	}
+	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
 // OutOfOrder reports whether a client or caller has started before its predecessor. The model checker prunes such

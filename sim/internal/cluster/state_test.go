@@ -1,11 +1,17 @@
 package cluster_test
 
 import (
+	"flag"
+	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
@@ -69,14 +75,63 @@ func tiny() *cluster.Params {
 	return &p
 }
 
-// TestEqualEncodingsBehaveIdentically explores a small state space. Whenever two paths reach the same encoding, their
-// successors must have the same encodings too.
+// TestEqualEncodingsBehaveIdentically explores small state spaces. Whenever two paths reach the same encoding, their
+// successors must have the same encodings and failures too.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
-	testEqualEncodings(t, tiny(), 2500)
-	testEqualEncodings(t, tinyWithProcessFault(), 1000)
+	require.Greater(t, compareRevisits(t, core.Default, tiny(), 300), 200, "paths must converge")
+	require.Greater(t, compareRevisits(t, core.Default, tinyWithProcessFault(), 300), 200, "paths must converge")
+
+	// Much of what the invariant checker remembers matters only to a faulty client.
+	for _, scope := range scenario.Scopes {
+		t.Run(scope.Name, func(t *testing.T) {
+			for salt := range byte(*salts) {
+				a := core.New(func(o demux.Options) (demux.Core, error) {
+					m, err := demux.New(o)
+					return &erratic{Core: m, salt: salt}, err
+				})
+				p := scope.Draw(&choice.Replay{}, a)
+				compareRevisits(t, a, &p, *paths)
+			}
+		})
+	}
 }
 
-// tinyWithProcessFault extends tiny by pauses, clock jumps, client crashes and nodes that ignore their input.
+var (
+	salts = flag.Int("salts", 1, "erratic clients for each scope")
+	paths = flag.Int("paths", 100, "paths through each scope for each of them")
+)
+
+// erratic is a core that makes mistakes in some states. Which, follows from its encoding.
+type erratic struct {
+	demux.Core
+	salt byte
+	late demux.Time // by how much its timer fires late
+}
+
+func (c *erratic) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := c.Core.Step(now, in)
+	dice := xxhash.Sum64(c.AppendState(now, []byte{c.salt}))
+	c.late = 0
+	switch i := int(dice>>40) % max(1, len(effects)); {
+	case dice%128 == 0:
+		c.late = demux.Time(700 * clock.Millisecond << i)
+	case len(effects) == 0:
+	case dice%128 == 1:
+		return slices.Delete(effects, i, i+1)
+	case dice%128 == 2:
+		effects[i].Outcome = []demux.Outcome{demux.NotSent, demux.Indeterminate}[dice>>32&1]
+	}
+	return effects
+}
+
+func (c *erratic) Deadline() demux.Time { return min(c.Core.Deadline(), demux.Never-c.late) + c.late }
+
+func (c *erratic) CopyFrom(src demux.Core) {
+	c.Core.CopyFrom(src.(*erratic).Core)
+	c.late = src.(*erratic).late
+}
+
+// tinyWithProcessFault extends tiny by pauses, client crashes and nodes that ignore their input.
 func tinyWithProcessFault() *cluster.Params {
 	p := tiny()
 	p.Nodes = 2
@@ -87,7 +142,6 @@ func tinyWithProcessFault() *cluster.Params {
 		Pause:             cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
 		PauseNodeProb:     1,
 		PauseClientProb:   1,
-		ClockJumpProb:     1,
 		RestartClientProb: 1,
 	}
 	p.Server.Election = cluster.Window{Min: clock.Millisecond, Max: clock.Millisecond}
@@ -95,47 +149,42 @@ func tinyWithProcessFault() *cluster.Params {
 	return p
 }
 
-func testEqualEncodings(t *testing.T, p *cluster.Params, statesMax int) {
-	root := cluster.New(core.Default)
-	root.Reset(p, &choice.Replay{})
-	next := cluster.New(core.Default)
-	successors := func(w *cluster.Cluster, visit func(*cluster.Cluster)) (encodings []string) {
+// compareRevisits takes random paths, and returns how often they came to a state that another had reached.
+func compareRevisits(t *testing.T, a *adapter.Adapter, p *cluster.Params, paths int) (revisits int) {
+	next := cluster.New(a)
+	successors := func(c *cluster.Cluster) (all []string) {
 		var o choice.Odometer
-		for o.Next() {
-			next.CopyFrom(w)
+		for o.Next() && len(all) < 100 { // one step may forge thousands of replies
+			next.CopyFrom(c)
 			next.SetSource(&o)
-			if next.Step() {
-				encodings = append(encodings, string(next.AppendState(nil)))
-				visit(next)
+			next.Step()
+			if f := next.Failure(); f != nil {
+				all = append(all, f.Property)
+			} else {
+				all = append(all, fmt.Sprint(xxhash.Sum64(next.AppendState(nil))))
 			}
 		}
-		return encodings
+		return all
 	}
-	seen := map[string][]string{}
-	queue := []*cluster.Cluster{root}
-	met := 0
-	for len(queue) > 0 {
-		w := queue[0]
-		queue = queue[1:]
-		key := string(w.AppendState(nil))
-		after, known := seen[key]
-		var found []*cluster.Cluster
-		now := successors(w, func(n *cluster.Cluster) {
-			if !known && len(seen)+len(queue) < statesMax {
-				c := cluster.New(core.Default)
-				c.CopyFrom(n)
-				found = append(found, c)
+
+	type visit struct {
+		successors  []string
+		seed, trace uint64
+	}
+	seen := map[string]visit{}
+	c := cluster.New(a)
+	for seed := range uint64(paths) {
+		var src choice.Seeded
+		src.Reset(seed)
+		for c.Reset(p, &src); c.Step() && c.Failure() == nil && c.Steps() < 200; {
+			key := string(c.AppendState(nil))
+			if first, ok := seen[key]; !ok {
+				seen[key] = visit{successors(c), seed, c.Hash()}
+			} else if first.trace != c.Hash() {
+				revisits++
+				require.Equal(t, first.successors, successors(c), "seeds %d and %d", first.seed, seed)
 			}
-		})
-		require.Nil(t, w.Failure())
-		if known {
-			met++
-			require.Equal(t, after, now, "two clusters with equal encodings diverge")
-			continue
 		}
-		seen[key] = now
-		queue = append(queue, found...)
 	}
-	require.Greater(t, met, 200, "the test is vacuous unless paths converge")
-	t.Logf("%d states, %d revisits", len(seen), met)
+	return revisits
 }

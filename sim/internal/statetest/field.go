@@ -37,7 +37,6 @@ var demands = map[string]demand{
 	"derived": {copied: true, unshared: true, detail: true},
 	"unused":  {copied: true, unshared: true, detail: true},
 	"neutral": {copied: true, unshared: true, detail: true},
-	"lossy":   {copied: true, unshared: true},
 }
 
 // element returns part i of f, which it adds if it is the next one.
