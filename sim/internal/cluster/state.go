@@ -131,6 +131,9 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 // jitter or clock drift distinguishes them.
 func (c *Cluster) OutOfOrder() bool {
 	p := &c.env.p
+	if p.Workload.CloseAgainProb > 0 {
+		return false // only caller 0 does that
+	}
 	begun := func(client, k int) bool {
 		v := c.workload.of(client, k)
 		return v.state != thinking || int(v.left) != p.Rounds
