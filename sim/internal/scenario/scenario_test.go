@@ -102,6 +102,10 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
 		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)
 		require.Zero(t, p.ClientPPM, s.Name)
+
+		// The invariant checker does not encode what it keeps for these.
+		require.Zero(t, p.TimerLag+p.Traits.Slack+p.Nemesis.Burst.Max, s.Name)
+		require.Zero(t, p.Nemesis.PauseClientProb|p.Nemesis.ClockJumpProb, s.Name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"time"
 
 	"ticketing/model/fault"
@@ -31,6 +32,12 @@ var Scopes = [...]Scenario{
 		About: "Two acquires, and one forged or lost reply."},
 	{Name: "one-connection", draw: oneConnection,
 		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
+	{Name: "two-keys", draw: twoKeys,
+		About: "Two acquires on one connection, each for one of two keys, and one forged or lost reply."},
+	{Name: "overtaking", draw: overtaking,
+		About: "Requests for two keys that commit in any order, and replies that overtake each other afterwards."},
+	{Name: "overdue", draw: overdue,
+		About: "Replies that come in time, overdue or too late, while a waiter's connection gets a heartbeat."},
 	{Name: "leader-change", Large: true, draw: leaderChange,
 		About: "Two clients want one key and may cancel, and the leader changes once."},
 	{Name: "late-grant", Large: true, draw: lateGrant,
@@ -46,7 +53,12 @@ var Scopes = [...]Scenario{
 	{Name: "reconnects", draw: reconnects,
 		About: "One caller, a faulty handshake, and enough resets to use up the tries of a release."},
 	{Name: "leader-changes", Large: true, draw: leaderChanges,
-		About: "Leader-change with two changes and a reset: the largest."},
+		About: "Two clients want one key; two leader changes and a reset."},
+}
+
+// IsScope reports whether name is that of one of the Scopes.
+func IsScope(name string) bool {
+	return slices.ContainsFunc(Scopes[:], func(s Scenario) bool { return s.Name == name })
 }
 
 // enabled is the probability of a fault in a scope. Any nonzero value would do: the search takes both branches.
@@ -180,6 +192,28 @@ func forgedReply(p *builder) {
 	p.Server.Byzantine.Budget = 1
 }
 
+func twoKeys(p *builder) {
+	forgedReply(p)
+	p.keys = 2
+}
+
+func overtaking(p *builder) {
+	bounded(p, 2)
+	p.keys = 2
+	p.Workload.CancelProb = enabled
+	p.Server.ReorderProb = enabled
+	p.Server.HoldReplyProb = enabled
+	p.Server.HoldReply = window(0, 10*ms)
+}
+
+func overdue(p *builder) {
+	bounded(p, 2)
+	p.Core.Heartbeat = 200 * ms // with the grace, within a wait
+	p.Workload.Hold = window(0, 1200*ms)
+	p.Server.HoldReplyProb = enabled
+	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace and ReplyStall
+}
+
 func oneConnection(p *builder) {
 	bounded(p, 2)
 	p.Workload.CancelProb = enabled
@@ -203,6 +237,7 @@ func leaderChange(p *builder) {
 
 func leaderChanges(p *builder) {
 	leaderChange(p)
+	p.Workload.CancelProb = 0                      // it would quadruple the states, and leader-change has it
 	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
 	p.Nemesis.Budget = 2
 	once(p, fault.Reset)

@@ -26,6 +26,10 @@ func (f *finder) observe(e *trace.Event) {
 		name = e.Outcome.String()
 	case trace.FaultInjected:
 		name = e.Fault.String()
+	case trace.FrameWritten:
+		if e.LeaderCheck {
+			name = "leader-check"
+		}
 	}
 	if len(f.missing) > 0 && f.missing[0] == name {
 		f.missing = f.missing[1:]
@@ -78,6 +82,11 @@ func TestScopesReachTheirSituations(t *testing.T) {
 		{"handshake", "server.late-challenge granted"},
 		{"handshake", "server.bad-challenge server.no-challenge not-sent"},
 		{"orphan", "acquire-queued indeterminate release-called lock-granted"},
+		{"two-keys", "lock-granted lock-granted granted granted release-called"},
+		{"overtaking", "server.hold-reply lock-granted granted granted release-called"},
+		{"overtaking", "server.reorder granted"},
+		{"overdue", "acquire-queued timer-fired leader-check timed-out"},
+		{"overdue", "server.hold-reply indeterminate lock-freed"},
 	} {
 		t.Run(c.scope, func(t *testing.T) {
 			scope, ok := Find(c.scope)
