@@ -211,9 +211,13 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 
 	var failures []*trace.Failure // those that are not known
 	seen := 0                     // the number of all failures
+	states := map[string]int64{}
 	for more := true; more && r.cluster.Steps() < p.StepsMax && !r.cluster.Overdue(); {
 		if c.EventsFrom == r.cluster.Steps()+1 {
 			r.cluster.SetTrace(c.Event)
+		}
+		if p.IsScope() {
+			r.cluster.CheckLivelock(states)
 		}
 		more = r.cluster.Step()
 		if step := r.cluster.Steps(); c.Dump != nil && c.DumpFrom <= step && step <= c.DumpTo {

@@ -13,7 +13,8 @@ import (
 // The IDs of the properties that only the simulator reports. Package adapter has those that a client may report too.
 const (
 	Quiescence     = "quiescence"
-	Crash          = "crash" // see sweep.Isolate
+	Livelock       = "livelock" // only in a scope; see package explore
+	Crash          = "crash"    // see sweep.Isolate
 	Clone          = "clone-differs"
 	Nondeterminism = "nondeterminism"
 	ValidHistory   = "valid-history"
@@ -51,6 +52,12 @@ var ofSimulator = []checker.Property{
 		Statement: "After the faults stop, the cluster becomes quiescent.",
 		Rules:     []string{"deadline", "shut-down"},
 		Title:     "The cluster is still busy long after the faults have stopped.",
+	},
+	{
+		ID:        Livelock,
+		Statement: "Every run of a scope ends.",
+		Rules:     []string{"deadline", "shut-down"},
+		Title:     "The cluster can go on for ever.",
 	},
 	{
 		ID:        adapter.PropertySlotLeak,

@@ -8,6 +8,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
+	"ticketing/sim/property"
 	"ticketing/sim/state"
 )
 
@@ -74,6 +75,30 @@ func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 func (c *Cluster) Guard(f func()) {
 	defer c.recoverClient()
 	f()
+}
+
+// ScopeStepsMax is the length at which a run of a scope counts as endless. The longest have about a hundred steps.
+const ScopeStepsMax = 2048
+
+// CheckLivelock ends the run of a scope if it has ScopeStepsMax steps, or if its state is in seen, and adds the state
+// otherwise. seen maps encodings to steps. It does nothing if the run has ended, or if the clients have no encoding.
+func (c *Cluster) CheckLivelock(seen map[string]int64) {
+	if c.Halted() {
+		return
+	}
+	if _, ok := c.Client(0).(adapter.Cloner); !ok {
+		return
+	}
+	defer c.recoverClient()
+	encoding := string(c.AppendState(nil))
+	note := fmt.Sprintf("the run is still going after %d steps", ScopeStepsMax)
+	if step, ok := seen[encoding]; ok {
+		note = fmt.Sprintf("the state is the same as after step %d, so the steps since can repeat for ever", step)
+	} else if c.Steps() < ScopeStepsMax {
+		seen[encoding] = c.Steps()
+		return
+	}
+	panic(halt{&trace.Failure{Property: property.Livelock, Notes: []string{note}}})
 }
 
 // TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
