@@ -135,7 +135,9 @@ func (f *File) Text() []byte {
 	for _, s := range f.Settings() {
 		fmt.Fprintf(&b, "%s %s\n", s.Name, s.Value)
 	}
-	fmt.Fprintf(&b, "seed %d\n", f.Seed)
+	if f.Seeded || !scenario.IsScope(f.Scenario) {
+		fmt.Fprintf(&b, "seed %d\n", f.Seed)
+	}
 	if f.Build != 0 {
 		fmt.Fprintf(&b, "build %v\n", f.Build)
 	}

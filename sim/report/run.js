@@ -73,9 +73,10 @@ function drawCause(timeline) {
 function drawHeader() {
   const {run} = page.timeline;
   const verdict = {assumption: 'broken assumption: '}[run.verdict] ?? run.verdict + ': ';
+  const origin = run.seed ? [`seed ${run.seed}`, `scenario ${run.scenario}`] : [`scope ${run.scenario}`];
   fill(document.querySelector('header'),
     html('p.where',
-      ['ticketsim', `seed ${run.seed}`, `scenario ${run.scenario}`].map(text => html('span', text)),
+      ['ticketsim', ...origin].map(text => html('span', text)),
       run.client && html('span', `client ${run.client}`),
       run.driver && html('span', `driver ${run.driver}`),
       run.property && html('span', verdict, html('b', run.property))),

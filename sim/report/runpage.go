@@ -80,7 +80,11 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 // Write writes the page as a self-contained HTML file.
 func (r *Run) Write(w io.Writer) error {
 	run := &r.Timelines[0].Run
-	p := page{Title: "seed " + run.Seed + ": " + cmp.Or(run.Title, run.Verdict)}
+	origin := "seed " + run.Seed
+	if run.Seed == "" {
+		origin = "scope " + run.Scenario
+	}
+	p := page{Title: origin + ": " + cmp.Or(run.Title, run.Verdict)}
 
 	var summaries [][]row
 	for _, t := range r.Timelines {

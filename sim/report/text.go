@@ -156,7 +156,7 @@ func Plural[N int | int64 | uint64](n N, noun string) string {
 	switch {
 	case n == 1:
 		return text
-	case strings.HasSuffix(text, "y"):
+	case strings.HasSuffix(text, "y") && !strings.HasSuffix(text, "ey"):
 		return strings.TrimSuffix(text, "y") + "ies"
 	case strings.HasSuffix(text, "sh"):
 		return text + "es"

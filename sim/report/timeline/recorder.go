@@ -10,6 +10,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/sweep"
@@ -36,6 +37,7 @@ type Recorder struct {
 	now       trace.Time // time of the latest event
 	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
+	livelock  bool
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
@@ -112,6 +114,7 @@ func (r *Recorder) forget(limit int64) {
 // Timeline returns the timeline of the recorded run, which has the given result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	r.forget(StepsMax)
+	r.livelock = res.Property == property.Livelock
 	for _, e := range r.recent {
 		r.observe(e.Event)
 		for seq := e.from + 1; seq <= e.to; seq++ {
@@ -123,7 +126,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	violated, _ := property.Find(res.Property)
 	t.Run = Run{
 		Version:   formatVersion,
-		Seed:      strconv.FormatUint(res.Seed, 10),
 		Spec:      res.Spec,
 		Verdict:   res.Verdict.String(),
 		Property:  res.Property,
@@ -142,6 +144,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 
 		Summary:    res.Summary,
 		Parameters: r.header.Parameters,
+	}
+	if !scenario.IsScope(res.Scenario) {
+		t.Run.Seed = strconv.FormatUint(res.Seed, 10)
 	}
 	if res.Steps > StepsMax && len(r.recent) > 0 {
 		t.Run.Excerpt = &Excerpt{First: r.recent[0].Step, Last: r.recent[len(r.recent)-1].Step}
@@ -203,7 +208,8 @@ func (r *Recorder) observe(raw trace.Event) {
 
 	v := Detail(e)
 	v.raw = raw
-	if e.IsDetail() && !x.startsPartialFrame(e) {
+	repeats := r.livelock && e.Kind == trace.TimerFired // it may be all that happens
+	if e.IsDetail() && !x.startsPartialFrame(e) && !repeats {
 		if e.Kind == trace.ReplyRead {
 			x.set(partialFrame, e.Client, uint64(e.Conn), 0)
 		}

@@ -49,7 +49,7 @@ type Timeline struct {
 // Run identifies a run and gives its verdict.
 type Run struct {
 	Version int    `json:"version"`
-	Seed    string `json:"seed"`
+	Seed    string `json:"seed,omitempty"` // a run of a scope has none
 	sim.Spec
 	Verdict   string   `json:"verdict"`             // see sim.Verdict
 	Property  string   `json:"property,omitempty"`  // ID of the violated property
