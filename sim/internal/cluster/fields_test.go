@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -14,10 +15,28 @@ import (
 	"ticketing/sim/internal/statetest"
 )
 
-// Every field that is reachable from a cluster is copied and encoded, or has one of the marks of package state.
+// recorded is what the model checker takes for a state.
+type recorded struct {
+	cluster *cluster.Cluster
+	history cluster.Recorder
+}
+
+func (r *recorded) CopyFrom(src *recorded) {
+	r.cluster.CopyFrom(src.cluster)
+	r.history.CopyFrom(&src.history)
+}
+
+func (r *recorded) AppendState(dst []byte) []byte {
+	return r.history.AppendState(r.cluster.Now(), r.cluster.AppendState(dst))
+}
+
+// Every field that is reachable from such a state is copied and encoded, or has one of the marks of package state.
 func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	c := cluster.New(core.Default)
-	audit := statetest.New(c, cluster.New(core.Default))
+	state := &recorded{cluster: c}
+	c.Listen(&state.history)
+	state.history.History().Source = struct{ model.Source }{} // the audit cannot make one up
+	audit := statetest.New(state, &recorded{cluster: cluster.New(core.Default)})
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded
 		src.Reset(seed)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -21,16 +22,16 @@ import (
 // release, which is an operation too; a leader check is not. If the grant for an Indeterminate acquire is delivered
 // later, the acquire is recorded as granted at that moment. Waits and leases are recorded in whole seconds.
 type Recorder struct {
-	h      model.History
-	wire   trace.Wire
-	ended  bool
+	h      model.History `state:"config" only:"Header Keys OpaqueTokens Source"`
+	wire   trace.Wire    `state:"config"`
+	ended  bool          `state:"report"`
 	open   []openOp
 	calls  []openCall
 	tries  []openTry
-	steps  []int64                 // steps[seq-1] is the step of the call or return with this sequence number
+	steps  []int64                 `state:"report"` // the step of each call and return, by sequence number from 1
 	owners map[trace.Owner]ownerOp // every acquire that was written
 	tokens map[uint64]tokenUse     // every token that was delivered or released
-	prior  []int32                 // for each release in the history, the previous tokenUse.release of its token
+	prior  []int32                 `state:"derived: h"` // for each release, the previous tokenUse.release of its token
 }
 
 // A tokenUse is what has happened to a token.
@@ -373,4 +374,73 @@ func (r *Recorder) reconcile(op *model.Op) {
 	default:
 		op.Tries = 1
 	}
+}
+
+// CopyFrom makes r equal to src, reusing the memory of r.
+func (r *Recorder) CopyFrom(src *Recorder) {
+	old := *r
+	*r = *src
+	r.h.Ops = append(old.h.Ops[:0], src.h.Ops...)
+	r.h.Taints = append(old.h.Taints[:0], src.h.Taints...)
+	r.open = append(old.open[:0], src.open...)
+	r.calls = append(old.calls[:0], src.calls...)
+	r.tries = append(old.tries[:0], src.tries...)
+	r.steps = append(old.steps[:0], src.steps...)
+	r.prior = append(old.prior[:0], src.prior...)
+	r.owners = state.Clear(old.owners)
+	maps.Copy(r.owners, src.owners)
+	r.tokens = state.Clear(old.tokens)
+	maps.Copy(r.tokens, src.tokens)
+}
+
+// AppendHistory appends a canonical encoding of the history so far.
+func (r *Recorder) AppendHistory(dst []byte) []byte {
+	e := state.Encoder{Dst: dst}
+	e.Uint(uint64(len(r.h.Ops)), uint64(len(r.h.Taints)))
+	for i := range r.h.Ops {
+		op := &r.h.Ops[i]
+		e.Bool(op.Lane)
+		e.Uint(uint64(op.Kind), uint64(op.Outcome), uint64(op.Tries), uint64(op.Client), uint64(op.Key), op.Token,
+			uint64(op.Lease), uint64(op.Wait), uint64(op.Line))
+		e.Uint(uint64(op.Call.Seq), uint64(op.Call.At), uint64(op.Return.Seq), uint64(op.Return.At))
+	}
+	for _, t := range r.h.Taints {
+		e.Uint(t.Token, uint64(t.Key))
+	}
+	return e.Dst
+}
+
+// AppendState appends a canonical encoding of r at a time. Recorders with equal encodings end with equal histories,
+// given the same further events.
+func (r *Recorder) AppendState(now clock.Time, dst []byte) []byte {
+	e := state.Encoder{Dst: r.AppendHistory(dst)}
+	e.Uint(uint64(now), uint64(len(r.open)), uint64(len(r.calls)), uint64(len(r.tries)))
+	for _, o := range r.open {
+		e.Uint(uint64(o.client), uint64(o.index), uint64(o.calls))
+		if r.h.Ops[o.index].Lane {
+			e.Uint(uint64(o.conn))
+		}
+	}
+	for _, c := range r.calls {
+		e.Uint(uint64(c.client), uint64(c.index), uint64(c.op), uint64(c.owner.Client), c.owner.N)
+		e.Bool(c.timedOut)
+	}
+	for _, t := range r.tries {
+		e.Uint(uint64(t.index), uint64(t.frame.client), uint64(t.frame.id), t.frame.offset)
+	}
+
+	rows := make([][4]uint64, 0, 16)
+	//lint:sorted the rows are sorted below
+	for owner, op := range r.owners {
+		rows = append(rows, [4]uint64{1 + uint64(owner.Client), owner.N, uint64(op.index), uint64(op.lease)})
+	}
+	//lint:sorted likewise
+	for token, use := range r.tokens {
+		rows = append(rows, [4]uint64{0, token, uint64(use.grants), uint64(use.release)})
+	}
+	slices.SortFunc(rows, func(a, b [4]uint64) int { return slices.Compare(a[:], b[:]) })
+	for i := range rows {
+		e.Uint(rows[i][:]...)
+	}
+	return e.Dst
 }
