@@ -21,13 +21,16 @@ import (
 
 var crashKind = os.Getenv("CRASH")
 
-// crashingStep does what $CRASH says when a call is canceled.
+// crashingStep does what $CRASH says, in most cases when a call is canceled.
 func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 	if crashKind == "outside-worker" {
 		if os.Getenv("TICKETING_SWEEP_WORKER") == "" {
 			os.Exit(9)
 		}
 		return demuxtest.BusyForTimedOut(core, now, in)
+	}
+	if crashKind == "livelock" && in.Kind == demux.InputTick { // so the timer stays due
+		return nil
 	}
 	if in.Kind != demux.InputCancel {
 		return core.Step(now, in)

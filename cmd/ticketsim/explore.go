@@ -15,8 +15,10 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/explore"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -24,13 +26,14 @@ type exploreCmd struct {
 	Scope string `xor:"scope" placeholder:"NAME" help:"Check only this scope; see 'ticketsim list scopes'."`
 	All   bool   `xor:"scope" help:"Check the large scopes too."`
 
-	Clients string `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
-	Calls   string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
-	Faults  string `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
+	Checks      string `placeholder:"LIST" help:"${checks}"`
+	Clients     string `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
+	Calls       string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
+	FaultBudget string `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
 
 	Jobs      int `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
 	MaxStates int `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
-	MaxDepth  int `default:"16,384" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
+	MaxDepth  int `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 
 	Record string `xor:"record" placeholder:"FILE" help:"Save the counterexample as a new replay file."`
 	HTML   string `xor:"html" name:"html" placeholder:"FILE" help:"Write an HTML page of the counterexample."`
@@ -41,7 +44,7 @@ type exploreCmd struct {
 
 // Run implements "ticketsim explore".
 func (c *exploreCmd) Run(t *tool) error {
-	bounds, err := c.bounds()
+	given, err := c.spec()
 	if err = cmp.Or(c.validate(), err); err != nil {
 		return err
 	}
@@ -50,17 +53,19 @@ func (c *exploreCmd) Run(t *tool) error {
 		return err
 	}
 
+	session := sweep.NewSession(t.core)
+	defer session.Close()
 	total := explorationTotal{Scopes: len(scopes), Skipped: len(explore.Scopes()) - len(scopes)}
 	for _, scope := range scopes {
 		if t.ctx.Err() != nil {
 			break
 		}
-		bounds.Scenario = scope
-		x, searchErr := c.search(t, bounds)
+		given.Scenario = scope
+		x, searchErr := c.search(t, session, given)
 		if searchErr != nil {
 			return errors.Join(err, searchErr)
 		}
-		err = errors.Join(err, c.conclude(t, x))
+		err = errors.Join(err, c.conclude(t, session, x))
 		c.print(t, x)
 		total.add(x)
 	}
@@ -70,7 +75,7 @@ func (c *exploreCmd) Run(t *tool) error {
 	return errors.Join(err, context.Cause(t.ctx))
 }
 
-// validate checks the flags other than the bounds.
+// validate checks the flags other than the settings.
 func (c *exploreCmd) validate() error {
 	switch names := explore.Scopes(); {
 	case c.Scope != "" && !slices.Contains(names, c.Scope):
@@ -87,24 +92,21 @@ func (c *exploreCmd) validate() error {
 	return nil
 }
 
-// A boundFlag is a flag that resizes a scope, and the [spec.Setting] that stands for it in replay files.
-type boundFlag struct{ name, setting, value string }
-
-// boundFlags returns those that are given.
-func (c *exploreCmd) boundFlags() []boundFlag {
-	return slices.DeleteFunc([]boundFlag{
-		{"--clients", "clients", c.Clients},
-		{"--calls", "calls", c.Calls},
-		{"--faults", "fault-budget", c.Faults},
-	}, func(f boundFlag) bool { return f.value == "" })
+// settings returns the flags that are given, and that replay files record.
+func (c *exploreCmd) settings() []spec.Setting {
+	return slices.DeleteFunc([]spec.Setting{
+		{Name: "checks", Value: c.Checks},
+		{Name: "clients", Value: c.Clients},
+		{Name: "calls", Value: c.Calls},
+		{Name: "fault-budget", Value: c.FaultBudget},
+	}, func(s spec.Setting) bool { return s.Value == "" })
 }
 
-// bounds validates and returns the bounds.
-func (c *exploreCmd) bounds() (sim.Spec, error) {
-	var s sim.Spec
-	for _, f := range c.boundFlags() {
-		if err := s.Set(f.setting, f.value); err != nil {
-			return s, fmt.Errorf("%s: %w", f.name, err)
+// spec validates and returns the settings.
+func (c *exploreCmd) spec() (s sim.Spec, err error) {
+	for _, given := range c.settings() {
+		if err := s.Set(given.Name, given.Value); err != nil {
+			return s, fmt.Errorf("--%s: %w", given.Name, err)
 		}
 	}
 	return s, nil
@@ -152,7 +154,7 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 }
 
 // search model-checks one scope.
-func (c *exploreCmd) search(t *tool, scope sim.Spec) (*exploration, error) {
+func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*exploration, error) {
 	size, err := explore.SizeOf(scope)
 	if err != nil {
 		return nil, err
@@ -161,8 +163,7 @@ func (c *exploreCmd) search(t *tool, scope sim.Spec) (*exploration, error) {
 	start := time.Now()
 	progress := t.begin(work{unit: "states of " + scope.Scenario})
 	defer progress.end()
-	result, err := explore.Run(scope, explore.Options{
-		Core:      t.newCore,
+	result, err := session.Explore(scope, explore.Options{
 		Workers:   c.Jobs,
 		StatesMax: c.MaxStates,
 		DepthMax:  c.MaxDepth,
@@ -172,7 +173,7 @@ func (c *exploreCmd) search(t *tool, scope sim.Spec) (*exploration, error) {
 		},
 	})
 	if err != nil {
-		return nil, err
+		return nil, exitWith(statusInternal, "%s: %v", scope.Scenario, err)
 	}
 	return &exploration{
 		Scope:     scope.Scenario,
@@ -180,15 +181,16 @@ func (c *exploreCmd) search(t *tool, scope sim.Spec) (*exploration, error) {
 		Seconds:   time.Since(start).Seconds(),
 		Report:    result,
 		Bounds:    size,
-		Checked:   exploreChecks,
+		Checked:   checksOf(scope.Checks),
 		Reached:   reachOf(result.Rules),
 		Collision: result.CollisionProbability(),
+		spec:      scope,
 		stats:     c.Stats,
 	}, nil
 }
 
 // conclude adds the counterexample, if any, to x, and returns the error that sets the exit status.
-func (c *exploreCmd) conclude(t *tool, x *exploration) error {
+func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) error {
 	v := x.Violation
 	switch {
 	case x.Complete:
@@ -197,19 +199,23 @@ func (c *exploreCmd) conclude(t *tool, x *exploration) error {
 		return exitWith(statusUnknown, "%s: not all states were visited (%s)", x.Scope, x.reason())
 	}
 
-	failed := verdictError(v.Verdict(), fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict(), v.Property))
-	session := sweep.NewSession(t.core)
-	defer session.Close()
-	file, _, err := v.Replay(session)
-	if err != nil {
-		x.Command = c.command(x.Scope)
-		x.Counterexample = fmt.Sprintf("step %d: %s\n%s\n", v.Step, strings.Join(v.Notes, "\n"), x.Command)
-		if v.Property == explore.Livelock || v.Property == adapter.PropertyPanic {
-			return failed // A simulation neither compares states nor asks the client to copy or encode them.
-		}
-		return exitWith(statusInternal, "%s: %v", x.Scope, err)
+	file, res, err := v.Replay(session, x.spec)
+	if err == nil && v.Verdict != sim.InternalError {
+		v.Property = res.Property // The simulation may know better, for example that a copy of the core is wrong.
+		return errors.Join(x.failure(), c.explain(t, session, file, x))
 	}
-	return errors.Join(failed, c.explain(t, session, file, x))
+
+	failure := x.failure()
+	inClient := sweep.IsCrash(v.Property) || v.Property == adapter.PropertyPanic ||
+		v.Property == adapter.PropertyDeterminism
+	if inClient && res.Verdict == sim.Pass {
+		v.Notes = slices.Insert(v.Notes, 0, "no single path shows this: the cores leak memory, or share some")
+	} else if err != nil {
+		failure = exitWith(statusInternal, "%s: %v", x.Scope, err)
+	}
+	x.Command = c.command(x.Scope)
+	x.Counterexample = fmt.Sprintf("%s\n%s\n", strings.Join(v.Notes, "\n"), x.Command)
+	return failure
 }
 
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
@@ -217,6 +223,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	r := &runReport{File: "counterexample", Build: session.Build()}
 	r.Command = report.ReplayCommand(file.Line(), file.Spec)
 	run := c.runFlags(x.Scope)
+	run.Shrink = !sweep.IsCrash(file.Property) && !property.NeedsRepeat(file.Property)
 	if err := run.examine(t, session, file, r); err != nil {
 		return err
 	}
@@ -234,8 +241,8 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 // command returns the command that searches a scope again.
 func (c *exploreCmd) command(scope string) string {
 	args := []string{"explore", "--scope", scope}
-	for _, f := range c.boundFlags() {
-		args = append(args, f.name, f.value)
+	for _, s := range c.settings() {
+		args = append(args, "--"+s.Name, s.Value)
 	}
 	return report.Command(args...)
 }

@@ -10,12 +10,16 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
+	"ticketing/sim"
 	"ticketing/sim/explore"
 	"ticketing/sim/report"
+	"ticketing/sim/spec"
 )
 
-// exploreChecks lists what every search checks. Linearizability is a property of histories, which states do not hold.
-var exploreChecks = []string{"invariants", "server assumptions", "panics", "livelock"}
+// checksOf lists the selected checks, and those of every search.
+func checksOf(selected spec.Checks) []string {
+	return append(strings.Split(selected.String(), ","), "server assumptions", "crashes", "livelock")
+}
 
 // An exploration is the result of one scope.
 type exploration struct {
@@ -31,6 +35,7 @@ type exploration struct {
 	Counterexample string `json:"counterexample,omitempty"` // as text; its last line is Command
 	Command        string `json:"command,omitempty"`        // reproduces the violation
 
+	spec  sim.Spec
 	stats bool // print the statistics too
 }
 
@@ -41,27 +46,39 @@ func (x *exploration) reason() string {
 	return fmt.Sprintf("limit: %v", x.Limit)
 }
 
-func (x *exploration) print(w io.Writer) {
-	verdict := "complete"
-	switch {
-	case x.Violation != nil:
-		verdict = "violation of " + x.Violation.Property
-	case !x.Complete:
-		verdict = fmt.Sprintf("incomplete (%s)", x.reason())
-	}
+// failure returns the error for the violation of x.
+func (x *exploration) failure() error {
+	v := x.Violation
+	return verdictError(v.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict, v.Property))
+}
 
-	number := report.FormatNumber[uint64]
-	fmt.Fprintf(w, "%s: %s, %s states in %.1f s\n", x.Scope, verdict, number(x.States), x.Seconds)
+func (x *exploration) print(w io.Writer) {
+	switch done := effort(x.States, x.Histories, x.Seconds); {
+	case x.Violation != nil:
+		fmt.Fprintf(w, "%s: violation of %s, after %.1f s\n", x.Scope, x.Violation.Property, x.Seconds)
+	case x.Complete:
+		fmt.Fprintf(w, "%s: complete, %s\n", x.Scope, done)
+	default:
+		fmt.Fprintf(w, "%s: incomplete (%s), %s\n", x.Scope, x.reason(), done)
+	}
 	printSize(w, x.Bounds)
-	printRow(w, "checked", "%s; not linearizability", strings.Join(x.Checked, ", "))
-	x.Reached.print(w)
-	printRow(w, "collision", "probability %.1e that equal fingerprints hid a state", x.Collision)
+	printRow(w, "checked", "%s", strings.Join(x.Checked, ", "))
+	if x.Violation == nil {
+		x.Reached.print(w)
+		printRow(w, "collision", "probability %.1e that equal fingerprints hid a state", x.Collision)
+	}
 	if x.stats {
+		number := report.FormatNumber[uint64]
 		printRow(w, "search", "%s steps, %s pruned by symmetry, depth %d, %s states/s, digest %016x",
 			number(x.Steps), number(x.Symmetric), x.Depth,
 			number(rate(x.States, time.Duration(x.Seconds*1e9))), x.Digest)
 	}
 	fmt.Fprint(w, x.Counterexample)
+}
+
+func effort(states, histories uint64, seconds float64) string {
+	return fmt.Sprintf("%s and %s in %.1f s",
+		report.Plural(states, "state"), report.Plural(histories, "distinct history"), seconds)
 }
 
 func printSize(w io.Writer, s explore.Size) {
@@ -123,6 +140,7 @@ type explorationTotal struct {
 	Completed int     `json:"completed"` // of those, the ones that are complete
 	Skipped   int     `json:"skipped"`   // large scopes that were not selected
 	States    uint64  `json:"states"`
+	Histories uint64  `json:"histories"`
 	Seconds   float64 `json:"seconds"`
 	Reached   reach   `json:"reached"`
 	Missed    reach   `json:"not_reached"`
@@ -135,14 +153,15 @@ func (t *explorationTotal) add(x *exploration) {
 		t.Completed++
 	}
 	t.States += x.States
+	t.Histories += x.Histories
 	t.Seconds += x.Seconds
 	t.rules |= x.Rules
 	t.Reached, t.Missed = reachOf(t.rules), reachOf(^t.rules)
 }
 
 func (t *explorationTotal) print(w io.Writer) {
-	fmt.Fprintf(w, "together: %d of %d scopes complete, %s states in %.1f s\n",
-		t.Completed, t.Scopes, report.FormatNumber(t.States), t.Seconds)
+	fmt.Fprintf(w, "together: %d of %d scopes complete, %s\n",
+		t.Completed, t.Scopes, effort(t.States, t.Histories, t.Seconds))
 	t.Reached.print(w)
 	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
 	if t.Skipped > 0 {

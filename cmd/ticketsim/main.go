@@ -24,7 +24,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -58,33 +57,27 @@ type tool struct {
 	stderr *terminal                     // progress and errors
 	quiet  bool                          // suppresses progress
 	guests map[sim.Spec]*adapter.Adapter // the other clients that have been opened
-
-	// newCore creates the client core under test. Tests substitute faulty ones.
-	newCore func(demux.Options) (demux.Core, error)
-	core    *adapter.Adapter // the adapter for newCore
+	core   *adapter.Adapter              // the client core under test; tests substitute faulty ones
 
 	// Only tests set these.
 	chunkSeeds uint64   // overrides the chunk size of sweeps
 	program    sim.Hash // added to the program hash, so that a faulty core counts as a different program
 }
 
-func main() { os.Exit(int(newTool(newCore).run(os.Args[1:]))) }
+func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }
 
-func newTool(newCore func(demux.Options) (demux.Core, error)) *tool {
-	isolated := sweep.Isolate(core.New(newCore)) // does not return in a worker process
+func newTool(client *adapter.Adapter) *tool {
+	isolated := sweep.Isolate(client) // does not return in a worker process
 	stderr := newTerminal()
 	return &tool{
-		ctx:     untilSignal(),
-		stdin:   os.Stdin,
-		out:     bufio.NewWriter(results{terminal: stderr, stdout: os.Stdout}),
-		stderr:  stderr,
-		newCore: newCore,
-		core:    isolated,
-		guests:  map[sim.Spec]*adapter.Adapter{},
+		ctx:    untilSignal(),
+		stdin:  os.Stdin,
+		out:    bufio.NewWriter(results{terminal: stderr, stdout: os.Stdout}),
+		stderr: stderr,
+		core:   isolated,
+		guests: map[sim.Spec]*adapter.Adapter{},
 	}
 }
-
-func newCore(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.
 func (t *tool) run(args []string) status {
@@ -104,7 +97,7 @@ func (t *tool) command(args []string) error {
 	var flags cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Vars{"faults": faultsFlagHelp, "known": knownFlagHelp},
+		kong.Vars{"checks": checksFlagHelp, "faults": faultsFlagHelp, "known": knownFlagHelp},
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := kong.Must(&flags, options...).Parse(args)
 	if exited {

@@ -18,7 +18,7 @@ import (
 // testTool returns a tool with the given output streams.
 func testTool(stdout, stderr io.Writer) *tool {
 	return &tool{
-		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr}, newCore: newCore,
+		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr},
 		core: core.Default, guests: map[sim.Spec]*adapter.Adapter{},
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/sweep"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) {
 		"ticketsim": main,
 		"godriver":  goDriver,
 		"ticketbad": func() {
-			t := newTool(newBadCore)
+			t := newTool(core.New(newBadCore))
 			t.program = 1
 			sweep.ShrinkSteps = 400_000
 			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 		},
 		"ticketcrash": func() {
 			sweep.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
-			os.Exit(int(newTool(demuxtest.New(crashingStep)).run(os.Args[1:])))
+			os.Exit(int(newTool(core.New(demuxtest.New(crashingStep))).run(os.Args[1:])))
 		},
 	})
 }

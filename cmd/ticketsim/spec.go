@@ -22,7 +22,7 @@ import (
 type specFlags struct {
 	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	clientFlags
-	Checks string `placeholder:"LIST" help:"Of linearizability,invariants (default both), or rule names."`
+	Checks string `placeholder:"LIST" help:"${checks}"`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
@@ -33,6 +33,8 @@ type specFlags struct {
 
 	Known knownFlag `placeholder:"FILE" help:"${known}"`
 }
+
+const checksFlagHelp = "Of linearizability,invariants (default both), or rule names."
 
 const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns a fault on, =RATE sets its " +
 	"probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and others=0 turns off " +

@@ -16,8 +16,7 @@ import (
 
 // paramsOf returns the parameters of the scope that s names and resizes.
 func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
-	i := slices.Index(Scopes(), s.Scenario)
-	if i < 0 {
+	if !scenario.IsScope(s.Scenario) {
 		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
 	}
 	supported := sim.Spec{
@@ -29,7 +28,8 @@ func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 	if _, err := s.Canonical(); err != nil {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
-	return scenario.Scopes[i].DrawWith(&choice.Replay{}, a, s), nil
+	scope, _ := scenario.Find(s.Scenario)
+	return scope.DrawWith(&choice.Replay{}, a, s), nil
 }
 
 // A Size gives the bounds that are in effect in a search.

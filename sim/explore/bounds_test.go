@@ -26,7 +26,7 @@ func TestBoundsResizeEveryScope(t *testing.T) {
 func TestStatesGrowWithFaultBudget(t *testing.T) {
 	for _, name := range []string{"replies", "deadlines", "redirect"} {
 		states := func(budget int) uint64 {
-			r, err := Run(sim.Spec{Scenario: name, Calls: 1, FaultBudget: budget}, Options{Core: newDemux})
+			r, err := Run(nil, sim.Spec{Scenario: name, Calls: 1, FaultBudget: budget}, Options{})
 			require.NoError(t, err)
 			require.Nil(t, r.Violation)
 			return r.States
@@ -40,7 +40,7 @@ func TestInvalidBounds(t *testing.T) {
 		{Nodes: 3}, {Clients: 5}, {Calls: -1}, {Calls: 5}, {FaultBudget: -2}, {FaultBudget: 9},
 	} {
 		s.Scenario = "redirect"
-		_, err := Run(s, Options{Core: newDemux})
+		_, err := Run(nil, s, Options{})
 		require.Error(t, err, s)
 	}
 }

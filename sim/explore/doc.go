@@ -2,7 +2,13 @@
 //
 // It runs the simulator on a scope: a small configuration with a finite workload and a budget for every fault. From
 // each reachable state it takes every enabled step with every combination of draws. After each step it checks the
-// invariants. It does not check linearizability, because the history is not part of the state.
+// invariants, and at the end of each path Porcupine checks the history.
+//
+// # Histories
+//
+// The history so far, with its times, is part of the state, so two paths merge only if their callers have seen the
+// same. That multiplies the states by two to eight. A search whose checks do not include linearizability leaves the
+// history out.
 //
 // # Fingerprints
 //
@@ -10,13 +16,9 @@
 // probability that a collision hides a state.
 //
 // A test changes each field of the state and requires the copy and the fingerprint to follow, unless the field is
-// marked with a reason (see package state). It covers the core of this module, not one passed as [Options.Core].
-//
-// The fingerprint has what the invariant checker still demands of a client, with the time limits. It omits the
-// checker's record of the past: settled calls and grants, connections that have ended, unmatched replies, and when
-// things happened. It also omits the step count that schedules the periodic check for leaks. States that differ only
-// in these are merged, so a check that depends on them, such as for a reused owner, is made along one path to each
-// state. A complete search can miss such a violation, but cannot invent one.
+// marked with a reason (see package state). It covers the core of this module, not another one. A second test requires
+// states with equal encodings to have equal successors and verdicts, also for cores that make mistakes. No check reads
+// anything that the fingerprint omits, so all are exhaustive.
 //
 // # Search order
 //
@@ -32,13 +34,14 @@
 // A state is finished only after all its successors. A state on a cycle is therefore never finished, and some worker
 // follows the cycle until it meets its own path.
 //
-// With one worker the search is deterministic. With more, a search that reaches no limit has the same report, as long
-// as states with equal encodings behave alike; see [invariant.Checker.AppendState]. After a violation one worker
-// repeats the search, so that the counterexample is the same too. If it finds none, the first counterexample stands.
+// With one worker the search is deterministic. With more, a search that reaches no limit has the same report. After a
+// violation one worker repeats the search, so that the counterexample is the same too. It also checks that each copy of
+// the core has the encoding of its original.
 //
 // # Livelock
 //
-// Every run of a scope must terminate. A path that returns to one of its own states is reported as a [Livelock].
+// Every run of a scope must terminate. A path that returns to one of its own states, whatever its history, violates
+// livelock. So does one of [MaxDepth] steps, since a loop in which something counts is no cycle.
 //
 // # Symmetry reduction
 //

@@ -4,15 +4,12 @@ import (
 	"fmt"
 	"log"
 
-	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/explore"
 )
 
 func Example() {
-	report, err := explore.Run(sim.Spec{Scenario: "redirect"}, explore.Options{
-		Core: func(o demux.Options) (demux.Core, error) { return demux.New(o) },
-	})
+	report, err := explore.Run(nil, sim.Spec{Scenario: "orphan"}, explore.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -8,27 +8,22 @@ import (
 	"runtime"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/replay"
+	"ticketing/sim/spec"
 )
 
-// Livelock is the property ID reported for a path that returns to one of its own states.
-const Livelock = "livelock"
-
-// MaxDepth is the maximum number of steps in a path. The search keeps a full state for each.
-const MaxDepth = 1 << 14
+// MaxDepth is the number of steps at which a path counts as a livelock.
+const MaxDepth = cluster.ScopeStepsMax
 
 // Options configures a search.
 type Options struct {
-	// Core creates the client core to check. It is required, and several goroutines may call it at once.
-	Core func(demux.Options) (demux.Core, error)
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
 	Workers int
 	// StatesMax stops the search once it has found more states than this. Each takes about 20 bytes of memory. The
@@ -37,14 +32,17 @@ type Options struct {
 	// DepthMax limits the steps in a path. The default and maximum is MaxDepth. A search with a lower limit uses one
 	// worker, because the order of the search decides which paths reach the limit.
 	DepthMax int
-	// Stop, if not nil, is called every few thousand steps with the number of states found so far. It interrupts the
+	// Stop, if not nil, is called every thousand steps or so with the number of states found so far. It interrupts the
 	// search by returning true. It runs on the goroutine that called Run.
 	Stop func(states int) bool
+	// Watch, if not nil, is like [sim.Runner.Watch] for the goroutine that called Run. path returns the draws that have
+	// led there, and must not be called later.
+	Watch func(inClient bool, path func() []choice.Draw)
 
 	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
 
-// depthBounded reports whether the search must find all states within DepthMax steps. MaxDepth only bounds memory.
+// depthBounded reports whether the search must find all states within DepthMax steps.
 func (o *Options) depthBounded() bool { return o.DepthMax < MaxDepth }
 
 // A Limit is the reason why a search was cut short.
@@ -61,7 +59,8 @@ const (
 // A Report is the result of a search. The scope is verified if Violation is nil and Limit is LimitNone.
 type Report struct {
 	States    uint64     `json:"states"`              // distinct states reached
-	Digest    uint64     `json:"digest,string"`       // order-independent hash of those states
+	Histories uint64     `json:"histories"`           // distinct complete histories that Porcupine has checked
+	Digest    uint64     `json:"digest,string"`       // order-independent hash of the states
 	Steps     uint64     `json:"steps"`               // transitions taken
 	Terminal  uint64     `json:"terminal"`            // states without an enabled step
 	Symmetric uint64     `json:"symmetric"`           // transitions pruned by symmetry reduction
@@ -83,33 +82,23 @@ func (r Report) CollisionProbability() float64 {
 // A Violation is a failure and its counterexample, a path of Failure.Step steps.
 type Violation struct {
 	trace.Failure
+	Verdict  sim.Verdict   `json:"verdict"`
 	Draws    []choice.Draw `json:"-"`        // the draws that lead to the failure
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
-
-	spec sim.Spec
 }
 
-// Verdict returns [sim.Assumption] if the server broke an assumption, and [sim.Violation] otherwise.
-func (v *Violation) Verdict() sim.Verdict {
-	if rule.KindOf(v.Property) == rule.Assumption {
-		return sim.Assumption
+// Replay runs the counterexample as an ordinary simulation of the scope s, and returns its replay file and result. r
+// must run the core that was checked. If the simulation passes, Replay tries it with [sim.Config.Repeat]. It returns
+// an error unless it gets the verdict of v.
+func (v *Violation) Replay(r replay.Runner, s sim.Spec) (file *replay.File, res sim.Result, err error) {
+	path := replay.File{Spec: s, Draws: v.Draws}
+	for _, repeat := range []bool{false, true} {
+		if file, res, _ = path.Replay(r, sim.Config{Repeat: repeat}); res.Verdict == v.Verdict {
+			return file, res, nil
+		}
 	}
-	return sim.Violation
-}
-
-// Replay runs the counterexample as an ordinary simulation and returns its replay file and result. r must run the core
-// that was checked. Replay returns an error if the simulation does not fail in the same way. That is expected for a
-// [Livelock], which only the model checker detects, and is an internal error otherwise.
-func (v *Violation) Replay(r replay.Runner) (*replay.File, sim.Result, error) {
-	file := &replay.File{
-		Spec: v.spec, Verdict: v.Verdict(), Property: v.Property, Step: v.Step, Draws: v.Draws,
-	}
-	_, res, diverged := file.Replay(r, sim.Config{StepsMax: v.Step + 1, FailFast: true})
-	if diverged != nil || !file.Expects(res) {
-		return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
-			v.Property, res.Verdict, res.Property)
-	}
-	return file, res, nil
+	return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
+		v.Property, res.Verdict, res.Property)
 }
 
 // Scopes returns the names of the scopes that [Run] accepts.
@@ -121,60 +110,57 @@ func Scopes() []string {
 	return names
 }
 
-// Run searches a scope until it has visited every state, found a violation, or reached a limit. The Scenario of s names
-// the scope, its Clients, Calls and FaultBudget resize it, and its Checks select the invariants.
+// Run searches a scope until it has visited every state, found a violation, or reached a limit. a is the client, which
+// must come from [core.New]; nil selects this module's. The Scenario of s names the scope, its Clients, Calls and
+// FaultBudget resize it, and its Checks select the checks.
 //
-// A panic of the core counts as a violation; any other panic propagates. Run returns an error only for an unknown
-// scope, invalid bounds, any other field of s, a nil Core or a negative limit.
-func Run(s sim.Spec, o Options) (Report, error) {
-	if o.Core == nil || o.StatesMax < 0 || o.DepthMax < 0 || o.Workers < 0 {
-		return Report{}, errors.New("explore: Core is nil or a limit is negative")
+// A panic of the core counts as a violation; any other panic propagates. To survive a core that hangs or crashes, use
+// sweep.Session.Explore. Run returns an error only for another kind of client, an unknown scope, invalid bounds, any
+// other field of s, or a negative limit.
+func Run(a *adapter.Adapter, s sim.Spec, o Options) (Report, error) {
+	a = cmp.Or(a, core.Default)
+	if _, ok := a.New().(*core.Client); !ok || min(o.StatesMax, o.DepthMax, o.Workers) < 0 {
+		return Report{}, errors.New("explore: the client is no core, or a limit is negative")
 	}
-
-	a := core.New(o.Core)
 	params, err := paramsOf(s, a)
 	if err != nil {
 		return Report{}, err
 	}
-	newCluster := func() *cluster.Cluster {
-		c := cluster.New(a)
-		c.SkipInvariants(invariant.Every &^ s.Checks.Invariants())
-		return c
-	}
-	r := check(newCluster, &params, o)
-	if r.Violation != nil {
-		r.Violation.spec = s
-	}
-	return r, nil
+	return check(func() *cluster.Cluster { return cluster.New(a) }, &params, s.Checks, o), nil
 }
 
 // check is Run for arbitrary clusters and parameters.
-func check(newCluster func() *cluster.Cluster, p *cluster.Params, o Options) Report {
+func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Checks, o Options) Report {
 	o.StatesMax = cmp.Or(o.StatesMax, 50_000_000)
 	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	if o.depthBounded() {
 		o.Workers = 1
 	}
-	t := task{newCluster: newCluster, params: p, opts: o, stepsMax: math.MaxUint64}
+	t := task{newCluster: newCluster, params: p, checks: checks, opts: o, stepsMax: math.MaxUint64}
 
 	report := t.run(o.Workers)
 	if report.Violation == nil {
 		return report
 	}
-	if o.Workers > 1 {
-		// Which violation comes first depends on the scheduler. One worker always finds the same.
-		runtime.GC() // the next search reuses the memory of the last
-		if again := t.run(1); again.Violation != nil {
-			report = again
-		}
+	// Which violation comes first depends on the scheduler. One worker always finds the same. It also takes the time to
+	// check each copy of the core, since a wrong one leads to violations that no simulation has.
+	t.checksCopies = true
+	runtime.GC() // the next search reuses the memory of the last
+	switch again := t.run(1); {
+	case again.Violation != nil:
+		report = again
+		t.shorten(report.Violation)
+	case again.Limit == LimitNone:
+		v := report.Violation
+		v.Notes = []string{"several workers find a violation of " + v.Property + ", and one does not"}
+		v.Verdict, v.Property = sim.Violation, adapter.PropertyDeterminism
 	}
-	t.shorten(report.Violation)
 	return report
 }
 
-// shortenSteps is the step budget for each round of iterative deepening.
-const shortenSteps = 20_000_000
+// shortenSteps is the step budget of iterative deepening.
+const shortenSteps = 1_000_000
 
 // shorten uses iterative deepening to replace v with the shortest counterexample. If it reaches a limit first, it
 // leaves v unchanged.
@@ -187,9 +173,10 @@ func (t task) shorten(v *Violation) {
 			*v = *r.Violation
 			break
 		}
-		if r.Limit == LimitStates || r.Limit == LimitStop {
+		if r.Limit == LimitStates || r.Limit == LimitStop || r.Steps >= t.stepsMax {
 			return
 		}
+		t.stepsMax -= r.Steps
 	}
 	v.Shortest = true
 }

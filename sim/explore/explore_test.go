@@ -1,10 +1,12 @@
 package explore
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
@@ -16,10 +18,9 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/spec"
 )
-
-func newDemux(o demux.Options) (demux.Core, error) { return demux.New(o) }
 
 func newCluster() *cluster.Cluster { return cluster.New(core.Default) }
 
@@ -66,14 +67,14 @@ func small(t *testing.T, name string) *cluster.Params {
 func TestEveryScopeKillsMutant(t *testing.T) {
 	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
-			r, err := Run(sim.Spec{Scenario: name}, Options{Core: notFoundForReleased, Workers: 1, StatesMax: 10_000})
+			r, err := Run(core.New(notFoundForReleased), sim.Spec{Scenario: name}, Options{Workers: 1, StatesMax: 3000})
 			require.NoError(t, err)
 			require.NotNil(t, r.Violation)
 			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
 
-			_, _, err = r.Violation.Replay(sim.NewRunner(nil))
+			_, _, err = r.Violation.Replay(sim.NewRunner(nil), sim.Spec{Scenario: name})
 			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
-			_, res, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)))
+			_, res, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)), sim.Spec{Scenario: name})
 			require.NoError(t, err)
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
@@ -81,8 +82,8 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 				return // the limit stopped the search for a shorter path
 			}
 
-			tooShallow := Options{Core: notFoundForReleased, DepthMax: int(r.Violation.Step) - 1}
-			shallow, err := Run(sim.Spec{Scenario: name}, tooShallow)
+			tooShallow := Options{DepthMax: int(r.Violation.Step) - 1}
+			shallow, err := Run(core.New(notFoundForReleased), sim.Spec{Scenario: name}, tooShallow)
 			require.NoError(t, err)
 			require.Nil(t, shallow.Violation)
 			require.Equal(t, LimitDepth, shallow.Limit)
@@ -94,7 +95,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 func TestScopesReachEveryBasicRule(t *testing.T) {
 	var reached invariant.Set
 	for _, name := range []string{"queue", "handshake", "orphan", "forged-reply"} {
-		r, err := Run(sim.Spec{Scenario: name}, Options{Core: newDemux})
+		r, err := Run(nil, sim.Spec{Scenario: name}, Options{})
 		require.NoError(t, err)
 		require.Nil(t, r.Violation, name)
 		reached |= r.Rules
@@ -108,10 +109,41 @@ func TestScopesReachEveryBasicRule(t *testing.T) {
 func TestChecksSelectTheInvariant(t *testing.T) {
 	for _, id := range []string{"match", "register-first"} {
 		s := sim.Spec{Scenario: "queue", Checks: spec.Checks(invariant.SetOf(id))}
-		r, err := Run(s, Options{Core: notFoundForReleased})
+		r, err := Run(core.New(notFoundForReleased), s, Options{})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation, id)
 		require.Equal(t, id, r.Violation.Property)
+	}
+}
+
+// Porcupine alone finds the wrong outcome, and the simulator agrees.
+func TestHistoriesAreChecked(t *testing.T) {
+	faulty := core.New(notFoundForReleased)
+	s := sim.Spec{Scenario: "orphan", Calls: 1, Checks: spec.CheckLinearizability}
+	r, err := Run(faulty, s, Options{})
+	require.NoError(t, err)
+	require.Equal(t, checker.NotFoundWhileHeld, r.Violation.Property)
+	file, _, err := r.Violation.Replay(sim.NewRunner(faulty), s)
+	require.NoError(t, err)
+	require.Equal(t, r.Violation.Property, file.Property)
+}
+
+// The history of a random run is always one that the search has checked.
+func TestSearchMissesNoHistory(t *testing.T) {
+	p := scopeParams(t, "close")
+	opts := Options{StatesMax: math.MaxInt, DepthMax: MaxDepth}
+	s := &search{task: task{newCluster: newCluster, params: p, opts: opts, stepsMax: math.MaxUint64}}
+	(&worker{search: s}).work()
+
+	var recorder cluster.Recorder
+	c := newCluster()
+	c.Listen(&recorder)
+	for seed := range uint64(5000) {
+		var src choice.Seeded
+		src.Reset(seed)
+		for c.Reset(p, &src); c.Step(); {
+		}
+		require.NotEqual(t, unseen, s.histories.visit(fingerprint(recorder.AppendHistory(nil))).status, "seed %d", seed)
 	}
 }
 
@@ -123,7 +155,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 				all := map[string]bool{}
 				r := check(func() *cluster.Cluster {
 					return collectOutcomes(all)
-				}, small(t, name), o)
+				}, small(t, name), spec.CheckInvariants, o)
 				require.Nil(t, r.Violation)
 				require.Equal(t, LimitNone, r.Limit)
 				return r, all
@@ -140,7 +172,7 @@ func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
 func TestSearchMissesNoState(t *testing.T) {
 	p := small(t, "replies")
 	p.Callers = 1
-	got := check(newCluster, p, Options{noSymmetry: true})
+	got := check(newCluster, p, spec.CheckInvariants, Options{noSymmetry: true})
 
 	seen := map[string]bool{}
 	var queue []*cluster.Cluster
@@ -178,7 +210,7 @@ func TestSearchMissesNoState(t *testing.T) {
 
 func TestClientPanicIsAViolation(t *testing.T) {
 	nilInput := func(core demux.Core, now demux.Time, _ *demux.Input) []demux.Effect { return core.Step(now, nil) }
-	r, err := Run(sim.Spec{Scenario: "replies"}, Options{Core: demuxtest.New(nilInput)})
+	r, err := Run(core.New(demuxtest.New(nilInput)), sim.Spec{Scenario: "replies"}, Options{})
 	require.NoError(t, err)
 	require.NotNil(t, r.Violation)
 	require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
@@ -187,16 +219,16 @@ func TestClientPanicIsAViolation(t *testing.T) {
 
 func TestOtherPanicPropagates(t *testing.T) {
 	require.PanicsWithValue(t, "not the client", func() {
-		check(newCluster, small(t, "replies"), Options{Workers: 1, Stop: func(int) bool { panic("not the client") }})
+		check(newCluster, small(t, "replies"), 0, Options{Workers: 1, Stop: func(int) bool { panic("not the client") }})
 	})
 }
 
 func TestRunRejectsInvalidArguments(t *testing.T) {
-	_, err := Run(sim.Spec{Scenario: "swarm"}, Options{Core: newDemux})
+	_, err := Run(nil, sim.Spec{Scenario: "swarm"}, Options{})
 	require.EqualError(t, err, `explore: unknown scope "swarm"`)
 
-	for _, o := range []Options{{}, {Core: newDemux, StatesMax: -1}, {Core: newDemux, DepthMax: -1}} {
-		_, err := Run(sim.Spec{Scenario: "redirect"}, o)
+	for _, o := range []Options{{Workers: -1}, {StatesMax: -1}, {DepthMax: -1}} {
+		_, err := Run(nil, sim.Spec{Scenario: "redirect"}, o)
 		require.Error(t, err)
 	}
 }
@@ -214,29 +246,60 @@ func TestCycleIsAViolation(t *testing.T) {
 				core, err := demux.New(o)
 				return spinning{Core: core}, err
 			}))
-		}, small(t, name), Options{})
+		}, small(t, name), 0, Options{})
 		require.NotNil(t, r.Violation, name)
-		require.Equal(t, Livelock, r.Violation.Property)
+		require.Equal(t, property.Livelock, r.Violation.Property)
 		require.True(t, r.Violation.Shortest)
 	}
 }
 
+// creeping is a core that wakes up every nanosecond, so its other timers make every state new.
+type creeping struct {
+	demux.Core
+	now demux.Time
+}
+
+func (c *creeping) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	c.now = now
+	return c.Core.Step(now, in)
+}
+
+func (c *creeping) Deadline() demux.Time { return c.now + 1 }
+
+func (c *creeping) CopyFrom(src demux.Core) {
+	c.Core.CopyFrom(src.(*creeping).Core)
+	c.now = src.(*creeping).now
+}
+
+func TestEndlessPathIsALivelock(t *testing.T) {
+	faulty := core.New(func(o demux.Options) (demux.Core, error) {
+		c, err := demux.New(o)
+		return &creeping{Core: c}, err
+	})
+	s := sim.Spec{Scenario: "waiters"}
+	r, err := Run(faulty, s, Options{Workers: 1, StatesMax: 2 * MaxDepth})
+	require.NoError(t, err)
+	file, _, err := r.Violation.Replay(sim.NewRunner(faulty), s)
+	require.NoError(t, err)
+	require.Equal(t, property.Livelock, file.Property)
+}
+
 func TestLimits(t *testing.T) {
 	p := small(t, "replies")
-	full := check(newCluster, p, Options{})
+	full := check(newCluster, p, 0, Options{})
 	require.Equal(t, LimitNone, full.Limit)
-	require.Equal(t, full, check(newCluster, p, Options{}), "the same search has the same report")
+	require.Equal(t, full, check(newCluster, p, 0, Options{}), "the same search has the same report")
 
-	r := check(newCluster, p, Options{DepthMax: full.Depth + 1})
+	r := check(newCluster, p, 0, Options{DepthMax: full.Depth + 1})
 	require.Equal(t, LimitNone, r.Limit, "no path is so long")
 	require.Equal(t, full.States, r.States)
-	r = check(newCluster, p, Options{DepthMax: 5})
+	r = check(newCluster, p, 0, Options{DepthMax: 5})
 	require.Equal(t, LimitDepth, r.Limit)
 	require.Equal(t, 5, r.Depth)
-	r = check(newCluster, p, Options{StatesMax: 1000})
+	r = check(newCluster, p, 0, Options{StatesMax: 1000})
 	require.Equal(t, LimitStates, r.Limit)
 	require.Equal(t, uint64(1001), r.States)
-	r = check(newCluster, p, Options{Workers: 1, Stop: func(int) bool { return true }})
+	r = check(newCluster, p, 0, Options{Workers: 1, Stop: func(int) bool { return true }})
 	require.Equal(t, LimitStop, r.Limit)
 }
 
@@ -247,7 +310,7 @@ func BenchmarkStates(b *testing.B) {
 	states := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {
-		states += check(newCluster, &p, Options{StatesMax: 200_000}).States
+		states += check(newCluster, &p, 0, Options{StatesMax: 200_000}).States
 	}
 	b.ReportMetric(float64(states)/b.Elapsed().Seconds(), "states/s")
 }

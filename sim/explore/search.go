@@ -2,18 +2,23 @@ package explore
 
 import (
 	"cmp"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // A task says what to search and within which limits.
 type task struct {
 	newCluster func() *cluster.Cluster
 	params     *cluster.Params
+	checks     spec.Checks
 	opts       Options // with the defaults filled in
 	stepsMax   uint64  // limit on the steps of the first worker
+
+	checksCopies bool // each copy of a core must have the encoding of its original
 }
 
 // search is what the workers of one search share.
@@ -22,6 +27,8 @@ type search struct {
 	halted  atomic.Bool // tells all workers to return
 	visited visitedSet
 	states  atomic.Int64 // the size of visited
+
+	histories visitedSet // those that have been checked
 }
 
 // run searches from scratch with n workers. The first runs on the calling goroutine, which also gets the panics of the
@@ -38,12 +45,14 @@ func (t task) run(n int) Report {
 	panics := make(chan any, n)
 	for _, w := range workers[1:] {
 		others.Go(func() {
+			returned := false
 			defer func() {
-				if p := recover(); p != nil {
-					panics <- p
+				if !returned { // a panic, or runtime.Goexit
+					panics <- fmt.Sprint(recover())
 				}
 			}()
 			w.work()
+			returned = true
 		})
 	}
 	workers[0].work()
@@ -64,6 +73,7 @@ func (s *search) summarize(workers []*worker) Report {
 	otherwise := LimitNone
 	for _, w := range workers {
 		r := &w.report
+		sum.Histories += r.Histories
 		sum.Digest += r.Digest
 		sum.Steps += r.Steps
 		sum.Terminal += r.Terminal

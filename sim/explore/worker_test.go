@@ -39,18 +39,18 @@ func tiny(t *testing.T) *cluster.Params {
 }
 
 func TestWorkersAgree(t *testing.T) {
-	want := check(newCluster, tiny(t), Options{Workers: 1})
+	want := check(newCluster, tiny(t), 0, Options{Workers: 1})
 	require.Nil(t, want.Violation)
 	require.NotZero(t, want.Rules)
 	require.NotEqual(t, invariant.Every, want.Rules)
-	require.Equal(t, want, check(yielding(newCluster), tiny(t), Options{Workers: 4}))
+	require.Equal(t, want, check(yielding(newCluster), tiny(t), 0, Options{Workers: 4}))
 }
 
 func TestCounterexampleDoesNotDependOnWorkers(t *testing.T) {
 	faulty := func() *cluster.Cluster { return cluster.New(core.New(notFoundForReleased)) }
-	want := check(faulty, tiny(t), Options{Workers: 1})
+	want := check(faulty, tiny(t), 0, Options{Workers: 1})
 	require.NotNil(t, want.Violation)
-	require.Equal(t, want, check(yielding(faulty), tiny(t), Options{Workers: 4}))
+	require.Equal(t, want, check(yielding(faulty), tiny(t), 0, Options{Workers: 4}))
 }
 
 // A worker finds a cycle even if other workers have opened all of its states, and does not take those for a cycle.
@@ -74,7 +74,7 @@ func TestCycleThroughOpenStates(t *testing.T) {
 			require.Equal(t, fails, w.report.Violation != nil)
 		}
 		if !fails {
-			require.EqualValues(t, check(newCluster, tiny(t), Options{}).States, s.states.Load())
+			require.EqualValues(t, check(newCluster, tiny(t), 0, Options{}).States, s.states.Load())
 		}
 	}
 }
@@ -88,14 +88,15 @@ func TestPanicOfAnyWorkerPropagates(t *testing.T) {
 			}
 			return newCluster()
 		}
-		require.PanicsWithValue(t, "once", func() { check(yielding(newCluster), tiny(t), Options{Workers: 4}) })
+		require.PanicsWithValue(t, "once", func() { check(yielding(newCluster), tiny(t), 0, Options{Workers: 4}) })
 	}
 }
 
 // Counts that differ mean that two states with the same encoding have different successors.
 func TestStatesDoNotDependOnSearchOrder(t *testing.T) {
 	p := small(t, "reconnects")
-	require.Equal(t, check(newCluster, p, Options{Workers: 1}), check(yielding(newCluster), p, Options{Workers: 3}))
+	want := check(newCluster, p, 0, Options{Workers: 1})
+	require.Equal(t, want, check(yielding(newCluster), p, 0, Options{Workers: 3}))
 }
 
 // uncopyable and unencodable are cores that panic in the client package, outside a step.
@@ -115,14 +116,33 @@ func TestClientPanicOutsideStepIsAViolation(t *testing.T) {
 		func(c demux.Core) demux.Core { return uncopyable{c} },
 		func(c demux.Core) demux.Core { return unencodable{c} },
 	} {
-		r, err := Run(sim.Spec{Scenario: "replies"}, Options{Core: func(o demux.Options) (demux.Core, error) {
+		faulty := core.New(func(o demux.Options) (demux.Core, error) {
 			c, err := demux.New(o)
 			return wrap(c), err
-		}})
+		})
+		scope := sim.Spec{Scenario: "replies"}
+		r, err := Run(faulty, scope, Options{})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation)
 		require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
+
+		_, _, err = r.Violation.Replay(sim.NewRunner(faulty), scope)
+		require.NoError(t, err)
 	}
+}
+
+// uncopied is a core whose copies keep their old state.
+type uncopied struct{ demux.Core }
+
+func (uncopied) CopyFrom(demux.Core) {}
+
+func TestWrongCopyIsBlamedOnTheClient(t *testing.T) {
+	r, err := Run(core.New(func(o demux.Options) (demux.Core, error) {
+		c, err := demux.New(o)
+		return uncopied{c}, err
+	}), sim.Spec{Scenario: "close"}, Options{})
+	require.NoError(t, err)
+	require.Equal(t, adapter.PropertyDeterminism, r.Violation.Property)
 }
 
 func TestCollisionProbability(t *testing.T) {

@@ -113,7 +113,7 @@ func checkSize(name string, n, limit int) error {
 }
 
 // A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
-// replay file. Only "ticketsim explore" sets calls and, with its flag --faults, fault-budget.
+// replay file. Only "ticketsim explore" sets calls and fault-budget.
 type Setting struct{ Name, Value string }
 
 // A field is the name of a setting, with a pointer into a Spec.

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/explore"
 	"ticketing/sim/replay"
 )
 
@@ -20,6 +21,7 @@ type job struct {
 	Batch       *batch
 	Run         *runJob
 	Shrink      *shrinkJob
+	Explore     *exploreJob
 	Fingerprint bool
 }
 
@@ -43,7 +45,7 @@ type shrinkJob struct {
 	Budget int64
 }
 
-// A message comes from a worker process. Exactly one of its pointers is set.
+// A message comes from a worker process. At most one field besides Index is set.
 type message struct {
 	Index int // counts the messages of a runJob that a source or a callback has to see, from 1; 0 for all others
 
@@ -55,13 +57,17 @@ type message struct {
 	Draw     *draw
 	Crossing *crossing
 	Progress *shrinking
+	Poll     *poll
+	Path     []choice.Draw // what has led an exploreJob to its next crossing
 }
 
 // A reply is the result of a job.
 type reply struct {
 	Sum         Sum
 	Result      sim.Result
+	Report      explore.Report
 	Fingerprint sim.Hash
+	Err         string // why an exploreJob is invalid
 }
 
 type (
@@ -77,6 +83,8 @@ type (
 	}
 	// A crossing holds the argument of sim.Runner.Watch.
 	crossing struct{ InClient bool }
+	// A poll holds the argument of explore.Options.Stop, and counts its calls.
+	poll struct{ States, Count int }
 )
 
 // Messages form a gob stream on the worker's stdout. A client may write there too, for example through a logger, so the

@@ -18,6 +18,7 @@ import (
 type server struct {
 	*worker
 	*sender
+	jobs     chan job
 	watchdog watchdog
 	traced   bool // see runJob.Traced
 }
@@ -33,15 +34,14 @@ func serve(a *adapter.Adapter) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
-	s := &server{worker: newWorker(a), sender: newSender(os.Stdout)}
+	s := &server{worker: newWorker(a), sender: newSender(os.Stdout), jobs: make(chan job)}
 	os.Stdout = os.Stderr
 	s.primary.watch = s.cross
 	s.verifier.watch = s.cross
 
-	jobs := make(chan job)
-	go readJobs(jobs)
+	go readJobs(s.jobs)
 	s.watchdog.start()
-	for r := (reply{}); ; r = s.handle(<-jobs) {
+	for r := (reply{}); ; r = s.handle(<-s.jobs) {
 		s.watchdog.report(idle)
 		s.send(message{Reply: &r}, true)
 	}
@@ -82,6 +82,8 @@ func (s *server) handle(j job) (r reply) {
 		r.Result = s.primary.run(j.Run.Seed, s.config(j.Run))
 	case j.Shrink != nil:
 		s.shrink(j.Shrink)
+	case j.Explore != nil:
+		r = s.explore(j.Explore)
 	case j.Fingerprint:
 		runner := sim.NewRunner(nil)
 		runner.Watch = s.cross

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/shrink"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
@@ -44,6 +45,9 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	}
 	best := shrinking{Draws: f.Draws}
 	budget := int64(ShrinkSteps / max(1, s.cost()/4)) // with the core, most of the time goes to recording and editing
+	if scenario.IsScope(f.Scenario) {
+		budget /= 10 // the model checker has shortened it already
+	}
 	err = search(f, budget, func(p shrinking) bool {
 		if p.Draws != nil {
 			best.Draws = p.Draws

@@ -45,6 +45,7 @@ type watchdog struct {
 	goroutine string        // how the stack of the goroutine that runs the jobs starts
 	reports   activity      // the number of its reports, times numActivities
 	latest    atomic.Uint64 // that number, plus the latest activity
+	extraHeap atomic.Uint64 // bytes that the job may use beyond heapMax
 }
 
 // start makes w watch the calling goroutine.
@@ -68,9 +69,10 @@ func (w *watchdog) enforceLimits() {
 	for range time.Tick(pollInterval) {
 		used := cpuTime() - cpu
 		cpu += used
+		used /= time.Duration(runtime.GOMAXPROCS(0)) // the share of one of the workers of a search
 		heap := heapBytes()
 		latest := w.latest.Load()
-		exceeded := heap > heapMax
+		exceeded := heap > heapMax+w.extraHeap.Load()
 
 		switch doing := activity(latest) % numActivities; {
 		case doing == idle:

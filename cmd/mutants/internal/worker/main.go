@@ -12,7 +12,6 @@ import (
 	"os"
 
 	"ticketing/checker/invariant"
-	"ticketing/client/demux"
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -43,8 +42,9 @@ func main() {
 
 // exploreScope returns the violation that the model checker finds, if any.
 func exploreScope(j job.Job) (kill job.Kill, err error) {
-	newCore := func(o demux.Options) (demux.Core, error) { return demux.New(o) }
-	report, err := explore.Run(j.Spec, explore.Options{Core: newCore})
+	session := sweep.NewSession(sweep.Isolate(core.Default, os.Args[1:]...))
+	defer session.Close()
+	report, err := session.Explore(j.Spec, explore.Options{})
 	v := report.Violation
 	if v == nil {
 		return kill, err
