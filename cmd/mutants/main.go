@@ -41,6 +41,7 @@
 //   - client: the client to sweep: core (the default), full, or ./package for another guest
 //   - scenario: the scenario to sweep instead of the default one
 //   - scope: the scope in which the model checker must kill the mutant, with --explore
+//   - checks: the checks with which a second search of that scope must kill it, such as linearizability
 //   - tests: the packages whose tests must kill the mutant; no sweep is run
 //
 // A label follows from the text of the protocol, never from what the checks detect. It is the first that applies:

@@ -37,11 +37,12 @@ type mutant struct {
 	invariant string // with labelRule and labelGuarantee, the ID of the invariant that should report the mutant
 	known     bool   // survivors.txt lists it
 
-	client    string   // client to sweep
-	scenario  string   // scenario to sweep; empty selects the default
-	scope     string   // scope to model-check; may be empty
-	skipSweep bool     // the mutant is left to the tests
-	tests     []string // packages to test unless a sweep kills the mutant
+	client    string      // client to sweep
+	scenario  string      // scenario to sweep; empty selects the default
+	scope     string      // scope to model-check; may be empty
+	checks    spec.Checks // if not zero, a search of that scope with only these must kill it too
+	skipSweep bool        // the mutant is left to the tests
+	tests     []string    // packages to test unless a sweep kills the mutant
 
 	changes []change          // mutated function bodies
 	files   map[string]string // mutated files by path; replaces changes if more than function bodies differ
@@ -158,6 +159,8 @@ func (x *mutant) setField(line string) error {
 		x.scenario = value
 	case "scope":
 		x.scope = value
+	case "checks":
+		return x.checks.UnmarshalText([]byte(value))
 	case "tests":
 		x.tests = strings.Fields(value)
 		x.skipSweep = true

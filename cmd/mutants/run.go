@@ -273,21 +273,25 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *res
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")
 	}
-	j := job.Job{Spec: sim.Spec{Scenario: r.scope, Checks: spec.Checks(invariant.SetOf(r.invariant))}, Explore: true}
-	kill, seconds, err := mutated.runWorker(ctx, id, j)
-	if err != nil {
-		return notRun, err
-	}
-	r.cpu = costOf([]float64{seconds})
-	if kill.Property == "" {
-		return survived, nil
+	j := job.Job{Spec: sim.Spec{Scenario: r.scope}, Explore: true}
+	labeled := spec.Checks(invariant.SetOf(r.invariant))
+	for _, j.Checks = range slices.Compact([]spec.Checks{labeled, cmp.Or(r.checks, labeled)}) {
+		kill, seconds, err := mutated.runWorker(ctx, id, j)
+		if err != nil {
+			return notRun, err
+		}
+		r.cpu = costOf([]float64{seconds})
+		if kill.Property == "" {
+			return survived, nil
+		}
+		kill.Broken |= r.kill.Broken
+		r.kill = kill
 	}
 
 	j.Checks = 0 // one search with all checks serves all mutants of the scope
 	if err := p.checkPasses(ctx, j); err != nil {
 		return notRun, err
 	}
-	r.kill = kill
 	return killedByExplore, nil
 }
 
