@@ -133,9 +133,7 @@ func (e *encoder) addRoute(r *route) {
 	}
 	for i := range r.backoffs {
 		b := &r.backoffs[i]
-		if left := until(b.since.running+b.span, e.present.running); left > 0 {
-			e.uints(left, uint64(b.node))
-		}
+		e.uints(1+uint64(b.node), until(b.since.running+b.span, e.present.running))
 	}
 	e.uints(0)
 }
