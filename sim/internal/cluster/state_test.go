@@ -9,7 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -76,7 +78,7 @@ func tiny() *cluster.Params {
 }
 
 // TestEqualEncodingsBehaveIdentically explores small state spaces. Whenever two paths reach the same encoding, their
-// successors must have the same encodings and failures too.
+// successors must have the same encodings, failures and decisions of the checks.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	require.Greater(t, compareRevisits(t, core.Default, tiny(), 300), 200, "paths must converge")
 	require.Greater(t, compareRevisits(t, core.Default, tinyWithProcessFault(), 300), 200, "paths must converge")
@@ -149,6 +151,16 @@ func tinyWithProcessFault() *cluster.Params {
 	return p
 }
 
+// decisions lists the occasions and exemptions of one step. They show what the checks know even while nothing fails.
+func decisions(before, after invariant.Score) (all []string) {
+	for i, r := range rule.Invariants {
+		if n := after.Occasions[i] - before.Occasions[i]; n > 0 {
+			all = append(all, fmt.Sprint(r.ID, " ", n, after.Exempt[i]-before.Exempt[i]))
+		}
+	}
+	return all
+}
+
 // compareRevisits takes random paths, and returns how often they came to a state that another had reached.
 func compareRevisits(t *testing.T, a *adapter.Adapter, p *cluster.Params, paths int) (revisits int) {
 	next := cluster.New(a)
@@ -161,7 +173,7 @@ func compareRevisits(t *testing.T, a *adapter.Adapter, p *cluster.Params, paths 
 			if f := next.Failure(); f != nil {
 				all = append(all, f.Property)
 			} else {
-				all = append(all, fmt.Sprint(xxhash.Sum64(next.AppendState(nil))))
+				all = append(all, fmt.Sprint(xxhash.Sum64(next.AppendState(nil)), decisions(c.Score(), next.Score())))
 			}
 		}
 		return all
