@@ -10,6 +10,7 @@ type conn struct {
 	host       [2]Host
 	phase      [2]phase
 	dialResult dialResult
+	reset      bool    `state:"unused: the core does not tell a reset from the end of the stream"`
 	pipe       [2]pipe // pipe[s] carries what side s writes
 	write      write
 }
@@ -79,6 +80,7 @@ func (k *conn) clear() {
 	k.host = [2]Host{}
 	k.phase = [2]phase{}
 	k.dialResult = resultNone
+	k.reset = false
 	k.pipe[Dialer].clear()
 	k.pipe[Acceptor].clear()
 	k.write.clear()
@@ -93,6 +95,7 @@ func (k *conn) copyFrom(src *conn) {
 	k.host = src.host
 	k.phase = src.phase
 	k.dialResult = src.dialResult
+	k.reset = src.reset
 	k.pipe[Dialer].copyFrom(&src.pipe[Dialer])
 	k.pipe[Acceptor].copyFrom(&src.pipe[Acceptor])
 

@@ -16,7 +16,8 @@
 //  4. Each side receives a prefix of the bytes accepted from its peer, in order, split or coalesced arbitrarily.
 //  5. Close shuts down both directions. Bytes already accepted still arrive, possibly much later, unless a fault drops
 //     them. The closing side may still receive bytes until its EventClosed.
-//  6. A connection number is reused only after both sides have closed.
+//  6. EventClosed has Failed set after a reset, which includes a close or a crash that drops bytes.
+//  7. A connection number is reused only after both sides have closed.
 //
 // Each fault is drawn from a [choice.Source] at the moment it could occur. A fault with probability zero makes no draw.
 package network

@@ -37,7 +37,7 @@ const (
 type Event struct {
 	Kind   EventKind
 	Side   Side
-	Failed bool // the write ended with an error, or the dial was refused
+	Failed bool // the write ended with an error, the dial was refused, or the connection was reset
 	Conn   Conn
 	N      int    // bytes that the write accepted
 	Offset uint64 // bytes received before Data

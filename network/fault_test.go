@@ -54,10 +54,10 @@ func TestWriteFaults(t *testing.T) {
 			"dialer: wrote 3; acceptor: received a; acceptor: received s; acceptor: received k"},
 		"black hole":   {fault.BlackHole, []int{1}, "dialer: wrote 3"},
 		"half-open":    {fault.HalfOpen, []int{1}, "dialer: wrote 3; acceptor: closed"},
-		"reset":        {fault.Reset, []int{1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
-		"reset midway": {fault.Reset, []int{0, 1}, "dialer: wrote 3; acceptor: closed; dialer: closed"},
+		"reset":        {fault.Reset, []int{1}, "dialer: wrote 3; acceptor: closed failed; dialer: closed failed"},
+		"reset midway": {fault.Reset, []int{0, 1}, "dialer: wrote 3; acceptor: closed failed; dialer: closed failed"},
 		"late reset": {fault.Reset, []int{2},
-			"dialer: wrote 3; acceptor: received ask; acceptor: closed; dialer: closed"},
+			"dialer: wrote 3; acceptor: received ask; acceptor: closed failed; dialer: closed failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := opened(t, Options{}, script{c.fault.String(): c.values})

@@ -109,6 +109,7 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	p := &k.pipe[s]
 	if k.phase[s.other()] != gone && !p.eof {
 		if n.fault(src, fault.CloseReset, 1) > 0 {
+			k.reset = true
 			n.lose(c, s)
 		}
 		n.end(q, c, s)
@@ -202,8 +203,10 @@ func (n *Net) endSilently(q *clock.Queue, c Conn, s Side) {
 
 // closed removes side s and returns its EventClosed.
 func (n *Net) closed(q *clock.Queue, c Conn, s Side) *Event {
+	e := n.newEvent(EventClosed, c, s)
+	e.Failed = n.conns[c].reset
 	n.remove(q, c, s)
-	return n.newEvent(EventClosed, c, s)
+	return e
 }
 
 // remove discards side s and its pending events, and frees the connection if the peer is gone too.
@@ -252,6 +255,7 @@ func (n *Net) reset(q *clock.Queue, c Conn, variant int) {
 		return
 	}
 
+	k.reset = true
 	for s, keep := range [2]int{resetKeepsDialer, resetKeepsAcceptor} {
 		if k.phase[Side(s).other()] == gone {
 			continue
@@ -289,6 +293,7 @@ func (n *Net) crash(q *clock.Queue, src choice.Source, c Conn, s Side) {
 
 	if k.phase[s.other()] != gone {
 		if p.hasBytes() && n.fault(src, fault.CrashLoss, 1) > 0 {
+			k.reset = true
 			n.lose(c, s)
 		}
 		switch {

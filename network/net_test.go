@@ -243,7 +243,7 @@ func TestOverflowOfAcceptorResets(t *testing.T) {
 	f.write(Acceptor, "abcd")
 	f.write(Acceptor, "e")
 	require.Contains(t, f.n.TakeIncidents(), Incident{Fault: fault.Overflow})
-	f.want("acceptor: closed", "dialer: closed", "silence")
+	f.want("acceptor: closed failed", "dialer: closed failed", "silence")
 }
 
 func TestChunksJoin(t *testing.T) {
@@ -279,7 +279,7 @@ func TestCloseReset(t *testing.T) {
 	f := opened(t, Options{}, script{"net.close-reset": {1}})
 	f.write(Dialer, "ask")
 	f.close(Dialer)
-	f.want("dialer: wrote 3", "dialer: closed", "acceptor: closed", "silence")
+	f.want("dialer: wrote 3", "dialer: closed failed", "acceptor: closed failed", "silence")
 }
 
 func TestPartition(t *testing.T) {
@@ -305,7 +305,7 @@ func TestCrash(t *testing.T) {
 		want   []string
 	}{
 		"reset":       {script{}, []string{"dialer: received reply", "dialer: closed", "silence"}},
-		"loss":        {script{"net.crash-loss": {1}}, []string{"dialer: closed", "silence"}},
+		"loss":        {script{"net.crash-loss": {1}}, []string{"dialer: closed failed", "silence"}},
 		"silent":      {script{"net.silent-crash": {1}}, []string{"dialer: received reply", "silence"}},
 		"silent loss": {script{"net.silent-crash": {1}, "net.crash-loss": {1}}, []string{"silence"}},
 	} {
@@ -344,7 +344,7 @@ func TestCut(t *testing.T) {
 		for e := f.next(clock.Second); e != "silence"; e = f.next(clock.Second) {
 			got = append(got, e)
 		}
-		require.ElementsMatch(t, append(survives, "acceptor: closed", "dialer: closed"), got)
+		require.ElementsMatch(t, append(survives, "acceptor: closed failed", "dialer: closed failed"), got)
 	}
 }
 

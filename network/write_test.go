@@ -40,6 +40,6 @@ func TestReserve(t *testing.T) {
 	t.Run("error", func(t *testing.T) {
 		f := opened(t, Options{}, script{fault.WriteError.String(): {2}})
 		f.send("a", "ab")
-		f.want("dialer: wrote 1 failed", "acceptor: received a", "acceptor: closed", "dialer: closed")
+		f.want("dialer: wrote 1 failed", "acceptor: received a", "acceptor: closed failed", "dialer: closed failed")
 	})
 }
