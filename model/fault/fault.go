@@ -64,6 +64,8 @@ const (
 	StepDown
 	NemesisReset
 	Partition
+	WallClockJump // this and the next need a client with an operating system
+	Preemption
 	ByzantineDrop
 	ByzantineRepeat
 	ByzantineOwner
@@ -151,6 +153,8 @@ var table = [Num]struct {
 	StepDown:         {"nemesis.step-down", in(LeaderChanges), "the leader is deposed"},
 	NemesisReset:     {"nemesis.reset", in(LostConnections), "the connection is reset"},
 	Partition:        {"nemesis.partition", in(Partitions), "a one-way partition separates a client and a node"},
+	WallClockJump:    {"nemesis.wall-clock", in(ClockJumps), "the wall clock jumps, and the monotonic clock does not"},
+	Preemption:       {"client.preemption", in(Pauses), "a thread is preempted before its send returns"},
 	ByzantineDrop:    {"byzantine.drop", in(Drops, Byzantine), "the node does not send its reply"},
 	ByzantineRepeat:  {"byzantine.repeat", in(Byzantine), "the node sends its reply twice"},
 	ByzantineOwner:   {"byzantine.owner", in(Byzantine), "the node names another owner in its reply"},
@@ -269,9 +273,11 @@ var groups = [NumGroups]struct{ name, about string }{
 	FailedWrites:    {"failed-write", "Per write of a client: it fails after any number of bytes."},
 	Stalls:          {"stall", "Per write: it arrives late, returns late, or blocks partway."},
 	Crashes:         {"crash", "Per turn: a node or a client crashes and restarts."},
-	Pauses:          {"pause", "Per turn: a node or a client freezes for up to 6 s."},
-	ClockJumps:      {"clock-jump", "Per turn: the clock of a client jumps, up to 60 s ahead or 5 s back."},
-	Byzantine:       {"byzantine-fault", "Per reply: the server tampers with it."},
+	Pauses: {"pause",
+		"Per turn: a node or a client freezes for up to 6 s. Per send of a driver: its thread is preempted."},
+	ClockJumps: {"clock-jump",
+		"Per turn: the clock of a client, or only its wall clock, jumps up to 60 s ahead or 5 s back."},
+	Byzantine: {"byzantine-fault", "Per reply: the server tampers with it."},
 	Cancellations: {"cancellation",
 		"Per acquire: the caller cancels it unless it returns first. Needs a client that can cancel."},
 }

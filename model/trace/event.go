@@ -58,7 +58,7 @@ const (
 	CloseCalled // close-called
 	// Close is called again.
 	CloseRepeated // close-repeated
-	// Op returns: Outcome, Cause, Token, Lease, Resent, Tries.
+	// Op returns: Outcome, Cause, Token, Lease, Deadline, Resent, Tries.
 	OutcomeReached // outcome-reached
 
 	// Events of clients also set Client and Incarnation.
@@ -84,7 +84,7 @@ const (
 	BytesReceived // bytes-received
 	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
-	// A connection is gone, or its dial failed: Conn.
+	// A connection is gone, or its dial failed: Conn, Failed.
 	ConnEnded // conn-ended
 	// The client's timer fires.
 	TimerFired // timer-fired
@@ -132,7 +132,7 @@ const (
 	ProcessResumed // process-resumed
 	// A clock jumps: Client or Node, Jump.
 	ClockJumped // clock-jumped
-	// Any other fault occurs: Fault, and the connection if the fault affects just one.
+	// Any other fault occurs: Fault, the client or the connection if it affects just one, and perhaps Pause or Jump.
 	FaultInjected // fault-injected
 	// The last bytes sent in one direction will never arrive: the connection, Size, ToNode.
 	BytesLost // bytes-lost
@@ -179,7 +179,7 @@ type Event struct {
 	Conn        ConnID
 
 	Op       OpID  // 0 in a release frame means that the client releases an orphan
-	Deadline Time  // time from the call to the caller's own deadline; 0 means none
+	Deadline Time  // time until the caller's own deadline, or for which a grant is said to be valid; 0 means none
 	Recovery uint8 // attempts left to get a free lock after the faults, including this one; 0 in other calls
 	Outcome  Outcome
 	Cause    Cause
@@ -202,7 +202,7 @@ type Event struct {
 	Data    []byte // raw bytes from a node
 	Partial bool   // the received bytes end inside a frame; set only while tracing
 	Size    int    // number of bytes, or the length of the frame
-	Failed  bool   // the write returned an error
+	Failed  bool   // the write returned an error, the dial was refused, or the connection was reset
 	ToNode  bool   // the bytes were sent by the client
 	Reason  Reason
 	Timer   Time // when the client wants to wake up, on its own clock, or Never

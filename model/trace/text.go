@@ -133,6 +133,9 @@ func (e *Event) clientSentence() string {
 	case ReplyRead:
 		return client + " reads " + e.frameText() + " on " + conn
 	case ConnEnded:
+		if e.Failed {
+			return conn + ofClient(e.Client) + " was refused or reset"
+		}
 		return conn + ofClient(e.Client) + " has ended"
 	case TimerFired:
 		return "the timer of " + client + " fires"
@@ -219,10 +222,14 @@ func (e *Event) faultSentence() string {
 		return "the clock of " + process + " jumps by " + Span(e.Jump)
 	case FaultInjected:
 		where := ""
-		if e.Client != None {
-			where = " on " + e.connText() + " of " + process
-		} else if e.Node != None {
-			where = " of " + process
+		if e.Conn != 0 {
+			where = " on " + e.connText()
+		}
+		if e.Client != None || e.Node != None {
+			where += " of " + process
+		}
+		if span := e.Pause + e.Jump; span != 0 {
+			where += ", " + Span(span)
 		}
 		return fmt.Sprintf("fault%s: %s (%s)", where, e.Fault.Text(), e.Fault)
 	case BytesLost:
@@ -246,6 +253,8 @@ func (e *Event) connText() string { return "connection " + NumberText(uint64(e.C
 // outcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
 func (e *Event) outcomeText() string {
 	switch {
+	case e.Outcome == Granted && e.Deadline > 0:
+		return fmt.Sprintf("granted, token %s, valid for %s", NumberText(e.Token), Span(e.Deadline))
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
 	case e.Outcome == NotSent && e.Cause != CauseNone:

@@ -61,6 +61,8 @@ type Adapter struct {
 	Cost int
 	// StartSteps is roughly how many of its steps take as long as starting the client, if that is slow.
 	StartSteps int64
+	// WallClock says that the client has a wall clock besides its monotonic one, and honors [Input.Jump].
+	WallClock bool
 	// Tuned says that the client honors [Setup.Tuning].
 	Tuned bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
@@ -91,7 +93,8 @@ type Setup struct {
 	// Reserve is for a client that must know during a Step how much it has sent, like the caller of send(2). Given a
 	// connection on which it may write, it returns how many of size more bytes the network accepts. It may be called
 	// again until it returns fewer. The Step must return one Write of exactly those bytes, even if there are none.
-	Reserve func(conn trace.ConnID, size int) int
+	// The thread that sends is then preempted for the given pause, so that a reply can overtake it.
+	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }
@@ -108,14 +111,14 @@ const (
 	Opened                        // Conn: the dial succeeded
 	Received                      // Conn, Data: bytes arrived, perhaps after the client's Close
 	Wrote                         // Conn, N, Failed: the write in flight ended, even if Conn was closed meanwhile
-	Ended                         // Conn: the connection is gone, or the dial failed; the last input for Conn
-	Tick                          // the Deadline has passed
+	Ended                         // Conn, Failed: the connection is gone, or the dial failed; the last input for Conn
+	Tick                          // Jump: the Deadline has passed, or the wall clock has jumped
 )
 
 // An Input is one event for a client.
 type Input struct {
 	Kind     InputKind
-	Failed   bool       // the write returned an error
+	Failed   bool       // the write returned an error, the dial was refused, or the connection was reset
 	Op       trace.OpID // identifies the call until it returns
 	Grant    trace.OpID // the acquire whose latest grant is released
 	Conn     trace.ConnID
@@ -124,6 +127,7 @@ type Input struct {
 	Wait     uint32     // milliseconds
 	Lease    uint32     // milliseconds
 	Deadline trace.Time // the caller's own deadline on the client's clock, or 0
+	Jump     trace.Time // how far the wall clock has jumped; negative means backwards
 	Data     []byte     // read-only, and valid only during the Step
 	N        int        // bytes that the transport accepted; if Ended comes instead of Wrote, all may have been
 }
@@ -149,10 +153,11 @@ type Effect struct {
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
 
-	// Optional details for reports. Only Lease is checked.
+	// Optional details for reports. Only Lease and Valid are checked.
 	Reason trace.Reason
 	Cause  trace.Cause
-	Resent bool   // NotFound after more than one try
-	Tries  uint8  // how many times a release was sent
-	Lease  uint32 // the lease that the client reports for a grant, in milliseconds
+	Resent bool       // NotFound after more than one try
+	Tries  uint8      // how many times a release was sent
+	Lease  uint32     // the lease that the client reports for a grant, in milliseconds
+	Valid  trace.Time // for how much longer the client says that the grant is valid, on its clock; 0 if it does not say
 }

@@ -41,7 +41,8 @@ func (cs *calls) numberOf(op trace.OpID) (uint64, bool) {
 	return 0, false
 }
 
-// end closes a call. It returns an error if no open call can return r.
+// end closes a call. It returns an error if no open call can return r. That is a [*trace.Failure] if r reports a reply
+// to the other kind of call, since the client has then probably taken one that is not its own.
 func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	i := slices.IndexFunc(cs.open, func(c call) bool { return c.number == r.Op })
 	if i < 0 {
@@ -51,12 +52,14 @@ func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	c := cs.open[i]
 	switch {
 	case c.kind == adapter.Acquire && !r.EndsAcquire():
-		return adapter.Effect{}, errors.New("the call is an acquire, and only a release has this outcome")
+		return adapter.Effect{}, adapter.ContractViolation("an acquire returns the reply to a release")
+	case c.kind == adapter.Release && (r.Outcome == trace.Granted || r.Outcome == trace.Busy):
+		return adapter.Effect{}, adapter.ContractViolation("a release returns the reply to an acquire")
 	case c.kind == adapter.Release && !r.EndsRelease():
 		return adapter.Effect{}, errors.New("the call is a release; report its errors as failed")
 	case r.Outcome == trace.Granted:
 		cs.granted[c.op] = c.number
 	}
 	cs.open = slices.Delete(cs.open, i, i+1)
-	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: r.Outcome, Token: r.Token}, nil
+	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: r.Outcome, Token: r.Token, Valid: r.Valid}, nil
 }

@@ -49,6 +49,7 @@ func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 		Build:      buildHash(d.ready, probe.child.Pid()),
 		Cost:       200,
 		StartSteps: 200,
+		WallClock:  true,
 		New:        func() adapter.Client { return &client{driver: d} },
 		Traits:     func(any) trace.Traits { return probe.traits },
 	}, nil

@@ -107,6 +107,7 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 		Sandboxed: true,
 		Build:     p.hash,
 		Cost:      100,
+		WallClock: true,
 		Tuned:     pkg == Full,
 		New:       func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
 		Traits: func(tuning any) trace.Traits {

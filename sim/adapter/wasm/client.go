@@ -65,6 +65,7 @@ func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
 func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
 	m := c.machine
 	m.now = max(m.now, now-c.origin) // the Go runtime needs a monotonic clock
+	m.skew += in.Jump
 	if !c.starting {
 		m.effects = m.effects[:0]
 	}

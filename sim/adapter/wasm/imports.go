@@ -135,7 +135,12 @@ func (m *machine) timerSet([]uint64) uint64 {
 }
 
 func (m *machine) clockTimeGet(args []uint64) uint64 {
-	binary.LittleEndian.PutUint64(m.at(args[2], 8), uint64(epoch+m.now))
+	const wallClock = 0
+	reading := epoch + m.now
+	if uint32(args[0]) == wallClock {
+		reading += m.skew
+	}
+	binary.LittleEndian.PutUint64(m.at(args[2], 8), uint64(reading))
 	return 0
 }
 

@@ -34,6 +34,7 @@ type machine struct {
 
 	// The state of the process.
 	now       trace.Time // time since its start
+	skew      trace.Time // the sum of the jumps of its wall clock
 	sleep     trace.Time // from now to its next timer, or trace.Never
 	random    rand.ChaCha8
 	scheduler scheduler
@@ -96,7 +97,7 @@ func (m *machine) reset(s *adapter.Setup) error {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], s.Seed)
 	m.random.Seed(key)
-	m.now = 0
+	m.now, m.skew = 0, 0
 	m.finding = nil
 	m.scheduler = newScheduler(s.Source)
 	m.output = m.output[:0]

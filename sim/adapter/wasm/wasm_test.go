@@ -114,6 +114,35 @@ func TestConnection(t *testing.T) {
 	require.Equal(t, trace.Never, c.Deadline())
 }
 
+func TestReset(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "echo")
+	require.NoError(t, err)
+	_, err = c.Step(time.Hour, &adapter.Input{Kind: adapter.Opened, Conn: 1})
+	require.NoError(t, err)
+	_, err = c.Step(time.Hour, &adapter.Input{Kind: adapter.Ended, Conn: 1, Failed: true})
+	require.ErrorContains(t, err, "read tcp a:1: Connection reset by peer")
+}
+
+func TestWallClockJumps(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "clocks")
+	require.NoError(t, err)
+	_, err = c.Step(time.Hour, &adapter.Input{Kind: adapter.Tick, Jump: time.Minute})
+	require.NoError(t, err)
+	_, err = c.Step(c.Deadline(), &adapter.Input{Kind: adapter.Tick})
+	require.ErrorContains(t, err, "wall 1m1s, monotonic 1s")
+}
+
+func TestValidity(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "nothing")
+	require.NoError(t, err)
+	effects, err := c.Step(time.Hour, &adapter.Input{Kind: adapter.Acquire, Op: 1, Lease: 2000})
+	require.NoError(t, err)
+	require.Equal(t, 2*time.Second, effects[0].Valid)
+}
+
 func TestErrors(t *testing.T) {
 	err := newFaulty(t).Start(0, &adapter.Setup{Source: &choice.Replay{}})
 	require.EqualError(t, err, "the client does not start: no addresses")

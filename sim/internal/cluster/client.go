@@ -102,7 +102,7 @@ func (cs *clients) start(c int) {
 	cl := &cs.all[c]
 	reserve := cl.process.setup.Reserve
 	if reserve == nil { // allocate it once, not in every run
-		reserve = func(id trace.ConnID, size int) int { return cs.reserve(c, id, size) }
+		reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
 	}
 	*cl.process.setup = adapter.Setup{
 		Index:     c,

@@ -10,6 +10,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
+	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
 
@@ -162,7 +163,7 @@ func (cs *clients) endRefused(c int) {
 			oldest = k
 		}
 	}
-	cs.ended(c, oldest)
+	cs.ended(c, oldest, true)
 }
 
 // writable returns the connection on which client c is about to write.
@@ -175,11 +176,19 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 }
 
 // reserve implements [adapter.Setup.Reserve] for client c.
-func (cs *clients) reserve(c int, id trace.ConnID, size int) int {
+func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, pause trace.Time) {
 	cs.leave()
-	accepted := cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
+	accepted = cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
+	if accepted == size && cs.on(choice.Schedule).strikes(fault.Preemption.String(), cs.p.Nemesis.PauseClientProb) {
+		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max) // time enough for the reply
+		v := cs.begin(trace.FaultInjected, c)
+		v.Fault = fault.Preemption
+		v.Conn = id
+		v.Pause = pause
+		cs.emit()
+	}
 	cs.enter()
-	return accepted
+	return accepted, pause
 }
 
 func (cs *clients) write(c int, e *adapter.Effect) {
@@ -232,7 +241,7 @@ func (cs *clients) handle(c int, e *network.Event) {
 	case network.EventReceived:
 		cs.received(c, k, e.Offset, e.Data)
 	case network.EventClosed:
-		cs.ended(c, k)
+		cs.ended(c, k, e.Failed)
 	}
 }
 
@@ -309,18 +318,23 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte) {
 	}
 }
 
-// ended tells the client that a connection is gone. A write still in flight counts as fully accepted.
-func (cs *clients) ended(c int, k *clientConn) {
+// ended tells the client that a connection is gone, and whether it was refused or reset. A write still in flight counts
+// as fully accepted.
+func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	if k.writing {
 		cs.endWrite(c, k, len(k.write)-k.head)
 	}
 	id := k.id
 	k.clear()
 
-	cs.begin(trace.ConnEnded, c).Conn = id
+	v := cs.begin(trace.ConnEnded, c)
+	v.Conn = id
+	v.Failed = failed
 	cs.emit()
 
-	cs.newInput(adapter.Ended).Conn = id
+	in := cs.newInput(adapter.Ended)
+	in.Conn = id
+	in.Failed = failed
 	cs.step(c)
 }
 

@@ -4,6 +4,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
@@ -262,10 +263,26 @@ var clockJumps = [...]clock.Time{10 * clock.Millisecond, clock.Second, 60 * cloc
 func (n *nemesis) jumpClock() {
 	c := n.anyClient()
 	by := clockJumps[n.on(choice.Clocks).choose("nemesis.clock-jump-by", len(clockJumps))]
+	running := !n.pause.client(c) && !n.clients.all[c].closed
+	if n.clients.adapter.WallClock && running && n.on(choice.Clocks).choose("nemesis.wall-clock", 2) == 1 {
+		n.jumpWallClock(c, by)
+		return
+	}
 	n.clients.all[c].clock.Jump(n.queue.Now(), by)
 	n.clients.begin(trace.ClockJumped, c).Jump = by
 	n.emit()
 	n.clients.armTimer(c)
+}
+
+// jumpWallClock sets the time of day of client c, and leaves its monotonic clock alone.
+func (n *nemesis) jumpWallClock(c int, by clock.Time) {
+	e := n.clients.begin(trace.FaultInjected, c)
+	e.Fault = fault.WallClockJump
+	e.Jump = by
+	n.emit()
+
+	n.clients.newInput(adapter.Tick).Jump = by
+	n.clients.step(c)
 }
 
 // restartClient crashes and restarts a client. Its pending operations are lost, and its callers continue.

@@ -52,8 +52,9 @@ type Params struct {
 	Server   ServerParams
 	Nemesis  NemesisParams
 
-	QuiescentIn clock.Time // work that remains this long after the latest acquire and burst is a liveness violation
-	StepsMax    int64      // a run that takes more steps has the verdict unknown
+	QuiescentIn  clock.Time // work that remains this long after the latest acquire and burst is a liveness violation
+	LastCallStep int64      // if positive, the callers start no acquire after this step, whatever is left of Ops
+	StepsMax     int64      // a run that takes more steps has the verdict unknown
 }
 
 // IsScope reports whether the run is meant for model checking. It then makes no draw that would only add states, and
@@ -155,7 +156,7 @@ type NemesisParams struct {
 	UnsolicitedProb   uint16 // a node sends an unsolicited reply
 	CloseClientProb   uint16 // a client is closed, even with requests in flight
 	PauseNodeProb     uint16 // a node is paused, usually the leader
-	PauseClientProb   uint16 // a client is paused
+	PauseClientProb   uint16 // a client is paused; also per send: its thread is preempted
 	ClockJumpProb     uint16 // the clock of a client jumps
 	RestartClientProb uint16 // a client crashes and restarts
 }

@@ -116,6 +116,9 @@ func (w *workload) startRound(v *caller) {
 	if w.opsLeft > 0 && !w.confirm("caller.go-on") { // so a long run ends soon after its recording does
 		w.opsLeft = 0
 	}
+	if last := w.p.LastCallStep; last > 0 && w.log.step > last {
+		w.opsLeft = 0
+	}
 
 	switch {
 	case !w.hasWork(v):
@@ -284,6 +287,7 @@ func (w *workload) completed(c int, e *adapter.Effect) {
 	event.Cause = e.Cause
 	event.Token = e.Token
 	event.Lease = e.Lease
+	event.Deadline = e.Valid
 	event.Resent = e.Resent
 	event.Tries = e.Tries
 	if v != nil && e.Outcome == trace.Granted && e.Lease == 0 {

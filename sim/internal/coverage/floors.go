@@ -40,4 +40,8 @@ var rare = map[string]floor{
 	"moved/self":           {"byzantine", 10_000},
 	"overlap.shared-token": {"byzantine", 10_000},
 	"server.overloaded":    {"capacity", 10_000},
+
+	// The core has neither threads nor a wall clock.
+	"client.preemption":  {spec.Mix, 0},
+	"nemesis.wall-clock": {spec.Mix, 0},
 }

@@ -7,6 +7,7 @@
 //	> release OP ACQUIRE-OP           release what that acquire was granted
 //	> cancel OP                       only with the trait cancel; the call may have returned already
 //	< ret OP OUTCOME [TEXT]           once for each acquire and release, in any order
+//	< ret OP granted TOKEN [MS]       MS is for how many more milliseconds the client says that the grant is valid
 //
 // An OP is a decimal number that is never reused. Calls run concurrently. The driver exits at the end of its input.
 // The outcomes are those of package trace, and "crashed". "timed-out" stands for [trace.Expired], because it may come
@@ -62,6 +63,7 @@ type Return struct {
 	Outcome trace.Outcome // what the client's API claims about the lock; none if Crashed
 	Crashed bool          // the call ended with a panic, or an exception that is not part of the API
 	Token   uint64        // the fencing token, if the outcome is Granted
+	Valid   time.Duration // for how much longer the client says that the grant is valid, or 0
 	Text    string        // the rest of the line: the token, or the API's name of the error
 }
 
@@ -97,11 +99,22 @@ func parseReturn(words []string) (r Return, err error) {
 	}
 	r.Text = strings.Join(words[3:], " ")
 	if r.Outcome == trace.Granted {
-		if r.Token, err = strconv.ParseUint(r.Text, 10, 64); err != nil {
-			return r, errors.New("granted must be followed by the token, as an unsigned decimal number")
-		}
+		err = r.parseGrant()
 	}
-	return r, nil
+	return r, err
+}
+
+func (r *Return) parseGrant() (err error) {
+	token, valid, _ := strings.Cut(r.Text, " ")
+	if r.Token, err = strconv.ParseUint(token, 10, 64); err != nil {
+		return errors.New("granted must be followed by the token, as an unsigned decimal number")
+	}
+	millis, err := strconv.ParseUint(cmp.Or(valid, "0"), 10, 40)
+	if err != nil {
+		return errors.New("only the whole milliseconds for which the grant is valid may follow the token")
+	}
+	r.Valid = time.Duration(millis) * time.Millisecond
+	return nil
 }
 
 func malformed(line string, err error) error {

@@ -13,14 +13,14 @@ import (
 func Example() {
 	fmt.Println(lines.New("", []string{"127.0.0.1:5225"}))
 	fmt.Println(lines.Acquire(1, "a", 0, 1500*time.Millisecond))
-	r, _ := lines.ParseReturn("ret 1 granted 42")
-	fmt.Println(r.Outcome, r.Token)
+	r, _ := lines.ParseReturn("ret 1 granted 42 1980")
+	fmt.Println(r.Outcome, r.Token, r.Valid)
 	fmt.Println(lines.Release(2, r.Op))
 	fmt.Println(lines.Cancel(2))
 	// Output:
 	// new - 127.0.0.1:5225
 	// acquire 1 a 0 2
-	// granted 42
+	// granted 42 1.98s
 	// release 2 1
 	// cancel 2
 }
@@ -51,12 +51,14 @@ func TestMalformed(t *testing.T) {
 		require.ErrorContains(t, err, want, line)
 	}
 	for line, want := range map[string]string{
-		"":                 "expected",
-		"connecting to it": "stderr",
-		"ret x busy":       "OP must",
-		"ret 1 ok":         "OUTCOME must",
-		"ret 1 granted":    "token",
-		"ret 1 granted -1": "token",
+		"":                              "expected",
+		"connecting to it":              "stderr",
+		"ret x busy":                    "OP must",
+		"ret 1 ok":                      "OUTCOME must",
+		"ret 1 granted":                 "token",
+		"ret 1 granted -1":              "token",
+		"ret 1 granted 7 2s":            "milliseconds",
+		"ret 1 granted 7 9999999999999": "milliseconds",
 	} {
 		_, err := lines.ParseReturn(line)
 		require.ErrorContains(t, err, want, line)

@@ -27,6 +27,7 @@ type conn struct {
 
 	opened bool   // the dial succeeded
 	ended  bool   // the network has ended the connection
+	reset  bool   // it did so with a reset, which no Read has reported yet
 	closed bool   // the client has closed the connection
 	unread []byte // bytes that have arrived
 
@@ -40,6 +41,9 @@ type conn struct {
 
 // Dial connects to addr over the simulated network. The connection behaves like a TCP connection, and supports
 // deadlines. If a Write is interrupted, the count that it returns may be too high, but is never too low.
+//
+// A refused dial fails with ECONNREFUSED. After a reset, the first Read that finds no bytes fails with ECONNRESET, and
+// every Write with EPIPE.
 func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.Yield()
 	defer e.Yield()
@@ -82,6 +86,7 @@ func (c *conn) handle(in *adapter.Input) {
 		c.failed = in.Failed
 	case adapter.Ended:
 		c.ended = true
+		c.reset = in.Failed
 		delete(c.env.conns, c.id)
 	}
 	c.changed.Broadcast()
@@ -112,6 +117,9 @@ func (c *conn) Read(p []byte) (int, error) {
 			n := copy(p, c.unread)
 			c.unread = c.unread[n:]
 			return n, nil
+		case c.reset:
+			c.reset = false
+			return 0, c.opError("read", syscall.ECONNRESET)
 		case c.ended:
 			return 0, io.EOF
 		}

@@ -36,6 +36,9 @@ type Client struct {
 // A Grant is an acquired lock.
 type Grant struct {
 	Token uint64 // fencing token
+	// ValidUntil is the end of the lease according to the client, which is held to that. It is zero if the client does
+	// not say.
+	ValidUntil time.Time
 	// Release frees the lock, and returns Released, NotFound, NotSent or Indeterminate.
 	Release func(ctx context.Context) trace.Outcome
 }

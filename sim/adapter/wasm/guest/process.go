@@ -110,6 +110,7 @@ func (p *process) acquire(in adapter.Input) {
 		if outcome == trace.Granted {
 			p.grants[in.Op] = grant
 			e.Token = grant.Token
+			e.Valid = max(0, time.Until(grant.ValidUntil))
 		}
 		emit(&e)
 	})

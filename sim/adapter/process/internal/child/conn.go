@@ -39,7 +39,11 @@ func (p *Process) handleNetwork(now trace.Time, in *adapter.Input) {
 		}
 	case adapter.Ended:
 		delete(p.conns, in.Conn)
-		p.resume(now, message{kind: kindEnded, conn: in.Conn})
+		ending := kindEnded
+		if in.Failed {
+			ending = kindReset
+		}
+		p.resume(now, message{kind: ending, conn: in.Conn})
 	}
 }
 
@@ -51,12 +55,13 @@ func (p *Process) dial(id trace.ConnID, addr string) {
 	p.effects = append(p.effects, adapter.Effect{Kind: adapter.Dial, Conn: id, Addr: addr})
 }
 
-// write returns how much of data the network accepts now, or -1 if it never will. All that a connection accepts in one
-// step becomes one Write. That may be empty: its Wrote still says when to try again.
-func (p *Process) write(id trace.ConnID, data []byte) int {
+// write returns how much of data the network accepts now, or -1 if it never will, and for how long the thread is then
+// preempted. All that a connection accepts in one step becomes one Write. That may be empty: its Wrote still says when
+// to try again.
+func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) {
 	c := p.conns[id]
 	if c == nil || c.closed || c.broken {
-		return -1
+		return -1, 0
 	}
 	if c.writable {
 		c.writable = false
@@ -65,16 +70,16 @@ func (p *Process) write(id trace.ConnID, data []byte) int {
 	i := slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Write && e.Conn == id })
 	if i < 0 || c.plugged {
 		c.plugged = true
-		return 0
+		return 0, 0
 	}
 
-	n := len(data)
+	n = len(data)
 	if p.config.Reserve != nil {
-		n = p.config.Reserve(id, n)
+		n, pause = p.config.Reserve(id, n)
 	}
 	p.effects[i].Data = append(p.effects[i].Data, data[:n]...)
 	c.plugged = n < len(data)
-	return n
+	return n, pause
 }
 
 func (p *Process) closeConn(id trace.ConnID) {

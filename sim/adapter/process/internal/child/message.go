@@ -23,11 +23,12 @@ const (
 	kindReceived
 	kindWritable
 	kindEnded
+	kindReset
 )
 
 const (
 	hostFD     = 60 // carries the messages in the child; shell scripts leave it alone
-	headerSize = 16
+	headerSize = 24
 	dataMax    = 1 << 15
 )
 
@@ -36,6 +37,7 @@ type message struct {
 	kind  kind
 	conn  trace.ConnID
 	value int64
+	span  trace.Time // only to the library
 	data  []byte
 }
 
@@ -43,6 +45,7 @@ func (m message) append(dst []byte) []byte {
 	dst = binary.NativeEndian.AppendUint32(dst, uint32(m.kind))
 	dst = binary.NativeEndian.AppendUint32(dst, uint32(m.conn))
 	dst = binary.NativeEndian.AppendUint64(dst, uint64(m.value))
+	dst = binary.NativeEndian.AppendUint64(dst, uint64(m.span))
 	return append(dst, m.data...)
 }
 

@@ -31,7 +31,7 @@ type Config struct {
 	Seed   uint64        // determines the program's random numbers
 	Source choice.Source // picks the thread that runs next; if nil, threads take turns
 	// Reserve is [adapter.Setup.Reserve]. If it is nil, the network must accept every write in full.
-	Reserve func(conn trace.ConnID, size int) int
+	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
 
 	cpuMax time.Duration // replaces stepCPUMax in tests
 }
@@ -80,7 +80,7 @@ func Start(config Config) (*Process, Output, error) {
 // Step delivers a Tick or an input from the network, and runs the process until it is idle.
 func (p *Process) Step(now trace.Time, in *adapter.Input) (Output, error) {
 	if in.Kind == adapter.Tick {
-		p.resume(now, message{kind: kindTick})
+		p.resume(now, message{kind: kindTick, span: in.Jump})
 	} else {
 		p.handleNetwork(now, in)
 	}
@@ -144,7 +144,7 @@ func (p *Process) serve(cpuMax time.Duration) error {
 			}
 			return nil
 		case kindChoose:
-			p.answer(p.chooseThread(int(m.value)))
+			p.answer(p.chooseThread(int(m.value)), 0)
 		case kindDial:
 			p.dial(m.conn, string(m.data))
 		case kindSend:
@@ -161,7 +161,9 @@ func (p *Process) serve(cpuMax time.Duration) error {
 	return &Error{Kind: ErrSpin, Detail: fmt.Sprintf("%d thread switches and socket calls at once", messagesMax)}
 }
 
-func (p *Process) answer(n int) { p.link.send(message{kind: kindAnswer, value: int64(n)}) }
+func (p *Process) answer(n int, pause trace.Time) {
+	p.link.send(message{kind: kindAnswer, value: int64(n), span: pause})
+}
 
 func (p *Process) chooseThread(n int) int {
 	if p.config.Source == nil {

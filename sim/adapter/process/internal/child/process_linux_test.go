@@ -99,10 +99,10 @@ const (
 )
 
 // accepting returns a Config.Reserve that gives these answers.
-func accepting(counts ...int) func(trace.ConnID, int) int {
-	return func(trace.ConnID, int) (n int) {
+func accepting(counts ...int) func(trace.ConnID, int) (int, trace.Time) {
+	return func(trace.ConnID, int) (n int, pause trace.Time) {
 		n, counts = counts[0], counts[1:]
-		return n
+		return n, 0
 	}
 }
 
@@ -184,6 +184,46 @@ func TestRefusedDial(t *testing.T) {
 	expect(t, p, ended, "connect: Connection refused; write: Broken pipe; read 0")
 	p, _ = start(t, configFor(t, "$0 nonblocking"))
 	expect(t, p, ended, "error: Connection refused; send: Broken pipe")
+}
+
+// As in Linux, the bytes come first, and the error only once.
+func TestReset(t *testing.T) {
+	const broken = "; send: Broken pipe"
+	for _, call := range []string{"read", "readv", "recv", "recvmsg"} {
+		for failed, want := range map[bool]string{false: "end 0", true: "end: Connection reset by peer"} {
+			p, _ := start(t, configFor(t, "$0 ending "+call))
+			expect(t, p, opened, "connect 0")
+			expect(t, p, adapter.Input{Kind: adapter.Received, Data: []byte("abc")}, "")
+			expect(t, p, adapter.Input{Kind: adapter.Ended, Failed: failed}, "")
+			expect(t, p, tick, "bytes 3; "+want+"; again 0"+broken)
+		}
+	}
+}
+
+func TestPreemptedSend(t *testing.T) {
+	config := configFor(t, "$0 blocking")
+	config.Reserve = func(_ trace.ConnID, size int) (int, trace.Time) { return size, time.Millisecond }
+	p, _ := start(t, config)
+	expect(t, p, opened, "WRITE(hello); connect 0")
+	require.Equal(t, time.Millisecond, p.Deadline())
+	expect(t, p, tick, "write 5")
+}
+
+// Only a wait for a reading of the wall clock follows its jumps.
+func TestWallClockJumps(t *testing.T) {
+	p, _ := start(t, configFor(t, "$0 waits"))
+	for _, follows := range []bool{false, false, false, false, false, true, true} {
+		want := p.Deadline()
+		if follows {
+			want += time.Minute
+		}
+		_, err := p.Step(p.Deadline()-time.Second, &adapter.Input{Kind: adapter.Tick, Jump: -time.Minute})
+		require.NoError(t, err)
+		require.Equal(t, want, p.Deadline())
+		out, err := p.Step(want, &tick)
+		require.NoError(t, err)
+		require.NotEmpty(t, out.Lines)
+	}
 }
 
 func TestScripts(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // Version changes with every incompatible change to this package, or to the functions that a guest imports and exports.
-const Version = 1
+const Version = 2
 
 // A Kind is the type of a message from the guest.
 type Kind uint32
@@ -70,9 +70,9 @@ func ParseInput(data []byte) adapter.Input {
 	}
 }
 
-// AppendEffect appends the encoding of e to dst, without the optional details.
+// AppendEffect appends the encoding of e to dst, with Valid as the only optional detail.
 func AppendEffect(dst []byte, e *adapter.Effect) []byte {
-	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token)
+	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token, uint64(e.Valid))
 	return append(appendString(dst, e.Addr), e.Data...)
 }
 
@@ -85,6 +85,7 @@ func ParseEffect(data []byte) adapter.Effect {
 		Op:      trace.OpID(r.number()),
 		Conn:    trace.ConnID(r.number()),
 		Token:   r.number(),
+		Valid:   trace.Time(r.number()),
 		Addr:    r.string(),
 		Data:    r.rest(),
 	}

@@ -21,10 +21,10 @@ func main() {
 		if len(env.Addrs) == 0 {
 			return nil, errors.New("no addresses")
 		}
-		acquire := func(ctx context.Context, key string, _, _ time.Duration) (guest.Grant, trace.Outcome) {
+		acquire := func(ctx context.Context, key string, _, lease time.Duration) (guest.Grant, trace.Outcome) {
 			println("doing", key)
 			act(ctx, env, key)
-			return guest.Grant{Token: rand.Uint64()}, trace.Granted
+			return guest.Grant{Token: rand.Uint64(), ValidUntil: time.Now().Add(lease)}, trace.Granted
 		}
 		return &guest.Client{Acquire: acquire, Close: func() {}, CheckLeaks: true}, nil
 	})
@@ -55,6 +55,10 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		go func() { select {} }()
 	case "timer":
 		time.AfterFunc(time.Hour, func() {})
+	case "clocks":
+		start := time.Now()
+		time.Sleep(time.Second)
+		panic("wall " + time.Now().Round(0).Sub(start).String() + ", monotonic " + time.Since(start).String())
 	case "echo":
 		echo(ctx, env)
 	}

@@ -104,15 +104,16 @@ static bool is_random_device(int fd) {
 
 HOOK ssize_t read(int fd, void *buffer, size_t size) {
     if (self && is_random_device(fd)) return random_fill(buffer, size);
-    return size == 0 || await_input(fd, 0) ? REAL(read)(fd, buffer, size) : fail(EAGAIN);
+    if (size == 0) return REAL(read)(fd, buffer, size);
+    return await_input(fd, 0) ? sock_read_result(fd, REAL(read)(fd, buffer, size)) : fail(EAGAIN);
 }
 
 HOOK ssize_t readv(int fd, const struct iovec *parts, int count) {
-    return await_input(fd, 0) ? REAL(readv)(fd, parts, count) : fail(EAGAIN);
+    return await_input(fd, 0) ? sock_read_result(fd, REAL(readv)(fd, parts, count)) : fail(EAGAIN);
 }
 
 HOOK ssize_t recvmsg(int fd, struct msghdr *message, int flags) {
-    return await_input(fd, flags) ? REAL(recvmsg)(fd, message, flags) : fail(EAGAIN);
+    return await_input(fd, flags) ? sock_read_result(fd, REAL(recvmsg)(fd, message, flags)) : fail(EAGAIN);
 }
 
 HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_ARG from, socklen_t *from_size) {
@@ -123,7 +124,8 @@ HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_A
         ssize_t n = await_input(fd, flags)
                         ? REAL(recvfrom)(fd, (char *)buffer + done, size - done, flags & ~MSG_WAITALL, from, from_size)
                         : fail(EAGAIN);
-        if (n <= 0) return done ? (ssize_t)done : n;
+        if (size == 0) return n;
+        if (n <= 0) return done ? (ssize_t)done : sock_read_result(fd, n);
         done += n;
     } while (wants_all && done < size);
     return done;

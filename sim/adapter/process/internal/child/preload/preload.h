@@ -64,12 +64,13 @@ enum kind {
     CLOSE,     // conn is closed
 
     // From the host. All but ANSWER are events, whose value is the time.
-    ANSWER,
-    TICK,     // time has passed, or there is a line on stdin
+    ANSWER,   // the thread that has asked is preempted for span
+    TICK,     // time has passed, there is a line on stdin, or the wall clock has jumped by span
     OPENED,   // the dial of conn has succeeded
     RECEIVED, // data has arrived on conn
     WRITABLE, // a SEND on conn is worth trying again
-    ENDED,    // conn is gone, or its dial has failed
+    ENDED,    // the peer has closed conn
+    RESET,    // conn was reset, or its dial was refused
 };
 
 enum { HOST_FD = 60, DATA_MAX = 1 << 15 };
@@ -78,6 +79,7 @@ void *find_real(const char *name);
 _Noreturn void die(const char *why);
 void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size);
 int64_t host_answer(void);
+void host_preempt(void);
 void host_idle(int64_t deadline);
 
 // thread.c
@@ -101,6 +103,8 @@ int wait_poll(struct pollfd *fds, nfds_t count, int64_t deadline);
 extern int64_t now;
 
 void clock_advance(int64_t to);
+void clock_jump(int64_t by);
+int64_t due(int64_t deadline);
 int64_t deadline_at(const struct timespec *reading);
 int64_t deadline_in(const struct timespec *duration);
 int64_t deadline_in_timeval(const struct timeval *duration);
@@ -120,5 +124,6 @@ bool wait_fd(int fd, short events, int64_t deadline);
 
 struct sock *sock_of(int fd);
 int64_t sock_read_deadline(const struct sock *s);
+ssize_t sock_read_result(int fd, ssize_t result);
 void sock_event(enum kind kind, uint32_t conn, const char *data, size_t size);
 void sock_deliver(void);

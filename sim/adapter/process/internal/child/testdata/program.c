@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -106,6 +107,25 @@ static void nonblocking(void) {
     }
 }
 
+static long read_with(const char *call, int fd) {
+    char buffer[8];
+    struct iovec part = {buffer, sizeof buffer};
+    if (!strcmp(call, "readv")) return readv(fd, &part, 1);
+    if (!strcmp(call, "recv")) return recv(fd, buffer, sizeof buffer, 0);
+    if (!strcmp(call, "recvmsg")) return recvmsg(fd, &(struct msghdr){.msg_iov = &part, .msg_iovlen = 1}, 0);
+    return read(fd, buffer, sizeof buffer);
+}
+
+// ending uses a connection that has ended while it slept.
+static void ending(const char *call) {
+    int fd = dial(0);
+    sleep(1);
+    report("bytes", read_with(call, fd));
+    report("end", read_with(call, fd));
+    report("again", read_with(call, fd));
+    report("send", send(fd, "hello", 5, 0));
+}
+
 // obey echoes a line, unless that asks for misbehavior.
 static void obey(const char *line) {
     if (!strcmp(line, "exit\n")) {
@@ -126,6 +146,7 @@ int main(int argc, char **argv) {
     if (!strcmp(argv[1], "randomness")) randomness();
     if (!strcmp(argv[1], "threads")) threads();
     if (!strcmp(argv[1], "blocking")) blocking();
+    if (!strcmp(argv[1], "ending")) ending(argv[2]);
     if (!strcmp(argv[1], "nonblocking")) nonblocking();
     for (char line[100]; fgets(line, sizeof line, stdin);) obey(line);
 }
