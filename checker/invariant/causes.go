@@ -174,7 +174,7 @@ func (c *client) mayBeOverdueFromCall(call *call) bool {
 // exemptRacedLoss applies to a call that a client with slack may have passed to a connection which has just failed,
 // before the trace shows a frame. It ends one slack after that.
 func (c *client) exemptRacedLoss(outcome trace.Outcome, call *call) bool {
-	if !c.hasSlack() || call.stage != queued || outcome == trace.NotSent && !c.traits.FailsFast {
+	if !c.hasSlack() || call.stage != queued || !outcome.InDoubt() && !c.traits.FailsFast {
 		return false
 	}
 	failing := first(c.conns, func(conn *conn) bool { return conn.down || conn.sawFatalFrame() || c.hasCause(conn) })

@@ -3,6 +3,7 @@ package invariant
 import (
 	"slices"
 
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -94,6 +95,10 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		}
 		if owner := c.clients[e.Owner.Client].owner(e.Owner.N); owner != nil {
 			owner.token = e.Token
+		}
+	case trace.FaultInjected:
+		if e.Fault == fault.Preemption {
+			c.clients[e.Client].observe(e)
 		}
 	case trace.ReplyForged:
 		c.clients[e.Client].recordForgery(e)

@@ -14,15 +14,16 @@ var never = moment{reading: 2 * forever, running: 2 * forever}
 
 // A clock measures time as one client does, so drift needs no arithmetic.
 //
-// A client is never to blame if it is woken later than it asked, be it for a late timer, a pause or a jump of its
-// clock. So what it must do in time is measured in running time, which leaves out those delays. What it must not do too
-// early is measured in readings, which include them.
+// A client is never to blame if it is woken later than it asked, be it for a late timer, a pause, a preemption or
+// a jump of its clock. So what it must do in time is measured in running time, which leaves out those delays. What it
+// must not do too early is measured in readings, which include them.
 type clock struct {
 	steps   int64      // the number of the client's current step
 	reading trace.Time // what its clock shows
 	highest trace.Time // the most that it has shown; a client may clamp its clock to that (rule clock)
 	running trace.Time // how long the client has slept by its own choice
 	wake    trace.Time // the reading at which it has asked to be woken
+	resumes trace.Time // the reading until which one of its threads is preempted
 
 	delay     trace.Time // the sum of the latest delays that lie within the client's slack of each other
 	delayedAt trace.Time // the running time of the last of them
@@ -67,7 +68,7 @@ func (c *client) advance(reading trace.Time) bool {
 
 // sleptUntil returns the running time that passes until the clock shows a reading.
 func (c *clock) sleptUntil(reading trace.Time) trace.Time {
-	return max(0, min(reading, c.wake)-c.highest)
+	return max(0, min(reading, c.wake)-max(c.highest, c.resumes))
 }
 
 func (c *client) recentDelay() trace.Time {
@@ -92,6 +93,21 @@ func (c *client) begun() moment {
 // exemptEarlyTimer applies to such a timer of a client with slack, which may have started it before the trace shows
 // anything. It allows one slack, and the delays within that.
 func (c *client) exemptEarlyTimer() bool { return c.exempt("timer-started-early", c.hasSlack()) }
+
+// handedOver returns the moment at which the timer for the reply to the request in e starts.
+func (c *client) handedOver(e *trace.Event) moment {
+	m := c.begun()
+	if call, conn := c.call(e.Op), c.conn(e.Conn); call != nil && c.exemptQueuedBehindWrite(conn) {
+		m.reading = min(m.reading, max(call.changedAt.reading, conn.busyAt.reading))
+	}
+	return m
+}
+
+// exemptQueuedBehindWrite applies to a request that follows other writes without a break, or is completed by the last
+// of them. A client with slack may have passed it to the connection, and started its timer, at any time during those.
+func (c *client) exemptQueuedBehindWrite(conn *conn) bool {
+	return c.exempt("queued-behind-write", c.hasSlack() && !c.hasReacted(conn.idleAt))
+}
 
 // at returns the moment at which the clock shows a reading, or the present if it has done so already.
 func (c *clock) at(reading trace.Time) moment {

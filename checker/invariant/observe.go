@@ -38,6 +38,8 @@ func (c *client) observe(e *trace.Event) {
 		c.checkNotClosed(conn)
 	case trace.ClientCrashed, trace.ClientStopped:
 		c.copyFrom(&client{clock: c.clock})
+	case trace.FaultInjected: // a preemption
+		c.resumes = c.highest + e.Pause
 	case trace.TimerFired, trace.ClockJumped:
 	default:
 		if conn := c.conn(e.Conn); conn != nil {
@@ -143,6 +145,7 @@ func (c *client) returned(e *trace.Event) {
 	}
 	if e.Outcome == trace.Granted {
 		c.checkReportedLease(e, call)
+		c.checkValidity(e, call)
 		c.checkHolder(name{id: e.Token, key: call.key, release: true})
 	} else {
 		c.noteDeclined(e, call)

@@ -21,7 +21,7 @@ type orphan struct {
 	settled   bool   // a release was answered
 	overtaken bool   // an acquire was written while it was waiting
 	arrivedAt moment // its latest delivery
-	changedAt moment // its arrival, the answer, the overtaking, or the latest loss of a connection
+	changedAt moment // its arrival, the latest reply, the overtaking, or the latest loss of a connection
 	delivery  mark   `state:"neutral: without slack, it only decides what counts as an occasion"`
 }
 
@@ -57,11 +57,15 @@ func (c *client) noteDeclined(e *trace.Event, call *call) {
 	}
 	what := name{id: call.reply.token, key: call.key, release: true}
 	declined := e.Outcome == trace.Declined
-	if declined && c.grants.find(what).written {
+	g := *c.grants.find(what)
+	c.addOrphan(what, declined && !g.released && !g.notFound, c.exemptTainted(call.tainted))
+	o := c.orphan(what)
+	o.delivery = call.reply
+	if declined && g.written {
 		c.count(rule.Orphan, false) // it was handed back before the call returned
-		declined = false
+		o.tried = true
+		c.dropRequirement(o, c.exemptOneTry())
 	}
-	c.addOrphan(what, declined, c.exemptTainted(call.tainted))
 }
 
 // noteUnparsed applies to bytes that may follow a fatal frame or a close. The trace does not parse those.
@@ -142,7 +146,7 @@ func (c *client) noteOvertaken(call *call) {
 	for i := range c.orphans {
 		o := &c.orphans[i]
 		waiting := !o.overtaken && !c.inFlight(o.name) && !c.mayHavePassed(o.arrivedAt, c.laneTimeout())
-		if waiting && call != nil && !c.exemptEarlierCall(o, call) {
+		if waiting && call != nil && !c.exemptEarlierCall(o, call) && !c.exemptOrphanRetry(o) {
 			o.overtaken = true
 			o.changedAt = c.now()
 		}
@@ -179,7 +183,7 @@ func (c *client) checkOrphanReleased(o *orphan) {
 		since = later(o.changedAt, c.endedAt).add(c.traits.BackoffMax)
 		overdue = c.traits.BackoffMax > 0 && c.hasPassed(since, 0)
 	}
-	if !overdue || c.exemptNotYetRead(o) {
+	if !overdue || c.exemptNotYetRead(o) || c.exemptOrphanRetry(o) {
 		return
 	}
 

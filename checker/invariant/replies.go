@@ -20,7 +20,7 @@ func (c *client) replyRules(e *trace.Event, req *request) Set {
 	if oldest := first(c.requests, func(other *request) bool { return other.conn == req.conn }); oldest != req {
 		rules |= only(rule.NoFIFO)
 	}
-	if !req.sent {
+	if c.isSending(req) {
 		rules |= only(rule.RegisterFirst)
 	}
 	if e.Frame == wire.OpTimedOut || e.Frame == wire.OpNotFound {
@@ -30,6 +30,15 @@ func (c *client) replyRules(e *trace.Event, req *request) Set {
 		rules |= only(rule.Busy)
 	}
 	return rules
+}
+
+// isSending reports whether the client may still be inside the call that writes req. A process leaves that call as soon
+// as its socket has the bytes, unless its thread is preempted.
+func (c *client) isSending(req *request) bool {
+	if c.traits.Sockets {
+		return c.highest < c.resumes && req.writtenAt.running == c.running
+	}
+	return !req.sent
 }
 
 // checkReply requires a call to return, now that its result is there. After a fatal frame, no reply counts.

@@ -20,7 +20,7 @@ type mark struct {
 	key, node, ownerClient   int16
 	kind                     trace.Kind
 	frame                    wire.Op
-	leaderCheck              bool
+	leaderCheck, failed      bool
 }
 
 func markOf(e *trace.Event) mark {
@@ -28,7 +28,8 @@ func markOf(e *trace.Event) mark {
 		at: e.At, deadline: e.Deadline, step: e.Step, conn: e.Conn, op: e.Op,
 		id: e.ID, owner: e.Owner.N, token: e.Token, offset: e.Offset,
 		wait: e.Wait, lease: e.Lease, size: uint32(e.Size),
-		key: e.Key, node: e.Node, ownerClient: e.Owner.Client, kind: e.Kind, frame: e.Frame, leaderCheck: e.LeaderCheck,
+		key: e.Key, node: e.Node, ownerClient: e.Owner.Client, kind: e.Kind, frame: e.Frame,
+		leaderCheck: e.LeaderCheck, failed: e.Failed,
 	}
 }
 
@@ -38,7 +39,7 @@ func (c *client) eventOf(m *mark) *trace.Event {
 		Client: c.index, At: m.at, Deadline: m.deadline, Step: m.step, Conn: m.conn, Op: m.op,
 		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.token, Offset: m.offset,
 		Wait: m.wait, Lease: m.lease, Size: int(m.size),
-		Key: m.key, Node: m.node, Kind: m.kind, Frame: m.frame, LeaderCheck: m.leaderCheck,
+		Key: m.key, Node: m.node, Kind: m.kind, Frame: m.frame, LeaderCheck: m.leaderCheck, Failed: m.failed,
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // terms: An acquire asks for the lock, the wait and the lease that its caller asked for, and its grant reports that
-// lease.
+// lease, counted from the request.
 
 // checkTerms checks the acquire frame in e. call is the open call that it belongs to, or nil. It reports whether the
 // frame belongs to a call that has ended as not sent.
@@ -80,6 +80,25 @@ func (c *client) checkReportedLease(e *trace.Event, call *call) {
 		c.fail(rule.Terms, call.called, "the caller asked for a lease of %d ms, and its grant says %d ms",
 			call.lease, e.Lease)
 	}
+}
+
+// checkValidity applies to a call that returns a grant. If the client says for how long that is valid, it has to assume
+// that the lease began as soon as the request was written.
+func (c *client) checkValidity(e *trace.Event, call *call) {
+	if e.Deadline == 0 || call.conn == 0 || c.exemptTainted(call.tainted) {
+		return
+	}
+	excess := c.reading + e.Deadline - c.owner(call.id).leaseEnds
+	if excess > resolution && !c.exemptLateReport(excess) {
+		c.fail(rule.Terms, some(trace.FrameWritten),
+			"that is %s too long: the lease may have begun as soon as the request was written", trace.Span(excess))
+	}
+}
+
+// exemptLateReport applies to a grant whose validity a client with slack may have worked out just before it was held
+// up. It allows the delays within one slack.
+func (c *client) exemptLateReport(excess trace.Time) bool {
+	return c.exempt("late-report", c.hasSlack() && excess <= resolution+c.recentDelay())
 }
 
 // exemptCutByDeadline applies to a wait that is shortened so that the reply T can arrive before the caller's deadline.

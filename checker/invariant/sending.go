@@ -188,9 +188,11 @@ func (c *client) exemptDeadlineFirst(call *call) bool {
 	return c.exempt("deadline-first", c.mayHavePassed(call.deadline, 0) || c.hasSlack() && call.deadline != never)
 }
 
-// exemptReplyFirst applies to a cancelled request whose reply the client may see before the cancel.
+// exemptReplyFirst applies to a cancelled request whose reply the client may see before the cancel. A release
+// that was written after the cancel is another request.
 func (c *client) exemptReplyFirst(o *obligation) bool {
-	return c.exempt("reply-first", c.request(o.conn, o.request) == nil)
+	req := c.request(o.conn, o.request)
+	return c.exempt("reply-first", req == nil || req.writtenAt.steps > o.since.steps)
 }
 
 // exemptJoined applies to a release request that a call other than op may be waiting for.

@@ -146,6 +146,7 @@ type conn struct {
 	openedAt moment `state:"unused: HandshakeTimeout"`
 	writeAt  moment // when its latest write began
 	idleAt   moment `state:"unused: slack"` // when that ended
+	busyAt   moment `state:"unused: slack"` // when the first of the writes began that led up to it without a break
 	heardAt  moment // when it last delivered a matching reply
 
 	dial      mark           `state:"report"`
@@ -174,6 +175,8 @@ type request struct {
 type owner struct {
 	token uint64 // what the server granted to it, or 0
 	sent  bool
+
+	leaseEnds trace.Time `state:"unused: validity of a grant"` // the first reading at which its lease may be over
 }
 
 // A grant is a token that the client may know.
@@ -320,7 +323,7 @@ func (c *client) recordDial(e *trace.Event) *conn {
 // recordRequest records a written acquire or release. owning is the call of an acquire, or nil.
 func (c *client) recordRequest(e *trace.Event, owning *call) *request {
 	c.requests = append(c.requests, request{
-		name: nameOf(e), conn: e.Conn, wireID: e.ID, writtenAt: c.now(), due: c.begun().add(millis(e.Wait)),
+		name: nameOf(e), conn: e.Conn, wireID: e.ID, writtenAt: c.now(), due: c.handedOver(e).add(millis(e.Wait)),
 		frame: markOf(e),
 	})
 	req := &c.requests[len(c.requests)-1]
@@ -329,7 +332,9 @@ func (c *client) recordRequest(e *trace.Event, owning *call) *request {
 	}
 
 	if !req.release {
-		c.owners.add(name{id: req.id})
+		if owner := c.owners.add(name{id: req.id}); !owner.sent {
+			owner.leaseEnds = c.highest + millis(e.Lease)
+		}
 		if owning != nil {
 			req.drift = driftDuring(wholeSeconds(owning.wait))
 			c.attach(owning, req)
@@ -375,6 +380,9 @@ func (c *client) setStage(call *call, s stage) {
 func (c *client) recordWrite(e *trace.Event, conn *conn) {
 	conn.writing = true
 	conn.writeAt = c.begun()
+	if c.hasReacted(conn.idleAt) {
+		conn.busyAt = conn.writeAt
+	}
 	conn.write = markOf(e)
 }
 

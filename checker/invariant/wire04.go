@@ -46,7 +46,7 @@ func (c *client) dismissed(e *trace.Event, conn *conn, req *request) {
 	conn.rejecting = true
 	c.doubtLeader()
 	if o := c.orphan(what); o != nil {
-		c.dropRequirement(o, c.exemptDismissedOrphan())
+		o.changedAt = c.now()
 	}
 
 	switch _, backsOff := c.backoffAfter(e); {
@@ -122,6 +122,10 @@ func (c *client) checkSentAgain(call *call) {
 	}
 }
 
-// exemptDismissedOrphan applies to an orphan whose release got no result. No trait says how long the client pauses
-// before its next try.
-func (c *client) exemptDismissedOrphan() bool { return c.exempt("dismissed-orphan", true) }
+// exemptOrphanRetry applies to an orphan whose release got no result. The client may pause before its next try, and
+// write acquires meanwhile. It ends after the client's longest back-off.
+func (c *client) exemptOrphanRetry(o *orphan) bool {
+	retries := o.tried && c.traits.Wire == trace.Wire04
+	since := later(o.changedAt, c.route.workingAt)
+	return c.exempt("orphan-retry", retries && !c.hasPassed(since, atLeast(c.traits.BackoffMax)))
+}

@@ -1,0 +1,95 @@
+"""A driver with one connection and one reading thread for each call. Its argument names a bug, if it has one."""
+
+import _socket as socket
+import _thread
+import binascii
+import hashlib
+import os
+import struct
+import sys
+import time
+
+BUG = sys.argv[1]
+now = time.time if BUG == "wall-clock" else time.monotonic
+held = {}
+
+
+def read_line(conn, header):
+    data = b""
+    while b"\n" not in data[header:]:
+        try:
+            more = conn.recv(256)
+        except ConnectionResetError:
+            if BUG == "dies-of-reset":
+                os._exit(1)
+            raise
+        if not more:
+            raise OSError
+        data = (data + more).lstrip(b"\n")
+    return data
+
+
+def read_reply(conn, waiters):
+    try:
+        reply = read_line(conn, 9)
+    except OSError:
+        reply = b""
+    for waiter in waiters:
+        waiter(reply)
+
+
+def request(frame, wait):
+    replies, waiters = [], []
+    done = _thread.allocate_lock()
+    done.acquire()
+
+    def register():
+        waiters.append(lambda reply: (replies.append(reply), done.release()))
+
+    conn = socket.socket()
+    try:
+        conn.connect(address)
+        nonce = read_line(conn, 0).split(b"\n")[0].partition(b" ")[2]
+        digest = binascii.b2a_base64(hashlib.sha256(secret + nonce).digest())[:43]
+        conn.sendall(digest.replace(b"+", b"-").replace(b"/", b"_") + b"\n")
+        if BUG != "registers-late":
+            register()
+        _thread.start_new_thread(read_reply, (conn, waiters))
+        conn.sendall(frame + b"\n")
+        if BUG == "registers-late":
+            register()
+        done.acquire(timeout=wait + 2)
+    except OSError:
+        pass
+    conn.close()
+    return replies[0] if replies else b""
+
+
+def acquire(op, key, wait, lease):
+    began = now()
+    reply = request(struct.pack(">cHH8s", b"A", int(wait), int(lease), os.urandom(8)) + key.encode(), int(wait))
+    if reply[:1] != b"A":
+        return {b"T": "timed-out", b"B": "busy"}.get(reply[:1], "failed")
+    held[op] = reply[1:9] + key.encode()
+    spent = 0 if BUG == "valid-from-reply" else now() - began
+    return f"granted {int.from_bytes(reply[1:9], 'big')} {max(0, int(1000 * (int(lease) - spent)))}"
+
+
+def release(op, grant):
+    return {b"R": "released", b"N": "not-found"}.get(request(b"R" + held.pop(grant), 0)[:1], "failed")
+
+
+def call(verb, op, *args):
+    outcome = (acquire if verb == "acquire" else release)(op, *args)
+    os.write(1, f"ret {op} {outcome}\n".encode())
+
+
+os.write(1, b"ready wire=0.3\n")
+for line in sys.stdin:
+    words = line.split()
+    if words[0] == "new":
+        secret = b"" if words[1] == "-" else words[1].encode()
+        host, port = words[2].split(":")
+        address = host.encode(), int(port)
+    else:
+        _thread.start_new_thread(call, tuple(words))
