@@ -49,6 +49,10 @@ func fit(p *builder, a *adapter.Adapter) {
 	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
 	p.StepsMax = 200_000 + 1000*int64(p.Ops)
+	if a.Cost > 1 && p.given.Ops == 0 {
+		// An operation takes about six steps. A client that redials without a pause can take a thousand.
+		p.LastCallStep = 2048 + 16*int64(p.Ops)
+	}
 }
 
 // dropUnsupportedCalls limits the workload to the client's API.
@@ -74,6 +78,12 @@ func fitProcess(p *builder) {
 	p.Aliases = false
 	keyName := p.keyName
 	p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
+
+	// Otherwise starting the processes would take most of the time of a short run.
+	if p.given.Ops == 0 && !p.long && !p.FirstCall {
+		p.Ops *= 4
+		p.Nemesis.CalmMax *= 4
+	}
 
 	// Such a client may redial without a pause for as long as a node rejects it.
 	p.WrongSecret = false
@@ -108,7 +118,7 @@ func printable(r rune) rune {
 func limitWork(p *builder) {
 	p.Clients = cmp.Or(p.given.Clients, min(p.Clients, 2))
 	p.Callers = cmp.Or(p.given.Callers, min(p.Callers, 32))
-	p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 1024))
+	p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 4096))
 	limitIdleTime(p)
 }
 

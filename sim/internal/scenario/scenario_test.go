@@ -109,7 +109,7 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 	}
 }
 
-// A slow client with the smallest API gets short runs of every scenario, and only the calls that it supports.
+// A slow client with the smallest API gets bounded runs of every scenario, and only the calls that it supports.
 func TestScenariosFitTheClient(t *testing.T) {
 	a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return trace.Traits{EveryNode: true} }}
 	var src choice.Seeded
@@ -121,7 +121,8 @@ func TestScenariosFitTheClient(t *testing.T) {
 			require.Zero(t, w.CancelProb|w.LateCancelProb|w.CancelReleaseProb|w.DeadlineProb)
 			require.Zero(t, w.JoinProb|w.ReleaseAgainProb|w.CloseProb|w.CloseAgainProb|p.Nemesis.CloseClientProb)
 			require.Positive(t, p.Ops)
-			require.LessOrEqual(t, p.Ops, 1024)
+			require.LessOrEqual(t, p.Ops, 4096)
+			require.Positive(t, p.LastCallStep)
 			require.Less(t, p.QuiescentIn, time.Hour)
 			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
 			require.Positive(t, p.Net.DelayMin)
