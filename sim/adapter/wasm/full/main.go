@@ -2,10 +2,13 @@
 //
 //	ticketsim sweep --client full
 //
+// Each call of the workload goes through Acquire or Do, of the client or of a Retry.
+//
 // The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
 //
 //   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
+//   - Do ends as its function does.
 //   - Nothing is left after Close.
 //   - No log or error contains the secret.
 package main
@@ -32,7 +35,7 @@ import (
 
 // traits describe the I/O loop, and package wasm adds the limits of the core.
 var traits = trace.Traits{
-	Slack:           250 * time.Millisecond, // after a failed write, the loop keeps reading for this long
+	Slack:           250*time.Millisecond + retryPause, // after a failed write, the loop keeps reading for 250 ms
 	Shutdown:        true,
 	DetachedRelease: true,
 }
@@ -56,6 +59,8 @@ type process struct {
 	env     *guest.Env
 	client  *client.Client
 	monitor *monitor
+	open    context.Context // ends when the client has been closed
+	closed  context.CancelFunc
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 }
@@ -69,9 +74,10 @@ func start(env *guest.Env) (*guest.Client, error) {
 	m := newMonitor(env)
 
 	p := &process{env: env, monitor: m}
+	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2), tls: p.oneIn("tls", tlsOneIn)}
-	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial}
+	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial, Trace: cancelIfBusy}
 	if t.tls {
 		o.TLS, _ = tlsConfigs()
 	}
@@ -87,50 +93,9 @@ func start(env *guest.Env) (*guest.Client, error) {
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
-func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
-	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
-	p.monitor.acquireCalled()
-
-	// The workload asks for whole seconds. With slightly less, the client has to round.
-	g, ok, err := p.client.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease - time.Microsecond})
-	if !ok {
-		outcome := p.outcomeOf(err)
-		p.monitor.acquireReturned(decision{key: key, outcome: outcome})
-		return guest.Grant{}, outcome
-	}
-
-	p.monitor.acquireReturned(decision{key: g.Key(), outcome: trace.Granted, token: g.Token(), lease: g.Lease()})
-	held := &grant{process: p, Grant: g}
-	return guest.Grant{Token: g.Token(), Release: held.release}, trace.Granted
-}
-
-// A grant is a lock that the workload may release several times.
-type grant struct {
-	*process
-	*client.Grant
-	ending client.Ending // the result of its releases so far
-}
-
-func (g *grant) release(ctx context.Context) trace.Outcome {
-	ending, err := g.Release(ctx)
-	switch {
-	case err != nil:
-		return g.outcomeOf(err)
-	case g.ending != client.NotEnded && ending != g.ending:
-		fail(g.env, adapter.PropertyReports, "releases of one grant end differently", g.ending, ending)
-	case ending == client.Lost && g.monitor.resent[g.Token()]:
-		fail(g.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g.Grant)
-	}
-
-	g.ending = ending
-	if ending == client.Released {
-		return trace.Released
-	}
-	return trace.NotFound
-}
-
 // close closes the client while another goroutine uses it, and checks that it is empty afterwards.
 func (p *process) close() {
+	defer p.closed()
 	ctx := context.Background()
 	var others sync.WaitGroup
 	defer others.Wait()
@@ -160,7 +125,7 @@ func (p *process) close() {
 
 // outcomeOf returns the outcome of a call that was neither granted nor released.
 func (p *process) outcomeOf(err error) trace.Outcome {
-	if err == nil {
+	if err == nil || errors.Is(err, client.ErrHeld) {
 		return trace.TimedOut
 	}
 

@@ -25,11 +25,11 @@ type monitor struct {
 	writes  map[string]int                  // writes that the core asked for and the transport has not seen
 	streams int                             // connections of the transport that are dialing or open
 
-	callers   int                   // calls to Acquire in progress
-	acquires  map[demux.OpID]string // the keys of the acquires that the core has not completed
-	decisions []decision            // results that the core has produced and no caller has returned
-	resent    map[uint64]bool       // tokens whose release was not found after more than one try
-	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
+	callers   int                     // calls to Acquire in progress
+	acquires  map[demux.OpID]string   // the keys of the acquires that the core has not completed
+	decisions []decision              // results that the core has produced and no caller has returned
+	released  map[uint64]demux.Effect // by token, how the core has completed the latest release
+	releases  map[demux.OpID]uint64   // the tokens of the releases that the core has not completed
 }
 
 type connState struct{ opened, writing bool }
@@ -55,7 +55,7 @@ func newMonitor(env *guest.Env) *monitor {
 		conns:    map[demux.Generation]*connState{},
 		writes:   map[string]int{},
 		acquires: map[demux.OpID]string{},
-		resent:   map[uint64]bool{},
+		released: map[uint64]demux.Effect{},
 		releases: map[demux.OpID]uint64{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
@@ -133,7 +133,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
 		}
 		if token, ok := m.releases[e.Op]; ok {
-			m.resent[token] = e.Resent
+			m.released[token] = *e
 		}
 		delete(m.acquires, e.Op)
 		delete(m.releases, e.Op)

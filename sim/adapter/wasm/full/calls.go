@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"ticketing/client"
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/wasm/guest"
+)
+
+// retry tries once more if the client is full. retryPause is the longest that it pauses before that.
+var retry = client.Retry{Tries: 2}
+
+const retryPause = 30 * time.Millisecond
+
+// A body is the function that Do runs under the lock.
+type body = func(context.Context, *client.Grant) error
+
+// errBody is what every body returns, or panics with.
+var errBody = errors.New("the result of the body")
+
+// acquire takes a lock with Acquire or Do, of the client or of a Retry.
+func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
+	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
+	p.monitor.acquireCalled()
+
+	// The workload asks for whole seconds. With slightly less, the client has to round.
+	o := client.AcquireOptions{Wait: wait, Lease: lease - time.Microsecond}
+	g := &grant{process: p}
+	var ok bool
+	var err error
+	switch p.env.Choose("method", 4) {
+	case 0:
+		g.Grant, ok, err = p.client.Acquire(ctx, key, o)
+	case 1:
+		g.Grant, ok, err = retry.Acquire(untilBusy(ctx), p.client, key, o)
+	case 2:
+		ok, err = g.enter(func(fn body) (client.Ending, error) { return p.client.Do(ctx, key, o, fn) })
+	case 3:
+		ctx = untilBusy(ctx)
+		ok, err = g.enter(func(fn body) (client.Ending, error) { return retry.Do(ctx, p.client, key, o, fn) })
+	}
+
+	if !ok {
+		outcome := p.outcomeOf(err)
+		p.monitor.acquireReturned(decision{key: key, outcome: outcome})
+		return guest.Grant{}, outcome
+	}
+	p.monitor.acquireReturned(decision{key: g.Key(), outcome: trace.Granted, token: g.Token(), lease: g.Lease()})
+	return guest.Grant{Token: g.Token(), Release: g.release}, trace.Granted
+}
+
+type cancelKey struct{}
+
+// untilBusy returns a context that [cancelIfBusy] cancels. To the simulator, all tries are one call, which the rule
+// busy ends at the first B.
+func untilBusy(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	return context.WithValue(ctx, cancelKey{}, cancel)
+}
+
+// cancelIfBusy is a [client.Trace].
+func cancelIfBusy(ctx context.Context, _, _ string) func(string, error) {
+	return func(_ string, err error) {
+		if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok && errors.Is(err, client.ErrBusy) {
+			cancel()
+		}
+	}
+}
+
+// A grant is a lock that the workload may release several times.
+type grant struct {
+	*process
+	*client.Grant
+	leave  func() client.Ending // ends the body and waits for its Do; nil unless the body runs
+	ending client.Ending        // the result of its releases so far
+}
+
+// enter runs do in the background. It returns when the body has begun, or else with the error of the acquire. The body
+// ignores its context, and lasts until the workload releases the lock or the client has been closed.
+func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error) {
+	panics := g.oneIn("panic", 4)
+	held, letGo := context.WithCancel(g.open)
+	entered := make(chan error, 1)
+	ended := make(chan client.Ending, 1)
+	g.leave = func() client.Ending {
+		letGo()
+		return <-ended
+	}
+
+	go func() {
+		defer func() {
+			if r := recover(); r == errBody {
+				ended <- g.endingAfterPanic()
+			} else if r != nil {
+				panic(r)
+			}
+		}()
+		ending, err := do(func(_ context.Context, lock *client.Grant) error {
+			g.Grant = lock
+			entered <- nil
+			<-held.Done()
+			if panics {
+				panic(errBody)
+			}
+			return errBody
+		})
+		switch {
+		case g.Grant == nil && err != nil:
+			entered <- err
+		case err != errBody || panics:
+			fail(g.env, adapter.PropertyReports, "Do does not end as its function did", err)
+		}
+		ended <- ending
+	}()
+	err = <-entered
+	return err == nil, err
+}
+
+// endingAfterPanic returns the result of the release that Do has made while it panicked, without making another.
+func (g *grant) endingAfterPanic() (ending client.Ending) {
+	if o := g.monitor.released[g.Token()].Outcome; o == demux.Released || o == demux.NotFound {
+		ending, _ = g.Release(context.Background())
+	}
+	return ending
+}
+
+func (g *grant) release(ctx context.Context) trace.Outcome {
+	var ending client.Ending
+	var err error
+	if leave := g.leave; leave != nil {
+		g.leave = nil
+		ending = leave()
+	} else {
+		ending, err = g.Release(ctx)
+	}
+
+	switch {
+	case err != nil:
+		return g.outcomeOf(err)
+	case ending == client.NotEnded: // Do does not say why
+		return trace.Failed
+	case g.ending != client.NotEnded && ending != g.ending:
+		fail(g.env, adapter.PropertyReports, "releases of one grant end differently", g.ending, ending)
+	case ending == client.Lost && g.monitor.released[g.Token()].Resent:
+		fail(g.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g.Grant)
+	}
+
+	g.ending = ending
+	if ending == client.Released {
+		return trace.Released
+	}
+	return trace.NotFound
+}
