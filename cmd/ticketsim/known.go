@@ -7,8 +7,8 @@ import (
 	"ticketing/sim/sweep"
 )
 
-const knownFlagHelp = "Accept the violations whose IDs are in FILE, one per line, and fail only on others. A sweep " +
-	"with an empty file prints the IDs. ID,ID,... can stand for a file."
+const knownFlagHelp = "Accept the violations in FILE, one ID=SHARE% per line. Fail on others, and on an ID in over " +
+	"three times its share of the seeds. A sweep with an empty file prints the lines. ID,ID,... can stand for a file."
 
 // A knownFlag is the value of --known.
 type knownFlag struct {

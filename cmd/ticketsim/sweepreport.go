@@ -42,7 +42,8 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
-		err = errors.Join(err, exitWith(statusViolation, "not a known violation: %s", strings.Join(ids, ", ")))
+		err = errors.Join(err, exitWith(statusViolation, "not a known violation, or far more frequent than known: %s",
+			strings.Join(ids, ", ")))
 	}
 	if err == nil && len(r.Violations) == 0 { // a failure matters more, and may be why a probe was missed
 		for _, name := range r.NotCovered() {
@@ -91,7 +92,7 @@ func (r *sweepReport) verdict() string {
 		return "nothing ran"
 	case r.Failed() > 0:
 		return report.FormatNumber(r.Failed()) + " failed"
-	case len(r.NewViolations()) > 0: // they were known when the sweep ran
+	case len(r.NewViolations()) > 0: // they are too frequent, or were known when the sweep ran
 		return "failed"
 	case len(r.Violations) > 0:
 		return "only known violations"

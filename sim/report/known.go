@@ -9,7 +9,7 @@ import (
 )
 
 // KnownText returns an indented line for each violation in c, known or new, and for each entry of c.Known that did not
-// occur. The lines have the IDs that a [spec.Known] list takes.
+// occur. The lines have the IDs and shares that a [spec.Known] list takes.
 func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
 
 // knownRows is like violationRows, but returns nothing for a sweep without known violations.
@@ -24,11 +24,17 @@ func violationRows(c *sweep.Chunk) []row {
 	var known, unseen, fresh []row
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
-		items := []string{fmt.Sprintf("%s in %s, first in seed %d", id, Plural(o.Runs, "seed"), o.FirstSeed)}
-		if c.Known.Accepts(id) {
-			known = append(known, row{Label: "known", Items: items})
-		} else {
-			fresh = append(fresh, row{Label: "new", Items: items})
+		text := fmt.Sprintf("%s=%v in %s, first in seed %d", id, c.Share(id), Plural(o.Runs, "seed"), o.FirstSeed)
+		switch {
+		case c.TooFrequent(id):
+			share, _ := c.Known.Share(id)
+			why := "over three times the known " + share.String()
+			command := ruleCommand(c.Spec, id, o.FirstSeed)
+			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
+		case c.Known.Accepts(id):
+			known = append(known, row{Label: "known", Items: []string{text}})
+		default:
+			fresh = append(fresh, row{Label: "new", Items: []string{text}})
 		}
 	}
 	for _, entry := range c.UnseenKnown() {

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
@@ -42,14 +43,20 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 			if row.Known = onlyKnown(c, id); row.Known {
 				row.Detail += " (known)"
 			}
-			alone := c.Spec // Another check may fail earlier in that seed.
-			alone.Known = ""
-			alone.Checks = spec.Checks(invariant.SetOf(id))
-			row.Command = SeedCommand(t.FirstSeed, alone)
+			row.Command = ruleCommand(c.Spec, id, t.FirstSeed)
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// ruleCommand returns the command that shows a violation in a seed, even if it is known. If id belongs to an invariant,
+// only that is checked, because another may fail earlier.
+func ruleCommand(s spec.Spec, id string, seed uint64) string {
+	id, _, _ = strings.Cut(id, trace.IDSeparator)
+	s.Known = ""
+	s.Checks = spec.Checks(invariant.SetOf(id))
+	return SeedCommand(seed, s)
 }
 
 // exemptText says what share of the occasions of t was exempt. It rounds up, so that only none is 0%.

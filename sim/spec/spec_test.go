@@ -59,7 +59,17 @@ func TestParseKnown(t *testing.T) {
 	require.False(t, k.Accepts("moved"))
 	require.False(t, k.Accepts("moved:reply-read.moved:b"))
 
-	for _, text := range []string{"cance", "cancel:", "cancel:\x1b", adapter.PropertyDeterminism} {
+	k, err = ParseKnown("quiescence=2.5% quiescence cancel=1% cancel:a=100.0% moved")
+	require.NoError(t, err)
+	for id, want := range map[string]Share{"quiescence": 25, "cancel:b": 10, "cancel:a": 1000, "moved": 0, "busy": 0} {
+		share, stated := k.Share(id)
+		require.Equal(t, want, share, id)
+		require.Equal(t, want > 0, stated, id)
+	}
+
+	for _, text := range []string{
+		"cancel=5", "cancel=-1%", "cancel=150%", "cance", "cancel:", "cancel:\x1b", adapter.PropertyDeterminism,
+	} {
 		_, err := ParseKnown(text)
 		require.Error(t, err, text)
 	}

@@ -54,8 +54,23 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 // ViolationIDs returns the keys of s.Violations, sorted.
 func (s *Sum) ViolationIDs() []string { return slices.Sorted(maps.Keys(s.Violations)) }
 
-// NewViolations returns the sorted IDs of the violations in c that are not known.
-func (c *Chunk) NewViolations() []string { return slices.DeleteFunc(c.ViolationIDs(), c.Known.Accepts) }
+// Share returns the share of the seeds that showed the violation with the given ID, rounded up. s must not be empty.
+func (s *Sum) Share(id string) spec.Share {
+	return spec.Share((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
+}
+
+// TooFrequent reports whether a known violation has over three times its known share of the seeds, and at least ten.
+// A new bug probably has the same ID then.
+func (c *Chunk) TooFrequent(id string) bool {
+	known, stated := c.Known.Share(id)
+	return stated && c.Violations[id].Runs >= 10 && c.Share(id) > 3*known
+}
+
+// NewViolations returns the sorted IDs of the violations in c that are not known, or too frequent.
+func (c *Chunk) NewViolations() []string {
+	accepted := func(id string) bool { return c.Known.Accepts(id) && !c.TooFrequent(id) }
+	return slices.DeleteFunc(c.ViolationIDs(), accepted)
+}
 
 // UnseenKnown returns the entries of c.Known that no run of c needed.
 func (c *Chunk) UnseenKnown() []string {

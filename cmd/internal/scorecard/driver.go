@@ -125,7 +125,7 @@ func (d *driver) replayDefects(ctx context.Context, a *adapter.Adapter, update b
 // reports whether there is one.
 func (x defect) record(ctx context.Context, s *sweep.Session) (bool, error) {
 	for seed := range uint64(3000) {
-		found, res, err := replay.Record(s, seed, sim.Config{Spec: x.Replay.Spec, StepsMax: 300})
+		found, res, err := replay.Record(s, seed, sim.Config{Spec: x.Replay.Spec, StepsMax: max(300, 3*x.Replay.Step)})
 		if err != nil || ctx.Err() != nil {
 			return false, cmp.Or(err, ctx.Err())
 		}
@@ -148,7 +148,7 @@ func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err e
 	d.Sweep, err = sweep.Run(ctx, sweep.Options{
 		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
 	})
-	if d.Sweep.Failed() > 0 {
+	if d.Sweep.Failed() > 0 || len(d.Sweep.NewViolations()) > 0 {
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
 		report.WriteFindings(&b, sweep.Group(d.Sweep.Findings))
