@@ -147,7 +147,7 @@ func (s *scheduler) work(ctx context.Context) {
 				return
 			}
 		}
-		sum, crashed, err := w.run(batch{Spec: s.Spec, Seeds: seeds})
+		sum, crashed, err := w.run(batch{Spec: s.Spec, Seeds: seeds, First: seeds.From == s.Seeds.From})
 		if sum.Seeds > 0 && s.finish(t, seeds, sum) {
 			s.commit(&t.done[0])
 		}

@@ -12,6 +12,7 @@ type batch struct {
 	sim.Spec     // canonical
 	Seeds        Range
 	UntilFailure bool // stop after the first seed that fails
+	First        bool // it starts with the first seed of the sweep
 }
 
 // A worker runs batches, one at a time.
@@ -81,7 +82,9 @@ func (w *worker) runSeeds(b batch) (sum Sum) {
 		if err != nil {
 			panic(err) // The Spec has been validated.
 		}
-		if runsTwice(seed) || Fails(&res) {
+		// A driver can read anything on the machine, so even the shortest sweep checks it.
+		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
+		if runsTwice(seed) || firstOfDriver || Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
 		}
 		sum.addResult(&res)
