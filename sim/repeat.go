@@ -35,7 +35,7 @@ func variations(s Spec) []variation {
 		return []variation{{
 			runs:    1,
 			how:     "is an exact repetition, with new processes",
-			cause:   "the traces differ: the driver uses something that is not simulated, such as a file or its PID",
+			cause:   "the traces differ: the driver uses something that is not simulated, such as a file",
 			prepare: func(*Runner, *Config, *Result, int) error { return nil },
 		}}
 	}

@@ -29,7 +29,8 @@ var remedies = []struct {
 	{child.ErrUnsupported, "use Linux with glibc, for example in a container" + orLive},
 	{child.ErrNoCompiler, "install gcc or clang" + orLive},
 	{child.ErrNoPreload, "link it dynamically with glibc and keep LD_PRELOAD set (for Go, use --client)" + orLive},
-	{child.ErrBlocked, "wait only for stdin, sockets, timers and other threads" + orLive},
+	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
+		"(for Go, use --client)" + orLive},
 	{child.ErrExited, "check that the command exists, is built, and reads stdin to its end"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},
 	{child.ErrFlood, `print nothing but "ready" before the first call`},
@@ -93,9 +94,12 @@ func stderrNotes(stderr string) (notes []string) {
 	return notes
 }
 
+// javaNotice matches the line with which Java confirms the settings of the preload library.
+var javaNotice = regexp.MustCompile(`Picked up JAVA_TOOL_OPTIONS: .*`)
+
 // stderrTail returns the last lines of stderr that are not empty.
 func stderrTail(stderr string) (last []string) {
-	all := strings.FieldsFunc(stderr, func(r rune) bool { return r == '\n' })
+	all := strings.FieldsFunc(javaNotice.ReplaceAllString(stderr, ""), func(r rune) bool { return r == '\n' })
 	for _, line := range all[max(0, len(all)-stderrLinesMax):] {
 		last = append(last, printable(line))
 	}

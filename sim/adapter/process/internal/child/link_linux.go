@@ -63,10 +63,10 @@ func (l *link) start(config *Config) (err error) {
 	l.cmd = exec.Command(config.Argv[0], config.Argv[1:]...)
 	l.cmd.Stdin, l.cmd.Stdout, l.cmd.Stderr = theirs[stdin], theirs[stdout], theirs[stderr]
 	l.cmd.ExtraFiles = []*os.File{hostFD - 3: theirs[control]}
-	l.cmd.Env = append(append(os.Environ(), config.Env...),
+	l.cmd.Env = append(os.Environ(),
 		"LD_PRELOAD="+strings.TrimSpace(config.Library+" "+os.Getenv("LD_PRELOAD")),
 		// The width is fixed because the size of the environment affects addresses.
-		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x", config.Seed, in.Ino, out.Ino))
+		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x %-5t", config.Seed, in.Ino, out.Ino, config.Used != nil))
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // see reap
 	withFixedAddresses(func() { l.stop, err = Launch(l.cmd) })
 	return err

@@ -27,11 +27,13 @@ type Config struct {
 	// Argv is the command and its arguments. It may be a script: the program that is simulated is the one that inherits
 	// both stdin and stdout.
 	Argv   []string
-	Env    []string      // added to the environment
 	Seed   uint64        // determines the program's random numbers
 	Source choice.Source // picks the thread that runs next; if nil, threads take turns
 	// Reserve is [adapter.Setup.Reserve]. If it is nil, the network must accept every write in full.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
+	// Used, if not nil, gets the paths that the program opens for reading or examines, as it spells them. They include
+	// folders only if Java looks for classes in them.
+	Used func(path string)
 
 	cpuMax time.Duration // replaces stepCPUMax in tests
 }
@@ -66,10 +68,6 @@ func Start(config Config) (*Process, Output, error) {
 	}
 
 	p.err = p.serve(startCPUMax)
-	if e, ok := p.err.(*Error); ok && e.Kind == ErrBlocked {
-		e.Kind = ErrNoPreload
-		e.Detail = "its first wait is in a call that is not simulated"
-	}
 	out, err := p.endStep()
 	if err != nil {
 		return nil, out, err
@@ -151,6 +149,8 @@ func (p *Process) serve(cpuMax time.Duration) error {
 			p.answer(p.write(m.conn, m.data))
 		case kindClose:
 			p.closeConn(m.conn)
+		case kindUsed:
+			p.config.Used(string(m.data))
 		default:
 			return fmt.Errorf("the process writes to descriptor %d, which belongs to the simulator", hostFD)
 		}

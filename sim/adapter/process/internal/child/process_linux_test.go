@@ -129,9 +129,84 @@ func TestSeedDeterminesRandomness(t *testing.T) {
 
 	config.Seed++
 	_, other := start(t, config)
-	for i := range 3 {
+	require.Len(t, first.Lines, 12)
+	for i := range first.Lines {
 		require.NotEqual(t, first.Lines[i], other.Lines[i])
 	}
+}
+
+func TestMachineIsTheSameEverywhere(t *testing.T) {
+	_, out := start(t, configFor(t, "$0 machine"))
+	require.Contains(t, describe(out), "affinity 1; sysconf 1; nprocs 1; online 0; kill 0; stat 0; ")
+
+	// The last line is an address on the stack. Some containers do not let us fix addresses at all.
+	if _, again := start(t, configFor(t, "$0 machine")); describe(again) == describe(out) {
+		_, longer := start(t, configFor(t, "$0 machine "+strings.Repeat("x", 1000)))
+		require.Equal(t, out, longer)
+	}
+}
+
+func TestRuntimeSettingsKeepThoseOfTheUser(t *testing.T) {
+	t.Setenv("JAVA_TOOL_OPTIONS", "-XX:+UseG1GC")
+	t.Setenv("DOTNET_TieredCompilation", "1")
+	_, out := start(t, configFor(t,
+		`exec sh -c 'echo $DOTNET_EnableDiagnostics $DOTNET_TieredCompilation $JAVA_TOOL_OPTIONS; read line'`))
+	require.Equal(t, "0 1 -Xint -XX:-UseContainerSupport -XX:-UsePerfData -XX:+UseG1GC", describe(out))
+}
+
+// runBusy sends a line and lets time pass until the program has answered or failed.
+func runBusy(p *Process, now trace.Time, line string) (trace.Time, error) {
+	out, err := p.Send(now, line)
+	for err == nil && len(out.Lines) == 0 {
+		now = p.Deadline()
+		out, err = p.Step(now, &tick)
+	}
+	return now, err
+}
+
+func TestBusyLoopsEnd(t *testing.T) {
+	for _, how := range []string{"bare", "yield", "sleep", "poll"} {
+		p, _ := start(t, configFor(t, "$0 echo"))
+		var now trace.Time
+		for _, length := range []time.Duration{2 * time.Millisecond, 50 * time.Millisecond, time.Second} {
+			end, err := runBusy(p, now, fmt.Sprint("busy ", how, " ", length.Microseconds()))
+			require.NoError(t, err, how)
+			require.GreaterOrEqual(t, end-now, length, how)
+			require.Less(t, end-now, length+max(time.Millisecond, length/64), how)
+			now = end
+		}
+	}
+}
+
+func TestEndlessBusyLoopSpins(t *testing.T) {
+	t.Parallel()
+	config := configFor(t, "$0 echo")
+	config.cpuMax = 10 * clockTick
+	p, _ := start(t, config)
+	_, err := runBusy(p, 0, fmt.Sprint("busy yield ", time.Hour.Microseconds()))
+	require.ErrorIs(t, err, ErrSpin)
+}
+
+func TestSignalsInterruptWaits(t *testing.T) {
+	const interrupted = ": Interrupted system call"
+	p, _ := start(t, configFor(t, "$0 signals"))
+	for _, want := range []string{
+		"poll" + interrupted, "select" + interrupted, "epoll" + interrupted, "sleep 4", "read" + interrupted,
+	} {
+		expect(t, p, tick, "handler; "+want)
+	}
+	expect(t, p, tick, "handler") // with SA_RESTART
+}
+
+func TestAlarm(t *testing.T) {
+	p, _ := start(t, configFor(t, "$0 alarm"))
+	require.Equal(t, 3*time.Second, p.Deadline())
+	expect(t, p, tick, "handler; sleep 2")
+}
+
+func TestOtherWaysToClose(t *testing.T) {
+	_, out := start(t, configFor(t, "$0 closes"))
+	require.Contains(t, describe(out), strings.Repeat("DIAL(127.0.0.1:7000); CLOSE(); ", 3))
 }
 
 func TestSourceDeterminesSchedule(t *testing.T) {
@@ -275,8 +350,15 @@ func TestExit(t *testing.T) {
 
 func TestPreloadIgnored(t *testing.T) {
 	t.Parallel()
-	_, _, err := Start(configFor(t, "LD_PRELOAD= $0 echo"))
-	require.ErrorIs(t, err, ErrNoPreload)
+	_, _, err := Start(configFor(t, "LD_PRELOAD= $0 echo; true"))
+	require.Equal(t, &Error{Kind: ErrNoPreload, Detail: "program has not loaded it"}, err)
+}
+
+func TestBlockedStart(t *testing.T) {
+	t.Parallel()
+	_, _, err := Start(configFor(t, "$0 pause; true"))
+	require.ErrorIs(t, err, ErrBlocked)
+	require.ErrorContains(t, err, "program is in ")
 }
 
 func TestMissingCommand(t *testing.T) {

@@ -1,10 +1,10 @@
 package child
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -44,7 +44,8 @@ func (w *watch) check() error {
 	w.due = time.Now().Add(watchInterval)
 	w.exited = readStat(fmt.Sprintf("/proc/%d/stat", w.pid)).exited
 
-	cpu, awake := sampleGroup(w.group)
+	cpu, threads := sampleGroup(w.group)
+	awake := slices.ContainsFunc(threads, func(dir string) bool { return readStat(dir + "/stat").awake })
 	if !w.sampled {
 		w.sampled, w.first = true, cpu
 	}
@@ -58,26 +59,46 @@ func (w *watch) check() error {
 	case cpu-w.first > w.cpuMax:
 		return &Error{Kind: ErrSpin, Detail: fmt.Sprintf("%v of CPU time without waiting", w.cpuMax)}
 	case w.asleep >= asleepMax:
-		return &Error{Kind: ErrBlocked}
+		return w.explainBlock()
 	}
 	return nil
 }
 
-// sampleGroup returns the CPU time of a process group, and whether any of its threads is awake.
-func sampleGroup(group int) (cpu time.Duration, awake bool) {
-	processes, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range processes {
-		s := readStat(dir + "/stat")
-		if s.group != group {
-			continue
+// explainBlock says what the kernel knows about a group that is asleep. It looks at all of the group, because a shell
+// that has loaded the library may have started a program that has not.
+func (w *watch) explainBlock() error {
+	var waits []string
+	_, threads := sampleGroup(w.group)
+	for _, dir := range threads {
+		name, wait, maps := readText(dir+"/comm"), readText(dir+"/wchan"), readText(dir+"/maps")
+		if maps != "" && !strings.Contains(maps, libraryName()) { // A zombie has no maps.
+			return &Error{Kind: ErrNoPreload, Detail: name + " has not loaded it"}
 		}
-		cpu += s.cpu
-		threads, _ := filepath.Glob(dir + "/task/*")
-		for _, thread := range threads {
-			awake = awake || readStat(thread+"/stat").awake
+		if !strings.Contains(wait, "futex") { // That is where threads wait for their turn.
+			waits = append(waits, name+" is in "+wait)
 		}
 	}
-	return cpu, awake
+	return &Error{Kind: ErrBlocked, Detail: strings.Join(waits, ", ")}
+}
+
+// sampleGroup returns the CPU time of a process group and the directories of its threads in procfs. It leaves out the
+// leader, which is the guard of [Launch].
+func sampleGroup(group int) (cpu time.Duration, threads []string) {
+	processes, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range processes {
+		if s := readStat(dir + "/stat"); s.group == group && filepath.Base(dir) != strconv.Itoa(group) {
+			cpu += s.cpu
+			tasks, _ := filepath.Glob(dir + "/task/*")
+			threads = append(threads, tasks...)
+		}
+	}
+	return cpu, threads
+}
+
+// readText returns the contents of a file without surrounding space, or "" if it cannot be read.
+func readText(path string) string {
+	text, _ := os.ReadFile(path)
+	return strings.TrimSpace(string(text))
 }
 
 // A stat describes a process or thread.
@@ -91,8 +112,8 @@ type stat struct {
 // readStat parses a file in the format of proc_pid_stat(5). The result is zero if the process is gone.
 func readStat(path string) stat {
 	const state, pgrp, utime, stime, cutime, cstime, threads = 0, 2, 11, 12, 13, 14, 17 // fields after the name
-	text, _ := os.ReadFile(path)
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
+	text := readText(path)
+	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 	if len(fields) <= threads {
 		return stat{}
 	}

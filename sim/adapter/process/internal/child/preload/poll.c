@@ -1,5 +1,5 @@
 // Waiting for descriptors, and reading them. Each hook waits in the scheduler until the real call cannot block, and
-// then makes it. Signals are not simulated, so signal masks are ignored.
+// then makes it. The signal masks that some of them take are ignored.
 #include "preload.h"
 
 #include <fcntl.h>
@@ -7,15 +7,20 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/uio.h>
 
 // may_block reports whether a call on fd with the given MSG_ flags is a blocking one.
 bool may_block(int fd, int flags) { return !(flags & MSG_DONTWAIT) && !(fcntl(fd, F_GETFL) & O_NONBLOCK); }
 
-// wait_fd waits for events on fd, and returns false if the deadline comes first.
+// wait_fd waits for events on fd as a blocking read or write does. If the deadline or a signal comes first, it returns
+// false and sets errno to EAGAIN or EINTR.
 bool wait_fd(int fd, short events, int64_t deadline) {
-    return wait_poll(&(struct pollfd){.fd = fd, .events = events}, 1, deadline) > 0;
+    int ready;
+    do {
+        ready = wait_poll(&(struct pollfd){.fd = fd, .events = events}, 1, deadline);
+    } while (ready < 0 && errno == EINTR && !interrupted(deadline == NEVER));
+    if (ready == 0) errno = EAGAIN;
+    return ready > 0;
 }
 
 HOOK int poll(struct pollfd *fds, nfds_t count, int ms) {
@@ -29,7 +34,8 @@ HOOK int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeout,
 }
 
 static int epoll_until(int fd, struct epoll_event *events, int count, int64_t deadline) {
-    return wait_fd(fd, POLLIN, deadline) ? REAL(epoll_wait)(fd, events, count, 0) : 0;
+    int ready = wait_poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, deadline);
+    return ready > 0 ? REAL(epoll_wait)(fd, events, count, 0) : ready;
 }
 
 HOOK int epoll_wait(int fd, struct epoll_event *events, int count, int ms) {
@@ -58,7 +64,7 @@ static int select_until(int limit, fd_set *in, fd_set *out, fd_set *urgent, int6
         if (urgent && FD_ISSET(fd, urgent)) events |= POLLPRI;
         if (events) fds[count++] = (struct pollfd){.fd = fd, .events = events};
     }
-    wait_poll(fds, count, deadline);
+    if (wait_poll(fds, count, deadline) < 0) return -1;
     return REAL(select)(limit, in, out, urgent, &(struct timeval){0});
 }
 
@@ -84,7 +90,7 @@ static bool is_file(int fd) {
     return fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-// await_input waits until fd may be read. It returns false if the socket's receive timeout comes first.
+// await_input waits until fd may be read. It fails like wait_fd, at the socket's receive timeout.
 static bool await_input(int fd, int flags) {
     if (!self || !may_block(fd, flags)) return true;
     struct sock *s = sock_of(fd);
@@ -97,23 +103,36 @@ static bool await_input(int fd, int flags) {
     return wait_fd(fd, POLLIN, NEVER);
 }
 
-static bool is_random_device(int fd) {
-    struct stat st;
-    return fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && (st.st_rdev == makedev(1, 8) || st.st_rdev == makedev(1, 9));
+static ssize_t random_fill_parts(const struct iovec *parts, int count) {
+    ssize_t done = 0;
+    for (int i = 0; i < count; i++) done += random_fill(parts[i].iov_base, parts[i].iov_len);
+    return done;
 }
 
 HOOK ssize_t read(int fd, void *buffer, size_t size) {
-    if (self && is_random_device(fd)) return random_fill(buffer, size);
+    if (is_random_device(fd)) return random_fill(buffer, size);
     if (size == 0) return REAL(read)(fd, buffer, size);
-    return await_input(fd, 0) ? sock_read_result(fd, REAL(read)(fd, buffer, size)) : fail(EAGAIN);
+    return await_input(fd, 0) ? sock_read_result(fd, REAL(read)(fd, buffer, size)) : -1;
 }
 
 HOOK ssize_t readv(int fd, const struct iovec *parts, int count) {
-    return await_input(fd, 0) ? sock_read_result(fd, REAL(readv)(fd, parts, count)) : fail(EAGAIN);
+    if (is_random_device(fd)) return random_fill_parts(parts, count);
+    return await_input(fd, 0) ? sock_read_result(fd, REAL(readv)(fd, parts, count)) : -1;
 }
 
+HOOK ssize_t pread(int fd, void *buffer, size_t size, off_t offset) {
+    return is_random_device(fd) ? (ssize_t)random_fill(buffer, size) : REAL(pread)(fd, buffer, size, offset);
+}
+
+HOOK ssize_t preadv(int fd, const struct iovec *parts, int count, off_t offset) {
+    return is_random_device(fd) ? random_fill_parts(parts, count) : REAL(preadv)(fd, parts, count, offset);
+}
+
+ALIAS(pread64, pread);
+ALIAS(preadv64, preadv);
+
 HOOK ssize_t recvmsg(int fd, struct msghdr *message, int flags) {
-    return await_input(fd, flags) ? sock_read_result(fd, REAL(recvmsg)(fd, message, flags)) : fail(EAGAIN);
+    return await_input(fd, flags) ? sock_read_result(fd, REAL(recvmsg)(fd, message, flags)) : -1;
 }
 
 HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_ARG from, socklen_t *from_size) {
@@ -123,7 +142,7 @@ HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_A
     do {
         ssize_t n = await_input(fd, flags)
                         ? REAL(recvfrom)(fd, (char *)buffer + done, size - done, flags & ~MSG_WAITALL, from, from_size)
-                        : fail(EAGAIN);
+                        : -1;
         if (size == 0) return n;
         if (n <= 0) return done ? (ssize_t)done : sock_read_result(fd, n);
         done += n;
@@ -137,7 +156,9 @@ HOOK ssize_t recv(int fd, void *buffer, size_t size, int flags) {
 
 // stdio reads without going through the hooks. The host writes whole lines, so waiting for the first byte is enough.
 static void await_line(FILE *file) {
-    if (file == stdin && file->_IO_read_ptr >= file->_IO_read_end) await_input(STDIN_FILENO, 0);
+    if (file != stdin || !self) return;
+    spin_end();
+    while (file->_IO_read_ptr >= file->_IO_read_end && !await_input(STDIN_FILENO, 0) && errno == EINTR) continue;
 }
 
 HOOK char *fgets(char *line, int size, FILE *file) {
@@ -149,6 +170,10 @@ HOOK int getc(FILE *file) {
     await_line(file);
     return REAL(getc)(file);
 }
+
+ALIAS(fgetc, getc);
+
+HOOK int getchar(void) { return getc(stdin); }
 
 // An optimizing compiler turns getline into this.
 HOOK ssize_t __getdelim(char **line, size_t *size, int delimiter, FILE *file) {
@@ -163,6 +188,11 @@ HOOK ssize_t getline(char **line, size_t *size, FILE *file) { return __getdelim(
 HOOK ssize_t __read_chk(int fd, void *buffer, size_t size, size_t capacity) {
     if (size > capacity) abort();
     return read(fd, buffer, size);
+}
+
+HOOK char *__fgets_chk(char *line, size_t capacity, int size, FILE *file) {
+    if ((size_t)size > capacity) abort();
+    return fgets(line, size, file);
 }
 
 HOOK ssize_t __recv_chk(int fd, void *buffer, size_t size, size_t capacity, int flags) {

@@ -6,10 +6,9 @@
 
 #include <limits.h>
 #include <linux/futex.h>
-#include <pthread.h>
 #include <semaphore.h>
+#include <signal.h>
 #include <stdarg.h>
-#include <sys/syscall.h>
 
 // futex ignores bit sets, which at worst causes the spurious wake-ups that callers must expect anyway.
 static long futex(const uint32_t *word, int operation, uint32_t value, const struct timespec *timeout) {
@@ -36,7 +35,7 @@ HOOK long syscall(long number, ...) {
     for (int i = 0; i < 6; i++) a[i] = va_arg(list, long);
     va_end(list);
 
-    if (self) {
+    if (simulated()) {
         switch (number) {
         case SYS_futex:
             return futex((uint32_t *)a[0], a[1] & FUTEX_CMD_MASK, a[2], (struct timespec *)a[3]);
@@ -44,6 +43,19 @@ HOOK long syscall(long number, ...) {
             return random_fill((void *)a[0], a[1]);
         case SYS_clock_gettime:
             return clock_gettime(a[0], (struct timespec *)a[1]);
+        case SYS_getpid:
+            return getpid();
+        case SYS_gettid:
+            return gettid();
+        case SYS_tgkill:
+            return tgkill(a[0], a[1], a[2]);
+        case SYS_sched_getaffinity: // The result is the size of the mask.
+            sched_getaffinity(a[0], a[1], (cpu_set_t *)a[2]);
+            return sizeof(long);
+        case SYS_sched_yield:
+            return sched_yield();
+        case SYS_close_range:
+            return close_range(a[0], a[1], a[2]);
         case SYS_close:
             return close(a[0]);
         case SYS_io_uring_setup: // runtimes fall back to epoll
@@ -84,6 +96,7 @@ HOOK int pthread_mutex_unlock(pthread_mutex_t *mutex) {
 
 HOOK int pthread_rwlock_rdlock(pthread_rwlock_t *lock) {
     PASS_THROUGH(pthread_rwlock_rdlock, lock);
+    runtime_notice_openssl();
     int error;
     while ((error = pthread_rwlock_tryrdlock(lock)) == EBUSY) wait_on(lock, NEVER);
     return error;
@@ -91,6 +104,7 @@ HOOK int pthread_rwlock_rdlock(pthread_rwlock_t *lock) {
 
 HOOK int pthread_rwlock_wrlock(pthread_rwlock_t *lock) {
     PASS_THROUGH(pthread_rwlock_wrlock, lock);
+    runtime_notice_openssl();
     int error;
     while ((error = pthread_rwlock_trywrlock(lock)) == EBUSY) wait_on(lock, NEVER);
     return error;
@@ -141,7 +155,9 @@ HOOK int pthread_cond_broadcast(pthread_cond_t *cond) {
 
 static int sem_wait_until(sem_t *sem, int64_t deadline) {
     while (sem_trywait(sem) < 0) {
-        if (!wait_on(sem, deadline)) return fail(ETIMEDOUT);
+        if (wait_interruptibly(sem, deadline)) continue;
+        if (has_come(deadline)) return fail(ETIMEDOUT);
+        if (interrupted(deadline == NEVER)) return fail(EINTR);
     }
     return 0;
 }

@@ -7,11 +7,16 @@
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/epoll.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysinfo.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -48,11 +53,81 @@ static void waits(void) {
 }
 
 static void randomness(void) {
-    unsigned n[3];
+    unsigned n[8];
     getrandom(&n[0], sizeof *n, 0);
     syscall(SYS_getrandom, &n[1], sizeof *n, 0);
     read(open("/dev/urandom", O_RDONLY), &n[2], sizeof *n);
-    printf("%u\n%u\n%u\n", n[0], n[1], n[2]);
+    pread(open("/dev/random", O_RDONLY), &n[3], sizeof *n, 0);
+    readv(open("/dev/urandom", O_RDONLY), &(struct iovec){&n[4], sizeof *n}, 1);
+    fread(&n[5], sizeof *n, 1, fopen("/dev/urandom", "r"));
+    read(fileno(fopen("/dev/random", "r")), &n[6], sizeof *n);
+    fscanf(fopen("/proc/sys/kernel/random/uuid", "r"), "%x", &n[7]);
+    for (int i = 0; i < 8; i++) printf("%u\n", n[i]);
+    report("auxv", *(unsigned *)getauxval(AT_RANDOM));
+    report("pid", getpid());
+    report("tid", syscall(SYS_gettid));
+    report("time", in_a_second(CLOCK_MONOTONIC)->tv_sec);
+}
+
+static void machine(void) {
+    cpu_set_t set;
+    char text[100];
+    sched_getaffinity(0, sizeof set, &set);
+    report("affinity", CPU_COUNT(&set));
+    report("sysconf", sysconf(_SC_NPROCESSORS_ONLN));
+    report("nprocs", get_nprocs());
+    printf("online %s", fgets(text, sizeof text, fopen("/sys/devices/system/cpu/online", "r")));
+    report("kill", kill(getpid(), 0));
+    sprintf(text, "/proc/%d/exe", getpid());
+    report("stat", stat(text, &(struct stat){0}));
+    printf("%p\n", &set);
+}
+
+static long microseconds(void) {
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000000 + t.tv_nsec / 1000;
+}
+
+// busy waits for the clock in a loop that does what the line says.
+static void busy(const char *line) {
+    char how[20];
+    long length;
+    if (sscanf(line, "busy %19s %ld", how, &length) != 2) return;
+    for (long end = microseconds() + length; microseconds() < end;) {
+        if (!strcmp(how, "yield")) sched_yield();
+        if (!strcmp(how, "sleep")) usleep(0);
+        if (!strcmp(how, "poll")) poll(&(struct pollfd){STDOUT_FILENO, POLLOUT}, 1, 0);
+    }
+}
+
+static void on_signal(int signal) { puts("handler"); }
+
+static void *interrupt_every_second(void *thread) {
+    while (sleep(1) == 0) pthread_kill(*(pthread_t *)thread, SIGUSR1);
+    return NULL;
+}
+
+static void sleep_with_alarm(void) {
+    signal(SIGALRM, on_signal);
+    alarm(3);
+    report("sleep", sleep(5));
+}
+
+static void signals(void) {
+    static pthread_t main_thread;
+    int ends[2];
+    pipe(ends);
+    main_thread = pthread_self();
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_signal}, NULL);
+    pthread_create(&(pthread_t){0}, NULL, interrupt_every_second, &main_thread);
+    report("poll", poll(NULL, 0, -1));
+    report("select", select(0, NULL, NULL, NULL, NULL));
+    report("epoll", epoll_wait(epoll_create1(0), &(struct epoll_event){0}, 1, -1));
+    report("sleep", sleep(5));
+    report("read", read(ends[0], &(char){0}, 1));
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, NULL);
+    report("read", read(ends[0], &(char){0}, 1));
 }
 
 // worker waits for the other two, and prints its name twice under the mutex.
@@ -93,6 +168,12 @@ static void blocking(void) {
     sleep(1);
     report("recv", recv(fd, buffer, sizeof buffer, MSG_WAITALL));
     close(fd);
+}
+
+static void closes(void) {
+    dup2(STDERR_FILENO, dial(SOCK_NONBLOCK));
+    dup3(STDERR_FILENO, dial(SOCK_NONBLOCK), 0);
+    syscall(436, dial(SOCK_NONBLOCK), ~0U, 0); // close_range
 }
 
 // nonblocking sends on every edge, until that fails.
@@ -137,6 +218,7 @@ static void obey(const char *line) {
     while (!strcmp(line, "stdout\n")) printf("%4000s\n", "");
     while (!strcmp(line, "stderr\n")) fprintf(stderr, "%4000s\n", "");
     while (!strcmp(line, "dial\n")) close(dial(SOCK_NONBLOCK));
+    busy(line);
     fputs(line, stdout);
 }
 
@@ -144,6 +226,11 @@ int main(int argc, char **argv) {
     setlinebuf(stdout);
     if (!strcmp(argv[1], "waits")) waits();
     if (!strcmp(argv[1], "randomness")) randomness();
+    if (!strcmp(argv[1], "machine")) machine();
+    if (!strcmp(argv[1], "signals")) signals();
+    if (!strcmp(argv[1], "alarm")) sleep_with_alarm();
+    if (!strcmp(argv[1], "closes")) closes();
+    if (!strcmp(argv[1], "pause")) pause();
     if (!strcmp(argv[1], "threads")) threads();
     if (!strcmp(argv[1], "blocking")) blocking();
     if (!strcmp(argv[1], "ending")) ending(argv[2]);

@@ -1,0 +1,82 @@
+// The machine, as far as it differs between runs or computers: process IDs, CPUs and memory.
+#include "preload.h"
+
+#include <sched.h>
+#include <signal.h>
+#include <sys/sysinfo.h>
+
+// Programs seed their generators with the process ID and name files after it. So it comes from the seed, and is above
+// every ID that the kernel can assign. Those of the threads follow it, and the parent has the lowest.
+enum { PID_MIN = 1 << 22 };
+
+#define MEMORY (8L << 30)
+
+static pid_t process_id; // 0 unless the process is simulated
+
+// machine_init gives the process its ID.
+void machine_init(uint64_t random) { process_id = PID_MIN + 1 + random % PID_MIN; }
+
+// machine_leave gives a forked child its real ID back.
+void machine_leave(void) { process_id = 0; }
+
+// real_pid returns the kernel's name for a process ID that the program has used.
+static pid_t real_pid(pid_t pid) {
+    if (process_id && pid == process_id) return REAL(getpid)();
+    return pid == PID_MIN ? REAL(getppid)() : pid;
+}
+
+HOOK pid_t getpid(void) { return simulated() || process_id ? process_id : REAL(getpid)(); }
+
+HOOK pid_t getppid(void) { return simulated() ? PID_MIN : REAL(getppid)(); }
+
+HOOK pid_t gettid(void) { return simulated() ? process_id + thread_number() : REAL(gettid)(); }
+
+HOOK int kill(pid_t pid, int signal) { return REAL(kill)(real_pid(pid), signal); }
+
+// Runtimes choose their garbage collector and the sizes of their pools and heaps by the CPUs and the memory. There is
+// one CPU, which also tells them that it is useless to spin for a lock. file.c has the files that say the same.
+
+HOOK int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set) {
+    PASS_THROUGH(sched_getaffinity, pid, size, set);
+    CPU_ZERO_S(size, set);
+    CPU_SET_S(0, size, set);
+    return 0;
+}
+
+HOOK int pthread_getaffinity_np(pthread_t id, size_t size, cpu_set_t *set) {
+    PASS_THROUGH(pthread_getaffinity_np, id, size, set);
+    return sched_getaffinity(0, size, set);
+}
+
+// All drivers would crowd on the real CPU 0, which may not even be available.
+HOOK int sched_setaffinity(pid_t pid, size_t size, const cpu_set_t *set) {
+    return simulated() ? 0 : REAL(sched_setaffinity)(pid, size, set);
+}
+
+HOOK int pthread_setaffinity_np(pthread_t id, size_t size, const cpu_set_t *set) {
+    return simulated() ? 0 : REAL(pthread_setaffinity_np)(id, size, set);
+}
+
+// If this call works, .NET times it with a loop that doubles in length until the clock has moved.
+HOOK int sched_getcpu(void) {
+    PASS_THROUGH(sched_getcpu);
+    return runtime_is_dotnet() ? fail(ENOSYS) : 0;
+}
+
+HOOK int get_nprocs(void) { return simulated() ? 1 : REAL(get_nprocs)(); }
+
+HOOK int get_nprocs_conf(void) { return simulated() ? 1 : REAL(get_nprocs_conf)(); }
+
+HOOK long sysconf(int name) {
+    PASS_THROUGH(sysconf, name);
+    switch (name) {
+    case _SC_NPROCESSORS_CONF:
+    case _SC_NPROCESSORS_ONLN:
+        return 1;
+    case _SC_PHYS_PAGES:
+    case _SC_AVPHYS_PAGES:
+        return MEMORY / getpagesize();
+    default:
+        return REAL(sysconf)(name);
+    }
+}

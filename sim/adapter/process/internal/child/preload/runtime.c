@@ -1,0 +1,120 @@
+// What particular runtimes need in order to repeat a run. The settings are made here, and not by the host, so that a
+// script that starts the runtime cannot lose them. What the user has set takes precedence.
+#include "preload.h"
+
+#include <dlfcn.h>
+#include <link.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+// The address of a WEAK function is NULL unless the program has it.
+#define WEAK extern __attribute__((weak, visibility("default")))
+
+WEAK void JLI_Launch(void);
+WEAK void ruby_init(void);
+WEAK void v8_set_flags(const char *flags) __asm__("_ZN2v82V818SetFlagsFromStringEPKc");
+WEAK int RAND_set_rand_method(const void *method);
+
+// runtime_is_java reports whether the program is the launcher of Java.
+bool runtime_is_java(void) { return JLI_Launch; }
+
+// A compiler in the background takes turns with the program's threads. When it does depends on how often some loop has
+// run, and so on such things as the length of a path. Without the limits of a container, machine.c decides on the
+// garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp.
+#define JAVA_OPTIONS "-Xint -XX:-UseContainerSupport -XX:-UsePerfData"
+
+static void set_up_java(void) {
+    const char *theirs = getenv("JAVA_TOOL_OPTIONS");
+    if (theirs && strstr(theirs, JAVA_OPTIONS)) return; // inherited from the shell
+    char *options;
+    if (asprintf(&options, "%s %s", JAVA_OPTIONS, theirs ?: "") < 0) die("no memory for JAVA_TOOL_OPTIONS");
+    setenv("JAVA_TOOL_OPTIONS", options, true);
+    free(options);
+}
+
+static void set_up_dotnet(void) {
+    setenv("DOTNET_EnableDiagnostics", "0", false); // The debugger's thread would block in the open of a FIFO.
+    setenv("DOTNET_TieredCompilation", "0", false); // This is a compiler in the background, as in Java.
+    setenv("DOTNET_gcConcurrent", "0", false);
+    setenv("DOTNET_GCgen0size", "4000000", false); // This is 64 MiB. The default follows the size of the CPU's cache.
+}
+
+static bool is_dotnet;
+
+// runtime_is_dotnet reports whether the program runs .NET, which is loaded late and known by the names of its threads.
+bool runtime_is_dotnet(void) { return is_dotnet; }
+
+HOOK int pthread_setname_np(pthread_t id, const char *name) {
+    struct thread *t = simulated() ? thread_with_id(id) : NULL;
+    if (t && strcmp(name, ".NET Finalizer") == 0) {
+        is_dotnet = true;
+        // This thread times a loop, and lengthens it exponentially until two readings differ by over a microsecond.
+        thread_pace(t)->reading_cost = 1100;
+    }
+    if (t && strcmp(name, ".NET DebugPipe") == 0) die("the debugger of .NET is on: set DOTNET_EnableDiagnostics=0");
+    return REAL(pthread_setname_np)(id, name);
+}
+
+// OpenSSL mixes addresses into its generator, and those depend on the length of the program's path. So the generator is
+// replaced. Hooks cannot do that, because Node.js has its own copy of OpenSSL, and .NET finds its functions with dlsym.
+
+static int openssl_bytes(unsigned char *buffer, int size) { return size >= 0 && getrandom(buffer, size, 0) == size; }
+
+static int succeed(void) { return 1; }
+
+// This has the layout of RAND_METHOD.
+static const struct {
+    void *seed, *bytes, *cleanup, *add, *pseudorand, *status;
+} openssl_method = {succeed, openssl_bytes, NULL, succeed, openssl_bytes, succeed};
+
+static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { return info->dlpi_adds; }
+
+// runtime_notice_openssl replaces the generator of an OpenSSL that has been loaded since the last call. It is called
+// before a read-write lock is taken: OpenSSL takes one before it picks a generator, and holds none before its first.
+void runtime_notice_openssl(void) {
+    static const char *const names[] = {"libcrypto.so.3", "libcrypto.so.1.1"};
+    static bool replaced;
+    static int known_loads;
+    if (replaced || RAND_set_rand_method) return;
+    int loads = dl_iterate_phdr(count_loads, NULL);
+    if (loads == known_loads) return;
+    known_loads = loads;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names && !replaced; i++) {
+        void *library = dlopen(names[i], RTLD_LAZY | RTLD_NOLOAD);
+        __typeof__(RAND_set_rand_method) *set_method = library ? dlsym(library, "RAND_set_rand_method") : NULL;
+        replaced = set_method;
+        if (set_method) set_method(&openssl_method);
+    }
+}
+
+// runtime_init makes the settings. It runs before main, in every simulated process.
+void runtime_init(void) {
+    set_up_java();
+    set_up_dotnet();
+    if (RAND_set_rand_method) RAND_set_rand_method(&openssl_method);
+    // V8 would compile and collect garbage in the background. NODE_OPTIONS does not admit this flag.
+    if (v8_set_flags) v8_set_flags("--single-threaded");
+    // Ruby sleeps until it is strictly past the deadline, so every sleep would end in a busy loop.
+    if (ruby_init) thread_pace(self)->reading_cost = 1;
+}
+
+// The arguments and the environment lie on the stack, and so they shift the addresses of local variables. Ruby seeds
+// its generator with one. So main starts at a multiple of this size.
+enum { STACK_ALIGNMENT = 1 << 18 };
+
+typedef int main_function(int argc, char **argv, char **env);
+
+static main_function *program_main;
+
+static int aligned_main(int argc, char **argv, char **env) {
+    char *volatile gap = alloca((uintptr_t)__builtin_frame_address(0) % STACK_ALIGNMENT);
+    (void)gap;
+    return program_main(argc, argv, env);
+}
+
+HOOK int __libc_start_main(main_function *main, int argc, char **argv, void *init, void *fini, void *loader_fini,
+                           void *stack_end) {
+    program_main = main;
+    return REAL(__libc_start_main)(simulated() ? aligned_main : main, argc, argv, init, fini, loader_fini, stack_end);
+}
