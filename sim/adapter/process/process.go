@@ -23,12 +23,15 @@ type driver struct {
 	command string
 	library string // path of the preloaded library
 	ready   string // the first line that it prints
+
+	used func(path string) // see [child.Config]; nil once it has been ready
 }
 
 // Open returns the adapter for a driver, which it starts once to learn its traits. command is a line for sh, which
 // runs in the working directory. The first call compiles the preloaded library into the user's cache.
 //
-// The Build of the adapter covers the "ready" line, the driver's executable and the files that its arguments name. A
+// The Build of the adapter covers the "ready" line, the driver's executable, the files that its arguments name, the
+// modules and shared libraries that it has loaded by then, and the classes and assemblies that it may load later. A
 // driver whose client library is in none of these should announce a hash of it with build=WORD.
 func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 	library, err := child.Library(ctx)
@@ -36,17 +39,19 @@ func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 		return nil, withRemedy(err)
 	}
 
-	d := &driver{command: command, library: library}
+	var used []string
+	d := &driver{command: command, library: library, used: func(path string) { used = append(used, path) }}
 	probe := &client{driver: d}
 	defer probe.Close()
 	if d.ready, err = probe.launch(0, &adapter.Setup{}); err != nil {
 		return nil, err
 	}
+	d.used = nil
 
 	return &adapter.Adapter{
 		Driver:     command,
 		Sandboxed:  true,
-		Build:      buildHash(d.ready, probe.child.Pid()),
+		Build:      buildHash(d.ready, probe.child.Pid(), used),
 		Cost:       200,
 		StartSteps: 200,
 		WallClock:  true,

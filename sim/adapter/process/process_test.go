@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,6 +32,36 @@ func TestBuildFollowsTheCode(t *testing.T) {
 	require.NotEqual(t, first, build("a", "old", "2"))
 }
 
+func TestBuildCoversModules(t *testing.T) {
+	// The shell stands in for a runtime. It loads what is not named in its arguments.
+	build := func(changed string) uint64 {
+		t.Chdir(t.TempDir())
+		for _, name := range []string{"lib.rb", "main.dll", "lazy.dll", "unused.rb", "log.txt"} {
+			text := "# " + name
+			if name == changed {
+				text += " has changed"
+			}
+			require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
+		}
+		a, err := Open(t.Context(), ". ./lib.rb; . ./main.dll; . ./log.txt; echo ready wire=0.3; read line")
+		if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+			t.Skip(err)
+		}
+		require.NoError(t, err)
+		return a.Build
+	}
+	first := build("")
+	for name, matters := range map[string]bool{"lib.rb": true, "lazy.dll": true, "unused.rb": false, "log.txt": false} {
+		require.Equal(t, matters, build(name) != first, name)
+	}
+}
+
+func TestCodeInClassFolder(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, fstest.MapFS{"A.class": {}, "b/c/D.class": {}, "findings/plan.json": {}}))
+	require.Equal(t, []string{dir + "/A.class", dir + "/b/c/D.class"}, codeAt(dir))
+}
+
 func TestCalls(t *testing.T) {
 	cs := newCalls()
 	end := func(number uint64, o trace.Outcome) error {
@@ -56,7 +87,8 @@ func TestCalls(t *testing.T) {
 }
 
 func TestRemedy(t *testing.T) {
-	err := withRemedy(&child.Error{Kind: child.ErrUnsupported, Stderr: "\x1b[2Jboom\n"})
+	stderr := "Picked up JAVA_TOOL_OPTIONS: -Xint\n\x1b[2Jboom\n"
+	err := withRemedy(&child.Error{Kind: child.ErrUnsupported, Stderr: stderr})
 	require.ErrorIs(t, err, child.ErrUnsupported)
 	require.ErrorContains(t, err, "live --driver'\nits stderr:  [2Jboom")
 }
