@@ -52,6 +52,27 @@ jobs:
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
+  runtimes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version-file: go.mod
+      - run: |
+          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
+          echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
+      - run: micromamba --version && .ci/nightly runtimes
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: results-runtimes
+          path: findings
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact
   sweep:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
@@ -89,7 +110,7 @@ jobs:
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
   report:
-    needs: [cluster, drivers, sweep, mutants] # every other job; each uploads its directory "findings" as results-*
+    needs: [cluster, drivers, runtimes, sweep, mutants] # every other job; each uploads "findings" as results-*
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 20

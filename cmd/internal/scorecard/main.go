@@ -67,7 +67,7 @@ func run(ctx context.Context, check, update bool) (problems []string, err error)
 	}
 	var drivers []*driver
 	for _, entry := range entries {
-		if !entry.IsDir() {
+		if !entry.IsDir() || entry.Name() == "examples" {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "testing", entry.Name())

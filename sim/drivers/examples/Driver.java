@@ -1,0 +1,107 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.*;
+import java.net.*;
+import java.nio.ByteBuffer;
+import java.nio.channels.*;
+import java.security.*;
+import java.util.*;
+import java.util.concurrent.*;
+
+/** An example of a driver in Java. Replace the client with your library, and keep the rest. */
+public final class Driver {
+    record Grant(String key, long token) {}
+
+    static final Map<String, Grant> grants = new ConcurrentHashMap<>(); // by the OP of their acquire
+    static Client client;
+
+    public static void main(String[] args) throws IOException {
+        var calls = Executors.newCachedThreadPool();
+        var in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+        System.out.println("ready wire=0.3");
+        for (String line; (line = in.readLine()) != null; ) {
+            String[] words = line.split(" ");
+            if (words[0].equals("new")) client = new Client(words[1].equals("-") ? "" : words[1], words[2]);
+            else calls.execute(() -> System.out.println("ret " + words[1] + " " + call(words)));
+        }
+        System.exit(0);
+    }
+
+    static String call(String[] words) {
+        try {
+            Client.Reply reply;
+            if (words[0].equals("acquire")) {
+                reply = client.acquire(words[2], Integer.parseInt(words[3]), Integer.parseInt(words[4]));
+            } else {
+                Grant grant = grants.get(words[2]);
+                reply = client.release(grant.key, grant.token);
+            }
+            if (reply.op() == 'A') grants.put(words[1], new Grant(words[2], reply.token()));
+            return switch (reply.op()) {
+                case 'A' -> "granted " + Long.toUnsignedString(reply.token());
+                case 'T' -> "timed-out";
+                case 'B' -> "busy";
+                case 'R' -> "released";
+                case 'N' -> "not-found";
+                default -> "indeterminate";
+            };
+        } catch (IOException e) {
+            return "indeterminate " + e.getClass().getSimpleName();
+        } catch (Exception e) {
+            return "crashed " + e;
+        }
+    }
+}
+
+/** The least that can take a lock: it opens a connection to one node for each call. */
+record Client(String secret, String addr) {
+    record Reply(int op, long token) {}
+
+    static final ScheduledExecutorService timers = Executors.newScheduledThreadPool(1);
+    static final SecureRandom owners = new SecureRandom();
+
+    Reply acquire(String key, int wait, int lease) throws IOException, GeneralSecurityException {
+        var head = ByteBuffer.allocate(5).put((byte) 'A').putShort((short) wait).putShort((short) lease);
+        return exchange(head.array(), owners.nextLong(), key, wait);
+    }
+
+    Reply release(String key, long token) throws IOException, GeneralSecurityException {
+        return exchange(new byte[] {'R'}, token, key, 0);
+    }
+
+    private Reply exchange(byte[] head, long id, String key, int wait) throws IOException, GeneralSecurityException {
+        byte[] tail = (key + "\n").getBytes(UTF_8);
+        byte[] echo = ByteBuffer.allocate(8 + tail.length).putLong(id).put(tail).array(); // ends request and reply
+        var channel = SocketChannel.open();
+        var timer = timers.schedule(() -> { channel.close(); return null; }, wait + 2, TimeUnit.SECONDS);
+        try (channel) {
+            String[] hostAndPort = addr.split(":");
+            channel.connect(new InetSocketAddress(hostAndPort[0], Integer.parseInt(hostAndPort[1])));
+            var in = new DataInputStream(new BufferedInputStream(Channels.newInputStream(channel)));
+            var out = new BufferedOutputStream(Channels.newOutputStream(channel));
+
+            String nonce = readLine(in).replaceFirst("\\S* ", "");
+            byte[] digest = MessageDigest.getInstance("SHA-256").digest((secret + nonce).getBytes(UTF_8));
+            out.write(Base64.getUrlEncoder().withoutPadding().encode(digest));
+            out.write('\n');
+            out.write(head);
+            out.write(echo);
+            out.flush();
+
+            int op;
+            do op = in.readUnsignedByte(); while (op == '\n'); // A lone line feed is a keep-alive.
+            if ((head[0] == 'A' ? "ATB" : "RN").indexOf(op) < 0) throw new ProtocolException("no reply");
+            long token = op == 'A' ? in.readLong() : 0;
+            if (!Arrays.equals(in.readNBytes(echo.length), echo)) throw new ProtocolException("another's reply");
+            return new Reply(op, token);
+        } finally {
+            timer.cancel(false);
+        }
+    }
+
+    private static String readLine(DataInputStream in) throws IOException {
+        var line = new StringBuilder();
+        for (int c; (c = in.readUnsignedByte()) != '\n'; ) line.append((char) c);
+        return line.toString();
+    }
+}

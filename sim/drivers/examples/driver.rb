@@ -1,0 +1,69 @@
+# An example of a driver in Ruby. Replace the client with your library, and keep the rest.
+require 'digest'
+require 'socket'
+require 'timeout'
+
+# Client is the least that can take a lock: it opens a connection to one node for each call.
+class Client
+  REPLIES = { 'A' => 'ATB', 'R' => 'RN' }.freeze # to each request
+
+  def initialize(secret, addr)
+    @secret = secret
+    @host, @port = addr.split(':')
+  end
+
+  def acquire(key, wait, lease) = exchange(['A', wait, lease].pack('ann'), rand(2**64), key, wait)
+
+  def release(key, token) = exchange('R', token, key, 0)
+
+  private
+
+  # Returns the op of the reply and its token, or nil if no reply matches the request.
+  def exchange(head, id, key, wait)
+    echo = [id, key, "\n"].pack('Q>a*a') # how both the request and its reply end
+    Timeout.timeout(wait + 2) do
+      TCPSocket.open(@host, @port) do |socket|
+        nonce = socket.readline.chomp.split(' ', 2).last.to_s
+        digest = Digest::SHA256.base64digest(@secret + nonce).tr('+/', '-_').delete('=')
+        socket.write("#{digest}\n".b + head + echo)
+        op = socket.readbyte.chr while op.nil? || op == "\n" # A lone line feed is a keep-alive.
+        next unless REPLIES[head[0]].include?(op)
+
+        token = socket.read(8)&.unpack1('Q>') if op == 'A'
+        [op, token] if socket.read(echo.size) == echo
+      end
+    end
+  rescue Timeout::Error, IOError, SystemCallError => e
+    warn e.message
+  end
+end
+
+OUTCOMES = { 'T' => 'timed-out', 'B' => 'busy', 'R' => 'released', 'N' => 'not-found' }.freeze
+GRANTS = {} # by the OP of their acquire
+
+def acquire(client, op, key, wait, lease)
+  reply, token = client.acquire(key, wait.to_i, lease.to_i)
+  return OUTCOMES.fetch(reply, 'indeterminate') unless reply == 'A'
+
+  GRANTS[op] = [key, token]
+  "granted #{token}"
+end
+
+def release(client, acquire_op)
+  reply, = client.release(*GRANTS.fetch(acquire_op))
+  OUTCOMES.fetch(reply, 'indeterminate')
+end
+
+client = nil
+$stdout.sync = true
+puts 'ready wire=0.3'
+$stdin.each_line do |line|
+  verb, op, *words = line.split
+  next client = Client.new(op == '-' ? '' : op, words[0]) if verb == 'new'
+
+  Thread.new do
+    print "ret #{op} #{verb == 'acquire' ? acquire(client, op, *words) : release(client, *words)}\n"
+  rescue StandardError => e
+    print "ret #{op} crashed #{e.class}\n"
+  end
+end
