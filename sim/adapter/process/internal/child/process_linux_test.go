@@ -151,7 +151,7 @@ func TestRuntimeSettingsKeepThoseOfTheUser(t *testing.T) {
 	t.Setenv("DOTNET_TieredCompilation", "1")
 	_, out := start(t, configFor(t,
 		`exec sh -c 'echo $DOTNET_EnableDiagnostics $DOTNET_TieredCompilation $JAVA_TOOL_OPTIONS; read line'`))
-	require.Equal(t, "0 1 -Xint -XX:-UseContainerSupport -XX:-UsePerfData -XX:+UseG1GC", describe(out))
+	require.Regexp(t, `^0 1 -Xint( -XX:\S+)* -XX:\+UseG1GC$`, describe(out))
 }
 
 // runBusy sends a line and lets time pass until the program has answered or failed.
@@ -228,6 +228,24 @@ func TestSourceDeterminesSchedule(t *testing.T) {
 		orders[order] = true
 	}
 	require.Len(t, orders, 6)
+}
+
+func TestServiceThreadLeavesScheduleAlone(t *testing.T) {
+	run := func(mode string, seed uint64) string {
+		var source choice.Seeded
+		source.Reset(seed)
+		config := configFor(t, "$0 "+mode)
+		config.Source = &source
+		p, _ := start(t, config)
+		out, err := p.Step(p.Deadline(), &tick)
+		require.NoError(t, err)
+		return describe(out)
+	}
+	for seed := range uint64(5) {
+		order := run("service", seed)
+		require.Len(t, order, 6)
+		require.Equal(t, order, run("service collect", seed))
+	}
 }
 
 func TestBlockingSocket(t *testing.T) {

@@ -105,6 +105,7 @@ bool thread_alone(void);
 int thread_number(void);
 struct thread *thread_with_id(pthread_t id);
 struct pace *thread_pace(struct thread *t);
+void thread_make_service(struct thread *t);
 void thread_signal_main(int signal);
 bool interrupted(bool restartable);
 bool wait_on(const void *object, int64_t deadline);

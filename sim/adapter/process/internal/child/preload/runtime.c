@@ -13,6 +13,7 @@
 WEAK void JLI_Launch(void);
 WEAK void ruby_init(void);
 WEAK void v8_set_flags(const char *flags) __asm__("_ZN2v82V818SetFlagsFromStringEPKc");
+WEAK const char *v8_version(void) __asm__("_ZN2v82V810GetVersionEv");
 WEAK int RAND_set_rand_method(const void *method);
 
 // runtime_is_java reports whether the program is the launcher of Java.
@@ -20,8 +21,10 @@ bool runtime_is_java(void) { return JLI_Launch; }
 
 // A compiler in the background takes turns with the program's threads. When it does depends on how often some loop has
 // run, and so on such things as the length of a path. Without the limits of a container, machine.c decides on the
-// garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp.
-#define JAVA_OPTIONS "-Xint -XX:-UseContainerSupport -XX:-UsePerfData"
+// garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp. The
+// timer for safepoints would restart with every collection.
+#define JAVA_OPTIONS \
+    "-Xint -XX:-UseContainerSupport -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:GuaranteedSafepointInterval=0"
 
 static void set_up_java(void) {
     const char *theirs = getenv("JAVA_TOOL_OPTIONS");
@@ -39,19 +42,38 @@ static void set_up_dotnet(void) {
     setenv("DOTNET_GCgen0size", "4000000", false); // This is 64 MiB. The default follows the size of the CPU's cache.
 }
 
+// V8 would compile and collect garbage in the background and on timers, whenever its heap has some size. Paths are on
+// that heap. NODE_OPTIONS does not admit these flags.
+static void set_up_node(void) {
+    v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking");
+    if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool");
+}
+
 static bool is_dotnet;
 
 // runtime_is_dotnet reports whether the program runs .NET, which is loaded late and known by the names of its threads.
 bool runtime_is_dotnet(void) { return is_dotnet; }
 
-HOOK int pthread_setname_np(pthread_t id, const char *name) {
-    struct thread *t = simulated() ? thread_with_id(id) : NULL;
-    if (t && strcmp(name, ".NET Finalizer") == 0) {
+// The threads that take part in a garbage collection of Java or .NET. The kernel cuts names to 15 bytes.
+static const char *const service_threads[] = {
+    "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread", ".NET Finalizer",
+};
+
+static void recognize(struct thread *t, const char *name) {
+    for (size_t i = 0; i < sizeof service_threads / sizeof *service_threads; i++) {
+        if (strcmp(name, service_threads[i]) == 0) thread_make_service(t);
+    }
+    if (strcmp(name, ".NET DebugPipe") == 0) die("the debugger of .NET is on: set DOTNET_EnableDiagnostics=0");
+    if (strcmp(name, ".NET Finalizer") == 0) {
         is_dotnet = true;
         // This thread times a loop, and lengthens it exponentially until two readings differ by over a microsecond.
         thread_pace(t)->reading_cost = 1100;
     }
-    if (t && strcmp(name, ".NET DebugPipe") == 0) die("the debugger of .NET is on: set DOTNET_EnableDiagnostics=0");
+}
+
+HOOK int pthread_setname_np(pthread_t id, const char *name) {
+    struct thread *t = simulated() ? thread_with_id(id) : NULL;
+    if (t) recognize(t, name);
     return REAL(pthread_setname_np)(id, name);
 }
 
@@ -93,8 +115,7 @@ void runtime_init(void) {
     set_up_java();
     set_up_dotnet();
     if (RAND_set_rand_method) RAND_set_rand_method(&openssl_method);
-    // V8 would compile and collect garbage in the background. NODE_OPTIONS does not admit this flag.
-    if (v8_set_flags) v8_set_flags("--single-threaded");
+    if (v8_set_flags && v8_version) set_up_node();
     // Ruby sleeps until it is strictly past the deadline, so every sleep would end in a busy loop.
     if (ruby_init) thread_pace(self)->reading_cost = 1;
 }

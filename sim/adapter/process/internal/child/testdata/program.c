@@ -23,6 +23,7 @@
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t cond = PTHREAD_COND_INITIALIZER;
 static int started;
+static sem_t *collection; // a request and its end, or NULL
 
 static void report(const char *call, long result) {
     if (result >= 0) printf("%s %ld\n", call, result);
@@ -137,6 +138,10 @@ static void *worker(void *name) {
     pthread_cond_broadcast(&cond);
     while (started < 3) pthread_cond_wait(&cond, &mutex);
     fputs(name, stdout);
+    if (collection) {
+        sem_post(&collection[0]);
+        sem_wait(&collection[1]);
+    }
     sched_yield();
     fputs(name, stdout);
     pthread_mutex_unlock(&mutex);
@@ -149,6 +154,22 @@ static void threads(void) {
     for (int i = 0; i < 3; i++) pthread_create(&ids[i], NULL, worker, names[i]);
     for (int i = 0; i < 3; i++) pthread_join(ids[i], NULL);
     puts("");
+}
+
+static void *collector(void *sems) {
+    pthread_setname_np(pthread_self(), "VM Thread");
+    while (sem_wait(sems) == 0) sem_post((sem_t *)sems + 1);
+    return NULL;
+}
+
+// service is threads beside a garbage collector, which the workers wait for if collect is set.
+static void service(int collect) {
+    static sem_t sems[2];
+    for (int i = 0; i < 2; i++) sem_init(&sems[i], 0, 0);
+    pthread_create(&(pthread_t){0}, NULL, collector, sems);
+    sleep(1);
+    collection = collect ? sems : NULL;
+    threads();
 }
 
 static int dial(int flags) {
@@ -229,6 +250,7 @@ int main(int argc, char **argv) {
     if (!strcmp(argv[1], "machine")) machine();
     if (!strcmp(argv[1], "signals")) signals();
     if (!strcmp(argv[1], "alarm")) sleep_with_alarm();
+    if (!strcmp(argv[1], "service")) service(argc > 2);
     if (!strcmp(argv[1], "closes")) closes();
     if (!strcmp(argv[1], "pause")) pause();
     if (!strcmp(argv[1], "threads")) threads();
