@@ -43,10 +43,11 @@ static void set_up_dotnet(void) {
 }
 
 // V8 would compile and collect garbage in the background and on timers, whenever its heap has some size. Paths are on
-// that heap. NODE_OPTIONS does not admit these flags.
+// that heap. No flag turns off the timer that follows a full collection, so the first of those is put off until 1 GiB.
+// NODE_OPTIONS does not admit these flags.
 static void set_up_node(void) {
-    v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking");
-    if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool");
+    v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking --initial-old-space-size=1024");
+    if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool --memory-pool-timeout=0 --no-minor-gc-task");
 }
 
 static bool is_dotnet;
