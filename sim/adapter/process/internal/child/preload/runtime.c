@@ -47,7 +47,7 @@ static void set_up_dotnet(void) {
 // NODE_OPTIONS does not admit these flags.
 static void set_up_node(void) {
     v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking --initial-old-space-size=1024");
-    if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool --memory-pool-timeout=0 --no-minor-gc-task");
+    if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool --memory-pool-timeout=0");
 }
 
 static bool is_dotnet;
@@ -55,9 +55,9 @@ static bool is_dotnet;
 // runtime_is_dotnet reports whether the program runs .NET, which is loaded late and known by the names of its threads.
 bool runtime_is_dotnet(void) { return is_dotnet; }
 
-// The threads that take part in a garbage collection of Java or .NET. The kernel cuts names to 15 bytes.
+// The threads that take part in a garbage collection of Java, .NET or Node.js. The kernel cuts names to 15 bytes.
 static const char *const service_threads[] = {
-    "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread", ".NET Finalizer",
+    "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread", ".NET Finalizer", "V8Worker",
 };
 
 static void recognize(struct thread *t, const char *name) {
