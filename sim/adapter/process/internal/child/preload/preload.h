@@ -141,7 +141,7 @@ int64_t timer_fire(void);
 
 // A pace says how time passes for a thread while it computes.
 struct pace {
-    int64_t reading_cost; // of each reading of the clock; 0 unless runtime.c sets it. New threads inherit it.
+    int64_t reading_cost; // of each reading of the clock; 0 unless runtime.c sets it
     int64_t effort;       // since its last wait or pause
     int64_t spun;         // how long it has paused in the current busy loop
 };
@@ -169,6 +169,7 @@ void machine_leave(void);
 
 void runtime_init(void);
 void runtime_notice_openssl(void);
+int64_t runtime_lateness(void);
 bool runtime_is_java(void);
 bool runtime_is_dotnet(void);
 

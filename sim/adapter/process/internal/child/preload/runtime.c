@@ -19,6 +19,10 @@ WEAK int RAND_set_rand_method(const void *method);
 // runtime_is_java reports whether the program is the launcher of Java.
 bool runtime_is_java(void) { return JLI_Launch; }
 
+// runtime_lateness returns how long after its deadline a wait times out. Ruby sleeps until it is strictly past the
+// deadline, so every sleep would otherwise end in a busy loop.
+int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
+
 // A compiler in the background takes turns with the program's threads. When it does depends on how often some loop has
 // run, and so on such things as the length of a path. Without the limits of a container, machine.c decides on the
 // garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp. The
@@ -117,8 +121,6 @@ void runtime_init(void) {
     set_up_dotnet();
     if (RAND_set_rand_method) RAND_set_rand_method(&openssl_method);
     if (v8_set_flags && v8_version) set_up_node();
-    // Ruby sleeps until it is strictly past the deadline, so every sleep would end in a busy loop.
-    if (ruby_init) thread_pace(self)->reading_cost = 1;
 }
 
 // The arguments and the environment lie on the stack, and so they shift the addresses of local variables. Ruby seeds
