@@ -3,6 +3,7 @@
 const crypto = require('node:crypto');
 const net = require('node:net');
 const readline = require('node:readline');
+const { promisify } = require('node:util');
 
 const REPLIES = { A: 'ATB', R: 'RN' }; // to each request
 const OUTCOMES = { T: 'timed-out', B: 'busy', R: 'released', N: 'not-found' };
@@ -14,8 +15,9 @@ class Client {
     [this.host, this.port] = addr.split(':');
   }
 
-  acquire(key, wait, lease) {
-    const header = Buffer.from([wait >> 8, wait, lease >> 8, lease, ...crypto.randomBytes(8)]);
+  async acquire(key, wait, lease) {
+    const owner = await promisify(crypto.randomBytes)(8); // in the thread pool
+    const header = Buffer.from([wait >> 8, wait, lease >> 8, lease, ...owner]);
     return this.exchange('A', header, key, wait);
   }
 

@@ -51,6 +51,7 @@ static void set_up_dotnet(void) {
 // NODE_OPTIONS does not admit these flags.
 static void set_up_node(void) {
     v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking --initial-old-space-size=1024");
+    v8_set_flags("--no-minor-gc-task"); // Such a task wakes the event loop, which then takes a turn.
     if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool --memory-pool-timeout=0");
 }
 
@@ -61,7 +62,9 @@ bool runtime_is_dotnet(void) { return is_dotnet; }
 
 // The threads that take part in a garbage collection of Java, .NET or Node.js. The kernel cuts names to 15 bytes.
 static const char *const service_threads[] = {
-    "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread", ".NET Finalizer", "V8Worker",
+    "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread",
+    ".NET Finalizer",
+    "V8Worker", "node-V8Worker",
 };
 
 static void recognize(struct thread *t, const char *name) {
