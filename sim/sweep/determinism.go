@@ -14,8 +14,8 @@ const (
 )
 
 // runsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed that passes. It selects the last of
-// every 128 seeds, so that a very short sweep does not pay for warming up a second runner. A driver's
-// first seed runs twice too.
+// every 128 seeds, so that a very short sweep does not pay for warming up a second runner. A driver's first seed runs
+// twice too.
 func runsTwice(seed uint64) bool { return seed%determinismEvery == determinismEvery-1 }
 
 // CheckDeterminism returns first if its seed gives the same result again. Otherwise it returns a violation of

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"archive/zip"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -55,10 +56,14 @@ func buildHash(ready string, pid int, used []string) uint64 {
 func asSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
 // codeAt returns the files with code that a driver depends on if it has used path. Java and .NET load code only when
-// they need it, so this is every class below a folder, and every assembly beside an assembly.
+// they need it, so this is every class below a folder, every archive that the manifest of an archive names, and every
+// assembly beside an assembly.
 func codeAt(path string) (files []string) {
 	if filepath.Ext(path) == ".dll" {
 		files, _ = filepath.Glob(filepath.Dir(path) + "/*.dll")
+	}
+	if filepath.Ext(path) == ".jar" {
+		files = classPath(path)
 	}
 	walked := 0
 	fs.WalkDir(os.DirFS(path), ".", func(name string, _ fs.DirEntry, _ error) error {
@@ -71,6 +76,25 @@ func codeAt(path string) (files []string) {
 		return nil
 	})
 	return append(files, codePath.FindAllString(path, 1)...)
+}
+
+var classPathLine = regexp.MustCompile(`(?m)^Class-Path:(.*)$`)
+
+// classPath returns the files in the attribute Class-Path of a Java archive.
+func classPath(jar string) (files []string) {
+	archive, err := zip.OpenReader(jar)
+	if err != nil {
+		return nil
+	}
+	defer archive.Close()
+	manifest, _ := fs.ReadFile(archive, "META-INF/MANIFEST.MF")
+	unfolded := strings.NewReplacer("\r\n ", "", "\n ", "").Replace(string(manifest))
+	if line := classPathLine.FindStringSubmatch(unfolded); line != nil {
+		for _, name := range strings.Fields(line[1]) {
+			files = append(files, filepath.Dir(jar)+"/"+name)
+		}
+	}
+	return files
 }
 
 // hashFile returns the hash of a file. One that is not regular or cannot be read counts as empty.

@@ -1,6 +1,8 @@
 package process
 
 import (
+	"archive/zip"
+	"bytes"
 	"errors"
 	"os"
 	"testing"
@@ -62,6 +64,17 @@ func TestCodeInClassFolder(t *testing.T) {
 	require.Equal(t, []string{dir + "/A.class", dir + "/b/c/D.class"}, codeAt(dir))
 }
 
+func TestCodeInClassPath(t *testing.T) {
+	var jar bytes.Buffer
+	archive := zip.NewWriter(&jar)
+	manifest := "Main-Class: A\r\nClass-Path: b.jar li\r\n b/c.jar\r\n\r\n"
+	require.NoError(t, archive.AddFS(fstest.MapFS{"META-INF/MANIFEST.MF": {Data: []byte(manifest)}}))
+	require.NoError(t, archive.Close())
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(dir+"/a.jar", jar.Bytes(), 0o666))
+	require.Equal(t, []string{dir + "/b.jar", dir + "/lib/c.jar", dir + "/a.jar"}, codeAt(dir+"/a.jar"))
+}
+
 func TestCalls(t *testing.T) {
 	cs := newCalls()
 	end := func(number uint64, o trace.Outcome) error {
@@ -71,7 +84,8 @@ func TestCalls(t *testing.T) {
 	acquire := &adapter.Input{Kind: adapter.Acquire, Op: 7}
 
 	first := cs.begin(acquire)
-	require.ErrorContains(t, end(first, trace.Released), "is an acquire")
+	var failure *trace.Failure
+	require.ErrorAs(t, end(first, trace.Released), &failure)
 	require.NoError(t, end(first, trace.Granted))
 	require.ErrorContains(t, end(first, trace.Granted), "no such call")
 	_, open := cs.numberOf(acquire.Op)
@@ -84,6 +98,7 @@ func TestCalls(t *testing.T) {
 
 	release := cs.begin(&adapter.Input{Kind: adapter.Release, Op: 8})
 	require.ErrorContains(t, end(release, trace.Expired), "is a release")
+	require.ErrorAs(t, end(release, trace.Granted), &failure)
 }
 
 func TestRemedy(t *testing.T) {
