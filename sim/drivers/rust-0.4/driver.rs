@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, env, error::Error, io, os::fd::AsFd, sync::Mutex, time::Duration};
 use ticketing::{BrokerMode, ReleaseOutcome, Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe, runtime::Builder, task::AbortHandle, task::JoinHandle};
+use tokio::time::Instant;
 
-/// The limits are the crate's HANDSHAKE_TIMEOUT, WRITE_PROGRESS_TIMEOUT, RELEASE_ATTEMPT_TIMEOUT, RELEASE_RETRY_WINDOW
-/// and BACKOFF_MAX.
+/// The limits are the crate's HANDSHAKE_TIMEOUT, WRITE_PROGRESS_TIMEOUT, RELEASE_ATTEMPT_TIMEOUT, RELEASE_RETRY_WINDOW,
+/// BACKOFF_MAX and RELEASE_QUEUE.
 const READY: &str = "ready wire=0.4 cancel every-node strict-wait dial-timeout=10000 write-timeout=3000 \
-    reply-timeout=2000 queue-timeout=5000 backoff-max=3200 dial-every=3200";
+    reply-timeout=2000 queue-timeout=5000 backoff-max=3200 dial-every=3200 lane=512 lane-timeout=5000";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());
@@ -24,7 +25,10 @@ fn connect(secret: &str, addrs: &[&str]) -> Result<TicketBroker, TicketError> {
 
 async fn acquire(broker: TicketBroker, op: String, key: String, wait: u64, lease: u64) -> String {
     match broker.acquire(&key, Duration::from_secs(wait), Duration::from_secs(lease), Duration::ZERO).await {
-        Ok(ticket) => format!("granted {}", HELD.lock().unwrap().entry(op).or_insert(ticket).token()),
+        Ok(ticket) => {
+            let valid = ticket.conservative_valid_before().saturating_duration_since(Instant::now());
+            format!("granted {} {}", HELD.lock().unwrap().entry(op).or_insert(ticket).token(), valid.as_millis())
+        }
         Err(TicketError::Timeout) => "timed-out".into(),
         Err(TicketError::Busy) => "busy".into(),
         Err(TicketError::InsufficientLease) => "declined".into(),
