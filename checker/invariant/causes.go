@@ -249,8 +249,9 @@ func (c *client) hasCause(conn *conn) bool {
 	if conn.torn || conn.rejecting || c.exemptRecentCause(conn) {
 		return true
 	}
+	expired := first(c.requests, func(req *request) bool { return req.conn == conn.id && c.exemptTimedOutRelease(req) })
 	_, stalled := c.stalledTimeout(conn)
-	return stalled || first(c.calls, func(call *call) bool { return c.givesCause(call, conn) }) != nil
+	return stalled || expired != nil || first(c.calls, func(call *call) bool { return c.givesCause(call, conn) }) != nil
 }
 
 // mayCutShort reports whether the client may not have read all that conn has delivered, now that it goes down.
@@ -372,6 +373,18 @@ func (c *client) exemptHandedOver(call *call, conn *conn) bool {
 	heldUp := conn.writing || c.recentDelay() > resolution
 	timedOut := c.mayBeOverdueFromCall(call) || c.mayHavePassed(call.start, atLeast(c.traits.WriteTimeout))
 	return c.exempt("handed-over", givenUp || heldUp && timedOut)
+}
+
+// exemptTimedOutRelease applies to a release in the background whose time may be up: that of an orphan, or that of the
+// call which began it. A client that keeps no waiters closes the connection to be rid of it, as it would for a call.
+func (c *client) exemptTimedOutRelease(req *request) bool {
+	if c.traits.KeepsWaiters || !req.release || c.awaited(req) {
+		return false
+	}
+	orphan, g := c.orphan(req.name), c.grants.find(req.name)
+	ofLane := orphan != nil && c.mayHavePassed(orphan.arrivedAt, c.laneTimeout())
+	ofCall := g != nil && g.givenUp && c.mayHavePassed(moment{reading: g.givenUpAt}, c.queueLimit(0))
+	return c.exempt("timed-out-release", ofLane || ofCall)
 }
 
 // exemptJustSent applies to a call whose write a client with slack may still take for unfinished.

@@ -96,9 +96,10 @@ func (c *client) checkValidity(e *trace.Event, call *call) {
 }
 
 // exemptLateReport applies to a grant whose validity a client with slack may have worked out just before it was held
-// up. It allows the delays within one slack.
+// up. It allows the delays within one slack. While the clock catches up after it was set back, those are unknown.
 func (c *client) exemptLateReport(excess trace.Time) bool {
-	return c.exempt("late-report", c.hasSlack() && excess <= resolution+c.recentDelay())
+	unknown := c.reading < c.highest
+	return c.exempt("late-report", c.hasSlack() && (excess <= resolution+c.recentDelay() || unknown))
 }
 
 // exemptCutByDeadline applies to a wait that is shortened so that the reply T can arrive before the caller's deadline.
