@@ -94,6 +94,10 @@ func (t *tool) run(args []string) status {
 }
 
 func (t *tool) command(args []string) error {
+	if len(args) == 0 {
+		return errors.Join(t.command([]string{"--help"}), errors.New("no command given"))
+	}
+
 	var flags cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
