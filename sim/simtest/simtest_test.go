@@ -10,8 +10,11 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/report"
 	"ticketing/sim/spec"
 )
 
@@ -42,6 +45,27 @@ func TestChecks(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, failures)
 	require.Equal(t, "committed", failures[0].Property)
+}
+
+// panickingClient is a user's own implementation of sim.Client.
+type panickingClient struct{ sim.Client }
+
+func (c panickingClient) Step(trace.Time, *adapter.Input) ([]adapter.Effect, error) {
+	c.handle()
+	return nil, nil
+}
+
+func (panickingClient) handle() { panic("a bug") }
+
+func TestPanicShowsFileAndCallers(t *testing.T) {
+	a := *core.Default
+	a.New = func() sim.Client { return panickingClient{Client: core.Default.New()} }
+	failures, err := Failures(Options{Adapter: &a, Seeds: 1})
+	require.NoError(t, err)
+	require.Len(t, failures, 1)
+	require.Regexp(t, `^violation of panic: .*\n +a bug\n`+
+		` +at \S+\.handle, simtest_test\.go:\d+\n +at \S+\.Step, simtest_test\.go:\d+\n`,
+		report.Describe(&failures[0]))
 }
 
 // wrongCore reports every denied acquire as granted.

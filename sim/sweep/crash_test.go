@@ -72,7 +72,7 @@ func TestPanicInAnyClientIsAViolation(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, sim.Violation, res.Verdict, method)
 		require.Equal(t, adapter.PropertyPanic, res.Property, method)
-		require.Contains(t, strings.Join(res.Evidence, "\n"), "(*stranger).enter line")
+		require.Contains(t, strings.Join(res.Evidence, "\n"), "(*stranger).enter, crash_test.go:")
 	}
 }
 
@@ -88,7 +88,7 @@ func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
 func TestCrashInsideClientIsAViolation(t *testing.T) {
 	res := runIsolated(t, strangers("Step", func() { recurse(0) }))
 	require.Equal(t, "violation crash: stack overflow", res.Signature())
-	require.Contains(t, res.Evidence[1], "recurse line")
+	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
 }
 
 func TestCrashOutsideClientIsAnInternalError(t *testing.T) {

@@ -62,6 +62,12 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+func TestPanicShowsFileAndCallers(t *testing.T) {
+	_, err := perform(t, newFaulty(t), 1, "panic")
+	require.Error(t, err)
+	require.Regexp(t, `at main\.act, \S+\.go:\d+; +at main\.\S+, \S+\.go:\d+`, err.Error())
+}
+
 func TestGarbageIsNoFailure(t *testing.T) {
 	c := newFaulty(t)
 	for range 4 { // enough to spend the memory of one machine

@@ -4,6 +4,7 @@ package stack
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -11,15 +12,15 @@ import (
 )
 
 // framesMax is the number of frames that are evidence.
-const framesMax = 4
+const framesMax = 8
 
 // A Frame is a place in a function.
 type Frame struct{ Function, File, Line string }
 
 var frame = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*):(\d+)`)
 
-// Top returns up to four of the innermost distinct frames of the first goroutine in dump. It leaves out those of the Go
-// runtime and its system calls and, if the goroutine is panicking, those that handle the panic.
+// Top returns up to eight of the innermost distinct frames of the first goroutine in dump. It leaves out those of the
+// Go runtime and its system calls and, if the goroutine is panicking, those that handle the panic.
 func Top(dump string) (frames []Frame) {
 	_, dump, _ = strings.Cut("\n"+dump, "\ngoroutine ")
 	dump, _, _ = strings.Cut(dump, "\n\n")
@@ -41,10 +42,11 @@ var inRuntime = regexp.MustCompile(`^(panic$|runtime\.|internal/|syscall\.|os\.)
 // OfPanic returns the [Top] of the panic that the calling goroutine is recovering from. There is at least one frame.
 func OfPanic() []Frame { return Top(string(debug.Stack())) }
 
-// Lines describes each frame in a line.
+// Lines describes each frame in a line. It omits the directory of the file, which depends on the machine, and which the
+// package of the function implies.
 func Lines(frames []Frame) (lines []string) {
 	for _, f := range frames {
-		lines = append(lines, fmt.Sprintf("at %s line %s", f.Function, f.Line))
+		lines = append(lines, fmt.Sprintf("at %s, %s:%s", f.Function, path.Base(f.File), f.Line))
 	}
 	return lines
 }

@@ -27,7 +27,7 @@ goroutine 2 [idle]:
 main.other()
 	/src/main.go:9 +0x1
 `
-	require.Equal(t, []string{"at lock.(*Client).retry line 30", "at main.main line 4"}, Lines(Top(dump)))
+	require.Equal(t, []string{"at lock.(*Client).retry, retry.go:30", "at main.main, main.go:4"}, Lines(Top(dump)))
 	require.Empty(t, Top("exit status 1"))
 }
 
