@@ -33,9 +33,10 @@ func (s *Session) branchRuns() int { return max(branchRuns/s.cost(), branchRunsM
 // after evenly spaced steps, by replaying up to the step and continuing at random, and then bisects the interval in
 // which the probability rises most.
 //
-// The estimates are sorted by step. The turning point is marked, unless no rise is statistically significant. If ctx
-// is done, FindCause returns the estimates so far. There are none for a run that is [Crashed], not
-// deterministic, or without draws.
+// The estimates are sorted by step. The turning point is marked only if the evidence is clear: after that single step
+// the probability exceeds every earlier estimate by a third or more, and by more than sampling noise. If ctx is done,
+// FindCause returns the estimates so far. There are none for a run that is [Crashed], not deterministic, or without
+// draws.
 func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Estimate) {
 	if f.Seeded || IsCrash(f.Property) || property.NeedsRepeat(f.Property) {
 		return nil
@@ -55,11 +56,11 @@ func (s *Session) FindCause(ctx context.Context, f *replay.File) (estimates []Es
 
 	for {
 		i := largestRise(estimates)
-		if i == 0 {
+		if i == 0 || ctx.Err() != nil {
 			return estimates
 		}
 		from, to := estimates[i-1].Step, estimates[i].Step
-		if to-from == 1 || ctx.Err() != nil {
+		if to-from == 1 {
 			estimates[i].TurningPoint = true
 			return estimates
 		}
@@ -93,16 +94,17 @@ func (s *Session) estimate(f *replay.File, step int64, runs int) Estimate {
 	return e
 }
 
-// largestRise returns the index of the estimate with the largest significant rise over its predecessor, or 0 if there
-// is none.
+// largestRise returns the index of the estimate that clearly exceeds all earlier ones by most, or 0 if there is none.
+// Comparing neighbors only would mistake the recovery from a low estimate for a cause.
 func largestRise(estimates []Estimate) (index int) {
-	largest := 0
-	for i := 1; i < len(estimates); i++ {
-		from, to := estimates[i-1].Failures, estimates[i].Failures
-		if to-from > largest && significant(from, to, estimates[i].Runs) {
+	largest, highest := 0, 0
+	for i, e := range estimates {
+		rise := e.Failures - highest
+		if i > 0 && rise > max(largest, e.Runs/3) && significant(highest, e.Failures, e.Runs) {
 			index = i
-			largest = to - from
+			largest = rise
 		}
+		highest = max(highest, e.Failures)
 	}
 	return index
 }
