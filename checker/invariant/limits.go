@@ -177,7 +177,7 @@ func (c *client) checkHeartbeat(conn *conn) {
 func (c *client) failStall(conn *conn, start *mark, what string, timeout trace.Time) {
 	if !c.exemptTainted(conn.tainted) && !c.exemptUndeclared(timeout) {
 		c.omit(rule.Stall, c.eventOf(start), some(trace.DialStarted),
-			"%s takes longer than the %s that the client allows, but the connection stays open", what,
+			"%s takes longer than the %s that the client allows, and it does not close the connection in time", what,
 			trace.Span(timeout))
 	}
 }
