@@ -189,6 +189,7 @@ type Event struct {
 	Unfinished  bool // the request was executed although its frame was cut off
 	Released    bool // the lock was freed by a release rather than by lease expiry
 	LeaderCheck bool // the event is about the leader check or a reply that names it; Key is then None
+	WrongDigest bool // the frame is a digest, but not that of the challenge and the secret; Frame is then wire.OpNone
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
 	ID     uint64  // the request ID of a frame on wire 0.4, otherwise 0

@@ -307,6 +307,8 @@ func (e *Event) messageText(tokenPrefix string, full bool) string {
 		Text:  []byte(addressText(string(e.Word))),
 	}
 	switch {
+	case e.WrongDigest:
+		return "a wrong digest"
 	case e.Frame == wire.OpNone:
 		return "a malformed frame"
 	case e.Frame == wire.OpError && e.ID != 0: // the code is one of a fixed set, and needs no redaction

@@ -56,14 +56,15 @@ func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int) {
 }
 
 // readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length, or
-// 0 if it is incomplete. If it is invalid or the wrong digest, all of data counts as one malformed frame.
+// 0 if it is incomplete. If it is invalid or the wrong digest, all of data counts as one invalid frame.
 func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
 	m := &cs.frame
 	n, err := cs.dialect.parseRequest(e.Offset, data, m)
 	if n == 0 && err == nil {
 		return 0
 	}
-	if n == 0 || m.Op == wire.OpDigest && !bytes.HasPrefix(k.digest[:], m.Text) {
+	e.WrongDigest = n > 0 && m.Op == wire.OpDigest && !bytes.HasPrefix(k.digest[:], m.Text)
+	if n == 0 || e.WrongDigest {
 		return len(data)
 	}
 

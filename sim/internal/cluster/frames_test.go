@@ -44,3 +44,16 @@ func TestWritesAreParsedAsAStream(t *testing.T) {
 		}
 	}
 }
+
+func TestWrongDigestIsNotCalledMalformed(t *testing.T) {
+	c := New(nil)
+	c.env.dialect = &dialect03
+	k := &clientConn{digest: wire.Digest(Secret, []byte("1"))}
+	wrong := wire.Digest(Secret, []byte("2"))
+	data := wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: wrong[:]})
+
+	var e trace.Event
+	require.Equal(t, len(data), c.clients.readRequest(&e, k, data))
+	require.Equal(t, wire.OpNone, e.Frame)
+	require.Equal(t, "a wrong digest", e.Label())
+}
