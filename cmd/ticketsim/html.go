@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
@@ -10,25 +12,29 @@ import (
 // causeStepsMax is the longest run whose cause a page shows without --why. Finding it takes over a thousand runs.
 const causeStepsMax = 1000
 
-// writePage writes the HTML page of a run. For a failure, the page also shows the shrunk counterexample and how the
-// probability of failing grows from step to step. With --why, it marks the cause in the shrunk run too.
-func (c *runCmd) writePage(t *tool, s *sweep.Session, original *replay.File, command string) error {
+// writePage implements --html. For a failure, the page also shows the shrunk counterexample, if that is shorter, and
+// how the probability of failing grows from step to step. With --why, it marks the cause in the shrunk run too.
+// command, which may be empty, is the "ticketsim run" of the original.
+func (c *runCmd) writePage(t *tool, s *sweep.Session, original, shrunk *replay.File, command string) error {
+	if c.HTML == "" {
+		return nil
+	}
 	files := []*replay.File{original}
 	commands := []string{command}
-	fails := original.Verdict != sim.Pass
-	if fails {
-		if shrunk, _, err := t.shrink(s, original); err == nil && shrunk.Step < original.Step {
-			files = []*replay.File{shrunk, original}
-			commands = []string{command + " --shrink", command}
-		}
+	if shrunk.Step < original.Step {
+		files = []*replay.File{shrunk, original}
+		commands = []string{command + " --shrink", command}
 	}
 
 	r := report.Explain(s, files...)
 	for i, tl := range r.Timelines {
 		tl.Run.Command = commands[i]
-		if fails && (c.Why || files[i] == original && original.Step <= causeStepsMax) {
+		if original.Verdict != sim.Pass && (c.Why || files[i] == original && original.Step <= causeStepsMax) {
 			tl.Estimates = t.findCause(s, files[i])
 		}
 	}
-	return report.WriteFile(c.HTML, r.Write)
+	if err := report.WriteFile(c.HTML, r.Write); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
 }

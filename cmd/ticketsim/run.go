@@ -106,18 +106,23 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 
 // examine implements --html and --shrink, and fills in r by replaying the result.
 func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runReport) (err error) {
-	if c.HTML != "" {
-		if err := c.writePage(t, s, file, r.Command); err != nil {
-			return fmt.Errorf("--html: %w", err)
-		}
+	shrunk := file
+	if c.Shrink || c.HTML != "" {
+		shrunk, r.minimal, err = t.shrink(s, file) // The page can do without a shrunk run.
 	}
-	if c.Shrink && sweep.IsCrash(file.Property) {
+	if err := c.writePage(t, s, file, shrunk, r.Command); err != nil {
+		return err
+	}
+
+	switch {
+	case !c.Shrink:
+	case sweep.IsCrash(file.Property):
 		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
-	} else if c.Shrink {
+	case err != nil:
+		return fmt.Errorf("--shrink: %w", err)
+	default:
 		r.originalSteps = file.Step
-		if file, r.minimal, err = t.shrink(s, file); err != nil {
-			return fmt.Errorf("--shrink: %w", err)
-		}
+		file = shrunk
 		r.Command += " --shrink"
 	}
 
