@@ -15,7 +15,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/explore"
-	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/spec"
@@ -41,6 +40,9 @@ type exploreCmd struct {
 	Stats  bool   `help:"Print search statistics."`
 	JSON   bool   `name:"json" help:"Print one JSON object for each scope and, without --scope, one with the totals."`
 }
+
+// The defaults of --max-states and --max-depth, as in the tags above.
+const statesDefault, depthDefault = 50_000_000, 2048
 
 // Run implements "ticketsim explore".
 func (c *exploreCmd) Run(t *tool) error {
@@ -123,13 +125,13 @@ func (c *exploreCmd) scopes() []string {
 	return slices.DeleteFunc(explore.Scopes(), explore.IsLarge)
 }
 
-// runFlags returns the flags of "ticketsim run" that shrink and save the counterexample of a scope.
+// runFlags returns the flags of "ticketsim run" that save the counterexample of a scope.
 func (c *exploreCmd) runFlags(scope string) *runCmd {
 	if c.Out == "" {
-		return &runCmd{Shrink: true, Record: c.Record, HTML: c.HTML}
+		return &runCmd{Record: c.Record, HTML: c.HTML}
 	}
 	name := filepath.Join(c.Out, scope)
-	return &runCmd{Shrink: true, Record: name + ".replay", HTML: name + ".html"}
+	return &runCmd{Record: name + ".replay", HTML: name + ".html"}
 }
 
 // prepareOutputs makes sure, before a long search, that its counterexamples can be saved.
@@ -220,29 +222,39 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
 func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, x *exploration) (err error) {
-	r := &runReport{File: "counterexample", Build: session.Build()}
-	r.Command = report.ReplayCommand(file.Line(), file.Spec)
+	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
+	if shrunk, minimal, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
+		r.originalSteps, r.minimal = file.Step, minimal
+		file = shrunk
+	}
 	run := c.runFlags(x.Scope)
-	run.Shrink = !sweep.IsCrash(file.Property) && !property.NeedsRepeat(file.Property)
-	if err := run.examine(t, session, file, r); err != nil {
-		return err
-	}
+	run.replay(session, file, r)
 
-	r.Command = report.ReplayCommand(r.Replayed.File.Line(), file.Spec) // after shrinking
+	pageCommand := "" // The page appends flags that only "ticketsim run" has.
 	if run.Record != "" {
-		err = r.record(run.Record)
+		if err = r.record(run.Record); err == nil {
+			pageCommand = r.Command
+		}
 	}
+	err = errors.Join(err, run.writePage(t, session, file, file, pageCommand))
+
 	var text strings.Builder
 	r.printDetails(&text)
 	x.Counterexample, x.Command = text.String(), r.Command
 	return err
 }
 
-// command returns the command that searches a scope again.
+// command returns the command that searches a scope again, with the same bounds, checks and limits.
 func (c *exploreCmd) command(scope string) string {
 	args := []string{"explore", "--scope", scope}
 	for _, s := range c.settings() {
 		args = append(args, "--"+s.Name, s.Value)
+	}
+	if c.MaxStates != statesDefault {
+		args = append(args, "--max-states", fmt.Sprint(c.MaxStates))
+	}
+	if c.MaxDepth != depthDefault {
+		args = append(args, "--max-depth", fmt.Sprint(c.MaxDepth))
 	}
 	return report.Command(args...)
 }
