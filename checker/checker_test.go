@@ -18,10 +18,12 @@ func TestEvidence(t *testing.T) {
 	s := testCase{text: overlapText}
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
 	want.Evidence = []string{
-		"line 3: acquire c2 k 3@1000000 4@9000000 wait 0 granted 8 lease 10",
-		"line 2: acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10",
-		"token 7 held the lock until 10000000 ns or later: its lease began at 0 ns or later, " +
-			"for at least 10000000 ns, and nothing released it before",
+		"line 3: client 2 calls acquire of lock k, at 0.001000 s; " +
+			"at 0.009000 s it returns granted, token 8",
+		"line 2: client 1 calls acquire of lock k, at 0.000000 s; " +
+			"at 0.000000 s it returns granted, token 7",
+		"token 7 held the lock until 0.010000 s or later: its lease began at 0.000000 s or later, " +
+			"for at least 0.010000 s, and nothing released it before",
 	}
 	want.Violations = []Finding{
 		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness, position: 4}}
@@ -74,13 +76,13 @@ func TestEvidenceFollowsDelays(t *testing.T) {
 		acquire c1 k 5@0 7@24 wait 0 granted 4 lease 10`}
 	evidence := Check(s.history(t)).Evidence
 	require.Len(t, evidence, 5)
-	const why = "token %d began at %d ns or later, because token %d ended only then: line %d: "
-	require.Contains(t, evidence[2], fmt.Sprintf(why, 3, 15_000_000, 2, 4))
-	require.Contains(t, evidence[3], fmt.Sprintf(why, 2, 5_000_000, 1, 3))
+	const why = "token %d began at %s s or later, because token %d ended only then: line %d: "
+	require.Contains(t, evidence[2], fmt.Sprintf(why, 3, "0.015000", 2, 4))
+	require.Contains(t, evidence[3], fmt.Sprintf(why, 2, "0.005000", 1, 3))
 }
 
 // A renewal that gives an unknown lease a minimum duration is part of the evidence.
-func TestEvidenceQuotesRenewal(t *testing.T) {
+func TestEvidenceShowsRenewal(t *testing.T) {
 	s := testCase{text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 1 lease unknown
 		renew c1 k 3@1 4@2 token 1 lease 10 renewed

@@ -12,9 +12,9 @@ import (
 // Client 2 is granted a lock that client 1 has not yet released.
 func ExampleCheck() {
 	h, err := history.Read(strings.NewReader(`ticketing-history 1 drift 0 uncertainty 0 lane recorded
-acquire c1 printer 1@100 2@200 wait 0 granted 7 lease 3000
-acquire c2 printer 3@300 4@400 wait 0 granted 8 lease 3000
-release c1 printer 5@500 6@600 token 7 tries 1 released
+acquire c1 k 1@1000000000 2@2000000000 wait 0 granted 7 lease none
+acquire c2 k 3@3000000000 4@4000000000 wait 0 granted 8 lease none
+release c1 k 5@5000000000 6@6000000000 token 7 tries 1 released
 `))
 	if err != nil {
 		log.Fatal(err)
@@ -25,8 +25,8 @@ release c1 printer 5@500 6@600 token 7 tries 1 released
 	fmt.Println(strings.Join(r.Evidence, "\n"))
 	// Output:
 	// violation overlap [1 0]
-	// line 3: acquire c2 printer 3@300 4@400 wait 0 granted 8 lease 3000
-	// line 2: acquire c1 printer 1@100 2@200 wait 0 granted 7 lease 3000
-	// line 4: release c1 printer 5@500 6@600 token 7 tries 1 released
-	// token 7 held the lock until 500 ns or later, because of its release
+	// line 3: client 2 calls acquire of lock k, at 3.000000 s; at 4.000000 s it returns granted, token 8
+	// line 2: client 1 calls acquire of lock k, at 1.000000 s; at 2.000000 s it returns granted, token 7
+	// line 4: client 1 calls release of lock k, token 7, at 5.000000 s; at 6.000000 s it returns released
+	// token 7 held the lock until 5.000000 s or later, because of its release
 }

@@ -5,6 +5,7 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/model/trace"
 )
 
 const (
@@ -117,7 +118,7 @@ func (a *analysis) explain(v violation) []string {
 	}
 }
 
-// explainEnd says why g cannot have ended earlier. It does not repeat the operation that is already quoted.
+// explainEnd says why g cannot have ended earlier. It does not repeat the operation that is already described.
 func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	endedBy := a.endedBy(g)
 	if g.renewal != none && a.renewals[g.renewal].op != endedBy {
@@ -137,12 +138,14 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	var until string
 	switch {
 	case endedBy != g.acquire:
-		until = fmt.Sprintf("until %d ns or later, because of its %v", g.end.At, a.h.Ops[endedBy].Kind)
+		until = fmt.Sprintf("until %s or later, because of its %v", model.Seconds(g.end.At),
+			history.WordsOf(a.original, &a.h.Ops[endedBy]).Kind)
 	case g.end == model.Never:
 		until = "indefinitely: it has no lease, and nothing released it"
 	default:
-		until = fmt.Sprintf("until %d ns or later: its lease began at %d ns or later, for at least %d ns, "+
-			"and nothing released it before", g.end.At, g.start.At, a.lease(g))
+		until = fmt.Sprintf("until %s or later: its lease began at %s or later, for at least %s, "+
+			"and nothing released it before",
+			model.Seconds(g.end.At), model.Seconds(g.start.At), model.Seconds(a.lease(g)))
 	}
 	return append(lines, a.grantName(g.acquire)+" held the lock "+until)
 }
@@ -155,8 +158,8 @@ func (a *analysis) explainStart(g *grant) (lines []string) {
 		if cause.key != g.key {
 			event, op = "began", cause.acquire // a lower token on another key only has to start first
 		}
-		lines = append(lines, fmt.Sprintf("%s began at %d ns or later, because %s %s only then: %s",
-			a.grantName(g.acquire), g.start.At, a.grantName(cause.acquire), event, a.describe(op)))
+		lines = append(lines, fmt.Sprintf("%s began at %s or later, because %s %s only then: %s",
+			a.grantName(g.acquire), model.Seconds(g.start.At), a.grantName(cause.acquire), event, a.describe(op)))
 		g = cause
 	}
 	return lines
@@ -184,7 +187,7 @@ func (a *analysis) grantName(acquire opIndex) string {
 	if a.unordered() {
 		return "the grant of " + history.Location(a.original, int(acquire))
 	}
-	return fmt.Sprintf("token %d", a.h.Ops[acquire].Token)
+	return "token " + trace.NumberText(a.h.Ops[acquire].Token)
 }
 
 func (a *analysis) describe(i opIndex) string { return history.Describe(a.original, int(i)) }

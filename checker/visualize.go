@@ -12,6 +12,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"ticketing/model"
+	"ticketing/model/history"
 )
 
 // chartOps is the maximum number of operations in a chart. The chart uses the model without reductions, whose cost is
@@ -21,7 +22,8 @@ const chartOps = 12
 //go:embed page.html
 var pageText string
 
-var pageTemplate = template.Must(template.New("page").Parse(pageText))
+var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"seconds": model.Seconds}).
+	Parse(pageText))
 
 // page is the data of page.html.
 type page struct {
@@ -94,7 +96,7 @@ func (a *analysis) drawChart(p *page, entries []entry) error {
 	lock.Init = func() any { return state }
 	describe := lock.DescribeOperation
 	lock.DescribeOperation = func(input, output any) string {
-		return fmt.Sprintf("c%d %s", input.(*model.Op).Client, describe(input, output))
+		return history.WordsOf(a.original, input.(*model.Op)).Caller + ": " + describe(input, output)
 	}
 	_, info := porcupine.CheckOperationsVerbose(lock, operations, 0)
 	for n, i := range p.Witness {

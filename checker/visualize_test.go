@@ -19,10 +19,10 @@ func visualize(t *testing.T, h *model.History) string {
 func TestVisualize(t *testing.T) {
 	s := testCase{text: overlapText}
 	head, chart, _ := strings.Cut(visualize(t, s.history(t)), "<iframe")
-	for _, text := range []string{"<h1>Two callers held", ">violation<", "key <code>k<", "line 2: ", "line 3: "} {
+	for _, text := range []string{"<h1>Two callers held", ">violation<", "lock <code>k<", "line 2: ", "line 3: "} {
 		require.Contains(t, head, text)
 	}
-	for _, text := range []string{"c1 acquire → granted #7", "granted #8", "held by #7", "contradiction 2"} {
+	for _, text := range []string{"client 1: acquire → granted #7", "granted #8", "held by #7", "contradiction 2"} {
 		require.Contains(t, chart, text)
 	}
 }

@@ -13,7 +13,7 @@ type History struct {
 	Ops          []Op     // in any order
 	Taints       []Taint
 	OpaqueTokens []string // with TokensUnordered, token n stands for OpaqueTokens[n-1]
-	Source       Source   // optional; lets explanations quote the history file verbatim
+	Source       Source   // optional; lets explanations use the names of the recorder
 }
 
 // A Header states what a checker may assume about the service and the recorder.
@@ -58,8 +58,15 @@ type Taint struct {
 	Key   int32  // index into History.Keys
 }
 
-// A Source is the file from which a history was read.
+// A Source is where a history comes from, if that has words of its own for operations.
 type Source interface {
-	// Line returns line n, counted from 1, without its newline. It returns false if the line cannot be read.
-	Line(n int) (text string, ok bool)
+	// Words returns the words for op, which it identifies by op.Call.
+	Words(op *Op) Words
+}
+
+// Words name the parts of an operation for people. An empty one stands for the default.
+type Words struct {
+	Caller  string // such as "process 3"; the default is "client" and Op.Client
+	Kind    string
+	Outcome string // if it is set, tokens that are not ordered were made up for the checker, and are not shown
 }

@@ -115,5 +115,5 @@ func (s State) String() string {
 	case s.Expiry == Never:
 		return fmt.Sprintf("held by #%d", s.Token)
 	}
-	return fmt.Sprintf("held by #%d until %d ns or later", s.Token, s.Expiry.At)
+	return fmt.Sprintf("held by #%d until %s or later", s.Token, Seconds(s.Expiry.At))
 }

@@ -60,3 +60,16 @@ func (s Stamp) String() string {
 	}
 	return fmt.Sprintf("%d@%d", s.Seq, s.At)
 }
+
+// Seconds formats nanoseconds for people, with six decimals like a trace: "1.500000 s". Below a millisecond, where that
+// may leave too few digits, it prints nine if they are needed.
+func Seconds(ns int64) string {
+	if ns < 0 {
+		return "-" + Seconds(-max(ns, -math.MaxInt64))
+	}
+	text := fmt.Sprintf("%d.%09d", ns/1e9, ns%1e9)
+	if ns >= 1e6 || ns%1e3 == 0 {
+		text = text[:len(text)-3]
+	}
+	return text + " s"
+}

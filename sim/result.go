@@ -8,7 +8,6 @@ import (
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
-	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -163,25 +162,11 @@ func (r *Result) setChecked(h *cluster.Recorder, checked *checker.Result) {
 	r.At = cmp.Or(trace.Time(checked.At), r.At)
 	r.Evidence = checked.Evidence
 	var last int64
-	for i, index := range checked.Witness {
+	for _, index := range checked.Witness {
 		op := &h.History().Ops[index]
-		r.Evidence[i] = operationText(op)
 		last = max(last, h.StepOf(op.Call), h.StepOf(op.Return))
 	}
 	r.Step = cmp.Or(last, r.Step)
-}
-
-// operationText describes an operation with the short names that the trace uses.
-func operationText(op *model.Op) string {
-	call := fmt.Sprintf("client %d calls %v of lock %s", op.Client, op.Kind, trace.KeyText(int16(op.Key)))
-	outcome := op.Outcome.String()
-	if token := ", token " + trace.NumberText(op.Token); op.Kind != model.Acquire {
-		call += token
-	} else if op.Token != 0 {
-		outcome += token
-	}
-	return fmt.Sprintf("%s, at %s s; at %s s it returns %v",
-		call, trace.Seconds(trace.Time(op.Call.At)), trace.Seconds(trace.Time(op.Return.At)), outcome)
 }
 
 //go:generate go tool stringer -type=Verdict -linecomment

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"time"
 
 	"ticketing/checker"
 	"ticketing/model"
@@ -96,14 +95,12 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	}
 
 	tracked := &trackedReader{Reader: in, progress: p}
-	var source model.Source
 	if f, ok := in.(*os.File); ok {
-		source = history.NewSource(f)
 		if info, err := f.Stat(); err == nil {
 			tracked.size = uint64(info.Size())
 		}
 	}
-	h, notes, err := c.read(tracked, source)
+	h, notes, err := c.read(tracked)
 	if err != nil {
 		return invalid(name, err), nil
 	}
@@ -121,8 +118,8 @@ func invalid(name string, err error) fileResult {
 	return fileResult{File: name, Result: checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}}
 }
 
-// read reads a history in any format. Explanations will quote source, unless it is nil.
-func (c *checkCmd) read(in io.Reader, source model.Source) (h *model.History, notes []string, err error) {
+// read reads a history in any format.
+func (c *checkCmd) read(in io.Reader) (h *model.History, notes []string, err error) {
 	buffered := bufio.NewReaderSize(in, detectBytes)
 	start, err := buffered.Peek(detectBytes)
 	if err != nil && err != io.EOF {
@@ -134,9 +131,6 @@ func (c *checkCmd) read(in io.Reader, source model.Source) (h *model.History, no
 		if err != nil {
 			return nil, nil, err
 		}
-		if f.Quotable {
-			f.History.Source = source
-		}
 		if c.CheckTimeouts {
 			f.Notes = append(f.Notes, "--check-timeouts does not apply to Jepsen files")
 		}
@@ -146,7 +140,6 @@ func (c *checkCmd) read(in io.Reader, source model.Source) (h *model.History, no
 	if h, err = history.Read(buffered); err != nil {
 		return nil, nil, err
 	}
-	h.Source = source
 	h.Header.CheckTimeouts = h.Header.CheckTimeouts || c.CheckTimeouts
 	if c.Reentrant || c.OneLock {
 		notes = append(notes, "--reentrant and --one-lock apply only to Jepsen files")
@@ -249,15 +242,15 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 	}
 	fmt.Fprintf(w, "%s: %v; %s, %s\n", cmp.Or(v.File, "live"), v.Verdict, report.Plural(v.Ops, "operation"), grants)
 	for _, f := range v.Violations {
-		where := "key " + f.Key
+		where := "lock " + f.Key
 		if f.Key == "" {
-			where = "other keys"
+			where = "other locks"
 		}
 		count := "once, at"
 		if f.Count > 1 {
 			count = fmt.Sprintf("%d times, first at", f.Count)
 		}
-		fmt.Fprintf(w, "  %s on %s %s %v\n", f.Property, where, count, time.Duration(f.At))
+		fmt.Fprintf(w, "  %s on %s %s %s\n", f.Property, where, count, model.Seconds(f.At))
 		printEvidence(w, f.Evidence)
 	}
 	if v.Verdict != checker.Violation {

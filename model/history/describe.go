@@ -1,25 +1,58 @@
 package history
 
 import (
-	"bufio"
+	"cmp"
 	"fmt"
-	"io"
-	"math"
-	"strings"
 
 	"ticketing/model"
+	"ticketing/model/trace"
 )
 
-// Describe returns the location and the text of h.Ops[i] on one line. It quotes h.Source if it can, and otherwise
-// uses the text format.
+// Describe returns a sentence about h.Ops[i], with the short names of a trace and with times in seconds. If the
+// operation was read from a file, the sentence starts with its line.
 func Describe(h *model.History, i int) string {
 	op := &h.Ops[i]
-	if h.Source != nil && op.Line > 0 {
-		if text, ok := h.Source.Line(int(op.Line)); ok {
-			return Location(h, i) + ": " + text
+	words := WordsOf(h, op)
+	call := fmt.Sprintf("%s calls %s of lock %s", words.Caller, words.Kind, trace.Shorten(h.Keys[op.Key]))
+	if op.Line > 0 {
+		call = Location(h, i) + ": " + call
+	}
+
+	var details string
+	switch token := tokenValue(h, op).(type) {
+	case uint64:
+		details = ", token " + trace.NumberText(token)
+	case string:
+		if words.Outcome == "" {
+			details = ", token " + trace.Shorten(token)
 		}
 	}
-	return Location(h, i) + ": " + formatOp(h, op)
+	if op.Tries > 1 {
+		details += fmt.Sprintf(", %d tries", op.Tries)
+	}
+	if op.Lane {
+		details += ", for no caller"
+	}
+	if op.Kind != model.Acquire {
+		call, details = call+details, ""
+	}
+
+	call += ", at " + model.Seconds(op.Call.At)
+	if op.Return == model.Never {
+		return call + "; it never returns"
+	}
+	return fmt.Sprintf("%s; at %s it returns %s%s",
+		call, model.Seconds(op.Return.At), cmp.Or(words.Outcome, op.Outcome.String()), details)
+}
+
+// WordsOf returns the words that h.Source has for op, if any. Their Caller and Kind are never empty.
+func WordsOf(h *model.History, op *model.Op) (words model.Words) {
+	if h.Source != nil {
+		words = h.Source.Words(op)
+	}
+	words.Caller = cmp.Or(words.Caller, fmt.Sprint("client ", op.Client))
+	words.Kind = cmp.Or(words.Kind, op.Kind.String())
+	return words
 }
 
 // Location returns "line N" if h.Ops[i] was read from a file, and "operation i" otherwise.
@@ -28,40 +61,4 @@ func Location(h *model.History, i int) string {
 		return fmt.Sprintf("line %d", line)
 	}
 	return fmt.Sprintf("operation %d", i)
-}
-
-// NewSource returns a Source that rereads lines from file on demand, so that a long history's text need not stay in
-// memory. It does not quote lines longer than 64 KiB, and is not safe for concurrent use.
-func NewSource(file io.ReaderAt) model.Source { return &source{file: file, offsets: []int64{0}} }
-
-const (
-	blockLines    = 1024 // lines per entry of a source's index
-	quoteBytesMax = 64 << 10
-)
-
-type source struct {
-	file    io.ReaderAt
-	offsets []int64 // where each block of lines starts, as far as the file has been scanned
-}
-
-// Line implements model.Source.
-func (s *source) Line(n int) (string, bool) {
-	block := min((n-1)/blockLines, len(s.offsets)-1)
-	offset := s.offsets[block]
-	in := bufio.NewReader(io.NewSectionReader(s.file, offset, math.MaxInt64))
-
-	for line := block*blockLines + 1; ; line++ {
-		text, _ := in.ReadString('\n')
-		if text == "" {
-			return "", false // the file is a pipe, or has been truncated
-		}
-		if line == n {
-			return strings.TrimRight(text, "\r\n"), len(text) <= quoteBytesMax
-		}
-
-		offset += int64(len(text))
-		if line == len(s.offsets)*blockLines {
-			s.offsets = append(s.offsets, offset)
-		}
-	}
 }

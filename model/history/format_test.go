@@ -104,24 +104,19 @@ func testFormats(t *testing.T, example string, h *model.History) {
 	require.ErrorIs(t, history.WriteText(failingWriter{failed}, h), failed)
 }
 
-// TestQuotes checks that Describe quotes the right line of a long file.
-func TestQuotes(t *testing.T) {
-	text, ops := textHeader, []string{}
-	for i := range 3000 {
-		op := fmt.Sprintf("acquire c1 k %d@0 %d@0 wait 007 busy", 2*i+1, 2*i+2)
-		ops = append(ops, fmt.Sprintf("line %d: %s", 2*i+3, op))
-		text += "# comment\n" + op + "\n"
+func TestDescribe(t *testing.T) {
+	for line, want := range map[string]string{
+		"acquire c1 k 1@100 2@2000 wait 0 busy": "acquire of lock k, at 0.000000100 s; at 0.000002 s it returns busy",
+		"acquire c1 the-ledger-of-the-head-office 1@-1500000000 2@0 wait 0 granted 9007199254740991 lease 1500": "" +
+			"acquire of lock the-ledger…ead-office, at -1.500000 s; " +
+			"at 0.000000 s it returns granted, token 900…740991",
+		"release c1 k 1@1000000001 2@2000000000 token 7 tries 2 lane not-found": "release of lock k, token 7, " +
+			"2 tries, for no caller, at 1.000000 s; at 2.000000 s it returns not-found",
+	} {
+		h, err := history.Read(strings.NewReader(textHeader + line + "\n"))
+		require.NoError(t, err)
+		require.Equal(t, "line 2: client 1 calls "+want, history.Describe(h, 0))
 	}
-	h, err := history.Read(strings.NewReader(text))
-	require.NoError(t, err)
-	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), history.Describe(h, 7))
-	h.Source = history.NewSource(strings.NewReader(text))
-	require.Equal(t, ops[2000], history.Describe(h, 2000), "beyond the indexed part")
-	for i, want := range ops {
-		require.Equal(t, want, history.Describe(h, i))
-	}
-	h.Source = history.NewSource(strings.NewReader(""))
-	require.Equal(t, strings.Replace(ops[7], "007", "7", 1), history.Describe(h, 7), "the file has changed")
 }
 
 type failingWriter struct{ err error }

@@ -11,11 +11,11 @@ import (
 
 func ExampleRead() {
 	f, err := jepsen.Read(strings.NewReader(`
-{:type :invoke, :f :acquire, :process 3, :time 100}
-{:type :ok, :f :acquire, :process 3, :time 250}`), jepsen.Options{})
+{:type :invoke, :f :acquire, :process 3, :time 1000000000}
+{:type :ok, :f :acquire, :process 3, :time 2500000000}`), jepsen.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(history.Describe(f.History, 0))
-	// Output: line 3: acquire c3 lock 1@100 2@250 wait 0 granted g1 lease none
+	// Output: line 3: process 3 calls acquire of lock (unnamed), at 1.000000 s; at 2.500000 s it returns :ok
 }

@@ -29,8 +29,6 @@ type File struct {
 	History *model.History
 	// Notes say what was ignored or assumed, in lines meant for people. Show them with the verdict.
 	Notes []string
-	// Quotable reports whether each event has exactly one line to itself, as [history.NewSource] requires.
-	Quotable bool
 }
 
 var (
@@ -51,7 +49,9 @@ func Read(in io.Reader, o Options) (*File, error) {
 		h:         &model.History{Header: model.Header{LaneRecorded: true, Tokens: model.TokensUnordered}},
 		keys:      map[string]int32{},
 		processes: map[string]*process{},
+		words:     words{},
 	}
+	r.h.Source = r.words
 	if err := parse(in, r.event); err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func Read(in io.Reader, o Options) (*File, error) {
 	}
 	r.detachUnmatched()
 	r.exposeFences()
-	return &File{History: r.h, Notes: r.notes(), Quotable: !r.irregularLines}, nil
+	return &File{History: r.h, Notes: r.notes()}, nil
 }
 
 // A reader builds a history event by event.
@@ -78,12 +78,17 @@ type reader struct {
 	locks     []*lock          // parallel to h.Keys
 	grants    []*grant         // parallel to h.OpaqueTokens
 	processes map[string]*process
-
-	lastLine       int32 // where the previous event ended
-	irregularLines bool
+	words     words
 
 	ignoredEvents, ignoredFields, unsupported, remarks tally
 }
+
+// words has what the file calls each operation, by the position of its call. The history itself renumbers processes,
+// and turns some operations into others.
+type words map[int64]model.Words
+
+// Words implements [model.Source].
+func (w words) Words(op *model.Op) model.Words { return w[op.Call.Seq] }
 
 // A process lasts from its first event until it crashes.
 type process struct {
@@ -112,7 +117,7 @@ func (r *reader) process(name string) *process {
 }
 
 // event adds an event to the history.
-func (r *reader) event(e value, first, last int32) error {
+func (r *reader) event(e value, line int32) error {
 	if err := validateEvent(e); err != nil {
 		return err
 	}
@@ -121,8 +126,6 @@ func (r *reader) event(e value, first, last int32) error {
 	}
 	at, _ := strconv.ParseInt(e.take("time").text, 10, 64)
 	r.now.At = max(r.now.At, at) // Jepsen's times can go back slightly
-	r.irregularLines = r.irregularLines || first == r.lastLine || first != last
-	r.lastLine = last
 
 	name := e.take("process").String()
 	f := e.take("f").String()
@@ -150,11 +153,12 @@ func (r *reader) event(e value, first, last int32) error {
 	case kind == 0:
 		r.ignoredEvents.add(keyword(f))
 	case eventType == "invoke":
-		return r.invoke(p, kind, e, first)
+		r.words[r.now.Seq] = model.Words{Caller: "process " + printable(name), Kind: f, Outcome: ":info"}
+		return r.invoke(p, kind, e, line)
 	case p.pending == none:
 		return fmt.Errorf("process %.40q has :%s without its :invoke", name, eventType)
 	default:
-		return r.complete(p, eventType, e, first)
+		return r.complete(p, eventType, e, line)
 	}
 	return nil
 }
@@ -189,7 +193,7 @@ func (r *reader) invoke(p *process, kind model.Kind, e value, line int32) error 
 		key = int32(len(r.locks))
 		r.keys[name] = key
 		r.locks = append(r.locks, &lock{name: name})
-		r.h.Keys = append(r.h.Keys, cmp.Or(url.PathEscape(name), "lock"))
+		r.h.Keys = append(r.h.Keys, cmp.Or(url.PathEscape(name), "(unnamed)"))
 	}
 	if _, unnamed := r.keys[""]; unnamed && len(r.keys) > 1 {
 		return errors.New("only some operations name a lock: name it in all, or use the one-lock option")
@@ -223,6 +227,9 @@ func (r *reader) complete(p *process, eventType string, e value, line int32) err
 	p.pending = none
 	op.Return = r.now
 	op.Line = line
+	words := r.words[op.Call.Seq]
+	words.Outcome = ":" + eventType
+	r.words[op.Call.Seq] = words
 
 	l := r.locks[op.Key]
 	name, rest := r.takeName(e)
@@ -311,7 +318,10 @@ func (r *reader) notes() (notes []string) {
 }
 
 // keyword formats a name from the file so that it is short and safe to print.
-func keyword(name string) string { return ":" + strings.Trim(fmt.Sprintf("%.40q", name), `"`) }
+func keyword(name string) string { return fmt.Sprintf(":%.40s", printable(name)) }
+
+// printable escapes the control characters in a name from the file.
+func printable(name string) string { return strings.Trim(fmt.Sprintf("%.200q", name), `"`) }
 
 // A tally counts up to tallyMax names, and all further ones together.
 type tally map[string]int

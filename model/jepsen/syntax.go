@@ -67,8 +67,8 @@ const eof = -1
 
 var closers = map[rune]rune{'{': '}', '[': ']', '(': ')'}
 
-// parse calls visit with each event and its first and last line. It stops at the first error.
-func parse(in io.Reader, visit func(event value, first, last int32) error) error {
+// parse calls visit with each event and its first line. It stops at the first error.
+func parse(in io.Reader, visit func(event value, line int32) error) error {
 	p := parser{in: bufio.NewReader(in), line: 1}
 	p.next()
 	p.skip(0)
@@ -84,7 +84,7 @@ func parse(in io.Reader, visit func(event value, first, last int32) error) error
 		if p.err != nil {
 			break
 		}
-		if err := visit(event, first, p.line); err != nil {
+		if err := visit(event, first); err != nil {
 			return fmt.Errorf("line %d: %w", first, err)
 		}
 		p.bytes = 0

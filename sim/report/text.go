@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
@@ -28,7 +28,7 @@ func Describe(r *sim.Result) string {
 	for _, line := range r.Evidence {
 		text += "\n    " + line
 	}
-	return fmt.Sprintf("%s\n    in step %d, at %v\n", text, r.Step, time.Duration(r.At))
+	return fmt.Sprintf("%s\n    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
 }
 
 // TooLong explains why a replay file is Seeded.

@@ -28,11 +28,28 @@ type Recorder struct {
 	open   []openOp
 	calls  []openCall
 	tries  []openTry
-	steps  []int64                 `state:"report"` // the step of each call and return, by sequence number from 1
+	steps  []stampOrigin           `state:"report"` // of each call and return, by sequence number from 1
 	owners map[trace.Owner]ownerOp // every acquire that was written
 	tokens map[uint64]tokenUse     // every token that was delivered or released
 	prior  []int32                 `state:"derived: h"` // for each release, the previous tokenUse.release of its token
 }
+
+// A stampOrigin says where in the trace a call or return is.
+type stampOrigin struct {
+	step int64
+	op   trace.OpID
+}
+
+// keyNames has the names that a trace gives to keys. Those on the wire may be long or unreadable.
+var keyNames = func() (names [keyNamesMax]string) {
+	for i := range names {
+		names[i] = trace.KeyText(int16(i))
+	}
+	return names
+}()
+
+// keyNamesMax is more than the keys of any run.
+const keyNamesMax = 1024
 
 // A tokenUse is what has happened to a token.
 type tokenUse struct {
@@ -98,12 +115,15 @@ func (r *Recorder) Start(run *trace.Header) {
 	r.open = r.open[:0]
 	r.calls = r.calls[:0]
 	r.owners = state.Clear(r.owners)
-	r.h.Keys = run.Keys
+	r.h.Keys = keyNames[:len(run.Keys)]
 	r.h.Header = model.Header{DriftPPM: uint32(run.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
 
 // History returns the history, which is complete after RunEnded or Stop. It is valid until the next Reset.
-func (r *Recorder) History() *model.History { return &r.h }
+func (r *Recorder) History() *model.History {
+	r.h.Source = r // A copy of r still has the original here.
+	return &r.h
+}
 
 // Observe updates the history with e.
 func (r *Recorder) Observe(e *trace.Event) {
@@ -161,10 +181,18 @@ func (r *Recorder) Stop(at clock.Time) {
 func (r *Recorder) Stamps() int { return len(r.steps) }
 
 // StepOf returns the step of a call or return of the history, or 0 if Stop has added it.
-func (r *Recorder) StepOf(s model.Stamp) int64 { return r.steps[s.Seq-1] }
+func (r *Recorder) StepOf(s model.Stamp) int64 { return r.steps[s.Seq-1].step }
+
+// Words implements [model.Source].
+func (r *Recorder) Words(op *model.Op) (words model.Words) {
+	if !op.Lane {
+		words.Caller = trace.CallerText(int16(op.Client), r.steps[op.Call.Seq-1].op)
+	}
+	return words
+}
 
 func (r *Recorder) stamp(e *trace.Event) model.Stamp {
-	r.steps = append(r.steps, e.Step)
+	r.steps = append(r.steps, stampOrigin{step: e.Step, op: e.Op})
 	return model.Stamp{Seq: int64(len(r.steps)), At: int64(e.At)}
 }
 
