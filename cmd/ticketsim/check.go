@@ -15,6 +15,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/jepsen"
+	"ticketing/model/trace"
 	"ticketing/sim/report"
 )
 
@@ -257,7 +258,7 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 		printEvidence(w, v.Evidence)
 	}
 	for _, note := range v.Notes {
-		fmt.Fprintf(w, "  note: %s\n", note)
+		fmt.Fprint(w, trace.Wrap("  note: "+note, 8))
 	}
 	if v.Verdict != checker.Pass && v.File != "" {
 		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", v.File}, flags...)...))
@@ -266,6 +267,6 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 
 func printEvidence(w io.Writer, lines []string) {
 	for _, f := range lines {
-		fmt.Fprintf(w, "    %s\n", f)
+		fmt.Fprint(w, trace.Wrap("    "+f, 8))
 	}
 }

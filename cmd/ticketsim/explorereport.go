@@ -10,6 +10,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/explore"
 	"ticketing/sim/report"
@@ -95,16 +96,7 @@ func printSize(w io.Writer, s explore.Size) {
 
 // printRow writes an indented label and a text, which it wraps.
 func printRow(w io.Writer, label, format string, args ...any) {
-	const indent, width = 18, 120
-	line := fmt.Sprintf("%-*s", indent, "    "+label)
-	for word := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
-		if len(line)+len(word) >= width {
-			fmt.Fprintln(w, line)
-			line = strings.Repeat(" ", indent)
-		}
-		line += " " + word
-	}
-	fmt.Fprintln(w, line)
+	fmt.Fprint(w, trace.Wrap(fmt.Sprintf("    %-14s ", label)+fmt.Sprintf(format, args...), 19))
 }
 
 func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }

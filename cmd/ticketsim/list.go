@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"text/tabwriter"
 
 	"ticketing/model/fault"
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/explore"
 )
@@ -23,28 +23,29 @@ const faultsHelp = `
   others=0   inject nothing but the list, not even minor faults such as bad handshakes
 The seed draws whatever is not given. Where a line offers alternatives, it picks one for the run.
 
-Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has to
-recover. The rates apply within a burst; only replies are reordered at any time. A burst has up to 30 turns.
+Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has
+to recover. The rates apply within a burst; only replies are reordered at any time. A burst has up to 30
+turns.
 
-The summary counts what was injected, not what follows from it: a crash also changes the leader, and a queued acquire
-is overtaken anyway. In the seeds of the self-test a faulty server breaks an assumption, unless others=0 is given.
-Even without faults, calls can fail: callers have deadlines, and a seed may draw small limits and short timeouts.
+The summary counts what was injected, not what follows from it: a crash also changes the leader, and a queued
+acquire is overtaken anyway. In the seeds of the self-test a faulty server breaks an assumption, unless
+others=0 is given. Even without faults, calls can fail: callers have deadlines, and a seed may draw small
+limits and short timeouts.
 `
 
 // Run implements "ticketsim list".
 func (c *listCmd) Run(t *tool) error {
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 	c.items(func(name, about string) {
 		if c.Names {
-			fmt.Fprintln(w, name)
+			fmt.Fprintln(t.out, name)
 		} else {
-			fmt.Fprintf(w, "%s\t%s\n", name, about)
+			fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-20s  %s", name, about), 22))
 		}
 	})
 	if c.What == "faults" && !c.Names {
-		fmt.Fprint(w, faultsHelp)
+		fmt.Fprint(t.out, faultsHelp)
 	}
-	return w.Flush()
+	return nil
 }
 
 // items calls item for each thing to list.

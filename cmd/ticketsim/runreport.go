@@ -112,8 +112,9 @@ func (r *runReport) printDetails(w io.Writer) {
 		if !r.minimal {
 			caveat = "; there may be a shorter run"
 		}
-		fmt.Fprintf(w, "shrunk from %s to %s, with %s%s:\n%s", report.Plural(r.originalSteps, "step"),
-			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected), caveat, r.timeline.Text())
+		heading := fmt.Sprintf("shrunk from %s to %s, with %s%s:", report.Plural(r.originalSteps, "step"),
+			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected), caveat)
+		fmt.Fprint(w, trace.Wrap(heading, 0), r.timeline.Text())
 	} else {
 		printEvents(w, r.shown)
 	}

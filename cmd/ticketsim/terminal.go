@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 
 	"golang.org/x/term"
@@ -42,8 +43,11 @@ func (t *terminal) status(line string) {
 		return
 	}
 
-	// Truncate the line: a carriage return cannot erase one that has wrapped.
-	fmt.Fprint(t.stderr, "\r", line[:min(len(line), t.width()-1)], "\x1b[K")
+	// Drop the last words: a carriage return cannot erase one that has wrapped.
+	if width := t.width(); len(line) >= width {
+		line = line[:max(0, strings.LastIndexByte(line[:width], ' '))]
+	}
+	fmt.Fprint(t.stderr, "\r", line, "\x1b[K")
 	t.shown = true
 }
 

@@ -21,7 +21,7 @@ func TestStatusLine(t *testing.T) {
 		fmt.Fprintln(term, "error")
 	}
 	write()
-	require.Equal(t, "\rone\x1b[K\rtwo, whic\x1b[K\r\x1b[Kresult\nerror\n", screen.String())
+	require.Equal(t, "\rone\x1b[K\rtwo,\x1b[K\r\x1b[Kresult\nerror\n", screen.String())
 	screen.Reset()
 	term.width = nil
 	write()

@@ -106,22 +106,12 @@ func parameterRows(params []trace.Parameter) (rows []row) {
 }
 
 // rowsText renders rows in two columns, and breaks long lines between items.
-func rowsText(rows []row) string {
-	const format = "  %-10s  %s"
-	var b strings.Builder
+func rowsText(rows []row) (text string) {
 	for _, r := range rows {
-		line := fmt.Sprintf(format, r.Label, r.Items[0])
-		for _, item := range r.Items[1:] {
-			if longer := line + ", " + item; len(longer) < textColumnsMax {
-				line = longer
-				continue
-			}
-			b.WriteString(line + ",\n")
-			line = fmt.Sprintf(format, "", item)
-		}
-		b.WriteString(line + "\n")
+		items := strings.ReplaceAll(strings.Join(r.Items, ",\n"), " ", trace.NoBreak)
+		text += trace.Wrap(fmt.Sprintf("  %-10s  %s", r.Label, strings.ReplaceAll(items, "\n", " ")), 14)
 	}
-	return b.String()
+	return text
 }
 
 // rowsMarkdown renders rows as a list.

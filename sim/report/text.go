@@ -25,10 +25,11 @@ func Describe(r *sim.Result) string {
 	if p, ok := property.Find(r.Property); ok {
 		text += ": " + p.Statement
 	}
+	text = trace.Wrap(text, 8)
 	for _, line := range r.Evidence {
-		text += "\n    " + line
+		text += trace.Wrap("    "+line, 8)
 	}
-	return fmt.Sprintf("%s\n    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
+	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
 }
 
 // TooLong explains why a replay file is Seeded.

@@ -25,7 +25,8 @@ func (t *Timeline) Text() string {
 		fmt.Fprintf(&b, "(the events are numbered from step %d on)\n", x.First)
 	}
 	for _, e := range events {
-		fmt.Fprintf(&b, "%s%3d. %s s: %s\n", e.mark(), e.N, trace.Seconds(trace.Time(e.At)), e.Text)
+		head := fmt.Sprintf("%s%3d. %s s: ", e.mark(), e.N, trace.Seconds(trace.Time(e.At)))
+		b.WriteString(trace.Wrap(head+e.Text, len(head)))
 	}
 	return b.String()
 }
