@@ -16,10 +16,11 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/sim/simtest/long"
 )
 
 var (
-	histories     = flag.Int("histories", 60_000, "how many random histories to check")
+	histories     = flag.Int("histories", 0, "how many random histories to check, if not the default")
 	historiesSeed = flag.Uint64("histories-seed", 0, "seed of the random histories")
 )
 
@@ -33,7 +34,7 @@ func TestRandomHistories(t *testing.T) {
 			checkers := []*Checker{New(), shortSegments(1), shortSegments(3)}
 			var oracle oracle
 			seen := map[any]int{}
-			for range *histories / 4 {
+			for range cmp.Or(*histories, long.N(12_000, 60_000)) / 4 {
 				r.draw()
 				oracle.byProcess = r.byProcess
 				want, acrossKeys := oracle.check(&r.h)
@@ -59,6 +60,9 @@ func TestRandomHistories(t *testing.T) {
 					kind.Token = min(op.Token, 1)
 					seen[kind]++
 				}
+			}
+			if !long.On() {
+				return // too few histories for the rarest kinds
 			}
 			// Every property or none; across keys or not; 24 headers; 24 kinds of operations.
 			require.Equal(t, len(Properties)+1+2+24+24, len(seen))

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -42,7 +43,7 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 
 func TestHistoryFileKeepsVerdict(t *testing.T) {
 	r := NewRunner(nil)
-	for seed := range uint64(1000) {
+	for seed := range long.N[uint64](100, 1000) {
 		_, err := r.Run(seed, Config{})
 		require.NoError(t, err)
 		var file bytes.Buffer

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -33,7 +34,7 @@ func TestScenariosPass(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
-			for seed := range seedsOf(t, 200) {
+			for seed := range seedsOf(t, long.N[uint64](24, 200)) {
 				res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}})
 				require.NoError(t, err)
 				if res.Verdict != sim.Assumption || !scenario.Declares(res.Scenario, res.Property) {

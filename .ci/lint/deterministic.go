@@ -16,7 +16,7 @@ const (
 	deterministic patterns = "client/demux/... client/wire/... network/... model/... checker/... sim/..."
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
-	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest sim/replay sim/adapter/wasm/... " +
+	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest/... sim/replay sim/adapter/wasm/... " +
 		"sim/adapter/process/... sim/example/... sim/explore"
 
 	// Deterministic packages must not import these.

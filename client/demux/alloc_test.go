@@ -9,7 +9,7 @@ import (
 )
 
 func TestNothingIsAllocatedOnceWarm(t *testing.T) {
-	b := newLoadedMachine(long(wire.MaxKey), 1000)
+	b := newLoadedMachine(filler(wire.MaxKey), 1000)
 	for range 2000 {
 		b.round()
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/simtest/long"
 )
 
 // perturbations each change one value on which later steps depend, so each must change the encoding. A perturbation
@@ -107,7 +109,7 @@ func onRequest(s side, change func(r *request) bool) func(m *Machine) bool {
 func TestEncodingDistinguishesStates(t *testing.T) {
 	seen := map[string]int{}
 	clone := new(Machine)
-	for seed := range uint64(60) {
+	for seed := range long.N[uint64](15, 60) {
 		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		for i := 0; i < 200 && !d.ended; i++ {
 			d.step()
@@ -121,6 +123,9 @@ func TestEncodingDistinguishesStates(t *testing.T) {
 				}
 			}
 		}
+	}
+	if !long.On() {
+		return // a few seeds may miss the rare states
 	}
 	for name := range perturbations {
 		require.NotZero(t, seen[name], name)

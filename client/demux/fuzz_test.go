@@ -42,7 +42,7 @@ func FuzzStream(f *testing.F) {
 	f.Add(encode("granted k, token 10, owner 2; keep-alive; timed-out k, owner 3"), 9)
 	f.Add(encode("notice n2:1; granted k, token 1, owner 2; error x; busy k, owner 3"), 12)
 	f.Add(encode("granted k, token 7, owner 2; granted k, token 7, owner 2"), 19)
-	f.Add(encode("notice "+long(wire.MaxAddr)+"; notice "+long(wire.MaxAddr+1)), 1)
+	f.Add(encode("notice "+filler(wire.MaxAddr)+"; notice "+filler(wire.MaxAddr+1)), 1)
 	f.Fuzz(func(t *testing.T, data []byte, at int) {
 		at = max(0, min(at, len(data)))
 		var ends [2]string

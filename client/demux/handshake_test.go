@@ -81,7 +81,7 @@ func TestBadFirstRead(t *testing.T) {
 	for frames, reason := range map[string]string{
 		"keep-alive":                              "fatal",
 		"challenge":                               "fatal",
-		"challenge " + long(wire.MaxFrame):        "fatal",
+		"challenge " + filler(wire.MaxFrame):      "fatal",
 		"challenge nonce; not-found leader check": "unmatched",
 		"challenge nonce; moved n2:1":             "moved",
 	} {

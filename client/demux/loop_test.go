@@ -255,7 +255,7 @@ func (d *randomLoop) callAcquire() {
 }
 
 // key returns a short key, or one so long that two requests overflow a write.
-func (d *randomLoop) key() string { return []string{"k0", long(wire.MaxKey)}[d.choose(2)] }
+func (d *randomLoop) key() string { return []string{"k0", filler(wire.MaxKey)}[d.choose(2)] }
 
 func (d *randomLoop) callRelease() {
 	token := uint64(1 + d.choose(9))
@@ -334,7 +334,7 @@ func (d *randomLoop) finish() {
 	require.Equal(d.t, Never, d.m.Deadline())
 }
 
-func long(n int) string { return strings.Repeat("x", n) }
+func filler(n int) string { return strings.Repeat("x", n) }
 
 // splitmix is the random source of these tests.
 func splitmix(seed uint64) func(n int) int {

@@ -24,7 +24,7 @@ func TestStepPanicsOnContractViolations(t *testing.T) {
 		"lease":                  {Kind: InputAcquire, Op: 2, Key: "k"},
 		"wait":                   {Kind: InputAcquire, Op: 2, Key: "k", Lease: 1, Wait: maxMillis + 1},
 		"long lease":             {Kind: InputAcquire, Op: 2, Key: "k", Lease: maxMillis + 1},
-		"release key":            {Kind: InputRelease, Op: 2, Key: long(wire.MaxKey + 1), Token: 1},
+		"release key":            {Kind: InputRelease, Op: 2, Key: filler(wire.MaxKey + 1), Token: 1},
 		"token":                  {Kind: InputRelease, Op: 2, Key: "k"},
 	} {
 		h := newHarness(t, Options{})

@@ -136,13 +136,13 @@ func TestAddrsOption(t *testing.T) {
 
 	var o Options
 	checkOption(t, &o, "Addrs", &o.Addrs, [][]string{addrs[:1], addrs[:64]}, [][]string{nil, addrs})
-	checkOption(t, &o, "Addrs[0]", &o.Addrs, [][]string{{long(191)}}, [][]string{{""}, {"\xff"}, {long(192)}})
+	checkOption(t, &o, "Addrs[0]", &o.Addrs, [][]string{{filler(191)}}, [][]string{{""}, {"\xff"}, {filler(192)}})
 	checkOption(t, &o, "Addrs[2]", &o.Addrs, nil, [][]string{{"a", "b", "a"}, {"a", "b", "b"}})
 }
 
 func TestIdentityOptions(t *testing.T) {
 	var o Options
-	checkOption(t, &o, "Secret", &o.Secret, []string{"", "a b", long(1000)}, nil)
+	checkOption(t, &o, "Secret", &o.Secret, []string{"", "a b", filler(1000)}, nil)
 	checkOption(t, &o, "OwnerBase", &o.OwnerBase, []uint64{0, 1<<64 - 1}, nil)
 	checkOption(t, &o, "First", &o.First, []uint64{MaxFirst}, []uint64{MaxFirst + 1, 1<<64 - 1})
 }

@@ -37,7 +37,7 @@ func (d *randomLoop) peerFrame(l *link) []byte {
 	case 4:
 		return encode("error " + []string{"no_leader", "not_active", "auth_failed", "x"}[d.choose(4)])
 	case 5:
-		return encode([]string{"granted k0, token 0", "moved", "moved " + long(wire.MaxFrame)}[d.choose(3)])
+		return encode([]string{"granted k0, token 0", "moved", "moved " + filler(wire.MaxFrame)}[d.choose(3)])
 	case 6, 7:
 		owner := d.m.owner(d.m.counter + 1 - uint64(d.choose(9)))
 		return encode(fmt.Sprintf("granted %s, token %d, owner %d", d.key(), 1+d.choose(12), owner))

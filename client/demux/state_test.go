@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/simtest/long"
 )
 
 // text formats an effect, with its generation relative to newest.
@@ -33,7 +35,7 @@ func TestCloneBehavesLikeOriginal(t *testing.T) {
 		used.step()
 	}
 	clone := used.m
-	for seed := range uint64(150) {
+	for seed := range long.N[uint64](40, 150) {
 		choose := splitmix(seed + 1000)
 		d := newRandomLoop(t, variedOptions(seed), choose)
 		d.observe = func(now Time, in *Input, effects []Effect) {
@@ -101,7 +103,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	seen := map[string]string{}
 	merged := 0
 	scratch := new(Machine)
-	for seed := range uint64(400) {
+	for seed := range long.N[uint64](80, 400) {
 		d := newRandomLoop(t, o, splitmix(seed))
 		d.nextOp = 10
 		for i := 0; i < 20 && !d.ended; i++ {
@@ -115,7 +117,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 			seen[state] = future
 		}
 	}
-	require.Greater(t, merged, 200)
+	require.Greater(t, merged, long.N(20, 200))
 	t.Logf("%d states, reached again %d times", len(seen), merged)
 }
 

@@ -175,7 +175,7 @@ func TestUnsentFramesOutliveCancelledOne(t *testing.T) {
 // A short acquire does not overtake a release for which the write has no room (rule order).
 func TestFullWriteKeepsOrder(t *testing.T) {
 	h := newHarness(t, Options{MaxWrite: 256})
-	key := long(wire.MaxKey)
+	key := filler(wire.MaxKey)
 	h.release(1, key, 1)
 	h.release(2, key, 2)
 	h.acquire(3, "k", 0)

@@ -21,6 +21,7 @@ import (
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -364,6 +365,7 @@ func (p *program) test(ctx context.Context, id int, pkg, flag string) (name stri
 
 	c := p.command(ctx, id, binary, "-test.timeout=5m", "-test.failfast", flag)
 	c.Dir = filepath.Join(p.root, pkg)
+	c.Env = append(c.Env, long.Env+"=1") // some mutants show only after many repetitions
 	out, err := c.CombinedOutput()
 	if err == nil {
 		return "", false, nil

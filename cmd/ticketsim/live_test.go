@@ -112,7 +112,7 @@ func writeJepsen(t *testing.T, file string) {
 func TestLiveWithoutService(t *testing.T) {
 	server := clienttest.New(clienttest.Options{TCP: true})
 	t.Setenv("TICKETSIM_SECRET", "another-one")
-	s, output := runLive(server, "--callers", "40", "--for", "1s")
+	s, output := runLive(server, "--callers", "40")
 	require.Equal(t, statusUnknown, s, output)
 	require.Regexp(t, `^ticketsim: the service rejects the secret.*\n$`, output)
 	require.NotContains(t, output, "another-one")
@@ -136,7 +136,7 @@ func TestLiveOverTLS(t *testing.T) {
 	defer server.Close()
 	s, output := runLive(server, "--ca", ca, "--ops", "50")
 	require.Equal(t, statusPassed, s, output)
-	s, output = runLive(server, "--tls", "--for", "100ms")
+	s, output = runLive(server, "--tls") // a short --for would also shorten the time for the handshake
 	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "certificate")
 }

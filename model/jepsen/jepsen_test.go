@@ -11,6 +11,7 @@ import (
 
 	"ticketing/checker"
 	"ticketing/model/jepsen"
+	"ticketing/sim/simtest/long"
 )
 
 // check returns the verdict, property and notes for a file, or the error.
@@ -184,7 +185,7 @@ func linearizable(calls []*call) bool {
 }
 
 func TestCrashesAgainstSearch(t *testing.T) {
-	const histories = 10_000
+	histories := long.N(1000, 10_000)
 	random := rand.New(rand.NewPCG(1, 2))
 	refused := 0
 	for range histories {

@@ -19,6 +19,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -65,7 +66,7 @@ func small(t *testing.T, name string) *cluster.Params {
 
 // Every scope finds a counterexample for a faulty core, and the simulator reproduces it.
 func TestEveryScopeKillsMutant(t *testing.T) {
-	for _, name := range Scopes() {
+	for _, name := range long.N([]string{"queue", "replies"}, Scopes()) {
 		t.Run(name, func(t *testing.T) {
 			r, err := Run(core.New(notFoundForReleased), sim.Spec{Scenario: name}, Options{Workers: 1, StatesMax: 3000})
 			require.NoError(t, err)
@@ -93,6 +94,7 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 
 // A few small scopes are enough to reach every basic rule.
 func TestScopesReachEveryBasicRule(t *testing.T) {
+	long.Only(t)
 	var reached invariant.Set
 	for _, name := range []string{"queue", "handshake", "orphan", "forged-reply"} {
 		r, err := Run(nil, sim.Spec{Scenario: name}, Options{})
@@ -149,7 +151,8 @@ func TestSearchMissesNoHistory(t *testing.T) {
 
 // Searches with and without symmetric states find the same combinations of outcomes.
 func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
-	for _, name := range []string{"leader-change", "late-grant", "replies", "redirect", "notices"} {
+	names := []string{"replies", "leader-change", "late-grant", "redirect", "notices"}
+	for _, name := range long.N(names[:1], names) {
 		t.Run(name, func(t *testing.T) {
 			search := func(o Options) (Report, map[string]bool) {
 				all := map[string]bool{}

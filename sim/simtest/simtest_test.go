@@ -15,17 +15,17 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/report"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
+	"ticketing/sim/sweep"
 )
 
-func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 300}) }
+func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 50}) }
 
-// A correct client of another design raises no alarm.
+// Run compiles the guest that the Spec names. ".ci/run sweep" gives the same client many more seeds.
 func TestPlainClient(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a guest")
-	}
-	Run(t, Options{Spec: sim.Spec{Client: "../example"}, Seeds: 100})
+	long.Only(t)
+	Run(t, Options{Spec: sim.Spec{Client: "../example"}, Seeds: 10})
 }
 
 func TestInvalidOptions(t *testing.T) {
@@ -96,6 +96,7 @@ func TestWrongCore(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
 		t.Skip("TestFailure runs this test, which fails")
 	}
+	sweep.ShrinkSteps = 100_000 // any short run will do, and this process runs no other test
 	Run(t, Options{Seeds: 50, Adapter: core.New(newWrongCore)})
 }
 

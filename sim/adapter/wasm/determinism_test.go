@@ -1,6 +1,7 @@
 package wasm_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -15,21 +16,28 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/simtest/long"
 )
 
 var (
-	seeds      = flag.Int("seeds", 8, "number of seeds for each guest in TestDeterminism")
+	seeds      = flag.Int("seeds", 0, "make TestDeterminism run every guest with this many seeds")
 	hashesFile = flag.String("hashes", "", "make TestDeterminism run once and write the hashes to this file")
 )
 
 // A seed gives the same run twice, in another order, and in a new process.
 func TestDeterminism(t *testing.T) {
+	n := cmp.Or(*seeds, long.N(2, 8))
 	for _, pkg := range []string{wasm.Full, "ticketing/sim/example"} {
-		t.Run(path.Base(pkg), func(t *testing.T) { testDeterminism(t, pkg) })
+		t.Run(path.Base(pkg), func(t *testing.T) {
+			if pkg == wasm.Full && *seeds == 0 {
+				long.Only(t) // with TLS, it takes longer to compile than all other guests together
+			}
+			testDeterminism(t, pkg, n)
+		})
 	}
 }
 
-func testDeterminism(t *testing.T, pkg string) {
+func testDeterminism(t *testing.T, pkg string, seeds int) {
 	a, err := wasm.Build(t.Context(), pkg)
 	require.NoError(t, err)
 	runner := sim.NewRunner(a)
@@ -42,7 +50,7 @@ func testDeterminism(t *testing.T, pkg string) {
 	}
 
 	var hashes []string
-	for seed := range *seeds {
+	for seed := range seeds {
 		hashes = append(hashes, run(seed))
 	}
 	if *hashesFile != "" {
@@ -53,14 +61,14 @@ func testDeterminism(t *testing.T, pkg string) {
 	for seed, want := range slices.Backward(hashes) {
 		require.Equal(t, want, run(seed))
 	}
-	require.Equal(t, strings.Join(hashes, ""), hashesOfNewProcess(t))
+	require.Equal(t, strings.Join(hashes, ""), hashesOfNewProcess(t, seeds))
 }
 
-func hashesOfNewProcess(t *testing.T) string {
+func hashesOfNewProcess(t *testing.T, seeds int) string {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "hashes")
-	cmd := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(*seeds), "-hashes", file)
+	cmd := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(seeds), "-hashes", file)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 

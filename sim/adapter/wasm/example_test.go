@@ -10,7 +10,7 @@ import (
 )
 
 func ExampleBuild() {
-	client, err := wasm.Build(context.Background(), wasm.Full) // or "./my/guest"
+	client, err := wasm.Build(context.Background(), "ticketing/sim/example") // or wasm.Full, or "./my/guest"
 	if err != nil {
 		log.Fatal(err)
 	}

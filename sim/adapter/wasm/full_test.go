@@ -9,6 +9,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/choice"
+	"ticketing/sim/simtest/long"
 )
 
 // withTLS is a source that gives every process TLS.
@@ -27,6 +28,7 @@ func (s *withTLS) Choose(label choice.Label, n int) int {
 
 // Few runs have TLS, and they would also pass if every handshake failed.
 func TestFullGetsLocksOverTLS(t *testing.T) {
+	long.Only(t)
 	a, err := wasm.Build(t.Context(), wasm.Full)
 	require.NoError(t, err)
 	runner := sim.NewRunner(a)

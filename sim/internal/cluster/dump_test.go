@@ -11,6 +11,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // TestDump checks that a dump shows every part of the cluster, leaves the state unchanged and omits the secret.
@@ -19,7 +20,7 @@ func TestDump(t *testing.T) {
 	var seen bytes.Buffer
 	for i := range scenario.All {
 		s := &scenario.All[i]
-		for seed := range uint64(10) {
+		for seed := range long.N[uint64](2, 10) {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := s.DrawWith(&src, core.Default, short)

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // play runs one seed of a scenario to its end and passes each event to watch.
@@ -69,7 +70,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 	c := cluster.New(core.Default)
 	s, _ := scenario.Find("swarm")
 	crashes := 0
-	for seed := range uint64(2000) {
+	for seed := range long.N[uint64](300, 2000) {
 		var incarnations [trace.MaxClients]uint8
 		writers := map[uint64][2]int{}
 		var fresh [trace.MaxClients]bool
@@ -91,7 +92,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 			}
 		})
 	}
-	require.Greater(t, crashes, 20)
+	require.Greater(t, crashes, long.N(3, 20))
 }
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.

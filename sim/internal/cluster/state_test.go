@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"ticketing/sim/clock"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // collectTrace collects the sentences of all further events of w.
@@ -34,7 +36,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 	c := cluster.New(core.Default)
 	clone := cluster.New(core.Default)
 	for i, s := range scenario.All {
-		for seed := range uint64(12) {
+		for seed := range long.N[uint64](3, 12) {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := s.DrawWith(&src, core.Default, short)
@@ -92,7 +94,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 					return &erratic{Core: m, salt: salt}, err
 				})
 				p := scope.Draw(&choice.Replay{}, a)
-				compareRevisits(t, a, &p, *paths)
+				compareRevisits(t, a, &p, cmp.Or(*paths, long.N(20, 100)))
 			}
 		})
 	}
@@ -100,7 +102,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 
 var (
 	salts = flag.Int("salts", 1, "erratic clients for each scope")
-	paths = flag.Int("paths", 100, "paths through each scope for each of them")
+	paths = flag.Int("paths", 0, "paths through each scope for each of them, instead of the default")
 )
 
 // erratic is a core that makes mistakes in some states. Which, follows from its encoding.

@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -28,7 +29,7 @@ func TestFaultsAreCounted(t *testing.T) {
 		}
 	})
 	for i := range scenario.All {
-		for seed := range uint64(200) {
+		for seed := range long.N[uint64](30, 200) {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := scenario.All[i].DrawWith(&src, core.Default, spec.Spec{Ops: 32})

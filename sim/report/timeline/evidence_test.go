@@ -13,6 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
 )
 
 // wrongCore gives one outcome in place of another.
@@ -51,7 +52,7 @@ func TestEvidence(t *testing.T) {
 		}
 		run := sim.NewRunner(core.New(newCore))
 		found := 0
-		for seed := range uint64(200) {
+		for seed := range long.N[uint64](50, 200) {
 			r := NewRecorder(nil)
 			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm"}}))
 			require.NoError(t, err)
@@ -75,7 +76,7 @@ func TestEvidence(t *testing.T) {
 				require.True(t, causal[kind], "seed %d: %s", seed, kind)
 			}
 		}
-		require.Greater(t, found, 5, c.property)
+		require.Greater(t, found, long.N(0, 5), c.property)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 func record(t *testing.T, run *sim.Runner, c sim.Config, seed uint64) *Timeline {
@@ -30,9 +31,9 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	run := sim.NewRunner(nil)
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
-		for seed := range uint64(20) {
+		for seed := range long.N[uint64](4, 20) {
 			spec := sim.Spec{Scenario: scenario.All[i].Name, Ops: 40}
-			if seed == 0 {
+			if seed == 0 && i%long.N(8, 1) == 0 {
 				spec.Ops = 1000 // for an excerpt
 			}
 			s := record(t, run, sim.Config{Spec: spec}, seed)
@@ -59,6 +60,9 @@ func TestTimelinesAreConsistent(t *testing.T) {
 				}
 			}
 		}
+	}
+	if !long.On() {
+		return // a few seeds may miss the rare cases
 	}
 	for _, f := range []Fate{Read, Ignored, Late, Lost, Cut, Unsent} {
 		require.Positive(t, fates[f], "%v", fates)
