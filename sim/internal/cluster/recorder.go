@@ -41,15 +41,12 @@ type stampOrigin struct {
 }
 
 // keyNames has the names that a trace gives to keys. Those on the wire may be long or unreadable.
-var keyNames = func() (names [keyNamesMax]string) {
+var keyNames = func() (names [maxKeys]string) {
 	for i := range names {
 		names[i] = trace.KeyText(int16(i))
 	}
 	return names
 }()
-
-// keyNamesMax is more than the keys of any run.
-const keyNamesMax = 1024
 
 // A tokenUse is what has happened to a token.
 type tokenUse struct {
