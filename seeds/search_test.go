@@ -52,7 +52,7 @@ func show(f *replay.File, want situation) (*replay.File, error) {
 	o := newObserver()
 	recorded, res, err := f.Replay(o.runner, o.config())
 	if err == nil && !f.Expects(res) {
-		err = fmt.Errorf("got %s: %q", res.Signature(), res.Evidence)
+		err = fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
 	}
 	return recorded, errors.Join(err, o.check(want))
 }

@@ -9,6 +9,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
@@ -21,18 +22,18 @@ func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
 	for seed := range seeds {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
-		require.False(t, sweep.Fails(&res), "seed %d of %s: %s", seed, res.Label(), res.Signature())
+		require.False(t, sweep.Fails(&res), "seed %d of %s: %s", seed, res.Label(), res.ID())
 		summary.AddCounts(faults, res.Summary.Faults)
 	}
 	return faults
 }
 
 func TestNamedFaultsOccur(t *testing.T) {
-	const seeds = 40
+	seeds, least := long.N[uint64](8, 40), long.N[uint64](0, 10)
 	for g := range fault.Group(fault.NumGroups) {
 		name := g.String()
 		on := faultsOf(t, seeds, sim.Config{Spec: sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0"}})
-		require.Greater(t, on[name], uint64(seeds/4), name)
+		require.Greater(t, on[name], least, name)
 	}
 }
 
@@ -52,7 +53,7 @@ func TestFaultsTurnOff(t *testing.T) {
 		"byzantine-fault": "byzantine=0",
 		"cancellation":    "cancel=0",
 	} {
-		require.Zero(t, faultsOf(t, 64, sim.Config{Spec: sim.Spec{Faults: list}})[name], list)
+		require.Zero(t, faultsOf(t, long.N[uint64](8, 64), sim.Config{Spec: sim.Spec{Faults: list}})[name], list)
 	}
 }
 
@@ -62,7 +63,7 @@ func TestOthersOffLeavesNoFault(t *testing.T) {
 		trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped, trace.CancelCalled,
 	}
 	r := sim.NewRunner(nil)
-	for seed := range uint64(500) {
+	for seed := range long.N[uint64](100, 500) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Faults: "others=0"}, Event: func(e *trace.Event) {
 			if slices.Contains(faults, e.Kind) {
 				t.Fatalf("seed %d: %v", seed, e)
@@ -91,14 +92,14 @@ func TestExtremeOverridesPass(t *testing.T) {
 			{Nodes: 5, Clients: 4, Callers: 1000, Keys: 1000, Ops: 100},
 		} {
 			s.Scenario = scenario
-			faultsOf(t, 3, sim.Config{Spec: s, Start: func(h *trace.Header) {
+			faultsOf(t, long.N[uint64](1, 3), sim.Config{Spec: s, Start: func(h *trace.Header) {
 				require.Equal(t, []int{s.Nodes, s.Clients, s.Callers}, []int{h.Nodes, h.Clients, h.Callers})
 				require.Contains(t, []int{s.Keys, s.Keys + 1}, len(h.Keys), "the recovery phase has a key of its own")
 			}})
 		}
 		for g := range fault.Group(fault.NumGroups) {
 			name := g.String()
-			faultsOf(t, 2, sim.Config{Spec: sim.Spec{Scenario: scenario, Faults: name + "=1"}})
+			faultsOf(t, long.N[uint64](1, 2), sim.Config{Spec: sim.Spec{Scenario: scenario, Faults: name + "=1"}})
 		}
 	}
 }

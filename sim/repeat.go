@@ -229,7 +229,7 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	var lines []string
 	for i, name := range []string{"first run:  ", "second run: "} {
 		res := &d.results[i]
-		step, at, text := res.Step, res.At, "ends with "+res.Signature()
+		step, at, text := res.Step, res.At, "ends with "+res.ID()
 		details := res.Evidence
 		if e := d.events[i]; e != nil {
 			step, at, text, details = e.Step, e.At, e.String(), nil
@@ -245,7 +245,7 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	f.Notes = append(f.Notes, fmt.Sprintf("two runs first differ in step %d; the second %s", f.Step, v.how))
 	f.Notes = append(f.Notes, lines...)
 	if first := &d.results[0]; first.Driver != "" && first.Verdict != Pass && d.events[0] != nil {
-		f.Notes = append(f.Notes, "the first run ends with "+first.Signature())
+		f.Notes = append(f.Notes, "the first run ends with "+first.ID())
 	}
 	return f
 }

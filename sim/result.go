@@ -26,7 +26,7 @@ type Result struct {
 	// Property is the ID of the violated property (see package property) or, if the verdict is Unknown, of the
 	// limit that was reached.
 	Property string `json:"property,omitempty"`
-	// Symptom tells apart failures of one property. It is a single line, and the same for most seeds that hit one bug.
+	// Symptom tells apart failures of one property; see [trace.Failure.Symptom].
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
 	Evidence []string `json:"evidence,omitempty"`
@@ -53,19 +53,13 @@ type Result struct {
 	Summary summary.Summary `json:"summary,omitzero"`
 }
 
-// Signature returns the verdict, property and symptom as one line. Sweeps group failures by it.
-func (r *Result) Signature() string {
-	signature := r.Verdict.String() + " " + r.Property
-	if r.Symptom != "" {
-		signature += ": " + r.Symptom
-	}
-	return signature
-}
+// ID returns the identity of a failure, as [trace.Failure.ID] does, or "pass". Findings, replay files and lists of
+// known violations all use it.
+func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom), r.Verdict.String()) }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
-	return r.Signature() == other.Signature() && r.Hash == other.Hash && r.Steps == other.Steps &&
-		r.Score == other.Score &&
+	return r.ID() == other.ID() && r.Hash == other.Hash && r.Steps == other.Steps && r.Score == other.Score &&
 		(r.Driver != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
 }
 
@@ -94,7 +88,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Step = f.Step
 	r.Failure = f
 	r.Property = f.Property
-	r.Symptom = f.Site
+	r.Symptom = f.Symptom()
 	r.Evidence = f.Evidence()
 }
 
@@ -131,7 +125,7 @@ func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
 		r.Evidence = append(r.Evidence,
 			fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
 	case broken:
-		first := "the run had stopped with " + r.Signature()
+		first := "the run had stopped with " + r.ID()
 		r.Failure = nil
 		r.Symptom = ""
 		r.setChecked(h, checked)

@@ -126,7 +126,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 			whole, err := r.Run(seed, Config{})
 			require.NoError(t, err)
 			short, _ := r.Run(seed, Config{FailFast: true})
-			require.Equal(t, short.Signature(), whole.Signature())
+			require.Equal(t, short.ID(), whole.ID())
 			require.Equal(t, short.Step, whole.Step)
 			require.Equal(t, short.At, whole.At)
 			if whole.Score.Broken != short.Score.Broken {

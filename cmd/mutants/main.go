@@ -15,8 +15,8 @@
 //
 // # Built-in mutants
 //
-// The directory builtin has a txtar archive for each rule, and one for each package whose mutants are about no rule of
-// a client. Each file of an archive is a mutant, with a header and one or more edits:
+// The txtar archives in builtin/rules are named after rules. Those in builtin/packages have the mutants that are about
+// no rule of a client. Each file of an archive is a mutant, with a header and one or more edits:
 //
 //	-- match-ignores-key --
 //	# A grant for one key completes an acquire of another key.

@@ -49,16 +49,15 @@ func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))
 	out, exit := c.CombinedOutput()
 	if exit == nil {
-		return fmt.Errorf("the sweep finds %s, but %q passes", k.Signature, printed)
+		return fmt.Errorf("the sweep finds %s, but %q passes", k.Failure, printed)
 	}
 
 	f, err := replay.Load(record)
 	if err != nil {
 		return fmt.Errorf("%q records no failure: %w: %.300s", printed, exit, out)
 	}
-	got := sim.Result{Verdict: f.Verdict, Property: f.Property, Symptom: f.Symptom}
-	if got.Signature() != k.Signature || f.Verdict == sim.Violation && c.ProcessState.ExitCode() != 1 {
-		return fmt.Errorf("the sweep finds %s, but %q finds %s: %w", k.Signature, printed, got.Signature(), exit)
+	if f.ID() != k.Failure || f.Verdict == sim.Violation && c.ProcessState.ExitCode() != 1 {
+		return fmt.Errorf("the sweep finds %s, but %q finds %s: %w", k.Failure, printed, f.ID(), exit)
 	}
 	return nil
 }

@@ -21,12 +21,15 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"runtime/debug"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/report"
 	"ticketing/sim/sweep"
 )
 
@@ -59,15 +62,14 @@ type tool struct {
 	guests map[sim.Spec]*adapter.Adapter // the other clients that have been opened
 	core   *adapter.Adapter              // the client core under test; tests substitute faulty ones
 
-	// Only tests set these.
-	chunkSeeds uint64   // overrides the chunk size of sweeps
-	program    sim.Hash // added to the program hash, so that a faulty core counts as a different program
+	program sim.Hash // tests add it to the program hash, so that a faulty core counts as another program
 }
 
 func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }
 
 func newTool(client *adapter.Adapter) *tool {
 	isolated := sweep.Isolate(client) // does not return in a worker process
+	report.Program = invocation()
 	stderr := newTerminal()
 	return &tool{
 		ctx:    untilSignal(),
@@ -77,6 +79,17 @@ func newTool(client *adapter.Adapter) *tool {
 		core:   isolated,
 		guests: map[sim.Spec]*adapter.Adapter{},
 	}
+}
+
+// invocation returns how the user can start this program again from the current directory.
+func invocation() string {
+	if _, err := os.Stat("cmd/ticketsim"); err == nil {
+		return report.Program
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && strings.Contains(os.Args[0], "go-build") { // go run, in another module
+		return "go run " + info.Path
+	}
+	return os.Args[0]
 }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.

@@ -65,7 +65,7 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
-	err = errors.Join(err, checkRegressions(r.Findings, ran))
+	err = errors.Join(err, checkFindings(r.Findings, ran))
 	_, r.Failed = statusOf(err)
 
 	if !c.JSON {
@@ -80,8 +80,10 @@ func (c *reportCmd) Run(t *tool) error {
 	return errors.Join(err, c.write(t, r))
 }
 
-// canRun reports whether the client of f is the one that the user has named or, by default, a built-in one.
-func (c *reportCmd) canRun(f sweep.Finding) bool { return c.named().permit(f.Example.Spec) == nil }
+// canRun reports whether f fails, with the client that the user has named or, by default, a built-in one.
+func (c *reportCmd) canRun(f sweep.Finding) bool {
+	return f.Fails() && c.named().permit(f.Example.Spec) == nil
+}
 
 func (c *reportCmd) named() clientFlags { return clientFlags{Client: c.Client, Driver: c.Driver} }
 
@@ -92,7 +94,7 @@ func stepError(step report.Step) error {
 		return nil
 	case statusViolation:
 		return exitWith(s, "%v", step)
-	case report.Unfinished, statusUnknown, statusInterrupt, statusTerminated:
+	case report.Unfinished, report.Skipped, statusUnknown, statusInterrupt, statusTerminated:
 		return exitWith(statusUnknown, "%v", step)
 	}
 	return exitWith(statusInternal, "%v", step)
@@ -132,7 +134,7 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 		return nil, err
 	}
 
-	p := t.begin(work{unit: "bytes of results"})
+	p := t.begin(work{unit: "reading the results"})
 	defer p.end()
 	groups, err := sweep.SplitByClient(dirs)
 	if err != nil {
@@ -140,7 +142,7 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 	}
 	clients := make([]*sweep.Results, len(groups))
 	for i, group := range groups {
-		if clients[i], err = sweep.ReadResults(group, func(bytes uint64) { p.track(bytes, 0) }); err != nil {
+		if clients[i], err = sweep.ReadResults(group...); err != nil {
 			return nil, err
 		}
 		if c.Known.given {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,40 +14,39 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/sim/replay"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/sweep"
 )
 
-// smallChunks names the environment variable that sets the chunk size of ticketbad.
-const smallChunks = "TEST_CHUNK_SEEDS"
+// slowCore names the environment variable with which ticketbad takes its core for a slow client.
+const slowCore = "TEST_SLOW_CORE"
 
-// readReport merges the results in dirs. It returns the total, with replay file paths reduced to base names, and the
-// contents of the summary and of every replay file.
-func readReport(t *testing.T, dirs ...string) (total sweep.Total, texts []string) {
+// readReport merges the results in dirs, and checks that each finding has a shrunk replay file. It returns the total,
+// with the paths of those files reduced to base names.
+func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run(append([]string{"report", "--json"}, dirs...)))
 	require.NoError(t, json.Unmarshal(stdout.Bytes(), &total), stderr.String())
 
-	files := []string{filepath.Join(dirs[0], "summary.md")}
 	for i := range total.Findings {
 		f := &total.Findings[i]
-		files = append(files, f.ReplayFile)
+		file, err := replay.Load(f.ReplayFile)
+		require.NoError(t, err)
+		require.True(t, file.Shrunk)
 		f.ReplayFile = filepath.Base(f.ReplayFile)
 	}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
-		texts = append(texts, string(text))
-	}
-	return total, texts
+	return total
 }
 
 // TestKilledSweeps kills three shards at random moments and resumes them until they finish. Their merged result must
 // equal that of one uninterrupted sweep.
 func TestKilledSweeps(t *testing.T) {
-	t.Setenv(smallChunks, "32")
+	t.Setenv(slowCore, "1")
+	t.Setenv("SHRINK_STEPS", "20000")
 	dir := t.TempDir()
 	command := func(out string, args ...string) *exec.Cmd {
-		line := "sweep --scenario calm --ops 32 --seeds 5..1500 --max-findings 100 --out " + filepath.Join(dir, out)
+		line := "sweep --scenario calm --ops 32 --seeds 5..600 --max-findings 100 --out " + filepath.Join(dir, out)
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())
@@ -59,7 +57,7 @@ func TestKilledSweeps(t *testing.T) {
 		name := fmt.Sprint("shard-", i)
 		shards = append(shards, filepath.Join(dir, name))
 		shard := fmt.Sprintf("%d/3", i)
-		for range 5 {
+		for range long.N(2, 5) {
 			c := command(name, "--shard", shard)
 			require.NoError(t, c.Start())
 			signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[random.IntN(2)]
@@ -70,9 +68,8 @@ func TestKilledSweeps(t *testing.T) {
 		require.Error(t, command(name, "--shard", shard).Run())
 	}
 
-	want, wantTexts := readReport(t, filepath.Join(dir, "one"))
-	got, gotTexts := readReport(t, shards...)
+	want := readReport(t, filepath.Join(dir, "one"))
+	got := readReport(t, shards...)
 	require.Equal(t, want, got)
-	require.Equal(t, wantTexts, gotTexts)
 	require.NotEmpty(t, want.Findings)
 }

@@ -28,6 +28,7 @@ type runCmd struct {
 	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
 	Why     bool   `help:"Find the step that makes the failure likely."`
 	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	Update  bool   `help:"If a replay file has diverged and the run passes, record it anew in its place."`
 	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
 	Bisect  bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
 	HTML    string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
@@ -37,8 +38,9 @@ type runCmd struct {
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
-		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: specFlags{clientFlags: c.clientFlags}}) {
-			return fmt.Errorf("%s is a directory: only --json, --client and --driver are supported", c.Target)
+		supported := specFlags{clientFlags: c.clientFlags}
+		if *c != (runCmd{Target: c.Target, JSON: c.JSON, Update: c.Update, specFlags: supported}) {
+			return fmt.Errorf("%s is a directory: only --json, --update, --client and --driver are supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
@@ -71,7 +73,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if err := c.examine(t, s, file, r); err != nil {
 		return err
 	}
-	err = replayError(&r.Replayed)
+	err = c.conclude(r)
 	switch {
 	case c.Why && sweep.Crashed(&r.Result):
 		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
@@ -194,10 +196,6 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	if c.specFlags != (specFlags{clientFlags: c.clientFlags}) {
 		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
-	if replay.IsLine(c.Target) {
-		r.File = "inline replay"
-		return replay.ParseLine(c.Target)
-	}
 	r.File = c.Target
 	file, err := replay.Load(c.Target)
 	if err != nil {
@@ -227,21 +225,28 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 		return nil, nil, err
 	}
 	r.Result = res
-	r.Command = report.SeedCommand(seed, spec)
+	r.Command = report.ResultCommand(&res)
 	return s, file, nil
 }
 
 // runSeed runs a seed and checks that it is deterministic. It records the draws of a long run only if a flag needs
-// them, and then repeats it no more often than a sweep would.
+// them, and repeats that of a slow client no more often than a sweep would.
 func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Start: func(h *trace.Header) {
+	// The core can leak state within its process. So its repetitions come first, as when a sweep examines a finding.
+	isCore := spec.OnlyClient() == sim.Spec{}
+	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: isCore, Start: func(h *trace.Header) {
 		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
 	}})
+	if property.NeedsRepeat(res.Property) {
+		return replay.OfSeed(&res), res, nil
+	}
 	if err != nil || res.Steps <= timeline.StepsMax {
-		return replay.Record(s, seed, sim.Config{Spec: spec, Repeat: true})
+		return replay.Record(s, seed, sim.Config{Spec: spec, Repeat: !isCore})
 	}
 
-	res = s.CheckDeterminism(res)
+	if !isCore {
+		res = s.CheckDeterminism(res)
+	}
 	if c.Record != "" || sweep.Fails(&res) && (c.Shrink || c.Why || c.HTML != "") {
 		return replay.Record(s, seed, sweep.ConfigOf(&res))
 	}
@@ -262,7 +267,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 
 	recorder := timeline.NewRecorder(file)
 	r.Replayed = s.Replay(file, recorder.Config(config))
-	if property.NeedsRepeat(recorded.Property) && !r.State.Fails() { // runs that have differed need not differ again
+	if property.NeedsRepeat(recorded.Property) && r.State != sweep.StillFails { // The runs need not differ again.
 		r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: recorded, File: file}
 	}
 	r.timeline = recorder.Timeline(&r.Result)

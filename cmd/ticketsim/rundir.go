@@ -13,9 +13,6 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// unreadable is the state of a file that cannot be loaded, or whose client cannot.
-const unreadable sweep.ReplayState = "unreadable"
-
 // runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
 	var files []string
@@ -42,9 +39,9 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
 
-		r := runReport{File: file, Command: report.Command("run", file), Replayed: sweep.Replayed{State: unreadable}}
+		r := runReport{File: file, Replayed: sweep.Replayed{State: sweep.Unreadable}}
 		err := c.replayFile(t, &r)
-		if r.State == unreadable {
+		if r.State == sweep.Unreadable {
 			r.Why = err.Error()
 		}
 
@@ -54,12 +51,15 @@ func (c *runCmd) runDirectory(t *tool) error {
 			t.encode(&r)
 		} else {
 			fmt.Fprintln(t.out, r.verdict())
+			if r.State.Fails() || r.State == sweep.Diverged && !r.Replayed.File.Seeded {
+				fmt.Fprintln(t.out, "   ", r.Command)
+			}
 		}
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
 		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
-		states[sweep.Passes], states[sweep.Diverged], states[unreadable])
+		states[sweep.Passes], states[sweep.Diverged], states[sweep.Unreadable])
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)
 		return context.Cause(t.ctx)
@@ -82,5 +82,6 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 
 	r.Command = report.ReplayCommand(r.File, file.Spec)
 	r.Replayed = s.Replay(file, sim.Config{})
-	return replayError(&r.Replayed)
+	r.Build = s.Build()
+	return c.conclude(r)
 }

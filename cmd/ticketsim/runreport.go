@@ -34,6 +34,21 @@ type runReport struct {
 	minimal       bool                            // the shrinker finished within its budget
 }
 
+// conclude implements --update, and returns the [replayError] of r. If its file has diverged, the command of r becomes
+// the one that records it anew.
+func (c *runCmd) conclude(r *runReport) error {
+	switch {
+	case r.State != sweep.Diverged, r.Replayed.File.Seeded: // On this build, a seed names another run.
+	case c.Update:
+		r.State, r.Why = sweep.Passes, "recorded anew; check that it fails with the bug put back"
+		r.Replayed.File.Build = r.Build
+		return r.Replayed.File.Save(r.File)
+	default:
+		r.Command += " --update"
+	}
+	return replayError(&r.Replayed)
+}
+
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
 func replayError(r *sweep.Replayed) error {
 	switch err := sweep.Untestable(&r.Result); {
@@ -128,6 +143,8 @@ func (r *runReport) printDetails(w io.Writer) {
 	r.printCause(w)
 	if failed {
 		fmt.Fprintln(w, r.Command)
+	} else if r.State == sweep.Diverged && !r.Replayed.File.Seeded {
+		fmt.Fprintln(w, "if a fix has changed the run, record it anew:", r.Command)
 	}
 }
 

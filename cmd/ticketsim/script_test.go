@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/sweep"
 )
 
@@ -22,28 +24,47 @@ import (
 // outcome; and ticketcrash, whose core is crashingStep.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"ticketsim": main,
+		"ticketsim": scripted(main),
 		"godriver":  goDriver,
-		"ticketbad": func() {
+		"ticketbad": scripted(func() {
 			t := newTool(core.New(newBadCore))
 			t.program = 1
-			sweep.ShrinkSteps = 400_000
-			t.chunkSeeds, _ = strconv.ParseUint(os.Getenv(smallChunks), 10, 64)
-			if t.chunkSeeds > 0 {
-				t.core.Cost = 64 // for small batches and little shrinking
+			if os.Getenv(slowCore) != "" {
+				t.core.Cost = 64 // for small chunks and little shrinking
 			}
 			os.Exit(int(t.run(os.Args[1:])))
-		},
-		"ticketcrash": func() {
+		}),
+		"ticketcrash": scripted(func() {
 			sweep.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
 			os.Exit(int(newTool(core.New(demuxtest.New(crashingStep))).run(os.Args[1:])))
-		},
+		}),
 	})
 }
 
+// scripted adapts a program to tests.
+//
+// Whether a command lasts long enough to print progress depends on the load of the machine. So it is quiet, unless it
+// is meant to last: it has --for, or $PROGRESS is set.
+//
+// Shrinking uses up its budget for every failure, about a second. A script that does not care how far it gets sets
+// a smaller one in $SHRINK_STEPS.
+func scripted(program func()) func() {
+	return func() {
+		if len(os.Args) > 1 && !slices.Contains(os.Args, "--for") && os.Getenv("PROGRESS") == "" {
+			os.Args = slices.Insert(os.Args, 1, "--quiet")
+		}
+		sweep.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "400000"))
+		program()
+	}
+}
+
 // newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then. If
-// $TEST_OUTCOME is set, it reports NotFound for Released instead, which a history shows.
+// $TEST_OUTCOME is set, it reports NotFound for Released instead, which a history shows. If $TEST_WEAR is set, it
+// is correct until its process has taken many steps.
 func newBadCore(o demux.Options) (demux.Core, error) {
+	if os.Getenv("TEST_WEAR") != "" {
+		return demuxtest.New(wearOut)(o)
+	}
 	if os.Getenv("TEST_OUTCOME") != "" {
 		return demuxtest.New(notFoundForReleased)(o)
 	}
@@ -52,6 +73,15 @@ func newBadCore(o demux.Options) (demux.Core, error) {
 	}
 	m, err := demux.New(o)
 	return &leakingCore{Machine: m}, err
+}
+
+var stepsInProcess int
+
+func wearOut(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	if stepsInProcess++; stepsInProcess > 20_000 {
+		return notFoundForReleased(m, now, in)
+	}
+	return m.Step(now, in)
 }
 
 func notFoundForReleased(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
@@ -89,9 +119,20 @@ func (c *leakingCore) CopyFrom(src demux.Core) {
 	c.leaks = src.(*leakingCore).leaks
 }
 
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+func TestSlowScripts(t *testing.T) {
+	long.Only(t)
+	runScripts(t, "testdata/script/slow")
+}
+
+func runScripts(t *testing.T, dir string) {
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits}
-	testscript.Run(t, testscript.Params{Dir: "testdata/script", Cmds: commands})
+	// The scripts run as if in the root of the module, where commands start with go run.
+	setup := func(env *testscript.Env) error {
+		return os.MkdirAll(filepath.Join(env.WorkDir, "cmd/ticketsim"), 0o777)
+	}
+	testscript.Run(t, testscript.Params{Dir: dir, Cmds: commands, Setup: setup})
 }
 
 // exits runs a program and checks its exit status: exits STATUS PROGRAM ARGUMENTS...

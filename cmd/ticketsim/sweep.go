@@ -9,7 +9,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"ticketing/sim"
@@ -20,7 +19,7 @@ import (
 
 type sweepCmd struct {
 	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
-	For   *time.Duration `placeholder:"DURATION" help:"Stop after this time, for example 10m."`
+	For   *time.Duration `placeholder:"DURATION" help:"Start no seeds after this time, for example 10m."`
 	specFlags
 	Jobs        int          `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
 	MaxFindings int          `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
@@ -68,8 +67,9 @@ func (c *sweepCmd) Run(t *tool) error {
 	if c.JSON {
 		t.encode(struct {
 			*sweep.Chunk
+			Findings []sweep.Finding   `json:"findings,omitzero"`
 			Commands map[string]string `json:"rule_commands,omitempty"`
-		}{r.Chunk, report.RuleCommands(r.Chunk)})
+		}{r.Chunk, r.found, report.RuleCommands(r.Chunk)})
 		return err
 	}
 	r.listIDs = c.Known.given
@@ -108,14 +108,11 @@ func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 	return p, err
 }
 
-// If there are findings, the last 1/shrinkDivisor of the --for duration is reserved for shrinking them.
-const shrinkDivisor = 10
-
 // sweep runs a plan. It returns an error if the sweep stopped early or the output directory failed. The report is nil
 // if the sweep could not start.
 func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sweepReport, error) {
 	o := sweep.Options{
-		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard, ChunkSeeds: t.chunkSeeds,
+		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard,
 		Workers: c.Jobs, FindingsMax: c.MaxFindings, Adapter: client,
 	}
 
@@ -135,11 +132,9 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		if err != nil {
 			return nil, fmt.Errorf("--out: %w", err)
 		}
-		o.Earlier = store.Tonight(plan)
 		o.Chunk = store.AddChunk
 	}
 
-	// The time limit covers both the simulations and the shrinking of their findings.
 	ctx := t.ctx
 	var limit time.Duration
 	if c.For != nil {
@@ -148,20 +143,13 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	running, stop := context.WithCancel(ctx)
-	defer stop()
 
 	p := t.begin(work{unit: "seeds", limit: limit})
 	seeds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
 	seeds /= max(1, o.Shard.Count)
 	p.update(0, seeds, "")
-	o.Progress = func(done uint64, findings int) {
-		p.update(done, seeds, fmt.Sprintf("findings: %d", findings))
-		if store != nil && limit > 0 && findings > 0 && time.Since(p.began) > limit-limit/shrinkDivisor {
-			stop()
-		}
-	}
-	total, err := sweep.Run(running, o)
+	o.Progress = func(done uint64, findings int) { p.update(done, seeds, fmt.Sprintf("findings: %d", findings)) }
+	total, err := sweep.Run(ctx, o)
 	p.end()
 
 	var early error
@@ -185,18 +173,16 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	for i := range total.Findings {
 		total.Findings[i].Commit = plan.Commit
 	}
-	r.found = sweep.Group(total.Findings)
+	r.found = sweep.Ranked(total.Findings)
 	if store != nil {
-		// Report everything in the directory, including the results of earlier sweeps.
-		r.Chunk = &store.Total(&plan).Chunk
 		if err == nil {
-			best := sweep.Group(r.Findings)
-			p := t.begin(work{unit: "shrinking " + report.Plural(len(best), "finding")})
-			err = store.AddReplayFiles(ctx, best, c.Jobs)
+			p := t.begin(work{unit: "shrinking the findings"})
+			err = store.End(t.ctx, c.Jobs)
 			p.end()
 		}
-		fixed := func(f sweep.Finding) bool { return !f.State.Fails() }
-		r.found = slices.DeleteFunc(sweep.Group(store.Findings()), fixed)
+		// Report everything in the directory, including the results of earlier sweeps.
+		r.Chunk = &store.Total(&plan).Chunk
+		r.found = store.Findings()
 		if err != nil {
 			err = fmt.Errorf("--out: %w", err)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 // A sweepReport is the result of sweeping one scenario.
 type sweepReport struct {
 	*sweep.Chunk
-	found []sweep.Finding // current failures, including replay files from earlier sweeps
+	found []sweep.Finding // ranked, and with those of earlier sweeps
 	shard sweep.Shard
 	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
 	took  time.Duration
@@ -54,20 +55,16 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	if r.Seeds == 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "nothing ran"))
 	}
-	return errors.Join(err, checkRegressions(r.found, r.Findings), context.Cause(ctx))
+	return errors.Join(err, checkFindings(r.found, r.Findings), context.Cause(ctx))
 }
 
-// checkRegressions returns an error for each finding in found that still fails or is unverified. It skips those
-// that the sweep's seeds have already reported.
-func checkRegressions(found, reported []sweep.Finding) (err error) {
+// checkFindings returns an error for each finding in found that is unreadable, or fails and is not reported yet.
+func checkFindings(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
-		same := func(o sweep.Finding) bool { return o.Signature == f.Signature }
-		switch {
-		case f.State == sweep.Unverified:
-			err = errors.Join(err, exitWith(statusUnknown, "%s cannot be replayed: verifying a fix takes another %s",
-				f.Signature, formatSeeds(f.Evidence.Needed-f.Evidence.Clean)))
-		case f.State.Fails() && !slices.ContainsFunc(reported, same):
-			err = errors.Join(err, verdictError(f.Example.Verdict, f.ReplayFile+" still fails"))
+		if f.Replay == sweep.Unreadable {
+			err = errors.Join(err, errors.New(f.Note+"; repair or delete it"))
+		} else if f.Fails() && !slices.ContainsFunc(reported, func(o sweep.Finding) bool { return o.ID == f.ID }) {
+			err = errors.Join(err, verdictError(f.Example.Verdict, cmp.Or(f.ReplayFile, f.ID)+" fails"))
 		}
 	}
 	return err

@@ -12,29 +12,32 @@ const IDSeparator = ":"
 //
 //	no-resend:frame-written.acquire:frame-sent   an invariant, the kind of Event with its frame or outcome, and Related
 //	hang:endless-loop                            another property, and Site if there is one
-func (f *Failure) ID() string {
-	parts := []string{f.Property}
-	if f.Related != Nothing {
-		parts = append(parts, f.Event.class(), f.Related.String())
-	} else if detail := slug(f.Site); detail != "" {
-		parts = append(parts, detail)
+func (f *Failure) ID() string { return JoinID(f.Property, f.Symptom()) }
+
+// Symptom returns the parts of [Failure.ID] that follow the property. It may be empty.
+func (f *Failure) Symptom() string {
+	if f.Related == Nothing {
+		return Slug(f.Site)
 	}
-	return strings.Join(parts, IDSeparator)
+	return JoinID(f.Event.class(), f.Related.String())
 }
+
+// JoinID returns head and tail with an [IDSeparator] between them, or just head if tail is empty.
+func JoinID(head, tail string) string { return strings.TrimSuffix(head+IDSeparator+tail, IDSeparator) }
 
 // class returns the kind of e, with its frame or outcome if it has one.
 func (e *Event) class() string {
 	switch e.Kind {
 	case OutcomeReached:
-		return e.Kind.String() + "." + slug(e.Outcome.String())
+		return e.Kind.String() + "." + Slug(e.Outcome.String())
 	case FrameWritten, FrameSent, ReplyRead:
-		return e.Kind.String() + "." + slug(e.Frame.String())
+		return e.Kind.String() + "." + Slug(e.Frame.String())
 	}
 	return e.Kind.String()
 }
 
-// slug joins the runs of ASCII letters and digits in text with hyphens, in lower case.
-func slug(text string) string {
+// Slug joins the runs of ASCII letters and digits in text with hyphens, in lower case.
+func Slug(text string) string {
 	other := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
 	return strings.Join(strings.FieldsFunc(strings.ToLower(text), other), "-")
 }

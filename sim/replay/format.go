@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/google/renameio/v2/maybe"
 
+	"ticketing/model/trace"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/scenario"
 )
@@ -114,13 +113,10 @@ func (f *File) parseField(line string) (err error) {
 
 // parseVerdict parses the value of the verdict line. It rejects control characters, which could reach a terminal.
 func (f *File) parseVerdict(value string) error {
-	verdict, rest, _ := strings.Cut(value, " ")
-	f.Property, f.Symptom, _ = strings.Cut(rest, ": ")
-	switch {
-	case strings.Trim(f.Property, "abcdefghijklmnopqrstuvwxyz0123456789-") != "", f.Property == "" && f.Symptom != "":
-		return errors.New("invalid property ID")
-	case strings.ContainsFunc(f.Symptom, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return errors.New("unprintable symptom")
+	verdict, id, _ := strings.Cut(value, " ")
+	f.Property, f.Symptom, _ = strings.Cut(id, trace.IDSeparator)
+	if strings.Trim(id, "abcdefghijklmnopqrstuvwxyz0123456789-.:") != "" || f.Property == "" && id != "" {
+		return errors.New("invalid ID")
 	}
 	return f.Verdict.UnmarshalText([]byte(verdict))
 }
@@ -142,11 +138,7 @@ func (f *File) Text() []byte {
 		fmt.Fprintf(&b, "build %v\n", f.Build)
 	}
 
-	verdict := strings.TrimSpace(f.Verdict.String() + " " + f.Property)
-	if f.Symptom != "" {
-		verdict += ": " + f.Symptom
-	}
-	fmt.Fprintf(&b, "verdict %s\n", verdict)
+	fmt.Fprintln(&b, strings.TrimSpace(fmt.Sprint("verdict ", f.Verdict, " ", f.ID())))
 	if f.Step != 0 {
 		fmt.Fprintf(&b, "step %d\n", f.Step)
 	}
@@ -159,35 +151,4 @@ func (f *File) Text() []byte {
 
 	b.WriteString("draws\n")
 	return choice.AppendText(b.Bytes(), f.Draws)
-}
-
-// separator replaces the newlines in the one-line form of a file.
-const separator = "; "
-
-// Line returns f as a single line, without Comment and Build. For a shrunk run, the line is short enough to be a
-// command-line argument.
-func (f *File) Line() string {
-	short := *f
-	short.Comment = ""
-	short.Build = 0
-	for strings.Contains(short.Driver, separator) { // It would not parse, and no command is taken from a file.
-		short.Driver = strings.ReplaceAll(short.Driver, separator, ";")
-	}
-	if strings.Contains(f.Symptom, separator) {
-		short.Symptom = "" // It would not parse, and it is optional.
-	}
-	// A replay supplies 0 for any scenario draw that is missing.
-	short.Draws = slices.DeleteFunc(slices.Clone(f.Draws), func(d choice.Draw) bool {
-		return d.Value == 0 && strings.HasPrefix(d.Name, choice.ScenarioPrefix)
-	})
-
-	return strings.ReplaceAll(strings.TrimSuffix(string(short.Text()), "\n"), "\n", separator)
-}
-
-// IsLine reports whether text looks like the output of [File.Line], as opposed to a file name.
-func IsLine(text string) bool { return strings.Contains(text, separator+"draws") }
-
-// ParseLine parses the output of [File.Line]. Its errors are those of [Parse].
-func ParseLine(line string) (*File, error) {
-	return Parse([]byte(strings.ReplaceAll(line, separator, "\n") + "\n"))
 }

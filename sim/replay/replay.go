@@ -10,21 +10,21 @@
 //	client full
 //	seed 4711
 //	build 0123456789abcdef
-//	verdict violation match
+//	verdict violation match:outcome-reached.granted:reply-read
 //	step 42
 //	shrunk
 //	draws
-//	scenario.nodes 0/4
+//	scenario.nodes 0/5
 //	...
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has
-// the form "verdict VERDICT [PROPERTY[: SYMPTOM]]". A run that is too long to record has the line "seeded" and no
-// draws.
+// the form "verdict VERDICT [ID]". A run that is too long to record has the line "seeded" and no draws.
 package replay
 
 import (
 	"fmt"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/property"
@@ -48,6 +48,9 @@ type File struct {
 	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.
 	Seeded bool
 }
+
+// ID returns the [sim.Result.ID] of the recorded failure, or "" if the run passed.
+func (f *File) ID() string { return trace.JoinID(f.Property, f.Symptom) }
 
 // A Runner runs simulations. [sim.Runner] and sweep.Session implement it.
 type Runner interface {

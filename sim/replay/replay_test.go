@@ -23,14 +23,10 @@ func TestRecordedSeedReplays(t *testing.T) {
 		read, err := replay.Parse(f.Text())
 		require.NoError(t, err)
 		require.Equal(t, f, read)
-		line, err := replay.ParseLine(f.Line())
-		require.NoError(t, err)
-		for _, copied := range []*replay.File{read, line} {
-			again, got, diverged := copied.Replay(r, sim.Config{})
-			require.NoError(t, diverged)
-			require.Equal(t, want, got)
-			require.Equal(t, f.Draws, again.Draws)
-		}
+		again, got, diverged := read.Replay(r, sim.Config{})
+		require.NoError(t, diverged)
+		require.Equal(t, want, got)
+		require.Equal(t, f.Draws, again.Draws)
 	}
 }
 
@@ -65,8 +61,8 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		{"seed 7", "seed -7", `line 3: "seed -7": invalid syntax`},
 		{"0123456789abcdef", "12", `line 4: "build 12": "12" is not 16`},
 		{"violation", "fine", `line 5: "verdict fine match": "fine" is not a verdict`},
-		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid property ID`},
-		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": unprintable symptom`},
+		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
+		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
 		{"0/4", "4/4", "line 8: invalid draw 4/4"},
 		{"0/4\n", "0/", "truncated"},
 		{"draws\nscenario.nodes 0/4\n", "", "line 7: truncated: no draws"},

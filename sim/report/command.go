@@ -1,9 +1,6 @@
 package report
 
 import (
-	"path"
-	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,13 +12,13 @@ import (
 // shellSafe lists the characters that need no quoting.
 const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,=:"
 
-// Command returns a POSIX shell command that runs ticketsim with args from the root of this module. If args
-// name the package of a client, the command also works in another module that has ticketsim as a tool.
+// Program is how the commands of this package start ticketsim. The default works in the root of this module. Change it
+// only before the first use.
+var Program = "go run ./cmd/ticketsim"
+
+// Command returns a POSIX shell command that runs ticketsim with args.
 func Command(args ...string) string {
-	line := "go run ./cmd/ticketsim"
-	if i := slices.Index(args, "--client"); i >= 0 && i+1 < len(args) && strings.ContainsAny(args[i+1], "./") {
-		line = "go run " + path.Dir(reflect.TypeFor[sim.Config]().PkgPath()) + "/cmd/ticketsim"
-	}
+	line := Program
 	for _, a := range args {
 		if a == "" || strings.Trim(a, shellSafe) != "" {
 			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
@@ -39,8 +36,17 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 	return runCommand(strconv.FormatUint(seed, 10), s)
 }
 
-// ReplayCommand returns the command that replays a file of the given Spec, named by its path or its one-line form. The
-// command repeats the client, because ticketsim runs no package or driver that only a file names.
+// ResultCommand is the [SeedCommand] of r. Of the known violations, whose list may be long, it has those that r shows.
+func ResultCommand(r *sim.Result) string {
+	s := r.Spec
+	if r.Violations != nil { // A run that crashes has lost them.
+		s.Known, _ = s.Known.Split(r.Violations)
+	}
+	return SeedCommand(r.Seed, s)
+}
+
+// ReplayCommand returns the command that replays a file of the given Spec. The command repeats the client, because
+// ticketsim runs no package or driver that only a file names.
 func ReplayCommand(file string, s sim.Spec) string {
 	return runCommand(file, s.OnlyClient())
 }
@@ -53,15 +59,14 @@ func runCommand(target string, s sim.Spec) string {
 	return Command(args...)
 }
 
-// findingCommand returns a command that reproduces f. It prefers the seed while that is valid, because the reader may
-// not have the replay file.
-func findingCommand(f *sweep.Finding) string {
-	if f.Stale && f.ReplayFile != "" {
+// findingCommand returns a command that reproduces f, or "" if there is none. If a seed and a file both do, preferFile
+// chooses: the file is shrunk, but only a reader on this machine is sure to have it.
+func findingCommand(f *sweep.Finding, preferFile bool) string {
+	switch {
+	case !f.Fails() || !sweep.Reproducible(&f.Example):
+		return ""
+	case f.Runs == 0 || preferFile && f.ReplayFile != "":
 		return ReplayCommand(f.ReplayFile, f.Example.Spec)
 	}
-	s := f.Example.Spec
-	if f.Example.Violations != nil {
-		s.Known, _ = s.Known.Split(f.Example.Violations) // The whole list may be long.
-	}
-	return SeedCommand(f.Example.Seed, s)
+	return ResultCommand(&f.Example)
 }

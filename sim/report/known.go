@@ -29,7 +29,7 @@ func violationRows(c *sweep.Chunk) []row {
 		case c.TooFrequent(id):
 			share, _ := c.Known.Share(id)
 			why := "over three times the known " + share.String()
-			command := ruleCommand(c.Spec, id, o.FirstSeed)
+			command := ruleCommand(c, id, o.FirstSeed)
 			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
 		case c.Known.Accepts(id):
 			known = append(known, row{Label: "known", Items: []string{text}})

@@ -1,6 +1,7 @@
 // The sweep report: first the findings, then the coverage.
 
 const night = JSON.parse(await data('night'));
+const probes = night.total.probes ?? {};
 
 // The rows and columns of the heat map: the label of each fault, and the stages of a request.
 const faults = {
@@ -44,22 +45,16 @@ const failedSteps = jobSteps.filter(s => s.status !== 0);
 // drawSteps lists the outcomes of other programs, with the output of those that failed.
 function drawSteps() {
   if (jobSteps.length === 0) return '';
-  const outcome = s => s.status < 0 ? 'did not finish' : `failed with status ${s.status}`;
+  const outcome = s => ({'-1': 'did not finish', '-2': 'was skipped'})[s.status] ?? `failed with status ${s.status}`;
   const passed = jobSteps.filter(s => s.status === 0).map(s => s.name);
   return html('section', title('Steps', `passed: ${passed.join(', ') || 'none'}`),
     failedSteps.map(s => html('details', html('summary', html('b.bad', s.name), ' ', outcome(s)),
       html('pre', {style: 'white-space:pre-wrap'}, s.output ?? ''))));
 }
 
-// drawRelated draws another symptom of a finding.
-function drawRelated(f) {
-  return html('details', html('summary', `Probably the same bug: ${f.signature} (${count(f.runs, 'run')})`),
-    f.command && command(f.command));
-}
-
 function drawHeadline() {
-  const {findings, runs, failed, steps, operations, missing} = night;
-  const n = findings.length;
+  const {findings, failed, missing, total: {seeds: runs, steps, operations}} = night;
+  const n = findings.filter(f => f.fails).length;
   const headline = n === 1 ? 'One distinct failure.' : `${n} distinct failures. Start with the first.`;
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
@@ -72,21 +67,20 @@ function drawHeadline() {
 }
 
 function drawFinding(f, i) {
-  const scenarios = Object.entries(f.scenarios).sort((a, b) => b[1] - a[1]);
-  const max = scenarios[0][1];
+  const scenarios = Object.entries(f.scenarios ?? {}).sort((a, b) => b[1] - a[1]);
+  const max = scenarios[0]?.[1];
   const page = `page-${i}`;
   const more = scenarios.length - 4;
-  return html('li', {class: f.state},
+  return html('li', {class: f.fails ? '' : 'past'},
     html('i.badge', i + 1),
     html('div',
       html('h2', hasData(page) ? button(f.title, async () => openPage(await data(page))) : f.title,
         f.state && html('em', f.state)),
       html('p.rule', f.rule),
-      f.commit && html('p.rule', `Found at commit ${f.commit}.`),
-      f.command && command(f.command),
-      f.related?.map(drawRelated)),
+      html('p.rule', f.file || f.commit && `Found at commit ${f.commit}.`),
+      f.command && command(f.command)),
     html('p.figure', html('b', grouped(f.runs)), f.runs === 1 ? 'run' : 'runs'),
-    html('p.figure', html('b', grouped(f.steps)), 'steps, shortest run'),
+    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps, shortest run']),
     html('ul',
       scenarios.slice(0, 4).map(([name, n]) => html('li', html('span', name), bar(n / max, 'bad'), grouped(n))),
       more > 0 && html('li', `and ${count(more, 'more scenario')}`)));
@@ -103,9 +97,10 @@ function drawScorecard({label, rows}, i) {
 }
 
 function drawScenarios() {
+  const scenarios = night.scenarios ?? [];
   const rate = s => s.failed / s.runs;
-  const max = Math.max(...night.scenarios.map(rate)) || 1;
-  const rows = night.scenarios.sort((a, b) => rate(b) - rate(a)).map(s => html('tr',
+  const max = Math.max(...scenarios.map(rate)) || 1;
+  const rows = scenarios.sort((a, b) => rate(b) - rate(a)).map(s => html('tr',
     html('th', {scope: 'row'}, s.name),
     html('td', grouped(s.runs)),
     html('td', bad(s.failed), grouped(s.failed)),
@@ -116,7 +111,7 @@ function drawScenarios() {
 
 // drawFaults draws the heat map. The color of a cell follows the logarithm of its count.
 function drawFaults() {
-  const counts = Object.keys(faults).map(fault => stages.map(stage => night.probes[`stage/${fault}/${stage}`] ?? 0));
+  const counts = Object.keys(faults).map(fault => stages.map(stage => probes[`stage/${fault}/${stage}`] ?? 0));
   const max = Math.log(1 + Math.max(1, ...counts.flat()));
   const heat = n => `--heat:${Math.round(62 * Math.log(1 + n) / max)}%`;
   const cell = n => html('td', {title: grouped(n), style: heat(n)}, compact(n));
@@ -127,7 +122,7 @@ function drawFaults() {
 }
 
 function drawRules() {
-  const rules = Object.entries(night.probes).filter(([name]) => /^[a-z-]+\/[a-z-]+$/.test(name));
+  const rules = Object.entries(probes).filter(([name]) => /^[a-z-]+\/[a-z-]+$/.test(name));
   const max = Math.log(1 + Math.max(1, ...rules.map(([, n]) => n)));
   return html('section', title('Coverage of the core', 'rarest probe first, on a logarithmic scale'),
     html('ul.rules', rules.sort((a, b) => a[1] - b[1]).map(([name, n]) => {
@@ -138,28 +133,11 @@ function drawRules() {
     })));
 }
 
-// drawNights draws a row for each night, with its number of runs and its failure rate.
-function drawNights() {
-  const nights = night.nights ?? [];
-  const rate = n => n.failed / n.runs || 0;
-  if (nights.length < 2) return '';
-  const max = Math.max(1, ...nights.map(n => n.runs));
-  const worst = Math.max(...nights.map(rate)) || 1;
-  const rows = nights.toReversed().map(n => html('tr',
-    html('th', {scope: 'row'}, new Date(n.began * 1000).toISOString().slice(0, 16).replace('T', ' ')),
-    html('td', grouped(n.runs)), html('td', bar(n.runs / max)),
-    html('td', bad(n.failed), grouped(n.failed)), html('td', bar(rate(n) / worst, 'bad')),
-    html('td', n.findings)));
-  return html('section', {id: 'nights'}, title('Nights', 'latest first'),
-    table(['began', 'runs', '', 'failed', '', 'findings'], rows));
-}
-
 fill(document.getElementById('night-page'),
   drawHeadline(),
   html('ol.findings', night.findings.map(drawFinding)),
   drawSteps(),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
   html('section', title('Scorecard', 'with the seeds that exercised each rule'), night.scorecards?.map(drawScorecard)),
-  drawNights(),
   html('div.halves', drawScenarios(), drawFaults()),
   night.core && drawRules());

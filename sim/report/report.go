@@ -1,7 +1,7 @@
 // Package report renders the results of simulations and sweeps.
 //
 //   - [Describe] and [WriteFindings] produce text for a terminal.
-//   - A [Report] presents the sweeps of a night as Markdown, JUnit XML, JSON and HTML.
+//   - A [Report] presents sweeps and steps as Markdown, JUnit XML, JSON and HTML.
 //   - [Explain] builds the HTML page for a single run.
 //
 // Every format is rendered from typed values: [sim.Result], [sweep.Finding] and the events of package
@@ -18,9 +18,6 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
-	"ticketing/sim"
-	"ticketing/sim/replay"
-	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -28,54 +25,34 @@ import (
 type Report struct {
 	Failed   string          // why the sweeps did not pass; empty if they did
 	Totals   []*sweep.Total  // one total per Spec, most failures first
-	Findings []sweep.Finding // see [sweep.Group]
+	Findings []sweep.Finding // see [sweep.Ranked]
 	Steps    []Step          // the outcomes of other programs
-	Nights   []sweep.Night   // of the first client, oldest first
 	Session  *sweep.Session  // replays the findings of its client for their pages; may be nil
 }
-
-// inlineBytesMax is the size of the largest replay file that is inlined in a command.
-const inlineBytesMax = 2000
 
 // New returns a report of the results of any number of clients. The caller sets Failed, Steps and Session.
 func New(clients ...*sweep.Results) *Report {
 	r := &Report{}
-	for i, results := range clients {
+	for _, results := range clients {
 		r.Totals = append(r.Totals, results.Totals()...)
 		r.Findings = append(r.Findings, results.Findings()...)
-		if i == 0 {
-			r.Nights = results.Nights()
-		}
 	}
 	slices.SortStableFunc(r.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
 
+	r.Findings = sweep.Ranked(r.Findings)
 	for i := range r.Findings {
-		f := &r.Findings[i]
-		f.Command = findingCommand(f)
-		// An inlined replay needs no file and, unlike a seed, also works on later builds.
-		if file, err := replay.Load(f.ReplayFile); err == nil && len(file.Line()) <= inlineBytesMax {
-			f.Command = ReplayCommand(file.Line(), file.Spec)
-		}
+		r.Findings[i].Command = findingCommand(&r.Findings[i], false)
 	}
-	r.Findings = sweep.Group(r.Findings)
 	return r
 }
 
-// WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (an
-// abridged [sweep.Total] per Spec, with its [RuleCommands]), "findings" (see [sweep.Finding]) and "steps" (see [Step]).
+// WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (a
+// [sweep.Total] per Spec, with its [RuleCommands] but no findings or probes), "findings" (see [sweep.Finding]) and
+// "steps" (see [Step]).
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
-		sim.Spec
-		Build    sim.Hash               `json:"build"`
-		Seeds    uint64                 `json:"seeds"`
-		Verdicts map[sim.Verdict]uint64 `json:"verdicts"`
-		Hash     sim.Hash               `json:"hash"`
-		Summary  summary.Summary        `json:"summary"`
-		Commands map[string]string      `json:"rule_commands,omitempty"`
-		Missing  sweep.Ranges           `json:"missing,omitempty"`
-		Absent   []sweep.Shard          `json:"absent,omitempty"`
-
-		Violations map[string]sweep.Occurrences `json:"violations,omitempty"`
+		*sweep.Total
+		Commands map[string]string `json:"rule_commands,omitempty"`
 	}
 	doc := struct {
 		Failed   string          `json:"failed,omitempty"`
@@ -85,19 +62,9 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	}{Failed: r.Failed, Steps: r.Steps, Findings: r.Findings}
 
 	for _, t := range r.Totals {
-		doc.Sweeps = append(doc.Sweeps, total{
-			Spec:     t.Spec,
-			Build:    t.Build,
-			Seeds:    t.Seeds,
-			Verdicts: t.Verdicts,
-			Hash:     t.Hash,
-			Summary:  t.Summary,
-			Commands: RuleCommands(&t.Chunk),
-			Missing:  t.Missing,
-			Absent:   t.Absent,
-
-			Violations: t.Violations,
-		})
+		abridged := *t
+		abridged.Findings, abridged.Probes = nil, nil
+		doc.Sweeps = append(doc.Sweeps, total{Total: &abridged, Commands: RuleCommands(&t.Chunk)})
 	}
 
 	enc := json.NewEncoder(w)

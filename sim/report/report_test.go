@@ -5,8 +5,6 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +28,7 @@ func hostileReport(findings int) *Report {
 	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}}}}}
 	for i := range findings {
 		r.Findings = append(r.Findings, sweep.Finding{
-			Signature: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1}, State: sweep.New,
+			ID: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1},
 			Example: sim.Result{Verdict: sim.Violation, Property: adapter.PropertyPanic,
 				Spec: sim.Spec{Scenario: "calm"}, Evidence: []string{strings.Repeat(hostile, 1000)}},
 			Command: "go run ./cmd/ticketsim run 7",
@@ -73,13 +71,27 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	}
 }
 
-func TestStaleFindingUsesReplayFile(t *testing.T) {
-	f := &sweep.Finding{
-		ReplayFile: "/findings/a.replay", Example: sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}},
+func TestOnlyFailuresHaveCommands(t *testing.T) {
+	example := sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}}
+	f := &sweep.Finding{Runs: 1, ReplayFile: "/findings/a.replay", Example: example}
+	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f, false))
+	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f, true))
+
+	f.Runs, f.Replay = 0, sweep.StillFails
+	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f, false))
+	for _, f.Replay = range []sweep.ReplayState{sweep.Passes, sweep.Diverged} {
+		require.Empty(t, findingCommand(f, true))
 	}
-	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
-	f.Stale = true
-	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
+}
+
+func TestScenarioRowsAreCounts(t *testing.T) {
+	total, err := sweep.Run(t.Context(), sweep.Options{Spec: sim.Spec{Ops: 4}, Seeds: sweep.Range{To: 30}, Workers: 1})
+	require.NoError(t, err)
+	var runs uint64
+	for _, row := range scenarioRows(&sweep.Total{Chunk: *total}) {
+		runs += row.Runs
+	}
+	require.EqualValues(t, 30, runs)
 }
 
 // The summary stays below GitHub's limit of 1 MiB and renders no evidence as markup.
@@ -109,25 +121,16 @@ func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 		Suites []junitSuite `xml:"testsuite"`
 	}
 	require.NoError(t, xml.Unmarshal([]byte(b.String()), &junit))
-	require.Len(t, junit.Suites, len(maps.Collect(sim.Scenarios))+1)
+	require.Len(t, junit.Suites, 3)
 	failures := 0
 	for _, s := range junit.Suites {
 		require.Len(t, s.Cases, s.Tests)
 		failures += s.Failures
 	}
-	require.Equal(t, 1, failures, "both findings violate one property in one scenario")
+	require.Equal(t, 2, failures)
 	b.Reset()
 	require.NoError(t, r.WriteJSON(&b))
 	require.True(t, json.Valid([]byte(b.String())))
-}
-
-func TestThroughput(t *testing.T) {
-	nights := []sweep.Night{{Runs: 5000}, {Runs: 1000}, {Runs: 3000}, {Runs: 2000}, {Runs: 4000}, {Runs: 700}}
-	require.Equal(t,
-		"\nRuns in the latest night: 700. In the 5 nights before it: median 3,000, quartiles 2,000 to 4,000.\n",
-		throughput(nights))
-	require.Empty(t, throughput(nights[:2]))
-	require.Contains(t, throughput(slices.Repeat(nights, 5)), "the 14 nights")
 }
 
 func TestFormatNumber(t *testing.T) {

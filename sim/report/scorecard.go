@@ -2,11 +2,13 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
@@ -43,7 +45,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 			if row.Known = onlyKnown(c, id); row.Known {
 				row.Detail += " (known)"
 			}
-			row.Command = ruleCommand(c.Spec, id, t.FirstSeed)
+			row.Command = ruleCommand(c, id, t.FirstSeed)
 		}
 		rows = append(rows, row)
 	}
@@ -51,8 +53,12 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 }
 
 // ruleCommand returns the command that shows a violation in a seed, even if it is known. If id belongs to an invariant,
-// only that is checked, because another may fail earlier.
-func ruleCommand(s spec.Spec, id string, seed uint64) string {
+// only that is checked, because another may fail earlier. It returns "" if the seeds of c may not fail by themselves.
+func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
+	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
+		return ""
+	}
+	s := c.Spec
 	id, _, _ = strings.Cut(id, trace.IDSeparator)
 	s.Known = ""
 	s.Checks = spec.Checks(invariant.SetOf(id))
@@ -68,7 +74,7 @@ func exemptText(t summary.Tally) string {
 func RuleCommands(c *sweep.Chunk) map[string]string {
 	commands := map[string]string{}
 	for _, row := range scoreRows(c) {
-		if row.Status == summary.Broken {
+		if row.Command != "" {
 			commands[row.Rule] = row.Command
 		}
 	}

@@ -11,11 +11,14 @@ import (
 )
 
 // StepFile is the name of the file that marks the directory of a [Step]. It holds the step's exit status in decimal,
-// and is empty until the step has finished.
+// or "skipped", and is empty until the step has finished.
 const StepFile = "exit-status"
 
-// Unfinished is the Status of a [Step] that never started, or was killed.
-const Unfinished = -1
+// The values of Step.Status that are no exit status.
+const (
+	Unfinished = -1 // it never started, or was killed
+	Skipped    = -2 // the machine lacks something that it needs
+)
 
 // tailBytes is how much of each output stream of a failed step a report shows.
 const tailBytes = 8 << 10
@@ -24,7 +27,7 @@ const tailBytes = 8 << 10
 // a directory with a [StepFile] and the optional files "stdout" and "stderr".
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
-	Status int    `json:"status"`           // the exit status, or Unfinished
+	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
 	Output string `json:"output,omitempty"` // unless Status is 0, the last 8 KiB of stdout and of stderr
 }
 
@@ -35,7 +38,9 @@ func ReadStep(dir string) (Step, error) {
 	if err != nil {
 		return s, err
 	}
-	if s.Status, err = strconv.Atoi(strings.TrimSpace(text)); err != nil {
+	if text = strings.TrimSpace(text); text == "skipped" {
+		s.Status = Skipped
+	} else if s.Status, err = strconv.Atoi(text); err != nil {
 		s.Status = Unfinished
 	}
 	if s.Status == 0 {
@@ -71,6 +76,8 @@ func (s Step) String() string {
 	switch s.Status {
 	case 0:
 		return "step " + s.Name + " passed"
+	case Skipped:
+		return "step " + s.Name + " was skipped"
 	case Unfinished:
 		return "step " + s.Name + " did not finish"
 	}
@@ -92,8 +99,13 @@ func stepsMarkdown(steps []Step) string {
 func stepsSuite(steps []Step) junitSuite {
 	suite := junitSuite{Name: "steps"}
 	for _, s := range steps {
-		if c := suite.testCase(s.Name); s.Status != 0 && c.Failure == nil {
-			c.Failure = &junitProblem{Message: s.String(), Text: s.Output}
+		problem := &junitProblem{Message: s.String(), Text: s.Output}
+		switch c := suite.testCase(s.Name); {
+		case s.Status == Skipped:
+			c.Skipped = problem
+			suite.Skipped++
+		case s.Status != 0 && c.Failure == nil:
+			c.Failure = problem
 			suite.Failures++
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,81 +45,73 @@ func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 	return timeline.Of(s, f).Text() + Describe(res)
 }
 
-// Limits that keep the output of WriteFindings on one screen.
-const (
-	textFindingsMax = 6
-	textColumnsMax  = 110
-)
+// textFindingsMax keeps the output of WriteFindings on one screen.
+const textFindingsMax = 6
 
-// WriteFindings writes up to six findings as text, each with a command that reproduces it. If the first finding
-// currently fails, it is described in full. Write errors are ignored.
+// WriteFindings writes the first six findings as text, with a command for each that fails. The first is described in
+// full if it fails. Write errors are ignored.
 func WriteFindings(w io.Writer, findings []sweep.Finding) {
 	separator := "\n"
 	for i, f := range findings {
 		fmt.Fprint(w, separator)
 		separator = ""
 
-		command := findingCommand(&f)
-		if filepath.IsLocal(f.ReplayFile) {
-			command = ReplayCommand(f.ReplayFile, f.Example.Spec)
-		}
-
+		command := findingCommand(&f, true)
 		switch {
 		case i == textFindingsMax:
 			fmt.Fprintf(w, "%s: --json prints all\n", Plural(len(findings)-i, "more finding"))
 			return
-		case i == 0 && f.State.Fails():
-			fmt.Fprintf(w, "%s:\n%s    runs by scenario: %s\n%s\n",
-				headline(&f), Describe(&f.Example), runsByScenario(&f), command)
+		case i == 0 && f.Fails():
+			fmt.Fprintf(w, "%s:\n%s%s\n", headline(&f), details(&f), cmp.Or(command, noCommand))
 			separator = "\n"
 		default:
-			fmt.Fprintf(w, "%s\n    %s\n", headline(&f)+": "+truncate(f.Signature, textColumnsMax), command)
+			fmt.Fprintf(w, "%s: %s\n    %s\n",
+				headline(&f), f.ID, cmp.Or(command, fileText(&f), noCommand))
 		}
-		fmt.Fprint(w, relatedText(&f))
 	}
 }
 
-// relatedText lists the other symptoms of a finding, one on each line.
-func relatedText(f *sweep.Finding) string {
-	if len(f.Related) == 0 {
+const noCommand = "no seed or replay file reproduces this by itself"
+
+// headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "fixed".
+func headline(f *sweep.Finding) string {
+	switch {
+	case f.Runs == 1:
+		return fmt.Sprintf("1 run fails like seed %d%s", f.Example.Seed, AtCommit(f.Commit))
+	case f.Runs > 1:
+		return fmt.Sprintf("%s runs fail like seed %d%s", FormatNumber(f.Runs), f.Example.Seed, AtCommit(f.Commit))
+	case f.Fails(), f.Replay == sweep.Unreadable:
+		return "the file of an earlier finding: " + string(f.Replay) + AtCommit(f.Commit)
+	case f.Replay == sweep.Passes:
+		return "fixed"
+	case f.Archived():
+		return "archived"
+	}
+	return "stale"
+}
+
+// details returns the lines that explain a finding.
+func details(f *sweep.Finding) string {
+	if !f.Fails() {
+		return fileText(f) + "\n"
+	}
+	text := Describe(&f.Example)
+	if f.Runs == 0 {
+		return text
+	}
+	runs := "    runs by scenario: " + runsByScenario(f)
+	if f.FaultyServer {
+		runs += "; all with a faulty server"
+	}
+	return text + trace.Wrap(runs, 8)
+}
+
+// fileText says what the replay file of f has done, or returns "" if seeds have hit f.
+func fileText(f *sweep.Finding) string {
+	if f.Runs > 0 {
 		return ""
 	}
-	var b strings.Builder
-	b.WriteString("    probably the same bug:\n")
-	for _, r := range f.Related {
-		if r.Commit == f.Commit {
-			r.Commit = ""
-		}
-		fmt.Fprintf(&b, "      %s: %s\n", headline(&r), truncate(r.Signature, textColumnsMax))
-	}
-	return b.String()
-}
-
-// headline summarizes a finding in one line, such as "new: 12 runs fail like seed 7".
-func headline(f *sweep.Finding) string {
-	line := FormatNumber(f.Runs) + " runs fail"
-	if !f.State.Fails() {
-		line = Plural(f.Runs, "run") + " failed"
-	} else if f.Runs == 1 {
-		line = "1 run fails"
-	}
-	if f.State != "" {
-		line = string(f.State) + ": " + line
-	}
-	line += fmt.Sprintf(" like seed %d%s", f.Example.Seed, AtCommit(f.Commit))
-
-	if e := f.Evidence; e != nil {
-		counted := "seeds"
-		if e.Replay == sweep.Passes {
-			counted = "new seeds"
-		}
-		line += fmt.Sprintf("; clean seeds since then: %s of %s needed (only %s with the same settings count)",
-			FormatNumber(min(e.Clean, e.Needed)), FormatNumber(e.Needed), counted)
-		if e.Replay != "" {
-			line += "; its replay file " + string(e.Replay)
-		}
-	}
-	return line
+	return strings.TrimSuffix(fmt.Sprintf("%s %s; %s", f.ReplayFile, f.Replay, f.Note), "; ")
 }
 
 // runsByScenario lists the failing runs of a finding in descending order, such as "swarm 9, calm 3".
@@ -129,17 +120,9 @@ func runsByScenario(f *sweep.Finding) string {
 		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))
 	})
 	for i, name := range items {
-		items[i] += " " + FormatNumber(f.Scenarios[name])
+		items[i] += trace.NoBreak + FormatNumber(f.Scenarios[name])
 	}
 	return strings.Join(items, ", ")
-}
-
-// truncate shortens text to at most n runes, marking the cut with an ellipsis.
-func truncate(text string, n int) string {
-	if runes := []rune(text); len(runes) > n {
-		return string(runes[:n-1]) + "…"
-	}
-	return text
 }
 
 // FormatNumber formats n with thousands separators, as in "10,000". [sweep.ParseNumber] reads it back.

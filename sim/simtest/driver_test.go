@@ -10,7 +10,6 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/replay"
 	"ticketing/sim/simtest"
 	"ticketing/sim/sweep"
 )
@@ -25,10 +24,6 @@ func TestDriver(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
 	require.Equal(t, adapter.PropertyPanic, failures[0].Property)
-
-	file := replay.File{Spec: failures[0].Spec, Verdict: sim.Pass}
-	_, err = replay.ParseLine(file.Line())
-	require.NoError(t, err, "the command contains the separator of the one-line form")
 
 	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo oops; read more"}, Seeds: 1})
 	require.ErrorIs(t, err, sweep.ErrDriver)

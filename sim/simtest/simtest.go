@@ -107,7 +107,7 @@ func Run(t *testing.T, o Options) {
 	})
 }
 
-// Failures runs the seeds and returns the first failing run of each signature, stopping at five. Use it in a test that
+// Failures runs the seeds and returns the first failing run with each ID, stopping at five. Use it in a test that
 // expects a client to fail. It returns an error if the options are invalid, or the client cannot be built or started.
 //
 // Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from
@@ -132,8 +132,8 @@ func (o Options) failures() (failures []sim.Result, err error) {
 			return nil, err
 		}
 
-		if sweep.Fails(&res) && !seen[res.Signature()] {
-			seen[res.Signature()] = true
+		if sweep.Fails(&res) && !seen[res.ID()] {
+			seen[res.ID()] = true
 			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
 			if res.Driver != "" {
 				res = s.CheckDeterminism(res)

@@ -18,7 +18,7 @@ const (
 )
 
 // An Estimate measures how likely the failure has become after a step. Of Runs runs that replay the draws up to that
-// step and continue at random, Failures fail with the same signature.
+// step and continue at random, Failures fail in the same way.
 type Estimate struct {
 	Step         int64 `json:"step"`
 	At           int64 `json:"at_ns"`

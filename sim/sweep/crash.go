@@ -92,7 +92,7 @@ func (r *relay) crashResult(seed uint64, c *crash) sim.Result {
 		setFailure(&res, verdict, hung, c.reason)
 	} else {
 		setFailure(&res, verdict, crashed, "the step ends the process: "+c.reason)
-		res.Symptom = c.reason
+		res.Symptom = trace.Slug(c.reason)
 	}
 	res.Evidence = append(res.Evidence, stack.Lines(c.frames)...)
 	return res

@@ -87,7 +87,7 @@ func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
 
 func TestCrashInsideClientIsAViolation(t *testing.T) {
 	res := runIsolated(t, strangers("Step", func() { recurse(0) }))
-	require.Equal(t, "violation crash: stack overflow", res.Signature())
+	require.Equal(t, "crash:stack-overflow", res.ID())
 	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
 }
 
@@ -95,11 +95,11 @@ func TestCrashOutsideClientIsAnInternalError(t *testing.T) {
 	a := *core.Default
 	a.Traits = func(any) trace.Traits { return trace.Traits{Lane: recurse(0)} }
 	res := runIsolated(t, &a)
-	require.Equal(t, "internal-error simulator-crash: stack overflow", res.Signature())
+	require.Equal(t, "simulator-crash:stack-overflow", res.ID())
 }
 
 // Only reports call Dump, but they do so within the limits too.
 func TestHangInDumpEnds(t *testing.T) {
 	res := runIsolated(t, strangers("Dump", func() { select {} }))
-	require.Equal(t, "violation hang", res.Signature())
+	require.Equal(t, "hang", res.ID())
 }

@@ -9,9 +9,13 @@ import (
 )
 
 const (
-	determinismEvery = 128  // a sweep checks the determinism of one passing seed in this many
-	examinedMax      = 1024 // bounds the signatures that a Session remembers
+	determinismEvery = 128                     // a sweep checks the determinism of one passing seed in this many
+	onlyInSweep      = "only-within-the-sweep" // the symptom of a failure that its seed does not show by itself
 )
+
+// Reproducible reports whether running the seed of r by itself shows its failure. It does not if the failure depends on
+// the runs before it, or on chance.
+func Reproducible(r *sim.Result) bool { return r.Symptom != onlyInSweep }
 
 // runsTwice reports whether a sweep calls [Session.CheckDeterminism] for a seed that passes. It selects the last of
 // every 128 seeds, so that a very short sweep does not pay for warming up a second runner. A driver's first seed runs
@@ -21,62 +25,30 @@ func runsTwice(seed uint64) bool { return seed%determinismEvery == determinismEv
 // CheckDeterminism returns first if its seed gives the same result again. Otherwise it returns a violation of
 // client-determinism or an internal error, depending on who deviates; see [sim.Config.Repeat].
 //
-// Call it for every failure, because an earlier seed or chance may have caused that, and on a different Session from
-// the one that produced first. Failures that are like one that it has examined cost nothing.
+// Call it on a different Session from the one that produced first. Only a new Session can confirm a failure, because an
+// earlier seed in the same process may have caused that.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
-	switch {
-	case Crashed(&first) && first.Driver == "", Untestable(&first) != nil:
+	if Crashed(&first) && first.Driver == "" || Untestable(&first) != nil {
 		return first
-	case Fails(&first):
-		return s.checkFailure(first)
 	}
 
-	again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
-	second, _ := s.Run(first.Seed, again) // The scenario has run before.
-	if first.SameRun(&second) {
-		return first
+	// Neither run returns an error, because the Spec has run before.
+	var second sim.Result
+	if !Fails(&first) {
+		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
+		if second, _ = s.Run(first.Seed, again); first.SameRun(&second) {
+			return first
+		}
 	}
-	if res := s.repeat(&first); Fails(&res) {
-		return res
+	switch repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}); {
+	case Fails(&first) && repeated.ID() == first.ID():
+		return first
+	case Fails(&repeated):
+		return repeated
+	case Fails(&first):
+		second = repeated
 	}
 	return unrepeatable(first, second)
-}
-
-// An examination is a failure before and after its determinism was checked.
-type examination struct{ before, after sim.Result }
-
-// checkFailure examines a failure if it could become the example of its finding. The others follow that example.
-func (s *Session) checkFailure(first sim.Result) sim.Result {
-	signature := first.Signature()
-	e, ok := s.examined[signature]
-	if !ok || first.Seed < e.before.Seed || first.Step < e.before.Step {
-		e = examination{before: first, after: s.repeat(&first)}
-		switch {
-		case !Fails(&e.after):
-			return unrepeatable(first, e.after)
-		case e.after.Signature() != signature && !property.NeedsRepeat(e.after.Property):
-			return e.after // This is what the seed shows by itself.
-		}
-		if s.examined == nil || len(s.examined) == examinedMax {
-			s.examined = map[string]examination{}
-		}
-		s.examined[signature] = e
-	}
-
-	if e.after.Signature() == signature {
-		return first
-	}
-	res := e.after
-	res.Seed = first.Seed
-	res.Spec = first.Spec
-	res.Hash = first.Hash
-	res.Summary = first.Summary
-	return res
-}
-
-func (s *Session) repeat(first *sim.Result) sim.Result {
-	res, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}) // The scenario has run before.
-	return res
 }
 
 // unrepeatable returns the failure for two runs of a seed whose difference no repetition has shown again.
@@ -88,8 +60,9 @@ func unrepeatable(first, second sim.Result) sim.Result {
 		verdict, id = sim.Violation, adapter.PropertyDeterminism
 	}
 	setFailure(&first, verdict, id,
-		fmt.Sprintf("first run: %s in step %d, hash %v", first.Signature(), first.Step, first.Hash),
-		fmt.Sprintf("second run: %s in step %d, hash %v", second.Signature(), second.Step, second.Hash))
-	first.Symptom = "only within the sweep"
+		"the seed does not show this by itself: state leaks from one run into the next, or chance decides",
+		fmt.Sprintf("first run: %s in step %d, hash %v", first.ID(), first.Step, first.Hash),
+		fmt.Sprintf("second run: %s in step %d, hash %v", second.ID(), second.Step, second.Hash))
+	first.Symptom = onlyInSweep
 	return first
 }

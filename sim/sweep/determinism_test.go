@@ -97,7 +97,7 @@ func TestSimulatorIsBlamed(t *testing.T) {
 		Spec: sim.Spec{Scenario: "cancel-storm"}, Repeat: true, Start: func(*trace.Header) { cancel = false },
 	})
 	require.NoError(t, err)
-	require.Equal(t, "internal-error nondeterminism", res.Signature(), res.Evidence)
+	require.Equal(t, "nondeterminism", res.ID(), res.Evidence)
 }
 
 func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
@@ -122,5 +122,6 @@ func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
 	require.NoError(t, err)
 	res.Verdict, res.Property = sim.Violation, "recovers"
 	res = s.CheckDeterminism(res)
-	require.Equal(t, "violation client-determinism: only within the sweep", res.Signature())
+	require.Equal(t, "client-determinism:only-within-the-sweep", res.ID())
+	require.False(t, sweep.Reproducible(&res))
 }

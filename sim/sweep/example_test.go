@@ -16,11 +16,10 @@ func Example() {
 	for i := range uint64(2) {
 		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
-			Spec:       sim.Spec{Scenario: spec.Mix},
-			Seeds:      sweep.Range{To: 50},
-			Shard:      shard,
-			ChunkSeeds: 10,
-			Workers:    2,
+			Spec:    sim.Spec{Scenario: spec.Mix},
+			Seeds:   sweep.Range{To: 50},
+			Shard:   shard,
+			Workers: 2,
 		})
 		if err != nil {
 			log.Fatal(err)
@@ -30,7 +29,7 @@ func Example() {
 	}
 	fmt.Printf("%d seeds, %d failed\n", total.Seeds, total.Failed())
 	// Output:
-	// shard 0/2: 30 seeds
-	// shard 1/2: 20 seeds
+	// shard 0/2: 26 seeds
+	// shard 1/2: 24 seeds
 	// 50 seeds, 0 failed
 }

@@ -81,7 +81,7 @@ func (c *Chunk) UnseenKnown() []string {
 // acceptedBy reports whether k accepts every violation in every run of f.
 func (f *Finding) acceptedBy(k spec.Known) bool {
 	// A crash of the worker process, or a difference between runs, is not among the violations of a run.
-	listed := slices.ContainsFunc(f.Violations, spec.KnownOf(f.Example.Property).Accepts)
+	listed := slices.ContainsFunc(f.Violations, spec.KnownOf(f.ID).Accepts)
 	return listed && !slices.ContainsFunc(f.Violations, func(id string) bool { return !k.Accepts(id) })
 }
 
@@ -89,30 +89,32 @@ func (f *Finding) acceptedBy(k spec.Known) bool {
 // what a sweep accepted when it ran, and what the latest sweep did.
 func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
+// accepted returns the violations that r accepts in the results of a sweep, which had accepted own.
+func (r *Results) accepted(own spec.Known) spec.Known {
+	if r.known != nil {
+		return *r.known
+	}
+	return spec.KnownOf(append(own.Entries(), r.current.Known.Entries()...)...)
+}
+
 // withKnown returns a copy of t without the findings that have been accepted since they were found. Their runs pass or,
 // if they were not checked to the end, are unknown.
 func (r *Results) withKnown(t Total) *Total {
-	t.Known = spec.KnownOf(append(t.Known.Entries(), r.current.spec.Known.Entries()...)...)
-	if r.known != nil {
-		t.Known = *r.known
-	}
-
+	t.Known = r.accepted(t.Known)
 	t.Verdicts = maps.Clone(t.Verdicts)
 	t.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f Finding) bool {
 		if !f.acceptedBy(t.Known) {
 			return false
 		}
-		t.Verdicts[sim.Violation] -= f.Runs
-		t.Verdicts[sim.Unknown] += f.Incomplete
-		t.Verdicts[sim.Pass] += f.Runs - f.Incomplete
+		t.moveRuns(sim.Violation, sim.Unknown, f.Incomplete)
+		t.moveRuns(sim.Violation, sim.Pass, f.Runs-f.Incomplete)
 		return true
 	})
-	maps.DeleteFunc(t.Verdicts, func(_ sim.Verdict, runs uint64) bool { return runs == 0 })
 	return &t
 }
 
-// ignoreKnown returns s without its known violations. They change no trace, so the history of the nights continues
-// when the list is edited.
+// ignoreKnown returns s without its known violations. They change no trace, so editing the list does not make old
+// seeds new.
 func ignoreKnown(s sim.Spec) sim.Spec {
 	s.Known = ""
 	return s

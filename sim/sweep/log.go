@@ -9,8 +9,6 @@ import (
 	"io"
 	"os"
 
-	"ticketing/sim"
-
 	"github.com/google/renameio/v2/maybe"
 )
 
@@ -20,28 +18,15 @@ import (
 //	{"crc32c":"01234567","chunk":{...}}
 const ChunkFile = "chunks.jsonl"
 
-// An entry is a line of the log. Exactly one of Plan, Chunk and Replay is set. Chunks and replays belong to the sweep
-// of the preceding plan.
+// An entry is a line of the log. Exactly one of Plan, Chunk and Replayed is set. The latter two belong to the sweep of
+// the preceding plan.
 type entry struct {
-	Began int64 `json:"began,omitempty"` // Unix time at which the sweep of Plan started
-	Plan  *Plan `json:"plan,omitempty"`
+	Plan *Plan `json:"plan,omitempty"`
 
 	Ranges Ranges `json:"ranges,omitempty"` // the seeds in Chunk, if compaction has merged several chunks
 	Chunk  *Chunk `json:"chunk,omitempty"`
 
-	Replay *replayEntry `json:"replay,omitempty"`
-}
-
-// A replayEntry is the outcome of rechecking a finding of an earlier sweep.
-type replayEntry struct {
-	Signature string      `json:"signature"`
-	State     ReplayState `json:"state"` // empty if there is no replay file and no seed fails
-
-	Example  *sim.Result `json:"example,omitempty"`  // the failing seed that has replaced the replay file, if any
-	Spec     sim.Spec    `json:"spec,omitzero"`      // what the search ran
-	Searched uint64      `json:"searched,omitempty"` // the seeds below this one passed in the search
-
-	dir string // the directory of the log
+	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file, which is named without its directory
 }
 
 // seeds returns the seeds in e.Chunk.
@@ -74,9 +59,9 @@ func (e *entry) decode(line []byte) bool {
 	return bytes.Equal(line, withChecksum(rest)) && json.Unmarshal(line, e) == nil
 }
 
-// readLog calls visit with each entry of a log and the offset at which the entry ends. It ignores a torn last line,
-// which a crash can leave behind, and returns the size of the log without that line.
-func readLog(name string, visit func(e entry, end int64)) (size int64, err error) {
+// readLog calls visit with each entry of a log. It ignores a torn last line, which a crash can leave behind, and
+// returns the size of the log without that line.
+func readLog(name string, visit func(entry)) (size int64, err error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return 0, err
@@ -103,7 +88,7 @@ func readLog(name string, visit func(e entry, end int64)) (size int64, err error
 			return 0, fmt.Errorf("%s: line %d is damaged; delete it to run its seeds again", name, number)
 		}
 		size += int64(len(line))
-		visit(e, size)
+		visit(e)
 	}
 }
 
@@ -111,7 +96,7 @@ func readLog(name string, visit func(e entry, end int64)) (size int64, err error
 // million seeds would add 40 to 70 MB, which every later sweep and report would have to read.
 func compact(name string) error {
 	var entries []entry
-	_, err := readLog(name, func(e entry, _ int64) {
+	_, err := readLog(name, func(e entry) {
 		if len(entries) == 0 || !entries[len(entries)-1].merge(e) {
 			entries = append(entries, e)
 		}

@@ -17,24 +17,20 @@ type ReplayState string
 // The outcomes of a replay.
 const (
 	// StillFails means that the run, or a random continuation from just before the failing step, has the recorded
-	// signature.
+	// failure.
 	StillFails ReplayState = "still fails"
-	// FailsDifferently means that the run fails with a different signature.
+	// FailsDifferently means that the run fails with another ID.
 	FailsDifferently ReplayState = "fails differently"
 	// Passes means that the run follows the recording up to the step that used to fail, and passes.
 	Passes ReplayState = "passes"
 	// Diverged means that the simulation no longer makes the recorded draws, so that its passing proves nothing.
 	Diverged ReplayState = "diverged"
+	// Unreadable means that the file, or its client, cannot be loaded.
+	Unreadable ReplayState = "unreadable"
 )
 
-// Fails reports whether the replayed run fails, with any signature.
+// Fails reports whether the replayed run fails, in any way.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
-
-// overrides reports whether s takes precedence over other when shards have different replay files for one signature.
-func (s ReplayState) overrides(other ReplayState) bool {
-	order := []ReplayState{Diverged, Passes, FailsDifferently, StillFails}
-	return slices.Index(order, s) > slices.Index(order, other)
-}
 
 // Runs reports whether spec is for the client of s. It is false if s is nil.
 func (s *Session) Runs(spec sim.Spec) bool {
@@ -70,7 +66,7 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 		r.State = FailsDifferently
 	case f.Seeded && f.Build != 0 && f.Build != s.Build():
 		r.State = Diverged
-		r.Why = "the run was too long to record, and its seed is valid only for the build " + f.Build.String()
+		r.Why = "the file holds only a seed, which is valid for the build " + f.Build.String()
 	case f.Seeded, diverged == nil && (f.Verdict == sim.Pass || f.Expects(res)):
 		// The run passes, as it did when it was recorded.
 	case f.Verdict == sim.Pass:

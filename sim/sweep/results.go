@@ -58,39 +58,27 @@ type Total struct {
 
 // Results is the content of one or more [Store] directories.
 type Results struct {
-	totals  []*Total
-	sweeps  map[sweepID]*sweepRecord
-	current sweepID     // the sweep of the most recently added plan
-	known   *spec.Known // see SetKnown
+	totals   []*Total    // in the order of their latest sweeps
+	current  Plan        // the most recently added plan
+	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
+	known    *spec.Known // see SetKnown
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
-// damaged, or if the latest sweeps in the directories ran on different builds. If progress is not nil, it is called
-// with the number of bytes read so far.
-func ReadResults(dirs []string, progress func(bytes uint64)) (*Results, error) {
-	var (
-		r        Results
-		firstDir string // the first directory with a plan
-		read     int64
-	)
+// damaged, or if the latest sweeps in the directories ran on different builds.
+func ReadResults(dirs ...string) (*Results, error) {
+	var r Results
+	var firstDir string // the first directory with a plan
 	for _, dir := range dirs {
-		previous := r.current.build
-		r.current.began = 0 // A sweep does not continue into the next log.
-		size, err := readLog(filepath.Join(dir, ChunkFile), func(e entry, end int64) {
-			r.add(dir, e)
-			if progress != nil {
-				progress(uint64(read + end))
-			}
-		})
-		if err != nil {
+		previous := r.current.build()
+		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { r.add(dir, e) }); err != nil {
 			return nil, err
 		}
-		read += size
 
 		if previous == (build{}) {
 			firstDir = dir
-		} else if r.current.build != previous {
-			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", previous, firstDir, r.current.build, dir)
+		} else if r.current.build() != previous {
+			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", previous, firstDir, r.current.build(), dir)
 		}
 	}
 	return &r, nil
@@ -101,11 +89,11 @@ func ReadResults(dirs []string, progress func(bytes uint64)) (*Results, error) {
 func SplitByClient(dirs []string) (groups [][]string, err error) {
 	byClient := map[string][]string{}
 	for _, dir := range dirs {
-		r, err := ReadResults([]string{dir}, nil)
+		r, err := ReadResults(dir)
 		if err != nil {
 			return nil, err
 		}
-		client := r.current.spec.OnlyClient().Label()
+		client := r.current.OnlyClient().Label()
 		byClient[client] = append(byClient[client], dir)
 	}
 	for _, client := range slices.Sorted(maps.Keys(byClient)) {
@@ -118,25 +106,28 @@ func SplitByClient(dirs []string) (groups [][]string, err error) {
 func (r *Results) add(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
-		r.current = sweepID{build: e.Plan.build(), spec: e.Plan.Spec, began: e.Began}
-		r.record(e.Plan.Spec).commit = e.Plan.Commit
-		if t := r.Total(e.Plan); !slices.Contains(t.plans, *e.Plan) {
+		r.current = *e.Plan
+		t := r.Total(e.Plan)
+		if !slices.Contains(t.plans, *e.Plan) {
 			t.plans = append(t.plans, *e.Plan)
 		}
+		r.totals = append(slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t }), t)
+		r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool {
+			return filepath.Dir(f.ReplayFile) == filepath.Clean(dir)
+		})
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
-	case e.Replay != nil:
-		if s := r.sweeps[r.current]; s != nil {
-			e.Replay.dir = dir
-			s.replays = append(s.replays, *e.Replay)
-		}
+	case e.Replayed != nil:
+		f := *e.Replayed
+		f.ReplayFile = filepath.Join(dir, f.ReplayFile)
+		sameFile := func(old Finding) bool { return old.ReplayFile == f.ReplayFile }
+		r.replayed = append(slices.DeleteFunc(r.replayed, sameFile), f)
 	}
 }
 
 // addChunk adds c to its total. A sum cannot be split, so c is dropped entirely if any of its seeds already counts.
 func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	t := r.totalOf(c)
-	s := r.record(c.Spec)
 	if slices.ContainsFunc(seeds, func(x Range) bool { return t.done.gap(x) != x }) {
 		t.Repeated.add(seeds...)
 		return
@@ -144,37 +135,15 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 
 	t.done.add(seeds...)
 	t.First = t.done[0].From
-	s.seeds.add(seeds...)
 
 	sum := c.Sum
 	sum.Findings = nil
 	for _, f := range c.Findings {
-		f.ReplayFile = replayFileName(dir, &f)
-		f.Commit = s.commit
+		f.ReplayFile = replayFileName(dir, &f.Example)
+		f.Commit = r.current.Commit
 		sum.Findings = append(sum.Findings, f)
-		s.failures[f.Signature] += f.Runs
 	}
 	t.Add(&sum)
-}
-
-// replayFileName returns the path of the replay file of f. A signature has the same file name in every directory.
-func replayFileName(dir string, f *Finding) string {
-	name := fmt.Sprintf("%s-%08x.replay", f.Example.Property, crc32.ChecksumIEEE([]byte(f.Signature)))
-	return filepath.Join(dir, name)
-}
-
-// record returns the record of the current sweep, creating it if necessary. The Spec differs from that of the
-// current plan only if somebody has deleted a damaged plan from the log.
-func (r *Results) record(spec sim.Spec) *sweepRecord {
-	id := r.current
-	id.spec = spec
-	if r.sweeps == nil {
-		r.sweeps = map[sweepID]*sweepRecord{}
-	}
-	if r.sweeps[id] == nil {
-		r.sweeps[id] = &sweepRecord{sweepID: id, tally: tally{failures: map[string]uint64{}}}
-	}
-	return r.sweeps[id]
 }
 
 // Total returns the total for the Spec and build of p, which is empty if nothing has run. Only [Results.Totals]
@@ -192,29 +161,44 @@ func (r *Results) Total(p *Plan) *Total {
 
 // totalOf returns the total to which a chunk of the current sweep belongs.
 func (r *Results) totalOf(c *Chunk) *Total {
-	return r.Total(&Plan{Build: c.Build, Spec: c.Spec, Program: r.current.build.program})
+	return r.Total(&Plan{Build: c.Build, Spec: c.Spec, Program: r.current.Program})
 }
 
 // Totals returns a total for each Spec that the latest build ran, sorted by label.
 func (r *Results) Totals() (totals []*Total) {
 	for _, t := range r.totals {
-		if t.build == r.current.build {
+		if t.build == r.current.build() {
 			t.findMissing()
-			t.dropMissingReplayFiles()
-			totals = append(totals, r.withKnown(*t))
+			t = r.withKnown(*t)
+			for i, f := range t.Findings {
+				if !exists(f.ReplayFile) {
+					t.Findings[i].ReplayFile = ""
+				}
+			}
+			totals = append(totals, t)
 		}
 	}
 	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Label(), b.Label()) })
 	return totals
 }
 
-// dropMissingReplayFiles clears the ReplayFile of each finding whose file does not exist.
-func (s *Sum) dropMissingReplayFiles() {
-	for i, f := range s.Findings {
-		if !exists(f.ReplayFile) {
-			s.Findings[i].ReplayFile = ""
+// Findings returns what the seeds of the latest build have hit, and the other findings whose files its sweeps have
+// replayed, in the order of [Ranked]. Known violations are no findings.
+func (r *Results) Findings() []Finding {
+	var sum Sum
+	for _, t := range r.Totals() {
+		sum.addFindings(t.Findings...)
+	}
+
+	// Each shard has its own file of a finding, and the worst outcome counts.
+	findings := sum.Findings
+	for _, f := range Ranked(r.replayed) {
+		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID })
+		if !listed && exists(f.ReplayFile) && !r.accepted("").Accepts(f.Example.ID()) {
+			findings = append(findings, f)
 		}
 	}
+	return Ranked(findings)
 }
 
 func exists(name string) bool {

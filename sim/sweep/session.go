@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -44,8 +45,6 @@ type Session struct {
 	runner  *sim.Runner
 	process *process            // nil unless the runs take place in a worker process
 	watch   func(inClient bool) // see sim.Runner
-
-	examined map[string]examination // by signature; see CheckDeterminism
 }
 
 // NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
@@ -95,7 +94,7 @@ func (s *Session) run(seed uint64, c sim.Config) (res sim.Result) {
 			res = unfinished
 			setFailure(&res, sim.InternalError, simulatorPanic, fmt.Sprint(v))
 			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
-			res.Symptom = path.Base(frames[0].File) // Unlike the line, the file name survives edits.
+			res.Symptom = trace.Slug(path.Base(frames[0].File)) // Unlike the line, the file name survives edits.
 		}
 	}()
 

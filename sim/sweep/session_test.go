@@ -116,7 +116,7 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
 		require.Equal(t, "simulator-panic", res.Property)
-		require.Equal(t, "session_test.go", res.Symptom)
+		require.Equal(t, "session-test-go", res.Symptom)
 
 		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)

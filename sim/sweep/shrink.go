@@ -20,9 +20,9 @@ var ShrinkSteps = 3_000_000
 // startSteps is what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
 const startSteps = 24
 
-// Shrink searches for the run with the same signature as f that has the fewest kinds of faults, all of which f has, and
-// then the fewest steps. If ctx is done or its budget of steps
-// runs out, it returns the best run so far. The result is minimal if no single change to its draws shortens it.
+// Shrink searches for the run with the failure of f that has the fewest kinds of faults, all of which f has, and then
+// the fewest steps. If ctx is done or its budget of steps runs out, it returns the best run so far. The result is
+// minimal if no single change to its draws shortens it.
 //
 // Shrink returns f and an error if f is not a reproducible violation, is [Crashed], or has no draws.
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {

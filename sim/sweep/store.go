@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -27,11 +27,12 @@ const (
 // A sweep that is killed loses only its unfinished chunks, and the next sweep resumes from there. The exception is
 // Windows, where the occasional rewrite that compacts the log is not atomic.
 //
-// To run a sweep with a Store:
+// A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails while its
+// file does, and is fixed once that passes. A fix often makes the file diverge instead. The finding is then stale, and
+// is archived once clean sweeps have run ten times the seeds that one hit used to take.
 //
-//  1. Call [Store.Begin] for Options.Skip and [Store.Tonight] for Options.Earlier.
-//  2. Call [Run] with [Store.AddChunk] as Options.Chunk.
-//  3. Call [Store.AddReplayFiles] to shrink the findings, then [Store.Close].
+// To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, and then
+// call [Store.End].
 //
 // A Store is not safe for concurrent use.
 type Store struct {
@@ -40,6 +41,7 @@ type Store struct {
 	adapter *adapter.Adapter
 	comment CommentFunc
 	lock    *flock.Flock
+	failing map[string]bool // the replay files that show their failure on this build
 
 	logName string
 	log     logFile
@@ -65,6 +67,7 @@ func OpenStore(dir string, a *adapter.Adapter, comment CommentFunc) (*Store, err
 		dir:     dir,
 		adapter: a,
 		comment: comment,
+		failing: map[string]bool{},
 		lock:    flock.New(filepath.Join(dir, "lock")),
 		logName: filepath.Join(dir, ChunkFile),
 	}
@@ -109,7 +112,7 @@ func (s *Store) load() error {
 		return err
 	}
 
-	size, err := readLog(s.logName, func(e entry, _ int64) { s.add(s.dir, e) })
+	size, err := readLog(s.logName, func(e entry) { s.add(s.dir, e) })
 	if err == nil {
 		err = os.Truncate(s.logName, size)
 	}
@@ -117,7 +120,7 @@ func (s *Store) load() error {
 		return errors.Join(err, s.log.Close())
 	}
 
-	for _, target := range []string{"*.replay", ChunkFile} {
+	for _, target := range []string{"*" + replayExt, ChunkFile} {
 		temporary, _ := filepath.Glob(filepath.Join(s.dir, "."+target+"[0-9]*")) // renameio's naming scheme
 		for _, name := range temporary {
 			os.Remove(name)
@@ -137,23 +140,20 @@ func (s *Store) openLog() (err error) {
 	return err
 }
 
-// Begin rechecks the findings of earlier sweeps and logs their outcomes along with p. It returns the seeds of the
-// Spec that the sweep should skip: those that this build has run or, if newSeeds is set, that any build has run.
+// Begin logs p and replays the files in the directory. It returns the seeds of the Spec that the sweep should skip:
+// those that this build has run or, if newSeeds is set, that any build has run.
 //
 // A directory tracks the findings of one client, so Begin returns an error if it holds those of another.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
-	if last := s.current.spec; last != (sim.Spec{}) && last.OnlyClient() != p.OnlyClient() {
+	if last := s.current.Spec; last != (sim.Spec{}) && last.OnlyClient() != p.OnlyClient() {
 		return nil, fmt.Errorf("%s holds the results of the client %q; use another directory", s.dir, last.ClientName())
 	}
 
-	// Start times order the sweeps, so they must increase even if the clock does not.
-	entries := []entry{{Plan: &p, Began: max(time.Now().Unix(), s.current.began+1)}}
-	for _, f := range s.Findings() {
-		e, err := s.recheck(&f, p.Known)
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, entry{Replay: e})
+	// The plan supersedes the outcomes of the previous sweep, so it is logged only when the new ones are known.
+	entries := []entry{{Plan: &p}}
+	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
+	for _, name := range names {
+		entries = append(entries, entry{Replayed: s.replayFile(name, p.Commit)})
 	}
 	for _, e := range entries {
 		if err := s.append(e); err != nil {
@@ -169,25 +169,28 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	return skip, nil
 }
 
-// Tonight returns the findings of p's Spec in the current [Night]. Call it after Begin(p). Findings of earlier
-// nights are left out: if they counted toward Options.FindingsMax, they would stop every sweep until they were fixed.
-func (s *Store) Tonight(p Plan) []Finding {
-	nights := s.nights()
-	failures := nights[len(nights)-1].specs[ignoreKnown(p.Spec)].failures
-	return slices.DeleteFunc(slices.Clone(s.Total(&p).Findings), func(f Finding) bool {
-		return failures[f.Signature] == 0
-	})
-}
-
-// AddChunk logs c and adds it to the results once it is durable. It also writes an unshrunk replay file for each
-// finding that has none.
+// AddChunk logs c and adds it to the results once it is durable. Each of its findings then has a replay file, which
+// until [Store.End] may only name a seed.
 func (s *Store) AddChunk(c *Chunk) error {
-	if err := s.append(entry{Chunk: c}); err != nil {
+	if err := s.saveSeeds(c.Findings); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel() // Skip shrinking, which would stall the sweep.
-	return s.AddReplayFiles(ctx, s.totalOf(c).Findings, 1)
+	return s.append(entry{Chunk: c})
+}
+
+// End shrinks the findings of the sweep on up to workers goroutines, and archives those that have been stale for long
+// enough. Once ctx is done it saves the runs as they are, and the next sweep that has the finding shrinks it.
+func (s *Store) End(ctx context.Context, workers int) error {
+	findings := s.withKnown(*s.Total(&s.current)).Findings
+	if err := s.saveSeeds(findings); err != nil {
+		return err
+	}
+	var g errgroup.Group
+	g.SetLimit(max(1, workers))
+	for _, f := range findings {
+		g.Go(func() error { return s.saveShrunk(ctx, &f) })
+	}
+	return errors.Join(g.Wait(), s.archiveStale())
 }
 
 // append writes e to the log, syncs the log, and then applies e to the results.
@@ -210,50 +213,6 @@ func (s *Store) append(e entry) error {
 		s.err = errors.Join(s.log.Close(), compact(s.logName), s.openLog())
 	}
 	return s.err
-}
-
-// AddReplayFiles shrinks the example of each finding and saves it as the finding's ReplayFile, on up to workers
-// goroutines. Once ctx is done, it stops shrinking and writes only the files that do not exist yet. If an example
-// does not reproduce, its ReplayFile is cleared.
-func (s *Store) AddReplayFiles(ctx context.Context, findings []Finding, workers int) error {
-	var g errgroup.Group
-	g.SetLimit(max(1, workers))
-	for i := range findings {
-		g.Go(func() error { return s.addReplayFile(ctx, &findings[i]) })
-	}
-	return g.Wait()
-}
-
-func (s *Store) addReplayFile(ctx context.Context, f *Finding) error {
-	// An existing file may be shorter than the result of an interrupted shrink.
-	keepOld := func() bool { return ctx.Err() != nil && exists(f.ReplayFile) }
-	if f.ReplayFile == "" || keepOld() {
-		return nil
-	}
-	session := NewSession(s.adapter)
-	defer session.Close()
-	old, err := replay.Load(f.ReplayFile)
-	if err == nil && old.Shrunk && old.Build == session.Build() &&
-		old.Seed == f.Example.Seed && old.Spec == f.Example.Spec {
-		return nil
-	}
-
-	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
-	if err != nil || res.Signature() != f.Signature {
-		f.ReplayFile = ""
-		return err
-	}
-	if short, _, err := session.Shrink(ctx, file); err == nil {
-		file, res, _ = short.Replay(session, sim.Config{})
-	}
-	if keepOld() {
-		return nil
-	}
-
-	file.Build = session.Build()
-	file.Shrunk = ctx.Err() == nil
-	file.Comment = s.comment(session, file, &res)
-	return file.Save(f.ReplayFile)
 }
 
 // Close closes the log and unlocks the directory.

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -41,7 +42,7 @@ func requireComplete(t *testing.T, dir string) {
 	s := open(t, dir)
 	require.NoError(t, resume(s))
 	require.NoError(t, s.Close())
-	results, err := ReadResults([]string{dir}, nil)
+	results, err := ReadResults(dir)
 	require.NoError(t, err)
 	totals := results.Totals()
 	require.Len(t, totals, 1)
@@ -105,7 +106,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 	requireComplete(t, whole)
 	text, err := os.ReadFile(filepath.Join(whole, ChunkFile))
 	require.NoError(t, err)
-	for size := 0; size < len(text); size += 7 {
+	for size := 0; size < len(text); size += long.N(97, 7) {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), text[:size], 0o666))
 		requireComplete(t, dir)
@@ -117,7 +118,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), damaged, 0o666))
 		_, err := OpenStore(dir, nil, noComment)
 		require.ErrorContains(t, err, "is damaged")
-		_, err = ReadResults([]string{dir}, nil)
+		_, err = ReadResults(dir)
 		require.ErrorContains(t, err, "is damaged")
 	}
 }
@@ -134,7 +135,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 		require.NoError(t, err)
 		for first := uint64(0); first < 100; first += 20 {
 			sum := Sum{Seeds: 10, Hash: sim.Hash(first), Probes: map[string]uint64{"a": first}}
-			sum.addResult(&sim.Result{Seed: first, Verdict: sim.Violation, Steps: int64(100 - first)})
+			sum.addResult(&sim.Result{Seed: first, Spec: p.Spec, Verdict: sim.Violation, Property: "match"})
 			if build == 2 && first == 40 {
 				s.written = compactEveryBytes // Force a compaction in the middle of a sweep.
 			}
@@ -144,7 +145,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	}
 	require.NoError(t, s.Close())
 	read := func() *Results {
-		r, err := ReadResults([]string{dir}, nil)
+		r, err := ReadResults(dir)
 		require.NoError(t, err)
 		return r
 	}
@@ -159,24 +160,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	}
 	text, err := os.ReadFile(filepath.Join(dir, ChunkFile))
 	require.NoError(t, err)
-	require.Equal(t, 3*2+2, bytes.Count(text, []byte("\n")), "a plan and a chunk for each build, and two rechecks")
-}
-
-func TestFindingsOfEarlierNightsDoNotEndASweep(t *testing.T) {
-	s := open(t, t.TempDir())
-	_, err := s.Begin(testPlan, true)
-	require.NoError(t, err)
-	sum := Sum{}
-	sum.addResult(&sim.Result{Seed: 3, Spec: sim.Spec{Scenario: "swarm"}, Verdict: sim.Violation})
-	require.NoError(t, s.AddChunk(&Chunk{Build: testPlan.Build, Spec: testPlan.Spec, First: 3, Sum: sum}))
-	require.Len(t, s.Tonight(testPlan), 1)
-
-	s.sweeps[s.current].began -= nightSeconds + 60
-	_, err = s.Begin(testPlan, true)
-	require.NoError(t, err)
-	require.Empty(t, s.Tonight(testPlan))
-	require.Len(t, s.Findings(), 1)
-	require.NoError(t, s.Close())
+	require.Equal(t, 3*2+2, bytes.Count(text, []byte("\n")), "a plan and a chunk for each build, and two replays")
 }
 
 func TestStoreLocksDirectory(t *testing.T) {
@@ -203,7 +187,7 @@ func TestMerge(t *testing.T) {
 		return dir
 	}
 	read := func(dirs ...string) *Total {
-		r, err := ReadResults(dirs, nil)
+		r, err := ReadResults(dirs...)
 		require.NoError(t, err)
 		require.Len(t, r.Totals(), 1)
 		return r.Totals()[0]
@@ -226,15 +210,15 @@ func TestMerge(t *testing.T) {
 
 	two.Build = 8
 	other := store(two, 30)
-	_, err := ReadResults([]string{a, b, other}, nil)
+	_, err := ReadResults(a, b, other)
 	const of = " of program 0000000000000000 in "
 	require.EqualError(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000008"+of+other)
 
 	two.Build = 7
 	two.Program = 1
-	_, err = ReadResults([]string{a, store(two, 30)}, nil)
+	_, err = ReadResults(a, store(two, 30))
 	require.ErrorContains(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000007 of program ")
-	_, err = ReadResults([]string{a, t.TempDir()}, nil)
+	_, err = ReadResults(a, t.TempDir())
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
@@ -253,7 +237,7 @@ func TestAnotherProgramRunsAllSeeds(t *testing.T) {
 		require.Empty(t, skip)
 	}
 	require.NoError(t, s.Close())
-	results, err := ReadResults([]string{dir}, nil)
+	results, err := ReadResults(dir)
 	require.NoError(t, err)
 	for _, total := range results.Totals() {
 		require.Zero(t, total.Seeds, "the results of the other program do not count")

@@ -1,11 +1,11 @@
 // Package sweep runs many seeds in parallel and aggregates their results.
 //
-// The unit of work is the [Chunk]: 4,096 consecutive seeds of one Spec on one build. The result of a sweep is the
-// sum of its chunks in any order, so a sweep can be stopped, resumed, sharded across machines and merged.
+// The unit of work is the [Chunk]: up to 4,096 consecutive seeds of one Spec on one build. The result of a sweep is
+// the sum of its chunks in any order, so a sweep can be stopped, resumed, sharded across machines and merged.
 //
-//   - [Run] runs a sweep and groups its failures by signature into findings.
+//   - [Run] runs a sweep and groups its failures by ID into findings.
 //   - A [Store] checkpoints the chunks in a directory and keeps a replay file for each finding.
-//   - [ReadResults] merges such directories and tracks each finding from night to night.
+//   - [ReadResults] merges such directories.
 //   - A [Session] runs, replays and shrinks a single simulation.
 //   - [Isolate] moves the client into worker processes, so that all of these survive its crashes and hangs.
 //
@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -26,6 +27,11 @@ import (
 // batchSeeds is the number of seeds that a worker takes at a time. An interrupted sweep waits for the batches in
 // progress, so a slow client and long runs get smaller ones.
 const batchSeeds = 256
+
+const (
+	chunkBatches  = 16 // the size of the largest chunk, in batches: a few seconds of work
+	chunksPerSize = 8  // the number of chunks of each smaller size that a shard gets
+)
 
 // usualOps is about the mean number of operations of a seed.
 const usualOps = 128
@@ -39,10 +45,8 @@ type Options struct {
 	Seeds       Range            // seeds to run
 	Skip        Ranges           // seeds to leave out, usually because earlier sweeps ran them
 	Shard       Shard            // restricts the sweep to the chunks of one shard
-	ChunkSeeds  uint64           // size of a full chunk; 0 means 4,096
 	Workers     int              // number of concurrent simulations
 	FindingsMax int              // stop at this many findings that are not Unknown; 0 means no limit
-	Earlier     []Finding        // findings of earlier sweeps that count toward FindingsMax
 	Adapter     *adapter.Adapter // the client; nil means the core
 
 	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
@@ -50,7 +54,7 @@ type Options struct {
 	Chunk func(*Chunk) error
 
 	// Progress, if not nil, is called after each batch of seeds with the totals so far. Calls do not overlap.
-	Progress func(seeds uint64, signatures int)
+	Progress func(seeds uint64, findings int)
 }
 
 // The errors with which [Run] stops before it has run all seeds.
@@ -65,7 +69,6 @@ var (
 // with an error, which is for an invalid Spec, the first of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or
 // [ErrFindingsMax]. Neither failing seeds nor cancellation are errors.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
-	o.ChunkSeeds = cmp.Or(o.ChunkSeeds, chunkSeeds)
 	session := NewSession(o.Adapter)
 	var err error
 	if o.Spec, err = session.runner.Spec(o.Spec); err != nil {
@@ -77,7 +80,6 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 		remaining:  o.Seeds,
 		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
 	}
-	s.seen.addFindings(o.Earlier...)
 
 	var workers sync.WaitGroup
 	for range o.Workers {
@@ -109,7 +111,7 @@ type scheduler struct {
 	mu        sync.Mutex
 	remaining Range   // seeds that are not yet part of a task
 	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
-	seen      Sum     // seed count and findings of all finished batches, plus Options.Earlier
+	seen      Sum     // seed count and findings of all finished batches
 	total     Chunk   // sum of the committed chunks
 	crashes   int     // runs that have crashed a worker process
 	workerErr error   // first error of a worker
@@ -189,7 +191,7 @@ func (s *scheduler) stopReason() error {
 		return s.workerErr
 	case s.crashes >= crashesMax:
 		return ErrCrashesMax
-	case s.FindingsMax > 0 && s.seen.numSignatures() >= s.FindingsMax:
+	case s.FindingsMax > 0 && s.seen.numFindings() >= s.FindingsMax:
 		return ErrFindingsMax
 	}
 	return nil
@@ -203,17 +205,26 @@ func (s *scheduler) openTask() *task {
 
 	for s.remaining.From < s.remaining.To {
 		first := s.remaining.From
-		restOfChunk := s.remaining.head(s.ChunkSeeds - first%s.ChunkSeeds)
+		offset := first - s.Seeds.From
+		size := s.chunkSeeds(offset)
+		restOfChunk := s.remaining.head(size - offset%size)
 		seeds := s.Skip.gap(restOfChunk)
 		s.remaining.From = seeds.To
 
-		if seeds.len() > 0 && s.Shard.has(first/s.ChunkSeeds) {
+		if seeds.len() > 0 && s.Shard.has(offset/size) {
 			t := &task{size: seeds.len(), unassigned: seeds}
 			s.tasks = append(s.tasks, t)
 			return t
 		}
 	}
 	return nil
+}
+
+// chunkSeeds returns the size of the chunk that lies offset seeds into the sweep. Chunks start with one seed and double
+// once every shard has had a few, so that a sweep of any length spreads evenly and has early checkpoints.
+func (s *scheduler) chunkSeeds(offset uint64) uint64 {
+	share := offset / max(1, s.Shard.Count) / chunksPerSize
+	return min(uint64(1)<<bits.Len64(share/2), chunkBatches*s.batchSeeds)
 }
 
 // finish records the result of a batch and reports whether its task is now complete.
@@ -224,7 +235,7 @@ func (s *scheduler) finish(t *task, batch Range, sum Sum) bool {
 	s.seen.Seeds += sum.Seeds
 	s.seen.addFindings(sum.Findings...)
 	if s.Progress != nil {
-		s.Progress(s.seen.Seeds, s.seen.numSignatures())
+		s.Progress(s.seen.Seeds, s.seen.numFindings())
 	}
 
 	t.add(Chunk{Build: s.total.Build, Spec: s.Spec, First: batch.From, Sum: sum})

@@ -3,6 +3,7 @@ package sweep_test
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,9 +34,8 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 	}
 	one, chunks := run(o)
 	require.Equal(t, uint64(300), one.Seeds)
-	require.Len(t, chunks, 2)
-	require.Equal(t, uint64(96), chunks[0].Seeds)
-	require.Equal(t, uint64(4096), chunks[1].First)
+	require.Equal(t, map[string]uint64{"capacity": 300}, one.Scenarios)
+	require.Greater(t, len(chunks), 2)
 	require.NotEmpty(t, one.Findings)
 
 	o.Workers = 3
@@ -43,7 +43,7 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 	require.Equal(t, one, many)
 
 	var sum sweep.Sum
-	for _, c := range []sweep.Chunk{chunks[1], chunks[0]} {
+	for _, c := range slices.Backward(chunks) {
 		var read sweep.Chunk
 		text, err := json.Marshal(c)
 		require.NoError(t, err)

@@ -20,7 +20,7 @@ var StepCPU = 500 * time.Millisecond
 
 // The other limits of a worker process. They leave room for a hard linearizability check.
 const (
-	stackMax     = 16 << 20
+	stackMax     = 4 << 20  // an endless recursion must reach it well before StepCPU
 	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
 	heapMax      = 1 << 30
 	simulatorCPU = 30 * time.Second // the simulator's time between two calls of the client

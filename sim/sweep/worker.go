@@ -18,11 +18,13 @@ type batch struct {
 // A worker runs batches, one at a time.
 type worker struct {
 	primary  *Session
-	verifier *Session // reruns seeds for the determinism check
+	verifier *Session // reruns passing seeds for the determinism check
+
+	examined map[string]examination // by ID
 }
 
 func newWorker(a *adapter.Adapter) *worker {
-	return &worker{primary: NewSession(a), verifier: NewSession(a)}
+	return &worker{primary: NewSession(a), verifier: NewSession(a), examined: map[string]examination{}}
 }
 
 func (w *worker) close() {
@@ -33,6 +35,45 @@ func (w *worker) close() {
 // run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
 // error, which wraps ErrWorker or ErrDriver.
 func (w *worker) run(b batch) (sum Sum, crashed bool, err error) {
+	sum, crashed, err = w.runBatch(b)
+	findings := sum.Findings
+	sum.Findings = nil
+	for _, f := range findings {
+		if alone := w.examine(&f); alone.ID() != f.ID {
+			sum.moveRuns(f.Example.Verdict, alone.Verdict, f.Runs)
+			f.setExample(&alone)
+		}
+		sum.addFindings(f)
+	}
+	return sum, crashed, err
+}
+
+// An examination is a finding, and what the seed of its example shows by itself.
+type examination struct {
+	Finding
+	alone sim.Result
+}
+
+// examinedMax bounds the examinations that a worker remembers.
+const examinedMax = 1024
+
+// examine runs the example of f in a new process, as the command that reports print does. It spares that effort if it
+// has examined a better example, which the sweep will prefer.
+func (w *worker) examine(f *Finding) sim.Result {
+	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
+		return e.alone
+	}
+	fresh := NewSession(w.primary.adapter)
+	defer fresh.Close()
+	if len(w.examined) == examinedMax {
+		clear(w.examined)
+	}
+	w.examined[f.ID] = examination{Finding: *f, alone: fresh.CheckDeterminism(f.Example)}
+	return w.examined[f.ID].alone
+}
+
+// runBatch is run without the examination of the findings.
+func (w *worker) runBatch(b batch) (sum Sum, crashed bool, err error) {
 	if b.Driver != "" {
 		return w.runDriver(b)
 	}
@@ -51,7 +92,7 @@ func (w *worker) run(b batch) (sum Sum, crashed bool, err error) {
 		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
 		for seed := b.Seeds.From; seed < b.Seeds.To && !crashed && err == nil; seed++ {
 			var one Sum
-			one, crashed, err = w.run(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
+			one, crashed, err = w.runBatch(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
 			sum.Add(&one)
 		}
 	}
@@ -84,7 +125,7 @@ func (w *worker) runSeeds(b batch) (sum Sum) {
 		}
 		// A driver can read anything on the machine, so even the shortest sweep checks it.
 		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
-		if runsTwice(seed) || firstOfDriver || Fails(&res) {
+		if (runsTwice(seed) || firstOfDriver) && !Fails(&res) {
 			res = w.verifier.CheckDeterminism(res)
 		}
 		sum.addResult(&res)

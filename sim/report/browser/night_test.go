@@ -32,7 +32,7 @@ func TestNight(t *testing.T) {
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
-				require.Equal(t, 3, eval[int](p, `document.querySelectorAll('#nights tbody tr').length`))
+				require.Equal(t, "stale", eval[string](p, `document.querySelector('.findings .past em').innerText`))
 			})
 		}
 	}
@@ -52,7 +52,7 @@ const redOrCut = `(() => {
 func TestGreenNight(t *testing.T) {
 	chunk, err := sweep.Run(t.Context(), sweep.Options{Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: core.Default})
 	require.NoError(t, err)
-	r := &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Nights: []sweep.Night{{Runs: 50}, {Runs: 100}}}
+	r := &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}}
 	var b bytes.Buffer
 	require.NoError(t, r.WriteHTML(&b))
 	for _, width := range []int64{1440, 390} {
@@ -62,7 +62,7 @@ func TestGreenNight(t *testing.T) {
 	}
 }
 
-// night returns the report of a failing sweep, with a history of three nights.
+// night returns the report of a failing sweep, with a stale finding.
 func night(t *testing.T) *report.Report {
 	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
@@ -73,11 +73,11 @@ func night(t *testing.T) *report.Report {
 		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
 		require.NoError(t, err)
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
-		f.State = sweep.New
 		require.NoError(t, file.Save(f.ReplayFile))
 	}
-	return &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Group(chunk.Findings),
-		Session: s, Nights: []sweep.Night{{Began: 1e9, Runs: 500},
-			{Began: 1e9 + 1e5, Runs: 900, Failed: 3, Findings: 1},
-			{Began: 1e9 + 2e5, Runs: chunk.Seeds, Failed: 200, Findings: 2}}}
+	stale := sweep.Finding{ID: "busy", Replay: sweep.Diverged, ReplayFile: "a.replay"}
+	stale.Example = chunk.Findings[0].Example
+	return &report.Report{
+		Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Ranked(append(chunk.Findings, stale)), Session: s,
+	}
 }

@@ -23,11 +23,11 @@ type Job struct {
 
 // A Kill is the first failing simulation of a Job, if any. The worker prints it as JSON.
 type Kill struct {
-	Property  string // ID of the violated property, or empty if all seeds passed
-	Signature string // see [sim.Result.Signature]; empty if the mutant crashes the program before any seed
-	sim.Spec         // valid with Signature
-	Seed      uint64 // valid with Signature
-	Seeds     int    // number of seeds run, including the failing one; without Signature, the size of the range
+	Property string // ID of the violated property, or empty if all seeds passed
+	Failure  string // see [sim.Result.ID]; empty if the mutant crashes the program before any seed
+	sim.Spec        // valid with Failure
+	Seed     uint64 // valid with Failure
+	Seeds    int    // number of seeds run, including the failing one; without Failure, the size of the range
 
 	Broken invariant.Set // all invariants that the simulation violated
 	Steps  int64         // for a scope, the length of the counterexample

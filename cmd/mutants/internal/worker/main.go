@@ -75,7 +75,7 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 
 		if !j.ChecksOnly || r.Verdict != sim.Unknown {
 			return job.Kill{
-				Property: r.Property, Signature: r.Signature(), Spec: r.Spec,
+				Property: r.Property, Failure: r.ID(), Spec: r.Spec,
 				Seed: r.Seed, Seeds: int(seeds.From - j.First), Broken: broken(client, r),
 			}, nil
 		}

@@ -1,0 +1,137 @@
+package sweep
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"ticketing/checker/invariant"
+	"ticketing/model/fault"
+	"ticketing/sim"
+	"ticketing/sim/summary"
+)
+
+// A Finding is a failure with its own [sim.Result.ID]. Either seeds of the current build have hit it, or a [Store]
+// has kept its replay file from an earlier build. A run counts under its first failure only.
+type Finding struct {
+	ID           string            `json:"id"`
+	Runs         uint64            `json:"runs"`                    // number of failing runs on the current build
+	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // those runs by scenario
+	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every one of them
+	Example      sim.Result        `json:"example"`                 // the best of them, or else the run of ReplayFile
+	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
+	ReplayFile   string            `json:"replay_file,omitempty"`   // the path of its file, if there is one
+
+	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
+	Incomplete uint64   `json:"incomplete,omitempty"` // the runs that are [sim.Result.Incomplete]
+
+	// These are set only if Runs is 0. A finding is fixed if its file [Passes], and stale if that has [Diverged].
+	Replay ReplayState `json:"replay,omitempty"` // the outcome of ReplayFile on the current build
+	Note   string      `json:"note,omitempty"`   // why it has diverged, and what becomes of it
+
+	// Command is a shell command that reproduces the failure, or empty if there is none. Package report sets it.
+	Command string `json:"command,omitempty"`
+}
+
+// Fails reports whether the current build has the failure.
+func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
+
+// Archived reports whether f was stale, and its [Store] has stopped replaying it.
+func (f *Finding) Archived() bool { return strings.HasSuffix(f.ReplayFile, archivedExt) }
+
+// findingOf returns the finding whose only run is r.
+func findingOf(r *sim.Result) Finding {
+	f := Finding{
+		Runs:         1,
+		Scenarios:    map[string]uint64{r.Scenario: 1},
+		FaultyServer: r.Summary.FaultyServer+r.Summary.Faults[fault.Byzantine.String()] > 0,
+		Violations:   slices.Sorted(slices.Values(r.Violations)),
+	}
+	if r.Incomplete {
+		f.Incomplete = 1
+	}
+	f.setExample(r)
+	return f
+}
+
+// setExample gives f a copy of r, and its ID.
+func (f *Finding) setExample(r *sim.Result) {
+	f.ID = r.ID()
+	f.Example = *r
+	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
+	f.Example.Summary = summary.Summary{}         // It would only bloat the log.
+
+	// These fields are not encoded, and a stored sum must equal a fresh one.
+	f.Example.Failure = nil
+	f.Example.FailFast = false
+	f.Example.Injected = fault.Set{}
+	f.Example.Score = invariant.Score{}
+}
+
+// betterExample reports whether the example of f is better than that of g: it needs no faulty server, fails earlier, or
+// has the lower seed.
+func (f *Finding) betterExample(g *Finding) bool {
+	return cmp.Or(
+		trueFirst(!f.FaultyServer, !g.FaultyServer),
+		cmp.Compare(f.Example.Step, g.Example.Step),
+		cmp.Compare(f.Example.Seed, g.Example.Seed)) < 0
+}
+
+// addFindings merges findings into s by ID.
+func (s *Sum) addFindings(findings ...Finding) {
+	for _, f := range findings {
+		i, found := slices.BinarySearchFunc(s.Findings, f, func(a, b Finding) int { return cmp.Compare(a.ID, b.ID) })
+		if !found {
+			f.Scenarios = maps.Clone(f.Scenarios)
+			s.Findings = slices.Insert(s.Findings, i, f)
+			continue
+		}
+
+		sum := &s.Findings[i]
+		if f.betterExample(sum) {
+			f.Scenarios = maps.Clone(f.Scenarios)
+			f, *sum = *sum, f
+		}
+		sum.Runs += f.Runs
+		sum.Incomplete += f.Incomplete
+		sum.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.Violations, f.Violations))))
+		sum.Scenarios = summary.AddCounts(sum.Scenarios, f.Scenarios)
+	}
+}
+
+// numFindings returns the number of findings, not counting those with the verdict [sim.Unknown].
+func (s *Sum) numFindings() (n int) {
+	for _, f := range s.Findings {
+		if f.Example.Verdict != sim.Unknown {
+			n++
+		}
+	}
+	return n
+}
+
+// Ranked returns findings in the order in which to read them. The first is the most frequent violation that needs no
+// faulty server. Stale, archived and fixed findings come last.
+func Ranked(findings []Finding) []Finding {
+	verdicts := []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
+	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
+		return cmp.Or(
+			trueFirst(a.Fails(), b.Fails()),
+			trueFirst(a.Replay != Passes, b.Replay != Passes),
+			trueFirst(!a.Archived(), !b.Archived()),
+			slices.Index(verdicts, a.Example.Verdict)-slices.Index(verdicts, b.Example.Verdict),
+			trueFirst(a.Runs > 0, b.Runs > 0),
+			trueFirst(!a.FaultyServer, !b.FaultyServer),
+			cmp.Compare(b.Runs, a.Runs))
+	})
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
