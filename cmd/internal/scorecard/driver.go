@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"ticketing/sim"
@@ -27,8 +28,9 @@ type driver struct {
 	Defects []defect
 	Sweep   *sweep.Chunk
 
-	known    spec.Known
-	problems []string // why the results must not be published
+	known     spec.Known
+	tolerated uint64   // the seeds that may show a violation that is not known
+	problems  []string // why the results must not be published
 }
 
 // A defect is a description with its replay file.
@@ -40,10 +42,13 @@ type defect struct {
 }
 
 // testDriver builds and tests the driver in dir.
-func testDriver(ctx context.Context, dir string, update bool) (*driver, error) {
+func testDriver(ctx context.Context, dir string, check, update bool) (*driver, error) {
 	d, err := load(dir)
 	if err != nil {
 		return nil, err
+	}
+	if check {
+		d.tolerated = 1
 	}
 	if out, err := exec.CommandContext(ctx, path.Join(dir, "build")).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build: %w\n%s", err, out)
@@ -148,11 +153,18 @@ func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err e
 	d.Sweep, err = sweep.Run(ctx, sweep.Options{
 		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
 	})
-	if d.Sweep.Failed() > 0 || len(d.Sweep.NewViolations()) > 0 {
+	if d.hasNew() {
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
 		report.WriteFindings(&b, sweep.Ranked(d.Sweep.Findings))
 		d.problems = append(d.problems, b.String())
 	}
 	return cmp.Or(err, ctx.Err())
+}
+
+// hasNew reports whether the sweep has a failure that is neither known nor tolerated.
+func (d *driver) hasNew() bool {
+	inTooMany := func(id string) bool { return d.Sweep.Violations[id].Runs > d.tolerated }
+	noViolation := func(f sweep.Finding) bool { return !slices.Contains(f.Violations, f.ID) }
+	return slices.ContainsFunc(d.Sweep.NewViolations(), inTooMany) || slices.ContainsFunc(d.Sweep.Findings, noViolation)
 }

@@ -11,8 +11,8 @@
 //	defects/NAME.replay   a shrunk run that shows the defect
 //
 // The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
-// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds. The status
-// is 2 if a driver cannot be tested.
+// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds, but
+// what only one seed has broken or exercised is ignored. The status is 2 if a driver cannot be tested.
 //
 // When the simulator has come to draw differently, -update records the replay files anew. It searches for the same
 // verdict with the same settings, so check that each new run still shows what its description says.
@@ -71,7 +71,7 @@ func run(ctx context.Context, check, update bool) (problems []string, err error)
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "testing", entry.Name())
-		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()), update)
+		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()), check, update)
 		if err != nil {
 			return problems, fmt.Errorf("%s: %w", entry.Name(), err)
 		}

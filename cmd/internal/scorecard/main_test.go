@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
@@ -24,6 +25,13 @@ func TestDefectAndItsFix(t *testing.T) {
 
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Len(t, d.problems, 1, "nothing is known")
+
+	d.problems, d.tolerated = nil, 1
+	require.NoError(t, d.sweep(t.Context(), faulty, d.Sweep.Summary.Scorecard[rule.Values].FirstSeed+1))
+	require.EqualValues(t, 1, d.Sweep.Failed())
+	require.Empty(t, d.problems, "-check ignores a single seed")
+	require.NoError(t, d.sweep(t.Context(), faulty, 10))
+	require.Len(t, d.problems, 1)
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
@@ -45,6 +53,19 @@ func TestOnlyCountsMayChange(t *testing.T) {
 	old := []byte("| held <sub>3</sub> | held <sub>4</sub> |\n")
 	require.Empty(t, compare(old, []byte("| held <sub>5</sub> | held <sub>6</sub> |\n")))
 	require.NotEmpty(t, compare(old, []byte("| held <sub>3</sub> | **broken** <sub>4</sub> |\n")))
+}
+
+func TestVerdictOfOneSeedMayChange(t *testing.T) {
+	for _, cells := range [][2]string{
+		{"held <sub>1</sub>", "not exercised"},
+		{"**broken** <sub>1 of 20</sub>", "broken in other seeds"},
+	} {
+		a, b := []byte("| "+cells[0]+" | held <sub>9</sub> |\n"), []byte("| "+cells[1]+" | held <sub>8</sub> |\n")
+		require.Empty(t, compare(a, b))
+		require.Empty(t, compare(b, a))
+		require.NotEmpty(t, compare(a, bytes.Replace(b, []byte("held <sub>8"), []byte("partly checked <sub>8"), 1)))
+	}
+	require.NotEmpty(t, compare([]byte("| **broken** <sub>11 of 21</sub> |\n"), []byte("| held <sub>21</sub> |\n")))
 }
 
 func TestPageHasEveryDefect(t *testing.T) {

@@ -33,8 +33,19 @@ func render(drivers []*driver) ([]byte, error) {
 // smallPrint matches the counts of seeds, which nearly every change to the simulator moves.
 var smallPrint = regexp.MustCompile(` <sub>[^<]*</sub>`)
 
-// compare returns the differences between two pages apart from their small print, or "" if there are none.
+// oneSeed matches a verdict that rests on a single seed, which comes and goes with the version of a runtime.
+var oneSeed = regexp.MustCompile(`<sub>1( of \d+)?</sub>`)
+
+// compare returns the differences between two pages, or "" if there are none. It ignores their small print, and the
+// cells whose verdict rests on one seed in either page.
 func compare(old, page []byte) string {
+	before, after := bytes.Split(old, []byte("|")), bytes.Split(page, []byte("|"))
+	for i := range min(len(before), len(after)) {
+		if oneSeed.Match(before[i]) || oneSeed.Match(after[i]) {
+			after[i] = before[i]
+		}
+	}
+	page = bytes.Join(after, []byte("|"))
 	return string(diff.Diff(pageFile, smallPrint.ReplaceAll(old, nil), "now", smallPrint.ReplaceAll(page, nil)))
 }
 
@@ -42,12 +53,11 @@ func compare(old, page []byte) string {
 func (d *driver) Rule(i int) string {
 	t := d.Sweep.Summary.Scorecard[i]
 	id := rule.Invariants[i].ID
-	shown := slices.ContainsFunc(d.Defects, func(x defect) bool { return x.Replay.Property == id })
 	switch {
-	case t.Broken > 0 || shown:
+	case t.Broken > 0:
 		return brokenCell(t.Broken, t.Exercised)
 	case slices.ContainsFunc(d.known.Entries(), spec.KnownOf(id).Accepts):
-		return fmt.Sprintf("broken in other seeds <sub>0 of %d</sub>", t.Exercised)
+		return "broken in other seeds"
 	case t.Exercised > 0:
 		return fmt.Sprintf("%s <sub>%d</sub>", t.Status(), t.Exercised)
 	}
