@@ -15,11 +15,11 @@ import (
 
 const root = "../.."
 
-// seeds gives each of eight shards a chunk of 4,096 seeds. Shard 0 has a short chunk before that, so it writes a
-// checkpoint when most of its work is still to do.
+// seeds gives each of eight shards about 4,000 seeds. The first chunks are short, so shard 0 writes a checkpoint
+// when most of its work is still to do.
 const seeds = "--seeds=4000..36864"
 
-// TestCluster runs the manifests on a real control plane. ".ci/nightly cluster" installs the programs that it needs.
+// TestCluster runs the manifests on a real control plane. ".ci/selftest cluster" installs the programs that it needs.
 func TestCluster(t *testing.T) {
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kubectl", "etcd", "bwrap"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -1,0 +1,76 @@
+# Asks every week whether the tool can be trusted. A failure here says nothing about the client.
+name: selftest
+on:
+  schedule:
+    - cron: "17 3 * * 0"
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency: selftest
+jobs:
+  steps:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: # every step of .ci/selftest but the report
+          - example policy oracle fuzz platforms
+          - mutants
+          - mutants_alone mutants_explore mutants_generic
+          - interop scorecard driver_determinism driver_mutants
+          - runtimes cluster
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version-file: go.mod
+      - run: |
+          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
+          echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the pods of the cluster run in user namespaces
+      - run: exec .ci/selftest ${{ matrix.steps }}
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: results-${{ strategy.job-index }}
+          path: selftest
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact
+  report:
+    needs: steps
+    if: always()
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version-file: go.mod
+      - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
+        with:
+          pattern: results-*
+          path: selftest
+          merge-multiple: true
+      - name: Record failed jobs, which may have uploaded nothing
+        if: contains(needs.*.result, 'failure') || contains(needs.*.result, 'cancelled')
+        env:
+          NEEDS: ${{ toJSON(needs) }}
+        run: |
+          mkdir -p selftest/steps/jobs
+          echo "$NEEDS" >selftest/steps/jobs/stdout
+          echo 3 >selftest/steps/jobs/exit-status
+      - run: .ci/selftest report
+      - run: cat selftest/summary.md >>"$GITHUB_STEP_SUMMARY"
+        if: always()
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        if: always()
+        with:
+          name: report
+          path: selftest
+          retention-days: 30
+          overwrite: true # a rerun replaces the artifact
