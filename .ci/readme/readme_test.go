@@ -18,6 +18,9 @@ import (
 
 const readmeFile = "../../README.md"
 
+// guides are the other documents with examples. Their output is not shown.
+var guides = []string{"../../client/README.md", "../../cmd/ticketsim/README.md"}
+
 var update = flag.Bool("update", false, "rewrite the output shown in README.md")
 
 var (
@@ -37,8 +40,13 @@ func TestExamples(t *testing.T) {
 	app := filepath.Join(repo, "../app")
 	require.NoError(t, os.Mkdir(app, 0o755))
 
-	got := readme
-	for i, block := range codeBlock.FindAllStringSubmatch(readme, -1) {
+	got, all := readme, readme
+	for _, guide := range guides {
+		data, err := os.ReadFile(guide)
+		require.NoError(t, err)
+		all += string(data)
+	}
+	for i, block := range codeBlock.FindAllStringSubmatch(all, -1) {
 		switch language, code := block[1], block[2]; language {
 		case "console":
 			got = strings.Replace(got, "```console\n"+code, "```console\n"+transcript(repo, code), 1)
@@ -62,7 +70,46 @@ func TestExamples(t *testing.T) {
 	seeds := reproduce.FindAllStringSubmatch(got, 2)
 	require.Equal(t, seeds[0][1], seeds[1][1], "the README must reproduce the seed that its sweep reports")
 
-	mustRun(t, app, "go mod init app && "+regexp.MustCompile(`go mod edit .*`).FindString(readme)+" && go test -short")
+	mustRun(t, app, "go mod init app && "+regexp.MustCompile(`go mod edit .*`).FindString(all)+" && go test -short")
+}
+
+var (
+	link    = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]*))?\)`)
+	notWord = regexp.MustCompile(`[^\w -]`)
+)
+
+// TestLinks checks that every relative link in every document leads to a file and, if it names one, a heading.
+func TestLinks(t *testing.T) {
+	require.NoError(t, filepath.WalkDir("../..", func(name string, _ os.DirEntry, err error) error {
+		if err != nil || filepath.Ext(name) != ".md" {
+			return err
+		}
+		text, err := os.ReadFile(name)
+		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
+			target := name
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(name), m[1])
+			}
+			_, err := os.Stat(target)
+			require.NoError(t, err, name)
+			if m[2] != "" {
+				require.Contains(t, anchors(t, target), m[2], name)
+			}
+		}
+		return err
+	}))
+}
+
+func anchors(t *testing.T, name string) (anchors []string) {
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, "#") {
+			heading := strings.TrimSpace(notWord.ReplaceAllString(strings.ToLower(line), ""))
+			anchors = append(anchors, strings.ReplaceAll(heading, " ", "-"))
+		}
+	}
+	return anchors
 }
 
 // transcript runs the commands of a console block and returns them, each followed by its standard output.
