@@ -158,12 +158,13 @@ func (c *client) forgetAdvice(conn *conn, cutShort bool) {
 	if c.exemptUnreadFrame(cutShort, conn, r.hint.conn, r.hintAt) {
 		r.forgetHint()
 	}
-	if last := len(r.backoffs) - 1; last >= 0 {
-		if b := &r.backoffs[last]; c.exemptUnreadFrame(cutShort, conn, b.error.conn, b.since) {
+	r.backoffs = slices.DeleteFunc(r.backoffs, func(b backoff) bool {
+		unread := c.exemptUnreadFrame(cutShort, conn, b.error.conn, b.since)
+		if unread {
 			c.count(rule.Backoff, true)
-			r.backoffs = r.backoffs[:last]
 		}
-	}
+		return unread
+	})
 }
 
 // noteDial applies before a dial. A client with slack may have given up a connection whose close is yet to show.
