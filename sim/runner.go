@@ -110,7 +110,7 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	}
 
 	s, _ := scenario.Find(c.Scenario)
-	params := s.DrawWith(c.Source, r.adapter, c.Spec)
+	params := s.Draw(c.Source, r.adapter, c.Spec)
 	if c.StepsMax > 0 {
 		params.StepsMax = min(params.StepsMax, c.StepsMax)
 	}

@@ -29,7 +29,7 @@ func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
 	scope, _ := scenario.Find(s.Scenario)
-	return scope.DrawWith(&choice.Replay{}, a, s), nil
+	return scope.Draw(&choice.Replay{}, a, s), nil
 }
 
 // A Size gives the bounds that are in effect in a search.

@@ -39,7 +39,7 @@ var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in
 func scopeParams(t *testing.T, name string) *cluster.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
-	p := s.Draw(&choice.Replay{}, core.Default)
+	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	return &p
 }
 
@@ -309,7 +309,7 @@ func TestLimits(t *testing.T) {
 // BenchmarkStates visits 200,000 states of one scope. Run it with -cpu 1,2 to see how the search scales.
 func BenchmarkStates(b *testing.B) {
 	s, _ := scenario.Find("late-grant")
-	p := s.Draw(&choice.Replay{}, core.Default)
+	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	states := uint64(0)
 	b.ReportAllocs()
 	for b.Loop() {

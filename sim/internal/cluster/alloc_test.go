@@ -28,7 +28,7 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 			run := func(seed uint64) (mallocs uint64) {
 				var src choice.Seeded
 				src.Reset(seed)
-				p := s.DrawWith(&src, core.Default, short)
+				p := s.Draw(&src, core.Default, short)
 				p.Nemesis.RestartClientProb = 0
 				c.Reset(&p, &src)
 				var before, after runtime.MemStats

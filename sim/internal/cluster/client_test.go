@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 // scripted is a client that reacts to its ticks alone, always in the same way. Its first tick comes at its start.
@@ -53,7 +54,7 @@ func (s *scripted) run() (*cluster.Cluster, map[trace.Kind]int) {
 		Traits: func(any) trace.Traits { return trace.Traits{} },
 	}
 	calm, _ := scenario.Find("calm")
-	p := calm.Draw(&choice.Replay{}, a)
+	p := calm.Draw(&choice.Replay{}, a, spec.Spec{})
 	p.Ops, p.Rounds = 0, 1 // otherwise the minimal draws would end the workload at once
 	c := cluster.New(a)
 	events := map[trace.Kind]int{}
@@ -113,7 +114,7 @@ func TestClientThatCannotBeTested(t *testing.T) {
 func TestRecoveryPhase(t *testing.T) {
 	calm, _ := scenario.Find("calm")
 	for lockedOut, want := range map[bool][]uint8{false: {6}, true: {6, 5, 4, 3, 2, 1}} {
-		p := calm.Draw(&choice.Replay{}, core.Default)
+		p := calm.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 		p.Nodes = 1
 		p.Keys = []string{"a", "spare"}
 		p.Recovery = true

@@ -23,7 +23,7 @@ func TestDump(t *testing.T) {
 		for seed := range long.N[uint64](2, 10) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := s.DrawWith(&src, core.Default, short)
+			p := s.Draw(&src, core.Default, short)
 			c.Reset(&p, &src)
 			for c.Step() {
 				if c.Steps()%7 != 0 {

@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
+	"ticketing/sim/spec"
 )
 
 // recorded is what the model checker takes for a state.
@@ -40,7 +41,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded
 		src.Reset(seed)
-		p := s.DrawWith(&src, core.Default, short)
+		p := s.Draw(&src, core.Default, short)
 		for c.Reset(&p, &src); c.Step() && c.Steps() < 300; {
 			require.Nil(t, c.Failure())
 			if c.Steps()%5 == int64(seed%5) {
@@ -72,7 +73,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 // sampleCloseGrace samples a rare state: Close has been called, and a connection stays open for the release lane.
 func sampleCloseGrace(c *cluster.Cluster, audit *statetest.Audit) {
 	scope, _ := scenario.Find("late-grant")
-	p := scope.Draw(&choice.Replay{}, core.Default)
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Workload.CancelProb = 0
 	p.Nemesis.Budget = 100
 	p.Nemesis.UnsolicitedProb = choice.ProbOne / 4

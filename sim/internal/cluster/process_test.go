@@ -21,7 +21,7 @@ import (
 func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*trace.Event)) {
 	var src choice.Seeded
 	src.Reset(seed)
-	p := s.DrawWith(&src, core.Default, short)
+	p := s.Draw(&src, core.Default, short)
 	c.SetTrace(watch)
 	c.Reset(&p, &src)
 	for c.Step() {

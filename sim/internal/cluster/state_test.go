@@ -21,6 +21,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // collectTrace collects the sentences of all further events of w.
@@ -39,7 +40,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 		for seed := range long.N[uint64](3, 12) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := s.DrawWith(&src, core.Default, short)
+			p := s.Draw(&src, core.Default, short)
 			c.SetTrace(nil)
 			c.Reset(&p, &src)
 			for range 7 * (int(seed) + i) {
@@ -64,7 +65,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 // tiny returns parameters with a small state space: two callers compete for one lock on one node.
 func tiny() *cluster.Params {
 	s, _ := scenario.Find("calm")
-	p := s.Draw(&choice.Replay{}, core.Default)
+	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Nodes = 1
 	p.Clients = 1
 	p.Callers = 2
@@ -93,7 +94,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 					m, err := demux.New(o)
 					return &erratic{Core: m, salt: salt}, err
 				})
-				p := scope.Draw(&choice.Replay{}, a)
+				p := scope.Draw(&choice.Replay{}, a, spec.Spec{})
 				compareRevisits(t, a, &p, cmp.Or(*paths, long.N(20, 100)))
 			}
 		})

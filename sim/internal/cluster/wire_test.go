@@ -24,7 +24,7 @@ func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe fun
 	calm, _ := scenario.Find("calm")
 	var src choice.Seeded
 	src.Reset(seed)
-	p := calm.DrawWith(&src, core.Default, short)
+	p := calm.Draw(&src, core.Default, short)
 	edit(&p)
 
 	w := cluster.New(core.Default)

@@ -32,7 +32,7 @@ func TestFaultsAreCounted(t *testing.T) {
 		for seed := range long.N[uint64](30, 200) {
 			var src choice.Seeded
 			src.Reset(seed)
-			p := scenario.All[i].DrawWith(&src, core.Default, spec.Spec{Ops: 32})
+			p := scenario.All[i].Draw(&src, core.Default, spec.Spec{Ops: 32})
 			c.Reset(&p, &src)
 			for c.Step() {
 			}

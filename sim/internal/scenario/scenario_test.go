@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // forEachRun calls check with the parameters and the draws of the first seeds of every scenario.
@@ -26,7 +27,7 @@ func forEachRun(t *testing.T, check func(t *testing.T, s Scenario, p cluster.Par
 				var src choice.Seeded
 				src.Reset(seed)
 				recorder := choice.Recorder{Source: &src}
-				p := s.Draw(&recorder, core.Default)
+				p := s.Draw(&recorder, core.Default, spec.Spec{})
 				check(t, s, p, recorder.Draws)
 			}
 		})
@@ -58,7 +59,7 @@ func TestDrawsReplay(t *testing.T) {
 
 		var replay choice.Replay
 		replay.Reset(draws)
-		require.Equal(t, p, s.Draw(&replay, core.Default))
+		require.Equal(t, p, s.Draw(&replay, core.Default, spec.Spec{}))
 		require.Nil(t, replay.Divergence())
 		require.Zero(t, replay.Left())
 	})
@@ -86,7 +87,7 @@ func TestParamsAreConsistent(t *testing.T) {
 // Shrinking moves draws towards 0, which must turn faults off.
 func TestMinimalSwarmHasNoFaults(t *testing.T) {
 	s, _ := Find("swarm")
-	p := s.Draw(&choice.Replay{}, core.Default)
+	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	require.Zero(t, p.Net.Faults)
 	require.Zero(t, p.Nemesis.StepDownProb|p.Nemesis.CrashProb|p.Server.ReorderProb|p.Server.HoldReplyProb)
 	require.Zero(t, p.Server.Byzantine)
@@ -95,7 +96,7 @@ func TestMinimalSwarmHasNoFaults(t *testing.T) {
 // Model checking needs a finite state space, and its symmetry reduction needs identical clients.
 func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 	for _, s := range Scopes {
-		p := s.Draw(&choice.Replay{}, core.Default)
+		p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 		for f, prob := range p.Net.Faults {
 			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, fault.Fault(f))
 		}
@@ -116,7 +117,7 @@ func TestScenariosFitTheClient(t *testing.T) {
 	for _, s := range All {
 		for seed := range uint64(300) {
 			src.Reset(seed)
-			p := s.Draw(&src, a)
+			p := s.Draw(&src, a, spec.Spec{})
 			w := &p.Workload
 			require.Zero(t, w.CancelProb|w.LateCancelProb|w.CancelReleaseProb|w.DeadlineProb)
 			require.Zero(t, w.JoinProb|w.ReleaseAgainProb|w.CloseProb|w.CloseAgainProb|p.Nemesis.CloseClientProb)
@@ -136,7 +137,7 @@ func TestScenariosFitAProcess(t *testing.T) {
 	for _, s := range All {
 		for seed := range uint64(100) {
 			src.Reset(seed)
-			p := s.Draw(&src, a)
+			p := s.Draw(&src, a, spec.Spec{})
 			require.True(t, p.Server.Regrant)
 			require.Same(t, cluster.LoopbackNames, p.Names)
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)

@@ -10,6 +10,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // A finder searches a scope for a path that has some events in a given order, possibly with others between them.
@@ -91,7 +92,7 @@ func TestScopesReachTheirSituations(t *testing.T) {
 		t.Run(c.scope, func(t *testing.T) {
 			scope, ok := Find(c.scope)
 			require.True(t, ok)
-			p := scope.Draw(&choice.Replay{}, core.Default)
+			p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 			f := finder{missing: strings.Fields(c.events), seen: map[string]bool{}}
 			f.at(0).Reset(&p, &choice.Replay{})
 			require.True(t, f.search(0), "no path has %s", c.events)
