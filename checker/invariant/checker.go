@@ -117,6 +117,10 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 // The result stays valid after Reset. Callers must not modify it.
 func (c *Checker) Failures() []*trace.Failure { return c.run.failures }
 
+// Unanswered returns how many requests a client has written, and got no reply to, on connections that have not ended.
+// The time that Observe takes grows with that number, so the caller should bound it.
+func (c *Checker) Unanswered(client int) int { return len(c.clients[client].requests) }
+
 // Score returns what the trace has shown so far. Skipped invariants are neither exercised nor broken.
 func (c *Checker) Score() Score {
 	s := c.run.score

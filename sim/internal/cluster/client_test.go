@@ -20,6 +20,7 @@ import (
 // scripted is a client that reacts to its ticks alone, always in the same way. Its first tick comes at its start.
 type scripted struct {
 	effects []adapter.Effect
+	opened  []adapter.Effect // what it does when a dial succeeds
 	err     error
 	ticks   int
 	closed  bool
@@ -28,6 +29,9 @@ type scripted struct {
 func (s *scripted) Start(trace.Time, *adapter.Setup) error { return nil }
 
 func (s *scripted) Step(_ trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	if in.Kind == adapter.Opened {
+		return s.opened, nil
+	}
 	if in.Kind != adapter.Tick {
 		return nil, nil
 	}
@@ -97,6 +101,21 @@ func TestClientThatCannotGoOn(t *testing.T) {
 		require.NoError(t, c.Err())
 		require.ErrorContains(t, c.Failure(), want)
 		require.Equal(t, c.Steps(), c.Failure().Step)
+	}
+}
+
+func TestFloodEndsTheRun(t *testing.T) {
+	for releases, floods := range map[int]bool{4000: false, 5000: true} {
+		data := wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: make([]byte, wire.DigestSize)})
+		for range releases {
+			data = wire.Append(data, &wire.Message{Op: wire.OpRelease, Key: []byte("x"), Token: 1})
+		}
+		write := adapter.Effect{Kind: adapter.Write, Conn: 1, Data: data}
+		c, _ := (&scripted{ticks: 1, effects: dials(1, "n0:1"), opened: []adapter.Effect{write}}).run()
+		require.Equal(t, floods, c.Halted(), releases)
+		if floods {
+			require.ErrorContains(t, c.Failures()[len(c.Failures())-1], "5000 of its requests are unanswered")
+		}
 	}
 }
 

@@ -202,6 +202,7 @@ func (cs *clients) write(c int, e *adapter.Effect) {
 	v.Conn = e.Conn
 	v.Size = len(e.Data)
 	cs.emit()
+	cs.checkFlood(c)
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
 

@@ -75,6 +75,11 @@ type halt struct{ err error }
 // breach ends the run because a client has broken the contract of adapter.Client.
 func breach(text string) { panic(halt{adapter.ContractViolation(text)}) }
 
+// abandon ends the run with a violation of the property id. The site may be empty.
+func abandon(id, site, format string, args ...any) {
+	panic(halt{&trace.Failure{Property: id, Site: site, Notes: []string{fmt.Sprintf(format, args...)}}})
+}
+
 // spinMax bounds the timers and dials of one client at one instant.
 const spinMax = 2000
 
@@ -92,8 +97,19 @@ func (cs *clients) checkSpin(c int) {
 		*s = spin{at: now}
 	}
 	if s.count++; s.count > spinMax {
-		note := fmt.Sprintf("client %d is in a busy loop: it woke up or dialed %d times at one instant", c, spinMax)
-		panic(halt{&trace.Failure{Property: property.Quiescence, Site: "busy loop", Notes: []string{note}}})
+		abandon(property.Quiescence, "busy loop",
+			"client %d is in a busy loop: it woke up or dialed %d times at one instant", c, spinMax)
+	}
+}
+
+// unansweredMax bounds the unanswered requests of one client, beyond the eight calls that each caller can have open. It
+// leaves room for requests whose callers have left.
+const unansweredMax = 4096
+
+// checkFlood ends the run if client c writes requests without end. Checking them all would take hours.
+func (cs *clients) checkFlood(c int) {
+	if n := cs.log.checker.Unanswered(c); n > unansweredMax+8*cs.p.Callers {
+		abandon(property.Quiescence, "flood", "client %d floods the server: %d of its requests are unanswered", c, n)
 	}
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 
 	"ticketing/model/trace"
@@ -64,8 +63,8 @@ func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 
 	for i, got := range encodings {
 		if !bytes.Equal(got, c.clients.appendProcess(i, nil)) {
-			note := fmt.Sprintf("the copy of client %d has another state encoding than the original", i)
-			panic(halt{&trace.Failure{Property: adapter.PropertyDeterminism, Notes: []string{note}}})
+			abandon(adapter.PropertyDeterminism, "",
+				"the copy of client %d has another state encoding than the original", i)
 		}
 	}
 	return true
@@ -91,14 +90,14 @@ func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	}
 	defer c.recoverClient()
 	encoding := string(c.AppendState(nil))
-	note := fmt.Sprintf("the run is still going after %d steps", ScopeStepsMax)
 	if step, ok := seen[encoding]; ok {
-		note = fmt.Sprintf("the state is the same as after step %d, so the steps since can repeat for ever", step)
-	} else if c.Steps() < ScopeStepsMax {
-		seen[encoding] = c.Steps()
-		return
+		abandon(property.Livelock, "",
+			"the state is the same as after step %d, so the steps since can repeat for ever", step)
 	}
-	panic(halt{&trace.Failure{Property: property.Livelock, Notes: []string{note}}})
+	if c.Steps() >= ScopeStepsMax {
+		abandon(property.Livelock, "", "the run is still going after %d steps", ScopeStepsMax)
+	}
+	seen[encoding] = c.Steps()
 }
 
 // TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
