@@ -3,6 +3,7 @@ package demux
 import (
 	"fmt"
 	"maps"
+	"strconv"
 	"testing"
 	"time"
 
@@ -125,6 +126,24 @@ func TestBackoffAfterMoved(t *testing.T) {
 		h.closed(gen)
 	}
 	require.Equal(t, second, h.m.dialAfter-h.now)
+}
+
+// The refusal of every node counts, also with as many as there can be.
+func TestAllOfMaxAddrsRefuse(t *testing.T) {
+	o := Options{ConnectTimeout: time.Hour}
+	for i := range MaxAddrs {
+		o.Addrs = append(o.Addrs, strconv.Itoa(i))
+	}
+	h := newHarness(t, o)
+	h.acquire(1, "k", 3600)
+	for gen := Generation(1); gen <= MaxAddrs; gen++ {
+		require.False(t, h.m.allRefused())
+		h.advanceTo(max(h.now, h.m.dialAfter))
+		h.opened(gen)
+		h.recv(gen, "challenge nonce; error auth_failed")
+		h.closed(gen)
+	}
+	require.True(t, h.m.allRefused())
 }
 
 func TestJitterRange(t *testing.T) {
