@@ -2,12 +2,14 @@
 // mutants and runs it.
 //
 // Its argument is a [job.Job] in JSON. It prints a [job.Kill] in JSON and exits with status 0. Status 1 means
-// that it could not run the job. Any other status is a crash before the first seed.
+// that it could not run the job. Any other status is a crash that no single seed shows: one before the first
+// seed, or one that depends on earlier seeds.
 package main
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log"
 	"os"
 
@@ -32,6 +34,9 @@ func main() {
 		run = exploreScope
 	}
 	kill, err := run(j)
+	if errors.Is(err, sweep.ErrWorker) {
+		panic(err)
+	}
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(kill)
 	}
