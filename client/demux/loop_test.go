@@ -76,7 +76,7 @@ func (d *randomLoop) feed(in Input) {
 		d.observe(d.now, &in, effects)
 	}
 	for i := range effects {
-		d.perform(&effects[i])
+		d.perform(&in, &effects[i])
 	}
 	m := d.m
 	require.Zero(d.t, m.Leaks())
@@ -84,7 +84,7 @@ func (d *randomLoop) feed(in Input) {
 	require.True(d.t, m.Deadline() > m.now, "a due timer did not fire")
 }
 
-func (d *randomLoop) perform(e *Effect) {
+func (d *randomLoop) perform(in *Input, e *Effect) {
 	switch e.Kind {
 	case EffectDial:
 		require.Equal(d.t, d.lastGen+1, e.Gen)
@@ -109,7 +109,7 @@ func (d *randomLoop) perform(e *Effect) {
 		require.False(d.t, l.closing)
 		l.closing = true
 	case EffectComplete:
-		d.complete(e)
+		d.complete(in, e)
 	default:
 		d.t.Fatalf("effect %d", e.Kind)
 	}
@@ -125,7 +125,7 @@ func (d *randomLoop) link(gen Generation) *link {
 	return nil
 }
 
-func (d *randomLoop) complete(e *Effect) {
+func (d *randomLoop) complete(in *Input, e *Effect) {
 	if e.Outcome == Closed {
 		require.Empty(d.t, d.live)
 		require.Empty(d.t, d.conns)
@@ -153,13 +153,22 @@ func (d *randomLoop) complete(e *Effect) {
 		require.True(d.t, e.Cause != CauseClosed || d.shutDown)
 	case Indeterminate:
 		require.Equal(d.t, op.acquire, e.Tries == 0)
-		require.Equal(d.t, op.acquire, op.accepted, "Indeterminate without a byte")
+		require.Equal(d.t, op.acquire, op.accepted || d.mayBeAnsweredFirst(in, op), "Indeterminate without a byte")
 	case TimedOut, Busy:
 		require.True(d.t, op.acquire)
 	case Released, NotFound:
 		require.False(d.t, op.acquire)
 		require.True(d.t, 0 < e.Tries && e.Tries <= maxTries && e.Resent == (e.Outcome == NotFound && e.Tries > 1))
 	}
+}
+
+// mayBeAnsweredFirst reports whether in may be a reply that has overtaken the result of the write of op, after Close.
+// Such a reply shows that the acquire was sent, and Close then makes it Indeterminate (rule shut-down).
+func (d *randomLoop) mayBeAnsweredFirst(in *Input, op *opState) (writing bool) {
+	if d.shutDown && in.Kind == InputReceived {
+		d.eachAcquire(d.link(in.Gen), func(_ int, other *opState) { writing = writing || other == op })
+	}
+	return writing
 }
 
 // requests yields the frames of the outstanding write, unless that is the handshake.
