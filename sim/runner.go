@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ticketing/checker"
 	"ticketing/checker/invariant"
@@ -220,11 +219,6 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 			r.cluster.CheckLivelock(states)
 		}
 		more = r.cluster.Step()
-		if step := r.cluster.Steps(); c.Dump != nil && c.DumpFrom <= step && step <= c.DumpTo {
-			var state strings.Builder
-			r.cluster.Dump(&state)
-			c.Dump(step, state.String())
-		}
 
 		if all := r.cluster.Failures(); len(all) > seen {
 			seen = len(all)

@@ -47,25 +47,18 @@ func TestHooksChangeNothing(t *testing.T) {
 	r := NewRunner(nil)
 	want, err := r.Run(1, Config{})
 	require.NoError(t, err)
-	var dumps []string
 	events, crossings, inside := 0, 0, false
 	r.Watch = func(inClient bool) {
 		require.NotEqual(t, inside, inClient)
 		inside = inClient
 		crossings++
 	}
-	got, err := r.Run(1, Config{
-		Event:    func(*trace.Event) { events++ },
-		Dump:     func(_ int64, state string) { dumps = append(dumps, state) },
-		DumpFrom: 5, DumpTo: 6,
-	})
+	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }})
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	require.Greater(t, events, int(want.Steps))
 	require.Positive(t, crossings)
 	require.False(t, inside)
-	require.Len(t, dumps, 2)
-	require.Contains(t, dumps[0], " after step 5 at ")
 }
 
 func TestCounters(t *testing.T) {

@@ -51,9 +51,6 @@ type Config struct {
 	Event func(*trace.Event)
 	// EventsFrom is the first step whose events Event gets. Tracing the earlier ones would slow a long run down.
 	EventsFrom int64
-	// Dump, if not nil, gets the state of the whole cluster, as text, after each step from DumpFrom to DumpTo.
-	Dump             func(step int64, state string)
-	DumpFrom, DumpTo int64
 
 	keepReads bool // see cluster.Cluster.KeepReads
 }

@@ -236,7 +236,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 			pageCommand = r.Command
 		}
 	}
-	err = errors.Join(err, run.writePage(t, session, file, file, pageCommand))
+	err = errors.Join(err, run.writePage(session, file, file, pageCommand))
 
 	var text strings.Builder
 	r.printDetails(&text)

@@ -24,9 +24,7 @@ type runCmd struct {
 	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
 	specFlags
 	Trace   bool   `help:"Print every event."`
-	At      *int64 `placeholder:"STEP" help:"Print the state of the whole cluster after this step."`
 	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
-	Why     bool   `help:"Find the step that makes the failure likely."`
 	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
 	Update  bool   `help:"If a replay file has diverged and the run passes, record it anew in its place."`
 	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
@@ -73,24 +71,8 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if err := c.examine(t, s, file, r); err != nil {
 		return err
 	}
-	err = c.conclude(r)
-	switch {
-	case c.Why && sweep.Crashed(&r.Result):
-		err = errors.Join(err, errors.New("--why: the cause is the step that crashes or hangs"))
-	case c.Why && property.NeedsRepeat(r.Result.Property):
-		err = errors.Join(err, errors.New("--why: the cause is the step in which the runs first differ"))
-	case c.Why && r.State.Fails() && r.Replayed.File.Seeded:
-		err = errors.Join(err, errors.New("--why: the run is too long to record"))
-	case c.Why && r.State.Fails():
-		r.timeline.Estimates = t.findCause(s, r.Replayed.File)
-	case c.Why:
-		err = errors.Join(err, errors.New("--why: the run does not fail"))
-	}
-	err = errors.Join(err, context.Cause(t.ctx))
+	err = errors.Join(c.conclude(r), context.Cause(t.ctx))
 
-	if c.At != nil && r.dump == "" {
-		err = errors.Join(err, fmt.Errorf("--at: the run has steps 1 to %d", r.Result.Steps))
-	}
 	if c.Record != "" {
 		err = errors.Join(err, r.record(c.Record))
 		if r.Replayed.File.Seeded {
@@ -112,7 +94,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 	if c.Shrink || c.HTML != "" {
 		shrunk, r.minimal, err = t.shrink(s, file) // The page can do without a shrunk run.
 	}
-	if err := c.writePage(t, s, file, shrunk, r.Command); err != nil {
+	if err := c.writePage(s, file, shrunk, r.Command); err != nil {
 		return err
 	}
 
@@ -138,7 +120,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 
 // needsEvents reports whether a flag asks for more than the summary of a run that passes.
 func (c *runCmd) needsEvents() bool {
-	return c.Trace || c.JSON || c.At != nil || c.History != "" || c.Record != ""
+	return c.Trace || c.JSON || c.History != "" || c.Record != ""
 }
 
 // writeHistory implements --history.
@@ -158,14 +140,6 @@ func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, mi
 	defer p.end()
 	s.Progress = p.track
 	return s.Shrink(t.ctx, f)
-}
-
-// findCause calls s.FindCause and shows its progress.
-func (t *tool) findCause(s *sweep.Session, f *replay.File) []sweep.Estimate {
-	p := t.begin(work{unit: "random continuations", atMost: true})
-	defer p.end()
-	s.Progress = p.track
-	return s.FindCause(t.ctx, f)
 }
 
 // load reads the target replay file or, if the target is a seed, records one in memory. It also returns a session for
@@ -247,19 +221,15 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	if !isCore {
 		res = s.CheckDeterminism(res)
 	}
-	if c.Record != "" || sweep.Fails(&res) && (c.Shrink || c.Why || c.HTML != "") {
+	if c.Record != "" || sweep.Fails(&res) && (c.Shrink || c.HTML != "") {
 		return replay.Record(s, seed, sweep.ConfigOf(&res))
 	}
 	return replay.OfSeed(&res), res, nil
 }
 
-// replay runs file and collects the events and the state that the flags ask for.
+// replay runs file and collects the events that the flags ask for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	var config sim.Config
-	if c.At != nil {
-		config.DumpFrom, config.DumpTo = *c.At, *c.At
-		config.Dump = func(_ int64, state string) { r.dump = state }
-	}
 	recorded := r.Result
 	if file.Seeded && c.History == "" && !timeline.OfHistory(file.Property) {
 		config.EventsFrom = max(0, cmp.Or(recorded.Steps, file.Step)-timeline.StepsMax)
@@ -281,7 +251,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 		}
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
-	case r.State.Fails() && !c.Why:
+	case r.State.Fails():
 		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
 }

@@ -19,7 +19,7 @@ func TestPageAndTextShareOneShrink(t *testing.T) {
 			n++
 			return notFoundForReleased(m, now, in)
 		}))
-		tool.core.Cost = 1000 // for little shrinking and few continuations
+		tool.core.Cost = 1000 // for little shrinking
 		args := append([]string{"run", "1", "--scenario=calm", "--ops=2", "--clients=1", "--callers=1"}, flags...)
 		require.Equal(t, statusViolation, tool.run(args))
 		return n

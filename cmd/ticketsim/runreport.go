@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"ticketing/model"
@@ -29,7 +28,6 @@ type runReport struct {
 	history       *model.History
 	shown         []*timeline.Event               // events to print
 	stream        func(show func(timeline.Event)) // runs again, for a trace that is too long to keep; or nil
-	dump          string                          // cluster state requested by --at
 	originalSteps int64                           // length of the run before shrinking; 0 without --shrink
 	minimal       bool                            // the shrinker finished within its budget
 }
@@ -139,8 +137,6 @@ func (r *runReport) printDetails(w io.Writer) {
 		out.Flush()
 	}
 
-	fmt.Fprint(w, r.dump)
-	r.printCause(w)
 	if failed {
 		fmt.Fprintln(w, r.Command)
 	} else if r.State == sweep.Diverged && !r.Replayed.File.Seeded {
@@ -192,7 +188,6 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	if r.File != "" {
 		run.State = strings.TrimSpace(string(r.State) + " " + r.Why)
 	}
-	r.timeline.State = r.dump
 	if err := r.timeline.WriteJSON(w); err != nil || r.stream == nil {
 		return err
 	}
@@ -201,23 +196,4 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	lines := json.NewEncoder(out)
 	r.stream(func(e timeline.Event) { _ = lines.Encode(map[string]any{"detail": e}) }) // Flush returns the error.
 	return out.Flush()
-}
-
-// printCause writes the result of --why, if any.
-func (r *runReport) printCause(w io.Writer) {
-	estimates := r.timeline.Estimates
-	if len(estimates) == 0 {
-		return
-	}
-	cause := slices.IndexFunc(estimates, func(o sweep.Estimate) bool { return o.TurningPoint })
-	if cause < 0 {
-		fmt.Fprintln(w, "no step stands out as the cause")
-		return
-	}
-
-	after, before := estimates[cause], estimates[cause-1]
-	fmt.Fprintf(w, "the cause is step %d: of %d random continuations, %d fail this way after it and %d before it\n",
-		after.Step, after.Runs, after.Failures, before.Failures)
-	printEvents(w, r.timeline.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step == after.Step }))
-	fmt.Fprintf(w, "%s --at %d\n", r.Command, after.Step)
 }

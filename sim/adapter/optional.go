@@ -1,7 +1,6 @@
 package adapter
 
 import (
-	"io"
 	"strconv"
 
 	"ticketing/model/trace"
@@ -33,10 +32,8 @@ type SelfChecker interface {
 	Finding() *trace.Failure
 }
 
-// An Inspector is a Client that can show its state in reports.
+// An Inspector is a Client that can show its orphans in a trace.
 type Inspector interface {
 	// Orphans yields the grants that the client is about to release because no caller has them.
 	Orphans(yield func(key string, token uint64))
-	// Dump writes the state as indented lines for people, without the secret.
-	Dump(out io.Writer)
 }

@@ -60,10 +60,9 @@ func TestRunPage(t *testing.T) {
 	}
 
 	data := unpack(t, text.String())
-	require.Len(t, data, 6)
+	require.Len(t, data, 5)
 	require.Contains(t, data["summaries"], "1 history checked")
 	require.Contains(t, data["short"], `"verdict":"violation"`)
-	require.Contains(t, data["states"], "after step 1 at ")
 	for _, block := range data {
 		require.NotContains(t, block, cluster.Secret)
 	}

@@ -2,12 +2,10 @@
 
 const timelines = await Promise.all(
   ['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
-const states = JSON.parse(await data('states')) ?? {}; // step -> state dump, for the first timeline
 const summaries = JSON.parse(await data('summaries')); // one for each timeline
 const picture = await data('history'); // Porcupine's visualization, as an HTML document
 const plot = JSON.parse(await data('plot')); // of the last timeline, or null
 const byId = id => document.getElementById(id);
-const turningPointHelp = 'No other step makes random continuations of this run so much more likely to fail.';
 const shortRun = 40; // a run with at most this many events gets no strip and no filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
@@ -38,9 +36,7 @@ function viewsOf(timeline) {
       ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
   }
   if (timeline.causal.length > 0) {
-    const turn = turningPointOf(timeline)?.step;
-    const shows = event => event.causal || event.step === turn;
-    views.unshift({name: `what led to it: ${count(timeline.events.filter(shows).length, 'event')}`, shows});
+    views.unshift({name: `what led to it: ${count(timeline.causal.length, 'event')}`, shows: event => event.causal});
   }
   return views;
 }
@@ -54,21 +50,6 @@ function drawEvidence({evidence, events}) {
 }
 
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
-
-// drawCause gives the result of the search for the turning point, if there was one, with a link to its step.
-function drawCause(timeline) {
-  const {estimates, events} = timeline;
-  if (estimates.length === 0) return '';
-  const where = timelines.length > 1 ? ' of ' + nameOf(timeline) : '';
-  const after = turningPointOf(timeline);
-  if (!after) return html('p.cause', `No step${where} stands out as the cause.`);
-  const before = estimates[estimates.indexOf(after) - 1];
-  const event = events.find(event => event.step >= after.step) ?? events.at(-1);
-  return html('p.cause',
-    html('b', 'The cause is ', html('a', {href: `#${timeline.id}-${event.n}`}, `step ${after.step}`), where),
-    `: of ${after.runs} random continuations, ${after.failures} fail this way after it`,
-    ` and ${before.failures} before it.`);
-}
 
 function drawHeader() {
   const {run} = page.timeline;
@@ -85,7 +66,6 @@ function drawHeader() {
     html('div.evidence',
       drawEvidence(page.timeline),
       run.command && command(run.command)),
-    timelines.map(drawCause),
     html('details.tested', html('summary', 'What this run tested, and its parameters'),
       drawSummary(summaries[timelines.indexOf(page.timeline)])));
 }
@@ -120,8 +100,7 @@ function drawLines() {
   page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
   const lanes = lanesOf(timeline, page.rows);
   const places = placeLanes(lanes, list.clientWidth);
-  const turn = turningPointOf(timeline)?.step;
-  const items = page.rows.map(row => (row.item = drawRow(row, turn)));
+  const items = page.rows.map(row => (row.item = drawRow(row)));
   const blocks = [];
   for (let i = 0; i < items.length; i += 100) blocks.push(html('ol', items.slice(i, i + 100)));
   list.classList.toggle('dense', items.length > 1000);
@@ -132,7 +111,7 @@ function drawLines() {
   mark(page.current);
 }
 
-function drawRow(row, turn) {
+function drawRow(row) {
   if (row.pause) return html('li.pause', duration(row.pause) + ' later');
   if (row.hidden) return drawFold(row);
   const {event, starts} = row;
@@ -142,13 +121,12 @@ function drawRow(row, turn) {
 
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
-    numbers.map(badge), html('span', keepUnits(text)),
-    starts && event.step === turn && html('em', {title: turningPointHelp}, 'this step is the cause'));
+    numbers.map(badge), html('span', keepUnits(text)));
   item.classList.toggle('starts', starts);
   item.classList.toggle('cited', numbers.length > 0);
   item.classList.toggle('want', event.kind === 'want');
   item.classList.toggle('fault', event.fault !== undefined);
-  item.classList.toggle('aside', !event.causal && event.step !== turn && timeline.causal.length > 0);
+  item.classList.toggle('aside', !event.causal && timeline.causal.length > 0);
   return item;
 }
 
@@ -183,13 +161,9 @@ function mark(n) {
   page.current = n;
   item?.setAttribute('aria-current', 'true');
   item?.setAttribute('tabindex', 0);
-  const state = timeline === timelines[0] && states[event.step];
-  const name = 'Cluster state after this step';
   fill(byId('step'),
     html('h2', `Step ${event.step}`, html('small', ' at ' + seconds(event.at_ns))),
-    html('ul', timeline.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))),
-    state ? html('details', html('summary', name), html('pre', state)) :
-      timeline.run.command && [html('p', name + ':'), command(`${timeline.run.command} --at ${event.step}`)]);
+    html('ul', timeline.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))));
 }
 
 // select focuses event n, unfolding its neighbors if it is hidden. The URL follows after a delay, because browsers

@@ -6,7 +6,7 @@ function drawStrip(timeline, width, select) {
   const last = timeline.events.length;
   const parts = [];
   const x = n => left + plotWidth * (Math.min(n, last) - 1) / Math.max(1, last - 1);
-  let y = 24;
+  let y = 8;
   const row = (name, height, shapes, color = '') => {
     if (shapes.flat().length === 0) return;
     const at = {x: left - 8, y: y + height / 2 + 4, 'text-anchor': 'end'};
@@ -20,7 +20,6 @@ function drawStrip(timeline, width, select) {
   const bars = bands => bands.map(band => svg('rect', {class: `band ${band.kind} ${lockClass(timeline, band.lock)}`,
     x: x(band.from), y, width: Math.max(1, x(band.to) - x(band.from) - 0.5), height: 10}));
 
-  if (turningPointOf(timeline)) row('failures', 24, drawEstimates(timeline, x, y, width));
   row('leader', 10, bars(timeline.bands.filter(band => band.kind === 'leads')));
   for (const {name} of locksOf(timeline).slice(0, 6)) {
     const grants = timeline.bands.filter(band => band.kind === 'held' && band.lock === name);
@@ -31,10 +30,10 @@ function drawStrip(timeline, width, select) {
   const lost = timeline.messages.filter(({fate}) => fate === 'lost');
   row('faults', 10, [marks('fault', faults.map(event => event.n)), marks('lost', lost.map(message => message.sent))]);
   row('led to it', 10, marks('causal', timeline.causal.map(event => event.n)));
-  for (const n of timeline.badges.keys()) parts.push(svg('path.contradiction', {d: `M${x(n)} 20V${y}`}));
+  for (const n of timeline.badges.keys()) parts.push(svg('path.contradiction', {d: `M${x(n)} 4V${y}`}));
   parts.push(drawAxis(timeline, x, y, plotWidth));
   const jump = click => select(Math.round((click.offsetX - left) / plotWidth * (last - 1)) + 1);
-  const label = 'Overview: failure rate, leaders, held locks and faults';
+  const label = 'Overview: leaders, held locks and faults';
   return svg('svg.strip', {width, height: y + 20, onclick: jump, role: 'img', 'aria-label': label}, parts);
 }
 
@@ -48,27 +47,4 @@ function drawAxis(timeline, x, y, plotWidth) {
     const time = (event.at_ns / 1e9).toFixed(digits) + ' s';
     return svg('text.name', {x: x(event.n), y: y + 15, 'text-anchor': anchor}, time);
   })];
-}
-
-// drawEstimates plots, for each step, the fraction of random continuations from that step that fail in the same
-// way. It labels the turning point.
-function drawEstimates(timeline, x, y, width) {
-  const at = step => x(timeline.events.find(event => event.step >= step)?.n ?? Infinity);
-  const end = x(Infinity);
-  const base = y + 24;
-  const height = estimate => base - 23 * estimate.failures / estimate.runs;
-  const point = (estimate, i) => (i ? `H${at(estimate.step)}V` : `M${at(estimate.step)} `) + height(estimate);
-  const line = timeline.estimates.map(point).join('') + 'H' + end;
-  const shapes = [svg('path.estimate.area', {d: `${line}V${base}H${at(0)}z`}), svg('path.estimate', {d: line})];
-  const turn = timeline.estimates.findIndex(estimate => estimate.turning_point);
-  if (turn > 0) {
-    const {step, runs, failures} = timeline.estimates[turn];
-    const place = at(step);
-    const early = place < width / 2;
-    const text = {x: place + (early ? 7 : -7), y: 13, 'text-anchor': early ? 'start' : 'end'};
-    const rise = `Failures rise from ${timeline.estimates[turn - 1].failures} to ${failures} in ${runs} continuations.`;
-    shapes.push(svg('path.turn', {d: `M${place} 4V${base}`}),
-      svg('text.name', text, svg('tspan.strong', `Step ${step} is the cause.`), width > 700 && ' ' + rise));
-  }
-  return shapes;
 }

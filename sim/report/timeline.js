@@ -2,13 +2,12 @@
 
 // readTimeline parses the JSON lines of a run. Package timeline documents the format.
 function readTimeline(id, text) {
-  const timeline = {id, events: [], messages: [], connections: [], evidence: [], estimates: [], steps: new Map()};
+  const timeline = {id, events: [], messages: [], connections: [], evidence: [], steps: new Map()};
   const lists = {
     event: timeline.events,
     message: timeline.messages,
     connection: timeline.connections,
     evidence: timeline.evidence,
-    estimate: timeline.estimates,
   };
 
   for (const line of text.split('\n')) {
@@ -182,6 +181,3 @@ function rowsOf(timeline, shows) {
   fold();
   return rows;
 }
-
-// turningPointOf returns the estimate of the step that --why names as the cause, if any.
-const turningPointOf = ({estimates}) => estimates.find(estimate => estimate.turning_point);

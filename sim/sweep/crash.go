@@ -72,8 +72,6 @@ func (r *relay) handle(m *message) bool {
 		r.Source.Choose(m.Draw.Label, m.Draw.N)
 	case m.Header != nil:
 		r.Start(m.Header)
-	case m.Dump != nil:
-		r.Dump(m.Dump.Step, m.Dump.State)
 	default:
 		r.Event(m.Event)
 	}
@@ -100,7 +98,7 @@ func (r *relay) crashResult(seed uint64, c *crash) sim.Result {
 
 // runIsolated is Run in the worker process. The Spec of c must be canonical.
 func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
-	j := runJob{Seed: seed, Config: c, Start: c.Start != nil, Events: c.Event != nil, Dumps: c.Dump != nil}
+	j := runJob{Seed: seed, Config: c, Start: c.Start != nil, Events: c.Event != nil}
 	_, branches := c.Source.(*choice.Branch) // It keeps no record, and sending the draws takes longer than the run.
 	j.Draws = c.Source != nil && !branches
 	j.Config.Source = nil

@@ -1,7 +1,6 @@
 package sweep_test
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -61,13 +60,12 @@ func (s *stranger) Deadline() trace.Time {
 }
 
 func (s *stranger) Orphans(func(string, uint64)) { s.enter("Orphans") }
-func (s *stranger) Dump(io.Writer)               { s.enter("Dump") }
 
 // observed calls every method of a stranger.
-var observed = sim.Config{Event: func(*trace.Event) {}, Dump: func(int64, string) {}, DumpFrom: 1, DumpTo: 1}
+var observed = sim.Config{Event: func(*trace.Event) {}}
 
 func TestPanicInAnyClientIsAViolation(t *testing.T) {
-	for _, method := range []string{"New", "Start", "Step", "Deadline", "Orphans", "Dump"} {
+	for _, method := range []string{"New", "Start", "Step", "Deadline", "Orphans"} {
 		res, err := sweep.NewSession(strangers(method, func() { panic("client bug") })).Run(1, observed)
 		require.NoError(t, err)
 		require.Equal(t, sim.Violation, res.Verdict, method)
@@ -98,8 +96,8 @@ func TestCrashOutsideClientIsAnInternalError(t *testing.T) {
 	require.Equal(t, "simulator-crash:stack-overflow", res.ID())
 }
 
-// Only reports call Dump, but they do so within the limits too.
-func TestHangInDumpEnds(t *testing.T) {
-	res := runIsolated(t, strangers("Dump", func() { select {} }))
+// Only reports call Orphans, but they do so within the limits too.
+func TestHangInOrphansEnds(t *testing.T) {
+	res := runIsolated(t, strangers("Orphans", func() { select {} }))
 	require.Equal(t, "hang", res.ID())
 }

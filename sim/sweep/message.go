@@ -31,8 +31,8 @@ type runJob struct {
 	Config sim.Config       // Its source and its callbacks are not transmitted.
 	Source *choice.Snapshot // nil for the draws of Seed
 
-	Start, Events, Dumps bool // which callbacks there are
-	Draws                bool // the source has to see the draws
+	Start, Events bool // which callbacks there are
+	Draws         bool // the source has to see the draws
 
 	// Traced makes the worker send every message at once, and say when it enters and leaves the client. That is slow,
 	// but the messages are then complete up to a crash.
@@ -53,7 +53,6 @@ type message struct {
 
 	Header   *trace.Header
 	Event    *trace.Event
-	Dump     *dump
 	Draw     *draw
 	Crossing *crossing
 	Progress *shrinking
@@ -71,11 +70,6 @@ type reply struct {
 }
 
 type (
-	// A dump holds the arguments of sim.Config.Dump.
-	dump struct {
-		Step  int64
-		State string
-	}
 	// A draw holds the arguments of choice.Source.Choose.
 	draw struct {
 		Label choice.Label

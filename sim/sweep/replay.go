@@ -78,17 +78,22 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 	return r
 }
 
-// confirmSteps is about the most steps that confirmFix spends on repeating a long run.
-const confirmSteps = 100_000
+// The effort that confirmFix spends on random continuations.
+const (
+	confirmRuns     = 64      // their number
+	confirmRunsSlow = 16      // the same for a slow client
+	confirmSteps    = 100_000 // about the most steps that they may take in a long run
+)
 
 // confirmFix examines a recorded failure that now passes. It corrects r if the failure has merely moved, or if the
 // run diverges before it reaches the step that used to fail.
 func (s *Session) confirmFix(f *replay.File, r *Replayed) {
 	lastGood := max(0, f.Step-1)
-	runs := max(2, min(s.branchRuns(), int(confirmSteps/(lastGood+1))))
-	if e := s.estimate(f, lastGood, runs); e.Failures > 0 {
+	runs := max(confirmRuns/s.cost(), confirmRunsSlow)
+	runs = max(2, min(runs, int(confirmSteps/(lastGood+1))))
+	if failures := s.failingContinuations(f, lastGood, runs); failures > 0 {
 		r.State = StillFails
-		r.Why = fmt.Sprintf("not in this run, but in %d of %d runs with the same prefix", e.Failures, e.Runs)
+		r.Why = fmt.Sprintf("not in this run, but in %d of %d runs with the same prefix", failures, runs)
 		r.Result.Verdict = f.Verdict
 		r.Result.Property = f.Property
 		return
@@ -102,6 +107,30 @@ func (s *Session) confirmFix(f *replay.File, r *Replayed) {
 		r.State = Diverged
 		r.Why = "the simulator no longer draws " + name
 	}
+}
+
+// failingContinuations counts how many of some runs reproduce the failure in f when they replay it up to step and then
+// draw at random.
+func (s *Session) failingContinuations(f *replay.File, step int64, runs int) (failures int) {
+	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
+	if step > 0 {
+		partial, _, _ := f.Replay(s, sim.Config{StepsMax: step})
+		prefix = partial.Draws
+	}
+
+	var src choice.Branch
+	for i := range uint64(runs) {
+		src.Reset(prefix, uint64(step)<<32|i)
+		// The rest of a long run says nothing about this step.
+		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, StepsMax: f.Step + 5000})
+		if err == nil && f.Expects(res) {
+			failures++
+		}
+		if Crashed(&res) {
+			break // Each further crash could take seconds.
+		}
+	}
+	return failures
 }
 
 // lostSetting returns the name of a scenario draw that matters in old and that the new recording lacks, or "". A draw

@@ -126,9 +126,6 @@ func (s *server) config(j *runJob) sim.Config {
 	if j.Traced {
 		c.EventsFrom = 0
 	}
-	if j.Dumps {
-		c.Dump = func(step int64, state string) { send(true, message{Dump: &dump{step, state}}) }
-	}
 	return c
 }
 

@@ -35,10 +35,9 @@ func Untestable(r *sim.Result) error {
 }
 
 // A Session wraps a [sim.Runner] and turns panics and crashes into results, so that their seeds are not lost. It also
-// replays, shrinks and analyzes failures. A Session is not safe for concurrent use.
+// replays and shrinks failures. A Session is not safe for concurrent use.
 type Session struct {
-	// Progress, if not nil, is called periodically by Shrink, which counts steps, and by FindCause, which counts runs.
-	// The total is an upper bound.
+	// Progress, if not nil, is called periodically by Shrink, with the steps that it has spent and its budget.
 	Progress func(done, total uint64)
 
 	adapter *adapter.Adapter
@@ -61,12 +60,6 @@ func (s *Session) Close() error {
 
 // cost returns how many times slower the session's client is than the core.
 func (s *Session) cost() int { return max(1, s.adapter.Cost) }
-
-func (s *Session) progress(done, total int64) {
-	if s.Progress != nil {
-		s.Progress(uint64(done), uint64(total))
-	}
-}
 
 // Run is like [sim.Runner.Run], but the only error is an invalid c.
 //

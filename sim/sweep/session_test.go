@@ -41,11 +41,6 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 	require.Equal(t, long.Symptom, short.Symptom)
 	require.Contains(t, timeline.Of(s, short).Text(), "  1. ")
 
-	estimates := s.FindCause(context.Background(), short)
-	require.Equal(t, int64(0), estimates[0].Step)
-	require.Equal(t, 16, estimates[0].Runs)
-	require.False(t, estimates[0].TurningPoint)
-
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
 	same, minimal, err := s.Shrink(canceled, long)

@@ -53,7 +53,9 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 			best.Draws = p.Draws
 		}
 		best.Minimal = p.Minimal
-		s.progress(p.Steps, budget)
+		if s.Progress != nil {
+			s.Progress(uint64(p.Steps), uint64(budget))
+		}
 		return ctx.Err() == nil
 	})
 	if err != nil {

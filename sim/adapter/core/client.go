@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"io"
 
 	"ticketing/client/demux"
 	"ticketing/model/probe"
@@ -165,12 +164,5 @@ func (c *Client) SetProbes(counts *probe.Counts) {
 func (c *Client) Orphans(yield func(key string, token uint64)) {
 	if core, ok := c.core.(interface{ Orphans(func(string, uint64)) }); ok {
 		core.Orphans(yield)
-	}
-}
-
-// Dump implements [adapter.Inspector]. It shows how full the tables of the core are.
-func (c *Client) Dump(out io.Writer) {
-	if core, ok := c.core.(interface{ Sizes() demux.Sizes }); ok {
-		fmt.Fprintf(out, "  tables %+v\n", core.Sizes())
 	}
 }

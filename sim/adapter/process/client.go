@@ -2,7 +2,6 @@ package process
 
 import (
 	"fmt"
-	"io"
 	"time"
 
 	"ticketing/model/trace"
@@ -143,19 +142,6 @@ func (c *client) Deadline() trace.Time {
 	}
 	return c.origin + c.child.Deadline()
 }
-
-// Dump implements [adapter.Inspector]. All that is known about the state of a driver is what it has logged.
-func (c *client) Dump(out io.Writer) {
-	if c.child == nil {
-		return
-	}
-	for _, note := range stderrNotes(c.child.Stderr()) {
-		fmt.Fprintln(out, "  "+note)
-	}
-}
-
-// Orphans implements [adapter.Inspector]. A driver does not show them.
-func (c *client) Orphans(func(key string, token uint64)) {}
 
 // Close ends the child. The client can be started again.
 func (c *client) Close() error {

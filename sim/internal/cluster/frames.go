@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/network"
 	"ticketing/sim/adapter"
 )
 
@@ -202,6 +203,21 @@ func (s *servers) traceReplies(c int32, data []byte) {
 	for r := (replyStream{data: data, framePosition: s.position(c)}); len(r.data) > 0; {
 		s.describeReply(s.beginOn(trace.ReplyWritten, c), &r)
 		s.emitDetail()
+	}
+}
+
+// TraceInFlight emits BytesInFlight for each direction of each connection that has any. Tracing must be on.
+func (c *Cluster) TraceInFlight() {
+	for i, d := range c.clients.dialers {
+		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
+			if n := c.net.InFlight(network.Conn(i), side); n > 0 {
+				e := c.env.begin(trace.BytesInFlight)
+				d.describe(e)
+				e.Size = n
+				e.ToNode = side == network.Dialer
+				c.env.emitDetail()
+			}
+		}
 	}
 }
 

@@ -11,8 +11,6 @@ import (
 	"ticketing/sim/state"
 )
 
-//go:generate go tool stringer -type=callerState
-
 // A callerState determines what a caller does on its next turn.
 type callerState uint8
 

@@ -56,7 +56,6 @@ func failure(t testing.TB, scenario string) *report.Run {
 		for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
 			r.Timelines[i].Run.Command = command
 		}
-		r.Timelines[len(r.Timelines)-1].Estimates = s.FindCause(context.Background(), file)
 		return r
 	}
 	t.Fatal("no seed fails")
@@ -73,9 +72,7 @@ func render(t testing.TB, r *report.Run) []byte {
 const countEventsJS = `document.querySelectorAll('li.line').length`
 
 func TestRun(t *testing.T) {
-	r := failure(t, "byzantine")
-	text := render(t, r)
-	t.Run("cause", func(t *testing.T) { testCauseIsMarked(t, r) })
+	text := render(t, failure(t, "byzantine"))
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{1440, 1024, 390} {
 			name := fmt.Sprintf("run-%s-%d", scheme, width)
@@ -139,18 +136,6 @@ func TestLongRun(t *testing.T) {
 		p.click("steps ")
 		require.Greater(t, eval[int](p, countEventsJS), 1000)
 	}
-}
-
-// The page links to the cause and shows it, even if no causal link leads there.
-func testCauseIsMarked(t *testing.T, r *report.Run) {
-	original := r.Timelines[1]
-	aside := original.Select(func(e *timeline.Event) bool { return e.N > 0 && e.Step > 0 && !e.Causal })
-	step := aside[len(aside)/2].Step
-	original.Estimates = []sweep.Estimate{{Runs: 9}, {Step: step, Runs: 9, Failures: 4, TurningPoint: true}}
-	p := open(t, render(t, r), 1440, 900, "light")
-	require.Equal(t, fmt.Sprint("step ", step), eval[string](p, `document.querySelector('.cause a').innerText`))
-	p.click("the original run")
-	require.Equal(t, fmt.Sprint(step), eval[string](p, `document.querySelector('.line:has(em) a').textContent`))
 }
 
 func TestFilterStepAndLink(t *testing.T) {
@@ -239,7 +224,6 @@ func TestHostileStringsStayText(t *testing.T) {
 		}
 	}
 	r.History = hostile
-	r.States = map[int64]string{r.Timelines[0].Run.Step: hostile}
 	p := open(t, render(t, r), 390, 900, "light")
 	require.Equal(t, hostile, eval[string](p, `document.querySelector('h1').textContent`))
 	p.click("the original run")

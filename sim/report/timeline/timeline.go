@@ -12,8 +12,6 @@
 //	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
 //	{"message":{"id":1,"connection":1,"from":"client","label":"acquire a","sent":5,"fate":"in flight",…}}
 //	{"evidence":{"text":"…","event":9}}
-//	{"estimate":{"step":3,"at_ns":0,"failures":59,"runs":64,"turning_point":true}}
-//	{"state":"cluster after step 3 at …"}
 //
 // The lines come in this order, except that events and details are interleaved chronologically. The types of this
 // package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
@@ -29,7 +27,6 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/summary"
-	"ticketing/sim/sweep"
 )
 
 // formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
@@ -42,8 +39,6 @@ type Timeline struct {
 	Events      []Event // numbered events and details, in chronological order
 	Messages    []Message
 	Evidence    []Evidence
-	Estimates   []sweep.Estimate // empty unless the turning point was searched for
-	State       string           // a dump of the cluster after one step; empty unless requested
 }
 
 // Run identifies a run and gives its verdict.

@@ -82,11 +82,5 @@ func (t *Timeline) WriteJSON(w io.Writer) error {
 	for _, e := range t.Evidence {
 		write("evidence", e)
 	}
-	for _, e := range t.Estimates {
-		write("estimate", e)
-	}
-	if t.State != "" {
-		write("state", t.State)
-	}
 	return err
 }
