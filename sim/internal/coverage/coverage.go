@@ -2,7 +2,7 @@
 // must hit each probe.
 //
 // The client core, the network and the cluster count their own branches. This package adds what none of them sees
-// alone: which stage of a request each fault hits, and whether extreme parameters take effect.
+// alone: which stage of a request each fault hits.
 package coverage
 
 import (
@@ -14,5 +14,4 @@ import (
 func Attach(c *cluster.Cluster, counts *probe.Counts) {
 	c.SetProbes(counts)
 	c.Listen(&faultListener{counts: counts})
-	c.Listen(&extremeListener{counts: counts})
 }

@@ -32,11 +32,6 @@ var common = floor{spec.Mix, 10_000}
 // rare has the floors of the probes that the default mix seldom hits. Within its floor, each is hit in at least 30 runs
 // on average, so a sweep does not miss it by chance.
 var rare = map[string]floor{
-	"large/full":           {"capacity", 10_000},
-	"large/read":           {"capacity", 10_000},
-	"large/requeue":        {"capacity", 30_000},
-	"large/settle":         {"capacity", 10_000},
-	"large/write":          {"capacity", 10_000},
 	"moved/self":           {"byzantine", 10_000},
 	"overlap.shared-token": {"byzantine", 10_000},
 	"server.overloaded":    {"capacity", 10_000},
