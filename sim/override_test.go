@@ -11,7 +11,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/summary"
-	"ticketing/sim/sweep"
 )
 
 // faultsOf runs some seeds, which must pass, and counts their faults by name.
@@ -22,7 +21,7 @@ func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
 	for seed := range seeds {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
-		require.False(t, sweep.Fails(&res), "seed %d of %s: %s", seed, res.Label(), res.ID())
+		require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
 		summary.AddCounts(faults, res.Summary.Faults)
 	}
 	return faults

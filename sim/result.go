@@ -13,6 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
 )
@@ -56,6 +57,16 @@ type Result struct {
 // ID returns the identity of a failure, as [trace.Failure.ID] does, or "pass". Findings, replay files and lists of
 // known violations all use it.
 func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom), r.Verdict.String()) }
+
+// Fails reports whether r counts as a failure. Every verdict but [Pass] does, except for the violation of an assumption
+// that the scenario breaks on purpose.
+func (r *Result) Fails() bool {
+	expected := r.Verdict == Assumption && scenario.Declares(r.Scenario, r.Property)
+	return r.Verdict != Pass && !expected
+}
+
+// Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
+func (r *Result) Crashed() bool { return property.IsCrash(r.Property) }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {

@@ -17,7 +17,7 @@ const (
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
 	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest/... sim/replay sim/adapter/wasm/... " +
-		"sim/adapter/process/... sim/example/... sim/explore"
+		"sim/adapter/process/... sim/example/... sim/explore sim/internal/worker"
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

@@ -15,6 +15,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/explore"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/spec"
@@ -208,7 +209,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	}
 
 	failure := x.failure()
-	inClient := sweep.IsCrash(v.Property) || v.Property == adapter.PropertyPanic ||
+	inClient := property.IsCrash(v.Property) || v.Property == adapter.PropertyPanic ||
 		v.Property == adapter.PropertyDeterminism
 	if inClient && res.Verdict == sim.Pass {
 		v.Notes = slices.Insert(v.Notes, 0, "no single path shows this: the cores leak memory, or share some")

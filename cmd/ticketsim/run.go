@@ -100,7 +100,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 
 	switch {
 	case !c.Shrink:
-	case sweep.IsCrash(file.Property):
+	case property.IsCrash(file.Property):
 		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
 	case err != nil:
 		return fmt.Errorf("--shrink: %w", err)
@@ -221,7 +221,7 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	if !isCore {
 		res = s.CheckDeterminism(res)
 	}
-	if c.Record != "" || sweep.Fails(&res) && (c.Shrink || c.HTML != "") {
+	if c.Record != "" || res.Fails() && (c.Shrink || c.HTML != "") {
 		return replay.Record(s, seed, sweep.ConfigOf(&res))
 	}
 	return replay.OfSeed(&res), res, nil

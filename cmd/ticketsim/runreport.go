@@ -93,7 +93,7 @@ func (r *runReport) print(w io.Writer) {
 		verdict += report.AtCommit(report.Commit())
 	}
 	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
-	if !sweep.Crashed(&r.Result) { // The totals of a crashed run are lost with its process.
+	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
 	if r.Build != 0 {

@@ -20,6 +20,14 @@ const (
 	ValidHistory   = "valid-history"
 )
 
+// The IDs of the internal errors that are detected from outside a run. They are not among [All].
+const (
+	SimulatorPanic = "simulator-panic" // code outside the client panicked
+	SimulatorCrash = "simulator-crash" // code outside the client ended a worker process
+	SimulatorHang  = "simulator-hang"  // code outside the client hung
+	AdapterError   = "adapter-error"   // the client could not be tested
+)
+
 // All returns every property: those of the simulator, of package rule, and of the linearizability checker.
 func All() []checker.Property {
 	all := slices.Clone(ofSimulator)
@@ -44,6 +52,11 @@ func Find(id string) (checker.Property, bool) {
 // NeedsRepeat reports whether a property is about several runs, so that checking it takes sim.Config.Repeat.
 func NeedsRepeat(id string) bool {
 	return id == adapter.PropertyDeterminism || id == Nondeterminism || id == Clone
+}
+
+// IsCrash reports whether a run that fails with this ID has crashed or hung, in the client or in the simulator.
+func IsCrash(id string) bool {
+	return id == Crash || id == adapter.PropertyHang || id == SimulatorCrash || id == SimulatorHang
 }
 
 var ofSimulator = []checker.Property{

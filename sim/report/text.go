@@ -37,7 +37,7 @@ const TooLong = "the run is too long to record, so the file names it by its seed
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 	switch {
-	case sweep.Crashed(res): // Recording a timeline would repeat the crash, which can take seconds.
+	case res.Crashed(): // Recording a timeline would repeat the crash, which can take seconds.
 		return Describe(res)
 	case f.Seeded:
 		return TooLong + "\n" + Describe(res)

@@ -132,7 +132,7 @@ func (o Options) failures() (failures []sim.Result, err error) {
 			return nil, err
 		}
 
-		if sweep.Fails(&res) && !seen[res.ID()] {
+		if res.Fails() && !seen[res.ID()] {
 			seen[res.ID()] = true
 			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
 			if res.Driver != "" {
@@ -140,7 +140,7 @@ func (o Options) failures() (failures []sim.Result, err error) {
 			}
 			failures = append(failures, res)
 		}
-		if len(failures) == failuresMax || sweep.Crashed(&res) {
+		if len(failures) == failuresMax || res.Crashed() {
 			break
 		}
 	}

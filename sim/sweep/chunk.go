@@ -7,7 +7,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/coverage"
-	"ticketing/sim/internal/scenario"
 	"ticketing/sim/summary"
 )
 
@@ -65,7 +64,7 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Scenarios = summary.AddCounts(s.Scenarios, map[string]uint64{r.Scenario: 1})
 
 	verdict := sim.Pass
-	if Fails(r) {
+	if r.Fails() {
 		verdict = r.Verdict
 		s.addFindings(findingOf(r))
 	}
@@ -92,11 +91,4 @@ func (c *Chunk) NotCovered() (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Fails reports whether r counts as a failure. Every verdict but [sim.Pass] does, except for the violation of an
-// assumption that the scenario breaks on purpose.
-func Fails(r *sim.Result) bool {
-	expected := r.Verdict == sim.Assumption && scenario.Declares(r.Scenario, r.Property)
-	return r.Verdict != sim.Pass && !expected
 }

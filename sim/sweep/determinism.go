@@ -5,6 +5,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/internal/worker"
 	"ticketing/sim/property"
 )
 
@@ -28,24 +29,24 @@ func runsTwice(seed uint64) bool { return seed%determinismEvery == determinismEv
 // Call it on a different Session from the one that produced first. Only a new Session can confirm a failure, because an
 // earlier seed in the same process may have caused that.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
-	if Crashed(&first) && first.Driver == "" || Untestable(&first) != nil {
+	if first.Crashed() && first.Driver == "" || Untestable(&first) != nil {
 		return first
 	}
 
 	// Neither run returns an error, because the Spec has run before.
 	var second sim.Result
-	if !Fails(&first) {
+	if !first.Fails() {
 		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
 		if second, _ = s.Run(first.Seed, again); first.SameRun(&second) {
 			return first
 		}
 	}
 	switch repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}); {
-	case Fails(&first) && repeated.ID() == first.ID():
+	case first.Fails() && repeated.ID() == first.ID():
 		return first
-	case Fails(&repeated):
+	case repeated.Fails():
 		return repeated
-	case Fails(&first):
+	case first.Fails():
 		second = repeated
 	}
 	return unrepeatable(first, second)
@@ -59,7 +60,7 @@ func unrepeatable(first, second sim.Result) sim.Result {
 	if first.Verdict == sim.Violation || second.Verdict == sim.Violation || first.Driver != "" {
 		verdict, id = sim.Violation, adapter.PropertyDeterminism
 	}
-	setFailure(&first, verdict, id,
+	worker.SetFailure(&first, verdict, id,
 		"the seed does not show this by itself: state leaks from one run into the next, or chance decides",
 		fmt.Sprintf("first run: %s in step %d, hash %v", first.ID(), first.Step, first.Hash),
 		fmt.Sprintf("second run: %s in step %d, hash %v", second.ID(), second.Step, second.Hash))

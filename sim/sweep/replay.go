@@ -60,9 +60,9 @@ func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
 	recorded, res, diverged := f.Replay(s, c)
 	r := Replayed{State: Passes, Result: res, File: recorded}
 	switch {
-	case Fails(&res) && f.Expects(res):
+	case res.Fails() && f.Expects(res):
 		r.State = StillFails
-	case Fails(&res):
+	case res.Fails():
 		r.State = FailsDifferently
 	case f.Seeded && f.Build != 0 && f.Build != s.Build():
 		r.State = Diverged
@@ -126,7 +126,7 @@ func (s *Session) failingContinuations(f *replay.File, step int64, runs int) (fa
 		if err == nil && f.Expects(res) {
 			failures++
 		}
-		if Crashed(&res) {
+		if res.Crashed() {
 			break // Each further crash could take seconds.
 		}
 	}

@@ -139,7 +139,7 @@ func (t *task) add(c Chunk) {
 
 // work is the loop of a worker goroutine.
 func (s *scheduler) work(ctx context.Context) {
-	w := newWorker(s.Adapter)
+	w := newBatchRunner(s.Adapter)
 	defer w.close()
 	var t *task
 	var seeds Range // a crash leaves the rest of a batch here

@@ -13,7 +13,6 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
-	"ticketing/sim/sweep"
 )
 
 // Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
@@ -164,7 +163,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		e := r.event(n)
 		e.Brief = e.raw.Brief(r.header.Clients)
 	}
-	r.finishMessages(sweep.Crashed(res))
+	r.finishMessages(res.Crashed())
 	r.markCausal()
 	return t
 }

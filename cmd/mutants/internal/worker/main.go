@@ -89,7 +89,7 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 
 // broken repeats the run of r, and returns all invariants that report the mutant.
 func broken(client *adapter.Adapter, r *sim.Result) (none invariant.Set) {
-	if sweep.Crashed(r) {
+	if r.Crashed() {
 		return none
 	}
 	session := sweep.NewSession(client)

@@ -1,10 +1,12 @@
 package sweep
 
 import (
+	"encoding/gob"
 	"fmt"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/internal/worker"
 )
 
 // A batch is consecutive seeds of one Spec.
@@ -15,26 +17,54 @@ type batch struct {
 	First        bool // it starts with the first seed of the sweep
 }
 
-// A worker runs batches, one at a time.
-type worker struct {
+func init() {
+	gob.Register(batch{})
+	gob.Register(Sum{})
+}
+
+// Run implements [worker.Batch].
+func (b batch) Run(primary, verifier *worker.Runner) any {
+	return b.sum(&Session{runner: primary}, &Session{runner: verifier})
+}
+
+// sum runs b on primary, and repeats some of its seeds on verifier.
+func (b batch) sum(primary, verifier *Session) (sum Sum) {
+	for seed := b.Seeds.From; seed < b.Seeds.To && !(b.UntilFailure && sum.Failed() > 0); seed++ {
+		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
+		if err != nil {
+			panic(err) // The Spec has been validated.
+		}
+		// A driver can read anything on the machine, so even the shortest sweep checks it.
+		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
+		if (runsTwice(seed) || firstOfDriver) && !res.Fails() {
+			res = verifier.CheckDeterminism(res)
+		}
+		sum.addResult(&res)
+	}
+	sum.Probes = primary.runner.TakeProbes()
+	return sum
+}
+
+// A batchRunner runs batches, one at a time, and examines their findings.
+type batchRunner struct {
 	primary  *Session
 	verifier *Session // reruns passing seeds for the determinism check
 
 	examined map[string]examination // by ID
 }
 
-func newWorker(a *adapter.Adapter) *worker {
-	return &worker{primary: NewSession(a), verifier: NewSession(a), examined: map[string]examination{}}
+func newBatchRunner(a *adapter.Adapter) *batchRunner {
+	return &batchRunner{primary: NewSession(a), verifier: NewSession(a), examined: map[string]examination{}}
 }
 
-func (w *worker) close() {
+func (w *batchRunner) close() {
 	w.primary.Close()
 	w.verifier.Close()
 }
 
 // run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
 // error, which wraps ErrWorker or ErrDriver.
-func (w *worker) run(b batch) (sum Sum, crashed bool, err error) {
+func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	sum, crashed, err = w.runBatch(b)
 	findings := sum.Findings
 	sum.Findings = nil
@@ -54,16 +84,16 @@ type examination struct {
 	alone sim.Result
 }
 
-// examinedMax bounds the examinations that a worker remembers.
+// examinedMax bounds the examinations that a batchRunner remembers.
 const examinedMax = 1024
 
 // examine runs the example of f in a new process, as the command that reports print does. It spares that effort if it
 // has examined a better example, which the sweep will prefer.
-func (w *worker) examine(f *Finding) sim.Result {
+func (w *batchRunner) examine(f *Finding) sim.Result {
 	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
 		return e.alone
 	}
-	fresh := NewSession(w.primary.adapter)
+	fresh := NewSession(w.primary.runner.Adapter)
 	defer fresh.Close()
 	if len(w.examined) == examinedMax {
 		clear(w.examined)
@@ -73,21 +103,21 @@ func (w *worker) examine(f *Finding) sim.Result {
 }
 
 // runBatch is run without the examination of the findings.
-func (w *worker) runBatch(b batch) (sum Sum, crashed bool, err error) {
+func (w *batchRunner) runBatch(b batch) (sum Sum, crashed bool, err error) {
 	if b.Driver != "" {
 		return w.runDriver(b)
 	}
-	if w.primary.process == nil {
-		return w.runSeeds(b), false, nil
+	if !w.primary.runner.InWorker() {
+		return b.sum(w.primary, w.verifier), false, nil
 	}
-	x, err := w.primary.process.do(job{Batch: &b}, nil)
+	whole, crash, err := w.primary.runner.RunBatch(b)
 	switch {
 	case err != nil:
 		return sum, false, err
-	case x.crash == nil:
-		return x.Sum, false, nil
+	case crash == "":
+		return whole.(Sum), false, nil
 	case b.Seeds.len() == 1:
-		sum = w.runSeeds(b) // The session finds out where it crashes.
+		sum = b.sum(w.primary, w.verifier) // The session finds out where it crashes.
 	default:
 		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
 		for seed := b.Seeds.From; seed < b.Seeds.To && !crashed && err == nil; seed++ {
@@ -97,48 +127,29 @@ func (w *worker) runBatch(b batch) (sum Sum, crashed bool, err error) {
 		}
 	}
 	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s",
-			ErrWorker, b.Seeds, x.crash.reason)
+		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s", ErrWorker, b.Seeds, crash)
 	}
 	return sum, true, err
 }
 
 // runDriver is run for a driver. A hang counts as a crash, since it takes as long to detect.
-func (w *worker) runDriver(b batch) (sum Sum, crashed bool, err error) {
-	sum = w.runSeeds(b)
+func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
+	sum = b.sum(w.primary, w.verifier)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := Untestable(res); err != nil {
 			return Sum{}, false, err
 		}
-		crashed = crashed || Crashed(res)
+		crashed = crashed || res.Crashed()
 	}
 	return sum, crashed, nil
 }
 
-// runSeeds runs a batch on the sessions.
-func (w *worker) runSeeds(b batch) (sum Sum) {
-	for seed := b.Seeds.From; seed < b.Seeds.To && !(b.UntilFailure && sum.Failed() > 0); seed++ {
-		res, err := w.primary.Run(seed, sim.Config{Spec: b.Spec})
-		if err != nil {
-			panic(err) // The Spec has been validated.
-		}
-		// A driver can read anything on the machine, so even the shortest sweep checks it.
-		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
-		if (runsTwice(seed) || firstOfDriver) && !Fails(&res) {
-			res = w.verifier.CheckDeterminism(res)
-		}
-		sum.addResult(&res)
-	}
-	sum.Probes = w.primary.runner.TakeProbes()
-	return sum
-}
-
-// FirstFailure runs seeds in order, as a sweep of client a does, and returns the first run that [Fails] in the form of
+// FirstFailure runs seeds in order, as a sweep of client a does, and returns the first run that [sim.Result.Fails] in the form of
 // [Finding.Example]. It returns nil if all pass. It returns an error for an invalid Spec, and one that wraps
 // [ErrWorker] or [ErrDriver].
 func FirstFailure(a *adapter.Adapter, spec sim.Spec, seeds Range) (*sim.Result, error) {
-	w := newWorker(a)
+	w := newBatchRunner(a)
 	defer w.close()
 	spec, err := w.primary.runner.Spec(spec)
 	if err != nil {

@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"bufio"
@@ -18,14 +18,14 @@ import (
 
 // A job is a request to a worker process. Exactly one field is set.
 type job struct {
-	Batch       *batch
+	Batch       Batch
 	Run         *runJob
 	Shrink      *shrinkJob
 	Explore     *exploreJob
 	Fingerprint bool
 }
 
-// A runJob is a call of Session.Run. The worker sends back what the source and the callbacks have to see.
+// A runJob is a call of Runner.Run. The worker sends back what the source and the callbacks have to see.
 type runJob struct {
 	Seed   uint64
 	Config sim.Config       // Its source and its callbacks are not transmitted.
@@ -39,7 +39,7 @@ type runJob struct {
 	Traced bool
 }
 
-// A shrinkJob holds the arguments of Session.search.
+// A shrinkJob holds the arguments of Runner.Shrink.
 type shrinkJob struct {
 	File   *replay.File
 	Budget int64
@@ -55,14 +55,14 @@ type message struct {
 	Event    *trace.Event
 	Draw     *draw
 	Crossing *crossing
-	Progress *shrinking
+	Progress *Shrinking
 	Poll     *poll
 	Path     []choice.Draw // what has led an exploreJob to its next crossing
 }
 
 // A reply is the result of a job.
 type reply struct {
-	Sum         Sum
+	Sum         any // of a Batch
 	Result      sim.Result
 	Report      explore.Report
 	Fingerprint sim.Hash

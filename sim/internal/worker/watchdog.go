@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"fmt"
@@ -14,13 +14,9 @@ import (
 	"ticketing/sim/internal/tail"
 )
 
-// StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
-// wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
-var StepCPU = 500 * time.Millisecond
-
-// The other limits of a worker process. They leave room for a hard linearizability check.
+// The limits of a worker process, besides watchdog.stepCPU. They leave room for a hard linearizability check.
 const (
-	stackMax     = 4 << 20  // an endless recursion must reach it well before StepCPU
+	stackMax     = 4 << 20  // an endless recursion must reach it well before stepCPU
 	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
 	heapMax      = 1 << 30
 	simulatorCPU = 30 * time.Second // the simulator's time between two calls of the client
@@ -42,6 +38,7 @@ const (
 
 // A watchdog ends a worker process whose job exceeds a limit.
 type watchdog struct {
+	stepCPU   time.Duration // the CPU time that one step of the client may take
 	goroutine string        // how the stack of the goroutine that runs the jobs starts
 	reports   activity      // the number of its reports, times numActivities
 	latest    atomic.Uint64 // that number, plus the latest activity
@@ -90,7 +87,7 @@ func (w *watchdog) enforceLimits() {
 				used = pollInterval
 			}
 			spent += used
-			exceeded = exceeded || spent > StepCPU || heap > heapBefore+stepHeapMax
+			exceeded = exceeded || spent > w.stepCPU || heap > heapBefore+stepHeapMax
 		}
 		if exceeded {
 			fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())

@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"syscall"

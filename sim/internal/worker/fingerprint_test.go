@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestFingerprintDependsOnTheCore(t *testing.T) {
-	build := NewSession(nil).Build()
+	build := NewRunner(core.Default).Fingerprint()
 	require.Equal(t, build, fingerprint(sim.NewRunner(nil)))
 	require.NotEqual(t, build, fingerprint(sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))))
 }

@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"encoding/gob"
@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"syscall"
+	"time"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -16,15 +17,21 @@ import (
 
 // A server is the inside of a worker process.
 type server struct {
-	*worker
 	*sender
+	primary  *Runner
+	verifier *Runner // see Batch
 	jobs     chan job
 	watchdog watchdog
 	traced   bool // see runJob.Traced
 }
 
-// serve runs the jobs that arrive on stdin. It does not return.
-func serve(a *adapter.Adapter) {
+// ServeIfWorker returns at once unless this is a worker process. If it is, it runs the jobs that arrive on stdin with
+// the clients of a, and exits when the parent does. A step of a client that takes more than stepCPU is a hang.
+func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
+	if os.Getenv(workerEnv) == "" {
+		return
+	}
+
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // The parent decides when to stop.
 	// Porcupine starts a goroutine for each history, which would wake a second thread. The watchdog needs none, because
 	// the runtime preempts a loop.
@@ -34,7 +41,8 @@ func serve(a *adapter.Adapter) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
-	s := &server{worker: newWorker(a), sender: newSender(os.Stdout), jobs: make(chan job)}
+	s := &server{sender: newSender(os.Stdout), primary: NewRunner(a), verifier: NewRunner(a), jobs: make(chan job)}
+	s.watchdog.stepCPU = stepCPU
 	os.Stdout = os.Stderr
 	s.primary.watch = s.cross
 	s.verifier.watch = s.cross
@@ -77,9 +85,9 @@ func (s *server) handle(j job) (r reply) {
 	s.traced = j.Run != nil && j.Run.Traced
 	switch {
 	case j.Batch != nil:
-		r.Sum = s.runSeeds(*j.Batch)
+		r.Sum = j.Batch.Run(s.primary, s.verifier)
 	case j.Run != nil:
-		r.Result = s.primary.run(j.Run.Seed, s.config(j.Run))
+		r.Result = s.primary.runHere(j.Run.Seed, s.config(j.Run))
 	case j.Shrink != nil:
 		s.shrink(j.Shrink)
 	case j.Explore != nil:
@@ -144,7 +152,7 @@ func (s sendingSource) Choose(label choice.Label, n int) int {
 
 func (s *server) shrink(j *shrinkJob) {
 	// If the file does not fail, the parent notices when it confirms the result.
-	_ = s.primary.search(j.File, j.Budget, func(p shrinking) bool {
+	_ = s.primary.Shrink(j.File, j.Budget, func(p Shrinking) bool {
 		s.send(message{Progress: &p}, true)
 		return true
 	})

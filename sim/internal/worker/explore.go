@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"cmp"
@@ -14,42 +14,42 @@ import (
 	"ticketing/sim/property"
 )
 
-// An exploreJob is a call of Session.Explore.
+// An exploreJob is a call of Runner.Explore.
 type exploreJob struct {
 	Scope     sim.Spec
 	Options   explore.Options // Its callbacks are not transmitted.
 	TraceFrom int             // the number of polls after which the job is traced (see runJob) and sends its paths
 }
 
-// Explore is like [explore.Run] for the session's client, and ignores Options.Watch.
+// Explore is like [explore.Run] for the client of r, and ignores Options.Watch.
 //
-// If the client comes from [Isolate], the search takes place in a worker process. A crash or a hang is then a
-// violation, in a report that counts only states. An error may wrap [ErrWorker].
-func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
+// A crash or a hang in a worker process is a violation, in a report that counts only states. An error may wrap
+// [ErrProcess].
+func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	o.Watch = nil
-	if s.process == nil {
-		return explore.Run(s.adapter, scope, o)
+	if r.process == nil {
+		return explore.Run(r.Adapter, scope, o)
 	}
-	defer s.process.stop() // The search has changed its limits.
+	defer r.process.stop() // The search has changed its limits.
 
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	j := exploreJob{Scope: scope, Options: o, TraceFrom: math.MaxInt}
-	last, err := s.runSearch(j)
+	last, err := r.runSearch(j)
 
 	// Only one worker takes the same steps each time. Tracing them all would be slow, so first see how far it gets.
 	if first := last.crash; first != nil && o.Workers > 1 {
 		j.Options.Workers = 1
-		last, err = s.runSearch(j)
+		last, err = r.runSearch(j)
 
 		// What looked like a hang may have been the load of the other workers. A crash was real.
-		if r := &last.Report; r.Limit == explore.LimitNone && r.Violation == nil && !first.hang {
+		if found := &last.Report; found.Limit == explore.LimitNone && found.Violation == nil && !first.hang {
 			f := trace.Failure{Property: property.Crash, Notes: []string{"with several workers: " + first.reason}}
-			r.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
+			found.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
 		}
 	}
 	if last.crash != nil {
 		j.TraceFrom = last.Count
-		last, err = s.runSearch(j)
+		last, err = r.runSearch(j)
 	}
 	switch {
 	case last.Err != "":
@@ -62,8 +62,8 @@ func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, er
 	if last.crash.hang && !last.inClient {
 		last.crash = &crash{hang: true, reason: "the search runs out of memory"}
 	}
-	r := relay{Config: &sim.Config{Spec: scope}, inClient: last.inClient}
-	res := r.crashResult(0, last.crash)
+	seen := relay{Config: &sim.Config{Spec: scope}, inClient: last.inClient}
+	res := seen.crashResult(0, last.crash)
 	v := &explore.Violation{
 		Failure: trace.Failure{Property: res.Property, Notes: res.Evidence}, Verdict: res.Verdict, Draws: last.path,
 	}
@@ -78,15 +78,15 @@ type searchEnd struct {
 	path     []choice.Draw
 }
 
-func (s *Session) runSearch(j exploreJob) (end searchEnd, err error) {
-	end.exchange, err = s.process.do(job{Explore: &j}, func(m *message) bool {
+func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
+	end.exchange, err = r.process.do(job{Explore: &j}, func(m *message) bool {
 		switch {
 		case m.Crossing != nil:
 			end.inClient = m.Crossing.InClient
 		case m.Poll != nil:
 			end.poll = *m.Poll
 			if j.Options.Stop != nil && j.Options.Stop(end.States) {
-				_ = s.process.jobs.Encode(job{}) // If the process has ended, do notices.
+				_ = r.process.jobs.Encode(job{}) // If the process has ended, do notices.
 			}
 		default:
 			end.path = m.Path
@@ -130,7 +130,7 @@ func (s *server) explore(j *exploreJob) (r reply) {
 	}
 
 	var err error
-	if r.Report, err = explore.Run(s.primary.adapter, j.Scope, j.Options); err != nil {
+	if r.Report, err = explore.Run(s.primary.Adapter, j.Scope, j.Options); err != nil {
 		r.Err = err.Error()
 	}
 	return r

@@ -1,10 +1,9 @@
-package sweep
+package worker
 
 import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -14,14 +13,6 @@ import (
 	"ticketing/sim/internal/stack"
 	"ticketing/sim/property"
 )
-
-// Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
-func Crashed(r *sim.Result) bool { return IsCrash(r.Property) }
-
-// IsCrash reports whether a run that fails with the property of this ID is [Crashed].
-func IsCrash(id string) bool {
-	return slices.Contains([]string{property.Crash, adapter.PropertyHang, simulatorCrash, simulatorHang}, id)
-}
 
 // A crash is the end of a worker process that its job has caused.
 type crash struct {
@@ -84,36 +75,36 @@ func (r *relay) crashResult(seed uint64, c *crash) sim.Result {
 	res := sim.Result{Seed: seed, Spec: scenario.ForSeed(r.Spec, seed), Step: step, Steps: step, At: r.at}
 	verdict, crashed, hung := sim.Violation, property.Crash, adapter.PropertyHang
 	if !r.inClient && c.frames != nil { // The simulator never calls os.Exit, but a goroutine of the client may.
-		verdict, crashed, hung = sim.InternalError, simulatorCrash, simulatorHang
+		verdict, crashed, hung = sim.InternalError, property.SimulatorCrash, property.SimulatorHang
 	}
 	if c.hang {
-		setFailure(&res, verdict, hung, c.reason)
+		SetFailure(&res, verdict, hung, c.reason)
 	} else {
-		setFailure(&res, verdict, crashed, "the step ends the process: "+c.reason)
+		SetFailure(&res, verdict, crashed, "the step ends the process: "+c.reason)
 		res.Symptom = trace.Slug(c.reason)
 	}
 	res.Evidence = append(res.Evidence, stack.Lines(c.frames)...)
 	return res
 }
 
-// runIsolated is Run in the worker process. The Spec of c must be canonical.
-func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
+// runInWorker is Run in the worker process. The Spec of c must be canonical.
+func (r *Runner) runInWorker(seed uint64, c sim.Config) (sim.Result, error) {
 	j := runJob{Seed: seed, Config: c, Start: c.Start != nil, Events: c.Event != nil}
 	_, branches := c.Source.(*choice.Branch) // It keeps no record, and sending the draws takes longer than the run.
 	j.Draws = c.Source != nil && !branches
 	j.Config.Source = nil
 	if j.Source = choice.TakeSnapshot(c.Source); j.Source == nil && c.Source != nil {
-		return sim.Result{}, errors.New("sweep: this kind of source cannot be sent to a worker process")
+		return sim.Result{}, errors.New("worker: this kind of source cannot be sent to a worker process")
 	}
 
-	r := &relay{Config: &c}
-	x, err := s.process.do(job{Run: &j}, r.handle)
+	seen := &relay{Config: &c}
+	x, err := r.process.do(job{Run: &j}, seen.handle)
 	if x.crash != nil {
-		x, err = s.retrace(j, r)
+		x, err = r.retrace(j, seen)
 	}
 	if err != nil {
 		res := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
-		setFailure(&res, sim.InternalError, adapterError, err.Error())
+		SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
 		return res, nil
 	}
 	return x.Result, nil
@@ -121,27 +112,27 @@ func (s *Session) runIsolated(seed uint64, c sim.Config) (sim.Result, error) {
 
 // retrace repeats a run that has crashed, to find out where. If a check fails before the crash, the run ends there
 // instead.
-func (s *Session) retrace(j runJob, r *relay) (exchange, error) {
+func (r *Runner) retrace(j runJob, seen *relay) (exchange, error) {
 	run := func(repeat bool) (exchange, error) {
 		j.Traced = true
-		r.step, r.at, r.inClient = 0, 0, false
+		seen.step, seen.at, seen.inClient = 0, 0, false
 		j.Config.FailFast, j.Config.Repeat = true, repeat
-		x, err := s.process.do(job{Run: &j}, r.handle)
+		x, err := r.process.do(job{Run: &j}, seen.handle)
 		if x.crash != nil {
-			x.Result = r.crashResult(j.Seed, x.crash)
+			x.Result = seen.crashResult(j.Seed, x.crash)
 		}
 		return x, err
 	}
 
 	repeat := j.Config.Repeat
 	once, err := run(false)
-	if err != nil || !repeat || Fails(&once.Result) {
+	if err != nil || !repeat || once.Result.Fails() {
 		return once, err
 	}
 	repeated, err := run(true)
 	if res := &repeated.Result; repeated.crash != nil && res.Verdict == sim.Violation {
 		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"
-		setFailure(res, sim.Violation, adapter.PropertyDeterminism, append([]string{note}, res.Evidence...)...)
+		SetFailure(res, sim.Violation, adapter.PropertyDeterminism, append([]string{note}, res.Evidence...)...)
 	}
 	return repeated, err
 }

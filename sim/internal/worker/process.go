@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"bufio"
@@ -20,23 +20,8 @@ const (
 	attemptsMax = 3                        // for a job whose process is killed from outside
 )
 
-// ErrWorker means that a worker process could not be started, or ended for a reason that no seed reproduces.
-var ErrWorker = errors.New("a worker process failed")
-
-// Isolate returns a copy of a for which sweeps and sessions run no code of a client in this process, but only in worker
-// processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
-// report it as a violation. If a is Sandboxed, its runs stay here, and a worker only computes [Session.Build].
-//
-// A worker process is this executable, started with args. Its first call of Isolate must be for the client that is not
-// Sandboxed. That call does not return, so make it early in main. A worker process ends when its parent does.
-func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
-	if os.Getenv(workerEnv) != "" {
-		serve(a)
-	}
-	isolated := *a
-	isolated.Worker = append([]string{os.Args[0]}, args...)
-	return &isolated
-}
+// ErrProcess means that a worker process could not be started, or ended for a reason that no seed reproduces.
+var ErrProcess = errors.New("a worker process failed")
 
 // A process is the parent's handle on a worker process, which it starts and replaces as necessary.
 type process struct {
@@ -62,14 +47,14 @@ type exchange struct {
 }
 
 // do runs a job. handle gets each message before the reply, and returns false to end the job. If the process is killed,
-// the job starts again, and so do its messages. The error wraps ErrWorker.
+// the job starts again, and so do its messages. The error wraps ErrProcess.
 func (p *process) do(j job, handle func(*message) bool) (x exchange, err error) {
 	for range attemptsMax {
 		x = exchange{}
 		ready := p.cmd != nil
 		if !ready {
 			if err := p.start(); err != nil {
-				return x, fmt.Errorf("%w: %w", ErrWorker, err)
+				return x, fmt.Errorf("%w: %w", ErrProcess, err)
 			}
 			ready = p.receive(&x, nil)
 		}
@@ -82,9 +67,9 @@ func (p *process) do(j job, handle func(*message) bool) (x exchange, err error) 
 		p.cmd = nil
 		switch {
 		case !state.Exited(): // The Go runtime exits even after a fatal error, so the signal came from outside.
-			err = fmt.Errorf("%w %d times in a row: %v", ErrWorker, attemptsMax, state)
+			err = fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
 		case !ready:
-			return x, fmt.Errorf("%w to start: %v: %.200q", ErrWorker, state, p.stderr)
+			return x, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.stderr)
 		default:
 			x.crash = newCrash(state.ExitCode(), string(p.stderr))
 			return x, nil

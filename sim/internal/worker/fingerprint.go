@@ -1,4 +1,4 @@
-package sweep
+package worker
 
 import (
 	"math/bits"
@@ -32,19 +32,18 @@ var coreFingerprint struct {
 	hash sim.Hash
 }
 
-// Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
-// Computing it runs only the core, so it is cheap for any client. If the client comes from [Isolate], that happens in a
-// worker process, and the share of the simulator is 0 if the process fails.
-func (s *Session) Build() sim.Hash {
+// Fingerprint returns a hash of how the simulator and this module's core behave, whatever the client of r. If the
+// adapter names a worker command, a worker process computes it, and it is 0 if that process fails.
+func (r *Runner) Fingerprint() sim.Hash {
 	coreFingerprint.Do(func() {
-		if s.adapter.Worker == nil {
+		if r.Adapter.Worker == nil {
 			coreFingerprint.hash = fingerprint(sim.NewRunner(nil))
 			return
 		}
-		p := process{argv: s.adapter.Worker}
+		p := process{argv: r.Adapter.Worker}
 		defer p.stop()
 		x, _ := p.do(job{Fingerprint: true}, nil) // The runs that follow report what is wrong.
 		coreFingerprint.hash = x.Fingerprint
 	})
-	return coreFingerprint.hash ^ sim.Hash(s.adapter.Build)
+	return coreFingerprint.hash
 }

@@ -1,4 +1,4 @@
-package sweep_test
+package worker_test
 
 import (
 	"strings"
@@ -10,6 +10,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/worker"
 	"ticketing/sim/sweep"
 )
 
@@ -66,7 +67,7 @@ var observed = sim.Config{Event: func(*trace.Event) {}}
 
 func TestPanicInAnyClientIsAViolation(t *testing.T) {
 	for _, method := range []string{"New", "Start", "Step", "Deadline", "Orphans"} {
-		res, err := sweep.NewSession(strangers(method, func() { panic("client bug") })).Run(1, observed)
+		res, err := worker.NewRunner(strangers(method, func() { panic("client bug") })).Run(1, observed)
 		require.NoError(t, err)
 		require.Equal(t, sim.Violation, res.Verdict, method)
 		require.Equal(t, adapter.PropertyPanic, res.Property, method)
@@ -76,7 +77,7 @@ func TestPanicInAnyClientIsAViolation(t *testing.T) {
 
 // runIsolated runs a seed in a worker process, which is the test t.
 func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
-	s := sweep.NewSession(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	s := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer s.Close()
 	res, err := s.Run(1, observed)
 	require.NoError(t, err)

@@ -1,6 +1,6 @@
 //go:build !windows
 
-package sweep
+package worker
 
 import (
 	"syscall"
