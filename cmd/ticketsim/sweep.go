@@ -53,7 +53,9 @@ func (c *sweepCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	plan.Build = sweep.NewSession(client).Build()
+	if c.Out != "" || c.JSON { // The text does not show the build, which takes time to compute.
+		plan.Build = sweep.NewSession(client).Build()
+	}
 
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
@@ -169,6 +171,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		err = nil
 	}
 
+	total.Build = plan.Build
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
 	for i := range total.Findings {
 		total.Findings[i].Commit = plan.Commit

@@ -46,11 +46,9 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 		err = errors.Join(err, exitWith(statusViolation, "not a known violation, or far more frequent than known: %s",
 			strings.Join(ids, ", ")))
 	}
-	if err == nil && len(r.Violations) == 0 { // a failure matters more, and may be why a probe was missed
-		for _, name := range r.NotCovered() {
-			err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
-				name, formatSeeds(r.Seeds), r.Label()))
-		}
+	for _, name := range r.NotCovered() {
+		err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
+			name, formatSeeds(r.Seeds), r.Label()))
 	}
 	if r.Seeds == 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "nothing ran"))

@@ -30,11 +30,12 @@ func TestSweepStatus(t *testing.T) {
 			"1 seed violated a property; interrupted; 2 seeds had an unknown result"},
 		{t.Context(), sweep.Sum{Seeds: 1, Verdicts: verdicts{sim.InternalError: 1}},
 			statusInternal, "1 seed hit an internal error"},
-		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0, "match/release": 1}},
-			statusInternal, "probe match/acquire was never hit in 10,000 seeds of mix"},
+		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0, "match/release": 1},
+			Verdicts: verdicts{sim.Pass: 10_000}}, statusInternal, "probe match/acquire was never hit in 10,000 seeds of mix"},
 		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0},
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
-		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0}}, statusPassed, ""},
+		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0},
+			Verdicts: verdicts{sim.Pass: 9_999}}, statusPassed, ""},
 	} {
 		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))

@@ -21,7 +21,6 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	total.Build = 0 // Keep the output below independent of the build.
 
 	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
 	var markdown strings.Builder

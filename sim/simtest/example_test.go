@@ -5,16 +5,15 @@ import (
 	"log"
 
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest"
 )
 
-// buggyCore reports an acquire that timed out as busy.
-type buggyCore struct{ demux.Core }
-
-func (c buggyCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	effects := c.Core.Step(now, in)
+// buggyStep is the step of a core that reports an acquire that timed out as busy.
+func buggyStep(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	effects := c.Step(now, in)
 	for i := range effects {
 		if effects[i].Outcome == demux.TimedOut {
 			effects[i].Outcome = demux.Busy
@@ -26,12 +25,9 @@ func (c buggyCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 // This example finds the bug in a core. A test would pass the same Options to [simtest.Run].
 func Example() {
 	failures, err := simtest.Failures(simtest.Options{
-		Spec:  sim.Spec{Scenario: "calm"},
-		Seeds: 20,
-		Adapter: core.New(func(o demux.Options) (demux.Core, error) {
-			c, err := demux.New(o)
-			return buggyCore{Core: c}, err
-		}),
+		Spec:    sim.Spec{Scenario: "calm"},
+		Seeds:   20,
+		Adapter: core.New(demuxtest.New(buggyStep)),
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -4,6 +4,10 @@
 //		simtest.Run(t, simtest.Options{Spec: sim.Spec{Client: "./simguest"}})
 //	}
 //
+// It is the sweep of package sweep, with the same checks as "ticketsim sweep": some seeds are repeated to check that the
+// client is deterministic, a known violation may not be far more frequent than its share says, and a sweep of the core
+// that is long enough must hit its coverage probes.
+//
 // Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
 // that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
 //
@@ -15,8 +19,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +49,8 @@ type Options struct {
 	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a guest.
 	// Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
+
+	hasProbes bool // the client is this module's core, for which the floors of the coverage probes were measured
 }
 
 const (
@@ -61,6 +68,7 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 	switch {
 	case o.OnlyClient() == sim.Spec{}:
 		o.Adapter = cmp.Or(o.Adapter, core.Default)
+		o.hasProbes = o.Adapter == core.Default
 	case o.Adapter != nil:
 		err = errors.New("an Adapter is set along with Client or Driver")
 	case o.Driver != "":
@@ -80,6 +88,9 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 		seeds /= 10
 	}
 	o.Seeds = cmp.Or(o.Seeds, seeds)
+	if o.Seeds > math.MaxUint64-o.First {
+		return o, fmt.Errorf("simtest: %d seeds from %d on do not fit below 2^64", o.Seeds, o.First)
+	}
 	return o, nil
 }
 
@@ -96,9 +107,12 @@ func Run(t *testing.T, o Options) {
 			t.Fatal(err)
 		}
 		o.Adapter = isolate(t, o.Adapter)
-		failures, err := o.failures()
+		total, failures, err := o.sweep(t.Context())
 		if err != nil {
-			t.Fatal(err)
+			t.Error(err)
+		}
+		if o.Known != "" {
+			t.Log("the violations, with their shares of the seeds:\n" + report.KnownText(total))
 		}
 
 		for _, res := range failures {
@@ -107,49 +121,66 @@ func Run(t *testing.T, o Options) {
 	})
 }
 
-// Failures runs the seeds and returns the first failing run with each ID, stopping at five. Use it in a test that
-// expects a client to fail. It returns an error if the options are invalid, or the client cannot be built or started.
+// Failures runs the seeds and returns one failing run for each finding, in the order of [sweep.Ranked]. It stops at
+// about five. A known violation that is too frequent for its share follows, as the first run that shows it. Use
+// Failures in a test that expects a client to fail.
 //
-// Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from
-// [sweep.Isolate]. It then stops.
+// It returns an error if the options are invalid, the client cannot be built or started, or a coverage probe is missed.
+//
+// Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from [sweep.Isolate].
 func Failures(o Options) ([]sim.Result, error) {
 	o, err := o.resolve(context.Background(), false)
 	if err != nil {
 		return nil, err
 	}
-	return o.failures()
+	_, failures, err := o.sweep(context.Background())
+	return failures, err
 }
 
-// failures is Failures for options that have been resolved.
-func (o Options) failures() (failures []sim.Result, err error) {
+// sweep is Failures for options that have been resolved. It also returns the sum of the runs.
+func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.Result, err error) {
+	// With one worker, a sweep that stops early has the same findings every time.
+	total, err = sweep.Run(ctx, sweep.Options{
+		Spec: o.Spec, Seeds: sweep.Range{From: o.First, To: o.First + o.Seeds},
+		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax,
+	})
+	for _, f := range sweep.Ranked(total.Findings) {
+		failures = append(failures, f.Example)
+	}
+	if err != nil && !errors.Is(err, sweep.ErrFindingsMax) && !errors.Is(err, sweep.ErrCrashesMax) {
+		return total, failures, err
+	}
+
 	s := sweep.NewSession(o.Adapter)
 	defer s.Close()
-
-	seen := map[string]bool{}
-	for i := range o.Seeds {
-		res, err := s.Run(o.First+i, sim.Config{Spec: o.Spec})
-		if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
-			return nil, err
+	for _, id := range total.ViolationIDs() {
+		if !total.TooFrequent(id) {
+			continue
 		}
-
-		if res.Fails() && !seen[res.ID()] {
-			seen[res.ID()] = true
-			res.Evidence = slices.Clone(res.Evidence) // The runner may reuse the slice.
-			if res.Driver != "" {
-				res = s.CheckDeterminism(res)
-			}
-			failures = append(failures, res)
+		// Without the entries that accept the violation, its run fails and can be explained like any other.
+		strict := total.Spec
+		_, strict.Known = strict.Known.Split([]string{id})
+		res, err := s.Run(total.Violations[id].FirstSeed, sim.Config{Spec: strict})
+		if err != nil {
+			return total, failures, err
 		}
-		if len(failures) == failuresMax || res.Crashed() {
-			break
-		}
+		failures = append(failures, res)
 	}
-	return failures, nil
+
+	if missed := total.NotCovered(); len(missed) > 0 && o.hasProbes {
+		return total, failures, fmt.Errorf("simtest: coverage probes that no seed has hit: %s", strings.Join(missed, ", "))
+	}
+	return total, failures, nil
 }
 
 // explain shrinks a failing run, writes its page, and fails t with the counterexample.
 func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	t.Helper()
+	if !sweep.Reproducible(&res) { // The run of its seed alone would pass, and so explain nothing.
+		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
+		return
+	}
+
 	s := sweep.NewSession(a)
 	defer s.Close()
 

@@ -10,10 +10,12 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/property"
 	"ticketing/sim/report"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
@@ -41,10 +43,60 @@ func TestInvalidOptions(t *testing.T) {
 
 func TestChecks(t *testing.T) {
 	committed := sim.Spec{Scenario: "calm", Checks: spec.Checks(invariant.SetOf("committed"))}
-	failures, err := Failures(Options{Spec: committed, Adapter: core.New(newWrongCore), Seeds: 20})
+	failures, err := Failures(Options{Spec: committed, Adapter: wrongCore, Seeds: 20})
 	require.NoError(t, err)
 	require.NotEmpty(t, failures)
 	require.Equal(t, "committed", failures[0].Property)
+}
+
+// withShare returns the options for a faulty client whose violation is known, with the given share of the seeds.
+func withShare(share string) Options {
+	known := spec.Known("values=" + share)
+	busy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	return Options{Spec: sim.Spec{Scenario: "calm", Ops: 64, Known: known}, Adapter: busy, Seeds: 50}
+}
+
+func TestKnownViolationIsHeldToItsShare(t *testing.T) {
+	failures, err := Failures(withShare("25%"))
+	require.NoError(t, err)
+	require.Empty(t, failures)
+
+	failures, err = Failures(withShare("5%"))
+	require.NoError(t, err)
+	require.Len(t, failures, 1)
+	require.Equal(t, "values:outcome-reached.busy:reply-read", failures[0].ID())
+}
+
+// forgetfulCore has a CopyFrom that copies nothing. Only the repetition of a seed on copies shows that.
+type forgetfulCore struct{ demux.Core }
+
+func (forgetfulCore) CopyFrom(demux.Core) {}
+
+func TestSeedsAreRepeated(t *testing.T) {
+	a := core.New(func(o demux.Options) (demux.Core, error) {
+		c, err := demux.New(o)
+		return forgetfulCore{Core: c}, err
+	})
+	failures, err := Failures(Options{Spec: sim.Spec{Scenario: "calm", Ops: 8}, Adapter: a, First: 120, Seeds: 10})
+	require.NoError(t, err)
+	require.Len(t, failures, 1)
+	require.True(t, property.NeedsRepeat(failures[0].Property), failures[0].ID())
+}
+
+// unprobedCore hides the coverage probes of the core that it wraps, so a sweep hits none of them.
+type unprobedCore struct{ demux.Core }
+
+func (c unprobedCore) CopyFrom(src demux.Core) { c.Core.CopyFrom(src.(unprobedCore).Core) }
+
+func TestMissedProbeIsAnError(t *testing.T) {
+	long.Only(t)
+	a := core.New(func(o demux.Options) (demux.Core, error) {
+		c, err := demux.New(o)
+		return unprobedCore{Core: c}, err
+	})
+	o := Options{Spec: sim.Spec{Scenario: "byzantine"}, Adapter: a, Seeds: 10_000, hasProbes: true}
+	_, _, err := o.sweep(t.Context())
+	require.ErrorContains(t, err, "moved/self")
 }
 
 // panickingClient is a user's own implementation of sim.Client.
@@ -69,15 +121,10 @@ func TestPanicShowsFileAndCallers(t *testing.T) {
 }
 
 // wrongCore reports every denied acquire as granted.
-type wrongCore struct{ demux.Core }
+var wrongCore = core.New(demuxtest.New(grantForTimedOut))
 
-func newWrongCore(o demux.Options) (demux.Core, error) {
-	c, err := demux.New(o)
-	return wrongCore{Core: c}, err
-}
-
-func (c wrongCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	effects := c.Core.Step(now, in)
+func grantForTimedOut(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	effects := c.Step(now, in)
 	for i := range effects {
 		if e := &effects[i]; e.Outcome == demux.TimedOut {
 			e.Outcome = demux.Granted
@@ -97,7 +144,7 @@ func TestWrongCore(t *testing.T) {
 		t.Skip("TestFailure runs this test, which fails")
 	}
 	sweep.ShrinkSteps = 100_000 // any short run will do, and this process runs no other test
-	Run(t, Options{Seeds: 50, Adapter: core.New(newWrongCore)})
+	Run(t, Options{Seeds: 50, Adapter: wrongCore})
 }
 
 // A failing seed becomes a subtest with a counterexample, a command that reproduces it, and a page.

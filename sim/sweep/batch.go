@@ -144,26 +144,3 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	}
 	return sum, crashed, nil
 }
-
-// FirstFailure runs seeds in order, as a sweep of client a does, and returns the first run that [sim.Result.Fails] in the form of
-// [Finding.Example]. It returns nil if all pass. It returns an error for an invalid Spec, and one that wraps
-// [ErrWorker] or [ErrDriver].
-func FirstFailure(a *adapter.Adapter, spec sim.Spec, seeds Range) (*sim.Result, error) {
-	w := newBatchRunner(a)
-	defer w.close()
-	spec, err := w.primary.runner.Spec(spec)
-	if err != nil {
-		return nil, err
-	}
-	for seeds.len() > 0 {
-		sum, _, err := w.run(batch{Spec: spec, Seeds: seeds.head(batchSeeds), UntilFailure: true})
-		if err != nil {
-			return nil, err
-		}
-		if len(sum.Findings) > 0 {
-			return &sum.Findings[0].Example, nil
-		}
-		seeds.From += sum.Seeds
-	}
-	return nil, nil
-}

@@ -83,7 +83,12 @@ func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
 // NotCovered returns the sorted names of the coverage probes that had no hit, although the scenario is expected to
 // reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
+//
+// It returns nothing if a run has failed or shown a known violation, because that may be why a probe was missed.
 func (c *Chunk) NotCovered() (names []string) {
+	if c.Failed() > 0 || len(c.Violations) > 0 {
+		return nil
+	}
 	for name, hits := range c.Probes {
 		if seeds := coverage.Floor(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
 			names = append(names, name)

@@ -49,6 +49,10 @@ type Options struct {
 	FindingsMax int              // stop at this many findings that are not Unknown; 0 means no limit
 	Adapter     *adapter.Adapter // the client; nil means the core
 
+	// UntilFailure stops the sweep at the first run that fails, whatever its verdict. With one worker, that is the
+	// lowest failing seed, and no later seed runs.
+	UntilFailure bool
+
 	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
 	// error, the sweep stops, and neither that chunk nor a later one is added to the result. Calls do not overlap.
 	Chunk func(*Chunk) error
@@ -61,13 +65,15 @@ type Options struct {
 var (
 	// ErrCrashesMax means that five runs have crashed or hung their worker process.
 	ErrCrashesMax = errors.New("too many runs crash or hang, so the sweep ended early")
-	// ErrFindingsMax means that the sweep reached Options.FindingsMax.
+	// ErrFindingsMax means that the sweep reached Options.FindingsMax, or a failure with Options.UntilFailure.
 	ErrFindingsMax = errors.New("the sweep reached its limit of findings and ended early")
 )
 
 // Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. The sum is valid even
 // with an error, which is for an invalid Spec, the first of o.Chunk, [ErrWorker], [ErrDriver], [ErrCrashesMax] or
 // [ErrFindingsMax]. Neither failing seeds nor cancellation are errors.
+//
+// The chunks have their Build only if o.Chunk is set, because computing it takes longer than a short sweep.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	session := NewSession(o.Adapter)
 	var err error
@@ -78,7 +84,11 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 		Options:    o,
 		batchSeeds: uint64(max(1, batchSeeds/session.cost()/max(1, o.Ops/usualOps))),
 		remaining:  o.Seeds,
-		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
+		total:      Chunk{Spec: o.Spec, First: o.Seeds.From},
+	}
+
+	if o.Chunk != nil {
+		s.total.Build = session.Build()
 	}
 
 	var workers sync.WaitGroup
@@ -149,13 +159,17 @@ func (s *scheduler) work(ctx context.Context) {
 				return
 			}
 		}
-		sum, crashed, err := w.run(batch{Spec: s.Spec, Seeds: seeds, First: seeds.From == s.Seeds.From})
+		b := batch{Spec: s.Spec, Seeds: seeds, UntilFailure: s.UntilFailure, First: seeds.From == s.Seeds.From}
+		sum, crashed, err := w.run(b)
 		if sum.Seeds > 0 && s.finish(t, seeds, sum) {
 			s.commit(&t.done[0])
 		}
 		seeds.From += sum.Seeds
 		if (crashed || err != nil) && !s.tolerate(err) {
 			return
+		}
+		if s.UntilFailure && sum.Failed() > 0 {
+			return // The batch has ended at the failure, and its other seeds must not run.
 		}
 	}
 }
@@ -192,6 +206,8 @@ func (s *scheduler) stopReason() error {
 	case s.crashes >= crashesMax:
 		return ErrCrashesMax
 	case s.FindingsMax > 0 && s.seen.numFindings() >= s.FindingsMax:
+		return ErrFindingsMax
+	case s.UntilFailure && len(s.seen.Findings) > 0:
 		return ErrFindingsMax
 	}
 	return nil

@@ -56,3 +56,16 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 	other, _ := run(o)
 	require.NotEqual(t, one.Hash, other.Hash)
 }
+
+func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
+	o := sweep.Options{Spec: sim.Spec{Scenario: "calm", Ops: 4}, Seeds: sweep.Range{To: 200}, Workers: 1, Adapter: buggy}
+	all, _ := run(o)
+	require.Greater(t, all.Failed(), uint64(1))
+	lowest := all.Violations[all.Findings[0].ID].FirstSeed
+
+	o.UntilFailure = true
+	total, err := sweep.Run(t.Context(), o)
+	require.ErrorIs(t, err, sweep.ErrFindingsMax)
+	require.Equal(t, lowest+1, total.Seeds)
+	require.Equal(t, lowest, total.Findings[0].Example.Seed)
+}

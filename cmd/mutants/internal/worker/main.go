@@ -72,10 +72,13 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 	count := max(1, j.Count/max(1, client.Cost))
 	seeds := sweep.Range{From: j.First, To: j.First + uint64(count)}
 	for {
-		r, err := sweep.FirstFailure(client, j.Spec, seeds)
-		if r == nil {
+		total, err := sweep.Run(context.Background(), sweep.Options{
+			Spec: j.Spec, Seeds: seeds, Workers: 1, Adapter: client, UntilFailure: true,
+		})
+		if len(total.Findings) == 0 {
 			return job.Kill{Seeds: count}, err
 		}
+		r := &total.Findings[0].Example
 		seeds.From = r.Seed + 1
 
 		if !j.ChecksOnly || r.Verdict != sim.Unknown {
