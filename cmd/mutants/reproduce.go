@@ -43,7 +43,7 @@ func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 		return err
 	}
 
-	printed := report.SeedCommand(k.Seed, k.Spec)
+	printed := report.ResultCommand(&sim.Result{Seed: k.Seed, Spec: k.Spec, Property: k.Property})
 	record := p.file(fmt.Sprintf("%d-%d.replay", id, k.Seed))
 	c := p.command(ctx, id, binary, append(strings.Fields(printed)[3:], "--record", record)...)
 	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))

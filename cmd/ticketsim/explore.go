@@ -223,7 +223,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
 func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, x *exploration) (err error) {
-	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
+	r := &runReport{File: "counterexample", build: session.Build, Command: c.command(x.Scope)}
 	if shrunk, minimal, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
 		r.originalSteps, r.minimal = file.Step, minimal
 		file = shrunk
@@ -231,13 +231,10 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	run := c.runFlags(x.Scope)
 	run.replay(session, file, r)
 
-	pageCommand := "" // The page appends flags that only "ticketsim run" has.
 	if run.Record != "" {
-		if err = r.record(run.Record); err == nil {
-			pageCommand = r.Command
-		}
+		err = r.record(run.Record)
 	}
-	err = errors.Join(err, run.writePage(session, file, file, pageCommand))
+	err = errors.Join(err, run.writePage(session, file, file, r.Command))
 
 	var text strings.Builder
 	r.printDetails(&text)

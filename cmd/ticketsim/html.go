@@ -9,7 +9,7 @@ import (
 )
 
 // writePage implements --html. For a failure, the page also shows the shrunk counterexample, if that is shorter.
-// command, which may be empty, is the "ticketsim run" of the original.
+// command reproduces the original.
 func (c *runCmd) writePage(s *sweep.Session, original, shrunk *replay.File, command string) error {
 	if c.HTML == "" {
 		return nil

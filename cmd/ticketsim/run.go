@@ -25,6 +25,7 @@ type runCmd struct {
 	specFlags
 	Trace   bool   `help:"Print every event."`
 	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
+	Repeat  bool   `help:"Check that the run is deterministic, by repeating it up to 86 times."`
 	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
 	Update  bool   `help:"If a replay file has diverged and the run passes, record it anew in its place."`
 	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
@@ -66,7 +67,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 	defer s.Close()
-	r.Build = s.Build()
+	r.build = s.Build
 
 	if err := c.examine(t, s, file, r); err != nil {
 		return err
@@ -110,7 +111,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 		r.Command += " --shrink"
 	}
 
-	if file.Seeded && file.Verdict == sim.Pass && r.File == "" && !c.needsEvents() {
+	if file.Verdict == sim.Pass && r.File == "" && !c.needsEvents() {
 		r.State = sweep.Passes // runSeed has found out all that is printed
 		return nil
 	}
@@ -203,33 +204,35 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	return s, file, nil
 }
 
-// runSeed runs a seed and checks that it is deterministic. It records the draws of a long run only if a flag needs
-// them, and repeats that of a slow client no more often than a sweep would.
+// runSeed runs a seed, and records its draws unless the run is long and no flag needs them.
 func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	// The core can leak state within its process. So its repetitions come first, as when a sweep examines a finding.
-	isCore := spec.OnlyClient() == sim.Spec{}
-	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: isCore, Start: func(h *trace.Header) {
+	// The core can leak state within its process. So the repetitions come first, as when a sweep examines a finding.
+	first, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
 		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
 	}})
-	if property.NeedsRepeat(res.Property) {
-		return replay.OfSeed(&res), res, nil
-	}
-	if err != nil || res.Steps <= timeline.StepsMax {
-		return replay.Record(s, seed, sim.Config{Spec: spec, Repeat: !isCore})
+	if err != nil {
+		return nil, first, err
 	}
 
-	if !isCore {
-		res = s.CheckDeterminism(res)
+	isShort := first.Steps <= timeline.StepsMax
+	willShrink := first.Fails() && (c.Shrink || c.HTML != "")
+	if property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
+		return replay.OfSeed(&first), first, nil
 	}
-	if c.Record != "" || res.Fails() && (c.Shrink || c.HTML != "") {
-		return replay.Record(s, seed, sweep.ConfigOf(&res))
+
+	// The recording is a second run of the seed. If it differs from the first, neither says what the seed does.
+	file, second, err := replay.Record(s, seed, sim.Config{Spec: spec})
+	if err == nil && !first.SameRun(&second) {
+		if res := s.Reconcile(first, second); res.ID() != second.ID() {
+			return replay.OfSeed(&res), res, nil
+		}
 	}
-	return replay.OfSeed(&res), res, nil
+	return file, second, err
 }
 
 // replay runs file and collects the events that the flags ask for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
-	var config sim.Config
+	config := sim.Config{Repeat: c.Repeat && r.File != ""} // runSeed has repeated the run of a seed.
 	recorded := r.Result
 	if file.Seeded && c.History == "" && !timeline.OfHistory(file.Property) {
 		config.EventsFrom = max(0, cmp.Or(recorded.Steps, file.Step)-timeline.StepsMax)

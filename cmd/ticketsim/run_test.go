@@ -28,3 +28,26 @@ func TestPageAndTextShareOneShrink(t *testing.T) {
 	html := "--html=" + filepath.Join(t.TempDir(), "page.html")
 	require.Less(t, steps(html, "--shrink")-steps(html), steps("--shrink")/2)
 }
+
+// A client may differ only once in many runs, as one does that ranges over a small map. Only --repeat is sure to show
+// that, and a plain run does not pay for it.
+func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
+	run := func(flags ...string) (s status, runs int) {
+		tool := testTool(io.Discard, io.Discard)
+		tool.core = core.New(func(o demux.Options) (demux.Core, error) {
+			runs++ // Each repetition has a new client.
+			if runs == 40 {
+				return demuxtest.New(notFoundForReleased)(o)
+			}
+			return demuxtest.New(demux.Core.Step)(o)
+		})
+		s = tool.run(append([]string{"run", "1", "--scenario=calm", "--ops=2", "--clients=1"}, flags...))
+		return s, runs
+	}
+
+	s, runs := run()
+	require.Equal(t, statusPassed, s)
+	require.LessOrEqual(t, runs, 2)
+	s, _ = run("--repeat")
+	require.Equal(t, statusViolation, s)
+}

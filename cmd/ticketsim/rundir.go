@@ -82,6 +82,9 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 
 	r.Command = report.ReplayCommand(r.File, file.Spec)
 	r.Replayed = s.Replay(file, sim.Config{})
-	r.Build = s.Build()
+	r.build = s.Build
+	if c.JSON {
+		r.Build = s.Build()
+	}
 	return c.conclude(r)
 }

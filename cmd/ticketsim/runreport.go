@@ -21,9 +21,10 @@ import (
 type runReport struct {
 	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
 	sweep.Replayed
-	Build   sim.Hash `json:"build,omitempty"`
-	Command string   `json:"command"` // command line that reproduces the run
+	Build   sim.Hash `json:"build,omitempty"` // set only for the JSON of a directory
+	Command string   `json:"command"`         // command line that reproduces the run
 
+	build         func() sim.Hash // called only where its result is shown or saved, because that takes time
 	timeline      *timeline.Timeline
 	history       *model.History
 	shown         []*timeline.Event               // events to print
@@ -39,7 +40,7 @@ func (c *runCmd) conclude(r *runReport) error {
 	case r.State != sweep.Diverged, r.Replayed.File.Seeded: // On this build, a seed names another run.
 	case c.Update:
 		r.State, r.Why = sweep.Passes, "recorded anew; check that it fails with the bug put back"
-		r.Replayed.File.Build = r.Build
+		r.Replayed.File.Build = r.build()
 		return r.Replayed.File.Save(r.File)
 	default:
 		r.Command += " --update"
@@ -73,7 +74,7 @@ func bisectError(r *runReport, err error) error {
 
 // record saves the run as a new replay file.
 func (r *runReport) record(file string) error {
-	r.Replayed.File.Build = r.Build
+	r.Replayed.File.Build = r.build()
 	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
 		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)
 	} else if r.Replayed.File.Comment == "" && r.timeline.Run.Excerpt == nil {
@@ -96,8 +97,8 @@ func (r *runReport) print(w io.Writer) {
 	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
-	if r.Build != 0 {
-		fmt.Fprintf(w, ", build %v", r.Build)
+	if r.File == "" && r.State.Fails() { // Whoever gets this seed needs the same build to see the failure.
+		fmt.Fprintf(w, ", build %v", r.build())
 	}
 	fmt.Fprintln(w)
 	r.printDetails(w)
@@ -182,7 +183,7 @@ func printEvents(w io.Writer, events []*timeline.Event) {
 
 func (r *runReport) writeJSON(w io.Writer) error {
 	run := &r.timeline.Run
-	run.Build = r.Build.String()
+	run.Build = r.build().String()
 	run.Command = r.Command
 	run.Shrunk = r.originalSteps
 	if r.File != "" {

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/sweep"
 )
 
@@ -37,10 +38,15 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 }
 
 // ResultCommand is the [SeedCommand] of r. Of the known violations, whose list may be long, it has those that r shows.
+// If it may take repetitions to show the failure, the command asks for them.
 func ResultCommand(r *sim.Result) string {
 	s := r.Spec
 	if r.Violations != nil { // A run that crashes has lost them.
 		s.Known, _ = s.Known.Split(r.Violations)
+	}
+	// Besides a difference between runs, a repetition can hit a bug of the simulator, for example in copying a cluster.
+	if property.NeedsRepeat(r.Property) || r.Verdict == sim.InternalError {
+		return SeedCommand(r.Seed, s) + " --repeat"
 	}
 	return SeedCommand(r.Seed, s)
 }

@@ -29,18 +29,26 @@ func runsTwice(seed uint64) bool { return seed%determinismEvery == determinismEv
 // Call it on a different Session from the one that produced first. Only a new Session can confirm a failure, because an
 // earlier seed in the same process may have caused that.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
+	var second sim.Result
+	if !first.Fails() {
+		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
+		second, _ = s.Run(first.Seed, again) // There is no error, because the Spec has run before.
+		if first.SameRun(&second) {
+			return first
+		}
+	}
+	return s.Reconcile(first, second)
+}
+
+// Reconcile decides what a seed shows if its first run has failed, or if its second run has differed from the first. It
+// runs the seed with [sim.Config.Repeat], and returns first if that confirms its failure. Otherwise it returns the
+// failure that the repetitions show or, if they all pass, one that is not [Reproducible]. second matters only if first
+// has passed.
+func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	if first.Crashed() && first.Driver == "" || Untestable(&first) != nil {
 		return first
 	}
 
-	// Neither run returns an error, because the Spec has run before.
-	var second sim.Result
-	if !first.Fails() {
-		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
-		if second, _ = s.Run(first.Seed, again); first.SameRun(&second) {
-			return first
-		}
-	}
 	switch repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}); {
 	case first.Fails() && repeated.ID() == first.ID():
 		return first
