@@ -26,7 +26,6 @@ const (
 
 // exceptions lists, by package, the forbidden imports that do not affect its results.
 var exceptions = map[string]patterns{
-	"model/jepsen":       "net/url",       // escapes lock names
 	"sim/internal/stack": "runtime/debug", // reads the stack of a panic
 }
 

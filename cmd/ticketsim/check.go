@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -9,38 +8,29 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 
 	"ticketing/checker"
 	"ticketing/model"
 	"ticketing/model/history"
-	"ticketing/model/jepsen"
 	"ticketing/model/trace"
 	"ticketing/sim/report"
 )
 
 // checkCmd checks history files for linearizability.
 type checkCmd struct {
-	Files  []string `arg:"" name:"file" help:"Histories (go doc ./model/history, ./model/jepsen); - is stdin."`
+	Files  []string `arg:"" name:"file" help:"Histories from run --history or live --out; - is stdin."`
 	JSON   bool     `name:"json" help:"Print one JSON object per file."`
 	HTML   string   `name:"html" placeholder:"PAGE" help:"Write a visualization of the first violation to this file."`
-	From   string   `enum:"auto,ticketing,jepsen" default:"auto" help:"File format: auto, ticketing or jepsen."`
 	Budget int64    `default:"1,000,000,000" help:"Maximum number of Porcupine steps per history."`
 
 	CheckTimeouts bool `help:"Require that an acquire times out only while its key may be held."`
-	Reentrant     bool `help:"Jepsen: a holder may acquire its lock again."`
-	OneLock       bool `help:"Jepsen: all events are on one lock, whatever their :value."`
 }
 
 // A fileResult is the result of checking one file.
 type fileResult struct {
 	File string `json:"file"` // empty for a live run that saved no history
 	checker.Result
-	Notes []string `json:"notes,omitempty"` // what was ignored or assumed in reading the file
 }
-
-// detectBytes is how much of a file is examined to detect its format.
-const detectBytes = 64 << 10
 
 // Run checks every file, even if an earlier one fails.
 func (c *checkCmd) Run(t *tool) error {
@@ -101,51 +91,21 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 			tracked.size = uint64(info.Size())
 		}
 	}
-	h, notes, err := c.read(tracked)
+	h, err := history.Read(tracked)
 	if err != nil {
 		return invalid(name, err), nil
 	}
+	h.Header.CheckTimeouts = h.Header.CheckTimeouts || c.CheckTimeouts
 
-	v := fileResult{File: name, Result: checkHistory(chk, h), Notes: notes}
+	v := fileResult{File: name, Result: checkHistory(chk, h)}
 	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	shown := v.Result
-	shown.Evidence = slices.Concat(v.Evidence, notes)
-	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, shown) })
+	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v.Result) })
 }
 
 func invalid(name string, err error) fileResult {
 	return fileResult{File: name, Result: checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}}
-}
-
-// read reads a history in any format.
-func (c *checkCmd) read(in io.Reader) (h *model.History, notes []string, err error) {
-	buffered := bufio.NewReaderSize(in, detectBytes)
-	start, err := buffered.Peek(detectBytes)
-	if err != nil && err != io.EOF {
-		return nil, nil, err
-	}
-
-	if c.From == "jepsen" || c.From == "auto" && jepsen.Detect(start) {
-		f, err := jepsen.Read(buffered, jepsen.Options{Reentrant: c.Reentrant, OneLock: c.OneLock})
-		if err != nil {
-			return nil, nil, err
-		}
-		if c.CheckTimeouts {
-			f.Notes = append(f.Notes, "--check-timeouts does not apply to Jepsen files")
-		}
-		return f.History, f.Notes, nil
-	}
-
-	if h, err = history.Read(buffered); err != nil {
-		return nil, nil, err
-	}
-	h.Header.CheckTimeouts = h.Header.CheckTimeouts || c.CheckTimeouts
-	if c.Reentrant || c.OneLock {
-		notes = append(notes, "--reentrant and --one-lock apply only to Jepsen files")
-	}
-	return h, notes, nil
 }
 
 // checkHistory checks h, and downgrades a vacuous Pass to Unknown.
@@ -210,29 +170,15 @@ func historyError(name string, v *checker.Result) error {
 
 // print writes and flushes a verdict, because the next file may take long. Write errors are reported on exit.
 func (c *checkCmd) print(t *tool, v *fileResult) {
-	if c.JSON {
+	switch {
+	case c.JSON:
 		t.encode(v)
-	} else {
-		printVerdict(t.out, v, c.flags()...)
+	case c.CheckTimeouts:
+		printVerdict(t.out, v, "--check-timeouts")
+	default:
+		printVerdict(t.out, v)
 	}
 	t.out.Flush()
-}
-
-// flags returns the given flags that affect how a file is interpreted.
-func (c *checkCmd) flags() (flags []string) {
-	if c.From != "auto" {
-		flags = append(flags, "--from", c.From)
-	}
-	if c.CheckTimeouts {
-		flags = append(flags, "--check-timeouts")
-	}
-	if c.Reentrant {
-		flags = append(flags, "--reentrant")
-	}
-	if c.OneLock {
-		flags = append(flags, "--one-lock")
-	}
-	return flags
 }
 
 // printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags.
@@ -256,9 +202,6 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 	}
 	if v.Verdict != checker.Violation {
 		printEvidence(w, v.Evidence)
-	}
-	for _, note := range v.Notes {
-		fmt.Fprint(w, trace.Wrap("  note: "+note, 8))
 	}
 	if v.Verdict != checker.Pass && v.File != "" {
 		fmt.Fprintf(w, "%s\n", report.Command(append([]string{"check", v.File}, flags...)...))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -24,20 +23,6 @@ func TestCheckFiles(t *testing.T) {
 		status status
 		want   string
 	}{
-		{"crash-hides.edn", statusViolation, "not-holder on lock (unnamed) once, at 0.000010 s"},
-		{"cut.edn", statusUsage, "the file is truncated"},
-		{"fence-falls.edn", statusViolation, "token 9 was granted before the lower token 4"},
-		{"inf.edn", statusViolation, "note: ignored fields: :timeout (2)"},
-		{"lock-unlock.edn", statusUsage, "cannot check the events :lock (4)"},
-		{"not-holder.edn", statusViolation, "not-holder"},
-		{"overlap.json", statusViolation, "line 1: process 1 calls acquire"},
-		{"reentrant.edn", statusViolation, "without the reentrant option"},
-		{"reentrant.edn --reentrant", statusPassed, "fences checked: 2"},
-		{"regex.edn --json", statusPassed, `"notes":["ignored events: :nemesis (1)"]`},
-		{"scalar-key.edn", statusPassed, "taken as a lock name"},
-		{"scalar-key.edn --one-lock", statusViolation, " --one-lock\n"},
-		{"successor.edn", statusPassed, "the lock of a crashed process"},
-
 		{"etcd.txt", statusPassed, "228 operations, 38 grants"},
 		{"redis.txt", statusViolation, "overlap on lock scanner once"},
 
@@ -71,11 +56,11 @@ func TestCheckFiles(t *testing.T) {
 
 // readCheckDraw requires that a file is refused, or gets a verdict and a page.
 func readCheckDraw(t *testing.T, text []byte, flags uint8) {
-	c := checkCmd{From: "auto", CheckTimeouts: flags&1 != 0, Reentrant: flags&2 != 0, OneLock: flags&4 != 0}
-	h, _, err := c.read(bytes.NewReader(text))
+	h, err := history.Read(bytes.NewReader(text))
 	if err != nil {
 		return
 	}
+	h.Header.CheckTimeouts = h.Header.CheckTimeouts || flags&1 != 0
 
 	chk := checker.New()
 	chk.Budget = 1 << (15 - flags>>4)
@@ -94,7 +79,7 @@ func FuzzCheckFile(f *testing.F) {
 			text, err := os.ReadFile(name)
 			require.NoError(f, err)
 			f.Add(text, uint8(0))
-			f.Add(text, uint8(3))
+			f.Add(text, uint8(1))
 		}
 	}
 	f.Fuzz(readCheckDraw)
@@ -171,52 +156,4 @@ func arbitraryHistory(r *rand.Rand) *model.History {
 		h.Ops = append(h.Ops, op)
 	}
 	return h
-}
-
-// The checker renumbers processes and turns some operations into others, which neither text nor page may show.
-func TestEvidenceHasTheWordsOfAJepsenFile(t *testing.T) {
-	event := func(process, f, result string) string {
-		return fmt.Sprintf("{:type :invoke, :f :%s, :process %s} {:type :%s, :f :%[1]s, :process %[2]s}\n",
-			f, process, result)
-	}
-	for _, c := range []struct {
-		text string
-		want []string
-	}{
-		{
-			`[{"type": "invoke", "f": "release", "process": 3}, {"type": "ok", "f": "release", "process": 3}]`,
-			[]string{"process 3 calls release of lock (unnamed), at 0.000000 s; at 0.000000 s it returns :ok\n"},
-		},
-		{
-			event(`"n1"`, "acquire", "ok") + event(":worker-2", "acquire", "ok"),
-			[]string{"line 1: process n1 calls acquire", "line 2: process worker-2 calls acquire"},
-		},
-		{
-			event("-7", "acquire", "ok") + event("9999999999", "release", "ok"),
-			[]string{"process 9999999999 calls release"},
-		},
-		{ // The number of a crashed process is used again.
-			event("5", "release", "info") + event("5", "acquire", "ok") + event("6", "acquire", "ok"),
-			[]string{"line 2: process 5 calls acquire"},
-		},
-		{ // The inner release becomes a renewal.
-			event("1", "acquire", "ok") + event("1", "acquire", "ok") + event("2", "acquire", "ok") +
-				event("1", "release", "ok"),
-			[]string{"process 2 calls acquire"},
-		},
-	} {
-		var output bytes.Buffer
-		tool := testTool(&output, io.Discard)
-		tool.stdin = strings.NewReader(c.text)
-		name := filepath.Join(t.TempDir(), "page.html")
-		require.Equal(t, statusViolation, tool.run([]string{"check", "-", "--reentrant", "--html", name}), c.text)
-		for _, want := range c.want {
-			require.Contains(t, output.String(), want)
-		}
-
-		page, err := os.ReadFile(name)
-		require.NoError(t, err)
-		const invented = `client -?\d|\bc-?\d+ (acquire|release)|calls renew|token g\d`
-		require.NotRegexp(t, invented, output.String()+string(page))
-	}
 }

@@ -2,24 +2,18 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"encoding/pem"
-	"fmt"
-	"maps"
 	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/clienttest"
-	"ticketing/model"
-	"ticketing/model/history"
 )
 
 // runLive runs callers against a server. It returns the status and what was printed.
@@ -60,52 +54,6 @@ func TestLive(t *testing.T) {
 	saved, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Contains(t, string(saved), " timeouts checked\n")
-	writeJepsen(t, file)
-	args := []string{"check", "--from", "jepsen", file + ".edn"}
-	require.Equal(t, statusPassed, testTool(&output, &output).run(args), output.String())
-}
-
-// writeJepsen converts a history to Jepsen's format, with one process per grant. That format has no leases, so a
-// lease that may expire becomes a release that never returns.
-func writeJepsen(t *testing.T, file string) {
-	text, err := os.Open(file)
-	require.NoError(t, err)
-	defer text.Close()
-	h, err := history.Read(text)
-	require.NoError(t, err)
-
-	events := map[int64]string{}
-	processes := map[uint64]int{}
-	released := map[uint64]bool{}
-	for _, op := range h.Ops {
-		released[op.Token] = released[op.Token] || op.Outcome == model.Released
-	}
-	names := map[model.Outcome]string{model.Granted: "ok", model.Released: "ok", model.Indeterminate: "info"}
-	slices.SortFunc(h.Ops, func(a, b model.Op) int { return int(a.Call.Seq - b.Call.Seq) })
-	for i, op := range h.Ops {
-		process := i
-		if op.Kind == model.Release {
-			process = processes[op.Token]
-		} else if op.Token != 0 {
-			processes[op.Token] = i
-		}
-		add := func(kind string, at model.Stamp, f any) {
-			events[at.Seq] += fmt.Sprintf("{:type :%s, :f :%v, :process %d, :value [%s nil], :time %d}\n",
-				kind, f, process, h.Keys[op.Key], at.At)
-		}
-		if op.Kind == model.Acquire || released[op.Token] {
-			add("invoke", op.Call, op.Kind)
-			add(cmp.Or(names[op.Outcome], "fail"), op.Return, op.Kind)
-		}
-		if op.Outcome == model.Granted && !released[op.Token] {
-			add("invoke", op.Return, model.Release)
-		}
-	}
-	var edn strings.Builder
-	for _, at := range slices.Sorted(maps.Keys(events)) {
-		edn.WriteString(events[at])
-	}
-	require.NoError(t, os.WriteFile(file+".edn", []byte(edn.String()), 0o600))
 }
 
 // If the service cannot be used, the only line of output says why.
