@@ -21,26 +21,19 @@ const none = -1
 // An analysis is the working state for one history. It condenses the operations into grants, sorted by token and
 // linked into one chain per key. The linear pass works on those chains.
 type analysis struct {
-	original *model.History // the caller's history
-	h        *model.History // the same, or a copy with numbered grants if its tokens are unordered
+	h     *model.History // the history under analysis: whole, or a prefix of it (see earliestFirst)
+	whole *model.History // the caller's history, from which explanations quote
 
-	grants   []grant
-	renewals []renewal
-	index    []tokenRef   // parallel to grants; compact, for sorting and binary search
-	taints   []tokenRef   // sorted
-	tails    []grantIndex // last grant of each key
+	grants []grant
+	index  []tokenRef   // parallel to grants; compact, for sorting and binary search
+	taints []tokenRef   // sorted
+	tails  []grantIndex // last grant of each key
 
 	findings findings
 	failed   []bool // for each key, whether the linear pass rejected it in isolation
-
-	// These fields are used only with unordered tokens.
-	detached  []bool    // for each acquire, whether its grant gets a synthetic key, so that it conflicts with no other
-	noOrder   []bool    // for each key, whether Porcupine proved that no order of its grants works
-	undecided []bool    // for each key, whether the budget ran out during the search for an order
-	notHeld   []opIndex // successful releases and renewals by processes that had never acquired the lock
 }
 
-// A grant is one period of holding a lock: an acquire, and a summary of the releases and renewals of its token.
+// A grant is one period of holding a lock: an acquire, and a summary of the releases of its token.
 type grant struct {
 	token          uint64
 	key            int32
@@ -49,8 +42,7 @@ type grant struct {
 	acquire       opIndex
 	released      opIndex // the release that returned Released, and so ended the grant
 	releasedAgain opIndex // a second such release, which is a violation
-	notFound      opIndex // the first operation to return NotFound; the grant had ended by then
-	renewal       int32   // index into analysis.renewals, or none
+	notFound      opIndex // the first release to return NotFound; the grant had ended by then
 
 	// maybeReleased is the first release with an unknown effect. It can end the grant at any time from
 	// maybeReleasedAt, which is Never if there is none. The acquire stands in for an unrecorded lane release.
@@ -60,15 +52,7 @@ type grant struct {
 	// The linear pass computes the remaining fields.
 	start, end model.Stamp // earliest instants at which the grant can start and end
 	delayedBy  grantIndex  // the grant that keeps this one from starting at its call
-	heldNanos  uint64      // how long this grant and its predecessors hold the lock in total
-}
-
-// A renewal summarizes the successful renewals of one grant.
-type renewal struct {
-	op    opIndex     // the renewal that was called last
-	last  model.Stamp // when op was called; the grant cannot end earlier
-	until model.Stamp // earliest expiry of the renewed lease
-	lease int64       // longest renewed lease, in nanoseconds
+	checkable  bool        // whether this grant, or an earlier one of its key, must have lasted for some time
 }
 
 // A tokenRef is the sort key of a grant or a taint.
@@ -90,25 +74,9 @@ func findToken(refs []tokenRef, op *model.Op) (int, bool) {
 	return slices.BinarySearchFunc(refs, tokenRef{token: op.Token, key: op.Key}, compareTokens)
 }
 
-// load starts the analysis of h, which is the validated history original or a prefix of it. It returns an error if a
-// release does not fit any acquire.
-func (a *analysis) load(original, h *model.History) error {
-	a.original = original
+// load condenses the valid history h into a.grants. It returns an error if a release does not fit any acquire.
+func (a *analysis) load(h *model.History) error {
 	a.h = h
-	a.detached = nil
-	a.noOrder = nil
-	a.notHeld = nil
-	a.undecided = nil
-	if a.unordered() {
-		a.h, a.notHeld = numberGrants(h)
-	}
-	return a.buildGrants()
-}
-
-func (a *analysis) unordered() bool { return a.original.Header.Tokens == model.TokensUnordered }
-
-// buildGrants condenses a.h into a.grants.
-func (a *analysis) buildGrants() error {
 	a.taints = a.taints[:0]
 	for _, t := range a.h.Taints {
 		a.taints = append(a.taints, tokenRef{token: t.Token, key: t.Key})
@@ -120,7 +88,7 @@ func (a *analysis) buildGrants() error {
 
 	for i := range a.h.Ops {
 		op := &a.h.Ops[i]
-		if op.Kind == model.Acquire || op.Token == 0 || a.isTainted(op) {
+		if op.Kind == model.Acquire || a.isTainted(op) {
 			continue
 		}
 		if err := a.attach(opIndex(i), op); err != nil {
@@ -156,17 +124,12 @@ func (a *analysis) indexAcquires() {
 // linkGrants creates a grant for each entry of a.index and chains the grants of each key.
 func (a *analysis) linkGrants() {
 	a.grants = slices.Grow(a.grants[:0], len(a.index))
-	a.renewals = a.renewals[:0]
 	a.tails = a.tails[:0]
 	for range a.h.Keys {
 		a.tails = append(a.tails, none)
 	}
 
 	for i, ref := range a.index {
-		if a.detached != nil && a.detached[ref.acquire] {
-			ref.key = int32(len(a.tails))
-			a.tails = append(a.tails, none)
-		}
 		g := grant{
 			token:           ref.token,
 			key:             ref.key,
@@ -176,13 +139,12 @@ func (a *analysis) linkGrants() {
 			released:        none,
 			releasedAgain:   none,
 			notFound:        none,
-			renewal:         none,
 			maybeReleased:   ref.acquire,
 			maybeReleasedAt: model.Never,
 		}
 		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate && !a.h.Header.LaneRecorded {
 			// The client may have released this late grant unobserved.
-			g.maybeReleasedAt = a.h.Header.Earliest(op.Return)
+			g.maybeReleasedAt = op.Return
 		}
 
 		if g.previous != none {
@@ -193,14 +155,14 @@ func (a *analysis) linkGrants() {
 	}
 }
 
-// attach adds op, a release or renewal with index i, to the summary of its grant.
+// attach adds the release op, which has index i, to the summary of its grant.
 func (a *analysis) attach(i opIndex, op *model.Op) error {
 	at, found := findToken(a.index, op)
 	if !found {
 		if op.Lane {
 			return nil // the recorder did not see the late grant
 		}
-		return fmt.Errorf("a %v of token %d, which no acquire of this key returned", op.Kind, op.Token)
+		return fmt.Errorf("a release of token %d, which no acquire of this key returned", op.Token)
 	}
 	g := &a.grants[at]
 	if op.Call.Seq <= a.h.Ops[g.acquire].Return.Seq {
@@ -214,53 +176,23 @@ func (a *analysis) attach(i opIndex, op *model.Op) error {
 		g.releasedAgain = i
 	case op.Outcome == model.NotFound && (g.notFound == none || op.Return.Seq < a.h.Ops[g.notFound].Return.Seq):
 		g.notFound = i
-	case op.Outcome == model.Renewed:
-		a.attachRenewal(g, i)
 	}
 
-	if mayHaveReleased(op) && a.called(i).Before(g.maybeReleasedAt) {
+	if mayHaveReleased(op) && op.Call.Before(g.maybeReleasedAt) {
 		g.maybeReleased = i
-		g.maybeReleasedAt = a.called(i)
+		g.maybeReleasedAt = op.Call
 	}
 	return nil
 }
 
-// mayHaveReleased reports whether op is a release with an unknown effect. That includes a resent release that returned
+// mayHaveReleased reports whether a release has an unknown effect. That includes a resent release that returned
 // NotFound, because its first try may have succeeded.
 func mayHaveReleased(op *model.Op) bool {
-	return op.Kind == model.Release &&
-		(op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Tries > 1)
+	return op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Tries > 1
 }
 
-func (a *analysis) attachRenewal(g *grant, i opIndex) {
-	if g.renewal == none {
-		g.renewal = int32(len(a.renewals))
-		a.renewals = append(a.renewals, renewal{last: model.Always, until: model.Always})
-	}
-
-	r := &a.renewals[g.renewal]
-	called := a.called(i)
-	if r.last.Before(called) {
-		r.op = i
-		r.last = called
-	}
-
-	lease := a.h.Header.LeaseFloor(a.h.Ops[i].Lease)
-	r.until = r.until.Later(called.After(lease))
-	r.lease = max(r.lease, lease)
-}
-
-// called returns the earliest instant at which operation i can take effect.
-func (a *analysis) called(i opIndex) model.Stamp { return a.h.Header.Earliest(a.h.Ops[i].Call) }
-
-// returned returns the latest instant at which operation i can take effect.
-func (a *analysis) returned(i opIndex) model.Stamp { return a.h.Header.Latest(a.h.Ops[i].Return) }
+func (a *analysis) called(i opIndex) model.Stamp   { return a.h.Ops[i].Call }
+func (a *analysis) returned(i opIndex) model.Stamp { return a.h.Ops[i].Return }
 
 // lease returns the minimum duration of g's lease, in nanoseconds.
-func (a *analysis) lease(g *grant) int64 {
-	lease := a.h.Header.LeaseFloor(a.h.Ops[g.acquire].Lease)
-	if g.renewal != none {
-		lease = max(lease, a.renewals[g.renewal].lease)
-	}
-	return lease
-}
+func (a *analysis) lease(g *grant) int64 { return a.h.Header.LeaseFloor(a.h.Ops[g.acquire].Lease) }

@@ -40,15 +40,15 @@ type Result struct {
 
 	// Ops is the number of operations in the history.
 	Ops int `json:"operations"`
-	// Grants is the number of grants that could have exposed a violation. It excludes tainted grants and those too
-	// short to measure with the declared clock error. If it is 0, a Pass is vacuous.
+	// Grants is the number of grants that could have exposed a violation. It excludes tainted grants. If the drift
+	// lets every lease expire at once, it also excludes the grants of a key until a successful release shows that the
+	// key was held. If it is 0, a Pass is vacuous.
 	Grants int `json:"grants"`
 	// Violations lists all violations, grouped by property and key, earliest first.
 	Violations []Finding `json:"violations,omitempty"`
 }
 
-// defaultBudget is the initial value of Checker.Budget. A history with ordered tokens typically needs one or two steps
-// per operation.
+// defaultBudget is the initial value of Checker.Budget. A history typically needs one or two steps per operation.
 const defaultBudget = 1_000_000_000
 
 // Check decides whether h is linearizable, using the default budget. It does not modify h.
@@ -78,20 +78,16 @@ func (c *Checker) Check(h *model.History) Result {
 		return Result{Verdict: Invalid, Evidence: []string{err.Error()}, Ops: len(h.Ops)}
 	}
 	a := &c.analysis
-	c.runLinearPass()
+	a.runLinearPass()
 	r := Result{Verdict: Pass, Ops: len(h.Ops), Grants: a.countCheckable()}
 
-	// Porcupine decides each key. The linear pass must agree, or it could not explain the verdict.
+	// Porcupine checks each key against the lock model, and must agree with the linear pass.
 	for key, entries := range c.search.keys() {
-		result := porcupine.Unknown
-		if a.undecided == nil || !a.undecided[key] {
-			result = c.search.checkKey(entries)
-		}
-
-		switch {
+		switch result := c.search.checkKey(entries); {
 		case result == porcupine.Unknown && r.Verdict == Pass:
 			r.Verdict = Unknown
-			r.Evidence = []string{c.whyUnknown(h.Keys[key])}
+			r.Evidence = []string{fmt.Sprintf("Porcupine ran out of its step budget of %d on key %s: raise the budget",
+				c.Budget, h.Keys[key])}
 		case result != porcupine.Unknown && (result == porcupine.Illegal) != a.failed[key]:
 			r.Verdict = InternalError
 			r.Evidence = []string{fmt.Sprintf("Porcupine's result for key %s is %s, but the linear pass disagrees",
@@ -103,7 +99,7 @@ func (c *Checker) Check(h *model.History) Result {
 	// A violation stands even if Porcupine had no budget left to confirm it.
 	a.checkAcrossKeys()
 	if len(a.findings.list) > 0 {
-		r.setViolations(c.earliestFirst(h, a.findings.list))
+		r.setViolations(a.earliestFirst())
 	}
 	return r
 }
@@ -114,34 +110,8 @@ func (c *Checker) start(h *model.History) error {
 		return err
 	}
 	c.search.budget = c.Budget
-	c.search.outOfMemory = false
-	return c.analysis.load(h, h)
-}
-
-// runLinearPass schedules the grants of the loaded history and collects the violations of each key.
-func (c *Checker) runLinearPass() {
-	a := &c.analysis
-	a.checkKeys()
-	if a.unordered() {
-		a.excuseAmbiguousTimeouts()
-		if len(a.findings.list) > 0 {
-			c.search.reorder()
-			a.checkKeys()
-		}
-	}
-	for _, op := range a.notHeld {
-		a.report(violation{property: NotHolder, op: op, other: none, holder: none})
-		a.failed[a.h.Ops[op].Key] = true
-	}
-	a.checkTimeouts()
-}
-
-// whyUnknown names the limit that kept Porcupine from deciding a key.
-func (c *Checker) whyUnknown(key string) string {
-	if !c.search.outOfMemory {
-		return fmt.Sprintf("Porcupine ran out of its step budget of %d on key %s: raise the budget", c.Budget, key)
-	}
-	return fmt.Sprintf("the grants of key %s have too many possible orders to search: record ordered tokens", key)
+	c.analysis.whole = h
+	return c.analysis.load(h)
 }
 
 // setViolations turns r into a Violation with the given findings.

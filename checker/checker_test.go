@@ -81,36 +81,38 @@ func TestEvidenceFollowsDelays(t *testing.T) {
 	require.Contains(t, evidence[3], fmt.Sprintf(why, 2, "0.005000", 1, 3))
 }
 
-// A renewal that gives an unknown lease a minimum duration is part of the evidence.
-func TestEvidenceShowsRenewal(t *testing.T) {
-	s := testCase{text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 1 lease unknown
-		renew c1 k 3@1 4@2 token 1 lease 10 renewed
+// A release that decides when a grant ended is part of the evidence, unless it was never sent.
+func TestEvidenceShowsRelease(t *testing.T) {
+	const grants = `
+		acquire c1 k 1@0 2@0 wait 0 granted 1 lease 10
 		acquire c2 k 5@2 6@3 wait 0 granted 2 lease 10
-		release c1 k 7@5 8@5 token 1 tries 1 indeterminate`}
-	evidence := strings.Join(Check(s.history(t)).Evidence, "\n")
-	require.Regexp(t, `^line 4: .*\nline 2: .*\nline 3: .*\nline 5: .*\ntoken 1 held .* because of its release$`,
-		evidence)
+		release c1 k 7@5 8@5 token 1 `
+	for release, want := range map[string]string{
+		"tries 1 indeterminate": `^line 3: .*\nline 2: .*\nline 4: .*\ntoken 1 held .* because of its release$`,
+		"tries 0 not-sent":      `^line 3: .*\nline 2: .*\ntoken 1 held .* nothing released it before$`,
+	} {
+		s := testCase{text: grants + release + "\nacquire c3 k 9@20 10@20 wait 0 busy"}
+		require.Regexp(t, want, strings.Join(Check(s.history(t)).Evidence, "\n"))
+	}
 }
 
-// Result.Grants excludes grants for which clock error could explain any overlap.
+// Result.Grants excludes tainted grants, and those for which clock drift could explain any overlap.
 func TestCheckableGrants(t *testing.T) {
 	const one = "acquire c1 k 1@0 2@0 wait 0 granted 1 lease 10\n"
 	const two = one + "acquire c1 k 3@20 4@20 wait 0 granted 2 lease 10\n"
 	const released = one + "release c1 k 3@5 4@5 token 1 tries 1 released\n"
-	const head = "ticketing-history 1 drift %d uncertainty %d lane recorded\n"
+	const head = "ticketing-history 1 drift %d lane recorded\n"
 	for _, c := range []struct {
-		drift, uncertainty int64
-		text               string
-		want               int
+		drift int
+		text  string
+		want  int
 	}{
-		{0, 0, one, 1}, {0, 0, two, 2}, {0, 0, released, 1}, {0, 0, strings.ReplaceAll(released, "@5", "@0"), 1},
-		{0, 0, one + "taint k 1\n", 0}, {0, 0, two + "taint k 1\n", 1},
-		{1_000_000, 0, two, 0}, {999_999, 0, two, 2}, {1_000_000, 0, released, 1},
-		{0, 5e6 - 1, two, 2}, {0, 5e6, two, 1}, {0, 1e7 - 1, two, 1}, {0, 1e7, two, 0}, {0, 1 << 60, two, 0},
-		{1_000_000, 2.4e6, released, 1}, {1_000_000, 2.5e6, released, 0},
+		{0, one, 1}, {0, two, 2}, {0, released, 1}, {0, strings.ReplaceAll(released, "@5", "@0"), 1},
+		{0, one + "taint k 1\n", 0}, {0, two + "taint k 1\n", 1},
+		{1_000_000, two, 0}, {999_999, two, 2}, {1_000_000, released, 1},
+		{1_000_000, released + "acquire c1 k 5@20 6@20 wait 0 granted 2 lease 10\n", 2},
 	} {
-		s := testCase{header: fmt.Sprintf(head, c.drift, c.uncertainty), text: c.text}
+		s := testCase{header: fmt.Sprintf(head, c.drift), text: c.text}
 		r := Check(s.history(t))
 		require.Equal(t, []any{Pass, c.want}, []any{r.Verdict, r.Grants}, "%v", c)
 	}
@@ -184,7 +186,7 @@ func TestCutKeepsLeaseEarly(t *testing.T) {
 		acquire c2 k 2@5 3@5 wait 0 busy`}
 	c := New()
 	require.NoError(t, c.start(s.history(t)))
-	c.runLinearPass()
+	c.analysis.runLinearPass()
 	for _, entries := range c.search.keys() {
 		c.analysis.sortBySchedule(entries)
 		grantFollowsBusy := func() bool {

@@ -1,6 +1,6 @@
-// Package checker decides whether a history of a lock service is linearizable, and explains why if it is not.
+// Package checker decides whether a history of Ticketing is linearizable, and explains why if it is not.
 //
-// It uses only what callers observed, so it applies to simulated and recorded histories of any client and any service.
+// It uses only what callers observed, so it applies to simulated and recorded histories of any client.
 // Call [Check] for one history, or reuse a [Checker] for many.
 //
 // # Linearizability
@@ -11,46 +11,31 @@
 //   - A grant starts only after the previous grant has ended.
 //   - If a release returned Released, that release ends the grant. Otherwise an Indeterminate release may end it, or
 //     its lease may expire.
-//   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time. A renewal
-//     restarts it.
+//   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time.
 //   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier try may have
 //     ended the grant.
 //   - An Indeterminate release takes effect at any time after its call, or never.
 //
-// Fencing tokens must also increase with every grant, across all keys unless the header says otherwise. [Properties]
-// names the ways in which a history can fail.
+// Fencing tokens must also increase with every grant, across all keys. [Properties] names the ways in which a history
+// can fail.
 //
 // If the header has CheckTimeouts, an acquire may return TimedOut only if its key may have been held while it waited.
-// That check can miss a violation, because any earlier Indeterminate acquire excuses the timeout. So does
-// an earlier movable grant (see below), and a forged reply or an unknown token anywhere on the key.
+// That check can miss a violation, because any earlier Indeterminate acquire excuses the timeout. So does a forged
+// reply anywhere on the key.
 //
-// # Porcupine and the reductions
+// # Two algorithms
 //
-// Porcupine decides every key, with the model [model.Lock] and every operation of the history. Its search is
-// exponential in the number of concurrent operations, so four reductions narrow it. They only remove candidate orders,
-// and the model always sees the real call and return. A mistake in a reduction could therefore cause a false alarm,
-// but could not let a history pass. None causes a false alarm, for these reasons:
-//
-//   - Call point: Indeterminate, Busy and NotSent are linearized at their call. They are possible in every state and
-//     forbid nothing afterwards, and what Indeterminate permits stays permitted. So no later instant is better.
-//   - Return point: TimedOut and NotFound are linearized at their return. Each claims that something has happened (the
-//     lock was held, the grant ended), and such a claim stays true. So no earlier instant is better.
-//   - Token order: Granted, Renewed and Released, the updates, keep their whole interval, but are tried only in token
-//     order. The model accepts no other order, except among the renewals of one token, which commute.
-//   - Segments: a key with more than 64 operations is cut along the schedule of the linear pass. Each segment starts in
-//     the state in which the previous one ended, so together they form one linearization. If any linearization exists,
-//     the schedule is one, and it respects the cuts.
+// Each key is checked twice. The linear pass finds and explains violations, and also checks token order across keys.
+// Porcupine checks the key against [model.Lock], the specification, but says only yes or no. A history passes only if
+// both accept it. If they disagree about a key, the verdict is [InternalError].
 //
 // The tests compare the result with Porcupine on the unreduced model, and with an exhaustive oracle that shares no code
 // with either.
 //
 // # The linear pass
 //
-// Porcupine says only whether a key is linearizable. A second algorithm explains violations, checks token order across
-// keys, and proposes the cuts. If the two disagree about a key, the verdict is [InternalError].
-//
-// Fencing tokens reveal the only possible order on a key:
-// grant 1 starts, grant 1 ends, grant 2 starts, and so on. Releases only bound the instant at which a grant ends:
+// Fencing tokens reveal the only possible order on a key: grant 1 starts, grant 1 ends, grant 2 starts, and so on.
+// Releases only bound the instant at which a grant ends:
 //
 //   - It ends during the release that returned Released, if there is one.
 //   - It ends before the first NotFound returns.
@@ -60,13 +45,26 @@
 // as its predecessor allows. That is optimal, because an earlier end permits everything that a later one does. So after
 // sorting, one pass decides, however many operations are concurrent.
 //
-// # Unordered tokens
+// # Porcupine and the reductions
 //
-// If tokens are opaque or absent, the checker numbers the grants in the order in which their acquires returned. No
-// other order is possible unless a grant is movable: it may have ended before its acquire returned. That happens
-// if the acquire took longer than the lease, or if the lease is unknown and was not released.
+// Porcupine gets every operation of a key. Its search is exponential in the number of concurrent operations, so four
+// reductions narrow it. They only remove candidate orders, and the model always sees the real call and return. A
+// mistake in a reduction could therefore cause a false alarm, but could not let a history pass. None causes a false
+// alarm, for these reasons:
 //
-// If a key fails in return order but passes without its movable grants, Porcupine searches for another order. The cost
-// doubles with each concurrent movable grant. The search can handle 6 movable grants that overlap 1,000 others,
-// 10 that overlap 100, or 14 that overlap 10. Beyond that the verdict may be [Unknown].
+//   - Call point: Indeterminate, Busy and NotSent are linearized at their call. They are possible in every state and
+//     forbid nothing afterwards, and what Indeterminate permits stays permitted. So no later instant is better.
+//   - Return point: TimedOut and NotFound are linearized at their return. Each claims that something has happened (the
+//     lock was held, the grant ended), and such a claim stays true. So no earlier instant is better.
+//   - Token order: Granted and Released, the updates, keep their whole interval, but are tried only in token order. The
+//     model accepts no other order.
+//   - Segments: a key with more than 64 operations is cut along the schedule of the linear pass. Each segment starts in
+//     the state in which the previous one ended, so together they form one linearization. If any linearization exists,
+//     the schedule is one, and it respects the cuts.
+//
+// # Reading the code
+//
+// Start with [Checker.Check]. analysis.go condenses the operations into grants, linear.go and timeout.go are the linear
+// pass, and findings.go and earliest.go explain its violations. porcupine.go runs Porcupine, with the reductions of
+// reduce.go.
 package checker

@@ -7,13 +7,14 @@ import (
 	"ticketing/model"
 )
 
-// earliestFirst reorders the findings of h by time. The first one explains the shortest prefix of h that is not
-// linearizable.
+// earliestFirst returns the findings in the order of time. The first one explains the shortest prefix of the history
+// that is not linearizable. Afterwards a holds the analysis of some prefix.
 //
 // The linear pass alone cannot provide that, because it works in token order. If a restarted server hands out an old
 // token again, the pass blames the innocent grant that followed the first use of that token.
-func (c *Checker) earliestFirst(h *model.History, findings []Finding) []Finding {
-	first := c.shortestFailingPrefix(h, earliestOf(findings))
+func (a *analysis) earliestFirst() []Finding {
+	findings := a.findings.list
+	first := a.shortestFailingPrefix(earliestOf(findings))
 	slices.SortStableFunc(findings, compareFindings)
 	for i, f := range findings {
 		if f.Property == first.Property && f.Key == first.Key {
@@ -32,15 +33,14 @@ func compareFindings(x, y Finding) int { return cmp.Compare(x.position, y.positi
 
 func earliestOf(findings []Finding) Finding { return slices.MinFunc(findings, compareFindings) }
 
-// shortestFailingPrefix returns a finding for the shortest prefix of h that is not linearizable. best is a finding for
-// all of h. Linearizability is prefix-closed, so a binary search over the returns finds that prefix. The position of
-// best is usually the answer, so the search tries it and its predecessor first.
-func (c *Checker) shortestFailingPrefix(h *model.History, best Finding) Finding {
-	returns := make([]model.Stamp, 0, len(h.Ops))
+// shortestFailingPrefix returns a finding for the shortest prefix that is not linearizable. best is a finding for the
+// whole history. Linearizability is prefix-closed, so a binary search over the returns finds that prefix. The position
+// of best is usually the answer, so the search tries it and its predecessor first.
+func (a *analysis) shortestFailingPrefix(best Finding) Finding {
+	h := a.whole
+	returns := make([]model.Stamp, len(h.Ops))
 	for i := range h.Ops {
-		if r := h.Ops[i].Return; r != model.Never {
-			returns = append(returns, r)
-		}
+		returns[i] = h.Ops[i].Return
 	}
 	slices.SortFunc(returns, model.Stamp.Compare)
 
@@ -55,7 +55,7 @@ func (c *Checker) shortestFailingPrefix(h *model.History, best Finding) Finding 
 		}
 
 		truncate(prefix.Ops, h, returns[n])
-		if findings := c.findingsOfPrefix(h, &prefix); len(findings) > 0 {
+		if findings := a.findingsOfPrefix(&prefix); len(findings) > 0 {
 			fails = n
 			best = earliestOf(findings)
 		} else {
@@ -67,14 +67,14 @@ func (c *Checker) shortestFailingPrefix(h *model.History, best Finding) Finding 
 	return best
 }
 
-// findingsOfPrefix runs the linear pass on a prefix of h.
-func (c *Checker) findingsOfPrefix(h, prefix *model.History) []Finding {
-	if err := c.analysis.load(h, prefix); err != nil {
+// findingsOfPrefix runs the linear pass on a prefix of the history.
+func (a *analysis) findingsOfPrefix(prefix *model.History) []Finding {
+	if err := a.load(prefix); err != nil {
 		panic(err) // truncate keeps a history well-formed
 	}
-	c.runLinearPass()
-	c.analysis.checkAcrossKeys()
-	return c.analysis.findings.list
+	a.runLinearPass()
+	a.checkAcrossKeys()
+	return a.findings.list
 }
 
 // truncate fills ops with the operations of h as they were known at instant end. Those that had not returned become
@@ -84,15 +84,18 @@ func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 	for i, op := range h.Ops {
 		switch {
 		case !end.Before(op.Return):
-		// The outcome was known.
-		case op.Outcome == model.NotSent && h.Header.Latest(end).Before(h.Header.Earliest(op.Call)):
-			op = inert(&op) // an explanation must not cite a later release that was never sent
+			// The outcome was known.
 		case op.Kind == model.Acquire:
 			op.Outcome = model.Indeterminate
 			op.Token = 0
 		default:
-			op.Outcome = model.Indeterminate
-			op.Lane = true // like a lane release, it may refer to a grant that the history lacks
+			// The prefix may lack the grant of this release, which is allowed only for a lane release.
+			op.Lane = true
+			// A later release that was never sent keeps its outcome. Otherwise an explanation might cite it as the end
+			// of its grant.
+			if op.Outcome != model.NotSent || op.Call.Before(end) {
+				op.Outcome = model.Indeterminate
+			}
 		}
 		ops[i] = op
 	}

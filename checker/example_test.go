@@ -11,9 +11,9 @@ import (
 
 // Client 2 is granted a lock that client 1 has not yet released.
 func ExampleCheck() {
-	h, err := history.Read(strings.NewReader(`ticketing-history 1 drift 0 uncertainty 0 lane recorded
-acquire c1 k 1@1000000000 2@2000000000 wait 0 granted 7 lease none
-acquire c2 k 3@3000000000 4@4000000000 wait 0 granted 8 lease none
+	h, err := history.Read(strings.NewReader(`ticketing-history 1 drift 0 lane recorded
+acquire c1 k 1@1000000000 2@2000000000 wait 0 granted 7 lease 30000
+acquire c2 k 3@3000000000 4@4000000000 wait 0 granted 8 lease 30000
 release c1 k 5@5000000000 6@6000000000 token 7 tries 1 released
 `))
 	if err != nil {

@@ -78,9 +78,6 @@ func (a *analysis) report(v violation) {
 		}
 	}
 	f.Evidence = append(f.Evidence, a.explain(v)...)
-	if a.noOrder != nil && a.noOrder[op.Key] {
-		f.Evidence = append(f.Evidence, "the grants are shown in return order; no other order is linearizable either")
-	}
 
 	if all.index == nil {
 		all.index = map[findingID]int{}
@@ -94,9 +91,6 @@ func (a *analysis) explain(v violation) []string {
 	if v.property == TimedOutWhileFree {
 		return []string{"the lock was free from the call of this acquire to its return, so it had to be granted"}
 	}
-	if v.holder == none {
-		return []string{"its process had not acquired the lock"}
-	}
 
 	g := &a.grants[v.holder]
 	name := a.grantName(g.acquire)
@@ -105,8 +99,6 @@ func (a *analysis) explain(v violation) []string {
 		return []string{name + " was granted twice"}
 	case DoubleRelease:
 		return []string{name + " was released twice"}
-	case NotHolder:
-		return []string{name + " was released before it was renewed"}
 	case NotFoundThenReleased:
 		return []string{name + " had lost the lock when its release was called"}
 	case StaleRelease:
@@ -121,9 +113,6 @@ func (a *analysis) explain(v violation) []string {
 // explainEnd says why g cannot have ended earlier. It does not repeat the operation that is already described.
 func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	endedBy := a.endedBy(g)
-	if g.renewal != none && a.renewals[g.renewal].op != endedBy {
-		lines = append(lines, a.describe(a.renewals[g.renewal].op))
-	}
 	if endedBy != g.acquire && endedBy != quoted {
 		lines = append(lines, a.describe(endedBy))
 	}
@@ -135,19 +124,13 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 		lines = append(lines, a.explainStart(g)...)
 	}
 
-	var until string
-	switch {
-	case endedBy != g.acquire:
-		until = fmt.Sprintf("until %s or later, because of its %v", model.Seconds(g.end.At),
-			history.WordsOf(a.original, &a.h.Ops[endedBy]).Kind)
-	case g.end == model.Never:
-		until = "indefinitely: it has no lease, and nothing released it"
-	default:
-		until = fmt.Sprintf("until %s or later: its lease began at %s or later, for at least %s, "+
-			"and nothing released it before",
-			model.Seconds(g.end.At), model.Seconds(g.start.At), model.Seconds(a.lease(g)))
+	reason := ", because of its release"
+	if endedBy == g.acquire {
+		reason = fmt.Sprintf(": its lease began at %s or later, for at least %s, and nothing released it before",
+			model.Seconds(g.start.At), model.Seconds(a.lease(g)))
 	}
-	return append(lines, a.grantName(g.acquire)+" held the lock "+until)
+	return append(lines,
+		fmt.Sprintf("%s held the lock until %s or later%s", a.grantName(g.acquire), model.Seconds(g.end.At), reason))
 }
 
 // explainStart says why g cannot have started earlier, by following the grants that delayed it.
@@ -165,13 +148,8 @@ func (a *analysis) explainStart(g *grant) (lines []string) {
 	return lines
 }
 
-// endedBy returns the operation that determines g.end: a renewal, a release, or the acquire if its lease expired.
+// endedBy returns the operation that determines g.end: a release, or the acquire if its lease expired.
 func (a *analysis) endedBy(g *grant) opIndex {
-	if g.renewal != none {
-		if r := &a.renewals[g.renewal]; g.end == r.last || g.end == r.until {
-			return r.op
-		}
-	}
 	switch {
 	case g.released != none:
 		return g.released
@@ -181,13 +159,9 @@ func (a *analysis) endedBy(g *grant) opIndex {
 	return g.acquire
 }
 
-// grantName names a grant by its token. If tokens are unordered it uses the location of the acquire, because the
-// numbers that the checker assigns mean nothing to the reader.
+// grantName names a grant by its token.
 func (a *analysis) grantName(acquire opIndex) string {
-	if a.unordered() {
-		return "the grant of " + history.Location(a.original, int(acquire))
-	}
 	return "token " + trace.NumberText(a.h.Ops[acquire].Token)
 }
 
-func (a *analysis) describe(i opIndex) string { return history.Describe(a.original, int(i)) }
+func (a *analysis) describe(i opIndex) string { return history.Describe(a.whole, int(i)) }

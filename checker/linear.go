@@ -6,11 +6,11 @@ import (
 	"ticketing/model"
 )
 
-// checkKeys runs the linear pass on each key in isolation. It schedules every grant as early as possible, in token
-// order, and reports the operations that returned too early even for that schedule.
+// runLinearPass checks each key in isolation. It schedules every grant as early as possible, in token order, and
+// reports the operations that returned too early even for that schedule.
 //
 // After a violation it drops the violated constraint, so that one bug does not cause a cascade of reports.
-func (a *analysis) checkKeys() {
+func (a *analysis) runLinearPass() {
 	a.findings = findings{}
 	a.failed = slices.Grow(a.failed[:0], len(a.tails))[:len(a.tails)]
 	clear(a.failed)
@@ -18,7 +18,7 @@ func (a *analysis) checkKeys() {
 	for i := range grantIndex(len(a.grants)) {
 		g := &a.grants[i]
 		a.scheduleAfterPrevious(g)
-		a.sumHeld(g)
+		g.checkable = g.start.Before(g.end) || g.previous != none && a.grants[g.previous].checkable
 
 		if v := a.checkHandover(g); v.found() {
 			a.report(v)
@@ -31,12 +31,13 @@ func (a *analysis) checkKeys() {
 			g.end = g.start
 		}
 	}
+	a.checkTimeouts()
 }
 
 // checkAcrossKeys repeats the linear pass with one more constraint: no grant starts before a grant with a lower token
-// on any key. It skips the keys that checkKeys rejected, so every new violation is due to that constraint.
+// on any key. It skips the keys that failed in isolation, so every new violation is due to that constraint.
 func (a *analysis) checkAcrossKeys() {
-	if len(a.h.Keys) == 1 || a.h.Header.Tokens != model.TokensGlobal {
+	if len(a.h.Keys) == 1 {
 		return
 	}
 
@@ -103,7 +104,7 @@ func (a *analysis) checkHandover(g *grant) violation {
 	return v
 }
 
-// checkReleases checks the releases and renewals of grant i against its schedule and against each other.
+// checkReleases checks the releases of grant i against its schedule and against each other.
 func (a *analysis) checkReleases(i grantIndex) violation {
 	g := &a.grants[i]
 	v := violation{other: g.released, holder: i}
@@ -113,12 +114,8 @@ func (a *analysis) checkReleases(i grantIndex) violation {
 	case g.releasedAgain != none:
 		v.property = DoubleRelease
 		v.op = g.releasedAgain
-	case g.released != none && a.returned(g.released).Before(g.end):
-		// Only a renewal can push the end past the release.
-		v.property = NotHolder
-		v.op = a.renewals[g.renewal].op
 	case g.notFound == none || !a.returned(g.notFound).Before(g.end):
-		// No operation returned NotFound too early.
+		// No release returned NotFound too early.
 	case g.released != none && !a.returned(g.notFound).Before(a.expiry(g)):
 		// Lease expiry would explain the NotFound, so blame the release that succeeded afterwards.
 		v.property = NotFoundThenReleased
@@ -155,47 +152,20 @@ func (a *analysis) scheduleAfterPrevious(g *grant) {
 // schedule starts g at start and ends it as early as possible.
 func (a *analysis) schedule(g *grant, start model.Stamp) {
 	g.start = start
-	stillHeld := start
-	expiry := a.expiry(g)
-	if g.renewal != none {
-		r := &a.renewals[g.renewal]
-		stillHeld = start.Later(r.last)
-		expiry = expiry.Later(r.until)
-	}
-
 	if g.released != none {
-		g.end = stillHeld.Later(a.called(g.released)) // the release succeeded, so nothing else ended the grant
+		g.end = start.Later(a.called(g.released)) // the release succeeded, so nothing else ended the grant
 	} else {
-		g.end = expiry.Earlier(stillHeld.Later(g.maybeReleasedAt))
+		g.end = a.expiry(g).Earlier(start.Later(g.maybeReleasedAt))
 	}
 }
 
 // expiry returns the earliest expiry of g's lease, counted from g.start.
 func (a *analysis) expiry(g *grant) model.Stamp { return g.start.After(a.lease(g)) }
 
-// heldNanosMax caps grant.heldNanos to prevent overflow. It exceeds twice the maximum uncertainty.
-const heldNanosMax = 1 << 62
-
-// sumHeld computes g.heldNanos from g's schedule.
-func (a *analysis) sumHeld(g *grant) {
-	var held uint64
-	if g.start.Before(g.end) {
-		// The difference may overflow int64, but is correct as a uint64. A grant that starts and ends at different
-		// positions within one nanosecond counts as 1 ns.
-		held = min(max(1, uint64(g.end.At-g.start.At)), heldNanosMax)
-	}
-	if g.previous != none {
-		held += a.grants[g.previous].heldNanos
-	}
-	g.heldNanos = min(held, heldNanosMax)
-}
-
-// countCheckable computes Result.Grants. Clock error can explain any overlap until a key has been held for more than
-// twice the uncertainty in total.
+// countCheckable computes Result.Grants.
 func (a *analysis) countCheckable() (n int) {
-	slack := 2 * uint64(a.h.Header.UncertaintyNanos)
 	for i := range a.grants {
-		if a.grants[i].heldNanos > slack {
+		if a.grants[i].checkable {
 			n++
 		}
 	}

@@ -9,13 +9,11 @@ import (
 
 // An oracle checks a small history by exhaustive search, nanosecond by nanosecond. At each instant any pending
 // operation may take effect, any elapsed lease may expire, or time may advance. It uses none of the code or the
-// reductions of the checker. A history must fit in 100 ns.
+// reductions of the checker. A history, with its leases, must fit in 100 ns.
 type oracle struct {
-	byProcess bool // whether processes hold locks, and not tokens
-	tokens    string
-	ops       []oracleOp
-	events    []oracleEvent // in the order of time
-	visited   map[oracleState]bool
+	ops     []oracleOp
+	events  []oracleEvent // in the order of time
+	visited map[oracleState]bool
 }
 
 type oracleOp struct {
@@ -33,7 +31,6 @@ const (
 	frees                            // frees the lock of its token
 	finds                            // finds that its token holds the lock no more
 	freesOrFinds                     // finds the same, and may have freed the lock before
-	extends                          // lets the lease of its token end later
 	waits                            // finds the lock held
 )
 
@@ -49,7 +46,7 @@ type oracleState struct {
 	event  int8    // index of the next event
 	now    int8    // nanoseconds
 	done   uint16  // a bit for each operation that took effect
-	last   [3]int8 // the operation that took a lock last, plus one; by key, if tokens grow by key
+	last   int8    // the operation that took any lock last, plus one
 	holder [3]int8 // by key, the operation that took the lock, plus one
 	until  [3]int8 // by key, when its lease can end
 }
@@ -67,7 +64,6 @@ func (o *oracle) check(h *model.History) (v Verdict, acrossKeys bool) {
 
 // linearizable checks the operations of h that include selects.
 func (o *oracle) linearizable(h *model.History, include func(*model.Op) bool) bool {
-	o.tokens = h.Header.Tokens
 	o.ops = o.ops[:0]
 	o.events = o.events[:0]
 	for i := range h.Ops {
@@ -99,9 +95,7 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 	case op.Outcome == model.TimedOut && h.Header.CheckTimeouts:
 		p.effect = waits
 	case op.Outcome == model.Released:
-		p.effect, returns = frees, !(o.byProcess && inDoubt(h, op))
-	case op.Outcome == model.Renewed || op.Kind == model.Renew && op.Outcome == model.Indeterminate:
-		p.effect, returns = extends, op.Outcome == model.Renewed && !(o.byProcess && inDoubt(h, op))
+		p.effect = frees
 	case op.Outcome == model.NotFound && op.Tries <= 1:
 		p.effect = finds
 	case op.Outcome == model.NotFound:
@@ -109,36 +103,20 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 	default:
 		return // without effect
 	}
-	o.addEvent(h, op.Call, false)
+	o.addEvent(op.Call, false)
 	if returns {
-		o.addEvent(h, op.Return, true)
+		o.addEvent(op.Return, true)
 	}
 	o.ops = append(o.ops, p)
 	if p.effect == takes && op.Outcome == model.Indeterminate && !h.Header.LaneRecorded {
-		o.addEvent(h, op.Return, false)
+		o.addEvent(op.Return, false)
 		o.ops = append(o.ops, oracleOp{effect: frees, key: p.key, token: p.token})
 	}
 }
 
-// inDoubt reports whether a release or renewal may be about a grant that its process does not know of.
-func inDoubt(h *model.History, op *model.Op) bool {
-	return slices.ContainsFunc(h.Ops, func(a model.Op) bool {
-		return a.Client == op.Client && a.Key == op.Key && a.Call.Seq < op.Call.Seq &&
-			a.Kind == model.Acquire && a.Outcome == model.Indeterminate && a.Token == 0
-	})
-}
-
-// addEvent adds the call or return of the next operation. Clock uncertainty widens the interval and makes positions
-// meaningless.
-func (o *oracle) addEvent(h *model.History, s model.Stamp, returns bool) {
-	e := oracleEvent{at: s.At, order: s.Seq, op: len(o.ops), returns: returns}
-	if u := h.Header.UncertaintyNanos; u > 0 && returns {
-		e.at, e.order = s.At+u, 1
-	} else if u > 0 {
-		e.at, e.order = s.At-u, 0
-	}
-	e.at += h.Header.UncertaintyNanos // so that it is not negative
-	o.events = append(o.events, e)
+// addEvent adds the call or return of the next operation.
+func (o *oracle) addEvent(s model.Stamp, returns bool) {
+	o.events = append(o.events, oracleEvent{at: s.At, order: s.Seq, op: len(o.ops), returns: returns})
 }
 
 // search reports whether the rest of the history is possible after s.
@@ -185,28 +163,20 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 	holds := holder != 0 && o.ops[holder-1].token == op.token
 	free := s
 	free.holder[op.key], free.until[op.key] = 0, 0
-	order := 0
-	if o.tokens == model.TokensByKey {
-		order = op.key
-	}
 	next := s
 	next.done |= 1 << i
 	switch op.effect {
 	case takes, takesUnseen:
-		last := s.last[order]
-		if holder != 0 || op.effect == takes && last != 0 && o.ops[last-1].token >= op.token {
+		if holder != 0 || op.effect == takes && s.last != 0 && o.ops[s.last-1].token >= op.token {
 			return s, false
 		}
-		next.holder[op.key], next.until[op.key] = int8(i+1), leaseEnd(s.now, op.lease)
-		if op.effect == takes && o.tokens != model.TokensUnordered {
-			next.last[order] = int8(i + 1)
+		next.holder[op.key], next.until[op.key] = int8(i+1), s.now+int8(op.lease)
+		if op.effect == takes {
+			next.last = int8(i + 1)
 		}
 		return next, true
 	case waits:
 		return next, holder != 0
-	case extends:
-		next.until[op.key] = max(s.until[op.key], leaseEnd(s.now, op.lease))
-		return next, holds
 	case frees:
 		free.done = next.done
 		return free, holds
@@ -217,9 +187,6 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 	}
 	return next, !holds && o.granted(s, op)
 }
-
-// leaseEnd returns the first nanosecond at which a lease can end, or 127.
-func leaseEnd(now int8, lease int64) int8 { return int8(min(127, uint64(now)+uint64(lease))) }
 
 // granted reports whether the token of a release was granted.
 func (o *oracle) granted(s oracleState, release *oracleOp) bool {
@@ -235,7 +202,7 @@ func (o *oracle) granted(s oracleState, release *oracleOp) bool {
 // endLease tries expiring each lease that has elapsed.
 func (o *oracle) endLease(s oracleState) bool {
 	for key, holder := range s.holder {
-		if holder == 0 || s.until[key] == 127 || s.now < s.until[key] {
+		if holder == 0 || s.now < s.until[key] {
 			continue
 		}
 		next := s

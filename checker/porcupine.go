@@ -15,11 +15,10 @@ const segmentOps = 64
 // A search runs Porcupine on the lock model, restricted by the reductions.
 type search struct {
 	*analysis
-	model       porcupine.Model
-	segmentOps  int
-	budget      int64        // steps remaining for the current history; negative once a step was denied
-	outOfMemory bool         // whether the latest failed search for an order reached orderMemoryMax
-	last        *searchState // the result of the latest successful step
+	model      porcupine.Model
+	segmentOps int
+	budget     int64        // steps remaining for the current history; negative once a step was denied
+	last       *searchState // the result of the latest successful step
 
 	// These buffers are reused.
 	entries    []entry
@@ -58,25 +57,13 @@ func (s *search) step(state, input, output any) (bool, any) {
 	}
 
 	var ok bool
-	ok, next.lock = e.apply(&s.h.Header, next.lock, output.(model.Outcome))
+	ok, next.lock = next.lock.Step(&s.h.Header, e.op, output.(model.Outcome))
 	if !ok || e.deadline.Before(next.lock.Now) {
 		return false, nil
 	}
 	s.states = append(s.states, next)
 	s.last = &s.states[len(s.states)-1]
 	return true, s.last
-}
-
-// apply steps the lock model by e.
-//
-// With uncertain clocks, the call point of an Indeterminate release can precede its own grant. It has no effect there,
-// so it is applied again directly after the grant, which is the first instant at which it can have one.
-func (e *entry) apply(h *model.Header, lock model.State, outcome model.Outcome) (bool, model.State) {
-	ok, lock := lock.Step(h, e.op, outcome)
-	if r := e.unknownRelease; ok && r != nil && !lock.Now.Before(h.Earliest(r.Call)) {
-		return lock.Step(h, r, model.Indeterminate)
-	}
-	return ok, lock
 }
 
 // checkKey decides whether the operations of one key are linearizable. Each segment starts from the state in which
@@ -112,32 +99,9 @@ func (s *search) operationsOf(segment []entry) []porcupine.Operation {
 	s.operations = s.operations[:0]
 	for i := range segment {
 		e := &segment[i]
-		from, to := e.window(&s.h.Header)
+		from, to := e.window()
 		s.operations = append(s.operations,
 			porcupine.Operation{Input: e, Output: e.outcome, Call: from.Seq, Return: to.Seq})
 	}
-	if s.h.Header.UncertaintyNanos > 0 {
-		s.renumber(segment)
-	}
 	return s.operations
-}
-
-// renumber gives s.operations new positions, for windows that clock uncertainty has widened. Nanoseconds would not do:
-// Porcupine treats equal times as concurrent, and would try every order of the points that share one.
-func (s *search) renumber(segment []entry) {
-	type endpoint struct {
-		at       model.Stamp
-		position *int64
-	}
-	endpoints := make([]endpoint, 0, 2*len(segment))
-	for i := range segment {
-		from, to := segment[i].window(&s.h.Header)
-		o := &s.operations[i]
-		endpoints = append(endpoints, endpoint{at: from, position: &o.Call}, endpoint{at: to, position: &o.Return})
-	}
-
-	slices.SortStableFunc(endpoints, func(x, y endpoint) int { return x.at.Compare(y.at) })
-	for n, p := range endpoints {
-		*p.position = int64(n)
-	}
 }

@@ -17,7 +17,6 @@ const (
 	StaleRelease         = "stale-release"
 	NotFoundWhileHeld    = "not-found-while-held"
 	NotFoundThenReleased = "not-found-then-released"
-	NotHolder            = "not-holder"
 	TimedOutWhileFree    = "timed-out-while-free"
 )
 
@@ -64,11 +63,6 @@ var Properties = []Property{
 		Statement: "After one release of a token returned NotFound, none returns Released.",
 		Rules:     []string{"a-final", "match"},
 		Title:     "A lock that was gone was released.",
-	},
-	{
-		ID:        NotHolder,
-		Statement: "Only the holder of a lock can release it or renew its lease.",
-		Title:     "A caller released or renewed a lock that it did not hold.",
 	},
 	{
 		ID:        TimedOutWhileFree,

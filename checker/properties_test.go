@@ -11,12 +11,10 @@ import (
 )
 
 const (
-	recorded   = "ticketing-history 1 drift 0 uncertainty 0 lane recorded\n"
-	unrecorded = "ticketing-history 1 drift 0 uncertainty 0 lane unrecorded\n"
-	drifting   = "ticketing-history 1 drift 100000 uncertainty 0 lane recorded\n"
-	byKey      = "ticketing-history 1 drift 0 uncertainty 0 lane recorded tokens by-key\n"
-	unordered  = "ticketing-history 1 drift 0 uncertainty 0 lane recorded tokens unordered\n"
-	uncertain  = "ticketing-history 1 drift 0 uncertainty 1000000 lane recorded\n"
+	recorded        = "ticketing-history 1 drift 0 lane recorded\n"
+	unrecorded      = "ticketing-history 1 drift 0 lane unrecorded\n"
+	drifting        = "ticketing-history 1 drift 100000 lane recorded\n"
+	timeoutsChecked = "ticketing-history 1 drift 0 lane recorded timeouts checked\n"
 )
 
 // A testCase is a handwritten history. Its times are in milliseconds: "5@20" is position 5 at 20 ms.
@@ -28,22 +26,14 @@ type testCase struct {
 }
 
 // testCases pairs histories that must be rejected with the most similar ones that must pass.
-const timeoutsChecked = "ticketing-history 1 drift 0 uncertainty 0 lane recorded timeouts checked\n"
-
-const unorderedTimeouts = "ticketing-history 1 drift 0 uncertainty 0 lane recorded tokens unordered timeouts checked\n"
-
 var testCases = []testCase{
 	{name: "overlap before an unsent release", want: Overlap, text: `
 		acquire c1 k 1@1 2@2 wait 0 granted 1 lease 1000
 		acquire c2 k 3@3 4@4 wait 0 granted 2 lease 1000
 		release c2 k 5@5 6@6 token 2 tries 0 not-sent`},
-	{name: "timeout long before a movable grant", want: TimedOutWhileFree, header: unorderedTimeouts, text: `
+	{name: "timeout before the first grant", want: TimedOutWhileFree, header: timeoutsChecked, text: `
 		acquire c1 k 1@1 2@2 wait 0 timed-out
-		acquire c2 k 3@9000 4@9002 wait 5 granted a lease 1`},
-	{name: "release that omits the token of its grant", header: unorderedTimeouts, text: `
-		acquire c1 k 1@1 2@2 wait 0 granted a lease none
-		release c1 k 3@3 4@4 token - tries 1 released
-		acquire c2 k 5@5 6@6 wait 0 granted b lease none`},
+		acquire c2 k 3@9000 4@9002 wait 5 granted 1 lease 1`},
 	{name: "timeout after a release", want: TimedOutWhileFree, header: timeoutsChecked, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 1 released
@@ -102,12 +92,6 @@ var testCases = []testCase{
 	{name: "a lock granted early, beyond the declared drift", header: drifting, want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@8 wait 0 granted 8 lease 10`},
-	{name: "a lock granted early, within the clock uncertainty", header: uncertain, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		acquire c2 k 3@1 4@8 wait 0 granted 8 lease 10`},
-	{name: "a lock granted earlier than the clocks explain", header: uncertain, want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		acquire c2 k 3@1 4@7 wait 0 granted 8 lease 10`},
 	{name: "a lock granted before its release is called", want: Overlap, text: `
 		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 		acquire c2 k 3@1 4@2 wait 0 granted 8 lease 10
@@ -258,82 +242,6 @@ var testCases = []testCase{
 		release c1 k 3@1 4@1 token 6 tries 1 lane released
 		release c1 k 5@1 6@1 token 6 tries 1 lane released`},
 	{name: "no operation at all", text: ``},
-
-	{name: "a lease renewed after its release", want: NotHolder, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		release c1 k 3@1 4@2 token 7 tries 1 released
-		renew c1 k 5@3 6@3 token 7 lease 10 renewed`},
-	{name: "a lease renewed while it is released", text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		release c1 k 3@1 5@2 token 7 tries 1 released
-		renew c1 k 4@1 6@3 token 7 lease 10 renewed`},
-	{name: "a lock granted within a renewed lease", want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		renew c1 k 3@5 4@9 token 7 lease 10 renewed
-		acquire c2 k 5@9 6@14 wait 9 granted 8 lease 10`},
-	{name: "a lock granted as a renewed lease ends", text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		renew c1 k 3@5 4@9 token 7 lease 10 renewed
-		acquire c2 k 5@9 6@15 wait 9 granted 8 lease 10`},
-	{name: "a lock granted before a renewal that may have failed", text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		renew c1 k 3@5 4@9 token 7 lease 10 indeterminate
-		acquire c2 k 5@9 6@10 wait 9 granted 8 lease 10`},
-	{name: "a lock granted before the lease is renewed", want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		acquire c2 k 3@11 4@11 wait 9 granted 8 lease none
-		renew c1 k 5@12 6@12 token 7 lease 10 renewed`},
-	{name: "a renewal returning NotFound within the lease", want: NotFoundWhileHeld, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		renew c1 k 3@1 4@9 token 7 lease 10 not-found`},
-	{name: "a lock granted although the one before has no lease", want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease none
-		acquire c2 k 3@99 4@99 wait 0 granted 8 lease none`},
-	{name: "a lock granted after a lease of unknown length", text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease unknown
-		acquire c2 k 3@0 4@0 wait 0 granted 8 lease none`},
-	{name: "tokens that fall from key to key, but grow on each", header: byKey, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
-		acquire c1 l 3@1 4@1 wait 0 granted 7 lease 10
-		acquire c1 m 5@2 6@2 wait 0 granted 6 lease 10`},
-
-	{name: "a release without a grant", header: unordered, want: NotHolder, text: `
-		release c1 k 1@0 2@0 token - tries 1 released`},
-	{name: "a release by a process other than the holder", header: unordered, want: NotHolder, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
-		release c2 k 3@1 4@1 token - tries 1 released`},
-	{name: "a release without a grant, but with a token that may be from before", header: unordered, text: `
-		release c1 k 1@0 2@0 token x tries 1 released`},
-	{name: "no tokens, and two holders", header: unordered, want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
-		acquire c2 k 3@1 4@9 wait 0 granted - lease 10`},
-	{name: "no tokens, and the same holder twice", header: unordered, want: Overlap, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease none
-		acquire c1 k 3@1 4@1 wait 0 granted - lease none`},
-	{name: "no tokens, and the lock passed on", header: unordered, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease none
-		release c1 k 3@1 5@3 token - tries 1 released
-		acquire c2 k 4@1 6@4 wait 0 granted - lease none`},
-	{name: "no tokens, and a release after the lock passed on", header: unordered, want: StaleRelease, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
-		acquire c2 k 3@20 4@20 wait 0 granted - lease 10
-		release c1 k 5@21 6@21 token - tries 1 released`},
-	{name: "a release that may belong to an acquire without a reply", header: unordered, text: `
-		acquire c1 k 1@0 2@0 wait 0 granted - lease 10
-		acquire c1 k 3@1 4@1 wait 0 indeterminate
-		acquire c2 k 5@20 6@20 wait 0 granted - lease 10
-		release c1 k 7@31 8@31 token - tries 1 released`},
-	{name: "a release of nothing but an acquire without a reply", header: unordered, text: `
-		acquire c1 k 1@0 - wait 0 indeterminate
-		release c1 k 2@1 3@1 token - tries 1 released`},
-	{name: "a grant that returned after the next one", header: unordered, text: `
-		acquire c1 k 1@0 4@20 wait 0 granted x lease 10
-		acquire c2 k 2@0 3@12 wait 0 granted y lease none
-		release c2 k 5@30 6@30 token y tries 1 released`},
-	{name: "a grant that fits in no order", header: unordered, want: Overlap, text: `
-		acquire c1 k 1@0 4@20 wait 0 granted x lease 10
-		acquire c2 k 2@0 3@9 wait 0 granted y lease none
-		release c2 k 5@30 6@30 token y tries 1 released`},
 }
 
 func (s *testCase) history(t *testing.T) *model.History {
@@ -349,9 +257,7 @@ func (s *testCase) history(t *testing.T) *model.History {
 	require.NoError(t, err, s.name)
 	for i := range h.Ops {
 		h.Ops[i].Call.At *= 1e6
-		if h.Ops[i].Return != model.Never {
-			h.Ops[i].Return.At *= 1e6
-		}
+		h.Ops[i].Return.At *= 1e6
 	}
 	return h
 }

@@ -36,7 +36,6 @@ func TestRandomHistories(t *testing.T) {
 			seen := map[any]int{}
 			for range cmp.Or(*histories, long.N(12_000, 60_000)) / 4 {
 				r.draw()
-				oracle.byProcess = r.byProcess
 				want, acrossKeys := oracle.check(&r.h)
 				scaled := r.scale(t)
 				for _, c := range checkers {
@@ -64,8 +63,8 @@ func TestRandomHistories(t *testing.T) {
 			if !long.On() {
 				return // too few histories for the rarest kinds
 			}
-			// Every property or none; across keys or not; 24 headers; 24 kinds of operations.
-			require.Equal(t, len(Properties)+1+2+24+24, len(seen))
+			// Every property or none; across keys or not; 4 headers; 20 kinds of operations.
+			require.Equal(t, len(Properties)+1+2+4+20, len(seen))
 			for what, n := range seen {
 				require.Greater(t, n, 3, what)
 			}
@@ -89,23 +88,21 @@ func checkTimeouts(t *testing.T, checkers []*Checker, o *oracle, h, scaled model
 			require.Failf(t, "false alarm", "%v\n%s", got, text(&h))
 		}
 	}
-	if h.Header.Tokens != model.TokensUnordered {
-		requireSameUnreduced(t, &h)
-	}
+	requireSameUnreduced(t, &h)
 	return got.Property
 }
 
 // requireSameUnreduced checks that the reductions do not change Porcupine's verdict on the keys of h.
 func requireSameUnreduced(t *testing.T, h *model.History) {
-	byKey := *h
-	byKey.Header.Tokens = cmp.Or(h.Header.Tokens, model.TokensByKey)
-	reduced := Check(&byKey).Verdict
-	unreduced := verdict(porcupine.CheckOperations(model.Lock(h.Header), h.Operations()))
+	c := New()
+	require.NoError(t, c.start(h))
+	c.analysis.runLinearPass()
+	reduced := true
+	for _, entries := range c.search.keys() {
+		reduced = reduced && c.search.checkKey(entries) == porcupine.Ok
+	}
 
-	// If tokens are unordered, the model cannot tell a future token from a past one. With uncertain clocks it may then
-	// accept a NotFound before its grant, which the return point rules out.
-	lenient := h.Header.Tokens == model.TokensUnordered && h.Header.UncertaintyNanos > 0 && unreduced == Pass
-	if reduced != unreduced && !lenient {
+	if unreduced := porcupine.CheckOperations(model.Lock(h.Header), h.Operations()); reduced != unreduced {
 		require.Failf(t, "", "reduced: %v, unreduced: %v\n%s", reduced, unreduced, text(h))
 	}
 }
@@ -126,12 +123,11 @@ func verdict(linearizable bool) Verdict {
 
 // randomHistory draws histories of up to seven operations on up to three keys, with every outcome.
 type randomHistory struct {
-	rng       *rand.Rand
-	h         model.History
-	byProcess bool // whether processes hold locks, and not tokens
-	last      model.Stamp
-	open      []int // operations that have not returned
-	granted   []int // acquires that returned with a token, in the order of their returns
+	rng     *rand.Rand
+	h       model.History
+	last    model.Stamp
+	open    []int // operations that have not returned
+	granted []int // acquires that returned with a token, in the order of their returns
 }
 
 func (r *randomHistory) oneIn(n int) bool { return r.rng.IntN(n) == 0 }
@@ -143,7 +139,7 @@ func text(h *model.History) string {
 }
 
 // scale returns an equivalent history with times, positions and tokens rescaled, often to their limits. Half of the
-// time it also round-trips the history through a file format.
+// time it also round-trips the history through a file.
 func (r *randomHistory) scale(t *testing.T) *model.History {
 	h := r.h
 	h.Ops, h.Taints = slices.Clone(h.Ops), slices.Clone(h.Taints)
@@ -153,24 +149,16 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 		h.Header.DriftPPM = []uint32{0, 200, r.rng.Uint32N(1e6), 999_999}[r.rng.IntN(4)]
 		unit = h.Header.LeaseFloor(leases)
 	}
-	h.Header.UncertaintyNanos *= unit
 	first := []int64{0, -history.AtMax, history.AtMax - r.last.At*unit}[r.rng.IntN(3)]
 	positions := []int64{-1, history.SeqMax - r.last.Seq}[r.rng.IntN(2)]
 	tokens := []uint64{0, math.MaxUint64 - uint64(len(r.granted))}[r.rng.IntN(2)]
 	for i := range h.Ops {
 		op := &h.Ops[i]
 		for _, s := range []*model.Stamp{&op.Call, &op.Return} {
-			if *s != model.Never {
-				s.Seq, s.At = s.Seq+positions, s.At*unit+first
-			}
+			s.Seq, s.At = s.Seq+positions, s.At*unit+first
 		}
-		if op.Lease < model.LeaseUnknown {
-			op.Lease *= leases
-		}
-		switch {
-		case r.byProcess:
-			op.Token = 0
-		case op.Token > 0 && h.Header.Tokens != model.TokensUnordered:
+		op.Lease *= leases
+		if op.Token > 0 {
 			op.Token += tokens
 		}
 	}
@@ -195,16 +183,8 @@ func (r *randomHistory) draw() {
 		r.last = model.Stamp{}
 		r.h = model.History{Keys: []string{"a", "b", "c"}[:1+max(0, r.rng.IntN(5)-2)], Ops: r.h.Ops[:0]}
 		r.h.Header = model.Header{LaneRecorded: !r.oneIn(3), DriftPPM: 999_999} // a lease of 1 ms lasts 1 ns
-		r.h.Header.Tokens = []string{model.TokensGlobal, model.TokensByKey, model.TokensUnordered}[r.rng.IntN(3)]
-		if r.h.Header.Tokens == model.TokensUnordered {
-			r.h.OpaqueTokens = strings.Split("eghbcfda", "")
-		}
-		r.byProcess = r.h.Header.Tokens == model.TokensUnordered && r.oneIn(2)
 		if r.oneIn(6) {
 			r.h.Header.DriftPPM = history.DriftPPMMax
-		}
-		if r.oneIn(6) {
-			r.h.Header.UncertaintyNanos = 1
 		}
 		for size := 2 + r.rng.IntN(6); len(r.h.Ops) < size; {
 			switch {
@@ -225,8 +205,7 @@ func (r *randomHistory) draw() {
 
 // wellFormed reports whether h is valid and each of its releases follows the acquire of its token.
 func wellFormed(h *model.History) bool {
-	a := analysis{h: h}
-	return new(history.Validator).Validate(h) == nil && a.buildGrants() == nil
+	return New().start(h) == nil
 }
 
 func (r *randomHistory) stamp() model.Stamp {
@@ -246,48 +225,18 @@ func (r *randomHistory) callAcquire() {
 	if r.oneIn(3) {
 		op.Outcome = []model.Outcome{model.TimedOut, model.Busy, model.NotSent, model.Indeterminate}[r.rng.IntN(4)]
 	}
-	if op.Outcome == model.Granted || op.Outcome == model.Indeterminate && r.oneIn(2) && !r.byProcess {
-		op.Token, op.Lease = 1, r.lease()
+	if op.Outcome == model.Granted || op.Outcome == model.Indeterminate && r.oneIn(2) {
+		op.Token, op.Lease = 1, uint32(1+r.rng.IntN(4))
 	}
-	if op.Client = int32(-1 - r.rng.IntN(3)); r.byProcess && r.isCalling(op.Client) {
-		op.Client = int32(-9 - len(r.h.Ops))
-	}
+	op.Client = r.rng.Int32N(3)
 	r.call(op)
 }
 
-// isCalling reports whether a process waits for a reply.
-func (r *randomHistory) isCalling(process int32) bool {
-	return slices.ContainsFunc(r.open, func(i int) bool { return r.h.Ops[i].Client == process })
-}
-
-func (r *randomHistory) lease() uint32 {
-	if r.oneIn(6) {
-		return []uint32{model.LeaseNone, model.LeaseUnknown}[r.rng.IntN(2)]
-	}
-	return uint32(1 + r.rng.IntN(4))
-}
-
-// callRelease releases or renews a grant, which it names by its index until tokens are known.
+// callRelease releases a grant, which it names by its index until tokens are known.
 func (r *randomHistory) callRelease() {
 	grant := r.granted[r.rng.IntN(len(r.granted))]
 	op := model.Op{Kind: model.Release, Outcome: model.Released, Key: r.h.Ops[grant].Key, Token: uint64(grant)}
-	if op.Client = r.h.Ops[grant].Client; r.byProcess {
-		for _, g := range r.granted { // only the last one of the process can be meant
-			if r.h.Ops[g].Client == op.Client && r.h.Ops[g].Key == op.Key {
-				op.Token = uint64(g)
-			}
-		}
-		if r.isCalling(op.Client) {
-			return
-		}
-	}
-	if r.oneIn(4) {
-		op.Kind, op.Lease = model.Renew, r.lease()
-		outcomes := []model.Outcome{model.Renewed, model.Renewed, model.NotFound, model.Indeterminate, model.NotSent}
-		op.Outcome = outcomes[r.rng.IntN(5)]
-		r.call(op)
-		return
-	}
+	op.Client = r.h.Ops[grant].Client
 	op.Tries = 1
 	op.Lane = r.h.Ops[grant].Outcome == model.Indeterminate && r.h.Header.LaneRecorded
 	if r.oneIn(2) {
@@ -310,8 +259,6 @@ func (r *randomHistory) returnOne() {
 	op.Return = r.stamp()
 	if op.Kind == model.Acquire && op.Token != 0 {
 		r.granted = append(r.granted, i)
-	} else if op.Outcome == model.Indeterminate && r.oneIn(3) {
-		op.Return = model.Never
 	}
 }
 
@@ -321,10 +268,6 @@ func (r *randomHistory) numberTokens() {
 	if r.oneIn(4) {
 		slices.Sort(order)
 	}
-	unordered := r.h.Header.Tokens == model.TokensUnordered
-	if unordered {
-		r.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	}
 	if len(order) > 1 && r.oneIn(4) {
 		i := r.rng.IntN(len(order) - 1)
 		order[i], order[i+1] = order[i+1], order[i]
@@ -332,7 +275,7 @@ func (r *randomHistory) numberTokens() {
 	for i, grant := range order {
 		r.h.Ops[grant].Token = uint64(i + 1)
 	}
-	if len(order) > 1 && r.oneIn(12) && !unordered {
+	if len(order) > 1 && r.oneIn(12) {
 		r.h.Ops[order[1]].Token = r.h.Ops[order[0]].Token
 	}
 	for i := range r.h.Ops {
@@ -340,7 +283,7 @@ func (r *randomHistory) numberTokens() {
 			op.Token = r.h.Ops[op.Token].Token
 		}
 	}
-	if len(order) > 0 && r.oneIn(12) && !unordered {
+	if len(order) > 0 && r.oneIn(12) {
 		forged := r.h.Ops[order[r.rng.IntN(len(order))]]
 		r.h.Taints = []model.Taint{{Token: forged.Token, Key: forged.Key}}
 	}

@@ -21,26 +21,25 @@ type entry struct {
 	scheduled model.Stamp
 	// deadline is the last instant at which the search lets the operation take effect.
 	deadline model.Stamp
-	// unknownRelease is, for a grant, the first Indeterminate release of its token, or nil.
-	unknownRelease *model.Op
 }
 
-// updateOrder lists the outcomes that certainly change the lock, in the order in which they occur for one token.
-var updateOrder = []model.Outcome{model.Granted, model.Renewed, model.Released}
+// isUpdate reports whether e certainly changes the lock.
+func (e *entry) isUpdate() bool { return e.outcome == model.Granted || e.outcome == model.Released }
 
-// phase sorts the operations of one token: the updates in their order, then all others.
+// phase sorts the operations of one token: its grant, then its successful release, then all others.
 func (e *entry) phase() int {
-	if i := slices.Index(updateOrder, e.outcome); i >= 0 {
-		return i
+	switch e.outcome {
+	case model.Granted:
+		return 0
+	case model.Released:
+		return 1
 	}
-	return len(updateOrder)
+	return 2
 }
-
-func (e *entry) isUpdate() bool { return e.phase() < len(updateOrder) }
 
 // window returns the interval in which Porcupine may linearize e. It implements "call point" and "return point".
-func (e *entry) window(h *model.Header) (from, to model.Stamp) {
-	called, returned := h.Earliest(e.op.Call), h.Latest(e.op.Return)
+func (e *entry) window() (from, to model.Stamp) {
+	called, returned := e.op.Call, e.op.Return
 	switch e.outcome {
 	case model.Indeterminate, model.Busy, model.NotSent:
 		return called, called
@@ -67,7 +66,7 @@ func (s *search) keys() iter.Seq2[int32, []entry] {
 		s.entries = slices.Grow(s.entries[:0], len(s.h.Ops))
 		for op, outcome := range s.h.Outcomes() {
 			e := entry{op: op, outcome: outcome}
-			e.scheduled, e.deadline = e.window(&s.h.Header)
+			e.scheduled, e.deadline = e.window()
 			s.entries = append(s.entries, e)
 		}
 		slices.SortFunc(s.entries, compareByToken)
@@ -87,23 +86,13 @@ func (s *search) keys() iter.Seq2[int32, []entry] {
 	}
 }
 
-// assignTurns implements "token order" for the sorted entries of one key. It also sets unknownRelease.
+// assignTurns implements "token order" for the sorted entries of one key.
 func assignTurns(entries []entry) {
 	var turn int32
-	var grant *entry
 	for i := range entries {
-		e := &entries[i]
-		if e.isUpdate() {
+		if e := &entries[i]; e.isUpdate() {
 			e.turn = turn
 			turn++
-		}
-
-		switch {
-		case e.outcome == model.Granted:
-			grant = e
-		case e.outcome == model.Indeterminate && e.op.Kind == model.Release &&
-			grant != nil && grant.op.Token == e.op.Token:
-			grant.unknownRelease = cmp.Or(grant.unknownRelease, e.op)
 		}
 	}
 }

@@ -12,10 +12,9 @@ import (
 // A shape is a family of histories that would make a naive checker slow, because many operations are concurrent, share
 // one token, or violate a property.
 type shape struct {
-	name        string
-	want        string // the property, empty if linearizable
-	uncertainty int64  // nanoseconds
-	write       func(w *shapeWriter, n int)
+	name  string
+	want  string // the property, empty if linearizable
+	write func(w *shapeWriter, n int)
 }
 
 // openEnd is the return time of operations that stay in flight until the end.
@@ -71,7 +70,7 @@ var shapes = []shape{
 			w.release(0, t, 2*t+1, 2*t+2, model.Released, 1)
 		}
 	}},
-	{name: "uncertainty above half a lease", uncertainty: 600_000, write: func(w *shapeWriter, n int) {
+	{name: "each grant as the previous lease ends", write: func(w *shapeWriter, n int) {
 		for t := range n {
 			w.acquire(0, t, t*1_000_000, t*1_000_000)
 		}
@@ -97,30 +96,6 @@ var shapes = []shape{
 			w.acquire(t, t, 0, openEnd)
 		}
 	}},
-	{name: "no tokens", write: func(w *shapeWriter, n int) {
-		for t := range n / 2 {
-			w.acquire(0, t, 0, 2*t+1)
-			w.release(0, t, 2*t+1, 2*t+2, model.Released, 1)
-		}
-		w.withoutTokens()
-	}},
-	{name: "no tokens, and two holders at the end", want: Overlap, write: func(w *shapeWriter, n int) {
-		for t := range n {
-			w.acquire(0, t, 0, t*1_000_000)
-		}
-		w.acquire(0, n, n*1_000_000, n*1_000_000)
-		w.acquire(0, n+1, n*1_000_000, n*1_000_000)
-		w.withoutTokens()
-	}},
-	{name: "no tokens, and every other grant returned too late", write: func(w *shapeWriter, n int) {
-		for t := range n / 3 {
-			at := t * 4_000_000
-			w.acquire(0, 2*t, at, at+2_000_000)
-			w.acquire(0, 2*t+1, at, at+1_000_000)
-			w.release(0, 2*t+1, at+3_000_000, at+3_000_000, model.Released, 1)
-		}
-		w.withoutTokens()
-	}},
 }
 
 // A shapeWriter builds histories with leases of 1 ms. Its methods count tokens from 0.
@@ -144,18 +119,9 @@ func (w *shapeWriter) release(key, token, called, returned int, o model.Outcome,
 	w.add(model.Op{Kind: model.Release, Outcome: o, Tries: tries}, key, token, called, returned)
 }
 
-// withoutTokens gives each grant a process of its own, in place of a token.
-func (w *shapeWriter) withoutTokens() {
-	w.h.Header.Tokens = model.TokensUnordered
-	for i := range w.h.Ops {
-		op := &w.h.Ops[i]
-		op.Client, op.Token = int32(op.Token), 0
-	}
-}
-
 func (s *shape) history(n int) *model.History {
 	w := &shapeWriter{}
-	w.h.Header = model.Header{LaneRecorded: true, UncertaintyNanos: s.uncertainty}
+	w.h.Header = model.Header{LaneRecorded: true}
 	s.write(w, n)
 	w.assignPositions()
 	return &w.h

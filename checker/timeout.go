@@ -7,7 +7,7 @@ import (
 )
 
 // checkTimeouts reports each acquire that timed out although its key was certainly free from its call to its return. It
-// needs the schedule of checkKeys, and skips the keys that checkKeys rejected.
+// needs the schedule of the grants, and skips the keys that have failed already.
 func (a *analysis) checkTimeouts() {
 	if !a.h.Header.CheckTimeouts {
 		return
@@ -60,33 +60,4 @@ func (a *analysis) provenEnded(g *grant, before model.Stamp) opIndex {
 		}
 	}
 	return none
-}
-
-// excuseAmbiguousTimeouts makes timeouts Indeterminate from the point on where the order of a key's grants becomes
-// ambiguous. Whether they are linearizable depends on that order, and the checker examines only one.
-func (a *analysis) excuseAmbiguousTimeouts() {
-	if !a.h.Header.CheckTimeouts {
-		return
-	}
-
-	firstMovable := slices.Repeat([]model.Stamp{model.Never}, len(a.h.Keys))
-	for i, g := range a.grants {
-		if a.isMovable(grantIndex(i)) {
-			firstMovable[g.key] = firstMovable[g.key].Earlier(a.called(g.acquire))
-		}
-	}
-
-	// A movable grant can overtake any acquire that has not yet returned.
-	ambiguousFrom := slices.Clone(firstMovable)
-	for _, g := range a.grants {
-		if firstMovable[g.key].Before(a.returned(g.acquire)) {
-			ambiguousFrom[g.key] = ambiguousFrom[g.key].Earlier(a.called(g.acquire))
-		}
-	}
-
-	for i := range a.h.Ops {
-		if op := &a.h.Ops[i]; op.Outcome == model.TimedOut && ambiguousFrom[op.Key].Before(a.returned(opIndex(i))) {
-			op.Outcome = model.Indeterminate
-		}
-	}
 }

@@ -43,7 +43,7 @@ func (c *Checker) Visualize(w io.Writer, h *model.History, r Result) error {
 	if err := c.start(h); err != nil {
 		return err
 	}
-	c.runLinearPass()
+	c.analysis.runLinearPass()
 
 	p := page{
 		Result:        r,
@@ -72,7 +72,6 @@ func (c *Checker) Visualize(w io.Writer, h *model.History, r Result) error {
 
 // drawChart adds Porcupine's visualization of some of a key's entries to p.
 func (a *analysis) drawChart(p *page, entries []entry) error {
-	header := &a.h.Header
 	a.sortBySchedule(entries)
 	end := len(entries)
 	for n, e := range entries {
@@ -84,23 +83,23 @@ func (a *analysis) drawChart(p *page, entries []entry) error {
 
 	state := model.InitialState()
 	for _, e := range entries[:start] {
-		_, state = e.apply(header, state, e.outcome)
+		_, state = state.Step(&a.h.Header, e.op, e.outcome)
 	}
 	var operations []porcupine.Operation
 	for _, e := range entries[start:end] {
-		operations = append(operations, header.Operation(e.op, e.outcome))
+		operations = append(operations, model.Operation(e.op, e.outcome))
 	}
 	setRows(operations)
 
-	lock := model.Lock(*header)
+	lock := model.Lock(a.h.Header)
 	lock.Init = func() any { return state }
 	describe := lock.DescribeOperation
 	lock.DescribeOperation = func(input, output any) string {
-		return history.WordsOf(a.original, input.(*model.Op)).Caller + ": " + describe(input, output)
+		return history.Caller(a.h, input.(*model.Op)) + ": " + describe(input, output)
 	}
 	_, info := porcupine.CheckOperationsVerbose(lock, operations, 0)
 	for n, i := range p.Witness {
-		o := header.Operation(&a.h.Ops[i], a.h.Ops[i].Outcome)
+		o := model.Operation(&a.h.Ops[i], a.h.Ops[i].Outcome)
 		info.AddAnnotations([]porcupine.Annotation{{
 			Tag:             fmt.Sprint("contradiction ", n+1),
 			Start:           o.Call,

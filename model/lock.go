@@ -42,56 +42,50 @@ func InitialState() State { return State{Now: Always, Expiry: Always, EndedBy: A
 // Leases make the model depend on time. Step linearizes op at the earliest possible instant, which loses nothing:
 // whatever can follow a later instant can also follow an earlier one.
 func (s State) Step(h *Header, op *Op, outcome Outcome) (bool, State) {
-	called, returned := h.Earliest(op.Call), h.Latest(op.Return)
-	unordered := h.Tokens == TokensUnordered
-	s.Now = s.Now.Later(called)
+	s.Now = s.Now.Later(op.Call)
 	ok := true
 
 	switch outcome {
 	case Granted:
 		// Tokens increase, and the previous grant must have ended.
-		ok = op.Token > s.Token || unordered
+		ok = op.Token > s.Token
 		s.Now = s.earliestEnd()
 		s.Token = op.Token
 		s.Expiry = s.Now.After(h.LeaseFloor(op.Lease))
 		s.EndedBy = Never
 		s.MaybeReleased = false
 
-	case Renewed:
-		ok = s.mayHold(op.Token)
-		s.Expiry = s.Expiry.Later(s.Now.After(h.LeaseFloor(op.Lease)))
-
 	case Released:
 		ok = s.mayHold(op.Token)
-		s.EndedBy = returned
+		s.EndedBy = op.Return
 
 	case NotFound:
 		// The token has been granted, and that grant has ended.
-		ok = op.Token <= s.Token || unordered
+		ok = op.Token <= s.Token
 		if op.Token == s.Token {
 			s.Now = s.earliestEnd()
-			s.EndedBy = s.EndedBy.Earlier(returned)
+			s.EndedBy = s.EndedBy.Earlier(op.Return)
 		}
 
 	case TimedOut:
-		// The lock may have been held at some time since the call. Not every service promises that.
-		ok = called.Before(s.EndedBy) || s.MaybeGranted || !h.CheckTimeouts
+		// The lock may have been held at some time since the call. The protocol does not promise that, so the
+		// header has to ask for it.
+		ok = op.Call.Before(s.EndedBy) || s.MaybeGranted || !h.CheckTimeouts
 
 	case Busy, NotSent:
 		// Nothing happened.
 
 	case Indeterminate:
-		// Unknown: the operation takes effect now, later, or never. An unknown renewal needs no record, because a lease
-		// may outlast its length anyway.
+		// The operation takes effect now, later, or never.
 		switch {
 		case op.Kind == Acquire:
 			s.MaybeGranted = true
-		case op.Kind == Release && s.mayHold(op.Token):
+		case s.mayHold(op.Token):
 			s.MaybeReleased = true
 		}
 	}
 
-	return ok && !returned.Before(s.Now), s
+	return ok && !op.Return.Before(s.Now), s
 }
 
 // mayHold reports whether token may still hold the lock.
@@ -112,8 +106,6 @@ func (s State) String() string {
 		return "free"
 	case s.MaybeReleased:
 		return fmt.Sprintf("held by #%d, or released", s.Token)
-	case s.Expiry == Never:
-		return fmt.Sprintf("held by #%d", s.Token)
 	}
 	return fmt.Sprintf("held by #%d until %s or later", s.Token, Seconds(s.Expiry.At))
 }

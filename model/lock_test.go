@@ -52,9 +52,6 @@ func TestLeases(t *testing.T) {
 	require.True(t, linearizable(granted(1, 3), release(1, model.NotFound)))
 	require.True(t, linearizable(granted(1, 1), acquire(model.Busy), release(1, model.Released)),
 		"a lease may last longer")
-
-	renewed := model.Op{Kind: model.Renew, Outcome: model.Renewed, Token: 1, Lease: 100}
-	require.False(t, linearizable(granted(1, 1), renewed, second))
 }
 
 func TestOnlyTheHolderReleases(t *testing.T) {

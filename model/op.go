@@ -1,7 +1,5 @@
 package model
 
-import "math"
-
 //go:generate go tool stringer -type=Kind,Outcome -linecomment -output=op_string.go
 
 // An Op is one operation as its caller saw it. Release calls that shared one request count as one Op.
@@ -10,30 +8,29 @@ type Op struct {
 	Outcome Outcome
 	Tries   uint8  // releases only: how many times the request was at least partly written
 	Lane    bool   // releases only: the client sent it on its own, to free a grant whose caller had given up
-	Client  int32  // calling process
+	Client  int32  // the client or process that called
 	Key     int32  // index into History.Keys
 	Line    int32  // line number in the history file, or 0 if there is no file
 	Call    Stamp  // when the operation was invoked
-	Return  Stamp  // when the outcome, or a late grant, arrived; Never if nothing did
-	Token   uint64 // fencing token that was granted, or is being released or renewed; 0 if unknown
-	Lease   uint32 // granted lease in milliseconds, LeaseNone or LeaseUnknown
+	Return  Stamp  // when the outcome, or a late grant, arrived
+	Token   uint64 // fencing token that was granted, or is being released; 0 if unknown
+	Lease   uint32 // acquires only: granted lease in milliseconds; 0 without a token
 	Wait    uint32 // acquires only: requested wait in milliseconds
 }
 
 // Kind is the type of an operation.
 type Kind uint8
 
-// The kinds of operation. Renew extends the holder's lease; it occurs only in histories of other lock services.
+// The kinds of operation.
 const (
 	Acquire Kind = iota + 1 // acquire
 	Release                 // release
-	Renew                   // renew
 )
 
 // Outcome is how an operation ended (client/PROTOCOL.md, Outcomes).
 type Outcome uint8
 
-// The outcomes. NotSent and Indeterminate apply to every kind of operation.
+// The outcomes. NotSent and Indeterminate apply to both kinds of operation.
 const (
 	// Granted means that an acquire obtained the lock.
 	Granted Outcome = iota + 1 // granted
@@ -47,14 +44,6 @@ const (
 	Indeterminate // indeterminate
 	// Released means that a release freed the lock.
 	Released // released
-	// NotFound means that the token of a release or renewal no longer held the lock.
+	// NotFound means that the token of a release no longer held the lock.
 	NotFound // not-found
-	// Renewed means that a renewal extended the lease.
-	Renewed // renewed
-)
-
-// Special values of Op.Lease.
-const (
-	LeaseNone    = math.MaxUint32     // the lock is held until it is released
-	LeaseUnknown = math.MaxUint32 - 1 // the lease may expire at any time
 )

@@ -10,12 +10,11 @@ func _() {
 	var x [1]struct{}
 	_ = x[Acquire-1]
 	_ = x[Release-2]
-	_ = x[Renew-3]
 }
 
-const _Kind_name = "acquirereleaserenew"
+const _Kind_name = "acquirerelease"
 
-var _Kind_index = [...]uint8{0, 7, 14, 19}
+var _Kind_index = [...]uint8{0, 7, 14}
 
 func (i Kind) String() string {
 	idx := int(i) - 1
@@ -35,12 +34,11 @@ func _() {
 	_ = x[Indeterminate-5]
 	_ = x[Released-6]
 	_ = x[NotFound-7]
-	_ = x[Renewed-8]
 }
 
-const _Outcome_name = "grantedtimed-outbusynot-sentindeterminatereleasednot-foundrenewed"
+const _Outcome_name = "grantedtimed-outbusynot-sentindeterminatereleasednot-found"
 
-var _Outcome_index = [...]uint8{0, 7, 16, 20, 28, 41, 49, 58, 65}
+var _Outcome_index = [...]uint8{0, 7, 16, 20, 28, 41, 49, 58}
 
 func (i Outcome) String() string {
 	idx := int(i) - 1

@@ -3,38 +3,31 @@ package model
 import (
 	"fmt"
 	"iter"
-	"math"
 
 	"github.com/anishathalye/porcupine"
 )
 
 // Operations returns the history as input for Porcupine and the model [Lock]. The result points into h.Ops.
 //
-// The history must be valid (see package history), and each grant must have a token. Checking the result takes time
-// exponential in the number of concurrent operations. Package checker handles any valid history, of any size.
+// The history must be valid (see package history). Checking the result takes time exponential in the number of
+// concurrent operations. Package checker handles any valid history, of any size.
 func (h *History) Operations() []porcupine.Operation {
 	var operations []porcupine.Operation
 	for op, outcome := range h.Outcomes() {
-		operations = append(operations, h.Header.Operation(op, outcome))
+		operations = append(operations, Operation(op, outcome))
 	}
 	return operations
 }
 
-// Operation returns op as a Porcupine operation. Its times are positions in the history or, if clocks are uncertain,
-// nanoseconds widened by the uncertainty.
-func (h *Header) Operation(op *Op, outcome Outcome) porcupine.Operation {
-	o := porcupine.Operation{
+// Operation returns op with the given outcome as a Porcupine operation. Its times are positions in the history.
+func Operation(op *Op, outcome Outcome) porcupine.Operation {
+	return porcupine.Operation{
 		ClientId: int(op.Client),
 		Input:    op,
 		Output:   outcome,
 		Call:     op.Call.Seq,
 		Return:   op.Return.Seq,
 	}
-	if h.UncertaintyNanos > 0 {
-		o.Call = h.Earliest(op.Call).At
-		o.Return = h.Latest(op.Return).At
-	}
-	return o
 }
 
 // Outcomes yields every operation with the outcome that the model should check. That is the recorded outcome, except
@@ -110,23 +103,6 @@ func unansweredRelease(op *Op, call Stamp) *Op {
 		Call:    call,
 		Return:  Never,
 	}
-}
-
-// Earliest returns the earliest true instant that s can stand for. If clocks are uncertain it discards the position,
-// which was derived from those same clocks.
-func (h *Header) Earliest(s Stamp) Stamp {
-	if h.UncertaintyNanos == 0 {
-		return s
-	}
-	return Stamp{Seq: math.MinInt64, At: s.At - h.UncertaintyNanos}
-}
-
-// Latest returns the latest true instant that s can stand for. It is the counterpart of [Header.Earliest].
-func (h *Header) Latest(s Stamp) Stamp {
-	if h.UncertaintyNanos == 0 || s == Never {
-		return s
-	}
-	return Stamp{Seq: math.MaxInt64, At: s.At + h.UncertaintyNanos}
 }
 
 func partitionByKey(history []porcupine.Operation) [][]porcupine.Operation {

@@ -18,9 +18,6 @@ var (
 	Never  = Stamp{Seq: math.MaxInt64, At: math.MaxInt64}
 )
 
-// unending is the duration of a lease that never expires.
-const unending = math.MaxInt64
-
 // Before reports whether s precedes t. Stamps with equal times are ordered by position.
 func (s Stamp) Before(t Stamp) bool { return s.At < t.At || s.At == t.At && s.Seq < t.Seq }
 
@@ -45,21 +42,13 @@ func (s Stamp) Later(t Stamp) Stamp {
 	return s
 }
 
-// After returns the first instant at which nanos nanoseconds have passed since s, or Never if nanos is MaxInt64.
+// After returns the first instant at which nanos nanoseconds have passed since s.
 func (s Stamp) After(nanos int64) Stamp {
-	if nanos == unending {
-		return Never
-	}
 	return s.Later(Stamp{Seq: math.MinInt64, At: s.At + nanos})
 }
 
-// String formats s as in a history file: "5@1000" is position 5 at 1,000 ns, and "-" is Never.
-func (s Stamp) String() string {
-	if s == Never {
-		return "-"
-	}
-	return fmt.Sprintf("%d@%d", s.Seq, s.At)
-}
+// String formats s as in a history file: "5@1000" is position 5 at 1,000 ns.
+func (s Stamp) String() string { return fmt.Sprintf("%d@%d", s.Seq, s.At) }
 
 // Seconds formats nanoseconds for people, with six decimals like a trace: "1.500000 s". Below a millisecond, where that
 // may leave too few digits, it prints nine if they are needed.

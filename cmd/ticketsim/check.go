@@ -113,16 +113,16 @@ func checkHistory(chk *checker.Checker, h *model.History) checker.Result {
 	v := chk.Check(h)
 	if v.Verdict == checker.Pass && v.Grants == 0 {
 		v.Verdict = checker.Unknown
-		v.Evidence = []string{"nothing to check: " + whyVacuous(chk, h)}
+		v.Evidence = []string{"nothing to check: " + whyVacuous(h)}
 	}
 	return v
 }
 
 // whyVacuous says why no grant of h could have exposed a violation.
-func whyVacuous(chk *checker.Checker, h *model.History) string {
+func whyVacuous(h *model.History) string {
 	var grants, trusted int
 	for op, outcome := range h.Outcomes() {
-		if op.Kind == model.Acquire && op.Lease != 0 {
+		if op.Kind == model.Acquire && op.Token != 0 {
 			grants++
 		}
 		if outcome == model.Granted {
@@ -133,24 +133,14 @@ func whyVacuous(chk *checker.Checker, h *model.History) string {
 	if grants == 1 {
 		but = "there is 1 grant, but "
 	}
-	checkableIfExact := func(driftPPM uint32) bool {
-		exact := *h
-		exact.Header.DriftPPM = driftPPM
-		exact.Header.UncertaintyNanos = 0
-		return chk.Check(&exact).Grants > 0
-	}
 
 	switch {
 	case grants == 0:
 		return "there is no grant"
 	case trusted == 0:
 		return but + "every token is tainted"
-	case checkableIfExact(h.Header.DriftPPM):
-		return but + fmt.Sprintf("an uncertainty of %d ns hides any overlap", h.Header.UncertaintyNanos)
-	case checkableIfExact(0):
-		return but + fmt.Sprintf("a drift of %d ppm lets every lease expire at once", h.Header.DriftPPM)
 	}
-	return but + "no known lease or successful release shows that a lock was held for any time"
+	return but + fmt.Sprintf("a drift of %d ppm lets every lease expire at once", h.Header.DriftPPM)
 }
 
 // historyError returns an error with the exit status for v, or nil for a Pass.

@@ -23,19 +23,13 @@ func TestCheckFiles(t *testing.T) {
 		status status
 		want   string
 	}{
-		{"etcd.txt", statusPassed, "228 operations, 38 grants"},
-		{"redis.txt", statusViolation, "overlap on lock scanner once"},
-
 		{"line-number.txt", statusUsage, "line 103: "},
 		{"many-releases-22.txt", statusPassed, "22 operations"},
 		{"many-releases-36.txt", statusPassed, "36 operations"},
 		{"maximum-drift.txt", statusViolation, "token-order"},
-		{"nul.jsonl", statusUsage, "is NUL"},
 		{"tainted.txt", statusUnknown, "every token is tainted"},
 		{"timeout.txt", statusPassed, "pass"},
 		{"timeout.txt --check-timeouts", statusViolation, "timed-out-while-free"},
-		{"unknown-lease.txt", statusUnknown, "no known lease"},
-		{"zero-grants.txt", statusUnknown, "there is 1 grant, but an uncertainty of 1000000000 ns"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			args := strings.Fields("testdata/histories/" + c.args)
@@ -103,16 +97,12 @@ func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values
 func arbitraryHistory(r *rand.Rand) *model.History {
 	h := &model.History{
 		Header: model.Header{
-			DriftPPM:         oneOf[uint32](r, 0, 200, history.DriftPPMMax),
-			UncertaintyNanos: oneOf[int64](r, 0, 0, 0, 1, 1e6, history.UncertaintyNanosMax),
-			LaneRecorded:     oneOf(r, false, true),
-			Tokens:           oneOf(r, model.TokensGlobal, model.TokensByKey, model.TokensUnordered),
+			DriftPPM:     oneOf[uint32](r, 0, 200, history.DriftPPMMax),
+			LaneRecorded: oneOf(r, false, true),
 		},
-		Keys:         []string{"a", "b"},
-		OpaqueTokens: strings.Fields("p q r s t"),
+		Keys: []string{"a", "b"},
 	}
-	unordered := h.Header.Tokens == model.TokensUnordered
-	if !unordered && r.IntN(8) == 0 {
+	if r.IntN(8) == 0 {
 		h.Taints = []model.Taint{{Token: r.Uint64N(6)}}
 	}
 
@@ -129,29 +119,19 @@ func arbitraryHistory(r *rand.Rand) *model.History {
 		op.Return = now
 		op.Outcome = oneOf(r, model.Granted, model.Granted, model.Indeterminate)
 		op.Token = 1 + r.Uint64N(5)
-		op.Lease = oneOf[uint32](r, 1, 3, model.LeaseNone, model.LeaseUnknown)
+		op.Lease = oneOf[uint32](r, 1, 3, history.MillisMax)
 		calls[client] = model.Stamp{}
 
 		earlier := oneOf(r, append(h.Ops, op)...)
 		if r.IntN(4) == 0 {
 			op.Outcome = oneOf(r, model.TimedOut, model.TimedOut, model.Busy, model.Indeterminate)
 			op.Token, op.Lease = 0, 0
-		} else if earlier.Token != 0 && earlier.Return.Before(op.Call) || unordered && r.IntN(4) == 0 {
+		} else if earlier.Token != 0 && earlier.Return.Before(op.Call) {
 			op.Key, op.Token = earlier.Key, earlier.Token
-			op.Kind, op.Outcome = model.Renew, oneOf(r, model.Renewed, model.NotFound, model.Indeterminate)
-			if r.IntN(3) > 0 {
-				op.Kind, op.Outcome = model.Release, oneOf(r, model.Released, model.NotFound, model.Indeterminate)
-				op.Lease = 0
-				op.Tries = oneOf[uint8](r, 1, 2)
-				op.Lane = r.IntN(4) == 0
-			}
-		}
-		lateGrant := op.Kind == model.Acquire && op.Outcome == model.Indeterminate && op.Token != 0
-		if unordered && !lateGrant && r.IntN(3) == 0 {
-			op.Token = 0
-		}
-		if op.Outcome == model.Indeterminate && !lateGrant {
-			op.Return = oneOf(r, now, model.Never)
+			op.Kind, op.Outcome = model.Release, oneOf(r, model.Released, model.NotFound, model.Indeterminate)
+			op.Lease = 0
+			op.Tries = oneOf[uint8](r, 1, 2)
+			op.Lane = r.IntN(4) == 0
 		}
 		h.Ops = append(h.Ops, op)
 	}

@@ -12,20 +12,14 @@ import (
 // operation was read from a file, the sentence starts with its line.
 func Describe(h *model.History, i int) string {
 	op := &h.Ops[i]
-	words := WordsOf(h, op)
-	call := fmt.Sprintf("%s calls %s of lock %s", words.Caller, words.Kind, trace.Shorten(h.Keys[op.Key]))
+	call := fmt.Sprintf("%s calls %v of lock %s", Caller(h, op), op.Kind, trace.Shorten(h.Keys[op.Key]))
 	if op.Line > 0 {
-		call = Location(h, i) + ": " + call
+		call = location(h, i) + ": " + call
 	}
 
 	var details string
-	switch token := tokenValue(h, op).(type) {
-	case uint64:
-		details = ", token " + trace.NumberText(token)
-	case string:
-		if words.Outcome == "" {
-			details = ", token " + trace.Shorten(token)
-		}
+	if op.Token != 0 {
+		details = ", token " + trace.NumberText(op.Token)
 	}
 	if op.Tries > 1 {
 		details += fmt.Sprintf(", %d tries", op.Tries)
@@ -33,30 +27,26 @@ func Describe(h *model.History, i int) string {
 	if op.Lane {
 		details += ", for no caller"
 	}
-	if op.Kind != model.Acquire {
+	if op.Kind == model.Release {
+		// A token is the result of an acquire, but the argument of a release.
 		call, details = call+details, ""
 	}
 
-	call += ", at " + model.Seconds(op.Call.At)
-	if op.Return == model.Never {
-		return call + "; it never returns"
-	}
-	return fmt.Sprintf("%s; at %s it returns %s%s",
-		call, model.Seconds(op.Return.At), cmp.Or(words.Outcome, op.Outcome.String()), details)
+	return fmt.Sprintf("%s, at %s; at %s it returns %v%s",
+		call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), op.Outcome, details)
 }
 
-// WordsOf returns the words that h.Source has for op, if any. Their Caller and Kind are never empty.
-func WordsOf(h *model.History, op *model.Op) (words model.Words) {
-	if h.Source != nil {
-		words = h.Source.Words(op)
+// Caller returns the name of the caller of op: the one that h.CallerName gives, or else one like "client 3".
+func Caller(h *model.History, op *model.Op) string {
+	var name string
+	if h.CallerName != nil {
+		name = h.CallerName(op)
 	}
-	words.Caller = cmp.Or(words.Caller, fmt.Sprint("client ", op.Client))
-	words.Kind = cmp.Or(words.Kind, op.Kind.String())
-	return words
+	return cmp.Or(name, fmt.Sprint("client ", op.Client))
 }
 
-// Location returns "line N" if h.Ops[i] was read from a file, and "operation i" otherwise.
-func Location(h *model.History, i int) string {
+// location returns "line N" if h.Ops[i] was read from a file, and "operation i" otherwise.
+func location(h *model.History, i int) string {
 	if line := h.Ops[i].Line; line > 0 {
 		return fmt.Sprintf("line %d", line)
 	}

@@ -13,12 +13,8 @@ import (
 // lineMax is the maximum length of a line in bytes, including its newline.
 const lineMax = 4096
 
-const (
-	version = 1   // the only supported version of both formats
-	absent  = "-" // stands for a missing token or return
-)
-
-var errNoHeader = errors.New("not the header of a ticketing history")
+// version is the only supported version of the format.
+const version = 1
 
 // wrongEncodings recognizes unsupported encodings by their first bytes.
 var wrongEncodings = []struct{ magic, advice string }{
@@ -28,7 +24,7 @@ var wrongEncodings = []struct{ magic, advice string }{
 	{"\xef\xbb\xbf", "the file begins with a byte order mark (BOM): remove these 3 bytes"},
 }
 
-// Read parses a history in either format. Errors have the form "line N: reason" and wrap any error from in.
+// Read parses a history file. Errors have the form "line N: reason" and wrap any error from in.
 // Read does not check that the operations are consistent; a [Validator] does.
 func Read(in io.Reader) (*model.History, error) {
 	lines := bufio.NewReaderSize(in, lineMax)
@@ -39,7 +35,7 @@ func Read(in io.Reader) (*model.History, error) {
 		}
 	}
 
-	r := reader{keys: map[string]int32{}, tokens: map[string]uint64{}}
+	r := reader{keys: map[string]int32{}}
 	for line := int32(1); ; line++ {
 		text, err := readLine(lines)
 		if err == io.EOF {
@@ -76,105 +72,107 @@ func readLine(in *bufio.Reader) (string, error) {
 
 // A reader builds a history line by line.
 type reader struct {
-	history *model.History    // nil until the header has been read
-	keys    map[string]int32  // index of each key in history.Keys
-	lastKey int32             // index of the key that was last looked up
-	tokens  map[string]uint64 // number assigned to each opaque token
+	history *model.History   // nil until the header has been read
+	keys    map[string]int32 // index of each key in history.Keys
 }
 
-// add parses a line and adds its content to the history.
+// add parses a line that is neither empty nor a comment, and adds its content to the history.
 func (r *reader) add(text string, line int32) error {
-	rec, err := parseRecord(text)
-	switch {
-	case err != nil && strings.IndexByte(text, 0) >= 0:
-		return fmt.Errorf("byte %d is NUL", strings.IndexByte(text, 0)+1)
-	case err != nil && r.history == nil && rec.version == 0:
-		return fmt.Errorf("%w: %w", errNoHeader, err)
-	case err != nil:
-		return err
-	case r.history == nil:
-		return r.addHeader(&rec)
-	case rec.version != 0 || rec.header != model.Header{}:
+	p := &parser{rest: text}
+	if r.history == nil {
+		r.history = &model.History{Header: readHeader(p)}
+		return p.end()
+	}
+
+	h := r.history
+	switch first := p.word("first word"); first {
+	case "key":
+		r.readKey(p)
+	case "taint":
+		key := r.readKey(p)
+		h.Taints = append(h.Taints, model.Taint{Key: key, Token: p.unsigned("token", 64)})
+	case "acquire", "release":
+		if len(h.Ops) == opsMax {
+			return errTooManyOps
+		}
+		op := r.readCall(p)
+		op.Line = line
+		if first == "acquire" {
+			readAcquire(p, &op)
+		} else {
+			readRelease(p, &op)
+		}
+		h.Ops = append(h.Ops, op)
+	case "ticketing-history":
 		return errors.New("a second header")
+	default:
+		return fmt.Errorf("%.40q, want acquire, release, key or taint", first)
 	}
-	if field := rec.missingField(); field != "" {
-		return fmt.Errorf("%q is missing", field)
-	}
-
-	key, err := r.keyIndex(rec.key)
-	switch {
-	case err != nil:
-		return err
-	case rec.hasOp() && rec.taint != nil:
-		return errors.New("an operation and a taint in one line")
-	case rec.hasOp():
-		rec.op.Key = key
-		rec.op.Line = line
-		return r.addOp(&rec)
-	case rec.taint != nil:
-		r.history.Taints = append(r.history.Taints, model.Taint{Token: *rec.taint, Key: key})
-	}
-	return nil
+	return p.end()
 }
 
-func (r *reader) addHeader(rec *record) error {
-	if rec.version == 0 || rec.hasOp() || rec.taint != nil || rec.key != "" {
-		return errNoHeader
+func readHeader(p *parser) (h model.Header) {
+	if !p.accept("ticketing-history") {
+		p.fail(fmt.Errorf("not the header of a ticketing history: %.40q", p.rest))
 	}
-	r.history = &model.History{Header: rec.header}
-	return validateHeader(&rec.header)
+	if v := p.unsigned("version", 32); v != version {
+		p.fail(fmt.Errorf("version %d of the format, want %d", v, version))
+	}
+	h.DriftPPM = uint32(p.named("drift", 32))
+
+	// Earlier builds wrote these two words into every header, and their files must stay readable.
+	p.accept("uncertainty 0")
+
+	p.expect("lane")
+	if !p.accept("unrecorded") {
+		p.expect("recorded")
+		h.LaneRecorded = true
+	}
+	h.CheckTimeouts = p.accept("timeouts checked")
+	p.fail(validateHeader(&h))
+	return h
 }
 
-func (r *reader) addOp(rec *record) (err error) {
-	if len(r.history.Ops) == OpsMax {
-		return errTooManyOps
-	}
-	if rec.op.Return == blankOp.Return {
-		rec.op.Return = model.Never
-	}
-	rec.op.Token, err = r.tokenNumber(rec.token)
-	r.history.Ops = append(r.history.Ops, rec.op)
-	return err
+// readCall reads the words that all operations begin with: "c3 printer 5@1000 9@2000".
+func (r *reader) readCall(p *parser) (op model.Op) {
+	op.Client = p.client()
+	op.Key = r.readKey(p)
+	op.Call = p.stamp("call")
+	op.Return = p.stamp("return")
+	return op
 }
 
-// keyIndex returns the index of key, adding it to the history on first mention.
-func (r *reader) keyIndex(key string) (int32, error) {
-	// Most lines repeat the previous key or use the next one. Trying those avoids cache misses in a huge map.
-	h := r.history
-	for i := r.lastKey; i <= r.lastKey+1 && int(i) < len(h.Keys); i++ {
-		if h.Keys[i] == key {
-			r.lastKey = i
-			return i, nil
-		}
+// readAcquire reads the rest of an acquire: "wait 100 busy", or "wait 100 granted 7 lease 3000".
+func readAcquire(p *parser, op *model.Op) {
+	op.Kind = model.Acquire
+	op.Wait = uint32(p.named("wait", 32))
+	op.Outcome = p.outcome()
+	if p.rest != "" {
+		op.Token = p.unsigned("token", 64)
+		op.Lease = uint32(p.named("lease", 32))
 	}
+}
+
+// readRelease reads the rest of a release: "token 7 tries 1 released", or "token 7 tries 1 lane released".
+func readRelease(p *parser, op *model.Op) {
+	op.Kind = model.Release
+	op.Token = p.named("token", 64)
+	op.Tries = uint8(p.named("tries", 8))
+	op.Lane = p.accept("lane")
+	op.Outcome = p.outcome()
+}
+
+// readKey reads a key and returns its index. It adds the key to the history on first mention.
+func (r *reader) readKey(p *parser) int32 {
+	key := p.word("key")
 	if i, ok := r.keys[key]; ok {
-		r.lastKey = i
-		return i, nil
+		return i
 	}
+	p.fail(validateKey(key))
 
-	i := int32(len(h.Keys))
+	i := int32(len(r.history.Keys))
 	key = strings.Clone(key) // do not retain the whole line
-	h.Keys = append(h.Keys, key)
+	r.history.Keys = append(r.history.Keys, key)
 	r.keys[key] = i
-	return i, ValidateKey(key)
-}
-
-// tokenNumber converts a token to an Op.Token. Opaque tokens are numbered from 1 in order of appearance.
-func (r *reader) tokenNumber(token string) (n uint64, err error) {
-	h := r.history
-	if token != "" && h.Header.Tokens != model.TokensUnordered {
-		if !parseNumber(&n, token) {
-			err = fmt.Errorf(`"token" is %.40q, want a number unless the header declares unordered tokens`, token)
-		}
-		return n, err
-	}
-	if n = r.tokens[token]; n != 0 || token == "" || token == absent {
-		return n, nil
-	}
-
-	token = strings.Clone(token)
-	h.OpaqueTokens = append(h.OpaqueTokens, token)
-	n = uint64(len(h.OpaqueTokens))
-	r.tokens[token] = n
-	return n, validateWord("token", token)
+	return i
 }

@@ -10,18 +10,17 @@ import (
 	"ticketing/model"
 )
 
-// Limits of a valid history. Within them, the sum of a time, an uncertainty and a lease cannot overflow.
+// Limits of a valid history. Within them, the sum of a time and a lease cannot overflow.
 const (
-	DriftPPMMax         = 1_000_000 // at this drift, a lease may expire immediately
-	UncertaintyNanosMax = 1 << 60   // 36 years
-	AtMax               = 1 << 62   // magnitude of Stamp.At; as Unix time, the year 2116
-	SeqMax              = 1<<36 - 1 // Stamp.Seq; the minimum is 0
-	OpsMax              = 1 << 26   // number of operations; this many take 4 GiB
-	keyBytesMax         = 200       // length of a key or an opaque token
-	MillisMax           = 1<<31 - 1 // Op.Wait and Op.Lease
+	DriftPPMMax = 1_000_000 // at this drift, a lease may expire immediately
+	AtMax       = 1 << 62   // magnitude of Stamp.At; as Unix time, the year 2116
+	SeqMax      = 1<<36 - 1 // Stamp.Seq; the minimum is 0
+	MillisMax   = 1<<31 - 1 // Op.Wait and Op.Lease
+	opsMax      = 1 << 26   // number of operations; this many take 4 GiB
+	keyBytesMax = 200       // length of a key
 )
 
-var errTooManyOps = fmt.Errorf("more than %d operations", OpsMax)
+var errTooManyOps = fmt.Errorf("more than %d operations", opsMax)
 
 // A Validator detects malformed histories, which only a faulty recorder can produce. The history of a faulty client or
 // service is still valid: finding those bugs is the checker's job.
@@ -37,12 +36,8 @@ func (v *Validator) Validate(h *model.History) error {
 	if err := validateHeader(&h.Header); err != nil {
 		return err
 	}
-	if len(h.Ops) > OpsMax {
+	if len(h.Ops) > opsMax {
 		return errTooManyOps
-	}
-	unordered := h.Header.Tokens == model.TokensUnordered
-	if unordered && len(h.Taints) > 0 {
-		return errors.New("a taint, but tokens are unordered")
 	}
 	if err := v.validateKeys(h.Keys); err != nil {
 		return err
@@ -53,10 +48,7 @@ func (v *Validator) Validate(h *model.History) error {
 		if op.Key < 0 || int(op.Key) >= len(h.Keys) {
 			return OpError(h, i, fmt.Errorf("key %d of %d", op.Key, len(h.Keys)))
 		}
-		if unordered && op.Token > uint64(len(h.OpaqueTokens)) {
-			return OpError(h, i, fmt.Errorf("token %d of %d", op.Token, len(h.OpaqueTokens)))
-		}
-		if err := validateOp(op, unordered); err != nil {
+		if err := validateOp(op); err != nil {
 			return OpError(h, i, err)
 		}
 	}
@@ -72,12 +64,6 @@ func validateHeader(h *model.Header) error {
 	if h.DriftPPM > DriftPPMMax {
 		return fmt.Errorf("a drift of %d ppm is above %d", h.DriftPPM, DriftPPMMax)
 	}
-	if h.UncertaintyNanos < 0 || h.UncertaintyNanos > UncertaintyNanosMax {
-		return fmt.Errorf("an uncertainty of %d ns is outside 0..%d", h.UncertaintyNanos, int64(UncertaintyNanosMax))
-	}
-	if h.Tokens != model.TokensGlobal && h.Tokens != model.TokensByKey && h.Tokens != model.TokensUnordered {
-		return fmt.Errorf("tokens are %.40q, want %s or %s", h.Tokens, model.TokensByKey, model.TokensUnordered)
-	}
 	return nil
 }
 
@@ -87,7 +73,7 @@ func (v *Validator) validateKeys(keys []string) error {
 	}
 	clear(v.keys)
 	for _, k := range keys {
-		if err := ValidateKey(k); err != nil {
+		if err := validateKey(k); err != nil {
 			return err
 		}
 		if v.keys[k] {
@@ -98,62 +84,75 @@ func (v *Validator) validateKeys(keys []string) error {
 	return nil
 }
 
-// ValidateKey returns an error unless key has 1 to 200 bytes of valid UTF-8 without a space, CR or LF.
+// validateKey returns an error unless key has 1 to 200 bytes of valid UTF-8 without a space, CR or LF.
 // That includes every key of the wire protocol.
-func ValidateKey(key string) error { return validateWord("key", key) }
-
-// validateWord checks a key or an opaque token.
-func validateWord(what, word string) error {
-	if len(word) == 0 || len(word) > keyBytesMax {
-		return fmt.Errorf("a %s of %d bytes, want 1 to %d", what, len(word), keyBytesMax)
+func validateKey(key string) error {
+	if len(key) == 0 || len(key) > keyBytesMax {
+		return fmt.Errorf("a key of %d bytes, want 1 to %d", len(key), keyBytesMax)
 	}
-	for i, r := range word {
-		invalid := r == utf8.RuneError && !strings.HasPrefix(word[i:], string(utf8.RuneError))
+	for i, r := range key {
+		invalid := r == utf8.RuneError && !strings.HasPrefix(key[i:], string(utf8.RuneError))
 		if invalid || r == ' ' || r == '\r' || r == '\n' {
-			return fmt.Errorf("a %s with the byte %#02x, want UTF-8 without a space, CR or LF", what, word[i])
+			return fmt.Errorf("a key with the byte %#02x, want UTF-8 without a space, CR or LF", key[i])
 		}
 	}
 	return nil
 }
 
-// outcomesOf holds the possible outcomes of each kind, as a bit set.
-var outcomesOf = [...]int{
-	model.Acquire: 1<<model.Granted | 1<<model.TimedOut | 1<<model.Busy | 1<<model.NotSent | 1<<model.Indeterminate,
-	model.Release: 1<<model.Released | 1<<model.NotFound | 1<<model.NotSent | 1<<model.Indeterminate,
-	model.Renew:   1<<model.Renewed | 1<<model.NotFound | 1<<model.NotSent | 1<<model.Indeterminate,
-}
-
 // validateOp checks that the fields of op are in range and consistent with each other.
-func validateOp(op *model.Op, unordered bool) error {
-	lateGrant := op.Kind == model.Acquire && op.Outcome == model.Indeterminate && op.Token != 0
-	hasGrant := op.Kind != model.Acquire || op.Outcome == model.Granted || lateGrant
-	returned := op.Return
-	if returned == model.Never && op.Outcome == model.Indeterminate && !lateGrant {
-		returned = model.Stamp{Seq: op.Call.Seq + 1, At: op.Call.At}
-	}
-
+func validateOp(op *model.Op) error {
 	switch {
-	case op.Call.Seq < 0 || returned.Seq > SeqMax || op.Call.Seq >= returned.Seq:
+	case op.Call.Seq < 0 || op.Return.Seq > SeqMax || op.Call.Seq >= op.Return.Seq:
 		return fmt.Errorf("called at position %d and returned at %d, want the call first, in 0..%d",
 			op.Call.Seq, op.Return.Seq, int64(SeqMax))
-	case op.Call.At < -AtMax || returned.At > AtMax || op.Call.At > returned.At:
+	case op.Call.At < -AtMax || op.Return.At > AtMax || op.Call.At > op.Return.At:
 		return fmt.Errorf("called at %d ns and returned at %d ns, want the call first, in ±%d",
 			op.Call.At, op.Return.At, int64(AtMax))
-	case op.Kind < model.Acquire || op.Kind > model.Renew || outcomesOf[op.Kind]>>op.Outcome&1 == 0:
+	case !canEndAs(op.Kind, op.Outcome):
 		return fmt.Errorf("the kind %v cannot end as %v", op.Kind, op.Outcome)
-	case op.Kind != model.Release && (op.Tries != 0 || op.Lane):
+	case op.Kind == model.Acquire:
+		return validateAcquire(op)
+	}
+	return validateRelease(op)
+}
+
+func canEndAs(kind model.Kind, outcome model.Outcome) bool {
+	switch outcome {
+	case model.Granted, model.TimedOut, model.Busy:
+		return kind == model.Acquire
+	case model.Released, model.NotFound:
+		return kind == model.Release
+	case model.NotSent, model.Indeterminate:
+		return kind == model.Acquire || kind == model.Release
+	}
+	return false
+}
+
+func validateAcquire(op *model.Op) error {
+	lateGrant := op.Outcome == model.Indeterminate && op.Token != 0
+	hasGrant := op.Outcome == model.Granted || lateGrant
+	switch {
+	case op.Tries != 0 || op.Lane:
 		return errors.New("tries and lane belong to a release")
-	case op.Kind != model.Acquire && op.Wait != 0 || op.Kind == model.Release && op.Lease != 0:
-		return errors.New("a wait belongs to an acquire, and a lease to an acquire or a renewal")
-	case op.Wait > MillisMax || op.Lease > MillisMax && op.Lease < model.LeaseUnknown:
+	case op.Wait > MillisMax || op.Lease > MillisMax:
 		return fmt.Errorf("a wait of %d ms and a lease of %d ms, want at most %d", op.Wait, op.Lease, MillisMax)
-	case hasGrant && op.Token == 0 && !unordered:
+	case hasGrant && op.Token == 0:
 		return fmt.Errorf("%v without a token", op.Outcome)
-	case hasGrant && op.Lease == 0 && op.Kind != model.Release:
+	case hasGrant && op.Lease == 0:
 		return fmt.Errorf("%v without a lease", op.Outcome)
-	case !hasGrant && op.Token+uint64(op.Lease) != 0:
+	case !hasGrant && (op.Token != 0 || op.Lease != 0):
 		return fmt.Errorf("%v with token %d and a lease of %d ms", op.Outcome, op.Token, op.Lease)
-	case op.Kind == model.Release && (op.Outcome == model.NotSent) != (op.Tries == 0):
+	}
+	return nil
+}
+
+func validateRelease(op *model.Op) error {
+	switch {
+	case op.Wait != 0 || op.Lease != 0:
+		return errors.New("a wait and a lease belong to an acquire")
+	case op.Token == 0:
+		return fmt.Errorf("%v without a token", op.Outcome)
+	case (op.Outcome == model.NotSent) != (op.Tries == 0):
 		return fmt.Errorf("%v after %d tries, want 0 for not-sent and at least 1 otherwise", op.Outcome, op.Tries)
 	}
 	return nil
@@ -163,15 +162,13 @@ func validateOp(op *model.Op, unordered bool) error {
 func (v *Validator) validateOrder(h *model.History) error {
 	// Each stamp is packed into an integer, which sorts fast: its position, then the index of its operation, then one
 	// bit that is set for a return.
-	const indexBits = 27 // enough for 2*OpsMax stamps
+	const indexBits = 27 // enough for 2*opsMax stamps
 	v.order = slices.Grow(v.order[:0], 2*len(h.Ops))
 	for i := range h.Ops {
 		op := &h.Ops[i]
 		index := uint64(2 * i)
 		v.order = append(v.order, uint64(op.Call.Seq)<<indexBits|index)
-		if op.Return != model.Never {
-			v.order = append(v.order, uint64(op.Return.Seq)<<indexBits|index|1)
-		}
+		v.order = append(v.order, uint64(op.Return.Seq)<<indexBits|index|1)
 	}
 	slices.Sort(v.order)
 
@@ -194,7 +191,7 @@ func (v *Validator) validateOrder(h *model.History) error {
 	return nil
 }
 
-// OpError prefixes err with the [Location] of h.Ops[i].
+// OpError prefixes err with the line of h.Ops[i], or with its index if it was not read from a file.
 func OpError(h *model.History, i int, err error) error {
-	return fmt.Errorf("%s: %w", Location(h, i), err)
+	return fmt.Errorf("%s: %w", location(h, i), err)
 }

@@ -19,7 +19,6 @@ func TestValidate(t *testing.T) {
 		corrupt func(h *model.History)
 	}{
 		{"a drift of 1000001 ppm", func(h *model.History) { h.Header.DriftPPM = 1_000_001 }},
-		{"an uncertainty of -1 ns", func(h *model.History) { h.Header.UncertaintyNanos = -1 }},
 		{"a key of 0 bytes", func(h *model.History) { h.Keys[1] = "" }},
 		{"a key with the byte 0x20", func(h *model.History) { h.Keys[1] = "a b" }},
 		{`key "a" is listed twice`, func(h *model.History) { h.Keys[0] = "a" }},
@@ -38,7 +37,7 @@ func TestValidate(t *testing.T) {
 		{"operation 0: granted without a lease", func(h *model.History) { h.Ops[0].Lease = 0 }},
 		{"operation 4: timed-out with token 3", func(h *model.History) { h.Ops[4].Token = 3 }},
 		{"operation 1: released without a token", func(h *model.History) { h.Ops[1].Token = 0 }},
-		{"operation 1: a wait belongs to an acquire", func(h *model.History) { h.Ops[1].Wait = 1 }},
+		{"operation 1: a wait and a lease belong to", func(h *model.History) { h.Ops[1].Wait = 1 }},
 		{"operation 1: released after 0 tries", func(h *model.History) { h.Ops[1].Tries = 0 }},
 		{"operation 8: not-sent after 1 tries", func(h *model.History) { h.Ops[8].Tries = 1 }},
 		{"operation 2: position 3 is taken twice", func(h *model.History) { h.Ops[2].Call = h.Ops[1].Call }},
@@ -46,11 +45,7 @@ func TestValidate(t *testing.T) {
 			func(h *model.History) { h.Ops[2].Call.At = -201 }},
 		{"operation 0: called at position 1 and returned at 9223372036854775807",
 			func(h *model.History) { h.Ops[0].Return = model.Never }},
-		{"operation 2: called at position 4 and returned at 9223372036854775807",
-			func(h *model.History) { h.Ops[2].Return = model.Never }},
 		{"operation 0: a wait of 5 ms and a lease of 214", func(h *model.History) { h.Ops[0].Lease = 1 << 31 }},
-		{"operation 1: the kind renew cannot end as released", func(h *model.History) { h.Ops[1].Kind = model.Renew }},
-		{"a taint, but tokens are unordered", func(h *model.History) { h.Header.Tokens = model.TokensUnordered }},
 		{"taint of token 18446744073709551615 on key 3", func(h *model.History) { h.Taints[1].Key = 3 }},
 	} {
 		h := example(t)

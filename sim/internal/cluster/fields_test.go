@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -36,7 +35,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	c := cluster.New(core.Default)
 	state := &recorded{cluster: c}
 	c.Listen(&state.history)
-	state.history.History().Source = struct{ model.Source }{} // the audit cannot make one up
+	state.history.History() // sets CallerName, for which the audit cannot make up a value
 	audit := statetest.New(state, &recorded{cluster: cluster.New(core.Default)})
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded

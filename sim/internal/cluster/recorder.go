@@ -22,7 +22,7 @@ import (
 // release, which is an operation too; a leader check is not. If the grant for an Indeterminate acquire is delivered
 // later, the acquire is recorded as granted at that moment. Waits and leases are recorded in whole seconds.
 type Recorder struct {
-	h      model.History `state:"config" only:"Header Keys OpaqueTokens Source"`
+	h      model.History `state:"config" only:"Header Keys CallerName"`
 	wire   trace.Wire    `state:"config"`
 	ended  bool          `state:"report"`
 	open   []openOp
@@ -118,7 +118,7 @@ func (r *Recorder) Start(run *trace.Header) {
 
 // History returns the history, which is complete after RunEnded or Stop. It is valid until the next Reset.
 func (r *Recorder) History() *model.History {
-	r.h.Source = r // A copy of r still has the original here.
+	r.h.CallerName = r.callerName // A copy of r still has the original here.
 	return &r.h
 }
 
@@ -180,12 +180,12 @@ func (r *Recorder) Stamps() int { return len(r.steps) }
 // StepOf returns the step of a call or return of the history, or 0 if Stop has added it.
 func (r *Recorder) StepOf(s model.Stamp) int64 { return r.steps[s.Seq-1].step }
 
-// Words implements [model.Source].
-func (r *Recorder) Words(op *model.Op) (words model.Words) {
-	if !op.Lane {
-		words.Caller = trace.CallerText(int16(op.Client), r.steps[op.Call.Seq-1].op)
+// callerName names the caller of op as the trace does. A lane release has no caller.
+func (r *Recorder) callerName(op *model.Op) string {
+	if op.Lane {
+		return ""
 	}
-	return words
+	return trace.CallerText(int16(op.Client), r.steps[op.Call.Seq-1].op)
 }
 
 func (r *Recorder) stamp(e *trace.Event) model.Stamp {
