@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
+	"ticketing/sim/simtest/long"
 )
 
 // A server restarts after 3 s and hands out its tokens again. Until then the history is linearizable.
@@ -30,7 +31,7 @@ func TestExplanationStartsAtTheFirstViolation(t *testing.T) {
 func TestViolationTimeMatchesOracle(t *testing.T) {
 	r := randomHistory{rng: rand.New(rand.NewPCG(1, 1))}
 	var oracle oracle
-	for range 10_000 {
+	for range long.N(2_000, 10_000) {
 		r.draw()
 		got := Check(&r.h)
 		if got.Verdict != Violation {

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/sim/simtest/long"
 )
 
 // longHistory returns a linearizable history in which callers queue for a few keys. A fifth of the acquires and a
@@ -102,10 +103,11 @@ func addOverlap(h *model.History) {
 
 // Long histories need only a linear budget, whether or not they are linearizable.
 func TestLongHistories(t *testing.T) {
+	grants := long.N(2_000, 20_000)
 	c := New()
-	c.Budget = 3 * 20_000
+	c.Budget = int64(3 * grants)
 	for keys := 1; keys <= 3; keys++ {
-		h := longHistory(20_000, keys)
+		h := longHistory(grants, keys)
 		r := c.Check(h)
 		require.Equal(t, Pass, r.Verdict, "%v", r)
 		addOverlap(h)

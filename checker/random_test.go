@@ -34,7 +34,7 @@ func TestRandomHistories(t *testing.T) {
 			checkers := []*Checker{New(), shortSegments(1), shortSegments(3)}
 			var oracle oracle
 			seen := map[any]int{}
-			for range cmp.Or(*histories, long.N(12_000, 60_000)) / 4 {
+			for range cmp.Or(*histories, long.N(4_000, 60_000)) / 4 {
 				r.draw()
 				want, acrossKeys := oracle.check(&r.h)
 				scaled := r.scale(t)
