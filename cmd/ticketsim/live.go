@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -19,9 +18,10 @@ import (
 
 	"ticketing/checker"
 	"ticketing/client"
-	"ticketing/client/clienttest"
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/sim/adapter/process"
+	"ticketing/sim/live"
 )
 
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
@@ -43,14 +43,8 @@ type liveCmd struct {
 	JSON          bool          `name:"json" help:"Print one JSON object."`
 }
 
-// liveClients is the number of clients: two, to test mutual exclusion between clients.
-const liveClients = 2
-
 // fileMax limits the size of a secret or certificate file, in bytes.
 const fileMax = 1 << 20
-
-// liveFaults are the faults that --proxy injects. They are rare enough that most requests succeed.
-var liveFaults = clienttest.Faults{DelayMax: 5 * time.Millisecond, Split: 200, Reset: 3, ShortWrite: 2, HalfOpen: 2}
 
 // Run records a history and checks it. If interrupted, it checks what it has recorded so far.
 func (c *liveCmd) Run(t *tool) error {
@@ -64,9 +58,6 @@ func (c *liveCmd) Run(t *tool) error {
 	if err := t.checkOutputs([]string{c.SecretFile, c.CA}, output{flag: "--out", name: c.Out, isNew: true}); err != nil {
 		return err
 	}
-	if err := c.checkService(t, o); err != nil {
-		return err
-	}
 
 	var out *os.File
 	if c.Out != "" { // fail now rather than after hours of recording
@@ -76,94 +67,53 @@ func (c *liveCmd) Run(t *tool) error {
 		defer out.Close()
 	}
 
-	r := &liveRun{seed: c.Seed, opsMax: c.Ops, began: time.Now()}
-	for i := range c.Keys { // keys that no other run uses
-		r.keys = append(r.keys, fmt.Sprintf("live-%x-%d", r.began.UnixNano(), i))
-	}
-	err = c.record(t, o, r)
-	if s, _ := statusOf(err); err != nil && s != statusViolation && r.grants == 0 { // there is nothing to check
+	r, err := c.record(t, o)
+	if r == nil {
 		if out != nil {
+			out.Close() // Windows removes no open file
 			os.Remove(c.Out)
 		}
 		return err
 	}
 
-	header := model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
-	h := &model.History{Header: header, Keys: r.keys, Ops: r.ops}
+	r.History.Header = model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
 	if out != nil {
-		err = errors.Join(err, history.WriteText(out, h), out.Close())
+		err = errors.Join(err, history.WriteText(out, r.History), out.Close())
 	}
-	return errors.Join(c.check(t, h, r), err, context.Cause(t.ctx))
+	return errors.Join(c.check(t, r), err, context.Cause(t.ctx))
 }
 
-// record runs the workload. It returns the error of the first client that did not start or broke.
-func (c *liveCmd) record(t *tool, o client.Options, r *liveRun) (err error) {
-	var clients []liveClient
-	defer func() {
-		for _, started := range clients {
-			err = cmp.Or(err, started.close())
+// record calls live.Run, shows its progress, and gives its error an exit status.
+func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
+	var p *progress
+	show := func(ops, grants int) {
+		if p == nil { // the time that is left counts from the start of the workload
+			p = t.begin(work{unit: "operations", limit: c.For})
 		}
-	}()
-	for i := range liveClients {
-		started, err := c.newClient(t.ctx, o, i)
-		if err != nil {
-			return err
-		}
-		clients = append(clients, started)
+		p.update(uint64(ops), uint64(c.Ops), fmt.Sprintf("%d grants", grants))
+	}
+	r, err := live.Run(t.ctx, live.Options{
+		Client: o, Driver: c.Driver, Proxy: c.Proxy,
+		Duration: c.For, OpsMax: c.Ops, Callers: c.Callers, Keys: c.Keys, Seed: c.Seed,
+		Progress: show,
+	})
+	if p != nil {
+		p.end()
 	}
 
-	ctx, cancel := context.WithTimeout(t.ctx, c.For)
-	defer cancel()
-	r.progress = t.begin(work{unit: "operations", limit: c.For})
-	defer r.progress.end()
-	r.run(ctx, clients, c.Callers)
-	return nil
-}
-
-// reachTimeout limits the wait for a first connection to the service.
-const reachTimeout = 3 * time.Second
-
-// checkService returns an error if no request can be sent to the service. It tries to acquire a key of its own, without
-// faults. A service that is only electing a leader passes.
-func (c *liveCmd) checkService(t *tool, o client.Options) error {
-	if c.Driver != "" {
-		return c.checkListening(t.ctx)
-	}
-	o.Logger = slog.New(slog.DiscardHandler)
-	o.ConnectTimeout = max(o.ConnectTimeout, min(c.For, reachTimeout))
-	probe, err := client.New(o)
-	if err != nil {
-		return err
-	}
-	defer probe.Close(t.ctx)
-
-	key := fmt.Sprintf("live-%x", time.Now().UnixNano())
-	_, _, err = probe.Acquire(t.ctx, key, client.AcquireOptions{Wait: time.Second, Lease: time.Second})
 	switch {
-	case t.ctx.Err() != nil:
-		return context.Cause(t.ctx)
-	case errors.Is(err, client.ErrAuthFailed):
-		return exitWith(statusUnknown, "the service rejects the secret: check --secret-file or TICKETSIM_SECRET")
-	case errors.Is(err, client.ErrNotSent) && !errors.Is(err, client.ErrNoLeader):
-		return c.unreachable(err)
+	case err == nil, errors.Is(err, context.Cause(t.ctx)):
+		return r, err
+	case errors.Is(err, live.ErrUnreachable):
+		return r, exitWith(statusUnknown, "%v", err)
+	case errors.Is(err, live.ErrSecret):
+		return r, exitWith(statusUnknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
+	case errors.Is(err, process.ErrCrashed):
+		return r, exitWith(statusViolation, "live: %v", err)
+	case c.Driver != "":
+		return r, fmt.Errorf("--driver: %w", err)
 	}
-	return nil
-}
-
-// checkListening returns an error if no node accepts a connection. Unlike our client, it works on any wire.
-func (c *liveCmd) checkListening(ctx context.Context) (err error) {
-	dialer := net.Dialer{Timeout: reachTimeout}
-	for _, addr := range c.Addr {
-		var conn net.Conn
-		if conn, err = dialer.DialContext(ctx, "tcp", addr); err == nil {
-			return conn.Close()
-		}
-	}
-	return cmp.Or(context.Cause(ctx), c.unreachable(err))
-}
-
-func (c *liveCmd) unreachable(err error) error {
-	return exitWith(statusUnknown, "cannot reach the service at %s: %v", strings.Join(c.Addr, ","), err)
+	return r, err
 }
 
 // checkFlags rejects flags that conflict, numbers that are out of range, and addresses that do not resolve.
@@ -203,8 +153,7 @@ func (c *liveCmd) checkFlags() error {
 func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	// Warnings are about the service or the secret. They explain why nothing is granted.
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	o := client.Options{Addrs: c.Addr, MaxAcquires: c.Callers, MaxReleases: c.Callers, Logger: logger}
-	o.ConnectTimeout = time.Second // callers retry anyway, and the run must end on time if the service is down
+	o := client.Options{Addrs: c.Addr, Logger: logger}
 
 	o.Secret = os.Getenv("TICKETSIM_SECRET")
 	if c.SecretFile != "" {
@@ -238,8 +187,9 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-// check checks h, and prints the verdict and the number of operations by outcome.
-func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
+// check checks the history, and prints the verdict and the number of operations by outcome.
+func (c *liveCmd) check(t *tool, r *live.Result) error {
+	h := r.History
 	p := t.begin(work{unit: "checking the history"})
 	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
@@ -267,7 +217,7 @@ func (c *liveCmd) check(t *tool, h *model.History, r *liveRun) error {
 
 	err := historyError("live", &v.Result)
 	if v.Grants == 0 {
-		err = fmt.Errorf("%w; the last acquire: %v", err, r.lastErr)
+		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
 	}
 	return err
 }

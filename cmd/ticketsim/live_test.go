@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -101,5 +102,33 @@ func TestLiveWrongArguments(t *testing.T) {
 		var output bytes.Buffer
 		line := append([]string{"live"}, strings.Fields(args)...)
 		require.Equal(t, statusUsage, testTool(&output, &output).run(line), args)
+	}
+}
+
+func TestLiveBadDriver(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the drivers are lines for sh")
+	}
+	t.Setenv("TICKETSIM_SECRET", "")
+	server := clienttest.New(clienttest.Options{TCP: true})
+	defer server.Close()
+
+	const called = "echo ready wire=0.3; read new; read acquire; "
+	for _, c := range []struct {
+		driver string
+		status status
+		want   string
+	}{
+		{"/no/such/driver", statusUsage, "check that the command exists"},
+		{"echo why >&2; echo hello", statusUsage, "its stderr: why"},
+		{"cat /dev/zero", statusUsage, "too long"},
+		{called + "echo ret 1 released", statusUsage, "no open call"},
+		{called + "echo ret 1 fine", statusUsage, "malformed line"},
+		{called + "echo ret 1 crashed KeyError", statusViolation, "KeyError"},
+		{called + "echo ret 1 busy", statusViolation, "the client crashed"},
+	} {
+		s, output := runLive(server, "--driver", c.driver, "--callers", "1")
+		require.Equal(t, c.status, s, "%s: %s", c.driver, output)
+		require.Contains(t, output, c.want)
 	}
 }

@@ -25,7 +25,6 @@ import (
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": scripted(main),
-		"godriver":  goDriver,
 		"ticketbad": scripted(func() {
 			t := newTool(core.New(newBadCore))
 			t.program = 1

@@ -1,8 +1,7 @@
-package main
+package live
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -15,16 +14,22 @@ import (
 	"ticketing/sim/adapter/process"
 )
 
-// A liveClient is the client that the live command calls: ours, or that of a driver.
-type liveClient interface {
+// clientCount is the number of clients: two, to test mutual exclusion between clients.
+const clientCount = 2
+
+// proxyFaults are the faults that Options.Proxy injects. They are rare enough that most requests succeed.
+var proxyFaults = clienttest.Faults{DelayMax: 5 * time.Millisecond, Split: 200, Reset: 3, ShortWrite: 2, HalfOpen: 2}
+
+// A lockClient is the client that the workload calls: ours, or that of a driver.
+type lockClient interface {
 	// acquire returns a grant if the outcome is model.Granted. Otherwise, the error may explain the outcome.
-	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *liveGrant, error)
+	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
 	// broken reports whether further calls are pointless. close then says why.
 	broken() bool
 	close() error
 }
 
-type liveGrant struct {
+type grant struct {
 	token   uint64
 	release func() (outcome model.Outcome, tries uint8)
 }
@@ -33,13 +38,13 @@ type ownClient struct{ client *client.Client }
 
 func (c ownClient) acquire(
 	ctx context.Context, key string, wait, lease time.Duration,
-) (model.Outcome, *liveGrant, error) {
+) (model.Outcome, *grant, error) {
 	g, ok, err := c.client.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease})
 	if !ok {
 		return clienttest.AcquireOutcome(err), nil, err
 	}
 	release := func() (model.Outcome, uint8) { return clienttest.ReleaseOutcome(g.Release(context.Background())) }
-	return model.Granted, &liveGrant{token: g.Token(), release: release}, nil
+	return model.Granted, &grant{token: g.Token(), release: release}, nil
 }
 
 func (c ownClient) broken() bool { return false }
@@ -55,49 +60,53 @@ type driverClient struct {
 }
 
 // newClient starts the i-th client of the service.
-func (c *liveCmd) newClient(ctx context.Context, o client.Options, i int) (liveClient, error) {
-	faults := liveFaults
-	faults.Seed = c.Seed*liveClients + uint64(i)
-	if c.Driver != "" {
-		return c.newDriverClient(ctx, o.Secret, faults)
+func newClient(ctx context.Context, o *Options, i int) (lockClient, error) {
+	faults := proxyFaults
+	faults.Seed = o.Seed*clientCount + uint64(i)
+	if o.Driver != "" {
+		return newDriverClient(ctx, o, faults)
 	}
-	if c.Proxy {
-		network := clienttest.NewNetwork(clienttest.DialTCP)
+	options := o.Client
+	if o.Proxy {
+		if options.Dial == nil {
+			options.Dial = clienttest.DialTCP
+		}
+		network := clienttest.NewNetwork(options.Dial)
 		network.SetFaults(faults)
-		o.Dial = network.Dial
+		options.Dial = network.Dial
 	}
-	own, err := client.New(o)
+	own, err := client.New(options)
 	return ownClient{own}, err
 }
 
-func (c *liveCmd) newDriverClient(ctx context.Context, secret string, faults clienttest.Faults) (liveClient, error) {
-	driver, err := process.StartLive(ctx, c.Driver)
+func newDriverClient(ctx context.Context, o *Options, faults clienttest.Faults) (lockClient, error) {
+	driver, err := process.StartLive(ctx, o.Driver)
 	if err != nil {
-		return nil, fmt.Errorf("--driver: %w", err)
+		return nil, err
 	}
 	d := driverClient{driver: driver}
-	addrs := c.Addr
-	if c.Proxy {
+	addrs := o.Client.Addrs
+	if o.Proxy {
 		if d.proxy, err = newProxy(addrs, driver.Traits.Wire, faults); err != nil {
 			driver.Close()
-			return nil, fmt.Errorf("--proxy: %w", err)
+			return nil, fmt.Errorf("its proxy does not start: %w", err)
 		}
 		addrs = d.proxy.addrs
 	}
-	driver.Connect(secret, addrs)
+	driver.Connect(o.Client.Secret, addrs)
 	return d, nil
 }
 
 func (c driverClient) acquire(
 	ctx context.Context, key string, wait, lease time.Duration,
-) (model.Outcome, *liveGrant, error) {
+) (model.Outcome, *grant, error) {
 	r := c.driver.Acquire(ctx, key, wait, lease)
 	if r.Outcome != trace.Granted {
 		return history.OutcomeOf(r.Outcome), nil, fmt.Errorf("%.200q", strings.TrimSpace(r.Outcome.String()+" "+r.Text))
 	}
 	// A driver does not say how often a release was sent, so not-found may be the answer to a second try.
 	release := func() (model.Outcome, uint8) { return history.OutcomeOf(c.driver.Release(r.Op).Outcome), 2 }
-	return model.Granted, &liveGrant{token: r.Token, release: release}, nil
+	return model.Granted, &grant{token: r.Token, release: release}, nil
 }
 
 func (c driverClient) broken() bool { return c.driver.Ended() }
@@ -107,11 +116,5 @@ func (c driverClient) close() error {
 	if c.proxy != nil {
 		c.proxy.close()
 	}
-	switch {
-	case errors.Is(err, process.ErrCrashed):
-		return exitWith(statusViolation, "live: %v", err)
-	case err != nil:
-		return fmt.Errorf("--driver: %w", err)
-	}
-	return nil
+	return err
 }

@@ -1,0 +1,85 @@
+package live
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker"
+	"ticketing/client"
+	"ticketing/client/clienttest"
+	"ticketing/model"
+)
+
+// TestMain provides the program godriver to the tests.
+func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"godriver": goDriver}) }
+
+// goDriver is the main function of a driver for our own client.
+func goDriver() {
+	var own ownClient
+	var grants sync.Map
+	acquire := func(op, key, waitSeconds, leaseSeconds string) {
+		wait, _ := time.ParseDuration(waitSeconds + "s")
+		lease, _ := time.ParseDuration(leaseSeconds + "s")
+		_, g, _ := own.acquire(context.Background(), key, wait, lease)
+		if g == nil {
+			fmt.Println("ret", op, "failed")
+			return
+		}
+		grants.Store(op, g)
+		fmt.Println("ret", op, "granted", g.token)
+	}
+	release := func(op, acquire string) {
+		g, _ := grants.Load(acquire)
+		outcome, _ := g.(*grant).release()
+		if outcome == model.NotSent {
+			outcome = model.Indeterminate
+		}
+		fmt.Println("ret", op, outcome)
+	}
+
+	fmt.Println("ready wire=0.3")
+	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+		switch w := strings.Fields(in.Text()); w[0] {
+		case "new":
+			own.client, _ = client.New(client.Options{Secret: w[1], Addrs: w[2:]})
+		case "acquire":
+			go acquire(w[1], w[2], w[3], w[4])
+		case "release":
+			go release(w[1], w[2])
+		}
+	}
+}
+
+func TestDriver(t *testing.T) {
+	t.Parallel()
+	correct := clienttest.New(clienttest.Options{Nodes: 3, TCP: true, Secret: "secret"})
+	defer correct.Close()
+	correct.SetLeader(2)
+	o := Options{Driver: "godriver", Proxy: true, Duration: 10 * time.Minute, OpsMax: 200, Callers: 16, Keys: 4}
+	o.Client = correct.ClientOptions()
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	v := checker.Check(r.History)
+	require.Equal(t, checker.Pass, v.Verdict, v.Evidence)
+	require.Positive(t, v.Grants)
+
+	double := clienttest.New(clienttest.Options{
+		TCP: true, Secret: "secret", Violation: clienttest.DoubleGrant, ViolationEvery: 1,
+	})
+	defer double.Close()
+	o.Client = double.ClientOptions()
+	o.Proxy = false
+	o.OpsMax = 500
+	r, err = Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Equal(t, checker.Violation, checker.Check(r.History).Verdict)
+}
