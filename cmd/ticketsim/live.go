@@ -187,7 +187,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-// check checks the history, and prints the verdict and the number of operations by outcome.
+// check checks the history and prints the verdict. A run at whose end the service no longer answers does not pass.
 func (c *liveCmd) check(t *tool, r *live.Result) error {
 	h := r.History
 	p := t.begin(work{unit: "checking the history"})
@@ -197,27 +197,51 @@ func (c *liveCmd) check(t *tool, r *live.Result) error {
 		return exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
 	}
 
+	err := historyError("live", &v.Result)
+	if v.Grants == 0 {
+		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
+	}
+	if r.Outage != nil {
+		why := describeOutage(r.Outage)
+		err = errors.Join(err, exitWith(statusUnknown, "live: %s", why))
+		v.Evidence = append(v.Evidence, why)
+		if v.Verdict == checker.Pass {
+			v.Verdict = checker.Unknown
+			if !c.JSON {
+				v.File = "" // the file by itself passes, so the command that checks it would not reproduce the verdict
+			}
+		}
+	}
+	c.print(t, &v, h)
+	return err
+}
+
+// describeOutage gives the last reply both in the time of the history, and in that of the service's logs.
+func describeOutage(o *live.Outage) string {
+	if o.LastReply.IsZero() {
+		return fmt.Sprintf("the service stopped answering before its first reply; the last error: %v", o.Err)
+	}
+	when := fmt.Sprintf("%.3f s into the run, at %s", o.After.Seconds(), o.LastReply.Format(time.RFC3339))
+	return fmt.Sprintf("the service stopped answering: its last reply came %s; the last error: %v", when, o.Err)
+}
+
+// print prints the verdict and the number of operations by outcome.
+func (c *liveCmd) print(t *tool, v *fileResult, h *model.History) {
 	outcomes := map[string]int{}
 	for i := range h.Ops {
 		outcomes[h.Ops[i].Outcome.String()]++
 	}
 	if c.JSON {
 		t.encode(struct {
-			fileResult
+			*fileResult
 			Outcomes map[string]int `json:"outcomes"`
 		}{v, outcomes})
 	} else {
-		printVerdict(t.out, &v)
+		printVerdict(t.out, v)
 		var list []string
 		for _, name := range slices.Sorted(maps.Keys(outcomes)) {
 			list = append(list, fmt.Sprintf("%d %s", outcomes[name], name))
 		}
 		fmt.Fprintf(t.out, "    %s\n", strings.Join(list, ", "))
 	}
-
-	err := historyError("live", &v.Result)
-	if v.Grants == 0 {
-		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
-	}
-	return err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/pem"
+	"errors"
 	"net"
 	"net/http/httptest"
 	"os"
@@ -11,10 +12,14 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/clienttest"
+	"ticketing/model"
+	"ticketing/sim/live"
+	"ticketing/sim/simtest/long"
 )
 
 // runLive runs callers against a server. It returns the status and what was printed.
@@ -131,4 +136,69 @@ func TestLiveBadDriver(t *testing.T) {
 		require.Equal(t, c.status, s, "%s: %s", c.driver, output)
 		require.Contains(t, output, c.want)
 	}
+}
+
+// An outage turns a pass into unknown, but does not hide a violation.
+func TestLiveVerdictAfterOutage(t *testing.T) {
+	grant := func(token int64) model.Op {
+		return model.Op{
+			Kind: model.Acquire, Outcome: model.Granted, Token: uint64(token), Wait: 1000, Lease: 1000,
+			Call: model.Stamp{Seq: 2 * token, At: 2 * token}, Return: model.Stamp{Seq: 2*token + 1, At: 2*token + 1},
+		}
+	}
+	outage := &live.Outage{LastReply: time.Unix(60, 0).UTC(), After: 1500 * time.Millisecond, Err: errors.New("reset")}
+	const why = "its last reply came 1.500 s into the run, at 1970-01-01T00:01:00Z; the last error: reset"
+	for _, c := range []struct {
+		cmd    liveCmd
+		ops    []model.Op
+		status status
+		want   string
+	}{
+		{liveCmd{Out: "h"}, []model.Op{grant(1)}, statusUnknown, "live: unknown; "},
+		{liveCmd{Out: "h", JSON: true}, []model.Op{grant(1)}, statusUnknown, `{"file":"h","verdict":"unknown"`},
+		{liveCmd{Out: "h"}, []model.Op{grant(1), grant(2)}, statusViolation, "h: violation; "},
+	} {
+		var output bytes.Buffer
+		tool := testTool(&output, &output)
+		tool.quiet = true
+		h := &model.History{Keys: []string{"key"}, Ops: c.ops}
+		s, reason := statusOf(c.cmd.check(tool, &live.Result{History: h, Outage: outage}))
+		require.NoError(t, tool.out.Flush())
+		require.Equal(t, c.status, s, reason)
+		require.Contains(t, reason, why)
+		require.Contains(t, output.String(), c.want)
+	}
+}
+
+// A dyingListener stops listening once it has accepted a number of connections.
+type dyingListener struct {
+	net.Listener
+	left int
+}
+
+func (l *dyingListener) Accept() (net.Conn, error) {
+	if l.left--; l.left < 0 {
+		l.Close()
+	}
+	return l.Listener.Accept()
+}
+
+// This runs the whole command, and so waits the five seconds that it gives a service.
+func TestLiveServiceDies(t *testing.T) {
+	long.Only(t)
+	t.Setenv("TICKETSIM_SECRET", "")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	l = &dyingListener{Listener: l, left: 2} // the first probe and the one caller
+	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}})
+	defer server.Close()
+
+	file := filepath.Join(t.TempDir(), "history")
+	s, output := runLive(server, "--callers", "1", "--ops", "2", "--out", file)
+	require.Equal(t, statusUnknown, s, output)
+	require.Contains(t, output, "the service stopped answering")
+
+	saved, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Contains(t, string(saved), "granted")
 }

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -26,6 +27,7 @@ type lockClient interface {
 	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
 	// broken reports whether further calls are pointless. close then says why.
 	broken() bool
+	// close ends the calls that are open. It may be called again, also concurrently.
 	close() error
 }
 
@@ -57,6 +59,28 @@ func (c ownClient) close() error {
 type driverClient struct {
 	driver *process.Live
 	proxy  *proxy // nil without --proxy
+}
+
+// newClients starts the clients of the workload: all of them, or none.
+func newClients(ctx context.Context, o *Options) ([]lockClient, error) {
+	var clients []lockClient
+	for i := range clientCount {
+		c, err := newClient(ctx, o, i)
+		if err != nil {
+			closeAll(clients)
+			return nil, err
+		}
+		clients = append(clients, c)
+	}
+	return clients, nil
+}
+
+// closeAll closes the clients, and returns the first error.
+func closeAll(clients []lockClient) (err error) {
+	for _, c := range clients {
+		err = cmp.Or(err, c.close())
+	}
+	return err
 }
 
 // newClient starts the i-th client of the service.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -82,4 +83,61 @@ func TestDriver(t *testing.T) {
 	r, err = Run(t.Context(), o)
 	require.NoError(t, err)
 	require.Equal(t, checker.Violation, checker.Check(r.History).Verdict)
+}
+
+func TestDriverOutage(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		fail     func(*clienttest.Server)
+		recovers bool
+	}{
+		"ends":    {fail: (*clienttest.Server).Close},
+		"freezes": {fail: freeze},
+		"recovers": {recovers: true, fail: func(s *clienttest.Server) {
+			freeze(s)
+			time.AfterFunc(100*time.Millisecond, func() { s.SetStall(0, clienttest.NoStall) })
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := clienttest.New(clienttest.Options{TCP: true, Secret: "secret"})
+			defer server.Close()
+			o := Options{Driver: "godriver", Duration: 10 * time.Minute, OpsMax: 2, Callers: 1, Keys: 1}
+			o.Client = server.ClientOptions()
+			o.replyTimeout = 100 * time.Millisecond
+			if c.recovers {
+				o.replyTimeout = 10 * time.Minute
+			}
+			o.Progress = func(ops, _ int) {
+				if ops == o.OpsMax { // the one acquire and its release have returned
+					c.fail(server)
+				}
+			}
+
+			r, err := Run(t.Context(), o)
+			require.NoError(t, err)
+			require.Equal(t, c.recovers, r.Outage == nil, "%+v", r.Outage)
+		})
+	}
+}
+
+// None of these drivers shows that the service has answered, and none may keep the run from ending.
+func TestDriverWithoutReply(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the drivers are lines for sh")
+	}
+	t.Parallel()
+	server := clienttest.New(clienttest.Options{TCP: true})
+	defer server.Close()
+	for _, onAcquire := range []string{"echo ret $op timed-out", "echo ret $op refused", "true"} {
+		o := Options{Duration: 20 * time.Millisecond, OpsMax: 10, Callers: 1, Keys: 1}
+		o.Client = server.ClientOptions()
+		o.Driver = "echo ready wire=0.3; read new; while read acquire op rest; do " + onAcquire + "; done"
+		o.replyTimeout = 100 * time.Millisecond
+		r, err := Run(t.Context(), o)
+		require.NoError(t, err, onAcquire)
+		require.NotNil(t, r.Outage, onAcquire)
+		require.Zero(t, r.Outage.LastReply, onAcquire)
+		require.Error(t, r.Outage.Err, onAcquire)
+	}
 }

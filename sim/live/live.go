@@ -3,6 +3,21 @@
 //
 // Callers contend for a few keys through two clients, which are ours or those of a driver (sim/drivers/README.md). They
 // hold most grants briefly and release them, abandon a few, and now and then cancel a call. A run cannot be replayed.
+//
+// # A service that has died
+//
+// A service that ends, freezes or loses its leader leaves a linearizable history, so a checker cannot notice that. Nor
+// does a long silence prove it, since an injected fault can silence a lone caller for seconds. So when the workload
+// ends, Run starts one more client, without faults, and lets it acquire unused keys until the service replies. Those
+// calls are not part of the history. If no call that was made after the end gets a reply, Run reports an [Outage].
+//
+// A reply is a grant, busy, released or not-found, and for our client also timed-out. That of a driver may come from
+// its client's own timer. A connection, a redirect or no_leader is not a reply.
+//
+// The service has 3 seconds, plus 2 for each node because each may be frozen, but only 2.5 seconds once the context has
+// ended. Calls that are still open then are given up. The rule has limits: an outage that is over by then is not
+// reported, however long it was, and an election that takes longer is. A driver whose client no longer works looks
+// like a service that has died.
 package live
 
 import (
@@ -18,8 +33,8 @@ import (
 
 // Options configures a run. Client.Addrs is required, and Duration, OpsMax, Callers and Keys must be positive.
 type Options struct {
-	// Client configures our client, except for MaxAcquires, MaxReleases and ConnectTimeout, which Run sets. A driver
-	// gets only Addrs and Secret, which then must not contain white space.
+	// Client configures our client, except for MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace, which Run
+	// sets. A driver gets only Addrs and Secret, which then must not contain white space.
 	Client client.Options
 	// Driver, if not empty, is the command of a driver whose client is called instead of ours; see [process.StartLive].
 	Driver string
@@ -35,6 +50,8 @@ type Options struct {
 	// Progress, if not nil, is called when the workload starts and after each operation, with the totals so far. Calls
 	// are serialized, and must not block.
 	Progress func(ops, grants int)
+
+	replyTimeout time.Duration // how long the service has to reply at the end; only tests set it
 }
 
 // A Result is what a run has recorded.
@@ -43,6 +60,16 @@ type Result struct {
 	History *model.History
 	// AcquireErr is the error of the last acquire that failed, or nil. It explains a history without a grant.
 	AcquireErr error
+	// Outage is set if the service does not reply at the end of the run. The run has then not passed, even if History
+	// is linearizable.
+	Outage *Outage
+}
+
+// An Outage describes a service that has stopped replying.
+type Outage struct {
+	LastReply time.Time     // when the last call that got a reply returned; zero if none got one
+	After     time.Duration // the same instant, from the start of the run, like the times in the history
+	Err       error         // why the last attempt to get a reply failed; never nil
 }
 
 // The errors of a service that cannot be used at the start of a run.
@@ -52,6 +79,9 @@ var (
 	// ErrSecret means that the service does not accept the secret. Only our client detects that.
 	ErrSecret = errors.New("the service rejects the secret")
 )
+
+// closeGrace is short so that an interrupted run ends soon. A grant that is left over expires.
+const closeGrace = 100 * time.Millisecond
 
 // Run runs the workload and returns its history. If ctx ends during the workload, Run returns the history so far.
 //
@@ -67,6 +97,8 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	o.Client.MaxAcquires = o.Callers
 	o.Client.MaxReleases = o.Callers
 	o.Client.ConnectTimeout = time.Second // callers retry anyway, and the run must end on time if the service is down
+	o.Client.CloseGrace = closeGrace
+	o.replyTimeout = cmp.Or(o.replyTimeout, reachTimeout+time.Duration(len(o.Client.Addrs))*frozenNodeDelay)
 	if o.Progress == nil {
 		o.Progress = func(int, int) {}
 	}
@@ -75,31 +107,54 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 
 	w := newWorkload(&o)
-	err := record(ctx, &o, w)
-	if err != nil && !errors.Is(err, process.ErrCrashed) && w.grants == 0 {
+	probeErr, err := record(ctx, &o, w)
+	r := &Result{History: &model.History{Keys: w.keys, Ops: w.ops}, AcquireErr: w.acquireErr}
+	switch neverWorked := err != nil && w.grants == 0; {
+	case neverWorked && !errors.Is(err, process.ErrCrashed):
 		return nil, err
+	case neverWorked:
+		// The probe had the same faulty client, so its failure says nothing about the service.
+	case probeErr != nil:
+		r.Outage = w.outage(probeErr)
 	}
-	return &Result{History: &model.History{Keys: w.keys, Ops: w.ops}, AcquireErr: w.acquireErr}, err
+	return r, err
 }
 
-// record runs the workload. It returns the error of the first client that did not start or broke.
-func record(ctx context.Context, o *Options, w *workload) (err error) {
-	var clients []lockClient
-	defer func() {
-		for _, started := range clients {
-			err = cmp.Or(err, started.close())
-		}
-	}()
-	for i := range clientCount {
-		started, err := newClient(ctx, o, i)
-		if err != nil {
-			return err
-		}
-		clients = append(clients, started)
+// record runs the workload, and then probes the service. probeErr says why the probe got no reply. err is the error of
+// the first client that did not start or broke.
+func record(ctx context.Context, o *Options, w *workload) (probeErr, err error) {
+	clients, err := newClients(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	returned := w.run(ctx, clients)
+
+	// The probe runs while the callers finish their last calls, so that a frozen service is waited for only once.
+	ending, cancel := outlive(ctx, interruptTimeout)
+	defer cancel()
+	overdue := time.After(o.replyTimeout)
+	probeErr = awaitReply(ending, o)
+	select {
+	case <-returned:
+	case <-ending.Done():
+	case <-overdue:
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, o.Duration)
-	defer cancel()
-	w.run(ctx, clients)
-	return nil
+	err = closeAll(clients) // which ends the calls that are still open
+	<-returned
+	return probeErr, err
+}
+
+// interruptTimeout limits how long a run waits for the service after its context has ended. It covers the longest wait
+// of an acquire, and leaves a process that was told to exit the time to save the history.
+const interruptTimeout = 2500 * time.Millisecond
+
+// outlive returns a context that ends d after ctx does, or d from now if ctx has already ended.
+func outlive(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(d, cancel) })
+	return longer, func() {
+		stop()
+		cancel()
+	}
 }

@@ -10,10 +10,14 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/model"
 )
 
-// reachTimeout limits the wait for a first connection to the service.
-const reachTimeout = 3 * time.Second
+const (
+	reachTimeout    = 3 * time.Second       // limits the wait for a first connection to the service
+	frozenNodeDelay = 2 * time.Second       // how long our client waits for a frozen node before it dials the next
+	probePause      = 50 * time.Millisecond // the pause between two attempts to get a reply
+)
 
 // checkReachable returns an error if no request can be sent to the service. It tries to acquire a key of its own,
 // without faults. A service that is only electing a leader passes.
@@ -30,8 +34,7 @@ func checkReachable(ctx context.Context, o *Options) error {
 	}
 	defer probe.Close(ctx)
 
-	key := fmt.Sprintf("live-%x", time.Now().UnixNano())
-	_, _, err = probe.Acquire(ctx, key, client.AcquireOptions{Wait: time.Second, Lease: time.Second})
+	_, _, err = probe.Acquire(ctx, unusedKey(), client.AcquireOptions{Wait: time.Second, Lease: time.Second})
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -58,3 +61,52 @@ func checkListening(ctx context.Context, addrs []string) (err error) {
 func unreachable(addrs []string, err error) error {
 	return fmt.Errorf("%w at %s: %v", ErrUnreachable, strings.Join(addrs, ","), err)
 }
+
+// awaitReply starts a client without faults, and acquires until the service replies, for up to o.replyTimeout or until
+// ctx ends. It returns nil after a reply, and otherwise the last error.
+func awaitReply(ctx context.Context, o *Options) error {
+	plain := *o
+	plain.Proxy = false
+	plain.Client.Logger = nil
+	plain.Client.MaxAcquires = 0 // an attempt that still awaits its reply must not keep the next from being sent
+	probe, err := newClient(ctx, &plain, 0)
+	if err != nil {
+		return fmt.Errorf("no client could be started to ask it: %w", err)
+	}
+	defer probe.close()
+
+	// The time counts from here, because a driver may take long to start. Not every driver can cancel a call, so it is
+	// closing the client that ends the last attempt.
+	ctx, cancel := context.WithTimeout(ctx, o.replyTimeout)
+	defer cancel()
+	context.AfterFunc(ctx, func() { probe.close() })
+
+	last := errors.New("an acquire of a free key did not return")
+	for {
+		// An attempt without a reply may hold its key, so each has a new one. The grant is left to expire.
+		outcome, _, err := probe.acquire(context.Background(), unusedKey(), time.Second, time.Second)
+		switch {
+		case isReply(outcome):
+			return nil
+		case ctx.Err() != nil: // the error says only that the client was closed
+			return last
+		case probe.broken():
+			return cmp.Or(probe.close(), last)
+		}
+		last = err
+		time.Sleep(probePause)
+	}
+}
+
+// isReply reports whether a call can have the outcome only if the service has answered it. The timed-out of a driver
+// proves nothing, but it is recorded as NotSent.
+func isReply(o model.Outcome) bool {
+	switch o {
+	case model.Granted, model.TimedOut, model.Busy, model.Released, model.NotFound:
+		return true
+	}
+	return false
+}
+
+// unusedKey returns a key that nobody holds.
+func unusedKey() string { return fmt.Sprintf("live-%x", time.Now().UnixNano()) }

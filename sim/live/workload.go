@@ -16,6 +16,7 @@ type workload struct {
 	options *Options
 	keys    []string
 	began   time.Time
+	ended   model.Stamp // when the callers were told to stop
 
 	mu         sync.Mutex
 	stamps     int64
@@ -32,19 +33,55 @@ func newWorkload(o *Options) *workload {
 	return w
 }
 
-// run lets callers acquire and release until ctx ends, OpsMax operations are recorded, or a client breaks.
-func (w *workload) run(ctx context.Context, clients []lockClient) {
+// run lets callers acquire and release until ctx ends, Duration is over, OpsMax operations are recorded, or a client
+// breaks. It returns at that moment. The callers then finish what they have begun, and the channel is closed when all
+// of them have returned.
+func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{} {
+	ctx, end := context.WithTimeout(ctx, w.options.Duration)
+	defer end()
 	w.options.Progress(0, 0)
+
 	var running sync.WaitGroup
 	for i := range w.options.Callers {
 		running.Go(func() {
+			defer end()
 			random := rand.New(rand.NewPCG(w.options.Seed, uint64(i)))
 			for ctx.Err() == nil && !w.isFull() && !slices.ContainsFunc(clients, lockClient.broken) {
 				w.acquire(clients[i%len(clients)], int32(i%len(clients)), random)
 			}
 		})
 	}
-	running.Wait()
+	returned := make(chan struct{})
+	go func() {
+		running.Wait()
+		close(returned)
+	}()
+
+	<-ctx.Done()
+	w.ended = w.stamp()
+	return returned
+}
+
+// outage returns the outage that a probe has met with err. It returns nil if a caller got a reply where the probe did
+// not. All callers must have returned.
+func (w *workload) outage(err error) *Outage {
+	last := model.Always
+	for _, op := range w.ops {
+		if !isReply(op.Outcome) {
+			continue
+		}
+		// It is the call that must come after the end, not the return: a client may retry after a busy, meet a dead
+		// service, and report that busy only when its wait is over.
+		if w.ended.Before(op.Call) {
+			return nil
+		}
+		last = last.Later(op.Return)
+	}
+	if last == model.Always {
+		return &Outage{Err: err}
+	}
+	after := time.Duration(last.At)
+	return &Outage{LastReply: w.began.Add(after), After: after, Err: err}
 }
 
 func (w *workload) isFull() bool {
