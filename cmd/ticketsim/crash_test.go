@@ -78,7 +78,7 @@ var announce = sync.OnceFunc(func() {
 	}
 })
 
-var shortSweep = []string{"sweep", "--scenario=cancel-storm", "--seeds=0..20", "--jobs=1", "--json"}
+var shortSweep = []string{"sweep", "--scenario=cancel-storm", "--seeds=0..20", "--ops=16", "--jobs=1", "--json"}
 
 // startHungSweep starts a sweep and waits until its first worker process hangs. Later ones do not. The connection ends
 // when that process does.

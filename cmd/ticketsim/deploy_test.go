@@ -21,12 +21,12 @@ func TestManifest(t *testing.T) {
 	t.Setenv("JOB_COMPLETIONS", "1")
 	t.Setenv("JOB_COMPLETION_INDEX", "0")
 	edit := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "0", "/findings", t.TempDir(),
-		"--for=6h", "--for=6h, --seeds=0..100")
+		"--for=6h", "--for=6h, --seeds=0..20")
 	commands := regexp.MustCompile(`args: \[(.*)\]`).FindAllStringSubmatch(manifest, -1)
 	require.Len(t, commands, 2)
 	for _, c := range commands {
 		output, err := exec.Command("ticketsim", strings.Split(edit.Replace(c[1]), ", ")...).CombinedOutput()
 		require.NoError(t, err, string(output))
-		require.Contains(t, string(output), "100 seeds")
+		require.Contains(t, string(output), "20 seeds")
 	}
 }

@@ -11,10 +11,12 @@ import (
 
 // On a terminal, the progress line is redrawn in place. Elsewhere, lines are printed at doubling intervals.
 const (
-	progressDelay       = 2 * time.Second        // delay before the first line
 	progressRedraw      = 200 * time.Millisecond // redraw interval on a terminal
 	progressIntervalMax = time.Minute            // longest interval between lines in a log
 )
+
+// progressDelay is the delay before the first line. Tests shorten it.
+var progressDelay = 2 * time.Second
 
 // work describes a task whose progress is shown.
 type work struct {

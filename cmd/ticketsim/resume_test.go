@@ -39,29 +39,29 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	return total
 }
 
-// TestKilledSweeps kills three shards at random moments and resumes them until they finish. Their merged result must
+// TestKilledSweeps kills each shard at random moments and resumes them until they finish. Their merged result must
 // equal that of one uninterrupted sweep.
 func TestKilledSweeps(t *testing.T) {
 	t.Setenv(slowCore, "1")
-	t.Setenv("SHRINK_STEPS", "20000")
 	dir := t.TempDir()
+	seeds, count := long.N("5..150", "5..600"), long.N(2, 3)
 	command := func(out string, args ...string) *exec.Cmd {
-		line := "sweep --scenario calm --ops 32 --seeds 5..600 --max-findings 100 --out " + filepath.Join(dir, out)
+		line := "sweep --scenario calm --ops 32 --seeds " + seeds + " --max-findings 100 --out " + filepath.Join(dir, out)
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())
 
 	random := rand.New(rand.NewPCG(1, 2))
 	var shards []string
-	for i := range 3 {
+	for i := range count {
 		name := fmt.Sprint("shard-", i)
 		shards = append(shards, filepath.Join(dir, name))
-		shard := fmt.Sprintf("%d/3", i)
-		for range long.N(2, 5) {
+		shard := fmt.Sprintf("%d/%d", i, count)
+		for range long.N(1, 5) {
 			c := command(name, "--shard", shard)
 			require.NoError(t, c.Start())
 			signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[random.IntN(2)]
-			time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
+			time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
 			_ = c.Process.Signal(signal)
 			_ = c.Wait()
 		}

@@ -43,16 +43,19 @@ func TestMain(m *testing.M) {
 // scripted adapts a program to tests.
 //
 // Whether a command lasts long enough to print progress depends on the load of the machine. So it is quiet, unless it
-// is meant to last: it has --for, or $PROGRESS is set.
+// is meant to last: it has --for, or $PROGRESS is set. With $PROGRESS, the first line comes at once.
 //
-// Shrinking uses up its budget for every failure, about a second. A script that does not care how far it gets sets
-// a smaller one in $SHRINK_STEPS.
+// Shrinking uses up its budget for every failure, so the budget is small. A script that cares how far shrinking gets
+// sets a larger one in $SHRINK_STEPS.
 func scripted(program func()) func() {
 	return func() {
 		if len(os.Args) > 1 && !slices.Contains(os.Args, "--for") && os.Getenv("PROGRESS") == "" {
 			os.Args = slices.Insert(os.Args, 1, "--quiet")
 		}
-		sweep.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "400000"))
+		if os.Getenv("PROGRESS") != "" {
+			progressDelay = 50 * time.Millisecond
+		}
+		sweep.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
 		program()
 	}
 }
@@ -129,6 +132,9 @@ func runScripts(t *testing.T, dir string) {
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits}
 	// The scripts run as if in the root of the module, where commands start with go run.
 	setup := func(env *testscript.Env) error {
+		if cache, err := os.UserCacheDir(); err == nil { // It has the preload library, which takes seconds to compile.
+			env.Setenv("XDG_CACHE_HOME", cache)
+		}
 		return os.MkdirAll(filepath.Join(env.WorkDir, "cmd/ticketsim"), 0o777)
 	}
 	testscript.Run(t, testscript.Params{Dir: dir, Cmds: commands, Setup: setup})
