@@ -11,6 +11,7 @@ import (
 	"ticketing/model/probe"
 	"ticketing/sim/choice"
 	"ticketing/sim/clock"
+	"ticketing/sim/simtest/long"
 )
 
 // Random runs keep the guarantees in the package documentation, and leave no state behind after Heal and Close.
@@ -92,7 +93,7 @@ func TestHealDrainsInBoundedTime(t *testing.T) {
 }
 
 func TestCloneBehavesIdentically(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range long.N[uint64](40, 200) {
 		o := smallOptions
 		o.Faults = allFaults(choice.ProbOne / 16)
 		r, clone := newHarness(t, o, seed), newHarness(t, Options{Hosts: 1, Conns: 9}, 0)
@@ -122,7 +123,7 @@ func TestEncodingDeterminesBehavior(t *testing.T) {
 	future := map[string]string{}
 	revisits := 0
 	branch := newHarness(t, o, 0)
-	for seed := range uint64(400) {
+	for seed := range long.N[uint64](100, 400) {
 		r := newHarness(t, o, seed)
 		for range 60 {
 			r.step(false)
@@ -142,7 +143,7 @@ func TestEncodingDeterminesBehavior(t *testing.T) {
 			future[state] = got
 		}
 	}
-	require.Greater(t, revisits, 500)
+	require.Greater(t, revisits, long.N(50, 500))
 	t.Logf("%d states, %d revisits", len(future), revisits)
 }
 

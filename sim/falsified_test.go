@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -94,7 +95,7 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 			selections := [...]spec.Checks{spec.CheckLinearizability | spec.CheckInvariants, spec.CheckLinearizability}
 			runs, found := 0, [len(selections)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
-				for seed := range uint64(50) {
+				for seed := range long.N[uint64](15, 50) {
 					for k, checks := range selections {
 						applied = false
 						s := Spec{Scenario: scenario, Checks: checks, Ops: 40}
@@ -115,7 +116,9 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 			t.Logf("%d runs, found in %v", runs, found)
 			require.Positive(t, runs)
 			require.Equal(t, l.byInvariants, found[0] > runs/2)
-			require.Equal(t, l.byHistory, found[1] > 0)
+			if long.On() || !l.byHistory { // A history shows some changes so rarely that a few seeds may miss them.
+				require.Equal(t, l.byHistory, found[1] > 0)
+			}
 		})
 	}
 }

@@ -43,7 +43,7 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 
 func TestHistoryFileKeepsVerdict(t *testing.T) {
 	r := NewRunner(nil)
-	for seed := range long.N[uint64](100, 1000) {
+	for seed := range long.N[uint64](30, 1000) {
 		_, err := r.Run(seed, Config{})
 		require.NoError(t, err)
 		var file bytes.Buffer

@@ -31,7 +31,8 @@ func TestNamedFaultsOccur(t *testing.T) {
 	seeds, least := long.N[uint64](8, 40), long.N[uint64](0, 10)
 	for g := range fault.Group(fault.NumGroups) {
 		name := g.String()
-		on := faultsOf(t, seeds, sim.Config{Spec: sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0"}})
+		s := sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0", Ops: long.N(40, 0)}
+		on := faultsOf(t, seeds, sim.Config{Spec: s})
 		require.Greater(t, on[name], least, name)
 	}
 }
@@ -52,7 +53,8 @@ func TestFaultsTurnOff(t *testing.T) {
 		"byzantine-fault": "byzantine=0",
 		"cancellation":    "cancel=0",
 	} {
-		require.Zero(t, faultsOf(t, long.N[uint64](8, 64), sim.Config{Spec: sim.Spec{Faults: list}})[name], list)
+		s := sim.Spec{Faults: list, Ops: long.N(40, 0)}
+		require.Zero(t, faultsOf(t, long.N[uint64](8, 64), sim.Config{Spec: s})[name], list)
 	}
 }
 
@@ -62,7 +64,7 @@ func TestOthersOffLeavesNoFault(t *testing.T) {
 		trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped, trace.CancelCalled,
 	}
 	r := sim.NewRunner(nil)
-	for seed := range long.N[uint64](100, 500) {
+	for seed := range long.N[uint64](40, 500) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Faults: "others=0"}, Event: func(e *trace.Event) {
 			if slices.Contains(faults, e.Kind) {
 				t.Fatalf("seed %d: %v", seed, e)
@@ -98,7 +100,8 @@ func TestExtremeOverridesPass(t *testing.T) {
 		}
 		for g := range fault.Group(fault.NumGroups) {
 			name := g.String()
-			faultsOf(t, long.N[uint64](1, 2), sim.Config{Spec: sim.Spec{Scenario: scenario, Faults: name + "=1"}})
+			s := sim.Spec{Scenario: scenario, Faults: name + "=1", Ops: long.N(16, 0)}
+			faultsOf(t, long.N[uint64](1, 2), sim.Config{Spec: s})
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
@@ -65,7 +66,7 @@ func TestCounters(t *testing.T) {
 	r := NewRunner(nil)
 	none := r.TakeProbes()
 	for seed := range uint64(20) {
-		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm"}})
+		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 32}})
 		require.NoError(t, err)
 	}
 	require.Positive(t, r.TakeProbes()["pacing/waits"])
@@ -115,7 +116,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 	hidden := 0
 	for _, faulty := range []*adapter.Adapter{core.New(newDeaf), core.New(demuxtest.New(demuxtest.BusyForTimedOut))} {
 		r := NewRunner(faulty)
-		for seed := range uint64(100) {
+		for seed := range long.N[uint64](20, 100) {
 			whole, err := r.Run(seed, Config{})
 			require.NoError(t, err)
 			short, _ := r.Run(seed, Config{FailFast: true})

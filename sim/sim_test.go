@@ -34,15 +34,16 @@ func TestScenariosPass(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
+			s := sim.Spec{Scenario: name, Ops: long.N(40, 0)} // A few long runs would take most of the time.
 			for seed := range seedsOf(t, long.N[uint64](24, 200)) {
-				res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}})
+				res, err := r.Run(seed, sim.Config{Spec: s})
 				require.NoError(t, err)
 				if res.Verdict != sim.Assumption || !scenario.Declares(res.Scenario, res.Property) {
 					require.Equal(t, sim.Pass, res.Verdict, "seed %d: %s %q", seed, res.Property, res.Evidence)
 				}
 				if seed%8 == 0 {
 					every := res.Steps*int64(1+seed%7)/8 + 1
-					got, err := other.Run(seed, sim.Config{Spec: sim.Spec{Scenario: name}, CloneEvery: every})
+					got, err := other.Run(seed, sim.Config{Spec: s, CloneEvery: every})
 					require.NoError(t, err)
 					require.Equal(t, res, got, "seed %d", seed)
 				}

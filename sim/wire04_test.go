@@ -9,6 +9,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -25,7 +26,7 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 	}}
 
 	r := sim.NewRunner(adapter04(""))
-	for seed := range uint64(500) {
+	for seed := range long.N[uint64](150, 500) {
 		res, err := r.Run(seed, config)
 		require.NoError(t, err)
 		s, _ := scenario.Find(res.Scenario)

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/probe"
+	"ticketing/sim/simtest/long"
 )
 
 // randomLoop drives a Machine with random inputs, including those of a peer that violates the protocol. It checks the
@@ -378,7 +379,7 @@ func variedOptions(seed uint64) Options {
 // The invariants hold under random inputs, and those inputs hit every coverage probe.
 func TestRandomLoop(t *testing.T) {
 	var total probe.Counts
-	for seed := range uint64(1500) {
+	for seed := range long.N[uint64](300, 1500) {
 		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
 		d.m.SetProbes(&total)
 		for i := 0; i < 400 && !d.ended; i++ {

@@ -9,7 +9,7 @@ import (
 )
 
 func Example() {
-	report, err := explore.Run(nil, sim.Spec{Scenario: "orphan"}, explore.Options{})
+	report, err := explore.Run(nil, sim.Spec{Scenario: "overtaking"}, explore.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -140,7 +140,7 @@ func TestSearchMissesNoHistory(t *testing.T) {
 	var recorder cluster.Recorder
 	c := newCluster()
 	c.Listen(&recorder)
-	for seed := range uint64(5000) {
+	for seed := range long.N[uint64](500, 5000) {
 		var src choice.Seeded
 		src.Reset(seed)
 		for c.Reset(p, &src); c.Step(); {
@@ -288,7 +288,7 @@ func TestEndlessPathIsALivelock(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	p := small(t, "replies")
+	p := small(t, long.N("overtaking", "replies"))
 	full := check(newCluster, p, 0, Options{})
 	require.Equal(t, LimitNone, full.Limit)
 	require.Equal(t, full, check(newCluster, p, 0, Options{}), "the same search has the same report")

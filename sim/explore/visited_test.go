@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"testing"
 
+	"ticketing/sim/simtest/long"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -31,7 +33,8 @@ func TestVisitedSetTakesAtMost24BytesAState(t *testing.T) {
 	v := new(visitedSet)
 	random := rand.NewPCG(1, 2)
 	worst := 0.0
-	for states := 1; states <= 2_000_000; states++ {
+	statesMax := long.N(400_000, 2_000_000)
+	for states := 1; states <= statesMax; states++ {
 		v.visit(random.Uint64())
 		if states >= 100_000 && states%5000 == 0 {
 			runtime.ReadMemStats(&now)

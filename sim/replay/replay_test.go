@@ -10,11 +10,12 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/replay"
+	"ticketing/sim/simtest/long"
 )
 
 func TestRecordedSeedReplays(t *testing.T) {
 	r := sim.NewRunner(nil)
-	for seed := range uint64(20) {
+	for seed := range long.N[uint64](5, 20) {
 		f, want, err := replay.Record(r, seed, sim.Config{})
 		require.NoError(t, err)
 		f.Comment = "a comment\nof two lines\n"

@@ -42,7 +42,9 @@ var leaky = core.New(func(o demux.Options) (demux.Core, error) {
 
 // The page of a failing run is small, self-contained and free of the secret. Package browser tests its behavior.
 func TestRunPage(t *testing.T) {
-	s := sweep.NewSession(leaky)
+	slow := *leaky
+	slow.Cost = 100 // a small budget for shrinking suffices
+	s := sweep.NewSession(&slow)
 	var whole *replay.File
 	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
 		var err error

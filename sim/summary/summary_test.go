@@ -13,6 +13,7 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/summary"
 )
 
@@ -60,7 +61,7 @@ func TestSummaryOfMix(t *testing.T) {
 }
 
 func TestCalmTestsLess(t *testing.T) {
-	calm := summaryOf(t, 200, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	calm := summaryOf(t, long.N[uint64](20, 200), sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.Contains(t, calm.Scorecard.With(summary.Held), "match")
 	require.Contains(t, calm.Scorecard.With(summary.NotExercised), "fatal")
 	require.Empty(t, calm.Faults)

@@ -12,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/replay"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/sweep"
 )
 
@@ -107,9 +108,10 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 	seed := uint64(0)
 	for scenario := range sim.Scenarios {
 		seed++
-		once, err := s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}, FailFast: true})
+		spec := sim.Spec{Scenario: scenario, Ops: long.N(32, 0)}
+		once, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true})
 		require.NoError(t, err)
-		repeated, err := s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}, Repeat: true})
+		repeated, err := s.Run(seed, sim.Config{Spec: spec, Repeat: true})
 		require.NoError(t, err)
 		require.Equal(t, once, repeated)
 	}

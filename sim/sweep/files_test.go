@@ -40,7 +40,7 @@ var (
 
 func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapter.Adapter {
 	a := core.New(demuxtest.New(step))
-	a.Cost = 64 // for little shrinking
+	a.Cost = 1000 // for little shrinking
 	return a
 }
 

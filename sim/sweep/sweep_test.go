@@ -11,6 +11,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/sweep"
 )
 
@@ -29,12 +30,14 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 }
 
 func TestSumIsIndependentOfOrder(t *testing.T) {
+	seeds := long.N[uint64](100, 300)
 	o := sweep.Options{
-		Spec: sim.Spec{Scenario: "capacity"}, Seeds: sweep.Range{From: 4000, To: 4300}, Workers: 1, Adapter: buggy,
+		Spec: sim.Spec{Scenario: "capacity", Ops: long.N(16, 0)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
+		Workers: 1, Adapter: buggy,
 	}
 	one, chunks := run(o)
-	require.Equal(t, uint64(300), one.Seeds)
-	require.Equal(t, map[string]uint64{"capacity": 300}, one.Scenarios)
+	require.Equal(t, seeds, one.Seeds)
+	require.Equal(t, map[string]uint64{"capacity": seeds}, one.Scenarios)
 	require.Greater(t, len(chunks), 2)
 	require.NotEmpty(t, one.Findings)
 
@@ -52,7 +55,7 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 	}
 	require.Equal(t, one.Sum, sum)
 
-	o.Seeds = sweep.Range{From: 4001, To: 4301}
+	o.Seeds = sweep.Range{From: 4001, To: 4001 + seeds}
 	other, _ := run(o)
 	require.NotEqual(t, one.Hash, other.Hash)
 }

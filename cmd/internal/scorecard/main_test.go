@@ -19,6 +19,7 @@ import (
 
 func TestDefectAndItsFix(t *testing.T) {
 	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	faulty.Cost = 100 // so that a sweep repeats each finding only a few times
 	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.NoError(t, err)
 	d := &driver{Name: "faulty", Defects: []defect{{Name: "busy", Replay: file}}}

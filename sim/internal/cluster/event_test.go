@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the secret
@@ -19,6 +21,7 @@ import (
 func TestEveryKindHappens(t *testing.T) {
 	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
+	textsMax := long.N(1000, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
 	c := cluster.New(core.Default)
 	for i := range scenario.All {
 		for seed := range uint64(12) {
@@ -27,10 +30,12 @@ func TestEveryKindHappens(t *testing.T) {
 				if e.Frame == wire.OpDigest || e.Kind == trace.WriteStarted {
 					require.Empty(t, string(e.Word)+string(e.Data))
 				}
-				require.NotEmpty(t, e.String())
 				require.NotContains(t, string(e.Data), cluster.Secret)
-				if text := e.String(); wrong.MatchString(text) {
-					require.Fail(t, text)
+				if kinds[e.Kind] > textsMax {
+					return
+				}
+				if text := e.String(); text == "" || wrong.MatchString(text) {
+					require.Failf(t, "a wrong text", "%q for %v", text, e.Kind)
 				}
 			})
 		}

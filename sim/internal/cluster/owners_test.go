@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // TestOwnersAreOpaque checks that a correct core with other owners satisfies the invariants and is linearizable.
@@ -23,7 +24,8 @@ func TestOwnersAreOpaque(t *testing.T) {
 	c.Listen(&recorder)
 
 	grants := 0
-	for seed := range uint64(500) {
+	seeds := long.N(100, 500)
+	for seed := range uint64(seeds) {
 		play(c, calm, seed, func(e *trace.Event) {
 			require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)
 			if e.Outcome == trace.Granted {
@@ -33,7 +35,7 @@ func TestOwnersAreOpaque(t *testing.T) {
 		require.Nil(t, c.Failure(), "seed %d", seed)
 		require.Equal(t, checker.Pass, checker.Check(recorder.History()).Verdict, "seed %d", seed)
 	}
-	require.Greater(t, grants, 1000)
+	require.Greater(t, grants, 2*seeds)
 }
 
 // A scrambler is a core whose owners have their bits reversed. It cannot be cloned.

@@ -34,7 +34,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
-		for seed := range uint64(400) {
+		for seed := range long.N[uint64](150, 400) {
 			client := int16(trace.None)
 			node := int16(trace.None)
 			until := clock.Time(0)
@@ -101,7 +101,7 @@ func TestOnlySomeScenariosViolate(t *testing.T) {
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0
-		for seed := range uint64(100) {
+		for seed := range long.N[uint64](30, 100) {
 			play(c, s, seed, func(e *trace.Event) {
 				if e.Fault == fault.BrokenAssumption {
 					violated++

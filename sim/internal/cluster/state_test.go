@@ -37,7 +37,7 @@ func TestCloneRunsIdentically(t *testing.T) {
 	c := cluster.New(core.Default)
 	clone := cluster.New(core.Default)
 	for i, s := range scenario.All {
-		for seed := range long.N[uint64](3, 12) {
+		for seed := range long.N[uint64](1, 12) {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := s.Draw(&src, core.Default, short)
@@ -95,7 +95,7 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 					return &erratic{Core: m, salt: salt}, err
 				})
 				p := scope.Draw(&choice.Replay{}, a, spec.Spec{})
-				compareRevisits(t, a, &p, cmp.Or(*paths, long.N(20, 100)))
+				compareRevisits(t, a, &p, cmp.Or(*paths, long.N(8, 100)))
 			}
 		})
 	}

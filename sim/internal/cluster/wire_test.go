@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -94,7 +95,7 @@ func TestEveryForgeryIsTainted(t *testing.T) {
 		key          int16
 		owner, token uint64
 	}
-	for seed := range uint64(500) {
+	for seed := range long.N[uint64](100, 500) {
 		known := map[grant]bool{}
 		playCalm(t, seed, func(p *cluster.Params) {
 			p.Server.KeepAliveProb = choice.ProbOne / 4

@@ -16,14 +16,15 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
 // forEachRun calls check with the parameters and the draws of the first seeds of every scenario.
-func forEachRun(t *testing.T, check func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw)) {
+func forEachRun(t *testing.T, seeds uint64, check func(*testing.T, Scenario, cluster.Params, []choice.Draw)) {
 	for _, s := range All {
 		t.Run(s.Name, func(t *testing.T) {
-			for seed := range uint64(500) {
+			for seed := range seeds {
 				var src choice.Seeded
 				src.Reset(seed)
 				recorder := choice.Recorder{Source: &src}
@@ -49,7 +50,7 @@ func TestFind(t *testing.T) {
 
 // A replay matches scenario draws by name, so each name must have the scenario prefix and occur once per run.
 func TestDrawsReplay(t *testing.T) {
-	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
+	forEachRun(t, long.N[uint64](50, 500), func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
 		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
 		seen := map[string]bool{}
 		for _, d := range draws {
@@ -66,7 +67,7 @@ func TestDrawsReplay(t *testing.T) {
 }
 
 func TestParamsAreConsistent(t *testing.T) {
-	forEachRun(t, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
+	forEachRun(t, 500, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
 		require.Equal(t, s.Name, p.Scenario)
 		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
 		require.False(t, p.IsScope())
