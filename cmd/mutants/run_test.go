@@ -8,6 +8,7 @@ import (
 
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -34,6 +35,7 @@ func runAll(t *testing.T, o *options) (map[string]result, map[string]outcome) {
 
 // TestOutcomes runs the patches of a miniature module, one for each way in which a mutant can end.
 func TestOutcomes(t *testing.T) {
+	long.Only(t) // It compiles a module and its tests several times.
 	enterMiniature(t)
 	o := &options{Dir: "patches", Only: "*", Ranges: 2, Seeds: 10, Jobs: 2}
 	results, outcomes := runAll(t, o)

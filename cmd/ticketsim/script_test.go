@@ -28,8 +28,11 @@ func TestMain(m *testing.M) {
 		"ticketbad": scripted(func() {
 			t := newTool(core.New(newBadCore))
 			t.program = 1
-			if os.Getenv(slowCore) != "" {
+			switch {
+			case os.Getenv(slowCore) != "":
 				t.core.Cost = 64 // for small chunks and little shrinking
+			case os.Getenv("TEST_WEAR") == "":
+				t.core.Cost = 8 // This core is deterministic, so a sweep need not repeat each finding 86 times.
 			}
 			os.Exit(int(t.run(os.Args[1:])))
 		}),

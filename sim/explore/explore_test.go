@@ -111,7 +111,7 @@ func TestScopesReachEveryBasicRule(t *testing.T) {
 func TestChecksSelectTheInvariant(t *testing.T) {
 	for _, id := range []string{"match", "register-first"} {
 		s := sim.Spec{Scenario: "queue", Checks: spec.Checks(invariant.SetOf(id))}
-		r, err := Run(core.New(notFoundForReleased), s, Options{})
+		r, err := Run(core.New(notFoundForReleased), s, Options{StatesMax: long.N(3000, 0)})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation, id)
 		require.Equal(t, id, r.Violation.Property)
@@ -151,7 +151,7 @@ func TestSearchMissesNoHistory(t *testing.T) {
 
 // Searches with and without symmetric states find the same combinations of outcomes.
 func TestSymmetryReductionKeepsAllOutcomes(t *testing.T) {
-	names := []string{"replies", "leader-change", "late-grant", "redirect", "notices"}
+	names := []string{"overtaking", "replies", "leader-change", "late-grant", "redirect", "notices"}
 	for _, name := range long.N(names[:1], names) {
 		t.Run(name, func(t *testing.T) {
 			search := func(o Options) (Report, map[string]bool) {

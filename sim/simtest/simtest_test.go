@@ -143,8 +143,8 @@ func TestWrongCore(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
 		t.Skip("TestFailure runs this test, which fails")
 	}
-	sweep.ShrinkSteps = 100_000 // any short run will do, and this process runs no other test
-	Run(t, Options{Seeds: 50, Adapter: wrongCore})
+	sweep.ShrinkSteps = 20_000 // any short run will do, and this process runs no other test
+	Run(t, Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: 20, Adapter: wrongCore})
 }
 
 // A failing seed becomes a subtest with a counterexample, a command that reproduces it, and a page.

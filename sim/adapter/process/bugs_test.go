@@ -11,6 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
 
@@ -43,8 +44,12 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 			runner := sim.NewRunner(a)
 			defer runner.Close()
 
+			seeds := uint64(24)
+			if want == "" {
+				seeds = long.N(4, seeds) // A correct driver runs all its seeds, and a faulty one stops early.
+			}
 			var result sim.Result
-			for seed := uint64(0); seed < 24 && result.Property == ""; seed++ {
+			for seed := uint64(0); seed < seeds && result.Property == ""; seed++ {
 				result, err = runner.Run(seed, config)
 				require.NoError(t, err)
 			}

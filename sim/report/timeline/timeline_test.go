@@ -31,9 +31,9 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	run := sim.NewRunner(nil)
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
-		for seed := range long.N[uint64](4, 20) {
+		for seed := range long.N[uint64](2, 20) {
 			spec := sim.Spec{Scenario: scenario.All[i].Name, Ops: 40}
-			if seed == 0 && i%long.N(8, 1) == 0 {
+			if seed == 0 && i%long.N(16, 1) == 0 {
 				spec.Ops = 1000 // for an excerpt
 			}
 			s := record(t, run, sim.Config{Spec: spec}, seed)
