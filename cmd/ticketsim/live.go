@@ -55,7 +55,8 @@ func (c *liveCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	if err := t.checkOutputs([]string{c.SecretFile, c.CA}, output{flag: "--out", name: c.Out, isNew: true}); err != nil {
+	inputs := []string{c.SecretFile, c.CA}
+	if err := t.checkOutputs(inputs, output{flag: "--out", name: c.Out, isNew: true}); err != nil {
 		return err
 	}
 

@@ -46,7 +46,8 @@ func TestKilledSweeps(t *testing.T) {
 	dir := t.TempDir()
 	seeds, count := long.N("5..150", "5..600"), long.N(2, 3)
 	command := func(out string, args ...string) *exec.Cmd {
-		line := "sweep --scenario calm --ops 32 --seeds " + seeds + " --max-findings 100 --out " + filepath.Join(dir, out)
+		line := "sweep --scenario calm --ops 32 --max-findings 100 --seeds " + seeds
+		args = append(args, "--out", filepath.Join(dir, out))
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())

@@ -4,9 +4,9 @@
 //		simtest.Run(t, simtest.Options{Spec: sim.Spec{Client: "./simguest"}})
 //	}
 //
-// It is the sweep of package sweep, with the same checks as "ticketsim sweep": some seeds are repeated to check that the
-// client is deterministic, a known violation may not be far more frequent than its share says, and a sweep of the core
-// that is long enough must hit its coverage probes.
+// It has the same checks as "ticketsim sweep": some seeds are repeated to check that the client is deterministic, a
+// known violation may not be far more frequent than its share says, and a sweep of the core that is long enough must
+// hit its coverage probes.
 //
 // Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
 // that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
@@ -168,7 +168,7 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 	}
 
 	if missed := total.NotCovered(); len(missed) > 0 && o.hasProbes {
-		return total, failures, fmt.Errorf("simtest: coverage probes that no seed has hit: %s", strings.Join(missed, ", "))
+		return total, failures, errors.New("simtest: no seed has hit the coverage probes " + strings.Join(missed, ", "))
 	}
 	return total, failures, nil
 }

@@ -61,7 +61,8 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 }
 
 func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
-	o := sweep.Options{Spec: sim.Spec{Scenario: "calm", Ops: 4}, Seeds: sweep.Range{To: 200}, Workers: 1, Adapter: buggy}
+	short := sim.Spec{Scenario: "calm", Ops: 4}
+	o := sweep.Options{Spec: short, Seeds: sweep.Range{To: 200}, Workers: 1, Adapter: buggy}
 	all, _ := run(o)
 	require.Greater(t, all.Failed(), uint64(1))
 	lowest := all.Violations[all.Findings[0].ID].FirstSeed
