@@ -10,6 +10,7 @@
 // does a long silence prove it, since an injected fault can silence a lone caller for seconds. So when the workload
 // ends, Run starts one more client, without faults, and lets it acquire unused keys until the service replies. Those
 // calls are not part of the history. If no call that was made after the end gets a reply, Run reports an [Outage].
+// If the service replies, but then leaves one of the workload's last calls unanswered, it is asked a second time.
 //
 // A reply is a grant, busy, released or not-found, and for our client also timed-out. That of a driver may come from
 // its client's own timer. A connection, a redirect or no_leader is not a reply.
@@ -142,6 +143,13 @@ func record(ctx context.Context, o *Options, w *workload) (probeErr, err error) 
 
 	err = closeAll(clients) // which ends the calls that are still open
 	<-returned
+
+	// The service may have answered the probe and then frozen, while the callers were still waiting for their locks.
+	// Their calls then got no reply, so it is asked once more. An interrupted run has no time for that.
+	if probeErr == nil && err == nil && ctx.Err() == nil && w.unansweredSinceEnd() {
+		w.ended = w.stamp()
+		probeErr = awaitReply(ending, o)
+	}
 	return probeErr, err
 }
 

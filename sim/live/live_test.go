@@ -87,6 +87,15 @@ func TestOutageAtOtherEnds(t *testing.T) {
 		require.LessOrEqual(t, r.Outage.After, 20*time.Millisecond)
 	})
 
+	// Many callers wait for one key, so their last calls are still open when the service has answered the probe.
+	inBubble(t, "freeze during the last calls", 1, func(t *testing.T, server *clienttest.Server, o Options) {
+		o.Callers, o.Keys, o.Duration = 64, 1, 10*time.Millisecond
+		time.AfterFunc(15*time.Millisecond, func() { freeze(server) })
+		r, err := Run(t.Context(), o)
+		require.NoError(t, err)
+		require.NotNil(t, r.Outage)
+	})
+
 	inBubble(t, "interrupt", 1, func(t *testing.T, server *clienttest.Server, o Options) {
 		time.AfterFunc(100*time.Millisecond, func() { freeze(server) })
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

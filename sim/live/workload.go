@@ -16,7 +16,7 @@ type workload struct {
 	options *Options
 	keys    []string
 	began   time.Time
-	ended   model.Stamp // when the callers were told to stop
+	ended   model.Stamp // when the callers were told to stop, or when the second probe began
 
 	mu         sync.Mutex
 	stamps     int64
@@ -60,6 +60,13 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 	<-ctx.Done()
 	w.ended = w.stamp()
 	return returned
+}
+
+// unansweredSinceEnd reports whether a call has returned without a reply since the workload ended. All callers must
+// have returned.
+func (w *workload) unansweredSinceEnd() bool {
+	unanswered := func(op model.Op) bool { return w.ended.Before(op.Return) && !isReply(op.Outcome) }
+	return slices.ContainsFunc(w.ops, unanswered)
 }
 
 // outage returns the outage that a probe has met with err. It returns nil if a caller got a reply where the probe did
