@@ -30,8 +30,10 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/property"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
+	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
 )
 
@@ -62,6 +64,9 @@ const (
 
 // resolve returns o with an Adapter, and with the default number of seeds if it has none.
 func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
+	if o.Known, err = spec.ParseKnown(string(o.Known)); err != nil { // A malformed share would be ignored or misread.
+		return o, fmt.Errorf("simtest: Known: %w", err)
+	}
 	if o.Spec, err = o.Canonical(); err != nil {
 		return o, fmt.Errorf("simtest: %w", err)
 	}
@@ -209,5 +214,9 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	}
 
 	shortest := page.Timelines[0]
-	t.Errorf("%s\n%s%s\n%s\npage: %s", shortest.Run.Title, description, shortest.Text(), command, name)
+	title := shortest.Run.Title
+	if p, ok := property.Find(res.Property); ok && property.NeedsRepeat(p.ID) {
+		title = p.Title // The page has one more run of a client that is not deterministic, which may end in any way.
+	}
+	t.Errorf("%s\n%s%s\n%s\npage: %s", title, description, shortest.Text(), command, name)
 }

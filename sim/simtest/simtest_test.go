@@ -34,6 +34,7 @@ func TestInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"an Adapter is set along with": {Spec: sim.Spec{Client: "."}, Adapter: core.Default},
 		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}},
+		"is not the ID of a violation": {Spec: sim.Spec{Known: "values=0.01%"}},
 		"no-such-scenario":             {Spec: sim.Spec{Scenario: "no-such-scenario"}},
 	} {
 		_, err := Failures(o)
