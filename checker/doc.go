@@ -60,7 +60,8 @@
 //     model accepts no other order.
 //   - Segments: a key with more than 64 operations is cut along the schedule of the linear pass. Each segment starts in
 //     the state in which the previous one ended, so together they form one linearization. If any linearization exists,
-//     the schedule is one, and it respects the cuts.
+//     the schedule is one, and it respects the cuts. So only Porcupine's acceptance of such a key is independent of the
+//     linear pass, and its rejection is not.
 //
 // # Reading the code
 //

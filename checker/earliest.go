@@ -24,6 +24,7 @@ func (a *analysis) earliestFirst() []Finding {
 		}
 	}
 	for i := range findings {
+		// No violation can be evident while the history is still linearizable.
 		findings[i].At = max(findings[i].At, first.At)
 	}
 	return slices.Insert(findings, 0, first)
@@ -50,6 +51,7 @@ func (a *analysis) shortestFailingPrefix(best Finding) Finding {
 	prefix.Ops = make([]model.Op, len(h.Ops))
 	for fails-passes > 1 {
 		n := (passes + fails) / 2
+		// Try the guess first and, if that prefix fails, the one before it. Only then bisect.
 		if near := min(guess, fails-1); near >= guess-1 && near > passes {
 			n = near
 		}

@@ -84,6 +84,7 @@ func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 
 		switch {
 		case porcupine.CheckOperations(s.model, s.operationsOf(segment)):
+			// Porcupine stops as soon as all operations are placed, so its latest step ends the linearization.
 			state = *s.last
 		case s.budget < 0:
 			return porcupine.Unknown

@@ -121,7 +121,8 @@ func (a *analysis) sortBySchedule(entries []entry) {
 }
 
 // pinEnd makes every linearization of a segment end in a state from which the schedule can continue. No operation may
-// take effect after the segment's last instant, and the last grant's lease must start exactly as scheduled.
+// take effect after the segment's last instant, and the last grant's lease must start exactly as scheduled. So that
+// grant, and every entry after it, must take effect at its scheduled instant.
 func pinEnd(segment []entry) {
 	end := segment[len(segment)-1].scheduled
 	pinned := true

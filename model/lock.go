@@ -60,7 +60,7 @@ func (s State) Step(h *Header, op *Op, outcome Outcome) (bool, State) {
 		s.EndedBy = op.Return
 
 	case NotFound:
-		// The token has been granted, and that grant has ended.
+		// The token is not one of a later grant, and its grant has ended. An earlier token has lost the lock anyway.
 		ok = op.Token <= s.Token
 		if op.Token == s.Token {
 			s.Now = s.earliestEnd()
