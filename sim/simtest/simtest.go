@@ -172,10 +172,15 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 		failures = append(failures, res)
 	}
 
+	return total, failures, o.checkProbes(total)
+}
+
+// checkProbes returns an error if the runs have missed a coverage probe that they should have hit.
+func (o Options) checkProbes(total *sweep.Chunk) error {
 	if missed := total.NotCovered(); len(missed) > 0 && o.hasProbes {
-		return total, failures, errors.New("simtest: no seed has hit the coverage probes " + strings.Join(missed, ", "))
+		return errors.New("simtest: no seed has hit the coverage probes " + strings.Join(missed, ", "))
 	}
-	return total, failures, nil
+	return nil
 }
 
 // explain shrinks a failing run, writes its page, and fails t with the counterexample.

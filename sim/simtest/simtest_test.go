@@ -84,20 +84,19 @@ func TestSeedsAreRepeated(t *testing.T) {
 	require.True(t, property.NeedsRepeat(failures[0].Property), failures[0].ID())
 }
 
-// unprobedCore hides the coverage probes of the core that it wraps, so a sweep hits none of them.
-type unprobedCore struct{ demux.Core }
-
-func (c unprobedCore) CopyFrom(src demux.Core) { c.Core.CopyFrom(src.(unprobedCore).Core) }
-
+// Only this module's core is held to the coverage probes. Another Adapter need not have them.
 func TestMissedProbeIsAnError(t *testing.T) {
-	long.Only(t)
-	a := core.New(func(o demux.Options) (demux.Core, error) {
-		c, err := demux.New(o)
-		return unprobedCore{Core: c}, err
-	})
-	o := Options{Spec: sim.Spec{Scenario: "byzantine"}, Adapter: a, Seeds: 10_000, hasProbes: true}
-	_, _, err := o.sweep(t.Context())
-	require.ErrorContains(t, err, "moved/self")
+	total := &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
+		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
+		Probes: map[string]uint64{"match/acquire": 0},
+	}}
+	ours, err := Options{}.resolve(t.Context(), false)
+	require.NoError(t, err)
+	require.ErrorContains(t, ours.checkProbes(total), "match/acquire")
+
+	other, err := Options{Adapter: wrongCore}.resolve(t.Context(), false)
+	require.NoError(t, err)
+	require.NoError(t, other.checkProbes(total))
 }
 
 // panickingClient is a user's own implementation of sim.Client.
