@@ -23,6 +23,7 @@ import (
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
 // outcome; and ticketcrash, whose core is crashingStep.
 func TestMain(m *testing.M) {
+	sweep.BuildSeeds = 1 // Every command that saves a result computes the build, and no script cares what it covers.
 	testscript.Main(m, map[string]func(){
 		"ticketsim": scripted(main),
 		"ticketbad": scripted(func() {

@@ -82,9 +82,13 @@ func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, er
 	return s.runner.Explore(scope, o)
 }
 
+// BuildSeeds is the number of seeds per scenario that [Session.Build] covers. Fingerprints that cover different numbers
+// cannot be compared, so only a test should lower it, to at least 1, and before the first call.
+var BuildSeeds uint64 = 8
+
 // Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
 //
 // The first call in a process takes a tenth of a second, whatever the client, so ask only if the answer is needed.
 func (s *Session) Build() sim.Hash {
-	return s.runner.Fingerprint() ^ sim.Hash(s.runner.Adapter.Build)
+	return s.runner.Fingerprint(BuildSeeds) ^ sim.Hash(s.runner.Adapter.Build)
 }

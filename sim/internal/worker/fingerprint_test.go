@@ -11,7 +11,9 @@ import (
 )
 
 func TestFingerprintDependsOnTheCore(t *testing.T) {
-	build := NewRunner(core.Default).Fingerprint()
-	require.Equal(t, build, fingerprint(sim.NewRunner(nil)))
-	require.NotEqual(t, build, fingerprint(sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))))
+	const seeds = 2
+	build := NewRunner(core.Default).Fingerprint(seeds)
+	require.Equal(t, build, fingerprint(sim.NewRunner(nil), seeds))
+	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	require.NotEqual(t, build, fingerprint(sim.NewRunner(faulty), seeds))
 }

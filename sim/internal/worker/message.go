@@ -22,7 +22,7 @@ type job struct {
 	Run         *runJob
 	Shrink      *shrinkJob
 	Explore     *exploreJob
-	Fingerprint bool
+	Fingerprint uint64 // the seeds per scenario
 }
 
 // A runJob is a call of Runner.Run. The worker sends back what the source and the callbacks have to see.

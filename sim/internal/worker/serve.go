@@ -92,10 +92,10 @@ func (s *server) handle(j job) (r reply) {
 		s.shrink(j.Shrink)
 	case j.Explore != nil:
 		r = s.explore(j.Explore)
-	case j.Fingerprint:
+	case j.Fingerprint > 0:
 		runner := sim.NewRunner(nil)
 		runner.Watch = s.cross
-		r.Fingerprint = fingerprint(runner)
+		r.Fingerprint = fingerprint(runner, j.Fingerprint)
 	}
 	yield()
 	return r
