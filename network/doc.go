@@ -19,5 +19,5 @@
 //  6. EventClosed has Failed set after a reset, which includes a close or a crash that drops bytes.
 //  7. A connection number is reused only after both sides have closed.
 //
-// Each fault is drawn from a [choice.Source] at the moment it could occur. A fault with probability zero makes no draw.
+// At each moment at which a fault could occur, a Net asks its [Injector]. The faults are rows of package fault.
 package network

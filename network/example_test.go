@@ -9,12 +9,24 @@ import (
 	"ticketing/sim/clock"
 )
 
+// always is an Injector that injects one fault at every opportunity.
+type always fault.Fault
+
+func (a always) Draw(_ choice.Source, f fault.Fault, _ int) int {
+	if f == fault.Fault(a) {
+		return 1
+	}
+	return 0
+}
+
+func (always) Inject(fault.Fault, network.Conn) {}
+
 // This example sends a message over a network that always delivers one byte at a time.
 func Example() {
 	const client, server = 0, 1
 
-	var net network.Net
-	net.Reset(network.Options{Faults: network.Faults{fault.Trickle: choice.ProbOne}}, 0)
+	net := network.Net{Faults: always(fault.Trickle)}
+	net.Reset(network.Options{}, 0)
 	net.SetListening(server, true)
 
 	var q clock.Queue

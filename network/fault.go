@@ -6,11 +6,14 @@ import (
 	"ticketing/sim/choice"
 )
 
-// Faults holds the probability of each [fault.Fault] per opportunity, out of [choice.ProbOne]. Zero disables the fault.
-type Faults [fault.NumNetwork]uint16
-
-// Budgets limits how often each [fault.Fault] can occur after Reset. Zero means unlimited.
-type Budgets [fault.NumNetwork]uint8
+// An Injector decides which faults a [Net] suffers, and learns of each. Its methods must not call the Net.
+type Injector interface {
+	// Draw decides whether f strikes at this opportunity. It returns 0 if not, and otherwise a variant in
+	// [1, variants], such as the byte at which a write stops.
+	Draw(src choice.Source, f fault.Fault, variants int) int
+	// Inject is called when f strikes connection c, before it takes effect.
+	Inject(f fault.Fault, c Conn)
+}
 
 // The coverage probes of events other than faults.
 var (
@@ -24,40 +27,28 @@ var (
 	probeCrash        = probe.New("net.crash")         // a crash ended a side
 )
 
-// fault draws whether f occurs now on n.current. It returns 0 if not, and otherwise a variant in [1, variants].
+// fault asks whether f strikes n.current now. It returns 0 if not, and otherwise a variant in [1, variants].
 func (n *Net) fault(src choice.Source, f fault.Fault, variants int) int {
-	prob := n.opts.Faults[f]
-	if prob == 0 || n.healed || variants < 1 {
+	if n.healed || variants < 1 {
 		return 0
 	}
-	variant := src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: prob}, variants+1)
-	if variant == 0 {
-		return 0
-	}
-
-	n.probes.Hit(f.Probe())
-	if f != fault.Split && f != fault.Join { // these affect only the timing of delivery
-		n.incidents = append(n.incidents, Incident{Conn: n.current, Fault: f})
-	}
-	if n.budgets[f] > 0 {
-		if n.budgets[f]--; n.budgets[f] == 0 {
-			n.opts.Faults[f] = 0 // AppendState captures this through n.budgets
-		}
+	variant := n.Faults.Draw(src, f, variants)
+	if variant > 0 {
+		n.Faults.Inject(f, n.current)
 	}
 	return variant
 }
 
-// An Incident reports an injected fault or a loss of bytes on a connection.
-type Incident struct {
-	Conn  Conn
-	Fault fault.Fault // the injected fault; meaningful only if Lost is 0
-	Lost  int         // number of bytes dropped from the end of what From has sent
-	From  Side        // the sender of the lost bytes
+// A Loss reports bytes that will never arrive.
+type Loss struct {
+	Conn Conn
+	From Side // the sender
+	Size int  // number of bytes dropped from the end of what From has sent
 }
 
-// TakeIncidents returns the incidents since the last call. They are valid until the next call of any method.
-func (n *Net) TakeIncidents() []Incident {
-	all := n.incidents
-	n.incidents = n.incidents[:0]
+// TakeLosses returns the losses since the last call. They are valid until the next call of any method.
+func (n *Net) TakeLosses() []Loss {
+	all := n.losses
+	n.losses = n.losses[:0]
 	return all
 }

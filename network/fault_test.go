@@ -31,7 +31,7 @@ func TestOptions(t *testing.T) {
 	for _, o := range []Options{
 		{Hosts: 65}, {Conns: -1}, {Conns: MaxConns + 1}, {StallMax: -1},
 		{DelayMin: 5, DelayMax: 4}, {StallMin: 5, StallMax: 4},
-		{Faults: Faults{fault.Split: 32769}}, {Buffer: maxSize + 1}, {KeepAlive: maxTime + 1}, {Cuts: -2}, {Chunks: -1},
+		{Buffer: maxSize + 1}, {KeepAlive: maxTime + 1}, {Cuts: -2}, {Chunks: -1},
 	} {
 		require.Panics(t, func() { o.withDefaults() }, "%+v", o)
 	}

@@ -18,13 +18,14 @@ var labelOp = choice.Label{Stream: choice.Workload, Name: "test.op"}
 // harness drives a Net at random and checks its guarantees. Its actions depend only on the Net and the source, so two
 // harnesses with equivalent Nets act identically.
 type harness struct {
-	t    testing.TB
-	n    Net
-	q    clock.Queue
-	src  choice.Seeded
-	conn []ledger
-	log  []byte // events so far, with relative times
-	data []byte
+	t      testing.TB
+	n      Net
+	faults injector
+	q      clock.Queue
+	src    choice.Seeded
+	conn   []ledger
+	log    []byte // events so far, with relative times
+	data   []byte
 }
 
 // ledger is what the harness knows of a connection.
@@ -45,6 +46,8 @@ func newHarness(t testing.TB, o Options, seed uint64) *harness {
 
 func (r *harness) reset(o Options, seed uint64) {
 	r.src.Reset(seed)
+	r.faults.net = &r.n
+	r.n.Faults = &r.faults
 	r.n.Reset(o, 3)
 	r.n.SetProbes(new(probe.Counts))
 	r.q.Reset(3+r.n.Slots(), 0)
@@ -60,6 +63,7 @@ func (r *harness) copyFrom(src *harness) {
 	r.n.CopyFrom(&src.n)
 	r.q.CopyFrom(&src.q)
 	r.src = src.src
+	r.faults.rates = src.faults.rates
 	r.conn = nil
 	for _, l := range src.conn {
 		l.pending = bytes.Clone(l.pending)
@@ -212,11 +216,25 @@ func (r *harness) checkReceived(e *Event, l *ledger) {
 	require.True(r.t, bytes.HasPrefix(sent, l.got[from]), "what arrived is not what was sent")
 }
 
-func allFaults(prob uint16) (f Faults) {
-	for i := range f {
-		f[i] = prob
-	}
-	return f
+// An injector draws each fault with a fixed probability, and counts it among the probes of its Net.
+type injector struct {
+	net   *Net
+	rates [fault.Num]uint16
 }
+
+func (in *injector) setAll(rate uint16) {
+	for f := range in.rates {
+		in.rates[f] = rate
+	}
+}
+
+func (in *injector) Draw(src choice.Source, f fault.Fault, variants int) int {
+	if in.rates[f] == 0 {
+		return 0
+	}
+	return src.Choose(choice.Label{Stream: choice.Network, Name: f.String(), Probability: in.rates[f]}, 1+variants)
+}
+
+func (in *injector) Inject(f fault.Fault, _ Conn) { in.net.probes.Hit(f.Probe()) }
 
 var smallOptions = Options{Hosts: 3, Conns: 4, Buffer: 20, Chunks: 3}

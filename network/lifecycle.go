@@ -17,24 +17,31 @@ func (n *Net) DialLost(q *clock.Queue, src choice.Source, from, to Host) (Conn, 
 	return n.dial(q, src, from, to, true)
 }
 
-func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) (Conn, bool) {
+// NextConn returns the connection that the next dial will use. It reports false if all are in use.
+func (n *Net) NextConn() (Conn, bool) {
 	for i := range n.conns {
-		k := &n.conns[i]
-		if !k.free() {
-			continue
+		if n.conns[i].free() {
+			return Conn(i), true
 		}
-
-		c := Conn(i)
-		n.current = c
-		k.host = [2]Host{from, to}
-		k.phase[Dialer] = dialing
-		if !lost && n.fault(src, fault.DialHole, 1) == 0 {
-			k.phase[Acceptor] = dialing
-			n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
-		}
-		return c, true
 	}
 	return 0, false
+}
+
+func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) (Conn, bool) {
+	c, ok := n.NextConn()
+	if !ok {
+		return 0, false
+	}
+
+	n.current = c
+	k := &n.conns[c]
+	k.host = [2]Host{from, to}
+	k.phase[Dialer] = dialing
+	if !lost && n.fault(src, fault.DialHole, 1) == 0 {
+		k.phase[Acceptor] = dialing
+		n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
+	}
+	return c, true
 }
 
 // acceptDial accepts or refuses a dial that has reached its destination.
@@ -166,7 +173,7 @@ func (n *Net) lose(c Conn, s Side) {
 
 func (n *Net) reportLoss(c Conn, s Side, size int) {
 	if size > 0 {
-		n.incidents = append(n.incidents, Incident{Conn: c, Lost: size, From: s})
+		n.losses = append(n.losses, Loss{Conn: c, From: s, Size: size})
 	}
 }
 

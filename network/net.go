@@ -21,20 +21,21 @@ const (
 // Net is a simulated network. Call Reset before use, and pass the same queue to all methods. A Net is not safe for
 // concurrent use.
 type Net struct {
+	Faults Injector `state:"own"` // must be set before Reset; CopyFrom does not copy it
+
 	opts       Options `state:"config"`
 	base       int     `state:"config"` // first queue slot
 	healed     bool
 	listening  uint64   // bit set of listening hosts
 	partitions []uint64 // for each sender, the bit set of hosts that it cannot reach
 	conns      []conn
-	budgets    Budgets // remaining occurrences of each limited fault
 
 	// The remaining fields are neither copied nor encoded.
-	event     Event         `state:"scratch"` // storage for the result of Take
-	out       []byte        `state:"scratch"` // storage for event.Data
-	probes    *probe.Counts `state:"own"`
-	incidents []Incident    `state:"scratch"`
-	current   Conn          `state:"scratch"` // the connection to which faults are attributed
+	event   Event         `state:"scratch"` // storage for the result of Take
+	out     []byte        `state:"scratch"` // storage for event.Data
+	probes  *probe.Counts `state:"own"`
+	losses  []Loss        `state:"scratch"`
+	current Conn          `state:"scratch"` // the connection to which faults are attributed
 }
 
 // Reset initializes n with no connections, partitions or listeners. n will use the queue slots [base, base+n.Slots()),
@@ -44,8 +45,7 @@ func (n *Net) Reset(o Options, base int) {
 	n.base = base
 	n.healed = false
 	n.listening = 0
-	n.budgets = o.Budgets
-	n.incidents = n.incidents[:0]
+	n.losses = n.losses[:0]
 
 	n.partitions = state.Resize(n.partitions, n.opts.Hosts)
 	n.conns = state.Resize(n.conns, n.opts.Conns)
@@ -129,14 +129,13 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps its probes and has no incidents.
+// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps its probes and has no losses.
 func (n *Net) CopyFrom(src *Net) {
-	n.incidents = n.incidents[:0]
+	n.losses = n.losses[:0]
 	n.opts = src.opts
 	n.base = src.base
 	n.healed = src.healed
 	n.listening = src.listening
-	n.budgets = src.budgets
 	n.partitions = append(n.partitions[:0], src.partitions...)
 	n.conns = state.Resize(n.conns, len(src.conns))
 	for i := range n.conns {
@@ -149,9 +148,6 @@ func (n *Net) CopyFrom(src *Net) {
 func (n *Net) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: dst}
 	e.Bool(n.healed)
-	if n.opts.Budgets != (Budgets{}) {
-		e.Dst = append(e.Dst, n.budgets[:]...)
-	}
 	e.Uint(n.listening)
 	e.Uint(n.partitions...)
 	for i := range n.conns {

@@ -38,7 +38,9 @@ type fixture struct {
 
 func newFixture(t *testing.T, o Options, s script) *fixture {
 	f := &fixture{t: t, src: s}
-	o.Faults = allFaults(1)
+	faults := &injector{net: &f.n}
+	faults.setAll(1)
+	f.n.Faults = faults
 	f.n.Reset(o, 0)
 	f.n.SetProbes(new(probe.Counts))
 	f.q.Reset(f.n.Slots(), 0)
@@ -242,7 +244,7 @@ func TestOverflowOfAcceptorResets(t *testing.T) {
 	f := opened(t, Options{Buffer: 4}, script{})
 	f.write(Acceptor, "abcd")
 	f.write(Acceptor, "e")
-	require.Contains(t, f.n.TakeIncidents(), Incident{Fault: fault.Overflow})
+	f.wantHits(fault.Overflow.Probe(), 1)
 	f.want("acceptor: closed failed", "dialer: closed failed", "silence")
 }
 

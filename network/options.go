@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/sim/choice"
 	"ticketing/sim/clock"
 )
 
@@ -30,9 +29,6 @@ type Options struct {
 	StallMin  clock.Time // minimum duration of a stall; default 200 ms
 	StallMax  clock.Time // maximum duration of a stall; default 10 s, to outlast client timeouts
 	KeepAlive clock.Time // an acceptor detects a vanished dialer after 1 to 2 times this; default 30 s
-
-	Faults  Faults
-	Budgets Budgets
 }
 
 // Upper bounds on [Options].
@@ -60,7 +56,7 @@ func (o Options) withDefaults() Options {
 		o.Hosts <= maxHosts && o.Conns <= MaxConns && max(o.Buffer, o.Chunks, o.Cuts) <= maxSize
 	timesOK := slices.Min(times) >= 0 && slices.Max(times) <= maxTime &&
 		o.DelayMin <= o.DelayMax && o.StallMin <= o.StallMax
-	if !sizesOK || !timesOK || slices.Max(o.Faults[:]) > choice.ProbOne {
+	if !sizesOK || !timesOK {
 		panic(fmt.Sprintf("network: options out of bounds: %+v", o))
 	}
 	return o

@@ -20,9 +20,9 @@ func TestContract(t *testing.T) {
 	for seed := range uint64(150) {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
-		o.Faults = allFaults([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
-		o.Faults[fault.CrashLoss] *= 4 // few crashes happen with bytes in flight
 		r := newHarness(t, o, seed)
+		r.faults.setAll([]uint16{0, choice.ProbOne / 64, choice.ProbOne / 16, choice.ProbOne / 4}[seed/4%4])
+		r.faults.rates[fault.CrashLoss] *= 4 // few crashes happen with bytes in flight
 		r.n.SetProbes(&counts)
 		for range 400 {
 			r.step(false)
@@ -30,7 +30,7 @@ func TestContract(t *testing.T) {
 		r.drain()
 	}
 	for name, v := range counts.Take() {
-		if strings.HasPrefix(name, "net.") && name != fault.Overflow.String() { // that is only an Incident
+		if strings.HasPrefix(name, "net.") {
 			require.NotZero(t, v, "%v never happened", name)
 		}
 	}
@@ -65,9 +65,8 @@ func (r *harness) drain() {
 // After Heal no fault occurs, and all writes complete and all pipes drain within a bounded time.
 func TestHealDrainsInBoundedTime(t *testing.T) {
 	for seed := range uint64(300) {
-		o := smallOptions
-		o.Faults = allFaults(choice.ProbOne / 16)
-		r := newHarness(t, o, seed)
+		r := newHarness(t, smallOptions, seed)
+		r.faults.setAll(choice.ProbOne / 16)
 		for range 300 {
 			r.step(false)
 		}
@@ -79,7 +78,7 @@ func TestHealDrainsInBoundedTime(t *testing.T) {
 		}
 		last := r.q.Now()
 		require.LessOrEqual(t, last, healed+2*r.n.opts.KeepAlive+100*r.n.opts.DelayMax)
-		for f := range fault.Fault(fault.NumNetwork) {
+		for f := range fault.All {
 			require.Equal(t, counts.Hits(f.Probe()), r.n.probes.Hits(f.Probe()))
 		}
 		for i := range r.n.conns {
@@ -94,9 +93,8 @@ func TestHealDrainsInBoundedTime(t *testing.T) {
 
 func TestCloneBehavesIdentically(t *testing.T) {
 	for seed := range long.N[uint64](40, 200) {
-		o := smallOptions
-		o.Faults = allFaults(choice.ProbOne / 16)
-		r, clone := newHarness(t, o, seed), newHarness(t, Options{Hosts: 1, Conns: 9}, 0)
+		r, clone := newHarness(t, smallOptions, seed), newHarness(t, Options{Hosts: 1, Conns: 9}, 0)
+		r.faults.setAll(choice.ProbOne / 16)
 		for range 200 {
 			r.step(false)
 		}
@@ -119,12 +117,12 @@ func TestCloneBehavesIdentically(t *testing.T) {
 func TestEncodingDeterminesBehavior(t *testing.T) {
 	o := Options{Hosts: 2, Conns: 2, Buffer: 4, Chunks: 2, DelayMax: 2, WroteMax: 1, StallMin: 3, StallMax: 4,
 		KeepAlive: 5}
-	o.Faults = allFaults(choice.ProbOne / 8)
 	future := map[string]string{}
 	revisits := 0
 	branch := newHarness(t, o, 0)
 	for seed := range long.N[uint64](100, 400) {
 		r := newHarness(t, o, seed)
+		r.faults.setAll(choice.ProbOne / 8)
 		for range 60 {
 			r.step(false)
 			state := string(r.state())
@@ -190,12 +188,11 @@ func TestNothingIsAllocated(t *testing.T) {
 }
 
 func benchHarness(t testing.TB) *harness {
-	o := Options{Hosts: 4, Conns: 12}
-	o.Faults = allFaults(choice.ProbOne / 256)
-	o.Faults[fault.BlackHole] = 0
-	o.Faults[fault.DialHole] = 0
-	o.Faults[fault.ZeroWindow] = 0
-	r := newHarness(t, o, 1)
+	r := newHarness(t, Options{Hosts: 4, Conns: 12}, 1)
+	r.faults.setAll(choice.ProbOne / 256)
+	r.faults.rates[fault.BlackHole] = 0
+	r.faults.rates[fault.DialHole] = 0
+	r.faults.rates[fault.ZeroWindow] = 0
 	r.data = make([]byte, 60)
 	for range 20_000 {
 		r.traffic()

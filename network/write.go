@@ -26,7 +26,7 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	case k.phase[s] == closing || len(data) == 0:
 		return
 	case k.pipe[s].size()+len(data) > n.buffer() && !k.losesAll(s):
-		n.incidents = append(n.incidents, Incident{Conn: c, Fault: fault.Overflow})
+		n.Faults.Inject(fault.Overflow, c)
 		n.reset(q, c, resetKeepsNone)
 		return
 	default:

@@ -18,7 +18,7 @@ type situation struct {
 
 var situations = map[string]situation{
 	"byzantine-replies.replay": {
-		probes: []string{"byzantine.repeat", "byzantine.unsolicited-grant", "fatal/malformed", "held-grant/held"},
+		probes: []string{"byzantine.repeat", "nemesis.unsolicited", "fatal/malformed", "held-grant/held"},
 	},
 	"caller-and-lane-release-one-token.replay": {shows: twoRepliesForOneToken},
 	"calm.replay":                                  {shows: queuesAndExpires},

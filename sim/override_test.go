@@ -2,13 +2,17 @@ package sim_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/summary"
 )
@@ -29,7 +33,7 @@ func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
 
 func TestNamedFaultsOccur(t *testing.T) {
 	seeds, least := long.N[uint64](8, 40), long.N[uint64](0, 10)
-	for g := range fault.Group(fault.NumGroups) {
+	for g := range fault.Groups {
 		name := g.String()
 		s := sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0", Ops: long.N(40, 0)}
 		on := faultsOf(t, seeds, sim.Config{Spec: s})
@@ -37,36 +41,77 @@ func TestNamedFaultsOccur(t *testing.T) {
 	}
 }
 
-func TestFaultsTurnOff(t *testing.T) {
-	for name, list := range map[string]string{
-		"reordered-reply": "reorder=0",
-		"drop":            "drop=0,byzantine=0",
-		"leader-change":   "leader-change=0",
-		"lease-expiry":    "lease=0",
-		"lost-connection": "lost=0",
-		"partition":       "partition=0",
-		"failed-write":    "failed-write=0",
-		"stall":           "stall=0",
-		"crash":           "crash=0",
-		"pause":           "pause=0",
-		"clock-jump":      "clock-jump=0",
-		"byzantine-fault": "byzantine=0",
-		"cancellation":    "cancel=0",
-	} {
-		s := sim.Spec{Faults: list, Ops: long.N(40, 0)}
-		require.Zero(t, faultsOf(t, long.N[uint64](8, 64), sim.Config{Spec: s})[name], list)
+// injectedBy runs seeds, which must pass, until stop returns true for the faults that their traces have named.
+func injectedBy(t *testing.T, a *adapter.Adapter, s sim.Spec, seeds uint64, stop func(*fault.Set) bool) fault.Set {
+	t.Helper()
+	var all fault.Set
+	r := sim.NewRunner(a)
+	for seed := uint64(0); seed < seeds && !stop(&all); seed++ {
+		res, err := r.Run(seed, sim.Config{Spec: s, Event: func(e *trace.Event) { all[e.Fault] = true }})
+		require.NoError(t, err)
+		require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
+	}
+	all[fault.None] = false
+	return all
+}
+
+// Naming one fault injects it under that name, and nothing else but what it comes after.
+func TestEachFaultCanBeInjectedAlone(t *testing.T) {
+	for f := range fault.All {
+		row, client := f.Row(), core.Default
+		s := sim.Spec{Scenario: "calm", Faults: f.String() + "=0.5,others=0", Ops: 40}
+		switch {
+		case row.Needs == fault.Process, row.Needs == fault.WallClock:
+			continue // TestFindsTheBugsOfADriver needs these
+		case row.Needs == fault.Wire04:
+			client = adapter04("")
+		case row.Breaks != "":
+			s.Scenario = strings.TrimPrefix(f.String(), "assumption.")
+			s.Faults = f.String() + "=0.5"
+		}
+
+		var wanted fault.Set
+		for _, g := range append([]fault.Fault{f}, f.Variants()...) {
+			wanted[g] = true
+		}
+		found := func(got *fault.Set) bool {
+			return got[f] || slices.ContainsFunc(f.Variants(), func(v fault.Fault) bool { return got[v] })
+		}
+		got := injectedBy(t, client, s, 1000, found)
+		assert.True(t, found(&got), "%v is never injected", f)
+
+		for other := range fault.All {
+			expected := wanted[other] || other == row.After || row.Breaks != ""
+			assert.False(t, got[other] && !expected, "%v also injects %v", f, other)
+		}
 	}
 }
 
+func TestFaultsTurnOff(t *testing.T) {
+	never := func(*fault.Set) bool { return false }
+	for g := range fault.Groups {
+		s := sim.Spec{Faults: g.String() + "=0", Ops: long.N(40, 0)}
+		got := injectedBy(t, nil, s, long.N[uint64](8, 64), never)
+		for f := range fault.All {
+			require.False(t, got[f] && f.In(g), "%s injects %v", s.Faults, f)
+		}
+	}
+
+	s := sim.Spec{Scenario: "byzantine", Faults: "byzantine=0.5,byzantine.repeat=0,drop=0,net.reset=0.1", Ops: 40}
+	got := injectedBy(t, nil, s, 40, never)
+	require.True(t, got[fault.ByzantineDrop] && !got[fault.ByzantineRepeat], "one variant is off")
+	require.True(t, got[fault.Reset] && !got[fault.DropReply], "the rate of a fault replaces that of its group")
+}
+
 func TestOthersOffLeavesNoFault(t *testing.T) {
-	faults := []trace.Kind{
+	effects := []trace.Kind{
 		trace.FaultInjected, trace.ReplyForged, trace.NodeCrashed, trace.NodeSteppedDown,
 		trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped, trace.CancelCalled,
 	}
 	r := sim.NewRunner(nil)
 	for seed := range long.N[uint64](40, 500) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Faults: "others=0"}, Event: func(e *trace.Event) {
-			if slices.Contains(faults, e.Kind) {
+			if e.Fault != fault.None || slices.Contains(effects, e.Kind) {
 				t.Fatalf("seed %d: %v", seed, e)
 			}
 		}})
@@ -98,7 +143,7 @@ func TestExtremeOverridesPass(t *testing.T) {
 				require.Contains(t, []int{s.Keys, s.Keys + 1}, len(h.Keys), "the recovery phase has a key of its own")
 			}})
 		}
-		for g := range fault.Group(fault.NumGroups) {
+		for g := range fault.Groups {
 			name := g.String()
 			s := sim.Spec{Scenario: scenario, Faults: name + "=1", Ops: long.N(16, 0)}
 			faultsOf(t, long.N[uint64](1, 2), sim.Config{Spec: s})

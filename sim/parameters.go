@@ -9,7 +9,6 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
-	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -40,7 +39,23 @@ func listParameters(params cluster.Params) []trace.Parameter {
 			general = appendField(general, "cluster", "", field, v)
 		}
 	}
-	return slices.Concat(general, grouped)
+	return slices.Concat(general, grouped, listFaults(&params))
+}
+
+// listFaults lists the rates and budgets of the faults that are on. It leaves out variants, which have no rate of their
+// own, and the faults that a run has by default, which strike only after another or at a limit of the network.
+func listFaults(p *cluster.Params) (list []trace.Parameter) {
+	for f := range fault.All {
+		if row := f.Row(); p.Rates[f] == 0 || row.Family != fault.None || row.Default != 0 {
+			continue
+		}
+		value := percent(p.Rates[f])
+		if p.Budgets[f] > 0 {
+			value += fmt.Sprintf(" up to %d", p.Budgets[f])
+		}
+		list = append(list, trace.Parameter{Group: "faults", Name: f.String(), Value: value})
+	}
+	return list
 }
 
 func appendFields(list []trace.Parameter, group, prefix string, parent reflect.Value) []trace.Parameter {
@@ -59,19 +74,12 @@ func appendField(
 
 	p := trace.Parameter{Group: group, Name: prefix + f.Name}
 	switch value := v.Interface().(type) {
-	case network.Faults:
-		for i, prob := range value {
-			if prob > 0 {
-				list = append(list, trace.Parameter{Group: group, Name: fault.Fault(i).String(), Value: percent(prob)})
-			}
-		}
+	case cluster.Rates, cluster.Budgets: // see listFaults
 		return list
 	case cluster.Window:
 		p.Value = fmt.Sprintf("%v..%v", value.Min, value.Max)
 	case demux.Backoff:
 		p.Value = fmt.Sprintf("%v..%v", value.Base, value.Cap)
-	case uint16: // only probabilities have this type
-		p.Value = percent(value)
 	case []string:
 		p.Value = fmt.Sprint(len(value))
 	default:

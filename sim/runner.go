@@ -138,8 +138,8 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		FailFast: c.FailFast,
 		Score:    r.cluster.Score(),
 	}
-	for f := range fault.Fault(fault.Num) {
-		res.Injected[f] = r.probes.Hits(f.Probe()) > 0
+	for f := range fault.All {
+		res.Injected[f] = !f.IsFamily() && r.probes.Hits(f.Probe()) > 0
 	}
 	if failure != nil {
 		res.setFailure(failure)

@@ -8,6 +8,7 @@
 package sim
 
 import (
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
@@ -61,8 +62,8 @@ func Scenarios(yield func(name, about string) bool) {
 		return
 	}
 	for _, s := range &scenario.All {
-		if s.Breaks != "" {
-			s.About += " The server breaks " + s.Breaks + " on purpose, for the checker to catch."
+		if s.Breaks != fault.None {
+			s.About += " The server breaks " + s.Breaks.Row().Breaks + " on purpose, for the checks to catch."
 		}
 		if !yield(s.Name, s.About) {
 			return

@@ -8,7 +8,6 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
@@ -29,8 +28,7 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 	for seed := range long.N[uint64](150, 500) {
 		res, err := r.Run(seed, config)
 		require.NoError(t, err)
-		s, _ := scenario.Find(res.Scenario)
-		require.Contains(t, []string{"", s.Breaks}, res.Property, "seed %d: %v", seed, res.Evidence)
+		require.False(t, res.Fails(), "seed %d: %s: %v", seed, res.ID(), res.Evidence)
 	}
 	require.Positive(t, tryLocks)
 	require.Positive(t, read[wire.OpNone])

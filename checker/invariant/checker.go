@@ -3,7 +3,6 @@ package invariant
 import (
 	"slices"
 
-	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -97,7 +96,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 			owner.token = e.Token
 		}
 	case trace.FaultInjected:
-		if e.Fault == fault.Preemption {
+		if e.Fault.Row().Suspends {
 			c.clients[e.Client].observe(e)
 		}
 	case trace.ReplyForged:

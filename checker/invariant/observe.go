@@ -38,7 +38,7 @@ func (c *client) observe(e *trace.Event) {
 		c.checkNotClosed(conn)
 	case trace.ClientCrashed, trace.ClientStopped:
 		c.copyFrom(&client{clock: c.clock})
-	case trace.FaultInjected: // a preemption
+	case trace.FaultInjected: // one that suspends the client
 		c.resumes = c.highest + e.Pause
 	case trace.TimerFired, trace.ClockJumped:
 	default:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -27,7 +26,7 @@ func (h *health) observe(e *trace.Event) {
 	case e.Kind == trace.FaultsEnded:
 		h.faulty = false
 		h.healedAt = e.At
-	case e.Kind == trace.FaultInjected && fault.MuteNode <= e.Fault && e.Fault <= fault.HangingUpNode:
+	case e.Fault.Row().Poses:
 		h.posing |= 1 << e.Node
 	}
 }

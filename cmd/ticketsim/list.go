@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"ticketing/model/fault"
 	"ticketing/model/rule"
@@ -16,30 +17,30 @@ type listCmd struct {
 }
 
 const faultsHelp = `
---faults takes a list of these names, or of unique prefixes such as "reorder":
-  drop=0.2   on in every run; the rate is the probability of the event above, from 0 to 1
+--faults takes a list of these names. A unique prefix, such as "reorder", can stand for a group:
+  drop=0.2   on in every run; the rate is the probability at each opportunity, from 0 to 1
   drop       on in every run; the seed draws a rate of 0.05, 0.2 or 0.5
   drop=0     never injected
-  others=0   inject nothing but the list, not even minor faults such as bad handshakes
-The seed draws whatever is not given. Where a line offers alternatives, it picks one for the run.
+  others=0   inject nothing but the list, and the faults that those in it come with
+The seed draws whatever is not given. A rate for one fault replaces that of its group. Naming a variant turns
+off those of its family that are not named, and the family gets the highest of their rates. A fault is off
+for a client that lacks what it needs.
 
 Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has
-to recover. The rates apply within a burst; only replies are reordered at any time. A burst has up to 30
-turns.
+to recover. The nemesis takes up to 30 turns in a burst.
 
-The summary counts what was injected, not what follows from it: a crash also changes the leader, and a queued
-acquire is overtaken anyway. In the seeds of the self-test a faulty server breaks an assumption, unless
-others=0 is given. Even without faults, calls can fail: callers have deadlines, and a seed may draw small
-limits and short timeouts.
+Even without faults, calls can fail: a seed may draw small limits and short timeouts.
 `
 
 // Run implements "ticketsim list".
 func (c *listCmd) Run(t *tool) error {
+	width := 20
+	c.items(func(name, _ string) { width = max(width, len(name)) })
 	c.items(func(name, about string) {
 		if c.Names {
 			fmt.Fprintln(t.out, name)
 		} else {
-			fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-20s  %s", name, about), 22))
+			fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
 		}
 	})
 	if c.What == "faults" && !c.Names {
@@ -56,8 +57,11 @@ func (c *listCmd) items(item func(name, about string)) {
 			item(name, about)
 		}
 	case "faults":
-		for g := range fault.Group(fault.NumGroups) {
-			item(g.String(), g.About())
+		for g := range fault.Groups {
+			item(g.String(), aboutGroup(g))
+		}
+		for f := range fault.All {
+			item(f.String(), aboutFault(f))
 		}
 	case "rules":
 		for _, r := range rule.Invariants {
@@ -72,4 +76,55 @@ func (c *listCmd) items(item func(name, about string)) {
 			item(name, about)
 		}
 	}
+}
+
+// aboutGroup says what a rate for g applies to.
+func aboutGroup(g fault.Group) string {
+	var ways, secondary []string
+	for _, f := range g.Ways() {
+		ways = append(ways, f.String())
+	}
+	for f := range fault.All {
+		if f.In(g) && f.Row().Secondary {
+			secondary = append(secondary, f.String())
+		}
+	}
+
+	about := "A group. Its rate goes to " + strings.Join(ways, " or ") + "."
+	if secondary != nil {
+		about += " A rate of 0 also turns off " + strings.Join(secondary, ", ") + "."
+	}
+	return about
+}
+
+// aboutFault puts the row of f into words.
+func aboutFault(f fault.Fault) string {
+	row := f.Row()
+	about := "Per " + string(row.Per)
+	switch {
+	case row.Family != fault.None:
+		about = "A variant of " + row.Family.String()
+	case row.Per == fault.Run:
+		about = "For the whole run, at any rate but 0"
+	case row.When != fault.InBursts:
+		about += ", also between bursts"
+	}
+	about += ": " + row.Text + "."
+
+	if f.IsFamily() {
+		about += " A trace names the variant."
+	}
+	if row.After != fault.None {
+		about += fmt.Sprintf(" Comes with %v.", row.After)
+	}
+	if row.Nodes > 0 {
+		about += fmt.Sprintf(" Needs %d nodes.", row.Nodes)
+	}
+	if row.Needs != "" {
+		about += fmt.Sprintf(" Needs %s.", row.Needs)
+	}
+	if row.Breaks != "" {
+		about += fmt.Sprintf(" Breaks %s, and strikes only in the scenario of its name.", row.Breaks)
+	}
+	return about
 }

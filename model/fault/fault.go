@@ -1,228 +1,181 @@
-// Package fault has the table of the faults of a simulation. Each has a name, a text for readers of traces, a coverage
-// probe, and possibly a [Group] through which users set its rate and see its count.
+// Package fault has the table of the faults of a simulation.
+//
+// A fault is one [Row], and everything but its effect follows from that row: how a seed draws its rate, when it may
+// strike, its name in traces and in "--faults", its coverage probe, how the summary counts it, and what the checker
+// must know of it. To add a fault, add a constant and a row to table.go, and ask for the fault where it can strike:
+// with Net.fault in package network, or with strikes in the cluster.
 package fault
 
-import (
-	"slices"
-
-	"ticketing/model/probe"
-)
+import "ticketing/model/probe"
 
 // A Fault is one way in which the network, a node, a clock or a caller can get in the way of a client.
 type Fault uint8
 
-// The faults that package network injects. A seed draws their probabilities in this order.
-const (
-	Refuse      Fault = iota // a dial is refused although the host is listening
-	DialHole                 // a dial gets no response
-	Stall                    // bytes or a dial take between StallMin and StallMax to arrive
-	StallWrote               // a write's EventWrote stalls, but its bytes do not
-	ShortWrite               // a write accepts only some of its bytes, without an error
-	WriteError               // a write fails after any number of bytes, possibly all
-	ZeroWindow               // a write blocks partway until Heal or the end of the connection
-	Split                    // the bytes of one write arrive in separate reads
-	Join                     // the bytes of several writes arrive in one read
-	Trickle                  // the bytes of a write arrive one at a time
-	Reset                    // the connection is reset while bytes are in flight
-	BlackHole                // one or both directions silently drop everything from now on
-	HalfOpen                 // the acceptor's side closes, and the dialer is not told
-	CloseReset               // Close drops the closing side's bytes in flight
-	LeftOver                 // Close stalls the closing side's bytes in flight
-	CrashLoss                // Crash drops the host's bytes in flight
-	SilentCrash              // the peer of a crashed host is not told
-	Linger                   // after the dialer closes, its EventWrote or EventClosed stalls
-	Unanswered               // a write on a closing connection gets no EventWrote
-	LateOpen                 // a dialer that closed while dialing still gets a late EventOpened
-	NumNetwork  = int(iota)
-)
+// A Row is all that is known about a fault, apart from the code that carries it out.
+type Row struct {
+	// Name is "component.what", such as "net.split". The coverage probe of the fault has the same name, and so has the
+	// draw that decides whether it strikes.
+	Name string
+	// Text says what happens, as a clause.
+	Text string
+	// Quiet marks a fault that is so common and so mild that only a full trace shows it.
+	Quiet bool
 
-// The faults that the cluster injects. The first two follow from limits of the network, and have no probability.
-const (
-	Overflow = Fault(NumNetwork + iota)
-	NoConnection
-	WrongSecret
-	RefuseSecret
-	ExpireSecret
-	HideLeader
-	CloseOnAccept
-	IgnoreInput
-	SilentNode
-	MuteNode // this node and the next three pass the leader check
-	RefusingNode
-	MisleadingNode
-	HangingUpNode
-	LateChallenge
-	NoChallenge
-	BadChallenge
-	Overloaded
-	HangUp
-	DropReply
-	Reorder
-	HoldReply
-	BrokenAssumption
-	Forget
-	StepDown
-	NemesisReset
-	Partition
-	WallClockJump // this and the next need a client with an operating system
-	Preemption
-	ByzantineDrop
-	ByzantineRepeat
-	ByzantineOwner
-	ByzantineKey
-	ByzantineToken
-	ByzantineOp
-	ByzantineUnknownOp
-	ByzantineMalformed
-	ByzantineOversized
-	ByzantineTruncated
-	ByzantineError
-	ByzantineNotice
-	ByzantineForeignLeader
-	ByzantineOddFrame
-	ByzantineSharedGrant
-	ByzantineRepeatedGrant
-	ByzantineLongKey
-	ByzantineNearMiss
-	ByzantineMisrouted
-	ByzantineUnsolicitedGrant
-	ByzantineFalseLeader
-	ByzantineCorrupt
-	ByzantineReleaseReply
+	// Group is the group in whose count the fault is included, and whose rate of 0 turns it off.
+	Group Group
+	// Secondary says that a positive rate for the Group does not turn this fault on.
+	Secondary bool
 
-	// The remaining faults have kinds of events of their own.
-	NodeCrash
-	ClientCrash
-	Pause
-	ClockJump
-	Cancel
+	// Per is the opportunity at which the fault may strike. Its rate is the probability that it then does.
+	Per Opportunity
+	// When says in which parts of a run it may strike.
+	When When
+	// Swarm says how a seed draws its rate.
+	Swarm Swarm
+	// Default is the rate of the fault until a scenario draws or sets another, as one in so many. Zero means never.
+	Default uint16
 
-	Num = NumNetwork + iota
-)
+	// Family makes the fault a variant of another. A variant has no rate of its own, and is only allowed or not. When
+	// the family strikes, one of its allowed variants is injected, and the trace names that.
+	Family Fault
+	// After is a fault without which this one has hardly an opportunity. Whoever asks for this one gets both.
+	After Fault
+	// Nodes is the least number of nodes with which the fault can strike, if that is more than one.
+	Nodes int
+	// Needs is what the fault requires of the client. It is off for any other client.
+	Needs Need
 
-// table is indexed by Fault.
-var table = [Num]struct {
-	name   string
-	groups []Group // those in whose counts it is included
-	text   string
-}{
-	Refuse:      {"net.refuse", nil, "the network refuses the dial"},
-	DialHole:    {"net.dial-hole", nil, "the dial is never answered"},
-	Stall:       {"net.stall", in(Stalls), "data in flight is delayed for a long time"},
-	StallWrote:  {"net.stall-wrote", in(Stalls), "the client learns very late how its write ended"},
-	ShortWrite:  {"net.short-write", in(FailedWrites), "only the beginning of a write is sent"},
-	WriteError:  {"net.write-error", in(FailedWrites), "a write fails"},
-	ZeroWindow:  {"net.zero-window", in(Stalls), "a write halts in the middle"},
-	Split:       {"net.split", nil, "the bytes of one write arrive in separate reads"},
-	Join:        {"net.join", nil, "the bytes of several writes arrive in one read"},
-	Trickle:     {"net.trickle", nil, "bytes arrive one by one"},
-	Reset:       {"net.reset", in(Drops), "the network resets the connection"},
-	BlackHole:   {"net.black-hole", in(Drops), "nothing arrives any more, and the connection stays open"},
-	HalfOpen:    {"net.half-open", in(LostConnections), "the node's side closes without the client noticing"},
-	CloseReset:  {"net.close-reset", nil, "closing the connection discards the data in flight"},
-	LeftOver:    {"net.left-over", nil, "data sent before the close arrives much later"},
-	CrashLoss:   {"net.crash-loss", nil, "the crash discards the data in flight"},
-	SilentCrash: {"net.silent-crash", nil, "the peer does not notice the crash"},
-	Linger:      {"net.linger", nil, "the client learns much later that the connection has ended"},
-	Unanswered:  {"net.unanswered", nil, "the client never learns how its write ended"},
-	LateOpen:    {"net.late-open", nil, "the dial succeeds long after the client abandoned it"},
-
-	Overflow:         {"net.overflow", nil, "the replies overflow the buffer, which resets the connection"},
-	NoConnection:     {"client.no-connection", nil, "the network has no connection left"},
-	WrongSecret:      {"client.wrong-secret", nil, "the client has the wrong secret"},
-	RefuseSecret:     {"server.refuse-secret", nil, "the server rejects a valid secret"},
-	ExpireSecret:     {"server.expire-secret", nil, "the secret has expired"},
-	HideLeader:       {"server.hide-leader", nil, "a node does not name the leader"},
-	CloseOnAccept:    {"server.close-on-accept", in(LostConnections), "a node closes a new connection at once"},
-	IgnoreInput:      {"server.ignore-input", nil, "a node reads nothing on a new connection"},
-	SilentNode:       {"server.silent", nil, "a node never answers"},
-	MuteNode:         {"server.mute", nil, "a node passes the leader check, but never answers a request"},
-	RefusingNode:     {"server.refusing", nil, "a node passes the leader check, but refuses every request"},
-	MisleadingNode:   {"server.misleading", nil, "a node passes the leader check, but misdirects every request"},
-	HangingUpNode:    {"server.hanging-up", nil, "a node passes the leader check, but hangs up at every request"},
-	LateChallenge:    {"server.late-challenge", nil, "a node delays its challenge"},
-	NoChallenge:      {"server.no-challenge", nil, "a node never sends its challenge"},
-	BadChallenge:     {"server.bad-challenge", nil, "a node sends a malformed challenge"},
-	Overloaded:       {"server.overloaded", nil, "a node with too many requests closes the connection"},
-	HangUp:           {"server.hang-up", nil, "a node closes the connection instead of taking a request"},
-	DropReply:        {"server.drop-reply", in(Drops), "a node closes the connection and does not reply"},
-	Reorder:          {"server.reorder", in(Reordering), "the leader commits a later request before its oldest"},
-	HoldReply:        {"server.hold-reply", in(Reordering), "a node holds back its reply to a committed request"},
-	BrokenAssumption: {"assumption.violate", nil, "the server breaks an assumption of the protocol on purpose"},
-	Forget:           {"caller.forget", in(LeaseExpiries), "a caller leaves its lock to expire"},
-	StepDown:         {"nemesis.step-down", in(LeaderChanges), "the leader is deposed"},
-	NemesisReset:     {"nemesis.reset", in(LostConnections), "the connection is reset"},
-	Partition:        {"nemesis.partition", in(Partitions), "a one-way partition separates a client and a node"},
-	WallClockJump:    {"nemesis.wall-clock", in(ClockJumps), "the wall clock jumps, and the monotonic clock does not"},
-	Preemption:       {"client.preemption", in(Pauses), "a thread is preempted before its send returns"},
-	ByzantineDrop:    {"byzantine.drop", in(Drops, Byzantine), "the node does not send its reply"},
-	ByzantineRepeat:  {"byzantine.repeat", in(Byzantine), "the node sends its reply twice"},
-	ByzantineOwner:   {"byzantine.owner", in(Byzantine), "the node names another owner in its reply"},
-	ByzantineKey:     {"byzantine.key", in(Byzantine), "the node names another lock in its reply"},
-	ByzantineToken:   {"byzantine.token", in(Byzantine), "the node names another token in its reply"},
-	ByzantineOp:      {"byzantine.op", in(Byzantine), "the node reverses the result in its reply"},
-	ByzantineUnknownOp: {"byzantine.unknown-op", in(Byzantine),
-		"the node sends an unknown kind of frame, then its reply"},
-	ByzantineMalformed: {"byzantine.malformed", in(Byzantine),
-		"the node sends a malformed frame, then its reply"},
-	ByzantineOversized: {"byzantine.oversized", in(Byzantine),
-		"the node sends a frame that is about as long as the limit for frames"},
-	ByzantineTruncated: {"byzantine.truncated", in(Byzantine),
-		"the node sends the beginning of its reply and closes the connection"},
-	ByzantineError: {"byzantine.error", in(Byzantine), "the node sends an error, then its reply"},
-	ByzantineNotice: {"byzantine.notice", in(Byzantine),
-		"the node names an arbitrary leader, then sends its reply"},
-	ByzantineForeignLeader: {"byzantine.foreign-leader", in(Byzantine),
-		"the node names itself or an unknown address as the leader, then sends its reply"},
-	ByzantineOddFrame: {"byzantine.odd-frame", in(Byzantine),
-		"the node sends an edge case of the wire format, then its reply"},
-	ByzantineSharedGrant: {"byzantine.shared-grant", in(Byzantine), "the node gives one grant to two acquires"},
-	ByzantineRepeatedGrant: {"byzantine.repeated-grant", in(Byzantine),
-		"the node sends a grant again when it is released"},
-	ByzantineLongKey: {"byzantine.long-key", in(Byzantine),
-		"the node names a key of about the maximum length, then sends its reply"},
-	ByzantineNearMiss: {"byzantine.near-miss", in(Byzantine),
-		"the node sends a frame that is almost right, then its reply"},
-	ByzantineMisrouted: {"byzantine.misrouted", in(Byzantine),
-		"the node sends a reply on another connection, because its own has ended"},
-	ByzantineUnsolicitedGrant: {"byzantine.unsolicited-grant", in(Byzantine),
-		"the node sends a grant for which no client asked"},
-	ByzantineFalseLeader: {"byzantine.false-leader", in(Byzantine),
-		"the node answers a leader check that it has not committed"},
-	ByzantineCorrupt: {"byzantine.corrupt", in(Byzantine),
-		"the node sends its reply with one byte added, removed or changed"},
-	ByzantineReleaseReply: {"byzantine.release-reply", in(Byzantine),
-		"the node answers a release that may not exist"},
-
-	NodeCrash:   {"node-crash", in(Crashes), "a node crashes"},
-	ClientCrash: {"client-crash", in(Crashes), "a client crashes"},
-	Pause:       {"pause", in(Pauses), "a process is paused"},
-	ClockJump:   {"clock-jump", in(ClockJumps), "the clock of a client jumps"},
-	Cancel:      {"cancel", in(Cancellations), "a caller cancels its call"},
+	// Breaks is the ID of the assumption that the server breaks with this fault, such as "a-token". The checks must
+	// report that, and may demand nothing of the client afterwards.
+	Breaks string
+	// Poses says that the node is broken for good, and still passes the leader check.
+	Poses bool
+	// Suspends says that the client does not run for the length of the event's Pause.
+	Suspends bool
 }
 
-func in(groups ...Group) []Group { return groups }
+// An Opportunity is an occasion for a fault. It completes "Per ...".
+type Opportunity string
 
-var probes = func() (all [Num]probe.Probe) {
-	for f := range table {
-		all[f] = probe.New(table[f].name)
+// The opportunities that several faults share.
+const (
+	Turn       Opportunity = "turn" // of the nemesis, which takes up to 30 in a burst
+	Dial       Opportunity = "dial"
+	Connection Opportunity = "connection"
+	Write      Opportunity = "write"
+	Read       Opportunity = "read"
+	Close      Opportunity = "close"
+	Request    Opportunity = "request"
+	Reply      Opportunity = "reply"
+	Acquire    Opportunity = "acquire"
+	Release    Opportunity = "release"
+
+	// Run marks a fault that follows from how a run is set up, such as a small buffer. It is never drawn during the
+	// run, and every positive rate means the same.
+	Run Opportunity = "run"
+)
+
+// When is the part of a run in which a fault may strike.
+type When uint8
+
+// The parts of a run.
+const (
+	// InBursts leaves healthy periods, in which the client has to recover.
+	InBursts When = iota
+	// WhileWorking adds those periods until the callers have started their last acquire. It spares the recovery
+	// phase, whose replies must be in time.
+	WhileWorking
+	// Always is for what cannot keep a correct client from recovering.
+	Always
+)
+
+// A Swarm says how a seed draws the rate of a fault (swarm testing). The zero Swarm makes no draw.
+type Swarm struct {
+	// OneIn lists the possible rates, each as one in so many opportunities. Zero means never. Shrinking prefers the
+	// first. Replay files store the index.
+	OneIn []uint16
+	// Even makes all of OneIn equally likely. Otherwise a run takes the first, unless it enables the fault.
+	Even bool
+	// Runs, if not zero, enables the fault in one of so many runs, and not as often as the other faults.
+	Runs uint16
+	// Draw is the name of the draw in replay files, if that does not follow from the name of the fault.
+	Draw string
+}
+
+// upTo draws one of three rates, the highest of which is one in n, if the run enables the fault.
+func upTo(n uint16) Swarm { return Swarm{OneIn: []uint16{0, 16 * n, 4 * n, n}} }
+
+// oneOf draws one of the given rates. Repeating one gives it more weight.
+func oneOf(oneIn ...uint16) Swarm { return Swarm{OneIn: oneIn, Even: true} }
+
+func (s Swarm) named(draw string) Swarm {
+	s.Draw = draw
+	return s
+}
+
+// A Need is something that a fault requires of the client. It completes "Needs ...".
+type Need string
+
+// The needs.
+const (
+	Cancelling Need = "a client that can cancel"
+	Deadlines  Need = "a client that takes deadlines"
+	Repeating  Need = "a client that takes repeated releases"
+	Closing    Need = "a client that can be closed"
+	Wire03     Need = "wire 0.3"
+	Wire04     Need = "wire 0.4"
+	WallClock  Need = "a client with a wall clock"
+	Process    Need = "a driver"
+	InProcess  Need = "a Go client on wire 0.3, and a short run"
+)
+
+// What follows from the table.
+var (
+	probes   [Num]probe.Probe
+	variants [Num][]Fault
+)
+
+func init() {
+	for f := range All {
+		probes[f] = probe.New(f.String())
+		if family := f.Row().Family; family != None {
+			variants[family] = append(variants[family], f)
+		}
 	}
-	return all
-}()
+}
 
-// String returns the name of f, such as "net.split". Its coverage probe and its draw, if any, have the same name.
-func (f Fault) String() string { return table[f].name }
+// All yields every fault in the order of the table, which leaves out None.
+func All(yield func(Fault) bool) {
+	for f := None + 1; int(f) < Num && yield(f); f++ {
+	}
+}
 
-// Text says what happens, as a clause.
-func (f Fault) Text() string { return table[f].text }
+// Named returns the fault with the given name, or None.
+func Named(name string) Fault {
+	for f := range All {
+		if f.String() == name {
+			return f
+		}
+	}
+	return None
+}
 
-// Groups returns the groups that f counts toward. The caller must not modify them.
-func (f Fault) Groups() []Group { return table[f].groups }
+// Row returns the row of f, which the caller must not modify. The row of None is zero.
+func (f Fault) Row() *Row { return &table[f] }
 
-// In reports whether f counts toward g.
-func (f Fault) In(g Group) bool { return slices.Contains(table[f].groups, g) }
+// String returns the name of f, such as "net.split".
+func (f Fault) String() string { return table[f].Name }
 
-// Probe returns the coverage probe that counts f.
+// In reports whether f belongs to g.
+func (f Fault) In(g Group) bool { return table[f].Group == g }
+
+// Variants returns the faults whose [Row.Family] is f. The caller must not modify them.
+func (f Fault) Variants() []Fault { return variants[f] }
+
+// IsFamily reports whether f has variants. Traces and summaries then have those, and never f itself.
+func (f Fault) IsFamily() bool { return variants[f] != nil }
+
+// Probe returns the coverage probe that counts f, which must not be None.
 func (f Fault) Probe() probe.Probe { return probes[f] }
 
 // A Set is a set of faults. The zero value is empty.
@@ -237,53 +190,3 @@ func (s *Set) Within(other *Set) bool {
 	}
 	return true
 }
-
-// A Group is a kind of fault that users name in "--faults", and that the summary of a sweep counts.
-type Group uint8
-
-// The groups, in the order of the summary.
-const (
-	Reordering Group = iota
-	Drops
-	LeaderChanges
-	LeaseExpiries
-	Partitions
-	LostConnections
-	FailedWrites
-	Stalls
-	Crashes
-	Pauses
-	ClockJumps
-	Byzantine
-	Cancellations
-	NumGroups = int(iota)
-)
-
-var groups = [NumGroups]struct{ name, about string }{
-	Reordering: {"reordered-reply",
-		"Per request: it is committed before older ones, or its reply is held back while later ones pass."},
-	Drops: {"drop",
-		"Per message: it is lost in a black hole, in a reset, or in a node that closes instead of replying."},
-	LeaderChanges: {"leader-change",
-		"Per turn: the leader is deposed, and any node may win the election. Needs 2 nodes."},
-	LeaseExpiries: {"lease-expiry", "Per grant: the holder never releases it."},
-	Partitions: {"partition",
-		"Per turn: a one-way partition between a client and a node starts, or the current one ends."},
-	LostConnections: {"lost-connection", "Per turn: an open connection is reset."},
-	FailedWrites:    {"failed-write", "Per write of a client: it fails after any number of bytes."},
-	Stalls:          {"stall", "Per write: it arrives late, returns late, or blocks partway."},
-	Crashes:         {"crash", "Per turn: a node or a client crashes and restarts."},
-	Pauses: {"pause",
-		"Per turn: a node or a client freezes for up to 6 s. Per send of a driver: its thread is preempted."},
-	ClockJumps: {"clock-jump",
-		"Per turn: the clock of a client, or only its wall clock, jumps up to 60 s ahead or 5 s back."},
-	Byzantine: {"byzantine-fault", "Per reply: the server tampers with it."},
-	Cancellations: {"cancellation",
-		"Per acquire: the caller cancels it unless it returns first. Needs a client that can cancel."},
-}
-
-// String returns the name of g, such as "drop".
-func (g Group) String() string { return groups[g].name }
-
-// About describes, in one line, the event whose probability is the rate of g.
-func (g Group) About() string { return groups[g].about }

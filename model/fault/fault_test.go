@@ -10,26 +10,37 @@ import (
 )
 
 func Example() {
-	fmt.Printf("%v: %s\n", fault.Reset, fault.Reset.Text())
+	fmt.Printf("%v: %s\n", fault.Reset, fault.Reset.Row().Text)
 	fmt.Println(fault.Reset.In(fault.Drops), fault.Reset.In(fault.Stalls))
 	// Output:
 	// net.reset: the network resets the connection
 	// true false
 }
 
-// Every fault has a row, and every group a fault to count.
-func TestTable(t *testing.T) {
-	var counted [fault.NumGroups]bool
-	for f := range fault.Fault(fault.Num) {
-		require.Regexp(t, `^([a-z]+\.)?[a-z-]+$`, f.String(), "fault %d", int(f))
-		require.NotEmpty(t, f.Text(), f)
-		require.Equal(t, f.String(), f.Probe().String())
-		for g := range counted {
-			counted[g] = counted[g] || f.In(fault.Group(g))
+func TestEveryFaultHasACompleteRow(t *testing.T) {
+	require.Zero(t, *fault.None.Row())
+	for f := range fault.All {
+		row := f.Row()
+		require.Regexp(t, `^[a-z]+\.[a-z-]+$`, row.Name, "fault %d", int(f))
+		require.Equal(t, f, fault.Named(row.Name))
+		require.Equal(t, row.Name, f.Probe().String())
+		require.NotEmpty(t, row.Text, f)
+		require.Equal(t, fault.None, row.After.Row().After, "%v: nothing follows a chain of prerequisites", f)
+		if row.Family == fault.None {
+			require.NotEmpty(t, row.Per, f)
+			continue
 		}
+
+		// A variant strikes with its family, and a rate for their group must reach both.
+		require.Less(t, row.Family, f)
+		require.Equal(t, row.Family.Row().Group, row.Group, f)
+		require.Empty(t, row.Per, f)
 	}
-	for g := range fault.Group(fault.NumGroups) {
-		require.NotEmpty(t, g.About(), g)
-		require.True(t, counted[g], g)
+}
+
+func TestEveryGroupCanBeTurnedOn(t *testing.T) {
+	for g := range fault.Groups {
+		require.NotEmpty(t, g.String(), int(g))
+		require.NotEmpty(t, g.Ways(), g)
 	}
 }

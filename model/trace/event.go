@@ -132,7 +132,8 @@ const (
 	ProcessResumed // process-resumed
 	// A clock jumps: Client or Node, Jump.
 	ClockJumped // clock-jumped
-	// Any other fault occurs: Fault, the client or the connection if it affects just one, and perhaps Pause or Jump.
+	// A fault without a kind of event of its own occurs: Fault, the node, client or connection if it affects just
+	// one, and perhaps Pause or Jump.
 	FaultInjected // fault-injected
 	// The last bytes sent in one direction will never arrive: the connection, Size, ToNode.
 	BytesLost // bytes-lost
@@ -209,5 +210,8 @@ type Event struct {
 	Timer   Time // when the client wants to wake up, on its own clock, or Never
 	Pause   Time // length of the pause
 	Jump    Time // how far the clock jumps; negative means backwards
-	Fault   fault.Fault
+
+	// Fault is the fault that the event reports, or fault.None. Besides FaultInjected, the events of callers, crashes,
+	// pauses and clock jumps can have one.
+	Fault fault.Fault
 }

@@ -7,15 +7,18 @@ import (
 	"strings"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 )
 
 // IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
-// and writes, the frames of a successful handshake, keep-alives, and the FrameSent of a leader check.
+// and writes, the frames of a successful handshake, keep-alives, quiet faults, and the FrameSent of a leader check.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
 		ReplyForged, FaultsBegan, RunEnded:
 		return true
+	case FaultInjected:
+		return e.Fault.Row().Quiet
 	case WriteEnded:
 		return !e.Failed
 	case FrameSent:
@@ -27,8 +30,16 @@ func (e *Event) IsDetail() bool {
 		e.Frame == wire.OpKeepAlive
 }
 
-// String describes the event in one sentence. The wording is meant for people and may change.
+// String describes the event in one sentence. The wording is meant for people and may change. If the event
+// reports a fault, the sentence ends with its name.
 func (e *Event) String() string {
+	if e.Fault != fault.None {
+		return e.sentence() + " (" + e.Fault.String() + ")"
+	}
+	return e.sentence()
+}
+
+func (e *Event) sentence() string {
 	switch {
 	case e.Kind <= OutcomeReached:
 		return e.callSentence()
@@ -231,7 +242,7 @@ func (e *Event) faultSentence() string {
 		if span := e.Pause + e.Jump; span != 0 {
 			where += ", " + Span(span)
 		}
-		return fmt.Sprintf("fault%s: %s (%s)", where, e.Fault.Text(), e.Fault)
+		return fmt.Sprintf("fault%s: %s", where, e.Fault.Row().Text)
 	case BytesLost:
 		direction := "to"
 		if e.ToNode {

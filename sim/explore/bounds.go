@@ -46,8 +46,7 @@ type Size struct {
 
 // A Budget limits how often a fault occurs on one path.
 type Budget struct {
-	// Fault is the name of a network fault, "forged-reply", or "nemesis" for all that strikes at a time of its own,
-	// such as a leader change.
+	// Fault is the name of a fault, or "nemesis" for the turns in which all its faults strike, such as a leader change.
 	Fault string `json:"fault"`
 	Max   int    `json:"max"`
 }
@@ -59,9 +58,9 @@ func SizeOf(s sim.Spec) (Size, error) {
 		return Size{}, err
 	}
 
-	budgets := []Budget{{"nemesis", p.Nemesis.Budget}, {"forged-reply", p.Server.Byzantine.Budget}}
-	for f, n := range p.Net.Budgets {
-		budgets = append(budgets, Budget{fault.Fault(f).String(), int(n)})
+	budgets := []Budget{{"nemesis", p.Nemesis.Budget}}
+	for f := range fault.All {
+		budgets = append(budgets, Budget{f.String(), int(p.Budgets[f])})
 	}
 	return Size{
 		Nodes: p.Nodes, Keys: len(p.Keys), Clients: p.Clients, Calls: p.Callers, Rounds: p.Rounds,

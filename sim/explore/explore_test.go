@@ -10,6 +10,7 @@ import (
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -46,8 +47,8 @@ func scopeParams(t *testing.T, name string) *cluster.Params {
 // small returns a scope with fewer calls and faults, to keep tests fast.
 func small(t *testing.T, name string) *cluster.Params {
 	p := scopeParams(t, name)
-	p.Workload.CancelProb = 0
-	p.Server.Byzantine.Budget = min(p.Server.Byzantine.Budget, 1)
+	p.Rates[fault.Cancel] = 0
+	p.Budgets[fault.Tamper] = min(p.Budgets[fault.Tamper], 1)
 	p.Nemesis.Budget = min(p.Nemesis.Budget, 1)
 	switch name {
 	case "one-connection":

@@ -5,16 +5,17 @@ const probes = night.total.probes ?? {};
 
 // The rows and columns of the heat map: the label of each fault, and the stages of a request.
 const faults = {
-  'cancel': 'caller cancels',
+  'caller.cancel': 'caller cancels',
   'close': 'client is closed',
-  'client-crash': 'client crashes',
-  'pause': 'process pauses',
-  'clock-jump': 'clock jumps',
+  'nemesis.restart-client': 'client crashes',
+  'nemesis.pause-client': 'client pauses',
+  'nemesis.pause-node': 'node pauses',
+  'nemesis.clock-jump': 'clock jumps',
   'nemesis.step-down': 'leader steps down',
   'byzantine-reply': 'server forges a reply',
   'nemesis.partition': 'node is partitioned',
   'nemesis.reset': 'node resets its connections',
-  'node-crash': 'node crashes',
+  'nemesis.crash': 'node crashes',
   'net.reset': 'connection is reset',
   'net.close-reset': 'close becomes a reset',
   'net.black-hole': 'connection goes silent',

@@ -35,15 +35,16 @@ type plotter struct {
 }
 
 func (p *plotter) observe(e *trace.Event) {
+	// A fault that also strikes between bursts says nothing about this one.
+	ofBurst := e.Fault != fault.None && e.Fault.Row().When == fault.InBursts
+	if ofBurst && !e.IsDetail() && p.began != trace.Never {
+		p.bursts = append(p.bursts, [2]trace.Time{p.began, trace.Never})
+		p.began = trace.Never
+	}
+
 	switch e.Kind {
 	case trace.FaultsBegan:
 		p.began = e.At
-	case trace.FaultInjected, trace.NodeCrashed, trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped,
-		trace.CancelCalled:
-		if p.began != trace.Never && !e.Fault.In(fault.Reordering) {
-			p.bursts = append(p.bursts, [2]trace.Time{p.began, trace.Never})
-			p.began = trace.Never
-		}
 	case trace.FaultsEnded:
 		if p.began == trace.Never {
 			p.bursts[len(p.bursts)-1][1] = e.At

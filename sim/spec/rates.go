@@ -21,19 +21,21 @@ const (
 // othersOff is the item that turns off every fault that a list does not name.
 const othersOff = "others=0"
 
-// Rates is the parsed form of [Spec.Faults].
+// Rates is the parsed form of [Spec.Faults]. Its maps have only what the list names.
 type Rates struct {
-	ByGroup   map[fault.Group]Rate // only the groups that the list names
+	ByGroup   map[fault.Group]Rate
+	ByFault   map[fault.Fault]Rate
 	OthersOff bool
 }
 
-// ParseRates parses a list such as "drop=0.2,leader-change,others=0". A unique prefix can stand for a name. It returns
-// an error for an unknown or repeated name and for a rate outside 0 to 1.
+// ParseRates parses a list such as "drop=0.2,leader-change,net.split,others=0". A unique prefix can stand for the name
+// of a group. It returns an error for an unknown or repeated name and for a rate outside 0 to 1.
 func ParseRates(list string) (rates Rates, err error) {
 	if list == "" {
 		return rates, nil
 	}
 	rates.ByGroup = map[fault.Group]Rate{}
+	rates.ByFault = map[fault.Fault]Rate{}
 	for item := range strings.SplitSeq(list, ",") {
 		if err := rates.add(strings.TrimSpace(item)); err != nil {
 			return Rates{}, err
@@ -42,32 +44,54 @@ func ParseRates(list string) (rates Rates, err error) {
 	return rates, nil
 }
 
-func (rs *Rates) add(item string) (err error) {
+func (rs *Rates) add(item string) error {
 	if item == othersOff {
 		rs.OthersOff = true
 		return nil
 	}
 
-	prefix, number, hasRate := strings.Cut(item, "=")
+	name, _, _ := strings.Cut(item, "=")
+	if f := fault.Named(name); f != fault.None {
+		return addRate(rs.ByFault, f, item)
+	}
 	var groups []fault.Group
-	for g := range fault.Group(fault.NumGroups) {
-		if strings.HasPrefix(g.String(), prefix) {
+	for g := range fault.Groups {
+		if strings.HasPrefix(g.String(), name) {
 			groups = append(groups, g)
 		}
 	}
 	if len(groups) != 1 {
 		return fmt.Errorf("%.40q is neither one fault nor others=0; see 'ticketsim list faults'", item)
 	}
+	return addRate(rs.ByGroup, groups[0], item)
+}
 
-	g := groups[0]
-	if _, ok := rs.ByGroup[g]; ok {
-		return fmt.Errorf("%v is given twice", g)
+// addRate adds the rate that item gives to a fault or a group.
+func addRate[K comparable](rates map[K]Rate, k K, item string) (err error) {
+	if _, ok := rates[k]; ok {
+		return fmt.Errorf("%v is given twice", k)
 	}
-	rs.ByGroup[g] = RateDrawn
-	if hasRate {
-		rs.ByGroup[g], err = parseRate(number)
+	rates[k] = RateDrawn
+	if _, number, hasRate := strings.Cut(item, "="); hasRate {
+		rates[k], err = parseRate(number)
 	}
 	return err
+}
+
+// checkNodes returns an error if the list asks for a fault that cannot strike with so few nodes.
+func (rs Rates) checkNodes(nodes int) error {
+	for f := range fault.All {
+		row := f.Row()
+		least := max(row.Nodes, row.Family.Row().Nodes)
+		switch {
+		case nodes >= least:
+		case rs.ByFault[f] != 0:
+			return fmt.Errorf("the fault %v needs at least %d nodes", f, least)
+		case rs.ByGroup[row.Group] != 0 && !row.Secondary:
+			return fmt.Errorf("the fault %v needs at least %d nodes", row.Group, least)
+		}
+	}
+	return nil
 }
 
 var rateSyntax = regexp.MustCompile(`^([01]|0?\.\d{1,4}|1\.0{1,4})$`)
@@ -84,17 +108,27 @@ func parseRate(number string) (Rate, error) {
 // String returns the one canonical list that [ParseRates] maps to rs.
 func (rs Rates) String() string {
 	var items []string
-	for g := range fault.Group(fault.NumGroups) {
-		switch r, ok := rs.ByGroup[g]; {
-		case r == RateDrawn:
-			items = append(items, g.String())
-		case ok:
-			number := strings.TrimRight(fmt.Sprintf("%d.%04d", r/RateOne, r%RateOne), "0")
-			items = append(items, g.String()+"="+strings.TrimSuffix(number, "."))
+	for g := range fault.Groups {
+		if r, ok := rs.ByGroup[g]; ok {
+			items = append(items, g.String()+r.suffix())
+		}
+	}
+	for f := range fault.All {
+		if r, ok := rs.ByFault[f]; ok {
+			items = append(items, f.String()+r.suffix())
 		}
 	}
 	if rs.OthersOff {
 		items = append(items, othersOff)
 	}
 	return strings.Join(items, ",")
+}
+
+// suffix returns what follows the name in an item of the list, such as "=0.2".
+func (r Rate) suffix() string {
+	if r == RateDrawn {
+		return ""
+	}
+	number := strings.TrimRight(fmt.Sprintf("%d.%04d", r/RateOne, r%RateOne), "0")
+	return "=" + strings.TrimSuffix(number, ".")
 }

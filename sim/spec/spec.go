@@ -12,7 +12,6 @@ import (
 	"strings"
 	"unicode"
 
-	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -49,13 +48,13 @@ type Spec struct {
 	Callers int `json:"callers,omitempty"`
 	Ops     int `json:"ops,omitempty"`
 
-	// Faults is a comma-separated list of the names of [fault.Group]s, or unique prefixes of them. The seed draws
-	// whatever it omits.
+	// Faults is a comma-separated list of the names of faults and of their groups, as in package model/fault. A unique
+	// prefix can stand for a group. The seed draws whatever the list omits.
 	//
 	//	drop=0.2   on in every run, at this rate from 0 to 1
 	//	drop       on in every run, at a rate that the seed draws
 	//	drop=0     never injected, although one fault can still result from another
-	//	others=0   nothing is injected but the list, and the server breaks no assumption on purpose
+	//	others=0   nothing is injected but the list and what that must come after; nor is there a self-test
 	Faults string `json:"faults,omitempty"`
 	// Known lists the violations that do not count as failures.
 	Known Known `json:"known,omitempty"`
@@ -79,11 +78,12 @@ const (
 // satisfy s, but does not check that the scenario or the client exists.
 func (s Spec) Canonical() (Spec, error) {
 	rates, err := ParseRates(s.Faults)
+	if err == nil && s.Nodes > 0 {
+		err = rates.checkNodes(s.Nodes)
+	}
 	switch {
 	case err != nil:
 		return s, err
-	case s.Nodes == 1 && rates.ByGroup[fault.LeaderChanges] != 0:
-		return s, errors.New("the fault leader-change needs at least 2 nodes")
 	case s.Calls < 0 || s.Calls > callsMax:
 		return s, fmt.Errorf("a client in a scope makes 1 to %d concurrent calls, not %d", callsMax, s.Calls)
 	case s.FaultBudget < NoFaults || s.FaultBudget > faultBudgetMax:

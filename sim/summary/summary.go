@@ -51,7 +51,7 @@ const (
 // The names of the counts of a [Summary], in the order of presentation. Callers must not modify them.
 var (
 	OperationNames = namesOf(model.Granted, model.NotFound)
-	FaultNames     = namesOf(0, fault.Group(fault.NumGroups-1))
+	FaultNames     = append(namesOf(fault.Reordering, fault.Cancellations), fault.NoGroup.String())
 	HistoryNames   = []string{
 		linearizable, vacuous, expected,
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
@@ -93,13 +93,17 @@ func Of(r *Run) Summary {
 	for i, name := range OperationNames {
 		s.Operations.add(name, outcomes[model.Granted+model.Outcome(i)])
 	}
-	for f := range fault.Fault(fault.Num) {
-		for _, g := range f.Groups() {
-			s.Faults.add(g.String(), r.Probes.Hits(f.Probe()))
+	faulty := false
+	for f := range fault.All {
+		switch hits := r.Probes.Hits(f.Probe()); {
+		case f.Row().Breaks != "":
+			faulty = faulty || hits > 0
+		case !f.IsFamily():
+			s.Faults.add(f.Row().Group.String(), hits)
 		}
 	}
 
-	if r.Probes.Hits(fault.BrokenAssumption.Probe()) > 0 {
+	if faulty {
 		s.FaultyServer = 1
 		if r.Caught {
 			s.Caught = 1

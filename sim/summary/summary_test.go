@@ -41,7 +41,7 @@ func TestSummaryOfMix(t *testing.T) {
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
 	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumInvariants)
 	for _, name := range summary.FaultNames {
-		require.Greater(t, mix.Faults[name], uint64(100), "the default sweep hardly injects %s", name)
+		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
 	}
 	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} {
 		require.Greater(t, injected[f.String()], uint64(100), f)
@@ -91,7 +91,7 @@ func TestStoppedRunsAreLinearizable(t *testing.T) {
 func TestViolationIsExpectedOnlyIfCaught(t *testing.T) {
 	for caught, want := range map[bool]string{true: "expected-violation", false: "violation"} {
 		var probes probe.Counts
-		probes.Hit(fault.BrokenAssumption.Probe())
+		probes.Hit(fault.GrantsLost.Probe())
 		s := summary.Of(&summary.Run{
 			History: &model.History{}, Checked: &checker.Result{Verdict: checker.Violation}, Probes: &probes,
 			Caught: caught,

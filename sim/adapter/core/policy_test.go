@@ -11,7 +11,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/scenario"
 )
 
 var seeds = flag.Uint64("seeds", 300, "number of seeds")
@@ -22,8 +21,8 @@ func requireNoAlarm(t *testing.T, a *adapter.Adapter) {
 	for seed := range *seeds {
 		res, err := r.Run(seed, sim.Config{})
 		require.NoError(t, err)
-		if s, _ := scenario.Find(res.Scenario); res.Verdict != sim.Pass && res.Property != s.Breaks {
-			t.Errorf("seed %d of %s: %v of %s: %q", seed, s.Name, res.Verdict, res.Property, res.Evidence)
+		if res.Fails() {
+			t.Errorf("seed %d of %s: %v of %s: %q", seed, res.Scenario, res.Verdict, res.Property, res.Evidence)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 	require.NoError(t, checks.UnmarshalText([]byte("linearizability,register-first,terms")))
 	config := sim.Config{FailFast: true, Spec: sim.Spec{
 		Scenario: "calm", Nodes: 1, Clients: 1, Ops: 20, Checks: checks,
-		Faults: "lost-connection=0.2,pause=0.5,clock-jump=0.5",
+		Faults: "lost-connection=0.2,client.preemption=0.5,clock-jump=0.5",
 	}}
 
 	for bug, want := range map[string]string{

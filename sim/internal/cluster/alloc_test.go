@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -29,7 +30,7 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				var src choice.Seeded
 				src.Reset(seed)
 				p := s.Draw(&src, core.Default, short)
-				p.Nemesis.RestartClientProb = 0
+				p.Rates[fault.ClientCrash] = 0
 				c.Reset(&p, &src)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)

@@ -10,35 +10,11 @@ import (
 	"ticketing/sim/server"
 )
 
-// An AssumptionFault makes the server deliberately violate one of the assumptions in client/PROTOCOL.md. The checkers
-// must detect the violation and must not blame the client.
-type AssumptionFault uint8
-
-// The faults, each with the ID of the assumption that it violates.
-const (
-	NoAssumptionFault  AssumptionFault = iota
-	TokenFromBackup                    // a-token: a new leader restores a backup and reuses tokens
-	LeaseEndsEarly                     // a-lease: the leader's clock jumps ahead
-	LeaseNeverEnds                     // a-lease: a lease never expires
-	GrantByOldLeader                   // a-lease: a deposed leader still grants locks (split brain)
-	GrantsLost                         // a-lease: a new leader does not know committed grants
-	GrantAfterDenial                   // a-final: an acquire is queued although it was answered T or B
-	DenialTooEarly                     // a-final: T is sent before the wait has elapsed
-	HeldGrantNotFound                  // a-final: the release of a held lock gets N and has no effect
-	DenialByOldLeader                  // a-final: a deposed leader sends T for acquires that remain queued
-	UnfinishedExecuted                 // a-line: a truncated request is executed
-)
-
-// violates draws whether fault f strikes now. It returns false unless f is the fault of this run. Ask only where
-// the fault is sure to take effect: a sweep counts these runs, and the checker must catch every one.
-func (s *servers) violates(f AssumptionFault) bool {
-	p := &s.p.Server
-	return p.AssumptionFault == f && s.fault(fault.BrokenAssumption, p.ViolateProb)
-}
+// With the faults in this file, the server breaks an assumption of client/PROTOCOL.md on purpose.
 
 // tokensLost may draw how many tokens a new leader has forgotten, and so uses again (TokenFromBackup).
 func (s *servers) tokensLost() uint64 {
-	if s.server.Changes > 1 && s.server.Token > s.p.Server.FirstToken && s.violates(TokenFromBackup) {
+	if s.server.Changes > 1 && s.server.Token > s.p.Server.FirstToken && s.strikes(fault.TokenFromBackup, nowhere) {
 		return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 	}
 	return 0
@@ -53,7 +29,7 @@ func (s *servers) recentTokens() int {
 // loseGrants may free locks before their leases expire (GrantsLost).
 func (s *servers) loseGrants(n int16) {
 	for key := range s.server.Locks {
-		if s.leaseRuns(s.server.Locks[key]) && s.violates(GrantsLost) {
+		if s.leaseRuns(s.server.Locks[key]) && s.strikes(fault.GrantsLost, nowhere) {
 			s.server.Free(n, int32(key), false)
 		}
 	}
@@ -64,14 +40,11 @@ func (s *servers) leaseRuns(l server.Lock) bool {
 	return l.Held && s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
 }
 
-// jumpLeaderClock may advance the leader's clock to the end of a lease (LeaseEndsEarly).
+// jumpLeaderClock advances the leader's clock to the end of a lease (LeaseEndsEarly).
 func (s *servers) jumpLeaderClock() {
 	n := s.server.Leader
-	if n < 0 || s.p.Server.AssumptionFault != LeaseEndsEarly {
-		return
-	}
 	key := slices.IndexFunc(s.server.Locks, s.leaseRuns)
-	if key < 0 || !s.violates(LeaseEndsEarly) {
+	if n < 0 || key < 0 {
 		return
 	}
 
@@ -79,14 +52,15 @@ func (s *servers) jumpLeaderClock() {
 	by := s.server.Locks[key].Ends - leader.Local(now)
 	leader.Jump(now, by)
 	s.begin(trace.ClockJumped, n).Jump = by
-	s.emit()
+	s.inject(fault.LeaseEndsEarly)
 	s.server.ExpireAll(now)
 	s.armTimer()
 }
 
 // queueDenied may queue an acquire that has just been denied (GrantAfterDenial).
 func (s *servers) queueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
-	if l := &s.server.Locks[key]; !l.Held || len(l.Queue) >= s.p.Server.QueueMax || !s.violates(GrantAfterDenial) {
+	l := &s.server.Locks[key]
+	if !l.Held || len(l.Queue) >= s.p.Server.QueueMax || !s.strikes(fault.GrantAfterDenial, nowhere) {
 		return
 	}
 	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: clock.Never})
@@ -94,14 +68,14 @@ func (s *servers) queueDenied(key int32, owner uint64, lease uint32, reply serve
 
 // denyAsOldLeader may make leaders that n has deposed send T for queued acquires (DenialByOldLeader).
 func (s *servers) denyAsOldLeader(n int16) {
-	if s.p.Server.AssumptionFault != DenialByOldLeader {
+	if !s.enabled(fault.DenialByOldLeader) {
 		return
 	}
 	for w := range s.server.Waiters {
 		v := &s.server.Sessions[w.Reply.Conn]
 		connected := v.Open && v.Incarnation == w.Reply.Incarnation
 		deposed := v.Node != n && s.server.Nodes[v.Node].Leads
-		if connected && deposed && !s.paused.node(v.Node) && s.violates(DenialByOldLeader) {
+		if connected && deposed && !s.paused.node(v.Node) && s.strikes(fault.DenialByOldLeader, nowhere) {
 			s.server.Deny(v.Node, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
 		}
 	}
@@ -111,7 +85,7 @@ func (s *servers) denyAsOldLeader(n int16) {
 // did.
 func (s *servers) grantAsOldLeader(n int16) bool {
 	p := s.server.Nodes[n].Proposals[0]
-	if p.Op != wire.OpAcquire || p.Refuse || !s.violates(GrantByOldLeader) {
+	if p.Op != wire.OpAcquire || p.Refuse || !s.strikes(fault.GrantByOldLeader, nowhere) {
 		return false
 	}
 
@@ -127,14 +101,14 @@ func (s *servers) grantAsOldLeader(n int16) bool {
 // (UnfinishedExecuted).
 func (s *servers) executeUnfinished(c int32, partial []byte) {
 	v := &s.server.Sessions[c]
-	if s.p.Server.AssumptionFault != UnfinishedExecuted || !s.server.Nodes[v.Node].Leads {
+	if !s.enabled(fault.UnfinishedExecuted) || !s.server.Nodes[v.Node].Leads {
 		return
 	}
 
 	r := &s.parsed
 	s.scratch = append(append(s.scratch[:0], partial...), s.dialect.lastByte(s.p.Keys[0]))
 	n, err := s.dialect.parseRequest(v.Read, s.scratch, r)
-	if err != nil || n != len(s.scratch) || s.keyOf(r.Key) < 0 || !s.violates(UnfinishedExecuted) {
+	if err != nil || n != len(s.scratch) || s.keyOf(r.Key) < 0 || !s.strikes(fault.UnfinishedExecuted, nowhere) {
 		return
 	}
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"ticketing/model/fault"
-	"ticketing/model/trace"
 	"ticketing/sim/server"
 )
 
@@ -47,7 +46,10 @@ func (b breakage) frozen() bool { return b != notBroken && b < mute }
 func (s *servers) breakFollowers() {
 	follows := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
-		s.breakNode(int16(s.chooseWhere("server.broken-node", s.p.Nodes, follows)))
+		n := int16(s.chooseWhere("server.broken-node", s.p.Nodes, follows))
+		if b := s.drawBreakage(); b != notBroken {
+			s.breakNode(n, b)
+		}
 	}
 }
 
@@ -64,14 +66,15 @@ func (s *servers) breakLeader() {
 		return
 	}
 
-	s.breakNode(n)
-	s.begin(trace.FaultInjected, n).Fault = breakages[s.broken[n]].fault
-	s.emit()
-	s.clearLeader()
+	if b := s.drawBreakage(); b != notBroken {
+		s.injectAt(fault.BreakLeader, atNode(n))
+		s.breakNode(n, b)
+		s.clearLeader()
+	}
 }
 
-func (s *servers) breakNode(n int16) {
-	b := s.drawBreakage()
+func (s *servers) breakNode(n int16, b breakage) {
+	s.injectAt(breakages[b].fault, atNode(n))
 	s.broken[n] = b
 
 	node := &s.server.Nodes[n]
@@ -90,15 +93,27 @@ func (s *servers) breakNode(n int16) {
 }
 
 // drawBreakage draws how the next node breaks. Half of the time it follows an earlier one, as if for a common cause.
+// It returns notBroken if every way is turned off.
 func (s *servers) drawBreakage() breakage {
 	if earlier := slices.Max(s.broken[:]); earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
 		return earlier
 	}
-	last := hangingUp
-	if s.p.FirstCall { // a node that passes the leader check would cost that call
-		last = frozenAfterChallenge
+	fits := func(b int) bool {
+		f := breakages[b].fault
+		costsFirstCall := s.p.FirstCall && f.Row().Poses
+		return s.enabled(f) && !costsFirstCall
 	}
-	return 1 + breakage(s.choose("server.breakage", int(last)))
+	return breakage(max(0, s.chooseWhere("server.breakage", len(breakages), fits)))
+}
+
+// noteBrokenNode repeats the report of a broken node when a client dials it, on connection c. Otherwise an excerpt of a
+// long run would not say why that connection fails. It is no new fault, and is not counted.
+func (s *servers) noteBrokenNode(c int32) {
+	at := s.atConn(c)
+	if b := s.broken[at.node]; b != notBroken {
+		s.beginFault(at).Fault = breakages[b].fault
+		s.emit()
+	}
 }
 
 // mislead decides whom the misleading nodes name, now that node n has broken. Two of them name each other.

@@ -15,7 +15,6 @@ type byzantine struct {
 	component `state:"own"`
 	servers   *servers `state:"own"`
 	clients   *clients `state:"own"`
-	left      int      // remaining ByzantineParams.Budget
 
 	// The reply being tampered with.
 	conn   int32        `state:"scratch"`
@@ -33,7 +32,7 @@ const (
 	tamperToken       = 4
 	tamperOp          = 5
 	tamperSharedGrant = 14
-	tamperNearMiss    = 16 // this entry and those after it require ByzantineParams.NearMisses
+	tamperNearMiss    = 16 // this entry and those after it require ServerParams.NearMisses
 )
 
 // A tampering is one way to tamper with a reply.
@@ -87,14 +86,6 @@ func (b *byzantine) canShare() bool {
 
 // reply tampers with the honest reply on conn and sends the result.
 func (b *byzantine) reply(conn int32, honest []byte) {
-	p := &b.p.Server.Byzantine
-	if b.left > 0 {
-		b.left--
-		if b.left == 0 {
-			p.Probability = 0
-		}
-	}
-
 	b.conn = conn
 	b.frame = append(b.frame[:0], honest...)
 	if n, _ := b.dialect.parseReply(b.env, b.servers.position(conn), b.frame, &b.honest); n != len(b.frame) {
@@ -109,44 +100,48 @@ func (b *byzantine) reply(conn int32, honest []byte) {
 }
 
 func (b *byzantine) tamper03() {
-	p := &b.p.Server.Byzantine
-	if p.GrantsOnly && b.honest.Op != wire.OpGranted {
+	if b.p.Server.GrantsOnly && b.honest.Op != wire.OpGranted {
 		b.prepend(b.out)
 		return
 	}
-	b.apply(tamperings[:], b.chooseTampering(p))
+	b.apply(tamperings[:], b.chooseTampering())
 }
 
-// apply tampers with the reply as entry i of all says.
+// apply tampers with the reply as entry i of all says. It sends the honest reply if i is -1, or if the entry that
+// applies is turned off.
 func (b *byzantine) apply(all []tampering, i int) {
-	t := &all[i]
-	for t.applies != nil && !t.applies(b) {
-		t = &all[t.fallback]
+	for i >= 0 && all[i].applies != nil && !all[i].applies(b) {
+		i = all[i].fallback
 	}
-	if !b.confirm(t.fault.String()) {
+	if i < 0 || !b.enabled(all[i].fault) || !b.confirm(all[i].fault.String()) {
 		b.prepend(b.out)
 		return
 	}
-	b.inject(t.fault)
-	t.send(b)
+	b.injectHere(all[i].fault)
+	all[i].send(b)
 }
 
-// chooseTampering returns an index into tamperings.
-func (b *byzantine) chooseTampering(p *ByzantineParams) int {
-	switch {
+// chooseTampering returns an index into tamperings, or -1.
+func (b *byzantine) chooseTampering() int {
+	switch p := &b.p.Server; {
 	case p.GrantsOnly && b.canShare():
 		return tamperSharedGrant
 	case p.GrantsOnly:
 		return tamperToken
 	case !p.NearMisses:
-		return b.choose("byzantine.kind", tamperNearMiss)
+		return b.chooseAllowed(tamperings[:tamperNearMiss])
 	}
 
-	i := b.choose("byzantine.kind", len(tamperings))
-	if b.choose("byzantine.near-misses", 4) == 3 {
+	i := b.chooseAllowed(tamperings[:])
+	if b.enabled(fault.ByzantineNearMiss) && b.choose("byzantine.near-misses", 4) == 3 {
 		return tamperNearMiss // favored because it has many variants
 	}
 	return i
+}
+
+// chooseAllowed draws the index of an entry whose fault is allowed in this run. It returns -1 if there is none.
+func (b *byzantine) chooseAllowed(all []tampering) int {
+	return b.chooseWhere("byzantine.kind", len(all), func(i int) bool { return b.enabled(all[i].fault) })
 }
 
 // oneOf draws one of the options.
@@ -154,7 +149,12 @@ func oneOf[T any](b *byzantine, name string, options ...T) T {
 	return options[b.choose(name, len(options))]
 }
 
-func (b *byzantine) inject(f fault.Fault) { b.servers.inject(b.conn, f) }
+func (b *byzantine) injectHere(f fault.Fault) { b.injectAt(f, b.servers.atConn(b.conn)) }
+
+// forgesOwners reports whether the server may still invent owners.
+func (e *env) forgesOwners() bool {
+	return e.enabled(fault.Tamper) || e.enabled(fault.ByzantineAfterDigest) || e.enabled(fault.Unsolicited)
+}
 
 // taint tells the checkers that the tokens and owners in frames are affected by a forgery, so that they do not blame
 // the client for believing it. It also keeps the server from granting those tokens later.

@@ -31,7 +31,7 @@ var tamperings04 = [...]tampering{
 }
 
 func (b *byzantine) tamper04() {
-	b.apply(tamperings04[:], b.choose("byzantine.kind", len(tamperings04)))
+	b.apply(tamperings04[:], b.chooseAllowed(tamperings04[:]))
 }
 
 func (b *byzantine) isGrant() bool { return b.honest.Op == wire.OpGranted }
@@ -120,8 +120,8 @@ func (b *byzantine) zeroFirst() {
 }
 
 // unsolicited04 sends a grant of the latest token for an unknown ID.
-func (b *byzantine) unsolicited04() {
-	b.inject(fault.ByzantineUnsolicitedGrant)
+func (b *byzantine) unsolicited04(f fault.Fault) {
+	b.injectHere(f)
 	b.forged = wire.Message{Op: wire.OpGranted, ID: b.farID(1), Token: max(1, b.servers.server.Token)}
 	b.write(wire04.Append(b.out, &b.forged))
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"ticketing/client/wire"
-	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -25,7 +24,6 @@ type clients struct {
 	orphans   [trace.MaxClients][]orphan `state:"own"`     // those already reported by traceOrphans
 	frame     wire.Message               `state:"scratch"` // for parsing
 	replies   []byte                     `state:"scratch"` // a read, from the start of its first frame
-	probes    *probe.Counts              `state:"own"`
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
@@ -232,18 +230,8 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 	}
 }
 
-// crash replaces client c with a new incarnation that has no state.
-func (cs *clients) crash(c int) {
-	cs.exit(c, trace.ClientCrashed)
-	cs.incarnations[c]++
-	cs.start(c)
-}
-
-// exit ends the process of client c, with an event of the given kind.
-func (cs *clients) exit(c int, kind trace.Kind) {
-	cs.begin(kind, c)
-	cs.emit()
-
+// exit ends the process of client c.
+func (cs *clients) exit(c int) {
 	cs.net.Crash(&cs.queue, cs.src, cs.clientHost(c))
 	cl := &cs.all[c]
 	cl.conns = cl.conns[:0]
@@ -293,7 +281,7 @@ func (cs *clients) encode(e *encoder) {
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = cs.appendProcess(i, e.Dst)
 		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.done))
-		if cs.p.forgesOwners() {
+		if cs.forgesOwners() {
 			e.Uint(c.firstOwner, c.lastOwner)
 			e.Bool(c.hasOwners)
 		}

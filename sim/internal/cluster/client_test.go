@@ -8,6 +8,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -137,7 +138,9 @@ func TestRecoveryPhase(t *testing.T) {
 		p.Nodes = 1
 		p.Keys = []string{"a", "spare"}
 		p.Recovery = true
-		p.WrongSecret = lockedOut
+		if lockedOut {
+			p.Rates[fault.WrongSecret] = choice.ProbOne
+		}
 
 		var healed bool
 		var attempts []uint8

@@ -107,7 +107,7 @@ func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
 
 func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.checkSpin(c)
-	cs.emitFaults() // before the dial reuses a connection that a pending fault refers to
+	cs.emitLosses() // before the dial reuses a connection that a pending loss refers to
 	v := cs.begin(trace.DialStarted, c)
 	v.Conn = e.Conn
 	cs.setAddr(v, e.Addr)
@@ -120,27 +120,25 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 		cs.refuse(c, k)
 		return
 	}
-	dial := (*network.Net).Dial
-	broken := cs.servers.broken[node]
-	if broken == frozenOnDial {
-		dial = (*network.Net).DialLost
-	}
-	conn, ok := dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
+	conn, ok := cs.net.NextConn()
 	if !ok {
-		v := cs.begin(trace.FaultInjected, c)
-		v.Conn = e.Conn
-		v.Fault = fault.NoConnection
-		cs.emit()
+		cs.begin(trace.FaultInjected, c).Conn = e.Conn
+		cs.inject(fault.NoConnection)
 		cs.refuse(c, k)
 		return
 	}
 
-	cs.servers.server.Begin(int32(conn), node)
+	// A fault can strike the dial itself, and its report names the dialer.
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
+	cs.servers.server.Begin(int32(conn), node)
 	k.conn = conn
-	if broken != notBroken {
-		cs.servers.inject(int32(conn), breakages[broken].fault)
+
+	dial := (*network.Net).Dial
+	if cs.servers.broken[node] == frozenOnDial {
+		dial = (*network.Net).DialLost
 	}
+	dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
+	cs.servers.noteBrokenNode(int32(conn))
 }
 
 // refuse makes the dial of k fail soon.
@@ -179,13 +177,12 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, pause trace.Time) {
 	cs.leave()
 	accepted = cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
-	if accepted == size && cs.on(choice.Schedule).strikes(fault.Preemption.String(), cs.p.Nemesis.PauseClientProb) {
+	if accepted == size && cs.on(choice.Schedule).draws(fault.Preemption) {
 		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max) // time enough for the reply
 		v := cs.begin(trace.FaultInjected, c)
-		v.Fault = fault.Preemption
 		v.Conn = id
 		v.Pause = pause
-		cs.emit()
+		cs.inject(fault.Preemption)
 	}
 	cs.enter()
 	return accepted, pause
@@ -339,18 +336,13 @@ func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	cs.step(c)
 }
 
-// emitFaults emits the faults that the network has injected since the last call.
-func (cs *clients) emitFaults() {
-	for _, f := range cs.net.TakeIncidents() {
-		v := cs.env.begin(trace.FaultInjected)
-		if f.Lost > 0 {
-			v.Kind = trace.BytesLost
-			v.Size = f.Lost
-			v.ToNode = f.From == network.Dialer
-		} else {
-			v.Fault = f.Fault
-		}
-		cs.dialers[f.Conn].describe(v)
+// emitLosses emits the bytes that the network has lost since the last call.
+func (cs *clients) emitLosses() {
+	for _, loss := range cs.net.TakeLosses() {
+		v := cs.env.begin(trace.BytesLost)
+		v.Size = loss.Size
+		v.ToNode = loss.From == network.Dialer
+		cs.dialers[loss.Conn].describe(v)
 		cs.emit()
 	}
 }

@@ -64,9 +64,10 @@ func New(a *adapter.Adapter) *Cluster {
 		clients:   &c.clients,
 		workload:  &c.workload,
 		byzantine: &c.byzantine,
-		pause:     pause{component: e.on(choice.Clocks), net: &c.net, servers: &c.servers},
 	}
 
+	c.net.Faults = networkFaults{component: e.on(choice.Network), clients: &c.clients}
+	e.uses = c.slotUses()
 	e.log = newLog()
 	return c
 }
@@ -81,6 +82,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.src = src
 	e.healed = !p.IsScope()
 	e.opsLeft = p.Ops
+	e.budgets = p.Budgets
 	e.quiescentBy = p.QuiescentIn
 	e.ending = ending{}
 	e.owners = state.Clear(e.owners)
@@ -89,13 +91,12 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.useNames(cmp.Or(p.Names, shortNames))
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
-	e.slot.layout(p)
+	e.layOutSlots()
 	c.net.Reset(e.p.Net, e.slot[networkSlot])
-	e.queue.Reset(e.slot[networkSlot]+c.net.Slots(), p.Instants)
+	e.queue.Reset(e.slot[networkSlot]+e.uses[networkSlot].count(), p.Instants)
 
 	e.log.reset(&e.p, e.names.Addrs)
-	c.nemesis.reset()
-	c.byzantine.left = p.Server.Byzantine.Budget
+	c.nemesis.nemesisState = nemesisState{}
 	c.servers.reset()
 	c.clients.reset()
 	c.workload.reset()
@@ -142,39 +143,13 @@ func (c *Cluster) step() bool {
 	}
 
 	e.log.step++
-	if c.nemesis.pause.postpone(id) {
+	if c.nemesis.postpone(id) {
 		return true
 	}
 
-	switch kind, i := e.slot.kindOf(id); kind {
-	case networkSlot:
-		c.deliver(c.net.Take(&e.queue, e.src, id))
-	case clientTimer:
-		c.clients.tick(i)
-	case refusedDial:
-		c.clients.endRefused(i)
-	case callerTurn:
-		c.workload.act(&c.workload.all[i])
-	case nodeWork:
-		c.servers.work(int16(i))
-	case lateChallenge:
-		c.servers.challenge(int32(i))
-	case heldReply:
-		c.servers.sendHeld(int32(i))
-	case leaderTimer:
-		c.servers.expire()
-	case election:
-		c.servers.elect()
-	case nemesisTurn:
-		c.nemesis.act()
-	case nodeRestart:
-		c.nemesis.restartNode()
-	case endOfPause:
-		c.nemesis.pause.end()
-	case endOfFaults:
-		c.nemesis.heal()
-	}
-	c.clients.emitFaults()
+	use, i := e.useOf(id)
+	use.fire(i)
+	c.clients.emitLosses()
 	return true
 }
 
@@ -215,7 +190,7 @@ func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 // counting off. Reset and CopyFrom keep the setting.
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
-	c.clients.probes = counts
+	c.env.probes = counts
 	all := c.clients.all[:cap(c.clients.all)] // Reset reuses the processes beyond the length
 	for i := range all {
 		counts.Attach(all[i].process.Client)
@@ -250,8 +225,7 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Params returns the parameters of the run, as completed by Reset. The cluster zeroes a probability when its budget
-// is spent. The caller must not modify them.
+// Params returns the parameters of the run, as completed by Reset. The caller must not modify them.
 func (c *Cluster) Params() *Params { return &c.env.p }
 
 // Overdue reports whether the time by which the cluster had to be quiescent has come; see Params.QuiescentIn.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -16,8 +17,8 @@ type dialect struct {
 	lastByte func(key string) byte
 
 	badChallenges [][]byte
-	tamper        func(*byzantine) // sends something else than the honest reply
-	unsolicited   func(*byzantine) // sends a reply that nobody requested
+	tamper        func(*byzantine)              // sends something else than the honest reply
+	unsolicited   func(*byzantine, fault.Fault) // see sendUnsolicited
 }
 
 var dialects = [...]*dialect{trace.Wire03: &dialect03, trace.Wire04: &dialect04}

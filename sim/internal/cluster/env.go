@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
-	"ticketing/model/fault"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/choice"
@@ -15,6 +15,9 @@ type env struct {
 	names        Names  `state:"config"` // the addresses that clients are configured with, and the right secret
 	queue        clock.Queue
 	slot         slots                   `state:"config"`
+	uses         [numSlotKinds]slotUse   `state:"own"`
+	probes       *probe.Counts           `state:"own"`
+	budgets      Budgets                 // what remains of Params.Budgets
 	src          choice.Source           `state:"config"`
 	healed       bool                    // no burst of faults is under way
 	opsLeft      int                     // what remains of Params.Ops
@@ -29,65 +32,6 @@ type env struct {
 	ending       ending              `state:"report"`
 	parsed       wire.Message        `state:"scratch"` // for parsing
 	event        trace.Event         `state:"scratch"` // the event under construction; see begin
-}
-
-// A slotKind is the purpose of a slot in the event queue.
-type slotKind int
-
-const (
-	clientTimer slotKind = iota
-	refusedDial
-	callerTurn
-	nodeWork
-	lateChallenge
-	heldReply
-	leaderTimer
-	election
-	nemesisTurn
-	nodeRestart
-	endOfPause
-	endOfFaults
-	networkSlot // the network owns all remaining slots
-	numSlotKinds
-)
-
-// slots holds the ID of the first slot of each kind.
-type slots [numSlotKinds]int
-
-func (s *slots) layout(p *Params) {
-	perConn := func(needed bool) int { // every slot slows the queue down
-		if needed {
-			return p.Net.Conns
-		}
-		return 0
-	}
-
-	counts := [...]int{
-		clientTimer:   p.Clients,
-		refusedDial:   p.Clients,
-		callerTurn:    p.Clients * p.Callers,
-		nodeWork:      p.Nodes,
-		lateChallenge: perConn(p.Server.LateChallengeProb > 0 || p.Nemesis.PauseNodeProb > 0),
-		heldReply:     perConn(p.Server.HoldReplyProb > 0),
-		leaderTimer:   1,
-		election:      1,
-		nemesisTurn:   1,
-		nodeRestart:   1,
-		endOfPause:    1,
-		endOfFaults:   1,
-	}
-	for kind, n := range counts {
-		s[kind+1] = s[kind] + n
-	}
-}
-
-// kindOf returns the kind of a slot and its index within that kind.
-func (s *slots) kindOf(id int) (kind slotKind, i int) {
-	kind = networkSlot
-	for id < s[kind] {
-		kind--
-	}
-	return kind, id - s[kind]
 }
 
 // A component is embedded in each part of a cluster. It gives access to the shared env, and makes draws on the
@@ -105,9 +49,9 @@ func (c component) choose(name string, n int) int {
 	return c.src.Choose(choice.Label{Stream: c.stream, Name: name}, n)
 }
 
-// chance returns true with probability prob/choice.ProbOne. It makes no draw if prob is 0.
+// chance returns true with probability prob/choice.ProbOne, which must not be 0.
 func (c component) chance(name string, prob uint16) bool {
-	return prob != 0 && c.src.Choose(choice.Label{Stream: c.stream, Name: name, Probability: prob}, 2) == 1
+	return c.src.Choose(choice.Label{Stream: c.stream, Name: name, Probability: prob}, 2) == 1
 }
 
 // confirm is a draw that a seed always answers with true. It lets a shrinker leave out what would be certain otherwise.
@@ -132,19 +76,6 @@ func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 			}
 		}
 	}
-}
-
-// strikes is like chance, but always false between bursts.
-func (c component) strikes(name string, prob uint16) bool { return !c.healed && c.chance(name, prob) }
-
-// fault is like strikes, and emits FaultInjected if the result is true.
-func (c component) fault(f fault.Fault, prob uint16) bool {
-	if !c.strikes(f.String(), prob) {
-		return false
-	}
-	c.begin(trace.FaultInjected).Fault = f
-	c.emit()
-	return true
 }
 
 // arm schedules a slot within a window relative to now.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/choice"
@@ -62,6 +63,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	for seed := range uint64(10) {
 		sample(firstCall, seed)
 	}
+	sampleLostOrphan(c, audit)
 	sampleCloseGrace(c, audit)
 
 	for _, problem := range audit.Problems() {
@@ -69,15 +71,39 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	}
 }
 
+// sampleLostOrphan samples a rare state: a connection has ended while the client has an orphan to release.
+func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
+	scope, _ := scenario.Find("orphan")
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+	p.Rates[fault.Reset] = choice.ProbOne / 8
+
+	var orphaned, lost bool
+	c.SetTrace(func(e *trace.Event) {
+		orphaned = orphaned || e.Kind == trace.GrantOrphaned
+		lost = orphaned && (lost || e.Kind == trace.ConnEnded && e.Failed)
+	})
+	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
+		var src choice.Seeded
+		src.Reset(seed)
+		orphaned, lost = false, false
+		for c.Reset(&p, &src); !lost && c.Step(); {
+		}
+		if lost {
+			audit.Sample()
+			samples++
+		}
+	}
+}
+
 // sampleCloseGrace samples a rare state: Close has been called, and a connection stays open for the release lane.
 func sampleCloseGrace(c *cluster.Cluster, audit *statetest.Audit) {
 	scope, _ := scenario.Find("late-grant")
 	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-	p.Workload.CancelProb = 0
+	p.Rates[fault.Cancel] = 0
 	p.Nemesis.Budget = 100
-	p.Nemesis.UnsolicitedProb = choice.ProbOne / 4
+	p.Rates[fault.Unsolicited] = choice.ProbOne / 4
 	p.Nemesis.Every.Max = clock.Second // outlasts the back-off before the lane is written
-	p.Nemesis.CloseClientProb = choice.ProbOne / 16
+	p.Rates[fault.CloseClient] = choice.ProbOne / 16
 
 	closing := false
 	c.SetTrace(func(e *trace.Event) { closing = closing || e.Kind == trace.CloseCalled })

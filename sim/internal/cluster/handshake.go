@@ -6,28 +6,12 @@ import (
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
 	"ticketing/model/fault"
-	"ticketing/model/trace"
 )
-
-// inject emits a fault that affects connection c.
-func (s *servers) inject(c int32, f fault.Fault) {
-	s.beginOn(trace.FaultInjected, c).Fault = f
-	s.emit()
-}
-
-// faultOn is like strikes, and emits a fault of connection c if the result is true.
-func (s *servers) faultOn(c int32, f fault.Fault, prob uint16) bool {
-	if !s.strikes(f.String(), prob) {
-		return false
-	}
-	s.inject(c, f)
-	return true
-}
 
 // accepted opens session c and usually starts its handshake.
 func (s *servers) accepted(c int32) {
-	p := &s.p.Server
-	node := s.server.Sessions[c].Node
+	at := s.atConn(c)
+	node := at.node
 	broken := s.broken[node]
 	s.server.Open(c)
 	s.written[c] = 0
@@ -36,20 +20,28 @@ func (s *servers) accepted(c int32) {
 	switch {
 	case broken == frozenAfterChallenge && !s.paused.node(node):
 		s.server.Challenge(c, s.nonce(c))
-	case broken.frozen(), s.faultOn(c, fault.NoChallenge, p.NoChallengeProb):
+	case broken.frozen(), s.strikes(fault.NoChallenge, at):
 	case s.paused.node(node): // the kernel accepts, and the challenge waits for the process
 		s.arm(s.slot[lateChallenge]+int(c), Window{})
-	case s.faultOn(c, fault.CloseOnAccept, p.CloseOnAcceptProb):
+	case s.strikes(fault.CloseOnAccept, at):
 		s.server.Close(c)
-	case s.faultOn(c, fault.BadChallenge, p.BadChallengeProb):
+	case s.strikes(fault.BadChallenge, at):
 		bad := s.dialect.badChallenges
 		s.send(c, bad[s.choose("server.challenge", len(bad))])
-	case s.faultOn(c, fault.LateChallenge, p.LateChallengeProb):
-		s.arm(s.slot[lateChallenge]+int(c), p.ChallengeDelay)
+	case s.strikes(fault.LateChallenge, at):
+		s.arm(s.slot[lateChallenge]+int(c), s.p.Server.ChallengeDelay)
 	default:
-		s.deaf[c] = s.faultOn(c, fault.IgnoreInput, p.IgnoreInputProb)
+		s.deaf[c] = s.strikes(fault.IgnoreInput, at)
 		s.challenge(c)
 	}
+}
+
+// lateChallengeSlots returns how many slots late challenges need. Every slot slows the queue down.
+func (s *servers) lateChallengeSlots() int {
+	if s.enabled(fault.LateChallenge) || s.enabled(fault.PauseNode) {
+		return s.p.Net.Conns
+	}
+	return 0
 }
 
 // cancelChallenge withdraws the late challenge of session c, if there is one.
@@ -70,7 +62,7 @@ func (s *servers) challenge(c int32) {
 // greet sometimes sends an L to the new session c.
 func (s *servers) greet(c int32) {
 	node := s.server.Sessions[c].Node
-	if leader := s.server.Nodes[node].KnownLeader; leader >= 0 && s.chance("server.greeting", s.p.Server.GreetingProb) {
+	if leader := s.server.Nodes[node].KnownLeader; leader >= 0 && s.strikes(fault.Greeting, s.atConn(c)) {
 		slot := wire04.Slot(int(leader), s.p.Nodes)
 		s.server.Send(c, &wire.Message{Op: wire.OpNotice, Slot: slot, Text: []byte(s.names.Addrs[leader])})
 	}
@@ -81,8 +73,7 @@ func (s *servers) greet(c int32) {
 func (s *servers) nonce(c int32) []byte {
 	s.scratch = s.scratch[:0]
 	switch {
-	case s.chance("server.odd-nonce", s.p.Server.OddNonceProb):
-		s.clients.probes.Hit(probeOddNonce)
+	case s.strikes(fault.OddNonce, s.atConn(c)):
 		s.scratch = append(s.scratch, oddNonces[s.choose("server.nonce", len(oddNonces))]...)
 	case s.p.IsScope():
 		s.scratch = append(s.scratch, '0')

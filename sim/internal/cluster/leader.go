@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 )
@@ -45,12 +46,14 @@ func (s *servers) becomeLeader(n int16) {
 
 	for i := range s.server.Nodes {
 		d := &s.server.Nodes[i]
-		if int16(i) == n || d.Leads || s.paused.node(int16(i)) || s.broken[i] != notBroken ||
-			s.strikes("server.stale-leader", s.p.Server.StaleProb) {
+		if int16(i) == n || d.Leads || s.paused.node(int16(i)) || s.broken[i] != notBroken {
+			continue
+		}
+		if s.strikes(fault.StaleLeader, atNode(int16(i))) {
 			continue
 		}
 		d.KnownLeader = n
-		if s.chance("server.notice", s.p.Server.NoticeProb) {
+		if s.strikes(fault.Notice, atNode(int16(i))) {
 			s.sendNotices(int16(i), n)
 		}
 	}
@@ -62,11 +65,8 @@ func (s *servers) sendNotices(n, leader int16) {
 	}
 }
 
-// crash stops node n. Its proposals and sessions are lost; committed state survives.
-func (s *servers) crash(n int16) {
-	s.begin(trace.NodeCrashed, n)
-	s.emit()
-
+// stop ends the process of node n. Its proposals and sessions are lost; committed state survives.
+func (s *servers) stop(n int16) {
 	d := &s.server.Nodes[n]
 	d.Up = false
 	d.Leads = false
@@ -84,14 +84,6 @@ func (s *servers) crash(n int16) {
 	if s.server.Leader == n {
 		s.clearLeader()
 	}
-}
-
-// restart brings a crashed node back as a follower that knows no leader.
-func (s *servers) restart(n int16) {
-	s.begin(trace.NodeRestarted, n)
-	s.emit()
-	s.server.Nodes[n].Up = true
-	s.net.SetListening(network.Host(n), true)
 }
 
 // heal ensures that there is a leader and that every working node knows it.

@@ -31,7 +31,7 @@ func TestRepliesAreReordered(t *testing.T) {
 		var sent, answered, committed []uint64
 		playCalm(t, 1, func(p *cluster.Params) {
 			busy(p)
-			p.Server.ReorderProb, p.Server.HoldReplyProb = c.reorder, c.hold
+			p.Rates[fault.Reorder], p.Rates[fault.HoldReply] = c.reorder, c.hold
 			p.Server.HoldReply.Max = 20 * clock.Millisecond
 		}, func(e *trace.Event) {
 			switch {
@@ -73,8 +73,8 @@ func TestFaultsComeInBursts(t *testing.T) {
 		busy(p)
 		p.Nemesis.CalmMax = 50
 		p.Nemesis.Burst = cluster.Window{Max: 100 * clock.Millisecond}
-		p.Server.DropReplyProb = choice.ProbOne / 16
-		p.Net.Faults[fault.Reset] = choice.ProbOne / 16
+		p.Rates[fault.DropReply] = choice.ProbOne / 16
+		p.Rates[fault.Reset] = choice.ProbOne / 16
 	}, func(e *trace.Event) {
 		switch {
 		case e.Kind == trace.FaultsBegan:

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -50,9 +51,10 @@ func (e *env) keyOf(key []byte) int16 {
 	return trace.None
 }
 
-// secretOf returns the secret with which client c is configured.
+// secretOf returns the secret with which client c is configured. Only the last client can have the wrong one, and it
+// has that even between bursts.
 func (e *env) secretOf(c int) string {
-	if e.p.WrongSecret && c == e.p.Clients-1 {
+	if e.enabled(fault.WrongSecret) && c == e.p.Clients-1 {
 		return "not " + Secret
 	}
 	return e.names.Secret

@@ -32,7 +32,7 @@ var (
 	probeSharedToken = probe.New("overlap.shared-token")
 )
 
-// Coverage probes for the traps of the wire format. Injected faults have their probes in package coverage.
+// Coverage probes for the traps of the wire format. Each fault has a probe of its own.
 var (
 	// A header field contains a line feed: the owner or token of a reply, or the wait or lease of a request.
 	probeOwnerLF = probe.New("wire.lf-in-owner")
@@ -51,8 +51,6 @@ var (
 	probeMaxKey      = probe.New("wire.max-key")
 	probeNonASCIIKey = probe.New("wire.non-ascii-key")
 
-	// A node sends an unusual nonce.
-	probeOddNonce = probe.New("wire.odd-nonce")
 	// A server that would regrant makes a grant. Only a faulty client gets an actual regrant (rule no-resend).
 	probeRegranting = probe.New("server.regranting")
 )
@@ -83,7 +81,7 @@ func (w *workload) probeGrant(v *caller, lease uint32) {
 	now := w.clients.local(v.client)
 	for k := range w.p.Callers {
 		if w.of(v.client, k).until == now {
-			w.clients.probes.Hit(probeLeaseEnd)
+			w.probes.Hit(probeLeaseEnd)
 		}
 	}
 	v.until = now + clock.Time(lease)*clock.Millisecond
@@ -100,7 +98,7 @@ func (w *workload) sharedToken(c int) *caller {
 				continue
 			}
 			if v.state != holding || peer.state != holding {
-				w.clients.probes.Hit(probeSharedToken)
+				w.probes.Hit(probeSharedToken)
 			}
 			return v
 		}

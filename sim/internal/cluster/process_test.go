@@ -103,11 +103,12 @@ func TestOnlySomeScenariosViolate(t *testing.T) {
 		violated := 0
 		for seed := range long.N[uint64](30, 100) {
 			play(c, s, seed, func(e *trace.Event) {
-				if e.Fault == fault.BrokenAssumption {
+				if e.Fault.Row().Breaks != "" {
+					require.Equal(t, s.Breaks, e.Fault)
 					violated++
 				}
 			})
 		}
-		require.Equal(t, s.Breaks != "", violated > 0, s.Name)
+		require.Equal(t, s.Breaks != fault.None, violated > 0, s.Name)
 	}
 }

@@ -5,25 +5,16 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/fault"
-	"ticketing/model/trace"
 )
 
 // The protocol lets replies come in any order. So unlike other faults, those in this file go on between bursts.
 
-// reorders draws whether fault f occurs. It spares the recovery phase, whose replies must be in time.
-func (s *servers) reorders(f fault.Fault, prob uint16) bool {
-	return (!s.healed || s.opsLeft > 0) && s.chance(f.String(), prob)
-}
-
 // reorder may swap the oldest proposal of node n with a later one, whose reply then overtakes.
 func (s *servers) reorder(n int16) {
 	pending := s.server.Nodes[n].Proposals
-	if len(pending) < 2 || !s.reorders(fault.Reorder, s.p.Server.ReorderProb) {
+	if len(pending) < 2 || !s.strikes(fault.Reorder, atNode(n)) {
 		return
 	}
-	s.begin(trace.FaultInjected, n).Fault = fault.Reorder
-	s.emit()
-
 	i := 1 + s.choose("server.overtaker", len(pending)-1)
 	pending[0], pending[i] = pending[i], pending[0]
 }
@@ -37,12 +28,19 @@ type heldFrame struct {
 
 func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }
 
+// heldReplySlots returns how many slots held replies need. Every slot slows the queue down.
+func (s *servers) heldReplySlots() int {
+	if s.p.Rates[fault.HoldReply] > 0 {
+		return s.p.Net.Conns
+	}
+	return 0
+}
+
 // hold may hold back a reply on connection c, and reports whether it did.
 func (s *servers) hold(c int32, frame []byte) bool {
-	if !s.reorders(fault.HoldReply, s.p.Server.HoldReplyProb) {
+	if !s.strikes(fault.HoldReply, s.atConn(c)) {
 		return false
 	}
-	s.inject(c, fault.HoldReply)
 
 	held := heldFrame{conn: c}
 	held.size = copy(held.frame[:], frame)
@@ -67,7 +65,7 @@ func (s *servers) sendHeld(c int32) {
 
 // dropHeld forgets the held replies of a connection that has ended.
 func (s *servers) dropHeld(c int32) {
-	if s.p.Server.HoldReplyProb > 0 {
+	if s.heldReplySlots() > 0 {
 		s.held = slices.DeleteFunc(s.held, func(h heldFrame) bool { return h.conn == c })
 		s.queue.Clear(s.slot[heldReply] + int(c))
 	}

@@ -52,6 +52,30 @@ func (s *servers) reset() {
 	s.written = state.Resize(s.written, p.Net.Conns)
 }
 
+func (s *servers) copyFrom(src *servers) {
+	s.server.CopyFrom(&src.server)
+	s.deaf = append(s.deaf[:0], src.deaf...)
+	s.written = append(s.written[:0], src.written...)
+	s.held = append(s.held[:0], src.held...)
+	s.broken = src.broken
+}
+
+func (s *servers) encode(e *encoder) {
+	e.Dst = s.server.AppendState(e.now, e.Dst)
+	for c, deaf := range s.deaf {
+		open := s.server.Sessions[c].Open
+		e.Bool(open && deaf, open && s.written[c] > 0)
+	}
+	e.Uint(uint64(len(s.held)))
+	for i := range s.held {
+		e.Uint(uint64(s.held[i].conn))
+		e.Bytes(s.held[i].bytes())
+	}
+	for _, b := range s.broken[:s.p.Nodes] {
+		e.Uint(uint64(b))
+	}
+}
+
 func (s *servers) handle(e *network.Event) {
 	c := int32(e.Conn)
 	switch e.Kind {
@@ -130,12 +154,17 @@ func (s *servers) beginOn(kind trace.Kind, c int32) *trace.Event {
 	return e
 }
 
+// atConn returns connection c and the node that serves it.
+func (s *servers) atConn(c int32) place {
+	return place{node: s.server.Sessions[c].Node, conn: s.clients.dialers[c]}
+}
+
 // Resolve emits RequestRead and returns the index of the request's key.
 func (s *servers) Resolve(c int32, m *wire.Message) int32 {
 	key := s.beginRequest(c, m).Key
 	s.emit()
 
-	if m.IsLeaderCheck() && s.strikes("byzantine.false-leader", s.p.Server.Byzantine.FalseLeaderProb) {
+	if m.IsLeaderCheck() && s.strikes(fault.ByzantineFalseLeader, s.atConn(c)) {
 		s.byzantine.answerCheck(c, m)
 	}
 	return int32(key)
@@ -154,35 +183,33 @@ func (s *servers) beginRequest(c int32, m *wire.Message) *trace.Event {
 // AppendKey appends the name of a key.
 func (s *servers) AppendKey(dst []byte, key int32) []byte { return append(dst, s.p.Keys[key]...) }
 
-// Decide draws a decision with its configured probability.
+// Decide draws a decision, most of which are faults.
 func (s *servers) Decide(d server.Decision) bool {
-	p := &s.p.Server
 	switch d {
 	case server.RefuseSecret:
-		return s.fault(fault.RefuseSecret, p.RefuseSecretProb)
+		return s.strikes(fault.RefuseSecret, nowhere)
 	case server.ExpireSecret:
-		return s.fault(fault.ExpireSecret, p.ExpireSecretProb)
+		return s.strikes(fault.ExpireSecret, nowhere)
 	case server.HangUp:
-		return s.fault(fault.HangUp, p.HangUpProb)
+		return s.strikes(fault.HangUp, nowhere)
 	case server.HideLeader:
-		return s.fault(fault.HideLeader, p.HideLeaderProb)
+		return s.strikes(fault.HideLeader, nowhere)
 	case server.NoticeFirst:
-		return s.chance("server.notice", p.NoticeProb)
+		return s.strikes(fault.Notice, nowhere)
 	case server.KeepSession:
 		return s.choose("server.keep-session", 2) != 0
 	case server.KeepRedirected:
 		return !s.p.IsScope() && s.choose("server.keep-redirected", 2) != 0
 	case server.CloseSilently:
-		return !p.Wire04 || s.choose("server.close-silently", 4) == 3
+		return !s.p.Server.Wire04 || s.choose("server.close-silently", 4) == 3
 	case server.RejectOverload:
-		return s.fault(fault.Overloaded, p.OverloadedProb)
+		return s.strikes(fault.Overloaded, nowhere)
 	case server.TimeOutEarly:
-		return s.violates(DenialTooEarly)
+		return s.strikes(fault.DenialTooEarly, nowhere)
 	case server.DenyHeldGrant:
-		return s.violates(HeldGrantNotFound)
+		return s.strikes(fault.HeldGrantNotFound, nowhere)
 	case server.MisrouteReply:
-		// On another connection, a request ID would name another request: a forgery that no client can detect.
-		return !p.Wire04 && s.fault(fault.ByzantineMisrouted, p.Byzantine.Probability)
+		return s.strikes(fault.ByzantineMisrouted, nowhere)
 	}
 	return false
 }
@@ -197,7 +224,7 @@ func (s *servers) TokenGap() uint64 {
 
 // LeaseTime returns lease, unless the fault LeaseNeverEnds strikes. That takes a holder who releases too late.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
-	if lease < s.p.Workload.Hold.Min && s.violates(LeaseNeverEnds) {
+	if lease < s.p.Workload.Hold.Min && s.strikes(fault.LeaseNeverEnds, nowhere) {
 		return clock.Never
 	}
 	return lease
@@ -210,12 +237,12 @@ func (s *servers) Observe(e *server.Event) {
 		if s.p.Server.Wire04 {
 			s.greet(e.Conn)
 		}
-		if s.strikes("byzantine.after-digest", s.p.Server.Byzantine.AfterDigestProb) {
-			s.byzantine.sendUnsolicited(e.Conn)
+		if s.draws(fault.ByzantineAfterDigest) {
+			s.byzantine.sendUnsolicited(e.Conn, fault.ByzantineAfterDigest)
 		}
 	case server.EventRefused:
 		if s.secretOf(int(s.clients.dialers[e.Conn].client)) != s.names.Secret {
-			s.inject(e.Conn, fault.WrongSecret)
+			s.injectAt(fault.WrongSecret, s.atConn(e.Conn))
 		}
 	case server.EventMalformed:
 		s.beginOn(trace.MalformedRead, e.Conn)
@@ -275,13 +302,12 @@ func (s *servers) committed(e *server.Event) {
 
 // Reply sends, holds back, drops or tampers with the reply to a committed request.
 func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
-	switch {
-	case s.fault(fault.DropReply, s.p.Server.DropReplyProb):
+	switch at := s.atConn(c); {
+	case s.strikes(fault.DropReply, at):
 		s.server.Close(c)
-	case s.strikes("server.in-doubt", s.p.Server.InDoubtProb):
+	case s.strikes(fault.InDoubt, at):
 		s.server.Send(c, &wire.Message{Op: wire.OpIndeterminate, ID: m.ID})
-	case m.IsLeaderCheck() && s.p.Server.Byzantine.GrantsOnly,
-		!s.strikes("server.byzantine", s.p.Server.Byzantine.Probability):
+	case m.IsLeaderCheck() && s.p.Server.GrantsOnly, !s.strikes(fault.Tamper, at):
 		if !s.hold(c, frame) {
 			s.writeFrame(c, frame)
 		}
@@ -299,7 +325,7 @@ func (s *servers) Write(c int32, frame []byte) {
 
 // writeFrame sends a well-formed frame on connection c, sometimes with keep-alives around it.
 func (s *servers) writeFrame(c int32, frame []byte) {
-	if !s.chance("server.keep-alive", s.p.Server.KeepAliveProb) {
+	if !s.strikes(fault.KeepAlive, s.atConn(c)) {
 		s.send(c, frame)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
@@ -24,6 +25,7 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.src = from.src
 	e.healed = from.healed
 	e.opsLeft = from.opsLeft
+	e.budgets = from.budgets
 	e.quiescentBy = from.quiescentBy
 	e.incarnations = from.incarnations
 	e.owners = state.Clear(e.owners)
@@ -33,15 +35,10 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.queue.CopyFrom(&from.queue)
 
 	c.net.CopyFrom(&src.net)
-	c.servers.server.CopyFrom(&src.servers.server)
-	c.servers.broken = src.servers.broken
-	c.servers.deaf = append(c.servers.deaf[:0], src.servers.deaf...)
-	c.servers.written = append(c.servers.written[:0], src.servers.written...)
-	c.servers.held = append(c.servers.held[:0], src.servers.held...)
+	c.servers.copyFrom(&src.servers)
 	c.clients.copyFrom(&src.clients)
 	c.workload.copyFrom(&src.workload)
-	c.nemesis.copyFrom(&src.nemesis)
-	c.byzantine.left = src.byzantine.left
+	c.nemesis.nemesisState = src.nemesis.nemesisState
 	e.log.skip = from.log.skip
 	e.log.checker.CopyFrom(from.log.checker)
 }
@@ -118,27 +115,16 @@ func (c *Cluster) TakeLog(from *Cluster) {
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
 	e.Bool(c.env.healed)
-	e.Uint(uint64(c.env.opsLeft), uint64(len(c.servers.held)))
-	for i := range c.servers.held {
-		held := &c.servers.held[i]
-		e.Uint(uint64(held.conn))
-		e.Bytes(held.bytes())
+	e.Uint(uint64(c.env.opsLeft))
+	for f, budget := range &c.env.p.Budgets {
+		if budget > 0 {
+			e.Uint(uint64(c.env.budgets[f]))
+		}
 	}
 	e.Dst = c.env.queue.AppendState(e.Dst)
 	e.Dst = c.net.AppendState(e.now, e.Dst)
-	e.Dst = c.servers.server.AppendState(e.now, e.Dst)
-	for i, deaf := range c.servers.deaf {
-		open := c.servers.server.Sessions[i].Open
-		e.Bool(open && deaf, open && c.servers.written[i] > 0)
-	}
-	for _, b := range c.servers.broken[:c.env.p.Nodes] {
-		e.Uint(uint64(b))
-	}
-
+	c.servers.encode(&e)
 	c.nemesis.encode(&e)
-	if c.env.p.Server.Byzantine.Budget > 0 {
-		e.Uint(uint64(c.byzantine.left))
-	}
 	c.clients.encode(&e)
 	c.workload.encode(&e)
 
@@ -155,7 +141,7 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 // jitter or clock drift distinguishes them.
 func (c *Cluster) OutOfOrder() bool {
 	p := &c.env.p
-	if p.Workload.CloseAgainProb > 0 {
+	if c.env.enabled(fault.CloseAgain) {
 		return false // only caller 0 does that
 	}
 	begun := func(client, k int) bool {

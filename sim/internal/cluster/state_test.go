@@ -12,6 +12,7 @@ import (
 
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -76,7 +77,7 @@ func tiny() *cluster.Params {
 	p.Instants = 1
 	p.Net.DelayMin = clock.Millisecond
 	p.Net.DelayMax = 2 * clock.Millisecond
-	p.Workload.CancelProb = choice.ProbOne / 2
+	p.Rates[fault.Cancel] = choice.ProbOne / 2
 	return &p
 }
 
@@ -142,15 +143,15 @@ func tinyWithProcessFault() *cluster.Params {
 	p.Nodes = 2
 	p.Net.Conns = 4
 	p.Nemesis = cluster.NemesisParams{
-		Budget:            1,
-		Every:             cluster.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
-		Pause:             cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
-		PauseNodeProb:     1,
-		PauseClientProb:   1,
-		RestartClientProb: 1,
+		Budget: 1,
+		Every:  cluster.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
+		Pause:  cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
 	}
+	p.Rates[fault.PauseNode] = 1
+	p.Rates[fault.PauseClient] = 1
+	p.Rates[fault.ClientCrash] = 1
 	p.Server.Election = cluster.Window{Min: clock.Millisecond, Max: clock.Millisecond}
-	p.Server.IgnoreInputProb = 1
+	p.Rates[fault.IgnoreInput] = 1
 	return p
 }
 

@@ -5,22 +5,21 @@ import (
 	"ticketing/model/fault"
 )
 
-// sendUnsolicited sends a reply that nobody requested.
-func (b *byzantine) sendUnsolicited(conn int32) {
+// sendUnsolicited sends a reply that nobody requested, because f was drawn. The trace names f, unless the reply is of a
+// kind that is a fault of its own.
+func (b *byzantine) sendUnsolicited(conn int32, f fault.Fault) {
 	b.conn = conn
-	b.dialect.unsolicited(b)
+	b.dialect.unsolicited(b, f)
 }
 
 // unsolicited03 usually sends a grant that the client will take for its own orphan.
-func (b *byzantine) unsolicited03() {
+func (b *byzantine) unsolicited03(f fault.Fault) {
 	s := &b.servers.server
-	p := &b.p.Server.Byzantine
-	if s.Token > b.p.Server.FirstToken && b.chance("byzantine.release-reply", p.ReleaseReplyProb) {
+	if s.Token > b.p.Server.FirstToken && b.draws(fault.ByzantineReleaseReply) {
 		b.sendReleaseReply()
 		return
 	}
 
-	b.inject(fault.ByzantineUnsolicitedGrant)
 	key := b.choose("byzantine.key", len(b.p.Keys))
 	b.frame = append(b.frame[:0], b.p.Keys[key]...)
 	b.forged = wire.Message{Op: wire.OpGranted, Key: b.frame}
@@ -28,7 +27,8 @@ func (b *byzantine) unsolicited03() {
 
 	l := &s.Locks[key]
 	switch variant := b.choose("byzantine.token", 3); {
-	case b.chance("byzantine.own-grant", p.OwnGrantProb) && b.ownGrant():
+	case b.draws(fault.ByzantineOwnGrant) && b.ownGrant():
+		f = fault.ByzantineOwnGrant
 	case l.Held && variant == 0:
 		b.forged.Token = l.Token // releasing this token would free a lock that is in use
 	case variant == 2 && s.Token > b.p.Server.FirstToken:
@@ -39,6 +39,7 @@ func (b *byzantine) unsolicited03() {
 		b.forged.Token = s.Token
 	}
 
+	b.injectHere(f)
 	b.taint(&b.forged)
 	b.write(wire.Append(b.out, &b.forged))
 }
@@ -94,7 +95,7 @@ func (b *byzantine) recentToken() uint64 {
 
 // sendReleaseReply sends R or N for a recent token, whose release may be in flight, finished or yet to come.
 func (b *byzantine) sendReleaseReply() {
-	b.inject(fault.ByzantineReleaseReply)
+	b.injectHere(fault.ByzantineReleaseReply)
 	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
 	b.frame = append(b.frame[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	b.forged.Key = b.frame
@@ -107,7 +108,6 @@ func (b *byzantine) sendReleaseReply() {
 // gets a second answer.
 func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
 	b.conn = conn
-	b.inject(fault.ByzantineFalseLeader)
 	b.forged = *check
 	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)
 	b.taint(&b.forged)

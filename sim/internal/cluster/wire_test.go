@@ -41,13 +41,13 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 	for f, edit := range map[fault.Fault]func(*cluster.Params){
 		fault.WrongSecret: func(p *cluster.Params) {
 			p.Clients = 1
-			p.WrongSecret = true
+			p.Rates[fault.WrongSecret] = choice.ProbOne
 			p.Recovery = false
 		},
-		fault.NoChallenge:  func(p *cluster.Params) { p.Server.NoChallengeProb = choice.ProbOne },
-		fault.BadChallenge: func(p *cluster.Params) { p.Server.BadChallengeProb = choice.ProbOne },
+		fault.NoChallenge:  func(p *cluster.Params) { p.Rates[fault.NoChallenge] = choice.ProbOne },
+		fault.BadChallenge: func(p *cluster.Params) { p.Rates[fault.BadChallenge] = choice.ProbOne },
 		fault.LateChallenge: func(p *cluster.Params) {
-			p.Server.LateChallengeProb = choice.ProbOne
+			p.Rates[fault.LateChallenge] = choice.ProbOne
 			p.Server.ChallengeDelay = cluster.Window{Min: p.Nemesis.Burst.Max, Max: 2 * p.Nemesis.Burst.Max}
 		},
 	} {
@@ -98,8 +98,9 @@ func TestEveryForgeryIsTainted(t *testing.T) {
 	for seed := range long.N[uint64](100, 500) {
 		known := map[grant]bool{}
 		playCalm(t, seed, func(p *cluster.Params) {
-			p.Server.KeepAliveProb = choice.ProbOne / 4
-			p.Server.Byzantine = cluster.ByzantineParams{Probability: choice.ProbOne / 3, NearMisses: true}
+			p.Rates[fault.KeepAlive] = choice.ProbOne / 4
+			p.Rates[fault.Tamper] = choice.ProbOne / 3
+			p.Server.NearMisses = true
 		}, func(e *trace.Event) {
 			switch g := (grant{key: e.Key, owner: e.Owner.N, token: e.Token}); {
 			case e.Kind == trace.LockGranted || e.Kind == trace.ReplyForged:

@@ -92,10 +92,10 @@ func (w *workload) act(v *caller) {
 	case thinking:
 		w.startRound(v)
 	case acquiring:
-		w.cancel(v, trace.PartAcquire)
+		w.cancel(v, trace.PartAcquire, fault.Cancel)
 	case holding:
-		if w.strikes("caller.late-cancel", w.p.Workload.LateCancelProb) {
-			w.cancel(v, trace.PartAcquire) // must have no effect (rule grant-wins)
+		if w.draws(fault.LateCancel) {
+			w.cancel(v, trace.PartAcquire, fault.LateCancel) // must have no effect (rule grant-wins)
 		}
 		w.endHold(v)
 	case releasing:
@@ -103,7 +103,7 @@ func (w *workload) act(v *caller) {
 	case recovering:
 		w.attemptRecovery(v)
 	case closing:
-		w.close(v.client)
+		w.close(v.client, fault.None)
 	case closingAgain:
 		w.closeAgain(v)
 	}
@@ -121,8 +121,8 @@ func (w *workload) startRound(v *caller) {
 	switch {
 	case !w.hasWork(v):
 		w.finish(v)
-	case w.mayClose() && w.strikes("caller.close", w.p.Workload.CloseProb):
-		w.close(v.client)
+	case w.mayClose() && w.draws(fault.CallerClose):
+		w.close(v.client, fault.CallerClose)
 	default:
 		w.acquire(v)
 	}
@@ -142,14 +142,16 @@ func (w *workload) acquire(v *caller) {
 	wait, lease := w.terms()
 
 	e := w.beginAcquire(v, wait, lease)
-	if w.chance("caller.deadline", p.DeadlineProb) {
+	injected := fault.None
+	if w.draws(fault.Deadline) {
+		injected = fault.Deadline
 		e.Deadline = p.Deadline
 		w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+e.Deadline, -1) // 0 would mean none
 	}
-	if w.strikes("caller.cancel", p.CancelProb) {
-		w.schedule(v, p.CancelIn)
+	if w.draws(fault.Cancel) {
+		w.schedule(v, p.CancelIn) // the fault is injected then, unless the acquire returns first
 	}
-	w.emit()
+	w.inject(injected)
 	w.clients.step(v.client)
 }
 
@@ -199,10 +201,11 @@ func (w *workload) terms() (wait, lease uint32) {
 	return wait, lease
 }
 
-func (w *workload) cancel(v *caller, part int) {
+// cancel cancels a part of the round of v, as fault f.
+func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	op := trace.OpOf(v.index, part)
 	w.clients.begin(trace.CancelCalled, v.client).Op = op
-	w.emit()
+	w.inject(f)
 
 	w.clients.newInput(adapter.Cancel).Op = op
 	w.clients.step(v.client)
@@ -211,32 +214,37 @@ func (w *workload) cancel(v *caller, part int) {
 // endHold releases the lock, or abandons it to expire.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
-	if w.fault(fault.Forget, p.ForgetProb) {
+	if w.strikes(fault.Forget, nowhere) {
 		w.next(v, p.Think)
 		return
 	}
 
 	w.opsLeft = max(0, w.opsLeft-1)
 	v.state = releasing
-	v.again = !v.repeated && w.chance("caller.release-again", p.ReleaseAgainProb)
+	v.again = !v.repeated && w.draws(fault.ReleaseAgain)
 	v.joins = 0
-	if w.chance("caller.join", p.JoinProb) {
+	if w.draws(fault.JoinRelease) {
 		v.joins = 1 + uint8(w.choose("caller.joins", p.JoinsMax))
 	}
-	if v.joins > 0 || w.strikes("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins > 0 || w.draws(fault.CancelRelease) {
 		w.schedule(v, p.CancelIn)
 	}
-	w.release(v, trace.PartRelease)
+	if v.repeated {
+		w.release(v, trace.PartRelease, fault.ReleaseAgain)
+	} else {
+		w.release(v, trace.PartRelease, fault.None)
+	}
 }
 
-func (w *workload) release(v *caller, part int) {
+// release starts a release as a part of the round of v. It is fault f, unless it is the first of the round.
+func (w *workload) release(v *caller, part int, f fault.Fault) {
 	v.open |= 1 << part
 	op := trace.OpOf(v.index, part)
 	e := w.clients.begin(trace.ReleaseCalled, v.client)
 	e.Op = op
 	e.Key = v.key
 	e.Token = v.token
-	w.emit()
+	w.inject(f)
 
 	in := w.clients.newInput(adapter.Release)
 	in.Op = op
@@ -250,21 +258,21 @@ func (w *workload) release(v *caller, part int) {
 func (w *workload) joinOrCancel(v *caller) {
 	p := &w.p.Workload
 	open := bits.OnesCount8(v.open >> trace.PartRelease)
-	if v.joins == 0 || open > 1 && w.strikes("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins == 0 || open > 1 && w.draws(fault.CancelRelease) {
 		if v.joins > 0 {
 			w.schedule(v, p.CancelIn)
 		}
-		w.cancel(v, w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease))
+		w.cancel(v, w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease), fault.CancelRelease)
 		return
 	}
 
 	v.joins--
-	if v.joins > 0 || w.strikes("caller.cancel-release", p.CancelReleaseProb) {
+	if v.joins > 0 || w.draws(fault.CancelRelease) {
 		w.schedule(v, p.CancelIn)
 	}
 
 	// Use the lowest free part. One is free because a round has at most 1+JoinsMax concurrent releases.
-	w.release(v, trace.PartRelease+bits.TrailingZeros8(^(v.open>>trace.PartRelease)))
+	w.release(v, trace.PartRelease+bits.TrailingZeros8(^(v.open>>trace.PartRelease)), fault.JoinRelease)
 }
 
 func (v *caller) isOpenRelease(part int) bool {
@@ -397,8 +405,9 @@ func (w *workload) crashed(c int) {
 	}
 }
 
-// close closes client c, or ends its process if it cannot be closed, and stops its idle callers.
-func (w *workload) close(c int) {
+// close closes client c, or ends its process if it cannot be closed, and stops its idle callers. It is fault
+// f, unless the callers are done.
+func (w *workload) close(c int, f fault.Fault) {
 	w.clients.all[c].closing = true
 	for k := range w.p.Callers {
 		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == recovering || v.state == closing {
@@ -408,21 +417,23 @@ func (w *workload) close(c int) {
 	}
 	if !w.p.Traits.Shutdown {
 		w.clients.all[c].closed = true
-		w.clients.exit(c, trace.ClientStopped)
+		w.clients.begin(trace.ClientStopped, c)
+		w.emit()
+		w.clients.exit(c)
 		return
 	}
-	w.callClose(c, trace.CloseCalled)
+	w.callClose(c, trace.CloseCalled, f)
 
 	v := w.of(c, 0)
-	if v.state == finished && w.chance("caller.close-again", w.p.Workload.CloseAgainProb) {
+	if v.state == finished && w.draws(fault.CloseAgain) {
 		v.state = closingAgain
 		w.schedule(v, w.p.Workload.CancelIn)
 	}
 }
 
-func (w *workload) callClose(c int, kind trace.Kind) {
+func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
 	w.clients.begin(kind, c).Op = trace.CloseOp
-	w.emit()
+	w.inject(f)
 
 	w.clients.newInput(adapter.Shutdown).Op = trace.CloseOp
 	w.clients.step(c)
@@ -431,7 +442,7 @@ func (w *workload) callClose(c int, kind trace.Kind) {
 // closeAgain closes a client for the second time, which must have no effect, and then tries to use it.
 func (w *workload) closeAgain(v *caller) {
 	v.state = finished
-	w.callClose(v.client, trace.CloseRepeated)
+	w.callClose(v.client, trace.CloseRepeated, fault.CloseAgain)
 	if w.hasWork(v) {
 		w.acquire(v)
 	}
@@ -455,7 +466,7 @@ func (w *workload) encode(e *encoder) {
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))
 		}
-		if v.state == holding || v.state == releasing || w.p.Server.Byzantine.OwnGrantProb > 0 {
+		if v.state == holding || v.state == releasing || w.enabled(fault.ByzantineOwnGrant) {
 			e.Uint(uint64(v.key), v.token)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// A faultListener is a [cluster.Listener] that counts faults, and the stages at which they hit requests.
+// A faultListener is a [cluster.Listener] that counts the stages at which faults hit requests.
 type faultListener struct {
 	counts  *probe.Counts
 	callers int     // callers per client
@@ -48,8 +48,8 @@ var (
 		for _, f := range []fault.Fault{
 			fault.Stall, fault.StallWrote, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Trickle,
 			fault.Reset, fault.BlackHole, fault.HalfOpen, fault.CloseReset, fault.LeftOver, fault.Partition,
-			fault.NemesisReset, fault.StepDown, fault.NodeCrash, fault.ClientCrash, fault.Pause, fault.ClockJump,
-			fault.Cancel,
+			fault.NemesisReset, fault.StepDown, fault.NodeCrash, fault.ClientCrash, fault.PauseNode,
+			fault.PauseClient, fault.ClockJump, fault.Cancel,
 		} {
 			all[f] = stageProbes(f.String())
 		}
@@ -65,25 +65,16 @@ func (l *faultListener) Reset(p *cluster.Params) {
 }
 
 func (l *faultListener) Observe(e *trace.Event) {
+	if e.Fault != fault.None {
+		l.hitStages(faultProbes[e.Fault], e.Client)
+	}
+
 	switch e.Kind {
-	case trace.FaultInjected:
-		l.count(e.Fault, e.Client)
-	case trace.NodeCrashed:
-		l.count(fault.NodeCrash, e.Client)
-	case trace.ProcessPaused:
-		l.count(fault.Pause, e.Client)
-	case trace.ClockJumped:
-		if e.Client != trace.None { // that of a node is a BrokenAssumption
-			l.count(fault.ClockJump, e.Client)
-		}
-	case trace.CancelCalled:
-		l.count(fault.Cancel, e.Client)
 	case trace.ReplyForged:
 		l.hitStages(forgeryProbes, e.Client)
 	case trace.CloseCalled:
 		l.hitStages(closeProbes, e.Client)
 	case trace.ClientCrashed:
-		l.count(fault.ClientCrash, e.Client)
 		clear(l.stages[int(e.Client)*l.callers:][:l.callers])
 	case trace.AcquireCalled:
 		l.move(e, stageNone, stageReleasing, stageUnsent)
@@ -104,15 +95,8 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 }
 
-// count counts a fault that affects one client, or all clients if client is trace.None.
-func (l *faultListener) count(f fault.Fault, client int16) {
-	if int(f) >= fault.NumNetwork { // The network counts its own.
-		l.counts.Hit(f.Probe())
-	}
-	l.hitStages(faultProbes[f], client)
-}
-
-// hitStages hits the probes of the stages that the requests of a client are in.
+// hitStages hits the probes of the stages that the requests of a client are in, or those of all clients if client is
+// trace.None.
 func (l *faultListener) hitStages(probes []probe.Probe, client int16) {
 	stages := l.stages
 	if client != trace.None {

@@ -16,7 +16,7 @@ import (
 	"ticketing/sim/spec"
 )
 
-// Every fault that occurs hits the probe of the same name.
+// The probe of a fault counts the events that name it.
 func TestFaultsAreCounted(t *testing.T) {
 	c := cluster.New(core.Default)
 	var counts probe.Counts
@@ -24,7 +24,8 @@ func TestFaultsAreCounted(t *testing.T) {
 	zeroHits := counts.Take()
 	happened := map[fault.Fault]uint64{}
 	c.SetTrace(func(e *trace.Event) {
-		if e.Kind == trace.FaultInjected {
+		reminder := e.Fault.In(fault.BrokenNodes) && e.Conn != 0 // a client dials a node that broke earlier
+		if e.Fault != fault.None && !reminder {
 			happened[e.Fault]++
 		}
 	})
@@ -39,12 +40,12 @@ func TestFaultsAreCounted(t *testing.T) {
 		}
 	}
 	got := counts.Take()
-	for f, n := range happened {
-		if int(f) >= fault.NumNetwork { // The network may inject a fault in the step that ends a run.
-			require.Equal(t, n, got[f.String()], f)
+	for f := range fault.All {
+		if !f.IsFamily() {
+			require.Equal(t, happened[f], got[f.String()], f)
 		}
 	}
 	require.Positive(t, got["stage/net.reset/queued"])
-	require.Positive(t, got["stage/node-crash/sent"])
+	require.Positive(t, got["stage/nemesis.crash/sent"])
 	require.Equal(t, zeroHits, counts.Take())
 }

@@ -3,6 +3,7 @@ package coverage
 import (
 	"cmp"
 
+	"ticketing/model/fault"
 	"ticketing/sim/spec"
 )
 
@@ -19,6 +20,10 @@ type floor struct {
 // probes and may never reach some stages of a request; the scorecard says what it did not exercise. The same goes for a
 // Spec that fixes sizes or faults.
 func Floor(s spec.Spec, probe string) (seeds uint64) {
+	switch fault.Named(probe).Row().Needs {
+	case fault.Process, fault.WallClock, fault.Wire04: // the core has none of these
+		return 0
+	}
 	f := cmp.Or(rare[probe], common)
 	if s != (spec.Spec{Scenario: f.scenario, Checks: s.Checks}) {
 		return 0
@@ -35,8 +40,4 @@ var rare = map[string]floor{
 	"moved/self":           {"byzantine", 10_000},
 	"overlap.shared-token": {"byzantine", 10_000},
 	"server.overloaded":    {"capacity", 10_000},
-
-	// The core has neither threads nor a wall clock.
-	"client.preemption":  {spec.Mix, 0},
-	"nemesis.wall-clock": {spec.Mix, 0},
 }

@@ -5,6 +5,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/spec"
@@ -28,8 +29,9 @@ type builder struct {
 
 	keys    int // becomes Params.Keys, with keyName
 	keyName func(i int) string
-	density uint16 // the probability that a run enables a fault
-	long    bool   // the run is one of the few that take most of a sweep's time
+	breaks  fault.Fault // see Scenario.Breaks
+	density uint16      // the probability that a run enables a fault
+	long    bool        // the run is one of the few that take most of a sweep's time
 }
 
 func (p *builder) choose(name string, n int) int { return p.chooseRarely(name, n, 0) }
@@ -47,13 +49,6 @@ func (p *builder) rarely(name string, n uint16) bool {
 // oneOf draws one of the options uniformly; repeating an option gives it more weight. Shrinking prefers the first.
 func oneOf[T any](p *builder, name string, options ...T) T {
 	return options[p.choose(name, len(options))]
-}
-
-// probability draws the probability of a fault. It is zero unless the run enables the fault, and otherwise 1/n, 1/4n or
-// 1/16n.
-func (p *builder) probability(name string, n uint16) uint16 {
-	highest := choice.ProbOne / n
-	return [...]uint16{0, highest / 16, highest / 4, highest}[p.chooseRarely(name, 4, p.density)]
 }
 
 // A quantity is a size, a limit or a time.

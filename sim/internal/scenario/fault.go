@@ -1,138 +1,234 @@
 package scenario
 
 import (
+	"cmp"
+	"strings"
+
 	"ticketing/model/fault"
-	"ticketing/network"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/spec"
 )
 
-// An injection says how to give a group of faults the rate that a user has asked for.
-type injection struct {
-	// ways returns the probabilities that inject the fault. A run gives the rate to one of them, and zero to the rest.
-	ways func(*builder) []*uint16
-	on   func(*builder) // creates opportunities for the fault; may be nil
-	off  func(*builder) // removes further causes of the fault; may be nil
-}
+// This file turns the rows of package fault into the rates of one run.
 
-var injections = [fault.NumGroups]injection{
-	fault.Reordering: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.ReorderProb, &p.Server.HoldReplyProb} },
-		on:   overlapRequests,
-	},
-	fault.Drops: {
-		ways: func(p *builder) []*uint16 {
-			return append(p.netFaults(fault.BlackHole, fault.Reset), &p.Server.DropReplyProb)
-		},
-	},
-	fault.LeaderChanges: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.StepDownProb} },
-		on: func(p *builder) {
-			p.Nodes = max(p.Nodes, 2)
-			ensureTurns(p)
-		},
-	},
-	fault.LeaseExpiries: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Workload.ForgetProb} },
-		off:  shortHolds,
-	},
-	fault.Partitions: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PartitionProb} },
-		on:   ensureTurns,
-	},
-	fault.LostConnections: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ResetProb} },
-		on:   ensureTurns,
-		off:  func(p *builder) { p.Net.Faults[fault.HalfOpen], p.Server.CloseOnAcceptProb = 0, 0 },
-	},
-	fault.FailedWrites: {
-		ways: func(p *builder) []*uint16 { return p.netFaults(fault.WriteError, fault.ShortWrite) },
-	},
-	fault.Stalls: {
-		ways: func(p *builder) []*uint16 {
-			return p.netFaults(fault.Stall, fault.StallWrote, fault.ZeroWindow)
-		},
-	},
-	fault.Crashes: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.CrashProb, &p.Nemesis.RestartClientProb} },
-		on:   ensureTurns,
-	},
-	fault.Pauses: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.PauseNodeProb, &p.Nemesis.PauseClientProb} },
-		on:   ensureTurns,
-	},
-	fault.ClockJumps: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Nemesis.ClockJumpProb} },
-		on:   ensureTurns,
-	},
-	fault.Byzantine: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Server.Byzantine.Probability} },
-		off:  func(p *builder) { p.Server.Byzantine, p.Nemesis.UnsolicitedProb = cluster.ByzantineParams{}, 0 },
-	},
-	fault.Cancellations: {
-		ways: func(p *builder) []*uint16 { return []*uint16{&p.Workload.CancelProb} },
-		off:  func(p *builder) { p.Workload.LateCancelProb, p.Workload.CancelReleaseProb = 0, 0 },
-	},
-}
-
-// setRate replaces the probabilities that the scenario drew for g.
-func setRate(p *builder, g fault.Group, r spec.Rate) {
-	f := &injections[g]
-	ways := f.ways(p)
-	for _, prob := range ways {
-		*prob = 0
+// oneIn returns the rate of one in n opportunities, or 0 if n is 0.
+func oneIn(n uint16) uint16 {
+	if n == 0 {
+		return 0
 	}
-	if r == 0 {
-		if f.off != nil {
-			f.off(p)
+	return choice.ProbOne / n
+}
+
+// allowed is the rate of a variant that may be injected, and of a fault that is on for the whole run.
+const allowed = choice.ProbOne
+
+// defaultRates has the rates with which every run starts. They inject nothing by themselves.
+var defaultRates = func() (rates cluster.Rates) {
+	for f := range fault.All {
+		rates[f] = oneIn(f.Row().Default)
+		if f.Row().Family != fault.None {
+			rates[f] = allowed
 		}
+	}
+	return rates
+}()
+
+// rateDraws has the name of the draw that gives each fault its rate: "scenario.hide-leader" for server.hide-leader. A
+// fault of the network keeps its whole name, because both it and the nemesis have a reset.
+var rateDraws = func() (names [fault.Num]string) {
+	for f := range fault.All {
+		component, name, _ := strings.Cut(f.String(), ".")
+		if component == "net" {
+			name = f.String()
+		}
+		names[f] = choice.ScenarioPrefix + cmp.Or(f.Row().Swarm.Draw, name)
+	}
+	return names
+}()
+
+// drawRates draws the rate of each selected fault, as its row says.
+func drawRates(p *builder, selects func(fault.Fault) bool) {
+	for f := range fault.All {
+		s := &f.Row().Swarm
+		if s.OneIn == nil || !selects(f) {
+			continue
+		}
+
+		enabled := cmp.Or(oneIn(s.Runs), p.density)
+		if s.Even {
+			enabled = 0
+		}
+		p.Rates[f] = oneIn(s.OneIn[p.chooseRarely(rateDraws[f], len(s.OneIn), enabled)])
+	}
+}
+
+// dropUnsupportedFaults turns off the faults that need something that the client lacks.
+func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
+	for f := range fault.All {
+		if !meets(p, a, f.Row().Needs) {
+			p.Rates[f] = 0
+		}
+	}
+}
+
+func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
+	switch t := &p.Traits; need {
+	case fault.Cancelling:
+		return t.Cancel
+	case fault.Deadlines:
+		return t.Deadlines
+	case fault.Repeating:
+		return t.RepeatedRelease
+	case fault.Closing:
+		return t.Shutdown
+	case fault.Wire03:
+		return t.Wire == trace.Wire03
+	case fault.Wire04:
+		return t.Wire == trace.Wire04
+	case fault.WallClock:
+		return a.WallClock
+	case fault.Process:
+		return t.Sockets
+	case fault.InProcess: // a process may redial without a pause for as long as a node rejects it
+		return !t.Sockets && t.Wire == trace.Wire03
+	}
+	return true
+}
+
+// overrideFaults applies the rates that the user has given. That of a single fault replaces that of its group.
+func overrideFaults(p *builder) {
+	given, _ := spec.ParseRates(p.given.Faults) // The Spec is valid.
+	if given.OthersOff {
+		clear(p.Rates[:])
+	}
+
+	rates := given.ByFault
+	for g := range fault.Groups {
+		if r, ok := given.ByGroup[g]; ok {
+			spreadRate(p, g, r, rates)
+		}
+	}
+	addPrerequisites(p, rates)
+
+	// The variants that are named become the only ones of their family, so that the rate is theirs.
+	for f := range fault.All {
+		if family := f.Row().Family; family != fault.None && rates[f] != 0 {
+			setRate(p, family, 0)
+		}
+	}
+	for f := range fault.All {
+		if r, ok := rates[f]; ok {
+			setRate(p, f, r)
+		}
+	}
+	removeCauses(p, given.OthersOff, rates)
+}
+
+// spreadRate adds to rates what the rate r of group g means for its faults, unless rates has them already. Zero
+// applies to all of them. Any other rate goes to one of the group's ways, and turns off the other ways.
+func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]spec.Rate) {
+	chosen := fault.None
+	if r != 0 {
+		r = drawnRate(p, g.String(), r)
+		chosen = oneOf(p, choice.ScenarioPrefix+g.String()+"-way", g.Ways()...)
+	}
+
+	for f := range fault.All {
+		switch _, named := rates[f]; {
+		case named, !f.In(g), f.Row().Family != fault.None: // a variant follows its family
+		case f == chosen:
+			rates[f] = r
+		case r == 0, !f.Row().Secondary:
+			rates[f] = 0
+		}
+	}
+}
+
+// drawnRate returns r, or draws a rate if the user has left that to the seed.
+func drawnRate(p *builder, name string, r spec.Rate) spec.Rate {
+	if r != spec.RateDrawn {
+		return r
+	}
+	return spec.RateOne / oneOf[spec.Rate](p, choice.ScenarioPrefix+name+"-rate", 20, 5, 2)
+}
+
+// addPrerequisites adds to rates the faults that those in it must come after, unless the run has them anyway.
+func addPrerequisites(p *builder, rates map[fault.Fault]spec.Rate) {
+	for f := range fault.All {
+		before := f.Row().After
+		if _, named := rates[before]; rates[f] != 0 && before != fault.None && !named && p.Rates[before] == 0 {
+			rates[before] = spec.RateOne / 5
+		}
+	}
+}
+
+// setRate gives f the rate r, and makes sure that it gets opportunities.
+func setRate(p *builder, f fault.Fault, r spec.Rate) {
+	row := f.Row()
+	if row.Breaks != "" && f != p.breaks { // only its own scenario makes sure that it has an effect
 		return
 	}
 
-	if r == spec.RateDrawn {
-		r = spec.RateOne / oneOf[spec.Rate](p, choice.ScenarioPrefix+g.String()+"-rate", 20, 5, 2)
+	rate := uint16(drawnRate(p, f.String(), r) * choice.ProbOne / spec.RateOne)
+	p.Rates[f] = rate
+	for _, variant := range f.Variants() {
+		p.Rates[variant] = rate
 	}
-	*oneOf(p, choice.ScenarioPrefix+g.String()+"-way", ways...) = uint16(r * choice.ProbOne / spec.RateOne)
-	if f.on != nil {
-		f.on(p)
+	if r == 0 {
+		return
+	}
+
+	if row.Family != fault.None {
+		p.Rates[row.Family] = max(p.Rates[row.Family], rate)
+		createOpportunities(p, row.Family)
+	}
+	createOpportunities(p, f)
+}
+
+// createOpportunities changes a run so that f can strike, even if the scenario was not made for it.
+func createOpportunities(p *builder, f fault.Fault) {
+	row := f.Row()
+	p.FirstCall = false // the fault may fail the first call
+	p.Nodes = max(p.Nodes, row.Nodes)
+	if row.Per == fault.Turn {
+		p.Nemesis.Budget = max(p.Nemesis.Budget, 12)
+	}
+	if row.Family == fault.Tamper {
+		p.Server.GrantsOnly, p.Server.NearMisses = false, true
+	}
+
+	// These need several requests in flight on one connection.
+	if f.In(fault.Reordering) || f == fault.ByzantineSharedGrant || f == fault.Overloaded || f == fault.Overflow {
+		p.Callers = max(p.Callers, 3)
+	}
+	switch f {
+	case fault.Overloaded:
+		p.Server.ProposalsMax = 1
+	case fault.Overflow:
+		shrinkBuffer(p)
+	case fault.NoConnection:
+		p.Net.Conns = 0
 	}
 }
 
-func (p *builder) netFaults(faults ...fault.Fault) (probs []*uint16) {
-	for _, f := range faults {
-		probs = append(probs, &p.Net.Faults[f])
+// removeCauses keeps the faults that are turned off from coming about without a draw.
+func removeCauses(p *builder, othersOff bool, rates map[fault.Fault]spec.Rate) {
+	turnedOff := func(f fault.Fault) bool {
+		r, named := rates[f]
+		return r == 0 && (named || othersOff)
 	}
-	return probs
-}
 
-// ensureTurns lets the nemesis act, even if the scenario gave it few turns or none.
-func ensureTurns(p *builder) { p.Nemesis.Budget = max(p.Nemesis.Budget, 12) }
-
-// overlapRequests puts several requests in flight on one connection.
-func overlapRequests(p *builder) {
-	p.Callers = max(p.Callers, 3)
-}
-
-// shortHolds makes callers release well within the shortest lease, which is one second on the wire.
-func shortHolds(p *builder) {
-	hold := &p.Workload.Hold
-	*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
-}
-
-// disableUnnamedFaults turns off the faults that belong to no group.
-func disableUnnamedFaults(p *builder) {
-	s, n := p.Server, p.Nemesis
-	p.Server = cluster.ServerParams{
-		Options: s.Options, Work: s.Work, Election: s.Election, TimerLag: s.TimerLag, TokenGapMax: s.TokenGapMax,
-		TokenStep: s.TokenStep, HoldReply: s.HoldReply,
+	if turnedOff(fault.Forget) { // callers release well within the shortest lease, which is one second on the wire
+		hold := &p.Workload.Hold
+		*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
 	}
-	p.Nemesis = cluster.NemesisParams{
-		Burst: n.Burst, CalmMax: n.CalmMax, Budget: n.Budget, Every: n.Every, Restart: n.Restart, Pause: n.Pause,
+	if turnedOff(fault.Overflow) {
+		p.Net.Buffer = 1 << 20
 	}
-	p.Net.Faults = network.Faults{}
-	p.Net.Buffer = 1 << 20
-	p.Net.Conns = max(p.Net.Conns, 8)
-	p.Workload.CloseProb = 0
-	p.WrongSecret = false
+	if turnedOff(fault.NoConnection) {
+		p.Net.Conns = max(p.Net.Conns, 8)
+	}
 }

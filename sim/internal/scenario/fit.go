@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -16,7 +17,7 @@ func fit(p *builder, a *adapter.Adapter) {
 	p.Tuning = &p.Core
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
 	p.Traits = a.Traits(p.Tuning)
-	dropUnsupportedCalls(p)
+	dropUnsupportedFaults(p, a)
 	p.Server.Regrant = p.Server.Regrant || p.Traits.Regrant
 	if a.Cost > 1 || p.Traits.Sockets {
 		limitWork(p)
@@ -36,7 +37,7 @@ func fit(p *builder, a *adapter.Adapter) {
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
-		mayRecover := !p.FirstCall && !p.WrongSecret && p.Server.AssumptionFault == cluster.NoAssumptionFault
+		mayRecover := !p.FirstCall && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
 		p.Recovery = mayRecover && p.rarely("scenario.recovery", 8)
 	}
 	for i := range p.keys {
@@ -55,23 +56,6 @@ func fit(p *builder, a *adapter.Adapter) {
 	}
 }
 
-// dropUnsupportedCalls limits the workload to the client's API.
-func dropUnsupportedCalls(p *builder) {
-	w := &p.Workload
-	if !p.Traits.Cancel {
-		w.CancelProb, w.LateCancelProb, w.CancelReleaseProb = 0, 0, 0
-	}
-	if !p.Traits.Deadlines {
-		w.DeadlineProb = 0
-	}
-	if !p.Traits.RepeatedRelease {
-		w.JoinProb, w.ReleaseAgainProb = 0, 0
-	}
-	if !p.Traits.Shutdown {
-		w.CloseProb, w.CloseAgainProb, p.Nemesis.CloseClientProb = 0, 0, 0
-	}
-}
-
 // fitProcess suits a client that is a real process, for which every start and every dial is expensive.
 func fitProcess(p *builder) {
 	p.Names = cluster.LoopbackNames
@@ -86,24 +70,17 @@ func fitProcess(p *builder) {
 	}
 
 	// Such a client may redial without a pause for as long as a node rejects it.
-	p.WrongSecret = false
 	limitBurst(p, 12*time.Second)
 	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
 }
 
-// fitWire04 keeps a run within what wire 0.4 can express, and adds the reply I.
+// fitWire04 keeps a run within what wire 0.4 can express.
 func fitWire04(p *builder) {
 	limitWork(p)
 	p.Callers = min(p.Callers, 128) // each acquire has a lease of its own, which must fit in a byte
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
-	p.WrongSecret = false
-
-	s := &p.Server
-	s.KeepAliveProb = 0
-	s.Byzantine.FalseLeaderProb = 0
-	s.InDoubtProb = s.DropReplyProb
 }
 
 // printable maps r to a printable ASCII character other than the space.

@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 
+	"ticketing/model/fault"
 	"ticketing/sim/spec"
 )
 
@@ -31,5 +32,5 @@ func ForSeed(s spec.Spec, seed uint64) spec.Spec {
 // the expected result of a run, not a failure.
 func Declares(name, assumption string) bool {
 	s, ok := Find(name)
-	return ok && s.Breaks != "" && s.Breaks == assumption
+	return ok && s.Breaks != fault.None && s.Breaks.Row().Breaks == assumption
 }

@@ -4,22 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/model/fault"
-	"ticketing/sim/spec"
 )
-
-// overrideFaults applies the given rates.
-func overrideFaults(p *builder) {
-	rates, _ := spec.ParseRates(p.given.Faults) // The Spec is valid.
-	if rates.OthersOff {
-		disableUnnamedFaults(p)
-	}
-	for g := range fault.Group(fault.NumGroups) {
-		if r, ok := rates.ByGroup[g]; ok || rates.OthersOff {
-			setRate(p, g, r)
-			p.FirstCall = p.FirstCall && r == 0 // a fault may fail the first call
-		}
-	}
-}
 
 // overrideSizes applies the given sizes.
 func overrideSizes(p *builder) {
@@ -44,19 +29,13 @@ func overrideBounds(p *builder) {
 	if p.Nemesis.Budget > 0 {
 		p.Nemesis.Budget = n
 	}
-	replaceBudget(&p.Server.Byzantine.Budget, &p.Server.Byzantine.Probability, n)
-	for f := range p.Net.Budgets {
-		replaceBudget(&p.Net.Budgets[f], &p.Net.Faults[f], n)
-	}
-}
-
-// replaceBudget changes a budget for which zero means unlimited. If n is zero, it therefore turns the fault off.
-func replaceBudget[N int | uint8](budget *N, probability *uint16, n int) {
-	if *budget == 0 {
-		return
-	}
-	*budget = N(n)
-	if n == 0 {
-		*probability = 0
+	for f := range fault.All {
+		if p.Budgets[f] == 0 {
+			continue
+		}
+		p.Budgets[f] = uint8(n)
+		if n == 0 { // as a budget, zero would mean unlimited
+			p.Rates[f] = 0
+		}
 	}
 }

@@ -69,7 +69,11 @@ func TestDrawsReplay(t *testing.T) {
 func TestParamsAreConsistent(t *testing.T) {
 	forEachRun(t, 500, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
 		require.Equal(t, s.Name, p.Scenario)
-		require.Equal(t, s.Breaks != "", p.Server.AssumptionFault != 0)
+		for f := range fault.All {
+			if f.Row().Breaks != "" && (p.Rates[f] > 0) != (f == s.Breaks) {
+				t.Fatalf("%v has the rate %d", f, p.Rates[f])
+			}
+		}
 		require.False(t, p.IsScope())
 		require.Positive(t, p.Nemesis.Burst.Max)
 		require.True(t, p.FirstCall || p.Tuning.(*demux.Options).DialTimeout > 5*p.Net.DelayMax)
@@ -89,25 +93,28 @@ func TestParamsAreConsistent(t *testing.T) {
 func TestMinimalSwarmHasNoFaults(t *testing.T) {
 	s, _ := Find("swarm")
 	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-	require.Zero(t, p.Net.Faults)
-	require.Zero(t, p.Nemesis.StepDownProb|p.Nemesis.CrashProb|p.Server.ReorderProb|p.Server.HoldReplyProb)
-	require.Zero(t, p.Server.Byzantine)
+	for f := range fault.All {
+		if row := f.Row(); row.Family == fault.None && row.Default == 0 {
+			require.Zero(t, p.Rates[f], f)
+		}
+	}
 }
 
 // Model checking needs a finite state space, and its symmetry reduction needs identical clients.
 func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 	for _, s := range Scopes {
 		p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-		for f, prob := range p.Net.Faults {
-			require.Equal(t, prob > 0, p.Net.Budgets[f] > 0, "%s: %v", s.Name, fault.Fault(f))
+		for f := range fault.All {
+			if f == fault.Tamper || strings.HasPrefix(f.String(), "net.") && f.Row().Per != fault.Run {
+				require.Equal(t, p.Rates[f] > 0, p.Budgets[f] > 0, "%s: %v", s.Name, f)
+			}
 		}
-		require.Equal(t, p.Server.Byzantine.Probability > 0, p.Server.Byzantine.Budget > 0, s.Name)
 		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)
 		require.Zero(t, p.ClientPPM, s.Name)
 
 		// The invariant checker does not encode what it keeps for these.
 		require.Zero(t, p.TimerLag+p.Traits.Slack+p.Nemesis.Burst.Max, s.Name)
-		require.Zero(t, p.Nemesis.PauseClientProb|p.Nemesis.ClockJumpProb, s.Name)
+		require.Zero(t, p.Rates[fault.PauseClient]|p.Rates[fault.ClockJump], s.Name)
 	}
 }
 
@@ -119,9 +126,12 @@ func TestScenariosFitTheClient(t *testing.T) {
 		for seed := range uint64(300) {
 			src.Reset(seed)
 			p := s.Draw(&src, a, spec.Spec{})
-			w := &p.Workload
-			require.Zero(t, w.CancelProb|w.LateCancelProb|w.CancelReleaseProb|w.DeadlineProb)
-			require.Zero(t, w.JoinProb|w.ReleaseAgainProb|w.CloseProb|w.CloseAgainProb|p.Nemesis.CloseClientProb)
+			for _, f := range []fault.Fault{
+				fault.Cancel, fault.LateCancel, fault.CancelRelease, fault.Deadline, fault.JoinRelease,
+				fault.ReleaseAgain, fault.CallerClose, fault.CloseAgain, fault.CloseClient,
+			} {
+				require.Zero(t, p.Rates[f], f)
+			}
 			require.Positive(t, p.Ops)
 			require.LessOrEqual(t, p.Ops, 4096)
 			require.Positive(t, p.LastCallStep)

@@ -111,8 +111,8 @@ func quickRedial(p *builder) {
 // once allows each of the faults to occur at most once.
 func once(p *builder, faults ...fault.Fault) {
 	for _, f := range faults {
-		p.Net.Faults[f] = enabled
-		p.Net.Budgets[f] = 1
+		p.Rates[f] = enabled
+		p.Budgets[f] = 1
 	}
 }
 
@@ -120,7 +120,7 @@ func queue(p *builder) {
 	bounded(p, 3)
 	p.Server.QueueMax = 1
 	p.Workload.Hold = window(0, 1200*ms) // ends before or after the wait, but within the lease
-	p.Workload.CancelProb = enabled
+	p.Rates[fault.Cancel] = enabled
 	p.Workload.CancelIn = p.Workload.Hold
 }
 
@@ -145,10 +145,10 @@ func leaseExpiry(p *builder) {
 func closeAnyTime(p *builder) {
 	bounded(p, 2)
 	p.Workload.Hold = window(0, 1200*ms)
-	p.Workload.CloseAgainProb = enabled
+	p.Rates[fault.CloseAgain] = enabled
 	p.Nemesis.Budget = 1
 	p.Nemesis.Every = window(0, time.Minute) // outlasts the workload
-	p.Nemesis.CloseClientProb = enabled
+	p.Rates[fault.CloseClient] = enabled
 	once(p, fault.Reset, fault.LeftOver)
 }
 
@@ -158,7 +158,7 @@ func partialWrite(p *builder) {
 	p.Nodes = 2
 	p.Net.Cuts = 3
 	p.Nemesis.Budget = 1
-	p.Nemesis.StepDownProb = enabled
+	p.Rates[fault.StepDown] = enabled
 	once(p, fault.ShortWrite, fault.WriteError)
 }
 
@@ -167,20 +167,20 @@ func handshake(p *builder) {
 	p.Nodes = 2
 	p.Core.DialTimeout = 400 * ms
 	p.Server.ChallengeDelay = window(390*ms, 410*ms) // races with the dial timeout
-	p.Server.LateChallengeProb = enabled
-	p.Server.NoChallengeProb = enabled
-	p.Server.BadChallengeProb = enabled
-	p.Server.CloseOnAcceptProb = enabled
-	p.Server.IgnoreInputProb = enabled
-	p.Server.RefuseSecretProb = enabled
-	p.Server.GreetingProb = enabled
-	p.Server.HideLeaderProb = enabled
-	p.Workload.CancelProb = enabled
+	p.Rates[fault.LateChallenge] = enabled
+	p.Rates[fault.NoChallenge] = enabled
+	p.Rates[fault.BadChallenge] = enabled
+	p.Rates[fault.CloseOnAccept] = enabled
+	p.Rates[fault.IgnoreInput] = enabled
+	p.Rates[fault.RefuseSecret] = enabled
+	p.Rates[fault.Greeting] = enabled
+	p.Rates[fault.HideLeader] = enabled
+	p.Rates[fault.Cancel] = enabled
 }
 
 func orphan(p *builder) {
 	bounded(p, 2)
-	p.Workload.DeadlineProb = enabled
+	p.Rates[fault.Deadline] = enabled
 	p.Workload.Hold = window(100*ms, 110*ms) // ends after the deadline, but within the wait
 	once(p, fault.Reset)
 }
@@ -188,8 +188,8 @@ func orphan(p *builder) {
 func forgedReply(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
-	p.Server.Byzantine.Probability = enabled
-	p.Server.Byzantine.Budget = 1
+	p.Rates[fault.Tamper] = enabled
+	p.Budgets[fault.Tamper] = 1
 }
 
 func twoKeys(p *builder) {
@@ -200,9 +200,9 @@ func twoKeys(p *builder) {
 func overtaking(p *builder) {
 	bounded(p, 2)
 	p.keys = 2
-	p.Workload.CancelProb = enabled
-	p.Server.ReorderProb = enabled
-	p.Server.HoldReplyProb = enabled
+	p.Rates[fault.Cancel] = enabled
+	p.Rates[fault.Reorder] = enabled
+	p.Rates[fault.HoldReply] = enabled
 	p.Server.HoldReply = window(0, 10*ms)
 }
 
@@ -210,13 +210,13 @@ func overdue(p *builder) {
 	bounded(p, 2)
 	p.Core.Heartbeat = 200 * ms // with the grace, within a wait
 	p.Workload.Hold = window(0, 1200*ms)
-	p.Server.HoldReplyProb = enabled
+	p.Rates[fault.HoldReply] = enabled
 	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace and ReplyStall
 }
 
 func oneConnection(p *builder) {
 	bounded(p, 2)
-	p.Workload.CancelProb = enabled
+	p.Rates[fault.Cancel] = enabled
 	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
 
 	// A blocked write ends at the deadline of its request, or stalls if it is the handshake.
@@ -230,14 +230,14 @@ func leaderChange(p *builder) {
 	bounded(p, 1)
 	p.Nodes = 2
 	p.Clients = 2
-	p.Workload.CancelProb = enabled
+	p.Rates[fault.Cancel] = enabled
 	p.Nemesis.Budget = 1
-	p.Nemesis.StepDownProb = enabled
+	p.Rates[fault.StepDown] = enabled
 }
 
 func leaderChanges(p *builder) {
 	leaderChange(p)
-	p.Workload.CancelProb = 0                      // it would quadruple the states, and leader-change has it
+	p.Rates[fault.Cancel] = 0                      // it would quadruple the states, and leader-change has it
 	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
 	p.Nemesis.Budget = 2
 	once(p, fault.Reset)
@@ -246,19 +246,19 @@ func leaderChanges(p *builder) {
 func lateGrant(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
-	p.Workload.CancelProb = enabled
-	p.Workload.CancelReleaseProb = enabled
+	p.Rates[fault.Cancel] = enabled
+	p.Rates[fault.CancelRelease] = enabled
 	p.Nemesis.Budget = 1
-	p.Nemesis.UnsolicitedProb = enabled
+	p.Rates[fault.Unsolicited] = enabled
 	once(p, fault.Stall, fault.LeftOver)
 }
 
 func replies(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
-	p.Workload.CancelProb = enabled
-	p.Server.Byzantine.Probability = enabled
-	p.Server.Byzantine.Budget = 2
+	p.Rates[fault.Cancel] = enabled
+	p.Rates[fault.Tamper] = enabled
+	p.Budgets[fault.Tamper] = 2
 }
 
 func redirect(p *builder) {
@@ -266,26 +266,26 @@ func redirect(p *builder) {
 	quickRedial(p)
 	p.Nodes = 2
 	p.Nemesis.Budget = 2
-	p.Nemesis.StepDownProb = enabled
-	p.Workload.ForgetProb = enabled
-	p.Server.StaleProb = enabled
-	p.Server.NoticeProb = enabled
+	p.Rates[fault.StepDown] = enabled
+	p.Rates[fault.Forget] = enabled
+	p.Rates[fault.StaleLeader] = enabled
+	p.Rates[fault.Notice] = enabled
 }
 
 func notices(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
 	p.Nodes = 2
-	p.Workload.CancelProb = enabled
+	p.Rates[fault.Cancel] = enabled
 	p.Nemesis.Budget = 2
-	p.Nemesis.NoticeProb = enabled
+	p.Rates[fault.WrongNotice] = enabled
 	once(p, fault.Reset)
 }
 
 func deadlines(p *builder) {
 	bounded(p, 2)
-	p.Workload.DeadlineProb = enabled
-	p.Workload.ForgetProb = enabled
+	p.Rates[fault.Deadline] = enabled
+	p.Rates[fault.Forget] = enabled
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
 	once(p, fault.Reset)
@@ -294,9 +294,9 @@ func deadlines(p *builder) {
 func reconnects(p *builder) {
 	bounded(p, 1)
 	p.Rounds = 2
-	p.Server.NoChallengeProb = enabled
-	p.Server.RefuseSecretProb = enabled
+	p.Rates[fault.NoChallenge] = enabled
+	p.Rates[fault.RefuseSecret] = enabled
 	p.Core.DialTimeout = 400 * ms
-	p.Net.Faults[fault.Reset] = enabled
-	p.Net.Budgets[fault.Reset] = 3
+	p.Rates[fault.Reset] = enabled
+	p.Budgets[fault.Reset] = 3
 }

@@ -14,6 +14,7 @@ import (
 // defaults sets the starting point of every scenario and scope: a cluster with no faults and a well-behaved workload.
 func defaults(p *builder) {
 	p.keyName = shortKey
+	p.Rates = defaultRates
 	p.QuiescentIn = usualQuiescentIn
 	p.Net = network.Options{
 		Conns:    4, // spares for lingering connections; fit adds those that the clients need
@@ -113,11 +114,13 @@ func swarm(p *builder) {
 	base(p)
 	limits(p)
 	boundaryValues(p)
-	networkFaults(p)
-	workloadFaults(p)
-	serverFaults(p)
-	handshakeFaults(p)
-	nemesisFaults(p)
+	faultSizes(p)
+	deadlineLength(p)
+
+	// Forged replies end connections and taint histories, so most runs have an honest server. A fault that only comes
+	// after another is harmless there.
+	forges := p.rarely("scenario.byzantine", 6)
+	drawRates(p, func(f fault.Fault) bool { return forges || !f.In(fault.Byzantine) || f.Row().After != fault.None })
 }
 
 // limits draws the capacities and timeouts of the client and the server.
@@ -147,104 +150,28 @@ func limits(p *builder) {
 	}
 }
 
-// networkLabels holds the name of the draw that sets the probability of each network fault.
-var networkLabels = func() (names [fault.NumNetwork]string) {
-	for f := range names {
-		names[f] = choice.ScenarioPrefix + fault.Fault(f).String()
-	}
-	return names
-}()
-
-func networkFaults(p *builder) {
-	for f := range fault.Fault(fault.NumNetwork) {
-		switch f {
-		case fault.Trickle: // each byte takes a step
-			p.Net.Faults[f] = p.probability(networkLabels[f], 32)
-		case fault.Stall, fault.ShortWrite, fault.WriteError, fault.ZeroWindow, fault.Reset, fault.BlackHole,
-			fault.HalfOpen: // any higher, and hardly a handshake would succeed
-			p.Net.Faults[f] = p.probability(networkLabels[f], 8)
-		default:
-			p.Net.Faults[f] = p.probability(networkLabels[f], 2)
-		}
-	}
+// faultSizes draws what the faults of a swarm need besides their rates.
+func faultSizes(p *builder) {
 	vary(p, "scenario.stall-length", &p.Net.StallMin, 25*ms, 8*time.Second)
 	if p.rarely("scenario.small-buffer", 8) {
-		p.Net.Buffer = 70 + 2*len(p.keyName(0)) // a few frames
+		shrinkBuffer(p)
 	}
 	p.Net.Conns = oneOf(p, "scenario.spare-conns", p.Net.Conns, p.Net.Conns, 0)
+	p.Server.NearMisses = oneOf(p, "scenario.near-misses", false, true)
+	if p.rarely("scenario.broken-node", 25) {
+		p.Server.BrokenNodes = 1
+	}
+	p.Nemesis.Budget = logUniform(p, "scenario.turns", 2, 24)
 }
 
-func workloadFaults(p *builder) {
-	w := &p.Workload
-	w.CancelProb = p.probability("scenario.cancel", 2)
-	w.CancelReleaseProb = p.probability("scenario.cancel-release", 2)
-	w.LateCancelProb = p.probability("scenario.late-cancel", 2)
-	w.ForgetProb = p.probability("scenario.forget", 2)
-	w.JoinProb = p.probability("scenario.join", 2)
-	w.ReleaseAgainProb = p.probability("scenario.release-again", 2)
-	w.CloseProb = p.probability("scenario.close", 16)
-	w.CloseAgainProb = p.probability("scenario.close-again", 2)
+// shrinkBuffer leaves the network room for only a few frames.
+func shrinkBuffer(p *builder) { p.Net.Buffer = 70 + 2*len(p.keyName(0)) }
 
-	// A caller that leaves at its deadline is the only way for a correct server to fill the lane.
-	w.DeadlineProb = oneOf[uint16](p, "scenario.deadline", 0, 0, 0, choice.ProbOne/8, choice.ProbOne/2)
+// deadlineLength draws how much time a call with a deadline has. A caller that leaves at its deadline is the only way
+// for a correct server to fill the lane.
+func deadlineLength(p *builder) {
+	w := &p.Workload
 	wait := time.Duration(w.WaitsMax) * ms
 	trips := p.Net.DelayMax / 2 * logUniform[time.Duration](p, "scenario.deadline-in", 2, 16)
 	w.Deadline = oneOf(p, "scenario.deadline-at", trips, trips, trips, wait/2, wait/2, 1000*wait, 1, -time.Second)
-}
-
-func serverFaults(p *builder) {
-	s := &p.Server
-	s.ReorderProb = oneOf[uint16](p, "scenario.reorder", 0, choice.ProbOne/16, choice.ProbOne/2)
-	s.HoldReplyProb = oneOf[uint16](p, "scenario.hold-reply", 0, choice.ProbOne/16, choice.ProbOne/2)
-	s.DropReplyProb = p.probability("scenario.drop-reply", 8)
-	s.OverloadedProb = p.probability("scenario.overloaded", 1)
-	s.ExpireSecretProb = p.probability("scenario.expire-secret", 16)
-	s.HideLeaderProb = p.probability("scenario.hide-leader", 1)
-	s.StaleProb = p.probability("scenario.stale-leader", 1)
-	s.NoticeProb = p.probability("scenario.notice", 2)
-	s.KeepAliveProb = p.probability("scenario.keep-alive", 4)
-
-	b := &s.Byzantine
-	b.NearMisses = oneOf(p, "scenario.near-misses", false, true)
-	b.OwnGrantProb = oneOf[uint16](p, "scenario.own-grants", 0, choice.ProbOne/2)
-	if p.rarely("scenario.byzantine", 6) {
-		b.Probability = oneOf[uint16](p, "scenario.tamper", choice.ProbOne/64, choice.ProbOne/8)
-		b.ReleaseReplyProb = p.probability("scenario.release-reply", 4)
-		b.AfterDigestProb = p.probability("scenario.after-digest", 1)
-		b.FalseLeaderProb = p.probability("scenario.false-leader", 2)
-		p.Nemesis.UnsolicitedProb = p.probability("scenario.unsolicited", 1)
-	}
-}
-
-// handshakeFaults may reject a client in the same way throughout a burst, so that its back-off grows to the cap.
-func handshakeFaults(p *builder) {
-	s := &p.Server
-	s.CloseOnAcceptProb = p.probability("scenario.close-on-accept", 1)
-	s.IgnoreInputProb = p.probability("scenario.ignore-input", 4)
-	s.LateChallengeProb = p.probability("scenario.late-challenge", 4)
-	s.NoChallengeProb = p.probability("scenario.no-challenge", 4)
-	s.BadChallengeProb = p.probability("scenario.bad-challenge", 1)
-	s.RefuseSecretProb = p.probability("scenario.refuse-secret", 1)
-	s.OddNonceProb = p.probability("scenario.odd-nonce", 4)
-	s.GreetingProb = p.probability("scenario.greeting", 2)
-	p.WrongSecret = !p.long && p.rarely("scenario.wrong-secret", 50)
-	if p.rarely("scenario.broken-node", 25) {
-		s.BrokenNodes = 1
-	}
-}
-
-func nemesisFaults(p *builder) {
-	n := &p.Nemesis
-	n.Budget = logUniform(p, "scenario.turns", 2, 24)
-	n.StepDownProb = oneOf[uint16](p, "scenario.step-down", 0, choice.ProbOne/16, choice.ProbOne/2)
-	n.BreakLeaderProb = p.probability("scenario.break-leader", 16)
-	n.CrashProb = p.probability("scenario.crash", 2)
-	n.ResetProb = p.probability("scenario.reset", 1)
-	n.PartitionProb = p.probability("scenario.partition", 2)
-	n.NoticeProb = p.probability("scenario.wrong-notice", 1)
-	n.PauseNodeProb = p.probability("scenario.pause-node", 2)
-	n.PauseClientProb = p.probability("scenario.pause-client", 2)
-	n.ClockJumpProb = p.probability("scenario.clock-jump", 2)
-	n.RestartClientProb = p.probability("scenario.restart-client", 4)
-	n.CloseClientProb = p.probability("scenario.close-client", 4)
 }

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
@@ -332,11 +333,11 @@ func (v *Event) setFields(e *trace.Event) {
 		}
 	case trace.ConnClosed:
 		v.Reason = e.Reason.String()
-	case trace.FaultInjected:
-		v.Fault = e.Fault.String()
-	case trace.NodeCrashed, trace.ClientCrashed, trace.ProcessPaused, trace.ProcessResumed, trace.ClockJumped,
-		trace.BytesLost:
+	case trace.ProcessResumed, trace.BytesLost: // they follow from a fault
 		v.Fault = v.Kind
+	}
+	if e.Fault != fault.None {
+		v.Fault = e.Fault.String()
 	}
 }
 

@@ -1,0 +1,571 @@
+package fault
+
+// The faults. The table says what each does.
+const (
+	None Fault = iota
+
+	Refuse
+	DialHole
+	Stall
+	StallWrote
+	WriteError
+	ShortWrite
+	ZeroWindow
+	Split
+	Join
+	Trickle
+	BlackHole
+	Reset
+	HalfOpen
+	CloseReset
+	LeftOver
+	CrashLoss
+	SilentCrash
+	Linger
+	Unanswered
+	LateOpen
+	Overflow
+	NoConnection
+
+	WrongSecret
+	RefuseSecret
+	CloseOnAccept
+	IgnoreInput
+	LateChallenge
+	NoChallenge
+	BadChallenge
+	OddNonce
+	Greeting
+
+	Reorder
+	HoldReply
+	DropReply
+	InDoubt
+	HangUp
+	Overloaded
+	ExpireSecret
+	HideLeader
+	StaleLeader
+	Notice
+	KeepAlive
+
+	StepDown
+	NodeCrash
+	ClientCrash
+	NemesisReset
+	Partition
+	WrongNotice
+	CloseClient
+	PauseNode
+	PauseClient
+	Preemption
+	ClockJump
+	WallClockJump
+
+	BreakLeader
+	SilentNode
+	MuteNode
+	RefusingNode
+	MisleadingNode
+	HangingUpNode
+
+	Forget
+	Cancel
+	LateCancel
+	CancelRelease
+	Deadline
+	JoinRelease
+	ReleaseAgain
+	CallerClose
+	CloseAgain
+
+	Tamper
+	ByzantineDrop
+	ByzantineRepeat
+	ByzantineOwner
+	ByzantineKey
+	ByzantineToken
+	ByzantineOp
+	ByzantineUnknownOp
+	ByzantineMalformed
+	ByzantineOversized
+	ByzantineTruncated
+	ByzantineError
+	ByzantineNotice
+	ByzantineForeignLeader
+	ByzantineOddFrame
+	ByzantineSharedGrant
+	ByzantineRepeatedGrant
+	ByzantineLongKey
+	ByzantineNearMiss
+	ByzantineCorrupt
+	ByzantineMisrouted
+	Unsolicited
+	ByzantineAfterDigest
+	ByzantineOwnGrant
+	ByzantineReleaseReply
+	ByzantineFalseLeader
+
+	TokenFromBackup
+	LeaseEndsEarly
+	LeaseNeverEnds
+	GrantByOldLeader
+	GrantsLost
+	GrantAfterDenial
+	DenialTooEarly
+	HeldGrantNotFound
+	DenialByOldLeader
+	UnfinishedExecuted
+
+	// Num is the length of an array indexed by Fault.
+	Num = int(iota)
+)
+
+var table = [Num]Row{
+	// The network. Where the highest rate is 1 in 8, hardly a handshake would succeed at a higher one.
+
+	Refuse: {
+		Name: "net.refuse", Text: "the network refuses the dial",
+		Per: Dial, Swarm: upTo(2),
+	},
+	DialHole: {
+		Name: "net.dial-hole", Text: "the dial is never answered",
+		Per: Dial, Swarm: upTo(2),
+	},
+	Stall: {
+		Name: "net.stall", Text: "data in flight is delayed for a long time",
+		Group: Stalls, Per: Write, Swarm: upTo(8),
+	},
+	StallWrote: {
+		Name: "net.stall-wrote", Text: "the client learns very late how its write ended",
+		Group: Stalls, Per: Write, Swarm: upTo(2),
+	},
+	WriteError: {
+		Name: "net.write-error", Text: "a write fails",
+		Group: FailedWrites, Per: Write, Swarm: upTo(8),
+	},
+	ShortWrite: {
+		Name: "net.short-write", Text: "only the beginning of a write is sent",
+		Group: FailedWrites, Per: Write, Swarm: upTo(8),
+	},
+	ZeroWindow: {
+		Name: "net.zero-window", Text: "a write halts in the middle",
+		Group: Stalls, Per: Write, Swarm: upTo(8),
+	},
+	Split: {
+		Name: "net.split", Text: "the bytes of one write arrive in separate reads",
+		Quiet: true, Per: Read, Swarm: upTo(2),
+	},
+	Join: {
+		Name: "net.join", Text: "the bytes of several writes arrive in one read",
+		Quiet: true, Per: Read, Swarm: upTo(2),
+	},
+	Trickle: { // rare, because each byte takes a step
+		Name: "net.trickle", Text: "bytes arrive one by one",
+		Per: Write, Swarm: upTo(32),
+	},
+	BlackHole: {
+		Name: "net.black-hole", Text: "nothing arrives any more, and the connection stays open",
+		Group: Drops, Per: Write, Swarm: upTo(8),
+	},
+	Reset: {
+		Name: "net.reset", Text: "the network resets the connection",
+		Group: Drops, Per: "read or write", Swarm: upTo(8),
+	},
+	HalfOpen: {
+		Name: "net.half-open", Text: "the node's side closes without the client noticing",
+		Group: LostConnections, Secondary: true, Per: Read, Swarm: upTo(8),
+	},
+	CloseReset: {
+		Name: "net.close-reset", Text: "closing the connection discards the data in flight",
+		Per: Close, Swarm: upTo(2), After: HangUp,
+	},
+	LeftOver: {
+		Name: "net.left-over", Text: "data sent before the close arrives much later",
+		Per: Close, Swarm: upTo(2), After: Cancel,
+	},
+	CrashLoss: {
+		Name: "net.crash-loss", Text: "the crash discards the data in flight",
+		Per: "crash", Swarm: upTo(2), After: NodeCrash,
+	},
+	SilentCrash: {
+		Name: "net.silent-crash", Text: "the peer does not notice the crash",
+		Per: "crash", Swarm: upTo(2), After: NodeCrash,
+	},
+	Linger: {
+		Name: "net.linger", Text: "the client learns much later that the connection has ended",
+		Per: Close, Swarm: upTo(2), After: StepDown,
+	},
+	Unanswered: {
+		Name: "net.unanswered", Text: "the client never learns how its write ended",
+		Per: "write on a closing connection", Swarm: upTo(2), After: ZeroWindow,
+	},
+	LateOpen: {
+		Name: "net.late-open", Text: "the dial succeeds long after the client abandoned it",
+		Per: "abandoned dial", Swarm: upTo(2), After: DialHole,
+	},
+	Overflow: {
+		Name: "net.overflow", Text: "the replies overflow the buffer, which resets the connection",
+		Per: Run, Default: 1,
+	},
+	NoConnection: {
+		Name: "client.no-connection", Text: "the network has no connection left",
+		Per: Run, Default: 1, After: BlackHole,
+	},
+
+	// The handshake. At the highest rate a node rejects a client throughout a burst, so that its back-off grows.
+
+	WrongSecret: {
+		Name: "client.wrong-secret", Text: "the client has the wrong secret",
+		Per: Run, Swarm: Swarm{OneIn: []uint16{0, 1}, Runs: 50}, Needs: InProcess,
+	},
+	RefuseSecret: {
+		Name: "server.refuse-secret", Text: "the server rejects a valid secret",
+		Per: Connection, Swarm: upTo(1),
+	},
+	CloseOnAccept: {
+		Name: "server.close-on-accept", Text: "a node closes a new connection at once",
+		Group: LostConnections, Secondary: true, Per: Connection, Swarm: upTo(1),
+	},
+	IgnoreInput: {
+		Name: "server.ignore-input", Text: "a node reads nothing on a new connection",
+		Per: Connection, Swarm: upTo(4),
+	},
+	LateChallenge: {
+		Name: "server.late-challenge", Text: "a node delays its challenge",
+		Per: Connection, Swarm: upTo(4),
+	},
+	NoChallenge: {
+		Name: "server.no-challenge", Text: "a node never sends its challenge",
+		Per: Connection, Swarm: upTo(4),
+	},
+	BadChallenge: {
+		Name: "server.bad-challenge", Text: "a node sends a malformed challenge",
+		Per: Connection, Swarm: upTo(1),
+	},
+	OddNonce: {
+		Name: "server.odd-nonce", Text: "a challenge has an unusual but valid nonce",
+		Per: Connection, When: Always, Swarm: upTo(4),
+	},
+	Greeting: {
+		Name: "server.greeting", Text: "a node names the leader to a new connection",
+		Per: Connection, When: Always, Swarm: upTo(2),
+	},
+
+	// What a correct server may do with requests.
+
+	Reorder: {
+		Name: "server.reorder", Text: "the leader commits a later request before its oldest",
+		Group: Reordering, Per: Request, When: WhileWorking, Swarm: oneOf(0, 16, 2),
+	},
+	HoldReply: {
+		Name: "server.hold-reply", Text: "a node holds back its reply to a committed request",
+		Group: Reordering, Per: Reply, When: WhileWorking, Swarm: oneOf(0, 16, 2),
+	},
+	DropReply: {
+		Name: "server.drop-reply", Text: "a node closes the connection and does not reply",
+		Group: Drops, Per: Reply, Swarm: upTo(8),
+	},
+	InDoubt: {
+		Name: "server.in-doubt", Text: "a node answers a committed request with I",
+		Group: Drops, Secondary: true, Per: Reply, Swarm: upTo(8), Needs: Wire04,
+	},
+	HangUp: {
+		Name: "server.hang-up", Text: "a node closes the connection instead of taking a request",
+		Per: Request,
+	},
+	Overloaded: {
+		Name: "server.overloaded", Text: "a node with too many requests closes the connection",
+		Per: "request to an overloaded node", Swarm: upTo(1),
+	},
+	ExpireSecret: {
+		Name: "server.expire-secret", Text: "the secret has expired",
+		Per: Request, Swarm: upTo(16),
+	},
+	HideLeader: {
+		Name: "server.hide-leader", Text: "a node does not name the leader",
+		Per: "redirect", Swarm: upTo(1), Nodes: 2,
+	},
+	StaleLeader: {
+		Name: "server.stale-leader", Text: "a node misses the result of an election",
+		Per: "election", Swarm: upTo(1), After: StepDown, Nodes: 2,
+	},
+	Notice: {
+		Name: "server.notice", Text: "a node announces the leader",
+		Quiet: true, Per: "election or redirect", When: Always, Swarm: upTo(2), Nodes: 2,
+	},
+	KeepAlive: {
+		Name: "server.keep-alive", Text: "a node sends keep-alives around a frame",
+		Quiet: true, Per: Write, When: Always, Swarm: upTo(4), Needs: Wire03,
+	},
+
+	// The nemesis.
+
+	StepDown: {
+		Name: "nemesis.step-down", Text: "the leader is deposed",
+		Group: LeaderChanges, Per: Turn, Swarm: oneOf(0, 16, 2), Nodes: 2,
+	},
+	NodeCrash: {
+		Name: "nemesis.crash", Text: "a node crashes and restarts",
+		Group: Crashes, Per: Turn, Swarm: upTo(2),
+	},
+	ClientCrash: {
+		Name: "nemesis.restart-client", Text: "a client crashes and restarts",
+		Group: Crashes, Per: Turn, Swarm: upTo(4),
+	},
+	NemesisReset: {
+		Name: "nemesis.reset", Text: "the connection is reset",
+		Group: LostConnections, Per: Turn, Swarm: upTo(1),
+	},
+	Partition: {
+		Name: "nemesis.partition", Text: "a one-way partition separates a client and a node",
+		Group: Partitions, Per: Turn, Swarm: upTo(2),
+	},
+	WrongNotice: {
+		Name: "nemesis.notice", Text: "a node announces an arbitrary leader",
+		Per: Turn, Swarm: upTo(1).named("wrong-notice"),
+	},
+	CloseClient: {
+		Name: "nemesis.close-client", Text: "a client is closed, even with requests in flight",
+		Per: Turn, Swarm: upTo(4), Needs: Closing,
+	},
+	PauseNode: {
+		Name: "nemesis.pause-node", Text: "a node, usually the leader, freezes for up to 6 s",
+		Group: Pauses, Per: Turn, Swarm: upTo(2),
+	},
+	PauseClient: {
+		Name: "nemesis.pause-client", Text: "a client freezes for up to 6 s",
+		Group: Pauses, Per: Turn, Swarm: upTo(2),
+	},
+	Preemption: {
+		Name: "client.preemption", Text: "a thread is preempted before its send returns",
+		Group: Pauses, Secondary: true, Per: Write, Swarm: upTo(2), Needs: Process, Suspends: true,
+	},
+	ClockJump: {
+		Name: "nemesis.clock-jump", Text: "the clock of a client jumps up to 60 s ahead or 5 s back",
+		Group: ClockJumps, Per: Turn, Swarm: upTo(2),
+	},
+	WallClockJump: {
+		Name: "nemesis.wall-clock", Text: "the wall clock jumps, and the monotonic clock does not",
+		Group: ClockJumps, Secondary: true, Per: "clock jump", Default: 2, After: ClockJump, Needs: WallClock,
+	},
+
+	// Nodes that break for good. Some scenarios also have followers that are broken from the start.
+
+	BreakLeader: {
+		Name: "nemesis.break-leader", Text: "the leader breaks for good, unless that would leave no majority",
+		Group: BrokenNodes, Per: Turn, Swarm: upTo(16), Nodes: 3,
+	},
+	SilentNode: {
+		Name: "server.silent", Text: "a node never answers",
+		Group: BrokenNodes, Family: BreakLeader,
+	},
+	MuteNode: {
+		Name: "server.mute", Text: "a node passes the leader check, but never answers a request",
+		Group: BrokenNodes, Family: BreakLeader, Poses: true,
+	},
+	RefusingNode: {
+		Name: "server.refusing", Text: "a node passes the leader check, but refuses every request",
+		Group: BrokenNodes, Family: BreakLeader, Poses: true,
+	},
+	MisleadingNode: {
+		Name: "server.misleading", Text: "a node passes the leader check, but misdirects every request",
+		Group: BrokenNodes, Family: BreakLeader, Poses: true,
+	},
+	HangingUpNode: {
+		Name: "server.hanging-up", Text: "a node passes the leader check, but hangs up at every request",
+		Group: BrokenNodes, Family: BreakLeader, Poses: true,
+	},
+
+	// The callers.
+
+	Forget: {
+		Name: "caller.forget", Text: "a caller leaves its lock to expire",
+		Group: LeaseExpiries, Per: "grant", Swarm: upTo(2),
+	},
+	Cancel: {
+		Name: "caller.cancel", Text: "a caller cancels its acquire, unless that returns first",
+		Group: Cancellations, Per: Acquire, Swarm: upTo(2), Needs: Cancelling,
+	},
+	LateCancel: {
+		Name: "caller.late-cancel", Text: "a caller cancels an acquire that has been granted",
+		Group: Cancellations, Secondary: true, Per: "grant", Swarm: upTo(2), Needs: Cancelling,
+	},
+	CancelRelease: {
+		Name: "caller.cancel-release", Text: "a caller cancels its release, unless that returns first",
+		Group: Cancellations, Secondary: true, Per: Release, Swarm: upTo(2), Needs: Cancelling,
+	},
+	Deadline: {
+		Name: "caller.deadline", Text: "an acquire has a deadline",
+		Per: Acquire, When: Always, Swarm: oneOf(0, 0, 0, 8, 2), Needs: Deadlines,
+	},
+	JoinRelease: {
+		Name: "caller.join", Text: "a lock is released again while its release is in flight",
+		Per: Release, When: Always, Swarm: upTo(2), Needs: Repeating,
+	},
+	ReleaseAgain: {
+		Name: "caller.release-again", Text: "a lock is released again after its release has returned",
+		Per: Release, When: Always, Swarm: upTo(2), Needs: Repeating,
+	},
+	CallerClose: {
+		Name: "caller.close", Text: "a caller closes its client instead of acquiring",
+		Per: Acquire, Swarm: upTo(16), Needs: Closing,
+	},
+	CloseAgain: {
+		Name: "caller.close-again", Text: "a client is closed twice",
+		Per: "call of Close", When: Always, Swarm: upTo(2), Needs: Closing,
+	},
+
+	// What no correct server sends.
+
+	Tamper: {
+		Name: "server.byzantine", Text: "a node tampers with its reply",
+		Group: Byzantine, Per: Reply, Swarm: oneOf(64, 8).named("tamper"),
+	},
+	ByzantineDrop: {
+		Name: "byzantine.drop", Text: "the node does not send its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineRepeat: {
+		Name: "byzantine.repeat", Text: "the node sends its reply twice",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineOwner: {
+		Name: "byzantine.owner", Text: "the node names another owner in its reply",
+		Group: Byzantine, Family: Tamper, Needs: Wire03,
+	},
+	ByzantineKey: {
+		Name: "byzantine.key", Text: "the node names another lock in its reply",
+		Group: Byzantine, Family: Tamper, Needs: Wire03,
+	},
+	ByzantineToken: {
+		Name: "byzantine.token", Text: "the node names another token in its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineOp: {
+		Name: "byzantine.op", Text: "the node reverses the result in its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineUnknownOp: {
+		Name: "byzantine.unknown-op", Text: "the node sends an unknown kind of frame, then its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineMalformed: {
+		Name: "byzantine.malformed", Text: "the node sends a malformed frame, then its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineOversized: {
+		Name: "byzantine.oversized", Text: "the node sends a frame that is about as long as the limit for frames",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineTruncated: {
+		Name: "byzantine.truncated", Text: "the node sends the beginning of its reply and closes the connection",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineError: {
+		Name: "byzantine.error", Text: "the node sends an error, then its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineNotice: {
+		Name: "byzantine.notice", Text: "the node names an arbitrary leader, then sends its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineForeignLeader: {
+		Name:  "byzantine.foreign-leader",
+		Text:  "the node names itself or an unknown address as the leader, then sends its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineOddFrame: {
+		Name: "byzantine.odd-frame", Text: "the node sends an edge case of the wire format, then its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineSharedGrant: {
+		Name: "byzantine.shared-grant", Text: "the node gives one grant to two acquires",
+		Group: Byzantine, Family: Tamper, Needs: Wire03,
+	},
+	ByzantineRepeatedGrant: {
+		Name: "byzantine.repeated-grant", Text: "the node sends a grant again when it is released",
+		Group: Byzantine, Family: Tamper, Needs: Wire03,
+	},
+	ByzantineLongKey: {
+		Name: "byzantine.long-key", Text: "the node names a key of about the maximum length, then sends its reply",
+		Group: Byzantine, Family: Tamper, Needs: Wire03,
+	},
+	ByzantineNearMiss: {
+		Name: "byzantine.near-miss", Text: "the node sends a frame that is almost right, then its reply",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineCorrupt: {
+		Name: "byzantine.corrupt", Text: "the node sends its reply with one byte added, removed or changed",
+		Group: Byzantine, Family: Tamper,
+	},
+	ByzantineMisrouted: { // on wire 0.4 the ID would name another request, which no client can detect
+		Name: "byzantine.misrouted", Text: "the node sends a reply on another connection, because its own has ended",
+		Group: Byzantine, Family: Tamper, After: NemesisReset, Needs: Wire03,
+	},
+	Unsolicited: {
+		Name: "nemesis.unsolicited", Text: "the node sends a grant for which no client asked",
+		Group: Byzantine, Secondary: true, Per: Turn, Swarm: upTo(1),
+	},
+	ByzantineAfterDigest: {
+		Name: "byzantine.after-digest", Text: "the node answers a digest with a grant for which no client asked",
+		Group: Byzantine, Secondary: true, Per: Connection, Swarm: upTo(1),
+	},
+	ByzantineOwnGrant: {
+		Name: "byzantine.own-grant", Text: "the node repeats the latest grant of a caller",
+		Group: Byzantine, Secondary: true, Per: "unsolicited grant", Swarm: oneOf(0, 2).named("own-grants"),
+		After: Unsolicited, Needs: Wire03,
+	},
+	ByzantineReleaseReply: {
+		Name: "byzantine.release-reply", Text: "the node answers a release that may not exist",
+		Group: Byzantine, Secondary: true, Per: "unsolicited grant", Swarm: upTo(4), After: Unsolicited, Needs: Wire03,
+	},
+	ByzantineFalseLeader: {
+		Name: "byzantine.false-leader", Text: "the node answers a leader check that it has not committed",
+		Group: Byzantine, Secondary: true, Per: "leader check", Swarm: upTo(2), Needs: Wire03,
+	},
+
+	// The self-test, in which the server breaks an assumption. Each of these has a scenario of its own.
+
+	TokenFromBackup: {
+		Name: "assumption.token-from-backup",
+		Text: "a new leader restores its fencing token counter from a stale backup",
+		Per:  "grant", Breaks: "a-token",
+	},
+	LeaseEndsEarly: {
+		Name: "assumption.lease-ends-early", Text: "the leader's clock jumps to the end of a lease",
+		Per: Turn, Breaks: "a-lease",
+	},
+	LeaseNeverEnds: {
+		Name: "assumption.lease-never-ends", Text: "a lease never ends",
+		Per: "grant", Breaks: "a-lease",
+	},
+	GrantByOldLeader: {
+		Name: "assumption.grant-by-old-leader", Text: "a deposed leader still grants a lock",
+		Per: Acquire, Breaks: "a-lease",
+	},
+	GrantsLost: {
+		Name: "assumption.grants-lost", Text: "a new leader loses a committed grant",
+		Per: "election", Breaks: "a-lease",
+	},
+	GrantAfterDenial: {
+		Name: "assumption.grant-after-denial", Text: "an acquire is granted after a timed-out or busy reply",
+		Per: "denial", Breaks: "a-final",
+	},
+	DenialTooEarly: {
+		Name: "assumption.denial-too-early", Text: "an acquire times out before its wait is over",
+		Per: Acquire, Breaks: "a-final",
+	},
+	HeldGrantNotFound: {
+		Name: "assumption.held-grant-not-found", Text: "the release of a held grant gets a not-found reply",
+		Per: Release, Breaks: "a-final",
+	},
+	DenialByOldLeader: {
+		Name: "assumption.denial-by-old-leader", Text: "a deposed leader times out a queued acquire",
+		Per: "election", Breaks: "a-final",
+	},
+	UnfinishedExecuted: {
+		Name: "assumption.unfinished-line", Text: "a truncated request is executed",
+		Per: "truncated request", Breaks: "a-line",
+	},
+}

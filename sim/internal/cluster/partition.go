@@ -1,0 +1,43 @@
+package cluster
+
+import (
+	"ticketing/model/fault"
+	"ticketing/network"
+)
+
+// A partition holds back the traffic in one direction between a client and a node. The zero value is no partition.
+type partition struct {
+	active   bool
+	from, to network.Host
+}
+
+func (p *partition) encode(e *encoder) {
+	e.Bool(p.active)
+	if p.active {
+		e.Uint(uint64(p.from), uint64(p.to))
+	}
+}
+
+// togglePartition starts a partition, or ends the current one.
+func (n *nemesis) togglePartition() {
+	if n.partition.active {
+		n.endPartition()
+		return
+	}
+
+	n.injectAt(fault.Partition, nowhere)
+	node := network.Host(n.anyNode())
+	client := n.clientHost(n.anyClient())
+	n.partition = partition{active: true, from: client, to: node}
+	if n.choose("nemesis.direction", 2) == 1 {
+		n.partition = partition{active: true, from: node, to: client}
+	}
+	n.net.Partition(&n.queue, n.partition.from, n.partition.to, true)
+}
+
+func (n *nemesis) endPartition() {
+	if n.partition.active {
+		n.net.Partition(&n.queue, n.partition.from, n.partition.to, false)
+		n.partition = partition{}
+	}
+}
