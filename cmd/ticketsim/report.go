@@ -53,7 +53,10 @@ func (c *reportCmd) Run(t *tool) error {
 			continue
 		}
 		summary.print(t.out, c.Rules)
-		if len(total.Repeated) > 0 {
+		if total.Repeats > 0 {
+			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
+				report.Plural(total.Repeats, "run"), formatList(total.Repeated))
+		} else if len(total.Repeated) > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, counted once: %s\n", formatList(total.Repeated))
 		}
 	}

@@ -110,7 +110,12 @@ func (r *sweepReport) print(w io.Writer, rules bool) {
 		speed = report.FormatNumber(r.ran) + " new, " + speed
 	}
 
-	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), name, r.verdict(), speed, r.Hash)
+	seeds := formatSeeds(r.Seeds - r.Repeats)
+	if r.Repeats > 0 {
+		seeds = report.Plural(r.Seeds, "run") + " of " + seeds
+	}
+
+	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", seeds, name, r.verdict(), speed, r.Hash)
 	if r.Seeds > 0 {
 		fmt.Fprint(w, report.SummaryText(r.Spec, &r.Summary))
 	}

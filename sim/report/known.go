@@ -29,6 +29,9 @@ func violationRows(c *sweep.Chunk) []row {
 		case c.TooFrequent(id):
 			share, _ := c.Known.Share(id)
 			why := "over three times the known " + share.String()
+			if c.Share(id) <= 3*share {
+				why += " in one directory"
+			}
 			command := ruleCommand(c, id, o.FirstSeed)
 			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
 		case c.Known.Accepts(id):

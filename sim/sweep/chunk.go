@@ -16,6 +16,12 @@ type Chunk struct {
 	sim.Spec
 	First uint64 `json:"first"` // lowest seed
 	Sum
+
+	// Repeats is the number of runs in the Sum that repeat a seed. It is 0 unless this is a [Total] of sweeps that
+	// overlap in part, or that disagree about a seed.
+	Repeats uint64 `json:"repeats,omitempty"`
+
+	parts []Sum // if [ReadResults] made this chunk, the sum of each directory
 }
 
 // A Sum aggregates the results of runs. The zero value is the empty sum.
@@ -69,6 +75,21 @@ func (s *Sum) addResult(r *sim.Result) {
 		s.addFindings(findingOf(r))
 	}
 	s.Verdicts = summary.AddCounts(s.Verdicts, map[sim.Verdict]uint64{verdict: 1})
+}
+
+// hasFailuresOf reports whether s has every finding and every violation of other, in any number of runs.
+func (s *Sum) hasFailuresOf(other *Sum) bool {
+	for _, f := range other.Findings {
+		if !slices.ContainsFunc(s.Findings, func(g Finding) bool { return g.ID == f.ID }) {
+			return false
+		}
+	}
+	for id := range other.Violations {
+		if _, ok := s.Violations[id]; !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // moveRuns moves a number of runs from one verdict to another.

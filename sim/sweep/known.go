@@ -60,10 +60,12 @@ func (s *Sum) Share(id string) spec.Share {
 }
 
 // TooFrequent reports whether a known violation has over three times its known share of the seeds, and at least ten.
-// A new bug probably has the same ID then.
+// A new bug probably has the same ID then. For merged directories it is enough that this holds in one of them, so
+// that the others cannot turn a sweep that has failed into a report that passes.
 func (c *Chunk) TooFrequent(id string) bool {
 	known, stated := c.Known.Share(id)
-	return stated && c.Violations[id].Runs >= 10 && c.Share(id) > 3*known
+	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Share(id) > 3*known }
+	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.parts, exceeds))
 }
 
 // NewViolations returns the sorted IDs of the violations in c that are not known, or too frequent.
@@ -86,7 +88,7 @@ func (f *Finding) acceptedBy(k spec.Known) bool {
 }
 
 // SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept
-// what a sweep accepted when it ran, and what the latest sweep did.
+// what a sweep accepted when it ran, and what the latest sweeps of all directories did.
 func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
 // accepted returns the violations that r accepts in the results of a sweep, which had accepted own.
@@ -95,6 +97,12 @@ func (r *Results) accepted(own spec.Known) spec.Known {
 		return *r.known
 	}
 	return spec.KnownOf(append(own.Entries(), r.current.Known.Entries()...)...)
+}
+
+// commonKnown returns the entries that are in both a and b.
+func commonKnown(a, b spec.Known) spec.Known {
+	notInB := func(entry string) bool { return !slices.Contains(b.Entries(), entry) }
+	return spec.KnownOf(slices.DeleteFunc(a.Entries(), notInB)...)
 }
 
 // withKnown returns a copy of t without the findings that have been accepted since they were found. Their runs pass or,

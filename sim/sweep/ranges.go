@@ -75,6 +75,21 @@ func (r Ranges) gap(x Range) Range {
 	return x
 }
 
+// without returns the seeds of r that are not in other.
+func (r Ranges) without(other Ranges) (rest Ranges) {
+	for _, x := range r {
+		for x.From < x.To {
+			gap := other.gap(x)
+			rest.add(gap)
+			x.From = gap.To
+		}
+	}
+	return rest
+}
+
+// common returns the seeds that are in both r and other.
+func (r Ranges) common(other Ranges) Ranges { return other.without(other.without(r)) }
+
 // Seeds returns the number of seeds in the set.
 func (r Ranges) Seeds() (n uint64) {
 	for _, x := range r {

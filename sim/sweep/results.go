@@ -47,7 +47,7 @@ func ProgramHash() (sim.Hash, error) {
 // A Total is the sum of all stored chunks of one Spec on one build. Its seeds need not be consecutive.
 type Total struct {
 	Chunk
-	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; only the first result counts
+	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; see [Chunk.Repeats]
 	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
 	Absent   []Shard `json:"absent,omitempty"`   // shards of a timed or incomplete plan that never started
 
@@ -56,30 +56,70 @@ type Total struct {
 	plans []Plan
 }
 
+// add adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
+//
+// A sum cannot be split by seed. If it overlaps t in part, leaving it out would lose the failures of its other seeds.
+// So it is added whole, and the seeds in the overlap count twice in all numbers, which keeps those consistent.
+func (t *Total) add(sum *Sum, seeds Ranges) {
+	overlap := t.done.common(seeds)
+	t.Repeated.add(overlap...)
+	// A seed can pass on one machine and fail on another, for example if the client is not deterministic.
+	if overlap.Seeds() == seeds.Seeds() && t.hasFailuresOf(sum) {
+		return
+	}
+
+	t.Add(sum)
+	t.done.add(seeds...)
+	t.First = t.done[0].From
+	t.Repeats = t.Seeds - t.done.Seeds()
+}
+
 // Results is the content of one or more [Store] directories.
 type Results struct {
-	totals   []*Total    // in the order of their latest sweeps
-	current  Plan        // the most recently added plan
+	totals   []*Total    // for a Store, in the order of their latest sweeps
+	current  Plan        // the latest plan; of several directories, with the Known entries that all have
 	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
 	known    *spec.Known // see SetKnown
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
 // damaged, or if the latest sweeps in the directories ran on different builds.
+//
+// The seeds of the directories may overlap in any way. The totals have every seed, finding and violation of every
+// directory, and do not depend on the order of dirs.
 func ReadResults(dirs ...string) (*Results, error) {
 	var r Results
 	var firstDir string // the first directory with a plan
-	for _, dir := range dirs {
-		previous := r.current.build()
-		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { r.add(dir, e) }); err != nil {
+	var parts []*Total  // the totals of each directory
+	for _, dir := range slices.Sorted(slices.Values(dirs)) {
+		var one Results
+		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.add(dir, e) }); err != nil {
 			return nil, err
 		}
-
-		if previous == (build{}) {
-			firstDir = dir
-		} else if r.current.build() != previous {
-			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", previous, firstDir, r.current.build(), dir)
+		if len(one.totals) == 0 {
+			continue
 		}
+
+		if firstDir == "" {
+			firstDir, r.current = dir, one.current
+		}
+		if first, this := r.current.build(), one.current.build(); this != first {
+			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", first, firstDir, this, dir)
+		}
+		// What a sweep has accepted in one directory must not excuse a finding in another.
+		r.current.Known = commonKnown(r.current.Known, one.current.Known)
+		r.replayed = append(r.replayed, one.replayed...)
+		parts = append(parts, one.totals...)
+	}
+
+	// The largest parts go first, so that a short sweep within a long one is left out and does not count twice.
+	slices.SortStableFunc(parts, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
+	for _, part := range parts {
+		t := r.Total(&Plan{Build: part.Build, Spec: part.Spec, Program: part.build.program})
+		t.add(&part.Sum, part.done)
+		t.Repeated.add(part.Repeated...)
+		t.plans = append(t.plans, part.plans...)
+		t.parts = append(t.parts, part.Sum)
 	}
 	return &r, nil
 }
@@ -125,17 +165,8 @@ func (r *Results) add(dir string, e entry) {
 	}
 }
 
-// addChunk adds c to its total. A sum cannot be split, so c is dropped entirely if any of its seeds already counts.
+// addChunk adds c, which has the given seeds and is from the log in dir, to its total.
 func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
-	t := r.totalOf(c)
-	if slices.ContainsFunc(seeds, func(x Range) bool { return t.done.gap(x) != x }) {
-		t.Repeated.add(seeds...)
-		return
-	}
-
-	t.done.add(seeds...)
-	t.First = t.done[0].From
-
 	sum := c.Sum
 	sum.Findings = nil
 	for _, f := range c.Findings {
@@ -143,7 +174,7 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 		f.Commit = r.current.Commit
 		sum.Findings = append(sum.Findings, f)
 	}
-	t.Add(&sum)
+	r.totalOf(c).add(&sum, seeds)
 }
 
 // Total returns the total for the Spec and build of p, which is empty if nothing has run. Only [Results.Totals]
