@@ -84,7 +84,11 @@ func (c *Chunk) UnseenKnown() []string {
 func (f *Finding) acceptedBy(k spec.Known) bool {
 	// A crash of the worker process, or a difference between runs, is not among the violations of a run.
 	listed := slices.ContainsFunc(f.Violations, spec.KnownOf(f.ID).Accepts)
-	return listed && !slices.ContainsFunc(f.Violations, func(id string) bool { return !k.Accepts(id) })
+	return listed && acceptsAll(k, f.Violations)
+}
+
+func acceptsAll(k spec.Known, ids []string) bool {
+	return !slices.ContainsFunc(ids, func(id string) bool { return !k.Accepts(id) })
 }
 
 // SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept

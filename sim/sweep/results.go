@@ -152,9 +152,8 @@ func (r *Results) add(dir string, e entry) {
 			t.plans = append(t.plans, *e.Plan)
 		}
 		r.totals = append(slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t }), t)
-		r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool {
-			return filepath.Dir(f.ReplayFile) == filepath.Clean(dir)
-		})
+		// A file that has failed stays so until it has a new outcome, because the sweep may be killed before that.
+		r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replayed != nil:
@@ -223,9 +222,12 @@ func (r *Results) Findings() []Finding {
 
 	// Each shard has its own file of a finding, and the worst outcome counts.
 	findings := sum.Findings
+	known := r.accepted("")
 	for _, f := range Ranked(r.replayed) {
 		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID })
-		if !listed && exists(f.ReplayFile) && !r.accepted("").Accepts(f.Example.ID()) {
+		// As with a seed, a known violation does not excuse a new one later in the same run.
+		accepted := known.Accepts(f.Example.ID()) && acceptsAll(known, f.Example.Violations)
+		if !listed && exists(f.ReplayFile) && !accepted {
 			findings = append(findings, f)
 		}
 	}
