@@ -68,6 +68,9 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
+	for _, dir := range r.Unfinished {
+		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
+	}
 	err = errors.Join(err, checkFindings(r.Findings, ran))
 	_, r.Failed = statusOf(err)
 

@@ -178,6 +178,9 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	}
 	r.found = sweep.Ranked(total.Findings)
 	if store != nil {
+		if errors.Join(err, early, t.ctx.Err()) == nil {
+			err = store.MarkComplete()
+		}
 		if err == nil {
 			p := t.begin(work{unit: "shrinking the findings"})
 			err = store.End(t.ctx, c.Jobs)

@@ -28,6 +28,8 @@ type Report struct {
 	Findings []sweep.Finding // see [sweep.Ranked]
 	Steps    []Step          // the outcomes of other programs
 	Session  *sweep.Session  // replays the findings of its client for their pages; may be nil
+
+	Unfinished []string // see [sweep.Results.Unfinished]
 }
 
 // New returns a report of the results of any number of clients. The caller sets Failed, Steps and Session.
@@ -36,6 +38,7 @@ func New(clients ...*sweep.Results) *Report {
 	for _, results := range clients {
 		r.Totals = append(r.Totals, results.Totals()...)
 		r.Findings = append(r.Findings, results.Findings()...)
+		r.Unfinished = append(r.Unfinished, results.Unfinished()...)
 	}
 	slices.SortStableFunc(r.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
 

@@ -18,8 +18,8 @@ import (
 //	{"crc32c":"01234567","chunk":{...}}
 const ChunkFile = "chunks.jsonl"
 
-// An entry is a line of the log. Exactly one of Plan, Chunk and Replayed is set. The latter two belong to the sweep of
-// the preceding plan.
+// An entry is a line of the log. Exactly one of Plan, Chunk, Replayed and Complete is set. The last three belong to the
+// sweep of the preceding plan.
 type entry struct {
 	Plan *Plan `json:"plan,omitempty"`
 
@@ -27,6 +27,8 @@ type entry struct {
 	Chunk  *Chunk `json:"chunk,omitempty"`
 
 	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file, which is named without its directory
+
+	Complete bool `json:"complete,omitempty"` // see [Store.MarkComplete]
 }
 
 // seeds returns the seeds in e.Chunk.

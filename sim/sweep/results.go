@@ -34,6 +34,12 @@ func (b build) String() string { return fmt.Sprintf("%v of program %v", b.finger
 
 func (p *Plan) build() build { return build{fingerprint: p.Build, program: p.Program} }
 
+// resumes reports whether p asks for the same runs as an earlier plan.
+func (p *Plan) resumes(earlier *Plan) bool {
+	sameRuns := p.build() == earlier.build() && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
+	return sameRuns && p.Seeds == earlier.Seeds && p.Shard == earlier.Shard
+}
+
 // ProgramHash returns a checksum of the running executable, or an error if its file cannot be read.
 func ProgramHash() (sim.Hash, error) {
 	name, err := os.Executable()
@@ -49,7 +55,7 @@ type Total struct {
 	Chunk
 	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; see [Chunk.Repeats]
 	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
-	Absent   []Shard `json:"absent,omitempty"`   // shards of a timed or incomplete plan that never started
+	Absent   []Shard `json:"absent,omitempty"`   // shards that never started, of a plan with seeds that have no result
 
 	build build
 	done  Ranges // the seeds in the sum
@@ -80,6 +86,14 @@ type Results struct {
 	current  Plan        // the latest plan; of several directories, with the Known entries that all have
 	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
 	known    *spec.Known // see SetKnown
+
+	unfinished []attempt // see Unfinished
+}
+
+// An attempt is a sweep into a directory. Its plan is zero if the sweep ended before it had logged one.
+type attempt struct {
+	dir  string
+	plan Plan
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
@@ -96,7 +110,8 @@ func ReadResults(dirs ...string) (*Results, error) {
 		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.add(dir, e) }); err != nil {
 			return nil, err
 		}
-		if len(one.totals) == 0 {
+		if one.current == (Plan{}) {
+			r.unfinished = append(r.unfinished, attempt{dir: dir})
 			continue
 		}
 
@@ -109,6 +124,7 @@ func ReadResults(dirs ...string) (*Results, error) {
 		// What a sweep has accepted in one directory must not excuse a finding in another.
 		r.current.Known = commonKnown(r.current.Known, one.current.Known)
 		r.replayed = append(r.replayed, one.replayed...)
+		r.unfinished = append(r.unfinished, one.unfinished...)
 		parts = append(parts, one.totals...)
 	}
 
@@ -154,6 +170,11 @@ func (r *Results) add(dir string, e entry) {
 		r.totals = append(slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t }), t)
 		// A file that has failed stays so until it has a new outcome, because the sweep may be killed before that.
 		r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
+		if e.Plan.Timed {
+			r.unfinished = append(r.unfinished, attempt{dir: dir, plan: *e.Plan})
+		}
+	case e.Complete && r.Total(&r.current).Seeds > 0: // A sweep whose time was up before its first seed tested nothing.
+		r.unfinished = slices.DeleteFunc(r.unfinished, func(a attempt) bool { return r.current.resumes(&a.plan) })
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replayed != nil:
@@ -234,37 +255,57 @@ func (r *Results) Findings() []Finding {
 	return Ranked(findings)
 }
 
+// Unfinished returns the sorted directories whose results are incomplete although no total lists their seeds as
+// missing. Either the log has no plan, or a timed sweep of the latest build has stopped early, is still running or ran
+// no seed. A later sweep with the same plan makes up for such a sweep, and so do results for all of its seeds.
+func (r *Results) Unfinished() (dirs []string) {
+	for _, a := range r.unfinished {
+		switch {
+		case a.plan == Plan{}:
+			dirs = append(dirs, a.dir)
+		case a.plan.build() == r.current.build() && len(r.Total(&a.plan).notRun(&a.plan)) > 0:
+			dirs = append(dirs, a.dir)
+		}
+	}
+	return slices.Compact(dirs) // ReadResults has read the directories in sorted order.
+}
+
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
 }
 
+// notRun returns the seeds of p, in all of its shards, that are not in t.
+func (t *Total) notRun(p *Plan) Ranges { return Ranges{p.Seeds}.without(t.done) }
+
 // findMissing sets t.Missing and t.Absent.
 func (t *Total) findMissing() {
-	t.Missing, t.Absent = nil, nil
-	known := map[Shard]bool{}
+	// Which seeds a shard runs depends on the seeds of its plan, so a shard of other seeds cannot stand in for it.
+	type share struct {
+		seeds Range
+		shard Shard
+	}
+	seen := map[share]bool{}
 	for _, p := range t.plans {
-		known[p.Shard] = true
+		seen[share{p.Seeds, p.Shard}] = true
 	}
 
+	t.Missing, t.Absent = nil, nil
 	for _, p := range t.plans {
+		notRun := t.notRun(&p)
+		if len(notRun) == 0 {
+			continue
+		}
 		if !p.Timed {
-			if t.done.gap(p.Seeds).len() == 0 {
-				continue
-			}
-			for rest := p.Seeds; rest.From < rest.To; {
-				gap := t.done.gap(rest)
-				t.Missing.add(gap)
-				rest.From = gap.To
-			}
+			t.Missing.add(notRun...)
 		}
 
 		for i := range p.Shard.Count {
-			shard := Shard{Number: i, Count: p.Shard.Count}
-			if !known[shard] {
-				known[shard] = true
-				t.Absent = append(t.Absent, shard)
+			s := share{p.Seeds, Shard{Number: i, Count: p.Shard.Count}}
+			if !seen[s] && !slices.Contains(t.Absent, s.shard) {
+				t.Absent = append(t.Absent, s.shard)
 			}
+			seen[s] = true
 		}
 	}
 }

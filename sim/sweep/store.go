@@ -31,8 +31,8 @@ const (
 // file does, and is fixed once that passes. A fix often makes the file diverge instead. The finding is then stale, and
 // is archived once clean sweeps have run ten times the seeds that one hit used to take.
 //
-// To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, and then
-// call [Store.End].
+// To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, call
+// [Store.MarkComplete] unless the sweep has stopped early, and then call [Store.End].
 //
 // A Store is not safe for concurrent use.
 type Store struct {
@@ -176,6 +176,15 @@ func (s *Store) AddChunk(c *Chunk) error {
 		return err
 	}
 	return s.append(entry{Chunk: c})
+}
+
+// MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, a timed sweep
+// is [Results.Unfinished]. For any other it does nothing, because the chunks show whether all seeds have run.
+func (s *Store) MarkComplete() error {
+	if !s.current.Timed {
+		return nil
+	}
+	return s.append(entry{Complete: true})
 }
 
 // End shrinks the findings of the sweep on up to workers goroutines, and archives those that have been stale for long
