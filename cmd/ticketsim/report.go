@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,9 +33,6 @@ func (c *reportCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	if len(r.Totals)+len(r.Steps) == 0 {
-		return exitWith(statusUnknown, "nothing ran")
-	}
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If this fails, the report is still written, without the pages of the findings.
@@ -43,15 +41,19 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
-	var ran []sweep.Finding
+	err = errors.Join(err, checkReport(t.ctx, r))
+	overall, reasons := statusOf(err)
+	r.Failed = reasons
+
 	for _, total := range r.Totals {
-		ran = append(ran, total.Findings...)
-		summary := sweepReport{Chunk: &total.Chunk, listIDs: c.Known.given}
-		err = errors.Join(err, summary.check(t.ctx), missingError(total))
 		if c.JSON {
-			t.encode(total)
+			t.encode(struct {
+				*sweep.Total
+				Failed string `json:"failed,omitempty"`
+			}{total, reasons})
 			continue
 		}
+		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known.given}
 		summary.print(t.out, c.Rules)
 		if total.Repeats > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
@@ -61,20 +63,10 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
-	for _, step := range r.Steps {
-		err = errors.Join(err, stepError(step))
-		if !c.JSON {
+	if !c.JSON {
+		for _, step := range r.Steps {
 			fmt.Fprintln(t.out, step)
 		}
-	}
-
-	for _, dir := range r.Unfinished {
-		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
-	}
-	err = errors.Join(err, checkFindings(r.Findings, ran))
-	_, r.Failed = statusOf(err)
-
-	if !c.JSON {
 		report.WriteFindings(t.out, r.Findings)
 	}
 	if c.Probes && !c.JSON {
@@ -84,6 +76,23 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 	return errors.Join(err, c.write(t, r))
+}
+
+// checkReport returns every reason why r does not pass, or nil if it does.
+func checkReport(ctx context.Context, r *report.Report) (err error) {
+	var ran []sweep.Finding
+	for _, total := range r.Totals {
+		ran = append(ran, total.Findings...)
+		summary := sweepReport{Chunk: &total.Chunk}
+		err = errors.Join(err, summary.check(ctx), missingError(total))
+	}
+	for _, step := range r.Steps {
+		err = errors.Join(err, stepError(step))
+	}
+	for _, dir := range r.Unfinished {
+		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
+	}
+	return errors.Join(err, checkFindings(r.Findings, ran))
 }
 
 // canRun reports whether f fails, with the client that the user has named or, by default, a built-in one.

@@ -65,15 +65,18 @@ func (c *sweepCmd) Run(t *tool) error {
 		return err
 	}
 	err = errors.Join(err, r.check(t.ctx))
+	overall, reasons := statusOf(err)
 
 	if c.JSON {
 		t.encode(struct {
 			*sweep.Chunk
 			Findings []sweep.Finding   `json:"findings,omitzero"`
 			Commands map[string]string `json:"rule_commands,omitempty"`
-		}{r.Chunk, r.found, report.RuleCommands(r.Chunk)})
+			Failed   string            `json:"failed,omitempty"`
+		}{r.Chunk, r.found, report.RuleCommands(r.Chunk), reasons})
 		return err
 	}
+	r.status = overall
 	r.listIDs = c.Known.given
 	r.print(t.out, c.Rules)
 	report.WriteFindings(t.out, r.found)

@@ -24,7 +24,8 @@ type sweepReport struct {
 	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
 	took  time.Duration
 
-	listIDs bool // print the IDs of the violations even if none is known
+	status  status // of the whole command, which can fail for reasons other than these seeds
+	listIDs bool   // print the IDs of the violations even if none is known
 }
 
 // verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
@@ -81,6 +82,7 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
+// verdict returns the result for the headline. It is "passed" only if the exit status says so too.
 func (r *sweepReport) verdict() string {
 	switch {
 	case r.Seeds == 0:
@@ -89,6 +91,12 @@ func (r *sweepReport) verdict() string {
 		return report.FormatNumber(r.Failed()) + " failed"
 	case len(r.NewViolations()) > 0: // they are too frequent, or were known when the sweep ran
 		return "failed"
+	case r.status == statusInterrupt, r.status == statusTerminated:
+		return "interrupted"
+	case r.status == statusUnknown:
+		return "none failed, but the result is incomplete"
+	case r.status != statusPassed: // for example a replay file, a coverage probe or another scenario
+		return "none failed, but something else did"
 	case len(r.Violations) > 0:
 		return "only known violations"
 	}
