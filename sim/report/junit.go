@@ -41,9 +41,9 @@ type junitProblem struct {
 // tested. Further suites have a test case for each finding, for each step, and for each rule in each scorecard.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
-	passed := overall.testCase("passed")
+	verdict := overall.testCase("verdict")
 	if r.Failed != "" {
-		passed.Error = &junitProblem{Message: r.Failed}
+		verdict.Error = &junitProblem{Message: r.Failed}
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {

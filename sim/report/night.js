@@ -54,14 +54,15 @@ function drawSteps() {
 }
 
 function drawHeadline() {
-  const {findings, failed, missing, total: {seeds: runs, steps, operations}} = night;
+  const {findings, failed, missing, reasons, total: {seeds: runs, steps, operations}} = night;
   const n = findings.filter(f => f.fails).length;
   const headline = n === 1 ? 'One distinct failure.' : `${n} distinct failures. Start with the first.`;
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
       html('span', 'build ', html('b', night.build))),
     html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
-      'No failures.'),
+      reasons ? 'Not passed.' : 'No failures.'),
+    reasons && html('p.rule', html('b.bad', reasons)),
     html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
       ` fail: ${share(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));

@@ -25,6 +25,7 @@ type nightData struct {
 	Core       bool          `json:"core"`    // the client is the core, whose probes are worth showing
 	Missing    []string      `json:"missing"` // coverage probes that should have been hit and were not
 	JobSteps   []Step        `json:"job_steps"`
+	Reasons    string        `json:"reasons"` // see [Report.Failed]
 }
 
 type scorecard struct {
@@ -55,7 +56,7 @@ const runPagesMax = 20
 // page for each of the first 20 findings.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}}
+	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed}
 
 	sum := &data.Total
 	var clients []string
