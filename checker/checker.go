@@ -44,6 +44,9 @@ type Result struct {
 	// lets every lease expire at once, it also excludes the grants of a key until a successful release shows that the
 	// key was held. If it is 0, a Pass is vacuous.
 	Grants int `json:"grants"`
+	// PorcupineRejects says that Porcupine has found a key that is not linearizable. A Violation lacks that if only the
+	// order of tokens across keys is wrong, or if the budget ran out.
+	PorcupineRejects bool `json:"-"`
 	// Violations lists all violations, grouped by property and key, earliest first.
 	Violations []Finding `json:"violations,omitempty"`
 }
@@ -83,7 +86,9 @@ func (c *Checker) Check(h *model.History) Result {
 
 	// Porcupine checks each key against the lock model, and must agree with the linear pass.
 	for key, entries := range c.search.keys() {
-		switch result := c.search.checkKey(entries); {
+		result := c.search.checkKey(entries)
+		r.PorcupineRejects = r.PorcupineRejects || result == porcupine.Illegal
+		switch {
 		case result == porcupine.Unknown && r.Verdict == Pass:
 			r.Verdict = Unknown
 			r.Evidence = []string{fmt.Sprintf("Porcupine ran out of its step budget of %d on key %s: raise the budget",

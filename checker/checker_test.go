@@ -17,6 +17,7 @@ const overlapText = `
 func TestEvidence(t *testing.T) {
 	s := testCase{text: overlapText}
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
+	want.PorcupineRejects = true
 	want.Evidence = []string{
 		"line 3: client 2 calls acquire of lock k, at 0.001000 s; " +
 			"at 0.009000 s it returns granted, token 8",

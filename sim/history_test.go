@@ -66,7 +66,7 @@ func TestFirstFailureStands(t *testing.T) {
 		shown   bool
 	}{
 		{first: Assumption, checked: checker.Pass, want: Assumption},
-		{first: Assumption, checked: checker.Violation, want: Assumption},
+		{first: Assumption, checked: checker.Violation, want: Violation, shown: true}, // before the server's fault
 		{first: Assumption, checked: checker.Invalid, want: Violation, shown: true},
 		{first: Unknown, checked: checker.InternalError, want: InternalError, shown: true},
 		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},

@@ -87,7 +87,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	switch {
 	case rule.KindOf(f.Property) == rule.Assumption:
 		r.Verdict = Assumption
-	case f.Property == property.Clone, f.Property == property.Nondeterminism:
+	case f.Property == property.Clone, f.Property == property.Nondeterminism, f.Property == property.SelfTest:
 		r.Verdict = InternalError
 	default:
 		r.Verdict = Violation
@@ -125,7 +125,7 @@ func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
 }
 
 // addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first
-// failure stands, unless it would hide that the check itself is broken.
+// failure stands, unless it would hide that the check itself is broken, or is the server's and would hide the client's.
 func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
 	broken := checked.Verdict == checker.Invalid || checked.Verdict == checker.InternalError
 	switch {
@@ -135,8 +135,8 @@ func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
 		// The run fails anyway, and a client that reports impossible outcomes can make its history invalid.
 		r.Evidence = append(r.Evidence,
 			fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
-	case broken:
-		first := "the run had stopped with " + r.ID()
+	case broken, r.Verdict == Assumption && checked.Verdict == checker.Violation:
+		first := "the run also has the result " + r.ID()
 		r.Failure = nil
 		r.Symptom = ""
 		r.setChecked(h, checked)

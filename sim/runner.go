@@ -42,6 +42,7 @@ type Runner struct {
 	cluster   *cluster.Cluster
 	spare     *cluster.Cluster // target of the next copy; nil until Config.CloneEvery is used
 	history   cluster.Recorder
+	honest    cluster.Recorder // the history up to the step in which the server broke an assumption, if it did
 	checker   *checker.Checker
 	source    choice.Seeded
 	probes    probe.Counts // hits of the current run
@@ -150,13 +151,43 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		}
 		res.addViolation(f.ID())
 	}
+	tested := r.checkSelfTest(&res)
 	r.checkEnding(&res, &params)
-	r.checkHistory(&res)
+	r.checkHistory(&res, tested)
 	return res, nil
 }
 
-// serverAtFault reports whether the server has broken an assumption. Nothing can be demanded of the client after that.
-func (r *Runner) serverAtFault() bool { return slices.ContainsFunc(r.cluster.Failures(), isAssumption) }
+// serverCaught reports whether the invariants have found that the server broke an assumption.
+func (r *Runner) serverCaught() bool { return slices.ContainsFunc(r.cluster.Failures(), isAssumption) }
+
+// serverAtFault reports whether the server has broken an assumption, caught or not. Nothing can be demanded of the
+// client after that.
+func (r *Runner) serverAtFault() bool {
+	return r.cluster.ServerFault() != fault.None || r.serverCaught()
+}
+
+// checkSelfTest fails res if the invariants have missed a fault of the server. It reports whether the run has put them
+// to that test.
+func (r *Runner) checkSelfTest(res *Result) (tested bool) {
+	f := r.cluster.ServerFault()
+	switch {
+	case f == fault.None:
+		return false
+	case r.serverCaught():
+		return true
+	case len(res.Violations) > 0:
+		// A client that has broken a rule can make the fault legal. If it repeats an acquire that was denied, for
+		// example, the server may grant it.
+		return false
+	case !r.cluster.Quiescent() && !r.cluster.Overdue():
+		// The run was cut short, and a lease that never ends shows only when its time is up.
+		return false
+	}
+	res.setFailure(&trace.Failure{Property: property.SelfTest, Notes: []string{
+		fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f),
+	}})
+	return true
+}
 
 // checkEnding completes res if the run was stopped before it was quiescent.
 func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
@@ -176,24 +207,35 @@ func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
 	}
 }
 
-// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary.
-func (r *Runner) checkHistory(res *Result) {
+// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary. The run
+// counts as a self-test if tested is set.
+func (r *Runner) checkHistory(res *Result, tested bool) {
 	r.history.Stop(r.cluster.Now())
 	h := r.history.History()
 	res.Ops = int64(len(h.Ops))
+	run := summary.Run{
+		Seed: res.Seed, Invariants: res.Checks.Invariants(), Score: res.Score, History: h, Probes: &r.probes,
+		SelfTest: tested, Caught: r.serverCaught(),
+	}
 
-	var checked *checker.Result
 	if res.Checks.Has(spec.CheckLinearizability) {
-		checked = new(r.checker.Check(h))
-		if known := !r.serverAtFault() && res.addHistoryViolation(checked); !known {
-			res.addChecked(&r.history, checked)
+		// The client answers only for the history up to the server's fault.
+		judged := &r.history
+		if r.serverAtFault() {
+			judged = &r.honest
+			run.Damaged = new(r.checker.Check(h))
+		}
+		run.Checked = new(r.checker.Check(judged.History()))
+		if known := res.addHistoryViolation(run.Checked); !known {
+			res.addChecked(judged, run.Checked)
+		}
+		// The linear pass and Porcupine have to agree about a damaged history too.
+		if run.Damaged != nil && run.Damaged.Verdict == checker.InternalError {
+			res.addChecked(&r.history, run.Damaged)
 		}
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
-	res.Summary = summary.Of(&summary.Run{
-		Seed: res.Seed, Invariants: res.Checks.Invariants(), Score: res.Score,
-		History: h, Checked: checked, Probes: &r.probes, Caught: r.serverAtFault(),
-	})
+	res.Summary = summary.Of(&run)
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
@@ -210,6 +252,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 
 	var failures []*trace.Failure // those that are not known
 	seen := 0                     // the number of all failures
+	honest := true                // the server has kept its assumptions so far
 	states := map[string]int64{}
 	for more := true; more && r.cluster.Steps() < p.StepsMax && !r.cluster.Overdue(); {
 		if c.EventsFrom == r.cluster.Steps()+1 {
@@ -226,12 +269,20 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 				return c.Known.Accepts(f.ID())
 			})
 		}
+		if honest && (r.cluster.ServerFault() != fault.None || seen > 0 && r.serverCaught()) {
+			honest = false
+			r.honest.CopyFrom(&r.history)
+			r.honest.Stop(r.cluster.Now())
+		}
+
 		switch {
 		case len(failures) > 0:
 			if first == nil {
 				first = new(*failures[0])
 			}
-			more = more && !c.FailFast && !r.serverAtFault() && r.cluster.Steps() < first.Step+stepsAfterFailure
+			// A self-test goes on in any case, so that callers see the damage and Porcupine gets their history.
+			selfTest := r.cluster.ServerFault() != fault.None && isAssumption(first)
+			more = more && (!c.FailFast || selfTest) && r.cluster.Steps() < first.Step+stepsAfterFailure
 		case more && seen == 0 && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
 			first = r.continueOnCopy()
 			more = first == nil

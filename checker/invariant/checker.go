@@ -3,6 +3,7 @@ package invariant
 import (
 	"slices"
 
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -24,6 +25,7 @@ type run struct {
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
 	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt"`
 
+	excused   bool `state:"unused: the self-test"` // the server has broken an assumption on purpose
 	firstCall bool // the outcome that Config.FirstCall is about is still to come
 }
 
@@ -59,8 +61,9 @@ func (c *Checker) Reset(config Config) {
 // Wants reports whether the checker needs events of this kind. The result never changes.
 func (c *Checker) Wants(kind trace.Kind) bool { return kind <= trace.RunEnded }
 
-// Observe checks the next event, which needs to be valid only during the call. After a broken assumption it does
-// nothing, since the client is not to blame for the consequences.
+// Observe checks the next event, which needs to be valid only during the call. The client is not to blame for the
+// consequences of a broken assumption. So after a fault that breaks one, only the server is checked, and after the
+// report of it nothing is.
 func (c *Checker) Observe(e *trace.Event) {
 	r := &c.run
 	if r.server.failure != nil {
@@ -74,9 +77,15 @@ func (c *Checker) Observe(e *trace.Event) {
 			return
 		}
 	}
-	if ofClient {
+
+	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
+		r.excused = true
+	}
+	switch {
+	case r.excused:
+	case ofClient:
 		c.clients[e.Client].observe(e)
-	} else {
+	default:
 		c.observeEnvironment(e)
 	}
 }

@@ -110,7 +110,7 @@ func (r *runReport) printDetails(w io.Writer) {
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {
-		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the checker caught it\n", r.Result.Property)
+		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the invariants caught it\n", r.Result.Property)
 	}
 	for _, id := range r.Result.Violations {
 		if r.Result.Known.Accepts(id) {

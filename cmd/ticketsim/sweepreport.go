@@ -51,6 +51,9 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 		err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
 			name, formatSeeds(r.Seeds), r.Label()))
 	}
+	if tooFew := r.CheckRejections(); tooFew != nil {
+		err = errors.Join(err, exitWith(statusInternal, "%v", tooFew))
+	}
 	if r.Seeds == 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "nothing ran"))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/sweep"
 )
 
@@ -37,6 +38,12 @@ func TestSweepStatus(t *testing.T) {
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
 		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0},
 			Verdicts: verdicts{sim.Pass: 9_999}}, statusPassed, ""},
+		{t.Context(), sweep.Sum{Seeds: 1000, Summary: summary.Summary{FaultyServer: 140, Caught: 140, Rejected: 10},
+			Verdicts: verdicts{sim.Pass: 1000}}, statusPassed, ""},
+		{t.Context(), sweep.Sum{Seeds: 1000, Summary: summary.Summary{FaultyServer: 140, Caught: 140, Rejected: 9},
+			Verdicts: verdicts{sim.Pass: 1000}}, statusInternal,
+			"self-test: Porcupine rejected 9 of the 140 histories of mix with a faulty server, " +
+				"and must reject at least 10"},
 	} {
 		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))

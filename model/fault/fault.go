@@ -48,6 +48,8 @@ type Row struct {
 	// Breaks is the ID of the assumption that the server breaks with this fault, such as "a-token". The checks must
 	// report that, and may demand nothing of the client afterwards.
 	Breaks string
+	// Shows says that callers see the damage of the broken assumption in about a third of the runs or more.
+	Shows bool
 	// Poses says that the node is broken for good, and still passes the leader check.
 	Poses bool
 	// Suspends says that the client does not run for the length of the event's Pause.

@@ -530,23 +530,23 @@ var table = [Num]Row{
 	TokenFromBackup: {
 		Name: "assumption.token-from-backup",
 		Text: "a new leader restores its fencing token counter from a stale backup",
-		Per:  "grant", Breaks: "a-token",
+		Per:  "grant", Breaks: "a-token", Shows: true,
 	},
 	LeaseEndsEarly: {
 		Name: "assumption.lease-ends-early", Text: "the leader's clock jumps to the end of a lease",
-		Per: Turn, Breaks: "a-lease",
+		Per: Turn, Breaks: "a-lease", Shows: true,
 	},
 	LeaseNeverEnds: {
-		Name: "assumption.lease-never-ends", Text: "a lease never ends",
+		Name: "assumption.lease-never-ends", Text: "a lock is stuck: neither its lease nor a release ends the grant",
 		Per: "grant", Breaks: "a-lease",
 	},
 	GrantByOldLeader: {
 		Name: "assumption.grant-by-old-leader", Text: "a deposed leader still grants a lock",
-		Per: Acquire, Breaks: "a-lease",
+		Per: Acquire, Breaks: "a-lease", Shows: true,
 	},
 	GrantsLost: {
 		Name: "assumption.grants-lost", Text: "a new leader loses a committed grant",
-		Per: "election", Breaks: "a-lease",
+		Per: "election", Breaks: "a-lease", Shows: true,
 	},
 	GrantAfterDenial: {
 		Name: "assumption.grant-after-denial", Text: "an acquire is granted after a timed-out or busy reply",
@@ -558,7 +558,7 @@ var table = [Num]Row{
 	},
 	HeldGrantNotFound: {
 		Name: "assumption.held-grant-not-found", Text: "the release of a held grant gets a not-found reply",
-		Per: Release, Breaks: "a-final",
+		Per: Release, Breaks: "a-final", Shows: true,
 	},
 	DenialByOldLeader: {
 		Name: "assumption.denial-by-old-leader", Text: "a deposed leader times out a queued acquire",

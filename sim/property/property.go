@@ -17,6 +17,7 @@ const (
 	Crash          = "crash"    // see sweep.Isolate
 	Clone          = "clone-differs"
 	Nondeterminism = "nondeterminism"
+	SelfTest       = "self-test"
 	ValidHistory   = "valid-history"
 )
 
@@ -118,6 +119,11 @@ var ofSimulator = []checker.Property{
 		ID:        Clone,
 		Statement: "A copy of the cluster has the same state encoding as the original.",
 		Title:     "The simulator copied the cluster incorrectly.",
+	},
+	{
+		ID:        SelfTest,
+		Statement: "If the server breaks an assumption on purpose, the invariants report it.",
+		Title:     "The invariants have missed a fault of the server.",
 	},
 	{
 		ID:        adapter.PropertyCloseLeak,

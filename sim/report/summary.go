@@ -41,15 +41,21 @@ func summaryRows(s *summary.Summary, clients ...string) []row {
 		row{Label: "injected", Items: countItems(s.Faults, summary.FaultNames, Plural[uint64])},
 		row{Label: "Porcupine", Items: historyItems(s.Histories)})
 	if s.FaultyServer > 0 {
-		caught := FormatNumber(s.Caught)
-		if s.Caught == s.FaultyServer && s.Caught > 1 {
-			caught = "all " + caught
-		}
-		rows = append(rows, row{Label: "self-test", Items: []string{
-			"a faulty server broke an assumption in " + Plural(s.FaultyServer, "seed"), "the checker caught " + caught,
-		}})
+		rows = append(rows, row{Label: "self-test", Items: selfTestItems(s)})
 	}
 	return append(rows, ruleRows(&s.Scorecard)...)
+}
+
+// selfTestItems says what each check made of the runs with a faulty server.
+func selfTestItems(s *summary.Summary) []string {
+	items := []string{
+		"a faulty server broke an assumption in " + Plural(s.FaultyServer, "seed"),
+		"the invariants caught " + FormatNumber(s.Caught),
+	}
+	if len(s.Histories) > 0 {
+		items = append(items, "Porcupine rejected "+Plural(s.Rejected, "history"))
+	}
+	return items
 }
 
 // countItems formats the counts that are not zero, in the order of their names.
@@ -68,7 +74,7 @@ func countItems(counts summary.Counts, names []string, format func(uint64, strin
 // historyPhrases explains the names in summary.HistoryNames that do not speak for themselves.
 var historyPhrases = map[string]string{
 	"vacuous":            "without a grant to check",
-	"expected-violation": "not linearizable as expected (server broken on purpose)",
+	"expected-violation": "not linearizable after a fault of the self-test",
 	"violation":          "not linearizable",
 	"internal-error":     "with an internal error",
 }

@@ -130,7 +130,8 @@ func Run(t *testing.T, o Options) {
 // about five. A known violation that is too frequent for its share follows, as the first run that shows it. Use
 // Failures in a test that expects a client to fail.
 //
-// It returns an error if the options are invalid, the client cannot be built or started, or a coverage probe is missed.
+// It returns an error if the options are invalid, the client cannot be built or started, a coverage probe is missed,
+// or Porcupine rejects too few of the histories with a faulty server.
 //
 // Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from [sweep.Isolate].
 func Failures(o Options) ([]sim.Result, error) {
@@ -172,7 +173,7 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 		failures = append(failures, res)
 	}
 
-	return total, failures, o.checkProbes(total)
+	return total, failures, errors.Join(o.checkProbes(total), total.CheckRejections())
 }
 
 // checkProbes returns an error if the runs have missed a coverage probe that they should have hit.

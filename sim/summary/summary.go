@@ -30,10 +30,11 @@ type Summary struct {
 	// Longest is the most operations in a run.
 	Longest int `json:"longest"`
 
-	// FaultyServer counts the runs in which the server broke an assumption on purpose, as a self-test of the checker.
-	// Caught counts those in which the checker reported it.
+	// FaultyServer counts the runs in which the server broke an assumption on purpose, as a self-test of both checks.
+	// Caught counts those in which the invariants reported it, and Rejected those whose history Porcupine rejected.
 	FaultyServer uint64 `json:"faulty_server"`
 	Caught       uint64 `json:"faulty_server_caught"`
+	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
 }
@@ -72,9 +73,14 @@ type Run struct {
 	Invariants invariant.Set // those that were checked
 	Score      invariant.Score
 	History    *model.History
-	Checked    *checker.Result // the verdict on History; nil if that was not checked
 	Probes     *probe.Counts
-	Caught     bool // the checker has found that the server broke an assumption
+
+	// Checked is the verdict on History, or nil if that was not checked. If the server has broken an assumption, it is
+	// the verdict on the part before that, and Damaged is the verdict on the whole.
+	Checked, Damaged *checker.Result
+
+	SelfTest bool // the run counts in Summary.FaultyServer
+	Caught   bool // the invariants have found that the server broke an assumption
 }
 
 // Of returns the summary of one run.
@@ -93,35 +99,45 @@ func Of(r *Run) Summary {
 	for i, name := range OperationNames {
 		s.Operations.add(name, outcomes[model.Granted+model.Outcome(i)])
 	}
-	faulty := false
 	for f := range fault.All {
-		switch hits := r.Probes.Hits(f.Probe()); {
-		case f.Row().Breaks != "":
-			faulty = faulty || hits > 0
-		case !f.IsFamily():
-			s.Faults.add(f.Row().Group.String(), hits)
+		if !f.IsFamily() && f.Row().Breaks == "" { // The self-test has counts of its own.
+			s.Faults.add(f.Row().Group.String(), r.Probes.Hits(f.Probe()))
 		}
 	}
+	if r.Checked != nil {
+		s.Histories[r.historyName()]++
+	}
 
-	if faulty {
+	if r.SelfTest {
 		s.FaultyServer = 1
 		if r.Caught {
 			s.Caught = 1
 		}
+		if r.Damaged != nil && r.Damaged.PorcupineRejects {
+			s.Rejected = 1
+		}
+	}
+	return s
+}
+
+// historyName returns the name under which Summary.Histories counts the history of r, which must have been checked.
+func (r *Run) historyName() string {
+	checked := r.Checked
+	if r.Damaged != nil && checked.Verdict == checker.Pass {
+		checked = r.Damaged
+		// A server that grants one token twice can also make a history malformed.
+		if checked.Verdict == checker.Violation || checked.Verdict == checker.Invalid {
+			return expected
+		}
 	}
 
 	switch {
-	case r.Checked == nil:
-	case r.Checked.Verdict == checker.Pass && r.Checked.Grants == 0:
-		s.Histories[vacuous]++
-	case r.Checked.Verdict == checker.Pass:
-		s.Histories[linearizable]++
-	case r.Checked.Verdict == checker.Violation && s.Caught > 0:
-		s.Histories[expected]++
-	default:
-		s.Histories[string(r.Checked.Verdict)]++
+	case checked.Verdict != checker.Pass:
+		return string(checked.Verdict)
+	case checked.Grants == 0:
+		return vacuous
 	}
-	return s
+	return linearizable
 }
 
 // twoDigits rounds n down to two significant digits.
@@ -156,6 +172,7 @@ func (s *Summary) Add(other *Summary) {
 	s.Longest = max(s.Longest, other.Longest)
 	s.FaultyServer += other.FaultyServer
 	s.Caught += other.Caught
+	s.Rejected += other.Rejected
 	s.Scorecard.add(&other.Scorecard)
 }
 

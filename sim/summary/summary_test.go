@@ -50,6 +50,8 @@ func TestSummaryOfMix(t *testing.T) {
 	require.Equal(t, injected["caller.forget"], mix.Faults["lease-expiry"])
 	require.Positive(t, mix.FaultyServer)
 	require.Equal(t, mix.FaultyServer, mix.Caught)
+	require.Greater(t, mix.Rejected, mix.FaultyServer/5)
+	require.Equal(t, mix.Rejected, histories["expected-violation"])
 	require.Less(t, mix.Median(), 100)
 	require.Greater(t, mix.Longest, 5000)
 
@@ -88,14 +90,27 @@ func TestStoppedRunsAreLinearizable(t *testing.T) {
 	}
 }
 
-func TestViolationIsExpectedOnlyIfCaught(t *testing.T) {
-	for caught, want := range map[bool]string{true: "expected-violation", false: "violation"} {
-		var probes probe.Counts
-		probes.Hit(fault.GrantsLost.Probe())
+func TestViolationIsExpectedOnlyAfterTheServersFault(t *testing.T) {
+	pass := &checker.Result{Verdict: checker.Pass, Grants: 1}
+	violation := &checker.Result{Verdict: checker.Violation, PorcupineRejects: true}
+	acrossKeys := &checker.Result{Verdict: checker.Violation}
+	for _, c := range []struct {
+		checked, damaged *checker.Result
+		want             string
+		rejected         uint64
+	}{
+		{violation, nil, "violation", 0},
+		{violation, violation, "violation", 1},
+		{pass, violation, "expected-violation", 1},
+		{pass, acrossKeys, "expected-violation", 0},
+		{pass, &checker.Result{Verdict: checker.Invalid}, "expected-violation", 0},
+		{pass, pass, "linearizable", 0},
+	} {
 		s := summary.Of(&summary.Run{
-			History: &model.History{}, Checked: &checker.Result{Verdict: checker.Violation}, Probes: &probes,
-			Caught: caught,
+			History: &model.History{}, Probes: &probe.Counts{},
+			Checked: c.checked, Damaged: c.damaged, SelfTest: c.damaged != nil,
 		})
-		require.Equal(t, summary.Counts{want: 1}, s.Histories)
+		require.Equal(t, summary.Counts{c.want: 1}, s.Histories)
+		require.Equal(t, c.rejected, s.Rejected)
 	}
 }

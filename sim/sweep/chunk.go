@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -111,10 +112,23 @@ func (c *Chunk) NotCovered() (names []string) {
 		return nil
 	}
 	for name, hits := range c.Probes {
-		if seeds := coverage.Floor(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds >= seeds {
+		if seeds := coverage.Floor(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds-c.Repeats >= seeds {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// CheckRejections returns an error if Porcupine has rejected too few of the histories with a faulty server. Not every
+// fault shows in a history, so no single run can fail for that. It returns nil if a run has failed, because a broken
+// client may be why callers saw no damage.
+func (c *Chunk) CheckRejections() error {
+	s := &c.Summary
+	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)
+	if s.Rejected >= floor || c.Failed() > 0 {
+		return nil
+	}
+	return fmt.Errorf("self-test: Porcupine rejected %d of the %d histories of %s with a faulty server, "+
+		"and must reject at least %d", s.Rejected, s.FaultyServer, c.Label(), floor)
 }

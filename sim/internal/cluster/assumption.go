@@ -10,14 +10,27 @@ import (
 	"ticketing/sim/server"
 )
 
-// With the faults in this file, the server breaks an assumption of client/PROTOCOL.md on purpose.
+// With the faults in this file, the server breaks an assumption of client/PROTOCOL.md on purpose. A run in which the
+// invariants miss such a fault is an internal error. So each is injected only where it is sure to break its assumption,
+// whatever the client does next.
+
+// selfTest is what the servers remember of these faults. No scope has them.
+type selfTest struct {
+	lastToken uint64 // of the latest grant
+	queued    bool   // an acquire is in a queue although it was denied (GrantAfterDenial)
+	owner     uint64 // of that acquire
+}
 
 // tokensLost may draw how many tokens a new leader has forgotten, and so uses again (TokenFromBackup).
 func (s *servers) tokensLost() uint64 {
-	if s.server.Changes > 1 && s.server.Token > s.p.Server.FirstToken && s.strikes(fault.TokenFromBackup, nowhere) {
-		return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
+	// A forged reply makes the server skip tokens, and to use one of those would break nothing.
+	if s.server.Changes < 2 || s.server.Token == s.p.Server.FirstToken || s.server.Token != s.selfTest.lastToken {
+		return 0
 	}
-	return 0
+	if !s.strikes(fault.TokenFromBackup, nowhere) {
+		return 0
+	}
+	return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 }
 
 // recentTokens returns how many of the latest tokens a fault may reuse, at most 8.
@@ -57,13 +70,47 @@ func (s *servers) jumpLeaderClock() {
 	s.armTimer()
 }
 
-// queueDenied may queue an acquire that has just been denied (GrantAfterDenial).
+// queueDenied may queue an acquire that has just been denied (GrantAfterDenial). The acquire can still be lost with its
+// connection or its leader, so the fault is injected only when it is granted; see noteGrant.
 func (s *servers) queueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
 	l := &s.server.Locks[key]
-	if !l.Held || len(l.Queue) >= s.p.Server.QueueMax || !s.strikes(fault.GrantAfterDenial, nowhere) {
+	wouldWait := l.Held && len(l.Queue) < s.p.Server.QueueMax
+	if s.selfTest.queued || !wouldWait || !s.draws(fault.GrantAfterDenial) {
 		return
 	}
+	s.selfTest.queued, s.selfTest.owner = true, owner
 	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: clock.Never})
+}
+
+// noteGrant applies to every grant, before its event.
+func (s *servers) noteGrant(e *server.Event) {
+	s.selfTest.lastToken = e.Token
+	if s.selfTest.queued && s.selfTest.owner == e.Owner {
+		s.selfTest.queued = false
+		s.injectAt(fault.GrantAfterDenial, atNode(e.Node))
+	}
+}
+
+// LeaseTime returns lease, unless the fault LeaseNeverEnds strikes.
+func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
+	if s.strikes(fault.LeaseNeverEnds, nowhere) {
+		return clock.Never
+	}
+	return lease
+}
+
+// ignoreRelease discards the oldest proposal of node n if that is the release of a lease that never ends, and reports
+// whether it did. A release in time would hide the fault.
+func (s *servers) ignoreRelease(n int16) bool {
+	p := &s.server.Nodes[n].Proposals[0]
+	if p.Op != wire.OpRelease || p.Key == server.NoKey {
+		return false
+	}
+	if l := &s.server.Locks[p.Key]; !l.Held || l.Token != p.Token || l.Ends != clock.Never {
+		return false
+	}
+	s.server.TakeProposal(n)
+	return true
 }
 
 // denyAsOldLeader may make leaders that n has deposed send T for queued acquires (DenialByOldLeader).

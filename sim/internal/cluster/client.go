@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -177,7 +178,7 @@ func (cs *clients) poll(c int) {
 	}
 	cs.leave()
 
-	if finding != nil && cs.ending.finding == nil {
+	if finding != nil && cs.ending.finding == nil && cs.ending.serverFault == fault.None {
 		cs.ending.finding = cs.stamped(*finding)
 	}
 }

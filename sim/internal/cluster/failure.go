@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/checker/invariant"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/clock"
@@ -15,10 +16,11 @@ import (
 
 // ending is what is known about the result of a run, apart from the invariants.
 type ending struct {
-	quiescent bool
-	finding   *trace.Failure // see adapter.SelfChecker
-	fatal     *trace.Failure // why a client cannot go on
-	err       error          // why a client cannot be tested
+	quiescent   bool
+	serverFault fault.Fault    // see Cluster.ServerFault
+	finding     *trace.Failure // see adapter.SelfChecker
+	fatal       *trace.Failure // why a client cannot go on
+	err         error          // why a client cannot be tested
 }
 
 func (e *ending) halted() bool { return e.fatal != nil || e.err != nil }
@@ -32,6 +34,10 @@ func (c *Cluster) Halted() bool { return c.env.ending.halted() }
 // Err returns the error of a client that could not be tested, or nil.
 func (c *Cluster) Err() error { return c.env.ending.err }
 
+// ServerFault returns the fault with which the server has broken an assumption on purpose, or fault.None. From then on
+// the run shows what callers make of the damage, and nothing that a client does counts as a failure.
+func (c *Cluster) ServerFault() fault.Fault { return c.env.ending.serverFault }
+
 // Score returns what the run has shown about each invariant so far.
 func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 
@@ -39,7 +45,11 @@ func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 // client found itself, and then what ended the run. The caller must not modify the slice.
 func (c *Cluster) Failures() []*trace.Failure {
 	all := c.env.log.checker.Failures()
-	return withFailure(withFailure(all, c.env.ending.finding), c.env.ending.fatal)
+	all = withFailure(all, c.env.ending.finding)
+	if c.ServerFault() != fault.None { // A fatal failure ends the run, so it has come after the server's fault.
+		return all
+	}
+	return withFailure(all, c.env.ending.fatal)
 }
 
 // withFailure returns a copy of all that has f last in its step, or all itself if f is nil.

@@ -61,6 +61,9 @@ func (e *env) inject(f fault.Fault) {
 	if f.IsFamily() { // the report is that of the variant
 		return
 	}
+	if f.Row().Breaks != "" {
+		e.ending.serverFault = f
+	}
 	e.event.Fault = f
 	e.emit()
 }

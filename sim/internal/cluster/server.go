@@ -23,7 +23,8 @@ type servers struct {
 	written   []uint64     // per connection, the number of bytes that the node has written
 	held      []heldFrame
 	broken    [trace.MaxNodes]breakage
-	scratch   []byte `state:"scratch"`
+	selfTest  selfTest `state:"unused: the self-test"`
+	scratch   []byte   `state:"scratch"`
 }
 
 func (s *servers) reset() {
@@ -48,6 +49,7 @@ func (s *servers) reset() {
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
 	clear(s.broken[:])
+	s.selfTest = selfTest{}
 	s.held = s.held[:0]
 	s.written = state.Resize(s.written, p.Net.Conns)
 }
@@ -58,6 +60,7 @@ func (s *servers) copyFrom(src *servers) {
 	s.written = append(s.written[:0], src.written...)
 	s.held = append(s.held[:0], src.held...)
 	s.broken = src.broken
+	s.selfTest = src.selfTest
 }
 
 func (s *servers) encode(e *encoder) {
@@ -101,6 +104,9 @@ func (s *servers) work(n int16) {
 	switch {
 	case s.server.Leader == n:
 		s.reorder(n)
+		if s.ignoreRelease(n) {
+			break
+		}
 		if p, denied := s.server.CommitNext(s.queue.Now(), n); denied {
 			s.queueDenied(p.Key, p.Owner, p.Lease, p.Reply)
 		}
@@ -222,14 +228,6 @@ func (s *servers) TokenGap() uint64 {
 	return s.p.Server.TokenStep + uint64(s.choose("server.token-gap", 1+s.p.Server.TokenGapMax))
 }
 
-// LeaseTime returns lease, unless the fault LeaseNeverEnds strikes. That takes a holder who releases too late.
-func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
-	if lease < s.p.Workload.Hold.Min && s.strikes(fault.LeaseNeverEnds, nowhere) {
-		return clock.Never
-	}
-	return lease
-}
-
 // Observe translates a server event for the trace and schedules the work that it causes.
 func (s *servers) Observe(e *server.Event) {
 	switch e.Kind {
@@ -255,6 +253,9 @@ func (s *servers) Observe(e *server.Event) {
 		s.begin(trace.NodeSteppedDown, e.Node)
 		s.emit()
 		s.armNode(e.Node)
+	case server.EventGranted:
+		s.noteGrant(e)
+		s.committed(e)
 	case server.EventUnfinished:
 		s.executeUnfinished(e.Conn, e.Data)
 	case server.EventClosed:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/model/fault"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 )
 
@@ -29,6 +30,24 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 		return 0
 	}
 	return f.seeds
+}
+
+// RejectionsFloor returns how many histories Porcupine must reject in a sweep of s that has so many runs with a faulty
+// server. If it rejects fewer, then it or the lock model accepts too much, or the faults no longer reach the callers.
+//
+// It rejects about three in ten, so a floor of one in ten leaves room for other clients, and the first forty runs for
+// chance. The floor is 0 for a scenario whose fault hardly shows in a history, and for a Spec that fixes sizes or
+// faults: with one caller, for example, no two grants can overlap.
+func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
+	const share, spared = 10, 40
+	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}
+	if s != measured || !s.Checks.Has(spec.CheckLinearizability) {
+		return 0
+	}
+	if one, ok := scenario.Find(s.Scenario); ok && !one.Breaks.Row().Shows {
+		return 0
+	}
+	return (max(faultyRuns, spared) - spared) / share
 }
 
 // common is the floor of every probe that is not in rare. Each was hit in at least 80 of 30,000 runs.

@@ -28,3 +28,12 @@ func TestFloorHoldsOnlyWhereItWasMeasured(t *testing.T) {
 	require.Zero(t, Floor(mix, "moved/self"))
 	require.EqualValues(t, 10_000, Floor(spec.Spec{Scenario: "byzantine"}, "moved/self"))
 }
+
+func TestRejectionsFloorHoldsForEveryClient(t *testing.T) {
+	require.EqualValues(t, 100, RejectionsFloor(spec.Spec{Scenario: spec.Mix}, 1040))
+	require.EqualValues(t, 1, RejectionsFloor(spec.Spec{Scenario: "grants-lost", Driver: "./run", Known: "busy"}, 50))
+	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: spec.Mix}, 49))
+	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: "denial-too-early"}, 1000))
+	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: spec.Mix, Callers: 1}, 1000))
+	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: spec.Mix, Checks: spec.CheckInvariants}, 1000))
+}

@@ -1,0 +1,109 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
+	"ticketing/model/fault"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
+)
+
+// The run goes on after the server's fault even with FailFast, so that "ticketsim run" sees what a sweep saw.
+func TestSelfTestGoesOn(t *testing.T) {
+	r := NewRunner(nil)
+	rejected := uint64(0)
+	for seed := range uint64(20) {
+		c := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
+		whole, err := r.Run(seed, c)
+		require.NoError(t, err)
+		require.False(t, whole.Fails())
+		rejected += whole.Summary.Rejected
+
+		c.FailFast = true
+		fast, err := r.Run(seed, c)
+		require.NoError(t, err)
+		require.True(t, whole.SameRun(&fast))
+		require.Equal(t, whole.Summary, fast.Summary)
+	}
+	require.Greater(t, rejected, uint64(5))
+}
+
+// A miss is an internal error, so no other fault may keep one of the self-test from breaking its assumption.
+func TestSelfTestSurvivesOtherFaults(t *testing.T) {
+	r := NewRunner(nil)
+	for _, s := range &scenario.All {
+		if s.Breaks == fault.None {
+			continue
+		}
+		for g := range fault.Groups {
+			c := Config{Spec: Spec{Scenario: s.Name, Faults: g.String()}}
+			for seed := range long.N[uint64](2, 20) {
+				res, err := r.Run(seed, c)
+				require.NoError(t, err)
+				require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
+			}
+		}
+	}
+}
+
+func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
+	denyRelease := func(effects []demux.Effect) {
+		for i := range effects {
+			if e := &effects[i]; e.Outcome == demux.Released {
+				e.Outcome = demux.NotFound
+			}
+		}
+	}
+
+	for name, c := range map[string]struct {
+		checks spec.Checks
+		bug    func([]demux.Effect)
+	}{
+		"invariants": {spec.CheckInvariants, denyRelease},
+		"history":    {spec.CheckLinearizability, denyRelease},
+		"panic":      {0, func([]demux.Effect) { panic("bug") }},
+	} {
+		for _, after := range []bool{false, true} {
+			var broken, misbehaved bool
+			r := NewRunner(core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+				effects := m.Step(now, in)
+				if broken == after {
+					misbehaved = true
+					c.bug(effects)
+				}
+				return effects
+			})))
+			config := Config{Spec: Spec{Scenario: "denial-by-old-leader", Checks: c.checks}}
+			config.Event = func(e *trace.Event) { broken = broken || e.Fault == fault.DenialByOldLeader }
+
+			excused, stands := 0, 0
+			for seed := range uint64(30) {
+				broken, misbehaved = false, false
+				res, err := r.Run(seed, config)
+				require.NoError(t, err)
+				if after {
+					require.False(t, res.Fails(), "%s, seed %d: %s", name, seed, res.ID())
+					require.Empty(t, res.Violations, name)
+				}
+				if misbehaved && res.Verdict == Assumption {
+					excused++
+				}
+				if res.Verdict == Violation && (broken || name == "panic") { // a panic ends the run before the fault
+					stands++
+				}
+			}
+			if after {
+				require.Positive(t, excused, name)
+			} else {
+				require.Positive(t, stands, name)
+			}
+		}
+	}
+}
