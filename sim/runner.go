@@ -43,6 +43,7 @@ type Runner struct {
 	spare     *cluster.Cluster // target of the next copy; nil until Config.CloneEvery is used
 	history   cluster.Recorder
 	honest    cluster.Recorder // the history up to the step in which the server broke an assumption, if it did
+	effects   effectListener
 	checker   *checker.Checker
 	source    choice.Seeded
 	probes    probe.Counts // hits of the current run
@@ -50,6 +51,12 @@ type Runner struct {
 
 	firstDeadlines deadlines // of the latest run
 }
+
+// effectListener makes an EffectCounter a [cluster.Listener].
+type effectListener struct{ summary.EffectCounter }
+
+// Reset starts the counts of a run.
+func (l *effectListener) Reset(*cluster.Params) { l.Start() }
 
 // deadlines has the deadline of each client. Those that clients start with are their only output without an event.
 type deadlines = [trace.MaxClients]trace.Time
@@ -59,6 +66,7 @@ func NewRunner(a *adapter.Adapter) *Runner {
 	a = cmp.Or(a, core.Default)
 	r := &Runner{adapter: a, cluster: cluster.New(a), checker: checker.New()}
 	r.cluster.Listen(&r.history)
+	r.cluster.Listen(&r.effects)
 	coverage.Attach(r.cluster, &r.probes)
 	return r
 }
@@ -215,7 +223,7 @@ func (r *Runner) checkHistory(res *Result, tested bool) {
 	res.Ops = int64(len(h.Ops))
 	run := summary.Run{
 		Seed: res.Seed, Invariants: res.Checks.Invariants(), Score: res.Score, History: h, Probes: &r.probes,
-		SelfTest: tested, Caught: r.serverCaught(),
+		Effects: r.effects.Effects, SelfTest: tested, Caught: r.serverCaught(),
 	}
 
 	if res.Checks.Has(spec.CheckLinearizability) {

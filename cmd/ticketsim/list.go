@@ -29,6 +29,14 @@ for a client that lacks what it needs.
 Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has
 to recover. The nemesis takes up to 30 turns in a burst.
 
+Of the first four groups, the summary of a sweep counts the effects, as the trace shows them:
+  reordered replies   a client read them while an earlier request on the connection was unanswered;
+                      that also happens without a fault, when an acquire waits in a queue
+  lost messages       acquires and releases that no node read, and their results that no client read
+  leader changes      elections that another node won
+  expired leases      grants that ended without a release
+Of the other groups, it counts what was injected. "Other faults" are those of no group.
+
 Even without faults, calls can fail: a seed may draw small limits and short timeouts.
 `
 

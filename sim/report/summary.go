@@ -3,9 +3,11 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ticketing/checker"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/summary"
@@ -37,14 +39,27 @@ func summaryRows(s *summary.Summary, clients ...string) []row {
 			FormatNumber(s.Median()) + " in the median run", FormatNumber(s.Longest) + " in the longest",
 		}})
 	}
-	rows = append(rows,
-		row{Label: "injected", Items: countItems(s.Faults, summary.FaultNames, Plural[uint64])},
-		row{Label: "Porcupine", Items: historyItems(s.Histories)})
+	rows = append(rows, row{Label: "effects", Items: []string{
+		Plural(s.Effects.Reordered, "reordered reply"), Plural(s.Effects.Lost, "lost message"),
+		Plural(s.Effects.LeaderChanges, "leader change"), Plural(s.Effects.ExpiredLeases, "expired lease"),
+	}})
+	if slices.ContainsFunc(otherFaults, func(name string) bool { return s.Faults[name] > 0 }) {
+		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, Plural[uint64])})
+	}
+	rows = append(rows, row{Label: "Porcupine", Items: historyItems(s.Histories)})
 	if s.FaultyServer > 0 {
 		rows = append(rows, row{Label: "self-test", Items: selfTestItems(s)})
 	}
 	return append(rows, ruleRows(&s.Scorecard)...)
 }
+
+// otherFaults has the groups whose injections a summary shows. Of the first four it shows the effects instead, because
+// a reply that is held back, for example, need not be overtaken by any other.
+var otherFaults = slices.DeleteFunc(slices.Clone(summary.FaultNames), func(name string) bool {
+	return slices.Contains([]string{
+		fault.Reordering.String(), fault.Drops.String(), fault.LeaderChanges.String(), fault.LeaseExpiries.String(),
+	}, name)
+})
 
 // selfTestItems says what each check made of the runs with a faulty server.
 func selfTestItems(s *summary.Summary) []string {

@@ -20,7 +20,9 @@ import (
 type Summary struct {
 	// Operations counts the operations in the histories by outcome.
 	Operations Counts `json:"operations"`
-	// Faults counts the injected faults by group.
+	// Effects counts what came of the faults that this project is about.
+	Effects Effects `json:"effects"`
+	// Faults counts the injected faults by group, whatever came of them.
 	Faults Counts `json:"faults"`
 	// Histories counts histories by the verdict of the linearizability check.
 	Histories Counts `json:"histories"`
@@ -73,6 +75,7 @@ type Run struct {
 	Invariants invariant.Set // those that were checked
 	Score      invariant.Score
 	History    *model.History
+	Effects    Effects
 	Probes     *probe.Counts
 
 	// Checked is the verdict on History, or nil if that was not checked. If the server has broken an assumption, it is
@@ -87,7 +90,7 @@ type Run struct {
 func Of(r *Run) Summary {
 	ops := r.History.Ops
 	s := Summary{
-		Operations: Counts{}, Faults: Counts{}, Histories: Counts{},
+		Operations: Counts{}, Effects: r.Effects, Faults: Counts{}, Histories: Counts{},
 		Lengths: map[int]uint64{twoDigits(len(ops)): 1}, Longest: len(ops),
 		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score),
 	}
@@ -166,6 +169,7 @@ func (c Counts) Total() (total uint64) {
 // Add adds other to s. Addition is commutative and associative.
 func (s *Summary) Add(other *Summary) {
 	s.Operations = AddCounts(s.Operations, other.Operations)
+	s.Effects.add(other.Effects)
 	s.Faults = AddCounts(s.Faults, other.Faults)
 	s.Histories = AddCounts(s.Histories, other.Histories)
 	s.Lengths = AddCounts(s.Lengths, other.Lengths)

@@ -32,7 +32,7 @@ func TestSummaryOfMix(t *testing.T) {
 	const seeds = 1000
 	injected := summary.Counts{}
 	mix := summaryOf(t, seeds, sim.Config{Event: func(e *trace.Event) {
-		if e.Kind == trace.FaultInjected {
+		if e.Fault != fault.None {
 			injected[e.Fault.String()]++
 		}
 	}})
@@ -43,7 +43,7 @@ func TestSummaryOfMix(t *testing.T) {
 	for _, name := range summary.FaultNames {
 		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
 	}
-	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} {
+	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} { // Replies overtake without them, too.
 		require.Greater(t, injected[f.String()], uint64(100), f)
 	}
 	require.Equal(t, injected["server.reorder"]+injected["server.hold-reply"], mix.Faults["reordered-reply"])
