@@ -68,6 +68,7 @@ const (
 	RefusingNode
 	MisleadingNode
 	HangingUpNode
+	DownNode
 
 	Forget
 	Cancel
@@ -375,6 +376,10 @@ var table = [Num]Row{
 	HangingUpNode: {
 		Name: "server.hanging-up", Text: "a node passes the leader check, but hangs up at every request",
 		Group: BrokenNodes, Family: BreakLeader, Poses: true,
+	},
+	DownNode: {
+		Name: "server.down", Text: "a node stays down for good, and refuses connections",
+		Group: BrokenNodes, Family: BreakLeader,
 	},
 
 	// The callers.

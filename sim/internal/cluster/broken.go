@@ -7,8 +7,9 @@ import (
 	"ticketing/sim/server"
 )
 
-// A minority of the nodes may break for good. Such a node keeps its sockets open, is never elected, and stays broken
-// between bursts, so a client has to find its way around it (the liveness mode of TigerBeetle's simulator).
+// A minority of the nodes may break for good. Such a node is never elected and stays broken between bursts, so a client
+// has to find its way around it (the liveness mode of TigerBeetle's simulator). Unless it is down, it keeps its sockets
+// open.
 
 // A breakage is the way in which a node is broken.
 type breakage uint8
@@ -25,6 +26,8 @@ const (
 	refusing
 	misleading
 	hangingUp
+
+	down
 )
 
 var breakages = [...]struct {
@@ -38,9 +41,10 @@ var breakages = [...]struct {
 	refusing:             {fault.RefusingNode, server.Refusing},
 	misleading:           {fault.MisleadingNode, server.Misleading},
 	hangingUp:            {fault.HangingUpNode, server.HangingUp},
+	down:                 {fault: fault.DownNode},
 }
 
-func (b breakage) frozen() bool { return b != notBroken && b < mute }
+func (b breakage) frozen() bool { return breakages[b].fault == fault.SilentNode }
 
 // breakFollowers breaks the nodes that are so from the start.
 func (s *servers) breakFollowers() {
@@ -69,13 +73,16 @@ func (s *servers) breakLeader() {
 	if b := s.drawBreakage(); b != notBroken {
 		s.injectAt(fault.BreakLeader, atNode(n))
 		s.breakNode(n, b)
-		s.clearLeader()
 	}
 }
 
 func (s *servers) breakNode(n int16, b breakage) {
 	s.injectAt(breakages[b].fault, atNode(n))
 	s.broken[n] = b
+	if b == down {
+		s.stop(n)
+		return
+	}
 
 	node := &s.server.Nodes[n]
 	node.Defect = breakages[b].defect
@@ -89,6 +96,9 @@ func (s *servers) breakNode(n int16, b breakage) {
 			s.deaf[c] = true
 			s.dropHeld(int32(c))
 		}
+	}
+	if s.server.Leader == n {
+		s.clearLeader()
 	}
 }
 

@@ -24,6 +24,9 @@ func (n *nemesis) crashNode() {
 		return
 	}
 	node := n.anyNode()
+	if !n.servers.server.Nodes[node].Up { // it is down for good, and must not restart
+		return
+	}
 	n.crash = crash{active: true, node: node}
 	if n.pause.node(node) {
 		n.endPause()
