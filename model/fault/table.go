@@ -42,6 +42,7 @@ const (
 	DropReply
 	InDoubt
 	HangUp
+	SlowNode
 	Overloaded
 	ExpireSecret
 	HideLeader
@@ -274,6 +275,11 @@ var table = [Num]Row{
 	HangUp: {
 		Name: "server.hang-up", Text: "a node closes the connection instead of taking a request",
 		Per: Request,
+	},
+	SlowNode: { // rare, because it leaves the other faults of a burst few requests to strike
+		Name: "server.slow", Text: "a node answers steadily but slowly for the rest of the burst",
+		Group: Stalls, Secondary: true, Per: Request,
+		Swarm: Swarm{OneIn: []uint16{0, 32, 2}, Runs: 10, Draw: "slow-node"},
 	},
 	Overloaded: {
 		Name: "server.overloaded", Text: "a node with too many requests closes the connection",

@@ -23,6 +23,7 @@ type servers struct {
 	written   []uint64     // per connection, the number of bytes that the node has written
 	held      []heldFrame
 	broken    [trace.MaxNodes]breakage
+	slow      slowness `state:"unused: no scope has a slow node"`
 	selfTest  selfTest `state:"unused: the self-test"`
 	scratch   []byte   `state:"scratch"`
 }
@@ -49,6 +50,7 @@ func (s *servers) reset() {
 	s.deaf = state.Resize(s.deaf, p.Net.Conns)
 	clear(s.deaf)
 	clear(s.broken[:])
+	s.slow = slowness{}
 	s.selfTest = selfTest{}
 	s.held = s.held[:0]
 	s.written = state.Resize(s.written, p.Net.Conns)
@@ -60,6 +62,7 @@ func (s *servers) copyFrom(src *servers) {
 	s.written = append(s.written[:0], src.written...)
 	s.held = append(s.held[:0], src.held...)
 	s.broken = src.broken
+	s.slow = src.slow
 	s.selfTest = src.selfTest
 }
 
@@ -122,7 +125,7 @@ func (s *servers) armNode(n int16) {
 		s.queue.Clear(s.slot[nodeWork] + int(n))
 		return
 	}
-	s.arm(s.slot[nodeWork]+int(n), s.p.Server.Work)
+	s.arm(s.slot[nodeWork]+int(n), s.workTime(n))
 }
 
 // armTimer schedules the leader's timer for the next expiry of a lease or wait.
