@@ -107,6 +107,7 @@ const (
 	ByzantineOwnGrant
 	ByzantineReleaseReply
 	ByzantineFalseLeader
+	ByzantineOldGrant
 
 	TokenFromBackup
 	LeaseEndsEarly
@@ -534,6 +535,10 @@ var table = [Num]Row{
 	ByzantineFalseLeader: {
 		Name: "byzantine.false-leader", Text: "the node answers a leader check that it has not committed",
 		Group: Byzantine, Secondary: true, Per: "leader check", Swarm: upTo(2), Needs: Wire03,
+	},
+	ByzantineOldGrant: {
+		Name: "byzantine.old-grant", Text: "the node sends a late copy of an old grant that is still held",
+		Group: Byzantine, Secondary: true, Per: "grant to a client that holds another", Swarm: oneOf(0, 8, 2),
 	},
 
 	// The self-test, in which the server breaks an assumption. Each of these has a scenario of its own.

@@ -315,6 +315,9 @@ func (s *servers) Reply(c int32, m *wire.Message, frame []byte) {
 		if !s.hold(c, frame) {
 			s.writeFrame(c, frame)
 		}
+		if m.Op == wire.OpGranted {
+			s.byzantine.repeatOldGrant(c)
+		}
 	default:
 		s.sendHeld(c) // later, they could complete a truncated frame, and so forge a token that has no taint
 		s.byzantine.reply(c, frame)
