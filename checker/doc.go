@@ -1,6 +1,6 @@
 // Package checker decides whether a history of Ticketing is linearizable, and explains why if it is not.
 //
-// It uses only what callers observed, so it applies to simulated and recorded histories of any client.
+// It uses only the history, so it applies to simulated and recorded histories of any client.
 // Call [Check] for one history, or reuse a [Checker] for many.
 //
 // # Linearizability
@@ -25,9 +25,19 @@
 //
 // # Two algorithms
 //
-// Each key is checked twice. The linear pass finds and explains violations, and also checks token order across keys.
-// Porcupine checks the key against [model.Lock], the specification, but says only yes or no. A history passes only if
-// both accept it. If they disagree about a key, the verdict is [InternalError].
+// Each key is checked twice, and a history passes only if both checks accept every key:
+//
+//   - Porcupine searches for an order of the key's operations that [model.Lock], the specification, accepts. It says
+//     only yes or no.
+//   - The linear pass decides the same question without a search and without the model. Every [Violation], with its
+//     property and its evidence, comes from this pass.
+//
+// So Porcupine reports no violation itself. It has a veto: if the two disagree about a key, either way, the verdict is
+// [InternalError]. If Porcupine runs out of its budget, a history without a violation is [Unknown], and a violation
+// stands unconfirmed.
+//
+// The linear pass alone checks that tokens are unique and increase across keys, because Porcupine gets one key at a
+// time.
 //
 // The tests compare the result with Porcupine on the unreduced model, and with an exhaustive oracle that shares no code
 // with either.

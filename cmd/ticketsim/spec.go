@@ -36,9 +36,9 @@ type specFlags struct {
 
 const checksFlagHelp = "Of linearizability,invariants (default both), or rule names."
 
-const faultsFlagHelp = "For example drop=0.2,leader-change,crash=0. A name turns a fault on, =RATE sets its " +
-	"probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and others=0 turns off " +
-	"all the rest. What is not given is drawn from the seed."
+const faultsFlagHelp = "For example drop=0.2,leader-change,net.split=0. A name turns a fault or a group on, " +
+	"=RATE sets its probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and " +
+	"others=0 turns off all the rest. What is not given is drawn from the seed."
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {

@@ -30,8 +30,9 @@
 //     in a single byte, and each node has many addresses.
 //   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
-//   - Broken nodes: a minority may freeze for good, or pass the leader check and then fail every request.
-//   - Faults: each is disabled, rare or frequent in a given run (swarm testing).
+//   - Broken nodes: a minority may freeze or stay down for good, or pass the leader check and then fail every request.
+//     A node may also be slow throughout a burst.
+//   - Faults: each is disabled, rare or frequent in a given run (swarm testing). Package fault has their table.
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
 //
@@ -43,8 +44,8 @@
 //
 // # What is not simulated
 //
-//   - Consensus. A committed grant is never lost unless the scenario has an [AssumptionFault]. A client cannot observe
-//     how the nodes agree.
+//   - Consensus. A committed grant is never lost unless a fault of the self-test breaks that assumption. A client
+//     cannot observe how the nodes agree.
 //   - Node clocks that jump, or drift by more than 2% (assumption a-lease), with the same exception.
 //   - Bytes that are corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
 //   - More than one pause, one crashed node or one partition at a time. Simultaneous faults mask each other, and a

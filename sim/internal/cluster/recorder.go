@@ -15,12 +15,15 @@ import (
 )
 
 // A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the
-// callers and their sockets could see, and marks forged tokens as tainted. Call Start before the first event.
+// callers and their sockets could see, and marks forged tokens as tainted. It never looks at what the server has
+// committed. Call Start before the first event.
 //
 // It assumes no policy of the client, nor that the client reacts at once. Overlapping release calls for one grant form
 // one operation, and every R for that grant written meanwhile is one of its tries. Any other R belongs to a lane
 // release, which is an operation too; a leader check is not. If the grant for an Indeterminate acquire is delivered
 // later, the acquire is recorded as granted at that moment. Waits and leases are recorded in whole seconds.
+//
+// The section "What decides" of cmd/ticketsim/README.md lists every such correction, with its reason.
 type Recorder struct {
 	h      model.History `state:"config" only:"Header Keys CallerName"`
 	wire   trace.Wire    `state:"config"`
