@@ -29,7 +29,8 @@ type Rates struct {
 }
 
 // ParseRates parses a list such as "drop=0.2,leader-change,net.split,others=0". A unique prefix can stand for the name
-// of a group. It returns an error for an unknown or repeated name and for a rate outside 0 to 1.
+// of a group. It returns an error for an unknown or repeated name, for a rate outside 0 to 1, and for a variant of a
+// family that is turned off.
 func ParseRates(list string) (rates Rates, err error) {
 	if list == "" {
 		return rates, nil
@@ -39,6 +40,13 @@ func ParseRates(list string) (rates Rates, err error) {
 	for item := range strings.SplitSeq(list, ",") {
 		if err := rates.add(strings.TrimSpace(item)); err != nil {
 			return Rates{}, err
+		}
+	}
+
+	for f := range fault.All {
+		family := f.Row().Family
+		if r, named := rates.ByFault[family]; named && r == 0 && rates.ByFault[f] != 0 {
+			return Rates{}, fmt.Errorf("%v is a variant of %v, which is turned off", f, family)
 		}
 	}
 	return rates, nil
