@@ -40,8 +40,12 @@ func formatSeeds(n uint64) string { return report.Plural(n, "seed") }
 
 // check returns every reason why the sweep did not pass, or nil if it did.
 func (r *sweepReport) check(ctx context.Context) (err error) {
+	unit := "seed"
+	if r.Repeats > 0 { // Merged sweeps overlap, so one seed may have failed twice.
+		unit = "run"
+	}
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
-		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
+		err = errors.Join(err, verdictError(v, report.Plural(r.Verdicts[v], unit)+" "+verdictPhrases[v]))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
 		err = errors.Join(err, exitWith(statusViolation, "not a known violation, or far more frequent than known: %s",

@@ -130,5 +130,6 @@ func (c *Chunk) CheckRejections() error {
 		return nil
 	}
 	return fmt.Errorf("self-test: Porcupine rejected %d of the %d histories of %s with a faulty server, "+
-		"and must reject at least %d", s.Rejected, s.FaultyServer, c.Label(), floor)
+		"and must reject at least %d; the lock model or package checker may accept too much",
+		s.Rejected, s.FaultyServer, c.Label(), floor)
 }
