@@ -203,7 +203,8 @@ func (c *client) exemptUnreadFrame(cutShort bool, conn *conn, from trace.ConnID,
 
 func (c *client) noteWorking(conn *conn, req *request) {
 	if !req.isLeaderCheck() {
-		conn.proven = conn.proven || !conn.sawFatalFrame()
+		// To a client that has dropped the waiter, the reply is unmatched, and no sign that the connection works.
+		conn.proven = conn.proven || !conn.sawFatalFrame() && !c.exemptWaiterGone(req)
 		c.resetPace(conn)
 	}
 	r := &c.route
