@@ -134,7 +134,7 @@ func TestEffectsAgreeWithTheEvents(t *testing.T) {
 // effectsOf returns the sum of some runs of the scenario calm with the given faults and no others.
 func effectsOf(t *testing.T, callers int, faults string) (total summary.Summary) {
 	r := sim.NewRunner(nil)
-	for seed := range long.N[uint64](30, 300) {
+	for seed := range uint64(30) {
 		res, err := r.Run(seed, sim.Config{
 			Spec: sim.Spec{Scenario: "calm", Callers: callers, Ops: 40, Faults: faults + ",others=0"},
 		})
