@@ -95,7 +95,9 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 			selections := [...]spec.Checks{spec.CheckLinearizability | spec.CheckInvariants, spec.CheckLinearizability}
 			runs, found := 0, [len(selections)]int{}
 			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
-				for seed := range long.N[uint64](15, 50) {
+				// A history shows some changes in one run of a hundred, so the long form goes on until it has seen one.
+				owed := func() bool { return long.On() && l.byHistory && found[1] == 0 }
+				for seed := uint64(0); seed < long.N[uint64](15, 50) || owed() && seed < 500; seed++ {
 					for k, checks := range selections {
 						applied = false
 						s := Spec{Scenario: scenario, Checks: checks, Ops: 40}

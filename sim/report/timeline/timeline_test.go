@@ -36,6 +36,9 @@ func TestTimelinesAreConsistent(t *testing.T) {
 			if seed == 0 && i%long.N(16, 1) == 0 {
 				spec.Ops = 1000 // for an excerpt
 			}
+			if seed == 1 {
+				spec.Faults = "byzantine.repeat" // which the swarm seldom picks
+			}
 			s := record(t, run, sim.Config{Spec: spec}, seed)
 			var events []*Event
 			for k := range s.Events {
