@@ -27,6 +27,9 @@ type variation struct {
 	how     string // completes "the second run ..."
 	cause   string // what is wrong with a client that behaves differently
 	prepare func(r *Runner, c *Config, first *Result, i int) error
+
+	exact   bool // nothing is varied, so a difference means that chance decides what the seed does
+	foreign bool // other simulations or copies take part, which cannot be why the first run has failed
 }
 
 // variations returns the variations for a client, ordered so that each rules out a cause for those that follow.
@@ -37,6 +40,7 @@ func variations(s Spec) []variation {
 			how:     "is an exact repetition, with new processes",
 			cause:   "the traces differ: the driver uses something that is not simulated, such as a file",
 			prepare: func(*Runner, *Config, *Result, int) error { return nil },
+			exact:   true,
 		}}
 	}
 	return []variation{
@@ -45,6 +49,7 @@ func variations(s Spec) []variation {
 			how:     "is an exact repetition, with new clients",
 			cause:   "the client depends on more than its inputs, such as map order, real time or a package variable",
 			prepare: func(r *Runner, _ *Config, _ *Result, _ int) error { return r.Close() },
+			exact:   true,
 		},
 		{
 			runs:  1,
@@ -60,6 +65,7 @@ func variations(s Spec) []variation {
 			how:     "follows other simulations",
 			cause:   "the client carries state into the next simulation: an incomplete Reset, or a package variable",
 			prepare: runPredecessor,
+			foreign: true,
 		},
 		{
 			runs:  3,
@@ -69,6 +75,7 @@ func variations(s Spec) []variation {
 				c.CloneEvery = max(1, min(first.CloneInterval(), comparedSteps/copiesPerRun)>>i)
 				return nil
 			},
+			foreign: true,
 		},
 	}
 }
@@ -111,6 +118,9 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	other.Watch = r.Watch
 	defer other.Close()
 	for _, v := range variations(b.result.Spec) {
+		if v.foreign && b.result.Verdict == Violation {
+			continue
+		}
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)
 		for i := range max(1, runs) {
 			again := b.config
@@ -122,8 +132,7 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 				return Result{}, err
 			}
 			if d != nil {
-				b.result.setFailure(d.failure(&v))
-				return b.result, nil
+				return d.result(&v), nil
 			}
 		}
 	}
@@ -215,6 +224,20 @@ var clientOutputs = []trace.Kind{
 	trace.DialStarted, trace.FrameWritten, trace.WriteStarted, trace.ConnClosed, trace.OutcomeReached, trace.StepEnded,
 }
 
+// result returns the verdict on a seed whose runs differ in v. A rule that the first run has broken comes first,
+// because it says more about the bug, and the difference is only added to the evidence. The exception is a violation
+// that an exact repetition lacks: then the seed does not show it reliably.
+func (d *difference) result(v *variation) Result {
+	res, f := d.results[0], d.failure(v)
+	byChance := v.exact && d.results[1].ID() != res.ID()
+	if res.Verdict == Violation && f.Property == adapter.PropertyDeterminism && !byChance {
+		res.Evidence = append(res.Evidence, "the run is also not deterministic: "+v.cause)
+	} else {
+		res.setFailure(f)
+	}
+	return res
+}
+
 // failure describes a difference that v has brought out. It has no Site, because a client that behaves randomly may
 // differ anywhere and in any variation.
 func (d *difference) failure(v *variation) *trace.Failure {
@@ -244,7 +267,7 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	}
 	f.Notes = append(f.Notes, fmt.Sprintf("two runs first differ in step %d; the second %s", f.Step, v.how))
 	f.Notes = append(f.Notes, lines...)
-	if first := &d.results[0]; first.Driver != "" && first.Verdict != Pass && d.events[0] != nil {
+	if first := &d.results[0]; first.Verdict != Pass && d.events[0] != nil {
 		f.Notes = append(f.Notes, "the first run ends with "+first.ID())
 	}
 	return f

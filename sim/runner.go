@@ -116,6 +116,11 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	if c.Repeat {
 		return r.runRepeatedly(seed, c)
 	}
+	if c.NewClients && !r.adapter.Sandboxed {
+		if err := r.Close(); err != nil {
+			return Result{}, err
+		}
+	}
 
 	s, _ := scenario.Find(c.Scenario)
 	params := s.Draw(c.Source, r.adapter, c.Spec)

@@ -42,9 +42,13 @@ type Config struct {
 	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
 	// not change; this tests the copying that model checking relies on. It is ignored if the client is no Cloner.
 	CloneEvery int64
+	// NewClients keeps the Runner from reusing the clients of its earlier runs, in which a buggy Reset may have left
+	// something behind. It is ignored for a client that is Sandboxed, because that starts every run afresh.
+	NewClients bool
 	// Repeat runs the simulation with new clients, and then up to a hundred times more in ways that must not change
 	// it: as it is, without reusing read buffers, after other simulations, and on copies. The first difference violates
-	// client-determinism or nondeterminism. Repeat implies FailFast. The callbacks see only the first run.
+	// client-determinism or nondeterminism, unless the run breaks a rule by itself, which then remains the verdict.
+	// Repeat implies FailFast. The callbacks see only the first run.
 	Repeat bool
 
 	// Start, if not nil, is called before the run.
