@@ -1,10 +1,10 @@
 // Package shrink minimizes the recorded draws of a failing simulation.
 //
 // It edits the recording and replays it, or runs a similar scenario at random, and records the draws that the run
-// actually made. It keeps the new recording if the run fails, has no kind of fault that the original lacks, and is
-// smaller. A run with an honest server is smaller than one without. Runs are then ordered by their kinds of faults,
-// their steps, the number of nonzero draws, the sum of their values, and the number of draws. That order is
-// well-founded, so shrinking terminates. The result is a local minimum.
+// actually made. It keeps the new recording if the run fails, has neither more steps than the original nor a kind of
+// fault that the original lacks, and is smaller than the best so far. A run with an honest server is smaller than one
+// without. Runs are then ordered by their kinds of faults, their steps, the number of nonzero draws, the sum of their
+// values, and the number of draws. That order is well-founded, so shrinking terminates. The result is a local minimum.
 package shrink
 
 import (
@@ -23,17 +23,27 @@ type Run func(src choice.Source, stepsMax int64) Outcome
 // An Outcome is the result of a [Run].
 type Outcome struct {
 	Fails  bool
-	Steps  int64
+	Step   int64     // the step of the failure
+	Steps  int64     // all steps, which may be more
 	Faults fault.Set // the kinds that were injected
 
 	// Late says that the run went on after its failure, which shows only in the history at the end.
 	Late bool
 }
 
+// within reports whether the run is no longer than the original, fails no later, and has no other kind of fault.
+func (o *Outcome) within(original *Outcome) bool {
+	return o.Steps <= original.Steps && o.Step <= original.Step && o.Faults.Within(&original.Faults)
+}
+
 // Options limits the effort spent on shrinking.
 type Options struct {
 	Steps      int64 // budget of steps over all runs; 0 means unlimited
 	StartSteps int64 // charged to the budget for each run, besides its steps
+
+	// Confirm, if not nil, is asked whether a recording really fails before that becomes the best one. It is for a Run
+	// that saves time in a way that can spoil its result. Its steps are not charged to the budget.
+	Confirm func(draws []choice.Draw) bool
 
 	// Progress, if not nil, is called between runs with the steps spent and with the best recording, if that has
 	// changed since the last call. It stops the search by returning false.
@@ -62,7 +72,7 @@ func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
 	if !first.Fails {
 		return Result{}, errPasses
 	}
-	s.allowed = first.Faults
+	s.first = first
 	s.keep(first)
 	s.original = activeNames(s.draws)
 
@@ -75,10 +85,10 @@ func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
 type search struct {
 	Options
 	simulate  Run
-	steps     int64     // total over all runs
-	cancelled bool      // Progress has returned false
-	allowed   fault.Set // the faults of the original run
-	original  []string  // its activeNames
+	steps     int64    // total over all runs
+	cancelled bool     // Progress has returned false
+	first     Outcome  // of the original run
+	original  []string // its activeNames
 
 	draws []choice.Draw // the smallest failing recording so far
 	best  size          // the size of that recording
@@ -144,18 +154,22 @@ func (s *search) consider(src choice.Source, stepsMax int64) bool {
 	if s.stopped() {
 		return false
 	}
+	stepsMax = min(stepsMax, s.first.Steps)
 	o := s.run(src, stepsMax)
 	if o.Fails && o.Steps > stepsMax && o.Late { // without further draws, the workload comes to an end
 		s.candidate = append(s.candidate[:0], s.record.Draws...)
 		s.replay.Reset(s.candidate)
 		o = s.run(&s.replay, unlimited)
 	}
-	if !o.Fails || !o.Faults.Within(&s.allowed) || s.record.Overflow {
+	if !o.Fails || !o.within(&s.first) || s.record.Overflow {
 		return false
 	}
 
 	found := sizeOf(o, s.record.Draws)
 	if found.less(s.best) {
+		if s.Confirm != nil && !s.Confirm(s.record.Draws) {
+			return false
+		}
 		s.keep(o)
 	}
 	return found.compareFaults(s.best) <= 0

@@ -1,6 +1,7 @@
 package shrink_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -168,8 +169,10 @@ func faulty(src choice.Source, stepsMax int64) (o shrink.Outcome) {
 
 func TestFewerKindsOfFaultsComeFirst(t *testing.T) {
 	hit := func(f fault.Fault, value int) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: value} }
+	calm := []choice.Draw{hit(fault.Reset, 0), hit(fault.Stall, 0), hit(fault.ByzantineToken, 0)}
 	for name, forged := range map[string]int{"it adds no kind": 0, "it prefers an honest server": 1} {
-		draws := []choice.Draw{hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, forged)}
+		draws := slices.Repeat(calm, 19) // so that the run has steps to trade for faults
+		draws = append(draws, hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, forged))
 		best, err := shrink.Shrink(draws, faulty, shrink.Options{})
 		require.NoError(t, err)
 
@@ -178,4 +181,12 @@ func TestFewerKindsOfFaultsComeFirst(t *testing.T) {
 		want := shrink.Outcome{Fails: true, Steps: 10, Faults: fault.Set{fault.Reset: true}}
 		require.Equal(t, want, faulty(&r, 1000), name)
 	}
+}
+
+// Ten resets would be one kind of fault instead of two, but they take ten steps.
+func TestRunGetsNoLonger(t *testing.T) {
+	hit := func(f fault.Fault) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: 1} }
+	best, err := shrink.Shrink([]choice.Draw{hit(fault.Reset), hit(fault.Stall)}, faulty, shrink.Options{})
+	require.NoError(t, err)
+	require.EqualValues(t, 1, best.Steps)
 }

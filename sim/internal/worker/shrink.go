@@ -7,8 +7,8 @@ import (
 	"ticketing/sim/replay"
 )
 
-// startSteps is what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
-const startSteps = 24
+// StartSteps returns what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
+func (r *Runner) StartSteps() int64 { return 24 + r.Adapter.StartSteps }
 
 // Shrinking is the progress of a search for a shorter run.
 type Shrinking struct {
@@ -34,13 +34,29 @@ func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) boo
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
-		return shrink.Outcome{Fails: f.Expects(res), Steps: res.Steps, Faults: res.Injected, Late: res.Failure == nil}
+		return shrink.Outcome{
+			Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: res.Failure == nil,
+		}
+	}
+
+	// The runs reuse their clients. If those keep state across a Reset, a candidate can fail because of an earlier one.
+	confirm := func(draws []choice.Draw) bool {
+		var src choice.Replay
+		src.Reset(draws)
+		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, NewClients: true})
+		return f.Expects(res) && src.Divergence() == nil && src.Left() == 0
+	}
+	if r.Adapter.Sandboxed {
+		confirm = nil
+	} else if err := r.local.Close(); err != nil { // The search starts with the original, which nothing confirms.
+		return err
 	}
 
 	var reported int64
 	best, err := shrink.Shrink(f.Draws, run, shrink.Options{
 		Steps:      budget,
-		StartSteps: startSteps + r.Adapter.StartSteps,
+		StartSteps: r.StartSteps(),
+		Confirm:    confirm,
 		Progress: func(steps int64, improved []choice.Draw) bool {
 			if improved == nil && steps < reported+budget/shrinkReports {
 				return true
