@@ -3,8 +3,12 @@
 //
 // To add one, see "When a seed fails" in .github/CONTRIBUTING.md.
 //
-// A file can also have an entry in situations_test.go, with the coverage probes or the pattern of events that the run
-// must keep reaching. When the simulator comes to draw differently, this command searches for each situation again:
+// A file can also have an entry in situations_test.go, with the coverage probes or the pattern of events that its run
+// must keep reaching. When the simulator comes to draw differently, this command searches for each lost situation
+// again. It replaces no file that fails, and none without such an entry:
 //
 //	go test ./seeds -update
+//
+// If a change to the client has lost a situation, first find out why, with ticketsim run FILE --trace before and after
+// the change: the client may have a bug that no check sees. Search again only once the new behavior proves to be right.
 package seeds

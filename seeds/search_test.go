@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/replay"
 )
 
-var update = flag.Bool("update", false, "record anew each file that no longer shows its situation")
+var update = flag.Bool("update", false, "search again for each situation that its file no longer shows")
 
 // Limits of a search.
 const (
@@ -47,14 +47,15 @@ func (o *observer) check(want situation) error {
 	return nil
 }
 
-// show replays f and records it again. It returns an error unless the run follows f and shows want.
+// show replays f and records it again. It returns an error unless the run passes and shows want, whether or not it
+// follows f.
 func show(f *replay.File, want situation) (*replay.File, error) {
 	o := newObserver()
-	recorded, res, err := f.Replay(o.runner, o.config())
-	if err == nil && !f.Expects(res) {
-		err = fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
+	recorded, res, _ := f.Replay(o.runner, o.config())
+	if res.Verdict != sim.Pass {
+		return recorded, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
 	}
-	return recorded, errors.Join(err, o.check(want))
+	return recorded, o.check(want)
 }
 
 // search returns a short run that shows want. Most runs keep most of the scenario draws of old, which have made it
@@ -84,8 +85,7 @@ func search(t *testing.T, old *replay.File, want situation) *replay.File {
 		}
 
 		// The run may have been cut short. Its replay goes on to the end.
-		found, _ = show(found, want)
-		if _, err := show(found, want); err == nil && found.Verdict == sim.Pass {
+		if found, err := show(found, want); err == nil {
 			found.Comment = old.Comment
 			return found
 		}

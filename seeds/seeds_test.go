@@ -2,9 +2,9 @@ package seeds_test
 
 import (
 	"context"
-	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -41,42 +41,52 @@ func TestCorpus(t *testing.T) {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			file, err := replay.Load(name)
 			require.NoError(t, err)
+			switch r, problem := regression(name, file, open(t, file.OnlyClient())); {
+			case problem != "":
+				t.Fatal(problem)
+			case r.State == sweep.NotReproduced:
+				t.Skip(r.Why)
+			case r.Why != "":
+				t.Log(r.Why)
+			}
 			if want, ok := situations[filepath.Base(name)]; ok {
 				requireSituation(t, name, file, want)
-			} else if problem := regression(name, file, open(t, file.OnlyClient())); problem != "" {
-				t.Fatal(problem)
 			}
 		})
 	}
 }
 
-// regression replays a file, and returns what is wrong unless it passes.
-func regression(name string, file *replay.File, client *adapter.Adapter) (problem string) {
+// regression runs a file as a test, and also returns what is wrong if it fails.
+func regression(name string, file *replay.File, client *adapter.Adapter) (r sweep.Replayed, problem string) {
 	s := sweep.NewSession(client)
 	defer s.Close()
-	command := report.ReplayCommand(filepath.ToSlash(name), file.Spec)
-	switch r := s.Replay(file, sim.Config{}); r.State {
-	case sweep.Passes:
-		return ""
-	case sweep.Diverged:
-		if file.Seeded {
-			return r.Why + "; find the bug in a run with fewer --ops, which can be recorded"
-		}
-		return fmt.Sprintf("the run no longer fails, but has diverged from the file: %s\n"+
-			"if a fix has changed the run, record it anew:\n%s --update", r.Why, command)
+	if r = s.Replay(file, false); r.State.Fails() {
+		problem = report.Describe(&r.Result) + report.ReplayCommand(filepath.ToSlash(name), file.Spec)
+	}
+	return r, problem
+}
+
+// requireSituation checks that a file, which passes, still tests what it is there for.
+func requireSituation(t *testing.T, name string, file *replay.File, want situation) {
+	require.NotEmpty(t, file.Comment, "the file must say what it shows")
+	again, err := show(file, want)
+	switch {
+	case err == nil:
+	case *update:
+		require.NoError(t, search(t, again, want).Save(name))
+	case len(file.LostDraws(again)) > 0 || simulatorEdited():
+		t.Fatalf("%v\nthe simulator has changed, so search for the situation again: go test ./seeds -update", err)
 	default:
-		return report.Describe(&r.Result) + command
+		t.Fatalf("%v\nthe file passes, but no longer tests what it did; see go doc ./seeds", err)
 	}
 }
 
-func requireSituation(t *testing.T, name string, file *replay.File, want situation) {
-	require.NotEmpty(t, file.Comment, "the file must say what it shows")
-	_, err := show(file, want)
-	if err != nil && *update {
-		require.NoError(t, search(t, file, want).Save(name))
-		return
-	}
-	require.NoError(t, err, "if the simulator now draws differently, run: go test ./seeds -update")
+// simulatorEdited reports whether git knows of uncommitted changes to the code that makes the draws. A run looks the
+// same whether the client or the simulator has led it away from its recording, so it cannot tell which it was.
+func simulatorEdited() bool {
+	changes, _ := exec.Command("git", "status", "--porcelain", "--", "network", "model/fault", "sim/choice",
+		"sim/clock", "sim/server", "sim/internal/cluster", "sim/internal/scenario", ":!*_test.go").Output()
+	return len(changes) > 0
 }
 
 // open returns the client that a file names.
@@ -106,9 +116,10 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
 	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.NoError(t, err)
-	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", regression("seeds/a.replay", file, faulty))
-	require.Empty(t, regression("seeds/a.replay", file, core.Default))
-
-	file.Draws = file.Draws[:len(file.Draws)/2]
-	require.Regexp(t, "run seeds/a.replay --update$", regression("seeds/a.replay", file, core.Default))
+	problem := func(client *adapter.Adapter) string {
+		_, problem := regression("seeds/a.replay", file, client)
+		return problem
+	}
+	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", problem(faulty))
+	require.Empty(t, problem(core.Default))
 }

@@ -205,7 +205,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	file, res, err := v.Replay(session, x.spec)
 	if err == nil && v.Verdict != sim.InternalError {
 		v.Property = res.Property // The simulation may know better, for example that a copy of the core is wrong.
-		return errors.Join(x.failure(), c.explain(t, session, file, x))
+		return errors.Join(x.failure(), c.explain(t, session, file, res, x))
 	}
 
 	failure := x.failure()
@@ -222,8 +222,9 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 }
 
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
-func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, x *exploration) (err error) {
+func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, res sim.Result, x *exploration) error {
 	r := &runReport{File: "counterexample", build: session.Build, Command: c.command(x.Scope)}
+	r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: res, File: file}
 	if shrunk, minimal, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
 		r.originalSteps, r.minimal = file.Step, minimal
 		file = shrunk
@@ -231,6 +232,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	run := c.runFlags(x.Scope)
 	run.replay(session, file, r)
 
+	var err error
 	if run.Record != "" {
 		err = r.record(run.Record)
 	}

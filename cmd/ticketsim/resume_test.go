@@ -33,7 +33,7 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 		f := &total.Findings[i]
 		file, err := replay.Load(f.ReplayFile)
 		require.NoError(t, err)
-		require.True(t, file.Shrunk)
+		require.False(t, file.Seeded)
 		f.ReplayFile = filepath.Base(f.ReplayFile)
 	}
 	return total

@@ -27,7 +27,6 @@ type runCmd struct {
 	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
 	Repeat  bool   `help:"Check that the run is deterministic, by repeating it up to 86 times."`
 	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
-	Update  bool   `help:"If a replay file has diverged and the run passes, record it anew in its place."`
 	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
 	Bisect  bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
 	HTML    string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
@@ -38,8 +37,8 @@ type runCmd struct {
 func (c *runCmd) Run(t *tool) error {
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags}
-		if *c != (runCmd{Target: c.Target, JSON: c.JSON, Update: c.Update, specFlags: supported}) {
-			return fmt.Errorf("%s is a directory: only --json, --update, --client and --driver are supported", c.Target)
+		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
+			return fmt.Errorf("%s is a directory: only --json, --client and --driver are supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
@@ -62,17 +61,17 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 
-	s, file, err := c.load(t, r)
+	s, err := c.decide(t, r)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	r.build = s.Build
 
-	if err := c.examine(t, s, file, r); err != nil {
+	if err := c.examine(t, s, r); err != nil {
 		return err
 	}
-	err = errors.Join(c.conclude(r), context.Cause(t.ctx))
+	err = errors.Join(replayError(&r.Replayed), context.Cause(t.ctx))
 
 	if c.Record != "" {
 		err = errors.Join(err, r.record(c.Record))
@@ -89,8 +88,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	return err
 }
 
-// examine implements --html and --shrink, and fills in r by replaying the result.
-func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runReport) (err error) {
+// examine implements --html and --shrink for the run that has decided r, and adds the events of the result to r.
+func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
+	file := r.Replayed.File
 	shrunk := file
 	if c.Shrink || c.HTML != "" {
 		shrunk, r.minimal, err = t.shrink(s, file) // The page can do without a shrunk run.
@@ -111,11 +111,9 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, file *replay.File, r *runRep
 		r.Command += " --shrink"
 	}
 
-	if file.Verdict == sim.Pass && r.File == "" && !c.needsEvents() {
-		r.State = sweep.Passes // runSeed has found out all that is printed
-		return nil
+	if file.Verdict != sim.Pass || c.needsEvents() {
+		c.replay(s, file, r)
 	}
-	c.replay(s, file, r)
 	return nil
 }
 
@@ -143,25 +141,31 @@ func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, mi
 	return s.Shrink(t.ctx, f)
 }
 
-// load reads the target replay file or, if the target is a seed, records one in memory. It also returns a session for
-// the file's client.
-func (c *runCmd) load(t *tool, r *runReport) (*sweep.Session, *replay.File, error) {
+// decide runs the target, and fills in the outcome of r. It returns a session for the client of the target.
+func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if seed, err := sweep.ParseNumber(c.Target); err == nil {
-		return c.recordSeed(t, seed, r)
+		return c.decideSeed(t, seed, r)
 	}
 	file, err := c.readFile(r)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if c.Driver != "" && file.Driver != "" && c.Driver != file.Driver { // such as a working copy with a fix
 		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver, c.Driver)
 		if err := file.Set("driver", c.Driver); err != nil {
-			return nil, nil, fmt.Errorf("--driver: %w", err)
+			return nil, fmt.Errorf("--driver: %w", err)
 		}
 	}
 	r.Command = report.ReplayCommand(c.Target, file.Spec)
 	s, err := t.session(file.Spec, c.clientFlags)
-	return s, file, err
+	if err != nil {
+		return nil, err
+	}
+
+	p := t.begin(work{unit: "running the replay file"})
+	defer p.end()
+	r.Replayed = s.Replay(file, c.Repeat)
+	return s, nil
 }
 
 func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
@@ -179,17 +183,17 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	return file, err
 }
 
-func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session, *replay.File, error) {
+func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session, error) {
 	if c.Bisect {
-		return nil, nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
+		return nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
 	}
 	spec, err := c.spec()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	s, err := t.session(spec, c.clientFlags)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	p := t.begin(work{unit: "running the simulation"})
@@ -197,11 +201,14 @@ func (c *runCmd) recordSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	file, res, err := c.runSeed(s, seed, spec, r)
 	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		s.Close()
-		return nil, nil, err
+		return nil, err
 	}
-	r.Result = res
+	r.Replayed = sweep.Replayed{State: sweep.Passes, Result: res, File: file}
+	if res.Fails() {
+		r.State = sweep.StillFails
+	}
 	r.Command = report.ResultCommand(&res)
-	return s, file, nil
+	return s, nil
 }
 
 // runSeed runs a seed, and records its draws unless the run is long and no flag needs them.
@@ -230,18 +237,22 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	return file, second, err
 }
 
-// replay runs file and collects the events that the flags ask for.
+// replay runs file, which is the run that has decided r or its shrunk form, and collects the events that the flags ask
+// for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
-	config := sim.Config{Repeat: c.Repeat && r.File != ""} // runSeed has repeated the run of a seed.
-	recorded := r.Result
+	var config sim.Config
 	if file.Seeded && c.History == "" && !timeline.OfHistory(file.Property) {
-		config.EventsFrom = max(0, cmp.Or(recorded.Steps, file.Step)-timeline.StepsMax)
+		config.EventsFrom = max(0, r.Result.Steps-timeline.StepsMax)
 	}
 
 	recorder := timeline.NewRecorder(file)
-	r.Replayed = s.Replay(file, recorder.Config(config))
-	if property.NeedsRepeat(recorded.Property) && r.State != sweep.StillFails { // The runs need not differ again.
-		r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: recorded, File: file}
+	again, res, _ := file.Replay(s, recorder.Config(config))
+	// With a client that is not deterministic, this run may end in another way. No failure may get lost by that.
+	if res.ID() == r.Result.ID() || !r.State.Fails() {
+		r.Result, r.Replayed.File = res, again
+	}
+	if res.Fails() && !r.State.Fails() {
+		r.State = sweep.FailsDifferently
 	}
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
@@ -249,7 +260,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	switch {
 	case c.Trace && r.timeline.Run.Excerpt != nil:
 		r.stream = func(show func(timeline.Event)) {
-			// The first replay has reported any divergence.
+			// The outcome is known by now.
 			_, _, _ = file.Replay(s, sim.Config{Event: func(e *trace.Event) { show(timeline.Detail(e)) }})
 		}
 	case c.Trace:

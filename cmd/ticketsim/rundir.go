@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"ticketing/sim"
 	"ticketing/sim/replay"
 	"ticketing/sim/report"
 	"ticketing/sim/sweep"
@@ -51,15 +50,15 @@ func (c *runCmd) runDirectory(t *tool) error {
 			t.encode(&r)
 		} else {
 			fmt.Fprintln(t.out, r.verdict())
-			if r.State.Fails() || r.State == sweep.Diverged && !r.Replayed.File.Seeded {
+			if r.State.Fails() {
 				fmt.Fprintln(t.out, "   ", r.Command)
 			}
 		}
 	}
 
-	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d diverged, %d unreadable",
+	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d not reproduced, %d unreadable",
 		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
-		states[sweep.Passes], states[sweep.Diverged], states[sweep.Unreadable])
+		states[sweep.Passes], states[sweep.NotReproduced], states[sweep.Unreadable])
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)
 		return context.Cause(t.ctx)
@@ -81,10 +80,9 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 	defer s.Close()
 
 	r.Command = report.ReplayCommand(r.File, file.Spec)
-	r.Replayed = s.Replay(file, sim.Config{})
-	r.build = s.Build
+	r.Replayed = s.Replay(file, false)
 	if c.JSON {
 		r.Build = s.Build()
 	}
-	return c.conclude(r)
+	return replayError(&r.Replayed)
 }

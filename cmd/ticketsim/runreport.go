@@ -33,21 +33,6 @@ type runReport struct {
 	minimal       bool                            // the shrinker finished within its budget
 }
 
-// conclude implements --update, and returns the [replayError] of r. If its file has diverged, the command of r becomes
-// the one that records it anew.
-func (c *runCmd) conclude(r *runReport) error {
-	switch {
-	case r.State != sweep.Diverged, r.Replayed.File.Seeded: // On this build, a seed names another run.
-	case c.Update:
-		r.State, r.Why = sweep.Passes, "recorded anew; check that it fails with the bug put back"
-		r.Replayed.File.Build = r.build()
-		return r.Replayed.File.Save(r.File)
-	default:
-		r.Command += " --update"
-	}
-	return replayError(&r.Replayed)
-}
-
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
 func replayError(r *sweep.Replayed) error {
 	switch err := sweep.Untestable(&r.Result); {
@@ -55,17 +40,17 @@ func replayError(r *sweep.Replayed) error {
 		return err
 	case r.State.Fails():
 		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
-	case r.State == sweep.Diverged:
-		return exitWith(statusUnknown, "the replay file no longer applies: %s", r.Why)
 	}
 	return nil
 }
 
-// bisectError maps err to the exit statuses of git bisect run. A build that fails in a different way is skipped,
-// because that says nothing about the recorded failure.
+// bisectError maps err to the exit statuses of git bisect run. A build is skipped if it says nothing about the recorded
+// failure: it fails in a different way, or the file holds only a seed that passes.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
 	switch {
+	case s == statusPassed && r.State == sweep.NotReproduced:
+		return exitWith(statusSkip, "%s", r.Why)
 	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == sweep.StillFails:
 		return err
 	}
@@ -140,8 +125,6 @@ func (r *runReport) printDetails(w io.Writer) {
 
 	if failed {
 		fmt.Fprintln(w, r.Command)
-	} else if r.State == sweep.Diverged && !r.Replayed.File.Seeded {
-		fmt.Fprintln(w, "if a fix has changed the run, record it anew:", r.Command)
 	}
 }
 

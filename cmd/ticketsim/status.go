@@ -15,7 +15,7 @@ const (
 	statusPassed     status = 0   // everything requested ran and passed
 	statusViolation  status = 1   // a violation was found
 	statusUsage      status = 2   // bad argument or file
-	statusUnknown    status = 3   // a budget ran out, nothing was checked, or a replay file no longer applies
+	statusUnknown    status = 3   // a budget ran out, or nothing was checked
 	statusInternal   status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
 	statusSkip       status = 125 // only with run --bisect: this build cannot be tested
 	statusInterrupt  status = 130 // SIGINT; results so far are kept

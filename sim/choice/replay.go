@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// A Draw records one call to [Source.Choose].
+// A Draw records one call to [Source.Choose]. The zero Draw stands for a call with any label that returned 0; the text
+// format keeps no more than that of the zeros at the end of a recording.
 type Draw struct {
 	Name  string // the label's name
 	N     int    // number of possible values, at least 2
@@ -43,8 +44,8 @@ func (r *Recorder) Choose(label Label, n int) int {
 // Replay is a [Source] that repeats recorded draws. The zero value always returns 0.
 //
 // Draws of the [Scenario] stream come first, occur at most once each, and are matched by name. All others are matched
-// in order. A label that appears nowhere in the recording gets 0 and is not a mismatch, so recordings stay valid when
-// the simulator gains new draws.
+// in order. Until the recording ends, a label that appears nowhere in it gets 0 and is not a mismatch, so recordings
+// stay valid when the simulator gains new draws.
 //
 // The first mismatch is saved as a [Divergence]. Replay then resynchronizes as well as it can: each draw gets the value
 // of the next nearby recorded draw with the same name, clamped to its range, or 0 if there is none.
@@ -53,6 +54,7 @@ type Replay struct {
 	scenarioLen  int      // number of leading draws that belong to the Scenario stream
 	scenarioUsed int      // nonzero scenario draws consumed so far
 	next         int      // index of the next draw to match in order
+	made         int      // number of draws that the run has made
 	absent       []string // labels that appear nowhere in draws
 	diverged     *Divergence
 	first        Divergence // storage for *diverged, to avoid an allocation
@@ -80,6 +82,7 @@ func (r *Replay) Reset(draws []Draw) {
 	r.draws = draws
 	r.scenarioLen = ScenarioDraws(draws)
 	r.scenarioUsed = 0
+	r.made = 0
 	r.absent = r.absent[:0]
 	r.diverged = nil
 	r.next = r.scenarioLen
@@ -91,15 +94,17 @@ func (r *Replay) Choose(label Label, n int) int {
 		checkCount(n)
 		return 0
 	}
+	r.made++
 	if label.Stream == Scenario {
 		return r.scenario(label, n)
 	}
 
-	var d Draw
-	if r.next < len(r.draws) {
-		d = r.draws[r.next]
+	if r.next == len(r.draws) {
+		r.diverge(r.next, Draw{}, label, n)
+		return 0
 	}
-	if d.N == n && d.Name == label.Name {
+	d := r.draws[r.next]
+	if d.N == n && d.Name == label.Name || d == (Draw{}) {
 		r.next++
 		return d.Value
 	}
@@ -147,7 +152,7 @@ func (r *Replay) scenario(label Label, n int) int {
 
 func (r *Replay) diverge(index int, want Draw, label Label, n int) {
 	if r.diverged == nil {
-		r.first = Divergence{Index: index, Want: want, Got: Draw{Name: label.Name, N: n}}
+		r.first = Divergence{Index: index, Made: r.made - 1, Want: want, Got: Draw{Name: label.Name, N: n}}
 		r.diverged = &r.first
 	}
 }
@@ -170,6 +175,7 @@ func (r *Replay) Left() int {
 // A Divergence is an error that describes where a run first departed from its recording.
 type Divergence struct {
 	Index int  // zero-based position in the recording
+	Made  int  // number of draws that the run had made before, including those that the recording lacks
 	Want  Draw // the recorded draw; N is 0 if the recording had ended
 	Got   Draw // the draw that the run requested; Value is unset
 }

@@ -1,6 +1,7 @@
 package choice_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -43,9 +44,11 @@ func TestReplayIgnoresNewLabels(t *testing.T) {
 	r.Reset([]choice.Draw{{Name: "post.route", N: 3, Value: 2}})
 	require.Zero(t, r.Choose(labelLoss, 2))
 	require.Equal(t, 2, r.Choose(labelRoute, 3))
-	require.Zero(t, r.Choose(labelLoss, 2))
 	require.Nil(t, r.Divergence())
 	require.Zero(t, r.Left())
+
+	require.Zero(t, r.Choose(labelLoss, 2))
+	require.NotNil(t, r.Divergence(), "any draw after the end is one")
 }
 
 func TestReplayCountsUnusedDraws(t *testing.T) {
@@ -119,12 +122,12 @@ func TestOdometerVisitsAll(t *testing.T) {
 			if a == 0 {
 				o.Choose(labelRoute, 3)
 			}
-			got = append(got, string(choice.AppendText(nil, o.Draws())))
+			got = append(got, fmt.Sprint(o.Draws()))
 		}
 	}
 	require.Equal(t, []string{
-		"post.route 0/2\npost.route 0/3\n", "post.route 0/2\npost.route 1/3\n", "post.route 0/2\npost.route 2/3\n",
-		"post.route 1/2\n",
+		"[post.route 0/2 post.route 0/3]", "[post.route 0/2 post.route 1/3]", "[post.route 0/2 post.route 2/3]",
+		"[post.route 1/2]",
 	}, got)
 }
 
@@ -155,10 +158,39 @@ func TestTextRoundTrip(t *testing.T) {
 			r.Choose(choice.Label{Name: strings.Repeat("n", 64)}, 999_999_999)
 		}
 	}
+	r.Draws = append(r.Draws, choice.Draw{Name: "last", N: 2, Value: 1})
 	text := choice.AppendText(nil, r.Draws)
 	draws, err := choice.ParseText(text)
 	require.NoError(t, err)
 	require.Equal(t, r.Draws, draws)
+}
+
+func TestTextLeavesOutZeros(t *testing.T) {
+	draws, err := choice.ParseText([]byte("scenario.a 0/2\nscenario.b 1/2\nscenario.c 0/2\n" +
+		"post.route 0/3\npost.loss 1/2\npost.route 0/3 x2\npost.loss 0/2\n"))
+	require.NoError(t, err)
+	text := choice.AppendText(nil, draws)
+	require.Equal(t, "scenario.b 1/2\npost.route 0/3\npost.loss 1/2\nzeros 3\n", string(text))
+
+	short, err := choice.ParseText(text)
+	require.NoError(t, err)
+	var r choice.Replay
+	r.Reset(short)
+	for i, d := range draws {
+		label := choice.Label{Stream: choice.Network, Name: d.Name}
+		if i < choice.ScenarioDraws(draws) {
+			label.Stream = choice.Scenario
+		}
+		require.Equal(t, d.Value, r.Choose(label, d.N))
+	}
+	require.Nil(t, r.Divergence())
+	require.Zero(t, r.Left())
+
+	r.Choose(labelLoss, 2)
+	require.Equal(t, len(draws), r.Divergence().Made, "the count says where the recording ends")
+
+	_, err = choice.ParseText([]byte("zeros 3\npost.loss 1/2\n"))
+	require.EqualError(t, err, "choice: line 2: nothing may follow the final zeros")
 }
 
 func TestTextSkipsComments(t *testing.T) {
@@ -172,7 +204,7 @@ func TestTextSkipsComments(t *testing.T) {
 func TestTextErrorsNameTheLine(t *testing.T) {
 	for _, line := range []string{"b", "b 0", "b 0/2 ", "b  0/2", "b 00/2", "b -1/2", "b 0/2 x", "b 0/2 x0", "b 0/2 2",
 		"b 0/9999999999", "b 0/2\r", "b 2/2", "b 0/1", " 0/2", "B 0/2", strings.Repeat("b", 65) + " 0/2",
-		"b 0/2 x1048577"} {
+		"b 0/2 x1048577", "zeros 0", "zeros 1048577"} {
 		_, err := choice.ParseText([]byte("#\n\n" + line + "\n"))
 		require.ErrorContains(t, err, "choice: line 3: ", line)
 	}
@@ -188,8 +220,9 @@ func FuzzText(f *testing.F) {
 		if err != nil || len(draws) > 10_000 {
 			return
 		}
-		again, err := choice.ParseText(choice.AppendText(nil, draws))
+		text = choice.AppendText(nil, draws)
+		again, err := choice.ParseText(text)
 		require.NoError(t, err)
-		require.Equal(t, draws, again)
+		require.Equal(t, text, choice.AppendText(nil, again))
 	})
 }

@@ -8,34 +8,51 @@ import (
 )
 
 // AppendText appends draws to dst, one "name value/n" per line. Consecutive equal draws share a line that ends with a
-// repeat count:
+// repeat count. The text leaves out what a [Replay] does not need: the draws of the [Scenario] stream whose value is 0,
+// and the labels of the zeros at the end, which it only counts.
 //
-//	net.split 3/8
+//	scenario.nodes 2/5
 //	clock.next 0/2 x14
+//	net.split 3/8
+//	zeros 120
 func AppendText(dst []byte, draws []Draw) []byte {
-	for i := 0; i < len(draws); {
+	scenarioLen := ScenarioDraws(draws)
+	end := len(draws)
+	for end > scenarioLen && draws[end-1].Value == 0 {
+		end--
+	}
+
+	for i, run := 0, 0; i < end; i += run {
 		d := draws[i]
-		run := 1
-		for i+run < len(draws) && draws[i+run] == d {
+		for run = 1; i+run < end && draws[i+run] == d; {
 			run++
 		}
+		if i < scenarioLen && d.Value == 0 {
+			continue
+		}
+
 		dst = append(dst, d.String()...)
 		if run > 1 {
 			dst = fmt.Appendf(dst, " x%d", run)
 		}
 		dst = append(dst, '\n')
-		i += run
+	}
+
+	if end < len(draws) {
+		dst = fmt.Appendf(dst, "zeros %d\n", len(draws)-end)
 	}
 	return dst
 }
 
-// ParseText parses the format of [AppendText], skipping empty lines and lines that start with '#'. It accepts at most
-// MaxDraws draws. Errors include the line number.
+// ParseText parses the format of [AppendText], skipping empty lines and lines that start with '#'. The zeros that are
+// only counted become zero Draws. It accepts at most MaxDraws draws. Errors include the line number.
 func ParseText(text []byte) ([]Draw, error) {
 	// The groups are name, value, n and the optional repeat count.
 	drawLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
+	zerosLine := regexp.MustCompile(`^zeros ([1-9]\d{0,8})$`)
 
 	var draws []Draw
+	zeros := 0
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -43,10 +60,20 @@ func ParseText(text []byte) ([]Draw, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
+		if zeros > 0 {
+			return nil, fmt.Errorf("choice: line %d: nothing may follow the final zeros", number)
+		}
+
+		if m := zerosLine.FindStringSubmatch(line); m != nil {
+			if zeros, _ = strconv.Atoi(m[1]); zeros > MaxDraws-len(draws) { // zerosLine has checked the digits
+				return nil, fmt.Errorf("choice: line %d: too many draws", number)
+			}
+			continue
+		}
 
 		m := drawLine.FindStringSubmatch(line)
 		if m == nil {
-			return nil, fmt.Errorf(`choice: line %d: not "name value/n" or "name value/n xcount"`, number)
+			return nil, fmt.Errorf(`choice: line %d: not "name value/n [xcount]" or "zeros count"`, number)
 		}
 		value, _ := strconv.Atoi(m[2]) // drawLine has checked the digits
 		n, _ := strconv.Atoi(m[3])
@@ -62,5 +89,5 @@ func ParseText(text []byte) ([]Draw, error) {
 			draws = append(draws, Draw{Name: m[1], N: n, Value: value})
 		}
 	}
-	return draws, nil
+	return append(draws, make([]Draw, zeros)...), nil
 }

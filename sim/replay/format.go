@@ -42,7 +42,7 @@ func Load(name string) (*File, error) {
 // Save creates or replaces the named file. The replacement is atomic, except on Windows.
 func (f *File) Save(name string) error { return maybe.WriteFile(name, f.Text(), 0o666) }
 
-// Parse parses the text of a replay file. Syntax errors include the line number.
+// Parse parses the text of a replay file, whose lines may end in LF or CRLF. Syntax errors include the line number.
 func Parse(text []byte) (*File, error) {
 	if len(text) > maxSize {
 		return nil, fmt.Errorf("more than %d bytes", maxSize)
@@ -53,7 +53,7 @@ func Parse(text []byte) (*File, error) {
 
 	var f File
 	var comment strings.Builder
-	rest := string(text)
+	rest := strings.ReplaceAll(string(text), "\r\n", "\n")
 	number := 1
 	for ; ; number++ {
 		line, after, ok := strings.Cut(rest, "\n")
@@ -99,8 +99,7 @@ func (f *File) parseField(line string) (err error) {
 		f.Step, err = strconv.ParseInt(value, 10, 64)
 	case "seeded":
 		f.Seeded = true
-	case "shrunk":
-		f.Shrunk = true
+	case "shrunk": // Older files have this line, which means nothing any more.
 	default:
 		err = f.Set(name, value)
 	}
@@ -144,9 +143,6 @@ func (f *File) Text() []byte {
 	}
 	if f.Seeded {
 		b.WriteString("seeded\n")
-	}
-	if f.Shrunk {
-		b.WriteString("shrunk\n")
 	}
 
 	b.WriteString("draws\n")

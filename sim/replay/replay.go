@@ -12,10 +12,10 @@
 //	build 0123456789abcdef
 //	verdict violation match:outcome-reached.granted:reply-read
 //	step 42
-//	shrunk
 //	draws
-//	scenario.nodes 0/5
+//	scenario.nodes 2/5
 //	...
+//	zeros 17
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has
 // the form "verdict VERDICT [ID]". A run that is too long to record has the line "seeded" and no draws.
@@ -23,6 +23,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -42,8 +43,7 @@ type File struct {
 	Symptom  string // see [sim.Result]; if empty, any symptom matches
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
-	Shrunk bool // shrinking has finished and need not be tried again
-	Draws  []choice.Draw
+	Draws []choice.Draw
 
 	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.
 	Seeded bool
@@ -59,8 +59,8 @@ type Runner interface {
 }
 
 // Record runs a simulation on r and records its draws, which come from c.Source or, if that is nil, from seed. The
-// run ends at its first failure. If it makes more than [choice.MaxDraws] draws, the file is Seeded. Record fails only
-// if r does. The caller sets Comment and Build.
+// run has new clients, and ends at its first failure. If it makes more than [choice.MaxDraws] draws, the file is
+// Seeded. Record fails only if r does. The caller sets Comment and Build.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	fromSeed := c.Source == nil
 	if fromSeed {
@@ -71,6 +71,7 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
 	c.FailFast = true
+	c.NewClients = true
 
 	res, err := r.Run(seed, c)
 	if err != nil {
@@ -106,6 +107,7 @@ func OfSeed(res *sim.Result) *File {
 func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, err error) {
 	c.Spec = f.Spec
 	c.FailFast = true
+	c.NewClients = true
 	c.Repeat = c.Repeat || property.NeedsRepeat(f.Property)
 
 	var src choice.Replay
@@ -129,6 +131,24 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 		err = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
 	}
 	return recorded, res, err
+}
+
+// Fails reports whether the recorded run was a failure; see [sim.Result.Fails].
+func (f *File) Fails() bool {
+	recorded := sim.Result{Spec: f.Spec, Verdict: f.Verdict, Property: f.Property}
+	return recorded.Fails()
+}
+
+// LostDraws returns the names of the scenario draws that are not 0 in f, and that again, a new recording of f, lacks.
+// The simulator has renamed or dropped them, which may have switched off the very fault that f is about.
+func (f *File) LostDraws(again *File) (names []string) {
+	drawn := again.Draws[:choice.ScenarioDraws(again.Draws)]
+	for _, d := range f.Draws[:choice.ScenarioDraws(f.Draws)] {
+		if d.Value != 0 && !slices.ContainsFunc(drawn, func(e choice.Draw) bool { return e.Name == d.Name }) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
 }
 
 // Expects reports whether res has the recorded verdict, property and symptom.

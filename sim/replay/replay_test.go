@@ -23,7 +23,7 @@ func TestRecordedSeedReplays(t *testing.T) {
 
 		read, err := replay.Parse(f.Text())
 		require.NoError(t, err)
-		require.Equal(t, f, read)
+		require.Equal(t, f.Text(), read.Text())
 		again, got, diverged := read.Replay(r, sim.Config{})
 		require.NoError(t, diverged)
 		require.Equal(t, want, got)
@@ -52,8 +52,14 @@ build 0123456789abcdef
 verdict violation match
 step 3
 draws
-scenario.nodes 0/4
+scenario.nodes 1/4
 `
+
+func TestParseAcceptsCRLF(t *testing.T) {
+	f, err := replay.Parse([]byte(strings.ReplaceAll(good, "\n", "\r\n")))
+	require.NoError(t, err)
+	require.Equal(t, good, string(f.Text()))
+}
 
 func TestParseErrorsNameTheLine(t *testing.T) {
 	for _, c := range []struct{ from, to, want string }{
@@ -64,9 +70,9 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		{"violation", "fine", `line 5: "verdict fine match": "fine" is not a verdict`},
 		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
 		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
-		{"0/4", "4/4", "line 8: invalid draw 4/4"},
-		{"0/4\n", "0/", "truncated"},
-		{"draws\nscenario.nodes 0/4\n", "", "line 7: truncated: no draws"},
+		{"1/4", "4/4", "line 8: invalid draw 4/4"},
+		{"1/4\n", "1/", "truncated"},
+		{"draws\nscenario.nodes 1/4\n", "", "line 7: truncated: no draws"},
 		{"# comment\nscenario", "\x00\xff\xfe", "line 1"},
 		{"seed 7", "seed " + strings.Repeat("9", 1<<20), "line 3"},
 	} {
@@ -92,7 +98,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, err := replay.Parse(c.Text())
 		require.NoError(t, err)
-		require.Equal(t, c, again)
+		require.Equal(t, c.Text(), again.Text())
 	})
 }
 

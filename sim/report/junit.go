@@ -69,7 +69,8 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}{Suites: suites})
 }
 
-// findingsSuite has a test case for each ID. That of a fixed finding passes, and that of a stale one is skipped.
+// findingsSuite has a test case for each ID. That of a fixed finding passes, and that of a finding that is not
+// reproduced is skipped.
 func findingsSuite(findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "findings"}
 	for _, f := range findings {

@@ -35,8 +35,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	if len(r.Findings) > 0 && r.Findings[0].Fails() {
 		f := &r.Findings[0]
 		text := details(f)
-		if file, err := replay.Load(f.ReplayFile); err == nil && f.Replay != sweep.FailsDifferently {
-			text = cmp.Or(file.Comment, text) // the shrunk run
+		// The comment of the file tells its shrunk run, which is of no use if it is another run that fails now.
+		if file, err := replay.Load(f.ReplayFile); err == nil && f.Replay != sweep.FailsDifferently && f.Note == "" {
+			text = cmp.Or(file.Comment, text)
 		}
 		b.WriteString("\n### The leading finding\n\n" + codeBlock(text) + commandBlock(f))
 	}

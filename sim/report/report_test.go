@@ -79,7 +79,7 @@ func TestOnlyFailuresHaveCommands(t *testing.T) {
 
 	f.Runs, f.Replay = 0, sweep.StillFails
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f, false))
-	for _, f.Replay = range []sweep.ReplayState{sweep.Passes, sweep.Diverged} {
+	for _, f.Replay = range []sweep.ReplayState{sweep.Passes, sweep.NotReproduced} {
 		require.Empty(t, findingCommand(f, true))
 	}
 }

@@ -40,7 +40,7 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	for _, f := range files {
 		recorder = timeline.NewRecorder(f)
 		marks = &plotter{began: trace.Never}
-		res := s.Replay(f, recorder.Config(sim.Config{Event: marks.observe})).Result
+		_, res, _ := f.Replay(s, recorder.Config(sim.Config{Event: marks.observe}))
 		if res.Verdict != sim.Pass {
 			failure = res.At
 		}

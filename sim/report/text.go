@@ -84,10 +84,8 @@ func headline(f *sweep.Finding) string {
 		return "the file of an earlier finding: " + string(f.Replay) + AtCommit(f.Commit)
 	case f.Replay == sweep.Passes:
 		return "fixed"
-	case f.Archived():
-		return "archived"
 	}
-	return "stale"
+	return string(f.Replay)
 }
 
 // details returns the lines that explain a finding.
@@ -96,7 +94,9 @@ func details(f *sweep.Finding) string {
 		return fileText(f) + "\n"
 	}
 	text := Describe(&f.Example)
-	if f.Runs == 0 {
+	if f.Runs == 0 && f.Note != "" {
+		return text + trace.Wrap("    "+fileText(f), 8)
+	} else if f.Runs == 0 {
 		return text
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)

@@ -36,7 +36,9 @@ func (b batch) sum(primary, verifier *Session) (sum Sum) {
 		}
 		// A driver can read anything on the machine, so even the shortest sweep checks it.
 		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
-		if (runsTwice(seed) || firstOfDriver) && !res.Fails() {
+		if res.Verdict == sim.Violation {
+			res = verifier.alone(res)
+		} else if (runsTwice(seed) || firstOfDriver) && !res.Fails() {
 			res = verifier.CheckDeterminism(res)
 		}
 		sum.addResult(&res)
@@ -48,7 +50,7 @@ func (b batch) sum(primary, verifier *Session) (sum Sum) {
 // A batchRunner runs batches, one at a time, and examines their findings.
 type batchRunner struct {
 	primary  *Session
-	verifier *Session // reruns passing seeds for the determinism check
+	verifier *Session // repeats seeds, for the determinism check and for violations
 
 	examined map[string]examination // by ID
 }
@@ -72,6 +74,8 @@ func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 		if alone := w.examine(&f); alone.ID() != f.ID {
 			sum.moveRuns(f.Example.Verdict, alone.Verdict, f.Runs)
 			f.setExample(&alone)
+		} else if alone.Seed == f.Example.Seed {
+			f.Example.Evidence = alone.Evidence
 		}
 		sum.addFindings(f)
 	}

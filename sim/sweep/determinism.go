@@ -51,13 +51,30 @@ func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 
 	switch repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}); {
 	case first.Fails() && repeated.ID() == first.ID():
+		first.Evidence = repeated.Evidence // It also says so if the repetitions have differed.
 		return first
 	case repeated.Fails():
 		return repeated
+	case !Reproducible(&first):
+		return first
 	case first.Fails():
 		second = repeated
 	}
 	return unrepeatable(first, second)
+}
+
+// alone returns what the seed of a violation shows with new clients. A client that is used again may
+// fail only because an earlier run has left something behind. Such failures tend to be many and to have the same ID as
+// the few that a seed shows by itself, so each run has to be sorted out before the runs are grouped by ID.
+func (s *Session) alone(violation sim.Result) sim.Result {
+	if s.runner.Adapter.Sandboxed || violation.Crashed() { // A sandboxed client starts every run afresh.
+		return violation
+	}
+	again, _ := s.Run(violation.Seed, sim.Config{Spec: violation.Spec, NewClients: true}) // The Spec has run before.
+	if again.Fails() {
+		return again
+	}
+	return unrepeatable(violation, again)
 }
 
 // unrepeatable returns the failure for two runs of a seed whose difference no repetition has shown again.

@@ -74,9 +74,59 @@ func TestClientIsBlamed(t *testing.T) {
 
 			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, sweep.ConfigOf(&found))
 			require.NoError(t, err)
+			if bug == "keeps Input.Data" { // The run breaks a rule by itself, and only repetitions show the reason.
+				require.Equal(t, "prompt", found.Property)
+				found.Evidence = found.Evidence[:len(found.Evidence)-1]
+			}
 			require.Equal(t, found.Evidence, res.Evidence)
-			require.Equal(t, sweep.StillFails, sweep.NewSession(a).Replay(file, sim.Config{}).State)
+			require.Equal(t, sweep.StillFails, sweep.NewSession(a).Replay(file, false).State)
 		})
+	}
+}
+
+// A worn core has a bug that shows in some runs, and from then on in all, because Reset does not undo it.
+type worn struct {
+	demux.Core
+	broken bool
+}
+
+func (w *worn) CopyFrom(src demux.Core) { w.Core.CopyFrom(src.(*worn).Core) }
+
+func (w *worn) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := w.Core.Step(now, in)
+	for i := range effects {
+		e := &effects[i]
+		if w.broken && e.Outcome == demux.Granted {
+			e.Token++
+		}
+		w.broken = w.broken || e.Outcome == demux.TimedOut
+	}
+	return effects
+}
+
+func TestRuleComesBeforeDeterminism(t *testing.T) {
+	a := core.New(func(o demux.Options) (demux.Core, error) {
+		m, err := demux.New(o)
+		return &worn{Core: m}, err
+	})
+	a.Cost = 100 // for few repetitions and little shrinking
+	total, _ := run(sweep.Options{
+		Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: sweep.Range{To: 60}, Workers: 1, Adapter: a,
+	})
+	findings := sweep.Ranked(total.Findings)
+	require.Equal(t, "client-determinism", findings[len(findings)-1].Example.Property)
+	first := findings[0].Example
+	require.Equal(t, "match", first.Property)
+
+	// Neither the recording nor the shrinker is misled by what their earlier runs have left in the clients.
+	s := sweep.NewSession(a)
+	for range 2 {
+		file, res, err := replay.Record(s, first.Seed, sweep.ConfigOf(&first))
+		require.NoError(t, err)
+		require.Equal(t, first.Step, res.Step)
+		short, _, err := s.Shrink(t.Context(), file)
+		require.NoError(t, err)
+		require.Less(t, short.Step, file.Step)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -81,7 +82,7 @@ func load(t *testing.T, name string) *replay.File {
 func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 	dir, found := withFinding(t)
 	saved := load(t, found.ReplayFile)
-	require.True(t, saved.Shrunk)
+	require.False(t, saved.Seeded)
 	require.Equal(t, found.ID, saved.ID())
 
 	for _, night := range []struct {
@@ -100,59 +101,32 @@ func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 	require.Equal(t, saved, load(t, found.ReplayFile), "another failure has replaced the file")
 }
 
-// diverge edits a replay file as if the simulator had come to draw differently.
-func diverge(t *testing.T, name string) *replay.File {
-	file := load(t, name)
-	for i := range file.Draws {
-		file.Draws[i].Name += "-renamed"
+// A file that passes may be the only test of a bug that has been fixed, so another bug with its ID must not replace it.
+func TestNewHitLeavesFileThatPasses(t *testing.T) {
+	dir, found := withFinding(t)
+	old := load(t, found.ReplayFile)
+	old.Ops, old.Callers, old.Clients = 2, 1, 1 // No acquire of a single caller times out.
+	require.NoError(t, old.Save(found.ReplayFile))
+
+	for program := range sim.Hash(2) {
+		findings := version{4 + program, busy.client}.night(t, t.Context(), dir, Range{To: 20})
+		require.Len(t, findings, 1)
+		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
+		require.Equal(t, StillFails, NewSession(busy.client).Replay(load(t, findings[0].ReplayFile), false).State)
+		require.Equal(t, old, load(t, found.ReplayFile))
 	}
-	require.NoError(t, file.Save(name))
-	return file
 }
 
-func TestStaleFindingIsArchivedByCleanSeeds(t *testing.T) {
-	dir, found := withFinding(t)
-	file := diverge(t, found.ReplayFile)
-	needed := 10 * 20 / found.Runs
-	stateAfter := func(v version, seeds Range) Finding {
-		findings := v.night(t, t.Context(), dir, seeds)
-		f := findings[slices.IndexFunc(findings, func(f Finding) bool { return f.ID == found.ID })]
-		require.Equal(t, Diverged, f.Replay)
-		require.False(t, f.Fails())
-		return f
+func TestFilesOfOneIDAreBounded(t *testing.T) {
+	s := open(t, t.TempDir())
+	defer s.Close()
+	failure := &sim.Result{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "match"}
+	for i := range filesPerIDMax + 1 {
+		clear(s.files) // as if all files had passed
+		name, err := s.fileOf(failure)
+		require.NoError(t, err)
+		require.Equal(t, i == filesPerIDMax, name == "")
 	}
-
-	f := stateAfter(correct, Range{To: needed - 1})
-	require.False(t, f.Archived())
-	f = stateAfter(version{4, correct.client}, Range{To: needed - 1})
-	require.False(t, f.Archived(), "the same seeds are no further evidence")
-
-	// A sweep that fails otherwise is not clean.
-	s := open(t, dir)
-	p := Plan{Program: 5, Spec: sim.Spec{Scenario: "calm", Ops: 16}}
-	_, err := s.Begin(p, false)
-	require.NoError(t, err)
-	require.NoError(t, s.AddChunk(&Chunk{Spec: p.Spec, First: 1000, Sum: Sum{Seeds: 1000}}))
-	require.NoError(t, s.End(t.Context(), 1))
-	require.False(t, s.Findings()[0].Archived())
-	require.NoError(t, s.Close())
-
-	f = stateAfter(version{6, correct.client}, Range{From: needed - 1, To: needed})
-	require.True(t, f.Archived())
-	require.Equal(t, file, load(t, f.ReplayFile))
-	require.Empty(t, correct.night(t, t.Context(), dir, Range{}), "it is listed only once as archived")
-}
-
-func TestNewHitArchivesFileThatNoLongerFails(t *testing.T) {
-	dir, found := withFinding(t)
-	old := diverge(t, found.ReplayFile)
-
-	findings := version{4, busy.client}.night(t, t.Context(), dir, Range{To: 20})
-	require.Len(t, findings, 1)
-	require.Equal(t, StillFails, NewSession(busy.client).Replay(load(t, findings[0].ReplayFile), sim.Config{}).State)
-	archived, _ := filepath.Glob(filepath.Join(dir, "*"+archivedExt))
-	require.Len(t, archived, 1)
-	require.Equal(t, old, load(t, archived[0]))
 }
 
 func TestKilledSweepKeepsSeedAndBuild(t *testing.T) {
@@ -163,13 +137,14 @@ func TestKilledSweepKeepsSeedAndBuild(t *testing.T) {
 	_, err = s.Begin(p, false)
 	require.NoError(t, err)
 	o := Options{Spec: p.Spec, Seeds: p.Seeds, Workers: 1, Adapter: busy.client, Chunk: s.AddChunk}
-	total, err := Run(t.Context(), o)
+	_, err = Run(t.Context(), o)
 	require.NoError(t, err)
 
-	file := load(t, replayFileName(s.dir, &total.Findings[0].Example))
+	names, _ := filepath.Glob(filepath.Join(s.dir, "*"+replayExt))
+	file := load(t, names[0])
 	require.True(t, file.Seeded)
 	require.Equal(t, p.Build, file.Build)
-	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, sim.Config{}).State)
+	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
 }
 
 func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
@@ -177,15 +152,15 @@ func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	name := busy.night(t, interrupted, dir, Range{To: 20})[0].ReplayFile
-	require.NotEmpty(t, load(t, name).Draws)
-	require.False(t, load(t, name).Shrunk)
+	require.True(t, load(t, name).Seeded)
+	require.Equal(t, NotReproduced, correct.night(t, t.Context(), dir, Range{})[0].Replay)
 
 	busy.night(t, t.Context(), dir, Range{To: 20})
-	require.True(t, load(t, name).Shrunk)
+	require.False(t, load(t, name).Seeded)
 
 	require.NoError(t, os.Remove(name))
 	busy.night(t, t.Context(), dir, Range{To: 20})
-	require.True(t, load(t, name).Shrunk, "the log still has the finding")
+	require.False(t, load(t, name).Seeded, "the log still has the finding")
 }
 
 func TestRanking(t *testing.T) {
@@ -195,9 +170,9 @@ func TestRanking(t *testing.T) {
 		{ID: "rare", Runs: 1, Example: violation},
 		{ID: "forged", Runs: 90, FaultyServer: true, Example: violation},
 		{ID: "earlier", Replay: StillFails, Example: violation},
+		{ID: "leak", Runs: 999, Example: sim.Result{Verdict: sim.Violation, Property: adapter.PropertyDeterminism}},
 		{ID: "limit", Runs: 99, Example: sim.Result{Verdict: sim.Unknown}},
-		{ID: "stale", Replay: Diverged, Example: violation},
-		{ID: "archived", Replay: Diverged, ReplayFile: "a" + archivedExt, Example: violation},
+		{ID: "seed", Replay: NotReproduced, Example: violation},
 		{ID: "fixed", Replay: Passes, Example: violation},
 	}
 	reversed := slices.Clone(want)

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"ticketing/checker/invariant"
 	"ticketing/model/fault"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/summary"
 )
 
@@ -26,9 +26,9 @@ type Finding struct {
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
 	Incomplete uint64   `json:"incomplete,omitempty"` // the runs that are [sim.Result.Incomplete]
 
-	// These are set only if Runs is 0. A finding is fixed if its file [Passes], and stale if that has [Diverged].
+	// These are set only if Runs is 0. A finding is fixed if its file [Passes].
 	Replay ReplayState `json:"replay,omitempty"` // the outcome of ReplayFile on the current build
-	Note   string      `json:"note,omitempty"`   // why it has diverged, and what becomes of it
+	Note   string      `json:"note,omitempty"`   // see [Replayed.Why]
 
 	// Command is a shell command that reproduces the failure, or empty if there is none. Package report sets it.
 	Command string `json:"command,omitempty"`
@@ -36,9 +36,6 @@ type Finding struct {
 
 // Fails reports whether the current build has the failure.
 func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
-
-// Archived reports whether f was stale, and its [Store] has stopped replaying it.
-func (f *Finding) Archived() bool { return strings.HasSuffix(f.ReplayFile, archivedExt) }
 
 // findingOf returns the finding whose only run is r.
 func findingOf(r *sim.Result) Finding {
@@ -111,15 +108,17 @@ func (s *Sum) numFindings() (n int) {
 }
 
 // Ranked returns findings in the order in which to read them. The first is the most frequent violation that needs no
-// faulty server. Stale, archived and fixed findings come last.
+// faulty server. A client that is not deterministic comes after the rules that it breaks: a bug that leaves state
+// behind spoils many later runs, and only the run that fails by itself shows the bug. Fixed findings come last.
 func Ranked(findings []Finding) []Finding {
 	verdicts := []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
+	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
 		return cmp.Or(
 			trueFirst(a.Fails(), b.Fails()),
 			trueFirst(a.Replay != Passes, b.Replay != Passes),
-			trueFirst(!a.Archived(), !b.Archived()),
 			slices.Index(verdicts, a.Example.Verdict)-slices.Index(verdicts, b.Example.Verdict),
+			trueFirst(!isDeterminism(a), !isDeterminism(b)),
 			trueFirst(a.Runs > 0, b.Runs > 0),
 			trueFirst(!a.FaultyServer, !b.FaultyServer),
 			cmp.Compare(b.Runs, a.Runs))

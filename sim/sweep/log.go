@@ -19,14 +19,14 @@ import (
 const ChunkFile = "chunks.jsonl"
 
 // An entry is a line of the log. Exactly one of Plan, Chunk, Replayed and Complete is set. The last three belong to the
-// sweep of the preceding plan.
+// sweep of the preceding plan. Replay files are named without their directory.
 type entry struct {
 	Plan *Plan `json:"plan,omitempty"`
 
 	Ranges Ranges `json:"ranges,omitempty"` // the seeds in Chunk, if compaction has merged several chunks
 	Chunk  *Chunk `json:"chunk,omitempty"`
 
-	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file, which is named without its directory
+	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file
 
 	Complete bool `json:"complete,omitempty"` // see [Store.MarkComplete]
 }

@@ -3,7 +3,7 @@ package sweep
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
@@ -16,20 +16,20 @@ type ReplayState string
 
 // The outcomes of a replay.
 const (
-	// StillFails means that the run, or a random continuation from just before the failing step, has the recorded
-	// failure.
+	// StillFails means that the run has the recorded failure, or that a further run violates the same property.
 	StillFails ReplayState = "still fails"
-	// FailsDifferently means that the run fails with another ID.
+	// FailsDifferently means that the run fails with another ID, or that the file is of a run that passed.
 	FailsDifferently ReplayState = "fails differently"
-	// Passes means that the run follows the recording up to the step that used to fail, and passes.
+	// Passes means that the run passes, and that no further run violates the property of the file.
 	Passes ReplayState = "passes"
-	// Diverged means that the simulation no longer makes the recorded draws, so that its passing proves nothing.
-	Diverged ReplayState = "diverged"
-	// Unreadable means that the file, or its client, cannot be loaded.
+	// NotReproduced takes the place of Passes for a failure whose file holds only a seed. On this build the seed may
+	// name another run altogether, so nothing shows that the bug is fixed.
+	NotReproduced ReplayState = "not reproduced"
+	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
 )
 
-// Fails reports whether the replayed run fails, in any way.
+// Fails reports whether the replay file fails, in any way.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
 // Runs reports whether spec is for the client of s. It is false if s is nil.
@@ -43,105 +43,171 @@ func (s *Session) Runs(spec sim.Spec) bool {
 
 // Replayed is the result of [Session.Replay].
 type Replayed struct {
-	State  ReplayState  `json:"state"`
-	Why    string       `json:"why,omitempty"` // explains State where Result does not
-	Result sim.Result   `json:"result"`
-	File   *replay.File `json:"-"` // a new recording of the run
+	State ReplayState `json:"state"`
+	Why   string      `json:"why,omitempty"` // explains State where Result does not
+
+	// Result is that of the run that decides: a further run if one fails, and otherwise the run of the file itself.
+	Result sim.Result `json:"result"`
+	// File is a recording of that run, for callers that want to see its events or to shrink it.
+	File *replay.File `json:"-"`
 }
 
-// Replay runs f and compares the result with the recorded one. The file's Spec and draws override c. A file of
-// another client is not run, and counts as [Diverged].
-func (s *Session) Replay(f *replay.File, c sim.Config) Replayed {
+// Replay runs f as a test, which fails or passes. If repeat is set, the run of f has [sim.Config.Repeat].
+//
+// A run that leaves its recording goes on as [choice.Replay] says. That it passes means little, because any change to
+// the client may have moved the run away from a bug that is still there. So Replay then makes a bounded number of
+// further runs, which are the same every time. They keep the scenario of f and its draws up to the divergence, or some
+// of those, and draw the rest anew. The file fails if one of them violates its property, or any property if it is of
+// a run that passed.
+func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	if !s.Runs(f.Spec) {
-		why := "it was recorded with the client " + f.ClientName()
-		return Replayed{State: Diverged, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
+		why := fmt.Sprintf("recorded with the client %.200q", f.ClientName())
+		return Replayed{State: Unreadable, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
 	}
 
-	recorded, res, diverged := f.Replay(s, c)
+	recorded, res, diverged := f.Replay(s, sim.Config{Repeat: repeat})
 	r := Replayed{State: Passes, Result: res, File: recorded}
 	switch {
 	case res.Fails() && f.Expects(res):
 		r.State = StillFails
+		return r
 	case res.Fails():
 		r.State = FailsDifferently
-	case f.Seeded && f.Build != 0 && f.Build != s.Build():
-		r.State = Diverged
-		r.Why = "the file holds only a seed, which is valid for the build " + f.Build.String()
-	case f.Seeded, diverged == nil && (f.Verdict == sim.Pass || f.Expects(res)):
-		// The run passes, as it did when it was recorded.
-	case f.Verdict == sim.Pass:
-		r.State = Diverged
-		r.Why = diverged.Error()
-	default:
-		s.confirmFix(f, &r)
+		return r
+	case !f.Fails() && diverged == nil:
+		return r // It is the very run that passed when it was recorded.
+	}
+
+	search := s.newSearch(f, &r, diverged)
+	if failure := search.run(); failure != nil {
+		return *failure
+	}
+
+	r.Why = search.note()
+	if f.Seeded {
+		r.State = NotReproduced
+		r.Why = "the file holds only a seed, which may name another run on this build; " + r.Why
+	}
+	if lost := f.LostDraws(recorded); len(lost) > 0 {
+		r.Why += "; the simulator no longer draws " + strings.Join(lost, ", ")
 	}
 	return r
 }
 
-// The effort that confirmFix spends on random continuations.
+// The bounds of the further runs of one file. They count steps and not time, so that all machines make the same runs.
 const (
-	confirmRuns     = 64      // their number
-	confirmRunsSlow = 16      // the same for a slow client
-	confirmSteps    = 100_000 // about the most steps that they may take in a long run
+	furtherRunsMin   = 3
+	furtherRunsMax   = 1000
+	furtherShare     = 10      // all runs together get one part in so many of ShrinkSteps: about a second of CPU time
+	furtherStepsMax  = 100_000 // the steps of one run, which must be short enough to record
+	furtherStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
+	repetitionsCost  = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
 )
 
-// confirmFix examines a recorded failure that now passes. It corrects r if the failure has merely moved, or if the
-// run diverges before it reaches the step that used to fail.
-func (s *Session) confirmFix(f *replay.File, r *Replayed) {
-	lastGood := max(0, f.Step-1)
-	runs := max(confirmRuns/s.cost(), confirmRunsSlow)
-	runs = max(2, min(runs, int(confirmSteps/(lastGood+1))))
-	if failures := s.failingContinuations(f, lastGood, runs); failures > 0 {
-		r.State = StillFails
-		r.Why = fmt.Sprintf("not in this run, but in %d of %d runs with the same prefix", failures, runs)
-		r.Result.Verdict = f.Verdict
-		r.Result.Property = f.Property
-		return
-	}
+// A search makes the further runs of a replay file whose own run has passed.
+type search struct {
+	session  *Session
+	file     *replay.File
+	kept     []choice.Draw // what the file's own run drew until it left the recording, and at least its scenario
+	stepsMax int64
 
-	_, _, err := f.Replay(s, sim.Config{StepsMax: lastGood})
-	if d, ok := errors.AsType[*choice.Divergence](err); ok && lastGood > 0 {
-		r.State = Diverged
-		r.Why = d.Error()
-	} else if name := lostSetting(f, r.File); name != "" {
-		r.State = Diverged
-		r.Why = "the simulator no longer draws " + name
-	}
+	runs   int // made so far
+	others int // those that have failed, but not under the property of the file
 }
 
-// failingContinuations counts how many of some runs reproduce the failure in f when they replay it up to step and then
-// draw at random.
-func (s *Session) failingContinuations(f *replay.File, step int64, runs int) (failures int) {
-	prefix := f.Draws[:choice.ScenarioDraws(f.Draws)]
-	if step > 0 {
-		partial, _, _ := f.Replay(s, sim.Config{StepsMax: step})
-		prefix = partial.Draws
+// newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
+func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *search {
+	kept := own.File.Draws
+	if f.Seeded {
+		// The file does not say what the seed drew at the time. Its scenario is the part most likely to be the same.
+		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec has just run.
+		kept = start.Draws[:choice.ScenarioDraws(start.Draws)]
+	} else if d, ok := errors.AsType[*choice.Divergence](diverged); ok {
+		kept = kept[:max(choice.ScenarioDraws(kept), min(d.Made, len(kept)))]
 	}
 
-	var src choice.Branch
-	for i := range uint64(runs) {
-		src.Reset(prefix, uint64(step)<<32|i)
-		// The rest of a long run says nothing about this step.
-		res, err := s.Run(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, StepsMax: f.Step + 5000})
-		if err == nil && f.Expects(res) {
-			failures++
-		}
-		if res.Crashed() {
-			break // Each further crash could take seconds.
-		}
+	steps := f.Step
+	if !f.Fails() {
+		steps = own.Result.Steps
 	}
-	return failures
+	return &search{session: s, file: f, kept: kept, stepsMax: min(2*steps+furtherStepsMore, furtherStepsMax)}
 }
 
-// lostSetting returns the name of a scenario draw that matters in old and that the new recording lacks, or "". A draw
-// that has been renamed gets 0 without a divergence, which may switch off the very fault that the failure needs.
-func lostSetting(old, recorded *replay.File) string {
-	for _, d := range old.Draws[:choice.ScenarioDraws(old.Draws)] {
-		if d.Value != 0 && !slices.Contains(recorded.Draws, d) {
-			return d.Name
+// run makes further runs until one fails the file or the budget is spent. It returns nil in the second case.
+func (x *search) run() *Replayed {
+	budget := x.session.budget(ShrinkSteps / furtherShare)
+	for x.runs < furtherRunsMin || x.runs < furtherRunsMax && budget > 0 {
+		x.runs++
+		seed, c := x.latest()
+		res, _ := x.session.Run(seed, c) // There is no error, because the Spec has run before.
+
+		steps := x.session.runner.StartSteps() + res.Steps
+		if c.Repeat {
+			steps *= repetitionsCost
+		}
+		budget -= steps
+
+		switch {
+		case !res.Fails(), res.Verdict == sim.Unknown: // The second is a run that has reached stepsMax.
+		case res.Property == x.file.Property, !x.file.Fails(), Untestable(&res) != nil:
+			return x.failure(res)
+		case res.Crashed():
+			x.others++
+			return nil // Each further crash could take seconds.
+		default:
+			x.others++
 		}
 	}
-	return ""
+	return nil
+}
+
+// latest returns what defines further run number x.runs.
+func (x *search) latest() (seed uint64, c sim.Config) {
+	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
+	c.Repeat = property.NeedsRepeat(x.file.Property)
+
+	// Many draws have the same label, so a run can follow its recording for a while after the client has begun to do
+	// something else, and the bug may be out of reach by then. So the runs take turns in keeping all of the draws, some
+	// of them, and only the scenario.
+	n, scenarioLen := len(x.kept), choice.ScenarioDraws(x.kept)
+	switch turn := x.runs % 3; {
+	case turn == 0 && x.file.Seeded: // Even the scenario may be another one than at the time, so draw it anew too.
+		return x.file.Seed + uint64(x.runs), c
+	case turn == 0:
+		n = scenarioLen
+	case turn == 2:
+		n = scenarioLen + int(choice.Mix(uint64(x.runs))%uint64(n-scenarioLen+1))
+	}
+
+	var branch choice.Branch
+	branch.Reset(x.kept[:n], uint64(x.runs))
+	c.Source = &branch
+	return x.file.Seed, c
+}
+
+// failure returns the outcome of a file whose latest further run has failed with res.
+func (x *search) failure(res sim.Result) *Replayed {
+	r := &Replayed{State: StillFails, Result: res}
+	r.Why = fmt.Sprintf("its own run passes, but further run %d does not", x.runs)
+	if res.Property != x.file.Property {
+		r.State = FailsDifferently
+	}
+
+	seed, c := x.latest()
+	r.File, _, _ = replay.Record(x.session, seed, c)
+	return r
+}
+
+// note says what a search without a failure has tried.
+func (x *search) note() string {
+	switch {
+	case x.others > 0:
+		return fmt.Sprintf("none of %d further runs violates %s, but %d fail in another way",
+			x.runs, x.file.Property, x.others)
+	case !x.file.Fails():
+		return fmt.Sprintf("the run leaves its recording, and none of %d further runs fails", x.runs)
+	}
+	return fmt.Sprintf("none of %d further runs fails", x.runs)
 }
 
 // ConfigOf returns the Config with which the seed of r shows the same failure again, and ends there.

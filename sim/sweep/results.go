@@ -190,7 +190,9 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	sum := c.Sum
 	sum.Findings = nil
 	for _, f := range c.Findings {
-		f.ReplayFile = replayFileName(dir, &f.Example)
+		if f.ReplayFile != "" {
+			f.ReplayFile = filepath.Join(dir, f.ReplayFile)
+		}
 		f.Commit = r.current.Commit
 		sum.Findings = append(sum.Findings, f)
 	}

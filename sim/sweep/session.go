@@ -67,6 +67,10 @@ func (s *Session) Close() error { return s.runner.Close() }
 // cost returns how many times slower the session's client is than the core.
 func (s *Session) cost() int { return max(1, s.runner.Adapter.Cost) }
 
+// budget returns the steps that a search with the session's client gets, in place of the given steps of the core. The
+// ratio is less than the client's cost, because with the core most of a search's time goes to preparing the runs.
+func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.cost()/4)) }
+
 // Run is like [sim.Runner.Run], but the only error is an invalid c.
 //
 // If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it

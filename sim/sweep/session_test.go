@@ -2,6 +2,7 @@ package sweep_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/choice"
 	"ticketing/sim/replay"
 	"ticketing/sim/report/timeline"
 	"ticketing/sim/spec"
@@ -29,10 +31,15 @@ func failing(t *testing.T, s *sweep.Session) *replay.File {
 	return nil
 }
 
+// frugal returns a session that spends few steps on shrinking and on further runs.
+func frugal(a *adapter.Adapter) *sweep.Session {
+	slow := *a
+	slow.Cost = 100
+	return sweep.NewSession(&slow)
+}
+
 func TestFailureIsShrunkAndExplained(t *testing.T) {
-	slow := *buggy
-	slow.Cost = 100 // a small budget suffices
-	s := sweep.NewSession(&slow)
+	s := frugal(buggy)
 	long := failing(t, s)
 	short, _, err := s.Shrink(context.Background(), long)
 	require.NoError(t, err)
@@ -58,20 +65,20 @@ func TestShrinkRejectsPassingRun(t *testing.T) {
 }
 
 func TestReplayStates(t *testing.T) {
-	correct, buggy := sweep.NewSession(nil), sweep.NewSession(buggy)
+	correct, buggy := frugal(core.Default), frugal(buggy)
 	bad := failing(t, buggy)
 	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Spec: sim.Spec{Scenario: bad.Scenario}})
 	require.NoError(t, err)
-	require.Equal(t, sweep.StillFails, buggy.Replay(bad, sim.Config{}).State)
-	require.Equal(t, sweep.Passes, correct.Replay(bad, sim.Config{}).State)
-	require.Equal(t, sweep.Passes, correct.Replay(good, sim.Config{}).State)
-	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, sim.Config{}).State)
+	require.Equal(t, sweep.StillFails, buggy.Replay(bad, false).State)
+	require.Equal(t, sweep.Passes, correct.Replay(bad, false).State)
+	require.Equal(t, sweep.Passes, correct.Replay(good, false).State)
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, false).State)
 
 	for seed := uint64(0); ; seed++ {
 		file, res, err := replay.Record(correct, seed, sim.Config{Spec: sim.Spec{Scenario: "token-from-backup"}})
 		require.NoError(t, err)
 		if res.Verdict == sim.Assumption {
-			state := correct.Replay(file, sim.Config{}).State
+			state := correct.Replay(file, false).State
 			require.Equal(t, sweep.Passes, state, "the scenario breaks this assumption on purpose")
 			break
 		}
@@ -79,13 +86,52 @@ func TestReplayStates(t *testing.T) {
 
 	other := *bad
 	other.Symptom = "another one"
-	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, sim.Config{}).State)
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State)
+}
 
-	other = *bad // Drop a draw, as if the simulator had gained one since the recording.
-	other.Draws = append(bad.Draws[:len(bad.Draws)/2:len(bad.Draws)/2], bad.Draws[len(bad.Draws)/2+1:]...)
-	ran := correct.Replay(&other, sim.Config{})
-	require.Equal(t, sweep.Diverged, ran.State)
-	require.Contains(t, ran.Why, "the recording has")
+func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
+	correct, buggy := frugal(core.Default), frugal(buggy)
+	file := failing(t, buggy)
+	// The run leaves this recording after one draw. With zeros for the rest, the callers stop after their first calls.
+	file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
+	_, own, _ := file.Replay(buggy, sim.Config{})
+	require.Equal(t, sim.Pass, own.Verdict)
+
+	r := buggy.Replay(file, false)
+	require.Equal(t, sweep.StillFails, r.State)
+	require.Equal(t, file.Property, r.Result.Property)
+	require.Equal(t, r, buggy.Replay(file, false), "the further runs are the same every time")
+	_, again, diverged := r.File.Replay(buggy, sim.Config{})
+	require.NoError(t, diverged)
+	require.Equal(t, r.Result, again)
+
+	other := *file
+	other.Property = "match"
+	r = buggy.Replay(&other, false)
+	require.Equal(t, sweep.Passes, r.State, "a further run counts only under the property of the file")
+	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ fail in another way$`, r.Why)
+
+	other.Verdict, other.Property = sim.Pass, ""
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")
+
+	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
+	r = correct.Replay(file, false)
+	require.Equal(t, sweep.Passes, r.State)
+	require.Regexp(t, `^none of \d+ further runs fails; the simulator no longer draws scenario.gone$`, r.Why)
+}
+
+func TestSeedThatPassesIsNotFixed(t *testing.T) {
+	correct, buggy := frugal(core.Default), frugal(buggy)
+	file := failing(t, buggy)
+	file.Seeded, file.Draws = true, nil
+	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
+	require.Equal(t, sweep.NotReproduced, correct.Replay(file, false).State)
+
+	// On another build the seed names another run. Here that is imitated with another seed, which passes.
+	for res := (sim.Result{}); res.Verdict != sim.Pass; _, res, _ = file.Replay(buggy, sim.Config{}) {
+		file.Seed++
+	}
+	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
 }
 
 // buggySimulator returns an adapter that panics while the parameters of a run are drawn, outside any client.
@@ -115,7 +161,7 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 
 		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)
-		require.Equal(t, sweep.StillFails, s.Replay(again, sim.Config{}).State)
+		require.Equal(t, sweep.StillFails, s.Replay(again, false).State)
 	}
 }
 
@@ -128,8 +174,8 @@ func TestSessionsOfOtherClients(t *testing.T) {
 	file, _, err := replay.Record(theirs, 1, sim.Config{})
 	require.NoError(t, err)
 	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
-	require.Equal(t, sweep.Passes, theirs.Replay(file, sim.Config{}).State)
-	require.Equal(t, sweep.Diverged, ours.Replay(file, sim.Config{}).State)
+	require.Equal(t, sweep.Passes, theirs.Replay(file, false).State)
+	require.Equal(t, sweep.Unreadable, ours.Replay(file, false).State)
 }
 
 func TestInvalidConfigIsAnError(t *testing.T) {

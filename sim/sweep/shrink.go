@@ -13,12 +13,13 @@ import (
 )
 
 // ShrinkSteps is the budget of one Shrink, about 10 seconds of CPU time. It counts simulation steps so that every
-// machine gets the same result. A slow client gets fewer. Change it only before shrinking.
+// machine gets the same result. A slow client gets fewer. The further runs of [Session.Replay] get a tenth. Change it
+// only before either is called.
 var ShrinkSteps = 3_000_000
 
 // Shrink searches for the run with the failure of f that has the fewest kinds of faults, all of which f has, and then
-// the fewest steps. If ctx is done or its budget of steps runs out, it returns the best run so far. The result is
-// minimal if no single change to its draws shortens it.
+// the fewest steps, which are never more than those of f. If ctx is done or its budget of steps runs out, it returns
+// the best run so far. The result is minimal if no single change to its draws shortens it.
 //
 // Shrink returns f and an error if f is not a reproducible violation, is [sim.Result.Crashed], or has no draws.
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
@@ -36,7 +37,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	}
 
 	best := worker.Shrinking{Draws: f.Draws}
-	budget := int64(ShrinkSteps / max(1, s.cost()/4)) // with the core, most of the time goes to recording and editing
+	budget := s.budget(ShrinkSteps)
 	if scenario.IsScope(f.Scenario) {
 		budget /= 10 // the model checker has shortened it already
 	}
@@ -54,7 +55,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, false, err
 	}
 
-	// Confirm on a new runner: a client that leaks state between runs may fail only after other runs.
+	// Confirm on a new runner: a client that keeps state in a package variable may fail only after other runs.
 	candidate := *f
 	candidate.Draws = best.Draws
 	fresh := NewSession(s.runner.Adapter)

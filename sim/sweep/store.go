@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -28,8 +29,8 @@ const (
 // Windows, where the occasional rewrite that compacts the log is not atomic.
 //
 // A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails while its
-// file does, and is fixed once that passes. A fix often makes the file diverge instead. The finding is then stale, and
-// is archived once clean sweeps have run ten times the seeds that one hit used to take.
+// file does, and is fixed once that passes; see [Session.Replay]. A Store never changes or removes a file, except that
+// it replaces one that holds only a seed with its shrunk form.
 //
 // To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, call
 // [Store.MarkComplete] unless the sweep has stopped early, and then call [Store.End].
@@ -41,7 +42,7 @@ type Store struct {
 	adapter *adapter.Adapter
 	comment CommentFunc
 	lock    *flock.Flock
-	failing map[string]bool // the replay files that show their failure on this build
+	files   map[string]string // by ID, the name of a replay file that shows that failure on this build
 
 	logName string
 	log     logFile
@@ -67,7 +68,7 @@ func OpenStore(dir string, a *adapter.Adapter, comment CommentFunc) (*Store, err
 		dir:     dir,
 		adapter: a,
 		comment: comment,
-		failing: map[string]bool{},
+		files:   map[string]string{},
 		lock:    flock.New(filepath.Join(dir, "lock")),
 		logName: filepath.Join(dir, ChunkFile),
 	}
@@ -171,11 +172,16 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 
 // AddChunk logs c and adds it to the results once it is durable. Each of its findings then has a replay file, which
 // until [Store.End] may only name a seed.
-func (s *Store) AddChunk(c *Chunk) error {
-	if err := s.saveSeeds(c.Findings); err != nil {
-		return err
+func (s *Store) AddChunk(c *Chunk) (err error) {
+	logged := *c
+	logged.Findings = slices.Clone(c.Findings)
+	for i := range logged.Findings {
+		f := &logged.Findings[i]
+		if f.ReplayFile, err = s.fileOf(&f.Example); err != nil {
+			return err
+		}
 	}
-	return s.append(entry{Chunk: c})
+	return s.append(entry{Chunk: &logged})
 }
 
 // MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, a timed sweep
@@ -187,19 +193,15 @@ func (s *Store) MarkComplete() error {
 	return s.append(entry{Complete: true})
 }
 
-// End shrinks the findings of the sweep on up to workers goroutines, and archives those that have been stale for long
-// enough. Once ctx is done it saves the runs as they are, and the next sweep that has the finding shrinks it.
+// End shrinks the findings of the sweep on up to workers goroutines. Once ctx is done, the remaining files keep only
+// their seeds, and the next sweep that has such a finding shrinks it.
 func (s *Store) End(ctx context.Context, workers int) error {
-	findings := s.withKnown(*s.Total(&s.current)).Findings
-	if err := s.saveSeeds(findings); err != nil {
-		return err
-	}
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))
-	for _, f := range findings {
+	for _, f := range s.withKnown(*s.Total(&s.current)).Findings {
 		g.Go(func() error { return s.saveShrunk(ctx, &f) })
 	}
-	return errors.Join(g.Wait(), s.archiveStale())
+	return g.Wait()
 }
 
 // append writes e to the log, syncs the log, and then applies e to the results.

@@ -38,11 +38,10 @@ type defect struct {
 	Name, Title, Text string
 	Replay            *replay.File
 	Command           string // runs Replay
-	file              string
 }
 
 // testDriver builds and tests the driver in dir.
-func testDriver(ctx context.Context, dir string, check, update bool) (*driver, error) {
+func testDriver(ctx context.Context, dir string, check bool) (*driver, error) {
 	d, err := load(dir)
 	if err != nil {
 		return nil, err
@@ -57,9 +56,7 @@ func testDriver(ctx context.Context, dir string, check, update bool) (*driver, e
 	if err != nil {
 		return nil, err
 	}
-	if err := d.replayDefects(ctx, a, update); err != nil {
-		return nil, err
-	}
+	d.replayDefects(a)
 	return d, d.sweep(ctx, a, seeds)
 }
 
@@ -101,51 +98,19 @@ func loadDefect(stem string) (defect, error) {
 		Title:   strings.TrimPrefix(title, "# "),
 		Text:    strings.TrimSpace(body),
 		Replay:  file,
-		file:    stem + ".replay",
 		Command: report.ReplayCommand(stem+".replay", file.Spec),
 	}, nil
 }
 
-// replayDefects notes a problem for each replay file that does not show its violation. With update, it first records
-// such a file anew, and also one whose run no longer follows its draws.
-func (d *driver) replayDefects(ctx context.Context, a *adapter.Adapter, update bool) (err error) {
+// replayDefects notes a problem for each replay file that does not show its violation.
+func (d *driver) replayDefects(a *adapter.Adapter) {
 	s := sweep.NewSession(a)
 	defer s.Close()
 	for _, x := range d.Defects {
-		_, res, diverged := x.Replay.Replay(s, sim.Config{}) // A run that diverges can still show the defect.
-		shows := s.Runs(x.Replay.Spec) && res.Verdict == sim.Violation && x.Replay.Expects(res)
-		if update && (!shows || diverged != nil) {
-			if shows, err = x.record(ctx, s); err != nil {
-				return err
-			}
-		}
-		if !shows {
+		if res := s.Replay(x.Replay, false).Result; res.Verdict != sim.Violation || !x.Replay.Expects(res) {
 			d.problems = append(d.problems, fmt.Sprintf("%s: %s no longer shows:\n%s", d.Name, x.Name, x.Command))
 		}
 	}
-	return nil
-}
-
-// record replaces the replay file with the shrunk run of the first seed that fails soon, and in the same way. It
-// reports whether there is one.
-func (x defect) record(ctx context.Context, s *sweep.Session) (bool, error) {
-	for seed := range uint64(3000) {
-		found, res, err := replay.Record(s, seed, sim.Config{Spec: x.Replay.Spec, StepsMax: max(300, 3*x.Replay.Step)})
-		if err != nil || ctx.Err() != nil {
-			return false, cmp.Or(err, ctx.Err())
-		}
-		if !x.Replay.Expects(res) {
-			continue
-		}
-		if found, _, err = s.Shrink(ctx, found); err != nil {
-			return false, err
-		}
-		_, res, _ = found.Replay(s, sim.Config{})
-		found.Comment = report.Comment(s, found, &res)
-		*x.Replay = *found
-		return true, found.Save(x.file)
-	}
-	return false, nil
 }
 
 // sweep runs the first n seeds, and notes a problem if one fails in a way that is not known.

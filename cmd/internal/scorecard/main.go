@@ -1,6 +1,6 @@
 // Command scorecard generates sim/drivers/SCORECARD.md. Run it from the root of the module:
 //
-//	go run ./cmd/internal/scorecard [-check | -update]
+//	go run ./cmd/internal/scorecard [-check]
 //
 // It builds and sweeps each driver, and replays its defects. The directory of a driver has these files:
 //
@@ -13,9 +13,6 @@
 // The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
 // shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds, but
 // what only one seed has broken or exercised is ignored. The status is 2 if a driver cannot be tested.
-//
-// When the simulator has come to draw differently, -update records the replay files anew. It searches for the same
-// verdict with the same settings, so check that each new run still shows what its description says.
 package main
 
 import (
@@ -37,15 +34,14 @@ const (
 
 func main() {
 	check := flag.Bool("check", false, "compare with the existing page instead of writing it")
-	update := flag.Bool("update", false, "record anew each replay file that no longer applies")
 	flag.Parse()
-	if flag.NArg() > 0 || *check && *update {
+	if flag.NArg() > 0 {
 		flag.Usage()
 		os.Exit(2)
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	problems, err := run(ctx, *check, *update)
+	problems, err := run(ctx, *check)
 	stop()
 	for _, p := range problems {
 		fmt.Println(p)
@@ -60,7 +56,7 @@ func main() {
 }
 
 // run writes or checks the page, and returns the reasons for status 1.
-func run(ctx context.Context, check, update bool) (problems []string, err error) {
+func run(ctx context.Context, check bool) (problems []string, err error) {
 	entries, err := os.ReadDir(driversDir)
 	if err != nil {
 		return nil, errors.Join(err, errors.New("run this command from the root of the module"))
@@ -71,7 +67,7 @@ func run(ctx context.Context, check, update bool) (problems []string, err error)
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "testing", entry.Name())
-		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()), check, update)
+		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()), check)
 		if err != nil {
 			return problems, fmt.Errorf("%s: %w", entry.Name(), err)
 		}

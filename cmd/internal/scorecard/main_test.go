@@ -36,7 +36,7 @@ func TestDefectAndItsFix(t *testing.T) {
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
-	require.NoError(t, d.replayDefects(t.Context(), faulty, false))
+	d.replayDefects(faulty)
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Empty(t, d.problems)
 	page, err := render([]*driver{d})
@@ -46,7 +46,8 @@ func TestDefectAndItsFix(t *testing.T) {
 	d.Sweep.Violations["panic:exit"] = sweep.Occurrences{Runs: 1}
 	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
 
-	require.NoError(t, d.replayDefects(t.Context(), core.Default, false))
+	sweep.ShrinkSteps = 10_000 // for few further runs
+	d.replayDefects(core.Default)
 	require.Len(t, d.problems, 1, "the defect is gone")
 }
 

@@ -32,7 +32,8 @@ func TestNight(t *testing.T) {
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
-				require.Equal(t, "stale", eval[string](p, `document.querySelector('.findings .past em').innerText`))
+				require.Equal(t, "not reproduced",
+					eval[string](p, `document.querySelector('.findings .past em').innerText`))
 			})
 		}
 	}
@@ -62,7 +63,7 @@ func TestGreenNight(t *testing.T) {
 	}
 }
 
-// night returns the report of a failing sweep, with a stale finding.
+// night returns the report of a failing sweep, with an earlier finding that is not reproduced.
 func night(t *testing.T) *report.Report {
 	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
@@ -75,9 +76,9 @@ func night(t *testing.T) *report.Report {
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		require.NoError(t, file.Save(f.ReplayFile))
 	}
-	stale := sweep.Finding{ID: "busy", Replay: sweep.Diverged, ReplayFile: "a.replay"}
-	stale.Example = chunk.Findings[0].Example
+	earlier := sweep.Finding{ID: "busy", Replay: sweep.NotReproduced, ReplayFile: "a.replay"}
+	earlier.Example = chunk.Findings[0].Example
 	return &report.Report{
-		Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Ranked(append(chunk.Findings, stale)), Session: s,
+		Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Ranked(append(chunk.Findings, earlier)), Session: s,
 	}
 }
