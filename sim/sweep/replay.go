@@ -96,9 +96,9 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 
 // The bounds of the further runs of one file. They count steps and not time, so that all machines make the same runs.
 const (
-	furtherRunsMin   = 3
 	furtherRunsMax   = 1000
-	furtherShare     = 10      // all runs together get one part in so many of ShrinkSteps: about a second of CPU time
+	furtherRunsSlow  = 30      // what even a slow client gets, unless the runs are long
+	furtherShare     = 10      // all runs together get one part in so many of ShrinkSteps: about a second with the core
 	furtherStepsMax  = 100_000 // the steps of one run, which must be short enough to record
 	furtherStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
 	repetitionsCost  = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
@@ -111,8 +111,9 @@ type search struct {
 	kept     []choice.Draw // what the file's own run drew until it left the recording, and at least its scenario
 	stepsMax int64
 
-	runs   int // made so far
-	others int // those that have failed, but not under the property of the file
+	runs   int   // made so far
+	steps  int64 // what they have cost
+	others int   // those that have failed, but not under the property of the file
 }
 
 // newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
@@ -135,8 +136,7 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 
 // run makes further runs until one fails the file or the budget is spent. It returns nil in the second case.
 func (x *search) run() *Replayed {
-	budget := x.session.budget(ShrinkSteps / furtherShare)
-	for x.runs < furtherRunsMin || x.runs < furtherRunsMax && budget > 0 {
+	for x.hasBudget() {
 		x.runs++
 		seed, c := x.latest()
 		res, _ := x.session.Run(seed, c) // There is no error, because the Spec has run before.
@@ -145,7 +145,7 @@ func (x *search) run() *Replayed {
 		if c.Repeat {
 			steps *= repetitionsCost
 		}
-		budget -= steps
+		x.steps += steps
 
 		switch {
 		case !res.Fails(), res.Verdict == sim.Unknown: // The second is a run that has reached stepsMax.
@@ -159,6 +159,15 @@ func (x *search) run() *Replayed {
 		}
 	}
 	return nil
+}
+
+// hasBudget reports whether there is to be another run.
+func (x *search) hasBudget() bool {
+	steps := ShrinkSteps / furtherShare
+	if x.runs < furtherRunsSlow { // The share of a driver alone would pay for about five.
+		return x.steps < int64(steps)
+	}
+	return x.runs < furtherRunsMax && x.steps < x.session.budget(steps)
 }
 
 // latest returns what defines further run number x.runs.
