@@ -9,6 +9,7 @@
 //
 //	go test ./seeds -update
 //
-// If a change to the client has lost a situation, first find out why, with ticketsim run FILE --trace before and after
-// the change: the client may have a bug that no check sees. Search again only once the new behavior proves to be right.
+// A change to the client can also lead a run away from its situation. The test then looks for it in similar runs, and
+// fails only if none has it. In that case compare ticketsim run FILE --trace before and after the change: the client
+// may have a bug that no check sees. If the new behavior is right, rewrite the situation or delete it.
 package seeds

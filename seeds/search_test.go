@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"testing"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -17,7 +16,8 @@ var update = flag.Bool("update", false, "search again for each situation that it
 
 // Limits of a search.
 const (
-	searchRuns  = 1_000_000
+	nearbyRuns  = 20_000    // for a file that stays as it is
+	updateRuns  = 1_000_000 // with -update
 	searchSteps = 400
 )
 
@@ -47,28 +47,31 @@ func (o *observer) check(want situation) error {
 	return nil
 }
 
-// show replays f and records it again. It returns an error unless the run passes and shows want, whether or not it
-// follows f.
-func show(f *replay.File, want situation) (*replay.File, error) {
+// show replays f and records it again. lost is nil if the run passes and shows want, even if it has diverged from f.
+func show(f *replay.File, want situation) (again *replay.File, diverged bool, lost error) {
 	o := newObserver()
-	recorded, res, _ := f.Replay(o.runner, o.config())
+	again, res, err := f.Replay(o.runner, o.config())
 	if res.Verdict != sim.Pass {
-		return recorded, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
+		return again, err != nil, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
 	}
-	return recorded, o.check(want)
+	return again, err != nil, o.check(want)
 }
 
-// search returns a short run that shows want. Most runs keep most of the scenario draws of old, which have made it
-// likely before.
-func search(t *testing.T, old *replay.File, want situation) *replay.File {
+// search returns a short run that shows want and passes, or nil if so many runs have none. Most runs keep most of the
+// scenario draws of old, which have made the situation likely before, and some keep a part of its other draws too.
+func search(old *replay.File, want situation, runs uint64) *replay.File {
 	var random choice.Generator
-	for seed := range uint64(searchRuns) {
+	scenarioLen := choice.ScenarioDraws(old.Draws)
+	for seed := range runs {
 		random.Reset(seed)
-		draws := slices.Clone(old.Draws[:choice.ScenarioDraws(old.Draws)])
+		draws := slices.Clone(old.Draws[:scenarioLen])
 		for i := range draws {
 			if random.Uint64()%32 < seed%4 {
 				draws[i].Value = int(random.Uint64() % uint64(draws[i].N))
 			}
+		}
+		if seed%8 == 0 {
+			draws = old.Draws[:scenarioLen+int(random.Uint64()%uint64(len(old.Draws)-scenarioLen+1))]
 		}
 		var branch choice.Branch
 		branch.Reset(draws, seed)
@@ -85,11 +88,10 @@ func search(t *testing.T, old *replay.File, want situation) *replay.File {
 		}
 
 		// The run may have been cut short. Its replay goes on to the end.
-		if found, err := show(found, want); err == nil {
+		if found, _, lost := show(found, want); lost == nil {
 			found.Comment = old.Comment
 			return found
 		}
 	}
-	t.Fatalf("none of %d runs shows the situation", searchRuns)
 	return nil
 }

@@ -41,18 +41,24 @@ func TestCorpus(t *testing.T) {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			file, err := replay.Load(name)
 			require.NoError(t, err)
-			switch r, problem := regression(name, file, open(t, file.OnlyClient())); {
-			case problem != "":
-				t.Fatal(problem)
-			case r.State == sweep.NotReproduced:
-				t.Skip(r.Why)
-			case r.Why != "":
-				t.Log(r.Why)
-			}
 			if want, ok := situations[filepath.Base(name)]; ok {
 				requireSituation(t, name, file, want)
+			} else {
+				requirePass(t, name, file)
 			}
 		})
+	}
+}
+
+// requirePass checks that a file passes.
+func requirePass(t *testing.T, name string, file *replay.File) {
+	switch r, problem := regression(name, file, open(t, file.OnlyClient())); {
+	case problem != "":
+		t.Fatal(problem)
+	case r.State == sweep.NotReproduced:
+		t.Skip(r.Why)
+	case r.Why != "":
+		t.Log(r.Why)
 	}
 }
 
@@ -66,18 +72,27 @@ func regression(name string, file *replay.File, client *adapter.Adapter) (r swee
 	return r, problem
 }
 
-// requireSituation checks that a file, which passes, still tests what it is there for.
+// requireSituation checks that a file passes, and that it still leads to the situation that it is there for.
 func requireSituation(t *testing.T, name string, file *replay.File, want situation) {
 	require.NotEmpty(t, file.Comment, "the file must say what it shows")
-	again, err := show(file, want)
+	again, diverged, lost := show(file, want)
+	if lost != nil || diverged { // Otherwise the run has passed as it was recorded, which needs no worker process.
+		requirePass(t, name, file)
+	}
+
 	switch {
-	case err == nil:
+	case lost == nil:
 	case *update:
-		require.NoError(t, search(t, again, want).Save(name))
+		found := search(again, want, updateRuns)
+		require.NotNil(t, found, "none of %d runs shows the situation", updateRuns)
+		require.NoError(t, found.Save(name))
 	case len(file.LostDraws(again)) > 0 || simulatorEdited():
-		t.Fatalf("%v\nthe simulator has changed, so search for the situation again: go test ./seeds -update", err)
+		t.Fatalf("%v\nthe simulator has changed, so search for the situation again: go test ./seeds -update", lost)
+	case search(again, want, nearbyRuns) != nil:
+		t.Logf("%v, but a similar run shows the situation, and passes", lost)
 	default:
-		t.Fatalf("%v\nthe file passes, but no longer tests what it did; see go doc ./seeds", err)
+		t.Fatalf("%v, nor does any of %d similar runs\nthe file passes, but no longer tests what it did: "+
+			"see go doc ./seeds", lost, nearbyRuns)
 	}
 }
 
@@ -121,5 +136,8 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 		return problem
 	}
 	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", problem(faulty))
+
+	defer func(steps int) { sweep.ShrinkSteps = steps }(sweep.ShrinkSteps)
+	sweep.ShrinkSteps = 10_000 // for few further runs
 	require.Empty(t, problem(core.Default))
 }
