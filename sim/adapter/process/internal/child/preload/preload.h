@@ -14,7 +14,8 @@
 //   file.c     opening files
 //   poll.c     waiting for descriptors, and reading them
 //   socket.c   TCP
-//   runtime.c  what Java, .NET, Node.js, Ruby and OpenSSL need
+//   option.c   the options and statistics of a TCP socket
+//   runtime.c  what Java, .NET, Node.js, Ruby, OpenSSL and the sanitizers need
 //
 // Only the running thread touches the library's state, which therefore needs no locks.
 #pragma once
