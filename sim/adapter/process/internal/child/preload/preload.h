@@ -171,6 +171,7 @@ void machine_leave(void);
 void runtime_init(void);
 void runtime_notice_openssl(void);
 int64_t runtime_lateness(void);
+int runtime_exit_rounds(void);
 bool runtime_is_java(void);
 bool runtime_is_dotnet(void);
 

@@ -3,6 +3,7 @@
 #include "preload.h"
 
 #include <dlfcn.h>
+#include <limits.h>
 #include <link.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -14,6 +15,7 @@ WEAK void JLI_Launch(void);
 WEAK void ruby_init(void);
 WEAK void v8_set_flags(const char *flags) __asm__("_ZN2v82V818SetFlagsFromStringEPKc");
 WEAK const char *v8_version(void) __asm__("_ZN2v82V810GetVersionEv");
+WEAK void __tsan_init(void);
 WEAK int RAND_set_rand_method(const void *method);
 
 // runtime_is_java reports whether the program is the launcher of Java.
@@ -23,6 +25,10 @@ bool runtime_is_java(void) { return JLI_Launch; }
 // deadline, so every sleep would otherwise end in a busy loop.
 int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
 
+// runtime_exit_rounds returns in how many rounds of its thread-local destructors an exiting thread can call glibc.
+// ThreadSanitizer discards its state of the thread in the last round, and would then crash in such a call as realloc.
+int runtime_exit_rounds(void) { return PTHREAD_DESTRUCTOR_ITERATIONS - (__tsan_init ? 1 : 0); }
+
 // A compiler in the background takes turns with the program's threads. When it does depends on how often some loop has
 // run, and so on such things as the length of a path. Without the limits of a container, machine.c decides on the
 // garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp. The
@@ -30,14 +36,31 @@ int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
 #define JAVA_OPTIONS \
     "-Xint -XX:-UseContainerSupport -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:GuaranteedSafepointInterval=0"
 
-static void set_up_java(void) {
-    const char *theirs = getenv("JAVA_TOOL_OPTIONS");
-    if (theirs && strstr(theirs, JAVA_OPTIONS)) return; // inherited from the shell
+// put_first puts options before those in an environment variable, where a later option overrides an earlier one.
+static void put_first(const char *variable, const char *ours) {
+    const char *theirs = getenv(variable);
+    if (theirs && strstr(theirs, ours)) return; // inherited from the shell
     char *options;
-    if (asprintf(&options, "%s %s", JAVA_OPTIONS, theirs ?: "") < 0) die("no memory for JAVA_TOOL_OPTIONS");
-    setenv("JAVA_TOOL_OPTIONS", options, true);
+    if (asprintf(&options, "%s %s", ours, theirs ?: "") < 0) die("no memory for the environment");
+    setenv(variable, options, true);
     free(options);
 }
+
+// AddressSanitizer refuses to start if its shared library is not the first one, because another might hide its hooks.
+// This library comes first, but passes calls on to those hooks.
+#define ASAN_OPTIONS "verify_asan_link_order=0"
+
+// ThreadSanitizer does not see the baton. It would report a race whenever two threads in turn pass a buffer of this
+// library to a function of glibc.
+#define TSAN_OPTIONS "ignore_interceptors_accesses=1"
+
+// A sanitizer reads its options before this library starts, so its variable helps only as the driver's shell passes it
+// on. These functions cover a command that sets the variable anew. The variable covers a program that has its own such
+// function, which hides ours.
+
+HOOK const char *__asan_default_options(void) { return ASAN_OPTIONS; }
+
+HOOK const char *__tsan_default_options(void) { return TSAN_OPTIONS; }
 
 static void set_up_dotnet(void) {
     setenv("DOTNET_EnableDiagnostics", "0", false); // The debugger's thread would block in the open of a FIFO.
@@ -120,7 +143,9 @@ void runtime_notice_openssl(void) {
 
 // runtime_init makes the settings. It runs before main, in every simulated process.
 void runtime_init(void) {
-    set_up_java();
+    put_first("JAVA_TOOL_OPTIONS", JAVA_OPTIONS);
+    put_first("ASAN_OPTIONS", ASAN_OPTIONS);
+    put_first("TSAN_OPTIONS", TSAN_OPTIONS);
     set_up_dotnet();
     if (RAND_set_rand_method) RAND_set_rand_method(&openssl_method);
     if (v8_set_flags && v8_version) set_up_node();

@@ -228,6 +228,34 @@ static void ending(const char *call) {
     report("send", send(fd, "hello", 5, 0));
 }
 
+static void *read_to_the_end(void *fd) {
+    while (read(*(int *)fd, &(char){0}, 1) > 0) continue;
+    return NULL;
+}
+
+static void *nothing(void *unused) { return NULL; }
+
+// sanitized makes each part of the library's state pass through two threads, one of which is exiting.
+static void sanitized(void) {
+    int fd = dial(0);
+    pthread_t reader;
+    pthread_create(&reader, NULL, read_to_the_end, &fd);
+    threads();
+    pthread_create(&(pthread_t){0}, NULL, nothing, NULL);
+    pthread_join(reader, NULL);
+    report("close", close(fd));
+}
+
+static void half_close(int closes_too) {
+    int fd = dial(0);
+    shutdown(fd, SHUT_WR);
+    if (closes_too) close(fd);
+}
+
+#ifdef OWN_OPTIONS
+const char *__asan_default_options(void) { return "exitcode=43"; }
+#endif
+
 // obey echoes a line, unless that asks for misbehavior.
 static void obey(const char *line) {
     if (!strcmp(line, "exit\n")) {
@@ -239,6 +267,7 @@ static void obey(const char *line) {
     while (!strcmp(line, "stdout\n")) printf("%4000s\n", "");
     while (!strcmp(line, "stderr\n")) fprintf(stderr, "%4000s\n", "");
     while (!strcmp(line, "dial\n")) close(dial(SOCK_NONBLOCK));
+    if (!strcmp(line, "overflow\n")) ((volatile char *)malloc(strlen(line)))[strlen(line)] = 0;
     busy(line);
     fputs(line, stdout);
 }
@@ -257,5 +286,7 @@ int main(int argc, char **argv) {
     if (!strcmp(argv[1], "blocking")) blocking();
     if (!strcmp(argv[1], "ending")) ending(argv[2]);
     if (!strcmp(argv[1], "nonblocking")) nonblocking();
+    if (!strcmp(argv[1], "sanitized")) sanitized();
+    if (!strcmp(argv[1], "half-close")) half_close(argc > 2);
     for (char line[100]; fgets(line, sizeof line, stdin);) obey(line);
 }
