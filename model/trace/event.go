@@ -192,6 +192,9 @@ type Event struct {
 	LeaderCheck bool // the event is about the leader check or a reply that names it; Key is then None
 	WrongDigest bool // the frame is a digest, but not that of the challenge and the secret; Frame is then wire.OpNone
 
+	// HalfClose says that the client has only shut down its sending side, which counts as a close. It is not hashed.
+	HalfClose bool
+
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
 	ID     uint64  // the request ID of a frame on wire 0.4, otherwise 0
 	Owner  Owner

@@ -119,6 +119,9 @@ func (e *Event) clientSentence() string {
 	case WriteStarted:
 		return fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
 	case ConnClosed:
+		if e.HalfClose {
+			return client + " half-closes " + conn + ", which counts as a close (see Limits in sim/drivers/README.md)"
+		}
 		if e.Reason == ReasonNone {
 			return client + " closes " + conn
 		}

@@ -145,7 +145,10 @@ const (
 
 // An Effect is one action of a client.
 type Effect struct {
-	Kind    EffectKind
+	Kind EffectKind
+	// HalfClose says that a Close stands for shutdown(SHUT_WR). It changes only the text of the event.
+	HalfClose bool
+
 	Outcome trace.Outcome
 	Op      trace.OpID
 	Conn    trace.ConnID

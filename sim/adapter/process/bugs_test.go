@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,12 +16,26 @@ import (
 	"ticketing/sim/spec"
 )
 
-// Each of these bugs shows only under a fault of the operating system, or only in what a driver says about a grant.
-func TestFindsTheBugsOfADriver(t *testing.T) {
-	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable)").Output()
+var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable)").Output)
+
+// runnerWithBug returns a runner of testdata/driver.py, or skips the test.
+func runnerWithBug(t *testing.T, bug string) *sim.Runner {
+	python, err := findPython()
 	if err != nil {
 		t.Skip("needs Python:", err)
 	}
+	a, err := process.Open(t.Context(), strings.TrimSpace(string(python))+" -S testdata/driver.py "+bug)
+	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	runner := sim.NewRunner(a)
+	t.Cleanup(func() { runner.Close() })
+	return runner
+}
+
+// Each of these bugs shows only under a fault of the operating system, or only in what a driver says about a grant.
+func TestFindsTheBugsOfADriver(t *testing.T) {
 	var checks spec.Checks
 	require.NoError(t, checks.UnmarshalText([]byte("linearizability,register-first,terms")))
 	config := sim.Config{FailFast: true, Spec: sim.Spec{
@@ -36,24 +51,26 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 		"wall-clock":       "terms",
 	} {
 		t.Run(bug, func(t *testing.T) {
-			a, err := process.Open(t.Context(), strings.TrimSpace(string(python))+" -S testdata/driver.py "+bug)
-			if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-				t.Skip(err)
-			}
-			require.NoError(t, err)
-			runner := sim.NewRunner(a)
-			defer runner.Close()
-
+			runner := runnerWithBug(t, bug)
 			seeds := uint64(24)
 			if want == "" {
 				seeds = long.N(4, seeds) // A correct driver runs all its seeds, and a faulty one stops early.
 			}
 			var result sim.Result
 			for seed := uint64(0); seed < seeds && result.Property == ""; seed++ {
+				var err error
 				result, err = runner.Run(seed, config)
 				require.NoError(t, err)
 			}
 			require.Equal(t, want, result.Property, result.Evidence)
 		})
 	}
+}
+
+func TestHalfCloseIsExplained(t *testing.T) {
+	config := sim.Config{FailFast: true, Spec: sim.Spec{Nodes: 1, Clients: 1, Callers: 1, Ops: 2, Faults: "others=0"}}
+	result, err := runnerWithBug(t, "half-closes").Run(0, config)
+	require.NoError(t, err)
+	require.Contains(t, result.Evidence,
+		"client 0 half-closes connection 1, which counts as a close (see Limits in sim/drivers/README.md)")
 }

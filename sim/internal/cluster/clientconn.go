@@ -207,6 +207,7 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 	v := cs.begin(trace.ConnClosed, c)
 	v.Conn = e.Conn
 	v.Reason = e.Reason
+	v.HalfClose = e.HalfClose
 	cs.emit()
 
 	k := cs.connOf(c, e.Conn)

@@ -56,6 +56,8 @@ def request(frame, wait):
             register()
         _thread.start_new_thread(read_reply, (conn, waiters))
         conn.sendall(frame + b"\n")
+        if BUG == "half-closes":
+            conn.shutdown(socket.SHUT_WR)
         if BUG == "registers-late":
             register()
         done.acquire(timeout=wait + 2)

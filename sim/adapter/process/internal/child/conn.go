@@ -82,9 +82,21 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 	return n, pause
 }
 
-func (p *Process) closeConn(id trace.ConnID) {
-	if c := p.conns[id]; c != nil && !c.closed {
+// closeConn closes a connection, even if the process has only shut down its sending side.
+func (p *Process) closeConn(id trace.ConnID, half bool) {
+	c := p.conns[id]
+	if c == nil {
+		return
+	}
+	if !c.closed {
 		c.closed = true
-		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Close, Conn: id})
+		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Close, Conn: id, HalfClose: half})
+		return
+	}
+
+	// Many runtimes shut a socket down just before they close it. A trace shows that as an ordinary close.
+	i := slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Close && e.Conn == id })
+	if i >= 0 && !half {
+		p.effects[i].HalfClose = false
 	}
 }

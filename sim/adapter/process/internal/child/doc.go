@@ -6,5 +6,6 @@
 //
 // This needs 64-bit Linux with glibc 2.31 or later, and a C compiler. Programs that bypass glibc, such as static and Go
 // binaries, cannot be simulated. Nor are subprocesses, signals from them, name resolution, UDP, listening sockets and
-// TCP keep-alive. The program is told that it has one CPU, and that timerfd and io_uring do not exist.
+// TCP keep-alive. A half-close counts as a close. The program is told that it has one CPU, and that timerfd and
+// io_uring do not exist.
 package child

@@ -148,7 +148,7 @@ func (p *Process) serve(cpuMax time.Duration) error {
 		case kindSend:
 			p.answer(p.write(m.conn, m.data))
 		case kindClose:
-			p.closeConn(m.conn)
+			p.closeConn(m.conn, m.value != 0)
 		case kindUsed:
 			p.config.Used(string(m.data))
 		default:

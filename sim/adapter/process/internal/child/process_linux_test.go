@@ -293,6 +293,15 @@ func TestReset(t *testing.T) {
 	}
 }
 
+func TestHalfCloseCountsAsClose(t *testing.T) {
+	for script, half := range map[string]bool{"$0 half-close": true, "$0 half-close and-close": false} {
+		p, _ := start(t, configFor(t, script))
+		out, err := p.Step(0, &adapter.Input{Kind: adapter.Opened, Conn: 1})
+		require.NoError(t, err)
+		require.Equal(t, []adapter.Effect{{Kind: adapter.Close, Conn: 1, HalfClose: half}}, out.Effects, script)
+	}
+}
+
 func TestPreemptedSend(t *testing.T) {
 	config := configFor(t, "$0 blocking")
 	config.Reserve = func(_ trace.ConnID, size int) (int, trace.Time) { return size, time.Millisecond }

@@ -72,7 +72,7 @@ enum kind {
     CHOOSE,    // the host answers with a number below value
     DIAL,      // conn connects to the host:port in data
     SEND,      // conn offers data; the host answers with the number of bytes accepted, or -1 if conn is broken
-    CLOSE,     // conn is closed
+    CLOSE,     // conn is closed; value is 1 if the program has only shut down its sending side
     USED,      // the program has opened or examined the file whose path is in data
 
     // From the host. All but ANSWER are events, whose value is the time.
