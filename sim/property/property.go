@@ -139,9 +139,9 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        adapter.PropertyReports,
-		Statement: "Callers get what the core decided.",
+		Statement: "Callers get what the core decided, and what the API promises.",
 		Rules:     []string{"match"},
-		Title:     "The client reported something that did not happen.",
+		Title:     "The client did not do what it reported or promised.",
 	},
 	{
 		ID:        adapter.PropertyRedaction,

@@ -57,15 +57,18 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 
 type cancelKey struct{}
 
-// untilBusy returns a context that [cancelIfBusy] cancels. To the simulator, all tries are one call, which the rule
-// busy ends at the first B.
+// untilBusy returns a context that [process.traceRequest] cancels. To the simulator, all tries are one call,
+// which the rule busy ends at the first B.
 func untilBusy(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	return context.WithValue(ctx, cancelKey{}, cancel)
 }
 
-// cancelIfBusy is a [client.Trace].
-func cancelIfBusy(ctx context.Context, _, _ string) func(string, error) {
+// traceRequest is a [client.Trace]. It counts releases, and cancels the context of [untilBusy].
+func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, error) {
+	if op == "release" {
+		p.releases++
+	}
 	return func(_ string, err error) {
 		if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok && errors.Is(err, client.ErrBusy) {
 			cancel()
@@ -88,14 +91,29 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 	held, letGo := context.WithCancel(g.open)
 	entered := make(chan error, 1)
 	ended := make(chan client.Ending, 1)
+	unreleased := false
 	g.leave = func() client.Ending {
 		letGo()
-		return <-ended
+		ending := <-ended
+		if unreleased {
+			// Within one step, the invariants come first. They would report a release that fails without a cause.
+			time.Sleep(time.Millisecond)
+		}
+		return ending
+	}
+
+	var releases int // how many had begun when the body ended
+	requireRelease := func(how string) {
+		if g.releases == releases {
+			fail(g.env, adapter.PropertyReports, "Do did not release the lock after its function "+how)
+			unreleased = true
+		}
 	}
 
 	go func() {
 		defer func() {
 			if r := recover(); r == errBody {
+				requireRelease("panicked")
 				ended <- g.endingAfterPanic()
 			} else if r != nil {
 				panic(r)
@@ -105,6 +123,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 			g.Grant = lock
 			entered <- nil
 			<-held.Done()
+			releases = g.releases
 			if panics {
 				panic(errBody)
 			}
@@ -115,6 +134,8 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 			entered <- err
 		case err != errBody || panics:
 			fail(g.env, adapter.PropertyReports, "Do does not end as its function did", err)
+		default:
+			requireRelease("returned")
 		}
 		ended <- ending
 	}()

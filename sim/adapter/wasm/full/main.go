@@ -8,7 +8,7 @@
 //
 //   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
-//   - Do ends as its function does.
+//   - Do ends as its function does, and releases the lock first.
 //   - Nothing is left after Close.
 //   - No log or error contains the secret.
 package main
@@ -63,6 +63,7 @@ type process struct {
 	closed  context.CancelFunc
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
+	releases     int  // how many releases the client has begun
 }
 
 func start(env *guest.Env) (*guest.Client, error) {
@@ -77,7 +78,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2), tls: p.oneIn("tls", tlsOneIn)}
-	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial, Trace: cancelIfBusy}
+	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial, Trace: p.traceRequest}
 	if t.tls {
 		o.TLS, _ = tlsConfigs()
 	}
