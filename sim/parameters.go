@@ -39,6 +39,10 @@ func listParameters(params cluster.Params) []trace.Parameter {
 			general = appendField(general, "cluster", "", field, v)
 		}
 	}
+	if params.Names != nil { // A client may stumble over a secret that is empty or long.
+		size := fmt.Sprint(len(params.Names.Secret), " bytes")
+		general = append(general, trace.Parameter{Group: "cluster", Name: "Secret", Value: size})
+	}
 	return slices.Concat(general, grouped, listFaults(&params))
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/simtest/long"
@@ -15,9 +16,16 @@ import (
 func TestWire04PassesACorrectClient(t *testing.T) {
 	var read [wire.OpKeySet]int
 	tryLocks := 0
+	oddNonce := false
 	config := sim.Config{Event: func(e *trace.Event) {
 		if e.Kind == trace.ReplyRead {
 			read[e.Frame]++
+		}
+		if e.Kind == trace.FaultInjected && e.Fault == fault.OddNonce {
+			oddNonce = true
+		} else if e.Kind == trace.ReplyWritten && oddNonce {
+			oddNonce = false
+			require.Contains(t, e.String(), `, as "TCKCLI3`, "an odd challenge shows its bytes")
 		}
 		if e.Kind == trace.RequestRead && e.Frame == wire.OpAcquire && e.Wait == 0 {
 			tryLocks++

@@ -132,7 +132,7 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 	f := check(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
-		`client 0 reads "moved node 1" on connection 1`,
+		`client 0 reads "moved n1:1" on connection 1`,
 		"the client must close connection 1 now, and does not (its slack is 10 ms)",
 	}, f.Evidence())
 }

@@ -171,6 +171,9 @@ func (f Fault) String() string { return table[f].Name }
 // In reports whether f belongs to g.
 func (f Fault) In(g Group) bool { return table[f].Group == g }
 
+// AltersFrames reports whether f makes a node write frames that are malformed, forged or unusual.
+func (f Fault) AltersFrames() bool { return f.In(Byzantine) || f == BadChallenge || f == OddNonce }
+
 // Variants returns the faults whose [Row.Family] is f. The caller must not modify them.
 func (f Fault) Variants() []Fault { return variants[f] }
 

@@ -42,7 +42,8 @@ type Kind uint8
 
 // The kinds of events, each with the fields that it sets besides Kind, Step and At. "The frame" stands for Frame,
 // Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
-// keep-alives are frames too. No event has the raw bytes that a client sends, which contain its digest (rule redact).
+// keep-alives are frames too. Of the bytes that a client sends, events have only those that are no valid frame, and so
+// no event of a correct handshake has the digest (rule redact).
 const (
 	Nothing Kind = iota // nothing
 
@@ -63,12 +64,12 @@ const (
 
 	// Events of clients also set Client and Incarnation.
 
-	// The client dials: Conn, Node. If the address is not configured, Node is None and Word has the address.
+	// The client dials: Conn, Node, Word. Node is None if the address is not configured.
 	DialStarted // dial-started
 	// The following WriteStarted contains a frame, or its end: Conn, the frame. If a short write has cut the frame off,
 	// its rest gets no further events.
 	FrameWritten // frame-written
-	// The client starts a write: Conn, Size.
+	// The client starts a write: Conn, Size. If the write ends inside a frame, Word has that frame so far.
 	WriteStarted // write-started
 	// The client closes a connection: Conn, Reason.
 	ConnClosed // conn-closed
@@ -95,7 +96,7 @@ const (
 
 	// A node reads a request: the connection, the frame, Unfinished.
 	RequestRead // request-read
-	// A node reads a malformed frame: the connection.
+	// A node reads a malformed frame: the connection, Offset.
 	MalformedRead // malformed-read
 	// A node writes: the connection, Data, Offset.
 	BytesWritten // bytes-written
@@ -148,8 +149,13 @@ const (
 
 	// A client decides to release a grant that no caller received: Client, Key, Token.
 	GrantOrphaned // grant-orphaned
-	// The preceding BytesWritten contains a frame: Node, the connection, the frame.
+	// The preceding BytesWritten contains a frame: Node, the connection, the frame. Data has its bytes if it is
+	// well-formed and a fault has made up or altered the write, unless it is a keep-alive.
 	ReplyWritten // reply-written
+	// The preceding fault holds back the traffic in one direction: Client, Node, ToNode.
+	PartitionBegan // partition-began
+	// The traffic flows again: Client, Node, ToNode.
+	PartitionEnded // partition-ended
 	// Bytes reach a node: Node, the connection, Offset, Size.
 	BytesArrived // bytes-arrived
 	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
@@ -201,7 +207,7 @@ type Event struct {
 	Token  uint64 // fencing token
 	Wait   uint32 // milliseconds
 	Lease  uint32 // milliseconds
-	Word   []byte // the address in M or L, the code in E, a malformed reply, or an unknown key
+	Word   []byte // an address, a nonce, the code in E, an unknown key, or the bytes from an invalid frame on
 	Offset uint64 // position in the sender's byte stream
 
 	Data    []byte // raw bytes from a node

@@ -23,6 +23,8 @@ type Failure struct {
 	Related Kind `json:"-"`
 	// RelatedStep is the step of that event, or 0 if only its kind is known.
 	RelatedStep int64 `json:"-"`
+	// Call is an open call of the same client that the notes name and that neither event belongs to, or 0.
+	Call OpID `json:"-"`
 
 	// Notes explain the failure to people, one line each.
 	Notes []string `json:"notes,omitempty"`

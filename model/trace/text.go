@@ -12,9 +12,16 @@ import (
 
 // IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
 // and writes, the frames of a successful handshake, keep-alives, quiet faults, and the FrameSent of a leader check.
+// A write that ends inside a frame is no detail, and neither is a frame that a fault has made unusual.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
-	case TimerFired, StepEnded, WriteStarted, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
+	case WriteStarted:
+		return len(e.Word) == 0
+	case ReplyWritten:
+		if len(e.Data) > 0 {
+			return false
+		}
+	case TimerFired, StepEnded, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
 		ReplyForged, FaultsBegan, RunEnded:
 		return true
 	case FaultInjected:
@@ -47,6 +54,8 @@ func (e *Event) sentence() string {
 		return e.clientSentence()
 	case e.Kind == BytesInFlight:
 		return e.connText() + ofClient(e.Client) + " has " + sizeText(e.Size) + " in flight"
+	case e.Kind == PartitionBegan || e.Kind == PartitionEnded:
+		return e.partitionSentence()
 	case e.Kind == LeaderChanged && e.Node == None:
 		return "there is no leader"
 	case e.Kind <= NodeRestarted || e.Kind > RunEnded:
@@ -111,13 +120,20 @@ func (e *Event) clientSentence() string {
 	switch e.Kind {
 	case DialStarted:
 		if e.Node == None {
-			return fmt.Sprintf("%s dials %s, which is not configured: %s", client, bytesText(e.Word), conn)
+			return fmt.Sprintf("%s dials %s, which is not configured: %s", client, Quote(e.Word), conn)
+		}
+		if len(e.Word) > 0 && string(e.Word) != fmt.Sprintf("n%d:1", e.Node) {
+			return fmt.Sprintf("%s dials node %d at %s: %s", client, e.Node, escape(e.Word), conn)
 		}
 		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
 	case FrameWritten:
 		return client + " writes " + e.frameText() + " on " + conn + e.forText()
 	case WriteStarted:
-		return fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
+		text := fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
+		if len(e.Word) > 0 {
+			text += ", which ends in the incomplete frame " + Quote(e.Word)
+		}
+		return text
 	case ConnClosed:
 		if e.HalfClose {
 			return client + " half-closes " + conn + ", which counts as a close (see Limits in sim/drivers/README.md)"
@@ -184,6 +200,9 @@ func (e *Event) nodeAction() string {
 	case BytesWritten:
 		return fmt.Sprintf("starts a write of %s on %s", sizeText(len(e.Data)), conn)
 	case ReplyWritten:
+		if len(e.Data) > 0 {
+			return "writes " + e.frameText() + " on " + conn + ", as " + Quote(e.Data)
+		}
 		return "writes " + e.frameText() + " on " + conn
 	case ReplyForged:
 		return "forges or replaces " + e.frameText() + " on " + conn
@@ -215,6 +234,17 @@ func (e *Event) nodeAction() string {
 	default: // NodeRestarted
 		return "restarts"
 	}
+}
+
+func (e *Event) partitionSentence() string {
+	from, to := fmt.Sprint("node ", e.Node), fmt.Sprint("client ", e.Client)
+	if e.ToNode {
+		from, to = to, from
+	}
+	if e.Kind == PartitionEnded {
+		return "the partition ends: what " + from + " sends reaches " + to + " again"
+	}
+	return "a partition holds back what " + from + " sends to " + to
 }
 
 func (e *Event) faultSentence() string {
@@ -295,22 +325,25 @@ func (e *Event) forText() string {
 	switch {
 	case e.Frame != wire.OpAcquire && e.Frame != wire.OpRelease || e.LeaderCheck:
 		return ""
-	case e.Op == 0:
+	case e.Op == 0 && (e.Frame == wire.OpAcquire || e.Key == None):
+		return ", which matches no open call"
+	case e.Op == 0: // a client may release an orphan by itself
 		return ", for no caller"
 	}
 	caller, _ := CallerOf(e.Op)
 	return fmt.Sprintf(", for caller %d", caller)
 }
 
-// Label summarizes the frame of the event, such as "granted a, token 7".
-func (e *Event) Label() string { return e.messageText(", token ", false) }
+// Label summarizes the frame of the event, such as "granted a, token 7". It shortens a long address, code or key.
+func (e *Event) Label() string { return e.messageText(Shorten(escape(e.Word)), ", token ", false) }
 
 // BriefLabel is like Label, but writes a token as "#7".
-func (e *Event) BriefLabel() string { return e.messageText(" #", false) }
+func (e *Event) BriefLabel() string { return e.messageText(Shorten(escape(e.Word)), " #", false) }
 
-// messageText prints the frame of the event with short names and numbers. Only the full form has the owner, the wait
-// and the lease.
-func (e *Event) messageText(tokenPrefix string, full bool) string {
+// messageText prints the frame of the event with short numbers, and with word for its Word. Only the full form has the
+// owner, the wait and the lease.
+func (e *Event) messageText(word, tokenPrefix string, full bool) string {
+	const placeholder = "%" // Describe would escape the word once more.
 	m := wire.Message{
 		Op:    e.Frame,
 		Wait:  uint16(e.Wait / 1000),
@@ -318,23 +351,25 @@ func (e *Event) messageText(tokenPrefix string, full bool) string {
 		Owner: e.Owner.N,
 		Token: e.Token,
 		Key:   []byte(KeyText(e.Key)),
-		Text:  []byte(addressText(string(e.Word))),
+		Text:  []byte(placeholder),
 	}
 	switch {
 	case e.WrongDigest:
 		return "a wrong digest"
 	case e.Frame == wire.OpNone:
 		return "a malformed frame"
-	case e.Frame == wire.OpError && e.ID != 0: // the code is one of a fixed set, and needs no redaction
-		return "error " + string(e.Word)
+	case e.Frame == wire.OpChallenge && word != "":
+		return "challenge, nonce " + word
+	case e.Frame == wire.OpError: // The rule redact is for a client's logs. The simulator's codes are no secret.
+		return "error " + word
 	case e.LeaderCheck:
 		m.Key = []byte(wire.LeaderCheckKey)
 		m.Token = wire.LeaderCheckToken
-	case e.Key == None && len(e.Word) > 0:
-		m.Key = []byte(Shorten(string(e.Word)))
+	case e.Key == None && word != "": // Without the prefix, it could be taken for the short name of a lock.
+		m.Key = []byte("unknown key " + placeholder)
 	}
 
-	return m.Describe(func(field string, n uint64) string {
+	text := m.Describe(func(field string, n uint64) string {
 		switch {
 		case field == "token":
 			return tokenPrefix + NumberText(n)
@@ -343,14 +378,7 @@ func (e *Event) messageText(tokenPrefix string, full bool) string {
 		}
 		return ""
 	}, full)
-}
-
-// addressText turns an address of the form "n2:1" into "node 2". Other addresses are only shortened.
-func addressText(addr string) string {
-	if len(addr) == len("n0:1") && addr[0] == 'n' && addr[2:] == ":1" {
-		return "node " + addr[1:2]
-	}
-	return Shorten(addr)
+	return strings.Replace(text, placeholder, word, 1)
 }
 
 // NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
@@ -360,11 +388,11 @@ func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10,
 func (e *Event) frameText() string {
 	switch {
 	case e.Frame == wire.OpNone && len(e.Word) > 0:
-		return e.Label() + " " + bytesText(e.Word)
+		return e.Label() + " " + Quote(e.Word)
 	case e.Frame == wire.OpNone:
 		return e.Label()
 	}
-	text := e.messageText(", token ", e.Owner.Client != None)
+	text := e.messageText(escape(e.Word), ", token ", e.Owner.Client != None)
 	if e.ID != 0 {
 		text += ", id " + NumberText(e.ID)
 	}
@@ -389,13 +417,40 @@ func shorten(name string, limit, first, last int) string {
 	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
-// bytesText quotes up to 24 raw bytes.
-func bytesText(data []byte) string {
-	const limit = 24
-	if len(data) <= limit {
-		return fmt.Sprintf("%q", data)
+// quotedMax is the most bytes that Quote shows. A parser rejects a frame within that many, so they have its flaw.
+const quotedMax = 256
+
+// Quote returns raw bytes in double quotes, with the escapes of a Go string for the space and for every byte that is
+// not printable ASCII. A byte that occurs 12 times in a row or more is written once, as in "x{×190}". Bytes after the
+// first 256 are only counted.
+func Quote(data []byte) string { return `"` + escape(data) + `"` }
+
+// escape is Quote without the quotes.
+func escape(data []byte) string {
+	var b strings.Builder
+	for rest := data[:min(len(data), quotedMax)]; len(rest) > 0; {
+		if rest[0] == ' ' { // A line may be wrapped at a space, and a page shows several as one.
+			b.WriteString(`\x20`)
+		} else {
+			quoted := strconv.Quote(string(rest[:1]))
+			b.WriteString(quoted[1 : len(quoted)-1])
+		}
+
+		run := 1
+		for run < len(rest) && rest[run] == rest[0] {
+			run++
+		}
+		if run < 12 {
+			run = 1
+		} else {
+			fmt.Fprintf(&b, "{×%d}", run)
+		}
+		rest = rest[run:]
 	}
-	return fmt.Sprintf("%q… (%d bytes)", data[:limit], len(data))
+	if len(data) > quotedMax {
+		fmt.Fprintf(&b, "…(%d in all)", len(data))
+	}
+	return b.String()
 }
 
 // OwnerText formats the owner like [NumberText]. It returns "" if the event has none.

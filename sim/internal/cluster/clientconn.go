@@ -193,11 +193,12 @@ func (cs *clients) write(c int, e *adapter.Effect) {
 	k.writing = true
 	k.data = e.Data
 	k.write = append(k.write, e.Data...)
-	cs.emitFrames(c, k, -1)
+	_, incomplete := cs.emitFrames(c, k, -1)
 
 	v := cs.begin(trace.WriteStarted, c)
 	v.Conn = e.Conn
 	v.Size = len(e.Data)
+	v.Word = incomplete
 	cs.emit()
 	cs.checkFlood(c)
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
@@ -273,7 +274,8 @@ func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
 	if k.data != nil && !bytes.Equal(k.data, k.write[k.head:]) {
 		breach("the client changes the bytes of a write in flight")
 	}
-	k.consume(cs.emitFrames(c, k, k.head+accepted), k.head+accepted)
+	whole, _ := cs.emitFrames(c, k, k.head+accepted)
+	k.consume(whole, k.head+accepted)
 	k.writing = false
 	k.data = nil
 }

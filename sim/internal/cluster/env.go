@@ -31,6 +31,7 @@ type env struct {
 	watch        func(inClient bool) `state:"own"`
 	ending       ending              `state:"report"`
 	parsed       wire.Message        `state:"scratch"` // for parsing
+	addr         []byte              `state:"scratch"` // see setAddr
 	event        trace.Event         `state:"scratch"` // the event under construction; see begin
 }
 

@@ -64,6 +64,9 @@ func (e *env) inject(f fault.Fault) {
 	if f.Row().Breaks != "" {
 		e.ending.serverFault = f
 	}
+	if f.AltersFrames() {
+		e.log.altered = e.log.step
+	}
 	e.event.Fault = f
 	e.emit()
 }

@@ -14,8 +14,9 @@ import (
 
 // emitFrames emits an event for each frame that the write in flight completes. When the write starts, accepted is -1
 // and the events are FrameWritten. When it ends, accepted counts bytes of k.write, and they are FrameSent or
-// FrameUnsent. It returns the length of the frames that were accepted in full.
-func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int) {
+// FrameUnsent. It returns the length of the frames that were accepted in full, and the incomplete frame in which
+// the write ends, if any.
+func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int, incomplete []byte) {
 	at := 0
 	if len(k.cut) > 0 && bytes.HasPrefix(k.write, k.cut) { // this frame has had its events
 		at = len(k.cut)
@@ -53,7 +54,7 @@ func (cs *clients) emitFrames(c int, k *clientConn, accepted int) (whole int) {
 	if whole > 0 || cut != nil {
 		k.cut = append(k.cut[:0], cut...)
 	}
-	return whole
+	return whole, k.write[at:]
 }
 
 // readRequest parses the first frame of data, which is at e.Offset of connection k, into e and returns its length, or
@@ -66,6 +67,7 @@ func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
 	}
 	e.WrongDigest = n > 0 && m.Op == wire.OpDigest && !bytes.HasPrefix(k.digest[:], m.Text)
 	if n == 0 || e.WrongDigest {
+		e.Word = data
 		return len(data)
 	}
 
@@ -86,10 +88,14 @@ func (cs *clients) readRequest(e *trace.Event, k *clientConn, data []byte) int {
 	return n
 }
 
-// setFrame copies the fields of m to v, whose Client must be set. It omits nonces and digests.
+// setFrame copies the fields of m to v, whose Client must be set. It omits digests.
 func (e *env) setFrame(v *trace.Event, m *wire.Message) {
 	v.Frame = m.Op
-	if m.Op == wire.OpChallenge || m.Op == wire.OpDigest {
+	if m.Op == wire.OpDigest {
+		return
+	}
+	if m.Op == wire.OpChallenge { // its Key is no lock
+		v.Word = m.Text
 		return
 	}
 
@@ -200,8 +206,15 @@ func (e *env) describeReply(v *trace.Event, r *replyStream) {
 
 // traceReplies emits ReplyWritten for each frame that a node writes.
 func (s *servers) traceReplies(c int32, data []byte) {
+	altered := s.log.altered == s.log.step
+	s.log.altered = 0 // A fault alters one write at most.
 	for r := (replyStream{data: data, framePosition: s.position(c)}); len(r.data) > 0; {
-		s.describeReply(s.beginOn(trace.ReplyWritten, c), &r)
+		v := s.beginOn(trace.ReplyWritten, c)
+		frame := r.data
+		s.describeReply(v, &r)
+		if altered && v.Frame != wire.OpNone && v.Frame != wire.OpKeepAlive {
+			v.Data = frame[:v.Size]
+		}
 		s.emitDetail()
 	}
 }

@@ -18,6 +18,7 @@ type Listener interface {
 type log struct {
 	step      int64  `state:"own"`
 	hash      uint64 `state:"own"`
+	altered   int64  `state:"own"` // the step in which a fault makes up or alters the next write of a node
 	checker   *invariant.Checker
 	skip      invariant.Set        `state:"config"`
 	listeners []Listener           `state:"own"`
@@ -27,6 +28,7 @@ type log struct {
 
 func (l *log) reset(p *Params, addrs []string) {
 	l.step = 0
+	l.altered = 0
 	l.hash = 0x9e3779b97f4a7c15
 	l.checker.Reset(p.invariantConfig(addrs, l.skip))
 	for _, o := range l.listeners {

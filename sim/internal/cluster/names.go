@@ -60,11 +60,11 @@ func (e *env) secretOf(c int) string {
 	return e.names.Secret
 }
 
-// setAddr sets the Node of v to the node with the given address or, if there is none, its Word to the address.
+// setAddr sets the Word of v to an address, and its Node to the node with that address, if there is one.
 func (e *env) setAddr(v *trace.Event, addr string) {
+	e.addr = append(e.addr[:0], addr...)
+	v.Word = e.addr
 	if i := slices.Index(e.names.Addrs, addr); i >= 0 {
 		v.Node = int16(i % e.p.Nodes)
-	} else {
-		v.Word = []byte(addr)
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/trace"
 	"ticketing/network"
 )
 
@@ -33,11 +34,26 @@ func (n *nemesis) togglePartition() {
 		n.partition = partition{active: true, from: node, to: client}
 	}
 	n.net.Partition(&n.queue, n.partition.from, n.partition.to, true)
+	n.tracePartition(trace.PartitionBegan)
 }
 
 func (n *nemesis) endPartition() {
 	if n.partition.active {
 		n.net.Partition(&n.queue, n.partition.from, n.partition.to, false)
+		n.tracePartition(trace.PartitionEnded)
 		n.partition = partition{}
 	}
+}
+
+// tracePartition emits an event of the given kind that says whom the partition separates, if tracing is on.
+func (n *nemesis) tracePartition(kind trace.Kind) {
+	if n.log.trace == nil {
+		return
+	}
+	p := &n.partition
+	v := n.begin(kind)
+	v.Node = int16(min(p.from, p.to)) // The hosts of the nodes come first.
+	v.Client = int16(max(p.from, p.to) - n.clientHost(0))
+	v.ToNode = p.from > p.to
+	n.emitDetail()
 }

@@ -246,7 +246,7 @@ func (s *servers) Observe(e *server.Event) {
 			s.injectAt(fault.WrongSecret, s.atConn(e.Conn))
 		}
 	case server.EventMalformed:
-		s.beginOn(trace.MalformedRead, e.Conn)
+		s.beginOn(trace.MalformedRead, e.Conn).Offset = s.server.Sessions[e.Conn].Read
 		s.emit()
 	case server.EventProposed:
 		if len(s.server.Nodes[e.Node].Proposals) == 1 {
