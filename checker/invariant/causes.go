@@ -215,8 +215,10 @@ func (c *client) checkClose(conn *conn) {
 		}
 		c.fail(broken, in.mark, "%v is no reason to close it, and nothing has timed out", in.mark)
 	} else if call := c.userOf(conn); call != nil {
-		c.fail(rule.JustifiedClose, conn.dial,
-			"the %s needs it, and nothing on it has failed, timed out or been cancelled", c.callText(call))
+		f := newFailure(c.event, rule.JustifiedClose.String(), conn.dial.kind,
+			"the "+c.callText(call)+" needs it, and nothing on it has failed, timed out or been cancelled")
+		f.Call = call.op
+		c.report(rule.JustifiedClose, f, conn.dial.step)
 	}
 }
 

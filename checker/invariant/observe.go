@@ -58,6 +58,7 @@ func (c *client) observeConn(e *trace.Event, conn *conn) {
 		c.frameWritten(e, conn)
 	case trace.WriteStarted:
 		c.recordWrite(e, conn)
+		conn.midFrame = len(e.Word) > 0
 	case trace.FrameSent, trace.FrameUnsent:
 		c.frameEnded(e, conn)
 	case trace.WriteEnded:
@@ -182,6 +183,7 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		c.checkMalformedWrite(conn)
 	case e.Frame == wire.OpRelease:
 		c.checkTokenKnown(nameOf(e))
+		c.noteForeignKey(nameOf(e))
 		c.checkSentAgain(c.call(e.Op))
 		c.countPrompt(c.call(e.Op), conn)
 		req := c.recordRequest(e, nil)

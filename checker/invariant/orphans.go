@@ -245,7 +245,7 @@ func (c *client) laneRequests(id trace.ConnID) (count int) {
 // checkTokenKnown forbids guessing a token. Keys that the workload does not use are the client's own business.
 func (c *client) checkTokenKnown(release name) {
 	if release.key >= 0 && c.grants.find(release) == nil {
-		c.fail(rule.Orphan, some(trace.ReplyRead), "no reply has granted this lock with this token")
+		c.failUnmatched(rule.Orphan, trace.ReplyRead, "no reply has granted this lock with this token")
 	}
 }
 

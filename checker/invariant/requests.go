@@ -1,6 +1,8 @@
 package invariant
 
 import (
+	"fmt"
+
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -11,6 +13,7 @@ import (
 // checkTerms checks the acquire frame in e. call is the open call that it belongs to, or nil. It reports whether the
 // frame belongs to a call that has ended as not sent.
 func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
+	unclaimed := false
 	if call == nil {
 		if u, ok := c.takeUnwritten(e); ok {
 			return !u.maybeYet
@@ -19,19 +22,24 @@ func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
 			return false // checkNoResend has reported it
 		}
 		if call = c.likelyCall(e); call == nil {
-			c.fail(rule.Terms, some(trace.AcquireCalled), "no caller is waiting to send an acquire")
+			c.failUnmatched(rule.Terms, trace.AcquireCalled, "no caller is waiting to send an acquire")
 			return false
 		}
+		unclaimed = e.Op == 0
 	}
 
 	c.count(rule.Terms, false)
 	switch lease := millis(e.Lease); {
 	case int32(e.Key) != call.key:
-		c.fail(rule.Terms, call.called, "the caller asked for lock %s, and the frame names another",
-			trace.KeyText(int16(call.key)))
+		c.fail(rule.Terms, call.called, "the caller asked for lock %s, and the frame names %s",
+			trace.KeyText(int16(call.key)), lockText(e))
 	case lease < millis(call.lease), lease > wholeSeconds(call.lease):
 		c.fail(rule.Terms, call.called, "the caller asked for a lease of %d ms, and the frame says %d ms",
 			call.lease, e.Lease)
+	case unclaimed:
+		// The lock and the lease are right, so this is a client that says itself which call has which owner.
+		c.fail(rule.Terms, call.called, "it differs from the %s in its owner: the client has given %s to no open call",
+			c.callText(call), e.OwnerText())
 	default:
 		c.checkWait(e, call)
 	}
@@ -55,6 +63,66 @@ func (c *client) likelyCall(e *trace.Event) (likely *call) {
 		}
 	}
 	return likely
+}
+
+// lockText names the lock of the frame in e, which the workload may not know.
+func lockText(e *trace.Event) string {
+	if e.Key == trace.None {
+		return "the unknown key " + trace.Quote(e.Word)
+	}
+	return "lock " + trace.KeyText(e.Key)
+}
+
+// closestCall returns a call that waits for a request, and from which the request in the current event differs in its
+// op, key or token alone. The text says how. It returns nil if there is no such call.
+func (c *client) closestCall() (closest *call, difference string) {
+	e := c.event
+	frame := nameOf(e)
+	for i := range c.calls {
+		switch call := &c.calls[i]; {
+		case !call.needsRequest():
+		case call.release != frame.release:
+			if call.key == frame.key && closest == nil { // A call with the same op is more likely.
+				closest, difference = call, "op: the frame is "+requestText(frame.release)
+			}
+		case !call.release:
+		case call.id == frame.id:
+			return call, fmt.Sprintf("key: the call has lock %s, and the frame %s",
+				trace.KeyText(int16(call.key)), lockText(e))
+		case call.key == frame.key:
+			closest, difference = call, fmt.Sprintf("token: the call has %d, and the frame %d", call.id, frame.id)
+		}
+	}
+	return closest, difference
+}
+
+func requestText(release bool) string {
+	if release {
+		return "a release"
+	}
+	return "an acquire"
+}
+
+// failUnmatched is like fail for a request that matches no call. It also says how that differs from the closest call.
+func (c *client) failUnmatched(i rule.Invariant, related trace.Kind, note string) {
+	f := newFailure(c.event, i.String(), related, note)
+	if call, difference := c.closestCall(); call != nil {
+		f.Call = call.op
+		f.Notes = append(f.Notes, "it matches no call, and differs from the "+c.callText(call)+" in its "+difference)
+	}
+	c.report(i, f, 0)
+}
+
+// noteForeignKey applies to a release of a key that the workload does not use. That breaks no rule, but if it has the
+// token of a call, it explains why the request of that call never appears.
+func (c *client) noteForeignKey(release name) {
+	if release.key >= trace.None {
+		return
+	}
+	if call, difference := c.closestCall(); call != nil {
+		call.nearMiss = "the release that the client has written matches no call, and differs from this one in its " +
+			difference
+	}
 }
 
 // checkWait allows a wait to be rounded up, and to be shortened by the time that the call has spent so far.
@@ -139,10 +207,20 @@ func (c *client) checkPrompt() {
 		if !call.needsRequest() || !c.hasReacted(call.changedAt) || c.mayHoldBack(call) {
 			continue
 		}
-		c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.ReplyRead),
-			"connection %s works and is idle, but the client does not write the request",
-			trace.NumberText(uint64(c.route.working)))
+		c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.ReplyRead), "%s", c.whyUnwritten(call))
 	}
+}
+
+// whyUnwritten says what the client has done on its working connection instead of writing the request of call.
+func (c *client) whyUnwritten(call *call) string {
+	conn := "connection " + trace.NumberText(uint64(c.route.working))
+	switch {
+	case call.nearMiss != "":
+		return call.nearMiss
+	case c.conn(c.route.working).midFrame:
+		return "the client has written an incomplete frame on " + conn + ", and does not finish it"
+	}
+	return conn + " works and is idle, but the client does not write the request"
 }
 
 // countPrompt applies when the request of a call is written on conn. call may be nil.

@@ -106,7 +106,8 @@ type call struct {
 	replyRule rule.Invariant // the rule that is broken if the call ignores its reply
 	retries   uint8          `state:"unused: wire 0.4"` // how often in a row it was sent again without a pause
 
-	called mark `state:"report"`
+	called   mark   `state:"report"`
+	nearMiss string `state:"report"` // see noteForeignKey
 	// What was delivered for its latest request, if anything.
 	reply mark `state:"neutral: its frame and token are encoded"`
 }
@@ -141,6 +142,7 @@ type conn struct {
 	callerLeft bool // a call has returned whose caller gave a cause to close it
 
 	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
+	midFrame  bool `state:"report"`           // its latest write ends inside a frame
 
 	dialedAt moment
 	openedAt moment `state:"unused: HandshakeTimeout"`
