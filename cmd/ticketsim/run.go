@@ -241,7 +241,7 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 // for.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	var config sim.Config
-	if file.Seeded && c.History == "" && !timeline.OfHistory(file.Property) {
+	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A verdict can rest on any earlier event.
 		config.EventsFrom = max(0, r.Result.Steps-timeline.StepsMax)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"ticketing/model"
@@ -115,11 +116,13 @@ func (r *runReport) printDetails(w io.Writer) {
 			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected), caveat)
 		fmt.Fprint(w, trace.Wrap(heading, 0), r.timeline.Text())
 	} else {
-		printEvents(w, r.shown)
+		r.timeline.WriteText(w, slices.Values(r.shown))
 	}
 	if r.stream != nil {
 		out := bufio.NewWriter(w)
-		r.stream(func(e timeline.Event) { fmt.Fprintln(out, e.Line()) })
+		r.timeline.WriteText(out, func(yield func(*timeline.Event) bool) {
+			r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
+		})
 		out.Flush()
 	}
 
@@ -156,12 +159,6 @@ func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
 		fmt.Fprint(w, report.SummaryText(res.Spec, &res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
-}
-
-func printEvents(w io.Writer, events []*timeline.Event) {
-	for _, e := range events {
-		fmt.Fprintln(w, e.Line())
-	}
 }
 
 func (r *runReport) writeJSON(w io.Writer) error {

@@ -158,7 +158,7 @@ func TestFailure(t *testing.T) {
 	out := string(log)
 	require.Regexp(t, `--- FAIL: TestWrongCore/sweep/seed=\d+ `, out)
 	require.Contains(t, out, "The client did not treat “timed out” or “not found” as a result.")
-	require.Regexp(t, `\n +\d+\. [0-9.]+ s: the acquire of caller \d of client \d ends: granted`, out)
+	require.Regexp(t, `\n +\d+ +[0-9.]+  the acquire of caller \d of client \d ends: granted`, out)
 	require.Regexp(t, `go test -artifacts -run '\^TestWrongCore\$/\^sweep\$/\^seed=\d+\$'`, out)
 
 	page := regexp.MustCompile(`page: (.*)`).FindStringSubmatch(out)

@@ -46,7 +46,7 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 	require.Less(t, short.Step, long.Step)
 	require.Equal(t, long.Property, short.Property)
 	require.Equal(t, long.Symptom, short.Symptom)
-	require.Contains(t, timeline.Of(s, short).Text(), "  1. ")
+	require.Contains(t, timeline.Of(s, short).Text(), "0.000000  ")
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -15,6 +15,7 @@ import (
 type causeIndex struct {
 	count  int // number of events so far
 	latest map[subject]int
+	open   map[callKey]int    // the calls that have no outcome yet
 	ids    map[subject]uint64 // for lastCall, the request's owner number or token; for lastFrame, its connection
 
 	step      int64
@@ -24,6 +25,12 @@ type causeIndex struct {
 
 	// recentStart is the first event to which the client may still be reacting. It is stepStart unless it has slack.
 	recentStart int
+}
+
+func newCauseIndex() causeIndex {
+	return causeIndex{
+		stepStart: 1, recentStart: 1, latest: map[subject]int{}, open: map[callKey]int{}, ids: map[subject]uint64{},
+	}
 }
 
 // subject is a key of the index. Its topic defines the meaning of id.
@@ -37,10 +44,9 @@ type topic uint8
 
 const (
 	// For these topics, id is an operation.
-	lastCall    topic = iota // its call
-	pendingCall              // its call, until it has an outcome
-	lastFrame                // the latest event about writing its request
-	lastCancel               // its cancellation
+	lastCall   topic = iota // its call
+	lastFrame               // the latest event about writing its request
+	lastCancel              // its cancellation
 
 	// For these topics, id is a token.
 	lastGrant   // a caller got the grant
@@ -68,11 +74,11 @@ func (x *causeIndex) set(t topic, client int16, id uint64, n int) {
 	x.latest[subject{t, client, id}] = n
 }
 
-// all returns the events of a topic for every id, in order.
-func (x *causeIndex) all(t topic, client int16) []int {
+// openCalls returns the calls of a client that have no outcome yet, in order.
+func (x *causeIndex) openCalls(client int16) []int {
 	var events []int
-	for s, n := range x.latest {
-		if s.topic == t && s.client == client {
+	for call, n := range x.open {
+		if call.client == client {
 			events = append(events, n)
 		}
 	}
@@ -133,7 +139,7 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		}
 		return []int{call, x.stepInput, x.recentLoss(e, frame), frame, since(call, x.get(lastCancel, e.Client, op))}
 	case trace.DialStarted:
-		demand := append(x.all(pendingCall, e.Client), anyOrphan)[0]
+		demand := append(x.openCalls(e.Client), anyOrphan)[0]
 		return []int{x.stepInput, demand, x.get(lastConnEnd, e.Client, 0), x.get(unusedHint, e.Client, 0)}
 	case trace.ConnOpened:
 		return []int{c.Dialled}
@@ -145,6 +151,9 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		}
 		return []int{cmp.Or(c.Opened, c.Dialled), fault}
 	case trace.FrameWritten:
+		if e.Op == 0 && e.Token == 0 {
+			return []int{c.Opened}
+		}
 		if e.Op == 0 {
 			return []int{cmp.Or(x.get(lastOrphan, e.Client, e.Token), x.get(tokenReply, e.Client, e.Token)), c.Opened}
 		}
@@ -222,17 +231,17 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 	switch op := uint64(e.Op); e.Kind {
 	case trace.AcquireCalled, trace.ReleaseCalled, trace.CloseCalled:
 		x.set(lastCall, e.Client, op, n)
-		x.set(pendingCall, e.Client, op, n)
+		x.open[callKey{e.Client, e.Op}] = n
 		x.ids[subject{lastCall, e.Client, op}] = e.Token
 	case trace.OutcomeReached:
-		x.set(pendingCall, e.Client, op, 0)
+		delete(x.open, callKey{e.Client, e.Op})
 		if e.Outcome == trace.Granted {
 			x.set(lastGrant, e.Client, e.Token, n)
 		}
 	case trace.CancelCalled:
 		x.set(lastCancel, e.Client, op, n)
 	case trace.ClientCrashed:
-		maps.DeleteFunc(x.latest, func(s subject, _ int) bool { return s.topic == pendingCall && s.client == e.Client })
+		maps.DeleteFunc(x.open, func(call callKey, _ int) bool { return call.client == e.Client })
 	case trace.GrantOrphaned:
 		x.set(lastOrphan, e.Client, e.Token, n)
 		x.set(lastOrphan, e.Client, 0, n)
@@ -301,7 +310,7 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 func isEffect(kind trace.Kind) bool {
 	switch kind {
 	case trace.FrameSent, trace.FrameUnsent, trace.OutcomeReached, trace.DialStarted, trace.FrameWritten,
-		trace.ConnClosed, trace.GrantOrphaned:
+		trace.WriteStarted, trace.ConnClosed, trace.GrantOrphaned:
 		return true
 	}
 	return false

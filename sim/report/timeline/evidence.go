@@ -15,7 +15,7 @@ func OfHistory(id string) bool {
 	return slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id })
 }
 
-// explain sets the evidence of a run that did not pass.
+// explain sets the evidence of a run that did not pass, and marks its excerpt.
 func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
 	switch f := res.Failure; {
@@ -29,6 +29,7 @@ func (r *Recorder) explain(res *sim.Result) {
 	default:
 		t.Evidence = r.plainEvidence(res.Evidence)
 	}
+	r.markExcerpt(res.Failure)
 }
 
 // plainEvidence attaches lines of text to the last event.
@@ -109,6 +110,12 @@ func (r *Recorder) fateOf(call int) []int {
 // direct cause of e, and then the latest with the same owner, token, operation, connection, key or client.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	described := func(o *trace.Event) bool {
+		if o.Kind <= trace.StepEnded && e.raw.Kind <= trace.StepEnded && o.Client != e.raw.Client {
+			return false // No client answers for what another has seen.
+		}
+		if o.LeaderCheck && f.RelatedStep == 0 && e.Lock != "" && !f.Omission {
+			return false // It says nothing about a lock.
+		}
 		return o.Kind == f.Related && (f.RelatedStep == 0 || o.Step == f.RelatedStep)
 	}
 	for _, n := range e.Causes {
@@ -162,49 +169,4 @@ func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 		evidence = append(evidence, Evidence{Text: reason})
 	}
 	return evidence
-}
-
-// markCausal marks the evidence and, transitively, its causes.
-func (r *Recorder) markCausal() {
-	var roots []int
-	for _, evidence := range r.timeline.Evidence {
-		if evidence.Event > 0 {
-			e := r.event(evidence.Event)
-			e.isEvidence = true
-			roots = append(append(roots, e.N), e.Causes...)
-		}
-	}
-	r.markAncestors(roots)
-}
-
-// markAncestors marks events and their transitive causes. Every dial is caused by the end of the previous connection,
-// which would mark all connections. So that link is followed only to a connection that is involved anyway. Likewise,
-// a grant from a queue is caused by the end of the previous grant, and only one such link is followed.
-func (r *Recorder) markAncestors(stack []int) {
-	involved := map[int]bool{0: true}
-	deferred := map[int][]int{} // causes of dials, by their connection
-	handedOver := false
-	for len(stack) > 0 {
-		e := r.event(stack[len(stack)-1])
-		stack = stack[:len(stack)-1]
-		if e.Causal {
-			continue
-		}
-		e.Causal = true
-		involved[e.Connection] = true
-		stack = append(stack, deferred[e.Connection]...)
-		delete(deferred, e.Connection)
-
-		for _, cause := range e.Causes {
-			switch by := r.event(cause); {
-			case e.raw.Kind == trace.DialStarted && !involved[by.Connection]:
-				deferred[by.Connection] = append(deferred[by.Connection], cause)
-			case e.raw.Kind != trace.LockGranted || by.raw.Kind != trace.LockFreed:
-				stack = append(stack, cause)
-			case !handedOver:
-				handedOver = true
-				stack = append(stack, cause)
-			}
-		}
-	}
 }

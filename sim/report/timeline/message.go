@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"fmt"
-	"slices"
 
 	"ticketing/client/wire"
 	"ticketing/model/fault"
@@ -11,10 +10,11 @@ import (
 
 // stream is one direction of a connection.
 type stream struct {
-	spans    []span
-	next     int    // index of the first span that has not arrived completely
-	arrived  uint64 // bytes delivered so far
-	inFlight uint64 // bytes in flight at the end of the run
+	spans     []span
+	messageAt map[uint64]int // the ID of the latest message that was written at each offset
+	next      int            // index of the first span that has not arrived completely
+	arrived   uint64         // bytes delivered so far
+	inFlight  uint64         // bytes in flight at the end of the run
 }
 
 // span is the range of bytes that a message occupies in its stream.
@@ -56,15 +56,19 @@ func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 			m.For = trace.CallerText(e.Client, e.Op)
 		}
 		s.spans = append(s.spans, span{message: m.ID, start: e.Offset, end: e.Offset + uint64(e.Size)})
+		if s.messageAt == nil {
+			s.messageAt = map[uint64]int{}
+		}
+		s.messageAt[e.Offset] = m.ID
 		t.Messages = append(t.Messages, m)
 		return &t.Messages[m.ID-1]
 
 	case trace.RequestRead, trace.ReplyRead, trace.FrameSent, trace.FrameUnsent, trace.MalformedRead:
-		i := slices.IndexFunc(s.spans, func(p span) bool { return p.start == e.Offset })
-		if i < 0 {
+		id := s.messageAt[e.Offset]
+		if id == 0 {
 			return nil
 		}
-		m := &t.Messages[s.spans[i].message-1]
+		m := &t.Messages[id-1]
 		if e.Kind == trace.FrameUnsent {
 			m.Fate = Unsent
 		} else if e.Kind != trace.FrameSent && m.Read == 0 {
@@ -109,6 +113,18 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	}
 	r.replied[n] = true
 	return ""
+}
+
+// trackArrival records that the bytes of e have reached one end of c.
+func (r *Recorder) trackArrival(e *trace.Event, c *Connection) {
+	switch {
+	case e.Kind == trace.BytesArrived:
+		r.deliver(&c.requests, e.Offset+uint64(e.Size), Ignored)
+	case c.Closed > 0:
+		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Late)
+	default:
+		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Ignored)
+	}
 }
 
 // deliver records that a stream has arrived up to end. The messages that are now complete get the given fate until they

@@ -23,34 +23,27 @@ func Of(runner replay.Runner, f *replay.File) *Timeline {
 	return r.Timeline(&res)
 }
 
-// StepsMax is the most steps that a timeline has. Of a longer run it has those up to the failure, or else the last.
-const StepsMax = 4000
-
 // A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
 // once.
 type Recorder struct {
-	recent   []stamped // the events of at least the latest StepsMax steps
-	lastStep int64     // later events are left out
+	window
+	lastStep int64 // later events are left out
 
 	timeline  Timeline
 	header    trace.Header
 	now       trace.Time // time of the latest event
 	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
-	livelock  bool
+	lives     lifeIndex
+	result    sim.Result
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
+	named   map[Name]bool   // the entries of the legend
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
-	history cluster.Recorder
+	history *cluster.Recorder
 	stamps  map[int]int // the number of the event that has a sequence number in the history
-}
-
-// stamped is an event, with the calls and returns that it adds to the history.
-type stamped struct {
-	trace.Event
-	from, to int // sequence numbers, from excluded
 }
 
 // connKey identifies a connection in the trace.
@@ -59,6 +52,8 @@ type connKey struct {
 	incarnation uint8
 	conn        trace.ConnID
 }
+
+func connKeyOf(e *trace.Event) connKey { return connKey{e.Client, e.Incarnation, e.Conn} }
 
 // NewRecorder returns an empty Recorder for a replay of f, which says where to expect the failure. f may be nil.
 func NewRecorder(f *replay.File) *Recorder {
@@ -69,7 +64,10 @@ func NewRecorder(f *replay.File) *Recorder {
 	return &Recorder{
 		lastStep: lastStep,
 		stamps:   map[int]int{},
-		index:    causeIndex{stepStart: 1, recentStart: 1, latest: map[subject]int{}, ids: map[subject]uint64{}},
+		history:  &cluster.Recorder{},
+		index:    newCauseIndex(),
+		lives:    newLifeIndex(),
+		named:    map[Name]bool{},
 		conns:    map[connKey]int{},
 		keys:     map[int16]bool{},
 		replied:  map[int]bool{},
@@ -93,8 +91,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		from := r.history.Stamps()
 		r.history.Observe(e)
 		if e.Step <= r.lastStep {
-			r.recent = append(r.recent, stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
-			r.forget(2 * StepsMax) // not every time, because that moves the rest
+			r.add(stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
 		}
 		if base.Event != nil {
 			base.Event(e)
@@ -103,23 +100,24 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 	return config
 }
 
-// forget keeps the events of only the latest StepsMax steps, if there are those of more than limit.
-func (r *Recorder) forget(limit int64) {
-	if last := len(r.recent) - 1; last > 0 && r.recent[last].Step-r.recent[0].Step > limit {
-		first := r.recent[last].Step - StepsMax
-		r.recent = slices.DeleteFunc(r.recent, func(e stamped) bool { return e.Step < first })
-	}
-}
-
 // Timeline returns the timeline of the recorded run, which has the given result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
-	r.forget(StepsMax)
-	r.livelock = res.Property == property.Livelock
-	for _, e := range r.recent {
-		r.observe(e.Event)
-		for seq := e.from + 1; seq <= e.to; seq++ {
-			r.stamps[seq] = r.index.count
+	r.slide(StepsMax)
+	r.result = *res
+	for i, needed := range r.neededEarlier() {
+		e := &r.earlier[i]
+		_, known := r.conns[connKeyOf(&e.Event)]
+		switch {
+		case needed:
+			r.observeStamped(e)
+		case known && e.isArrival():
+			r.trackArrival(&e.Event, r.connection(&e.Event))
+		default: // It may reuse the ID of a call that is needed.
+			r.lives.add(&e.Event)
 		}
+	}
+	for i := range r.recent {
+		r.observeStamped(&r.recent[i])
 	}
 
 	t := &r.timeline
@@ -153,10 +151,11 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	}
 	for i, key := range r.header.Keys {
 		if r.keys[int16(i)] {
-			t.Run.Locks = append(t.Run.Locks, Name{Name: trace.KeyText(int16(i)), Full: key})
+			t.Run.Locks = append(t.Run.Locks, lockName(int16(i), key))
 		}
 	}
 
+	t.keys = r.header.Keys
 	if res.Verdict != sim.Pass {
 		r.explain(res)
 	}
@@ -165,8 +164,53 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		e.Brief = e.raw.Brief(r.header.Clients)
 	}
 	r.finishMessages(res.Crashed())
-	r.markCausal()
 	return t
+}
+
+// neededEarlier reports for each of the earlier events whether the verdict rests on it. To find out, it explains the
+// failure with all of them, on a Recorder of its own.
+func (r *Recorder) neededEarlier() []bool {
+	if r.result.Verdict == sim.Pass || len(r.earlier) == 0 {
+		return nil
+	}
+	whole := NewRecorder(nil)
+	whole.header, whole.history, whole.now, whole.result = r.header, r.history, r.now, r.result
+	whole.timeline.Events = make([]Event, 0, len(r.earlier)+len(r.recent)+1)
+	for _, events := range [][]stamped{r.earlier, r.recent} {
+		for i := range events {
+			whole.observeStamped(&events[i])
+		}
+	}
+	whole.explain(&r.result)
+
+	needed := make([]bool, len(r.earlier))
+	for i := range needed {
+		e := &whole.timeline.Events[i]
+		needed[i] = needed[i] || e.Causal
+		// Without its read, a message would seem to have been ignored.
+		if e.Causal && e.Message > 0 {
+			if read := whole.timeline.Messages[e.Message-1].Read; read > 0 && whole.positions[read-1] < len(needed) {
+				needed[whole.positions[read-1]] = true
+			}
+		}
+	}
+	return needed
+}
+
+func (r *Recorder) observeStamped(e *stamped) {
+	r.observe(e.Event)
+	for seq := e.from + 1; seq <= e.to; seq++ {
+		r.stamps[seq] = r.index.count
+	}
+}
+
+// lockName returns the entry of Run.Locks for a key.
+func lockName(index int16, key string) Name {
+	name := Name{Name: trace.KeyText(index), Full: key}
+	if name.Name != key {
+		name.Quoted = trace.Quote([]byte(key))
+	}
+	return name
 }
 
 // History returns the calls and returns of the recorded run, which must be over. It is complete only if
@@ -178,7 +222,7 @@ func (r *Recorder) History() *model.History {
 
 // Detail renders an event by itself, without a number or causes.
 func Detail(e *trace.Event) Event {
-	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String()}
+	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: *e}
 }
 
 // observe appends an event of the trace to the timeline.
@@ -192,12 +236,8 @@ func (r *Recorder) observe(raw trace.Event) {
 	case e.Kind == trace.BytesInFlight:
 		c.stream(e.ToNode).inFlight = uint64(e.Size)
 		return
-	case e.Kind == trace.BytesArrived:
-		r.deliver(&c.requests, e.Offset+uint64(e.Size), Ignored)
-	case e.Kind == trace.BytesReceived && c.Closed > 0:
-		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Late)
-	case e.Kind == trace.BytesReceived:
-		r.deliver(&c.replies, e.Offset+uint64(len(e.Data)), Ignored)
+	case e.Kind == trace.BytesArrived, e.Kind == trace.BytesReceived:
+		r.trackArrival(e, c)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
 		// If both the client and a caller release a token on one connection, the client goes first (rule order).
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
@@ -207,9 +247,7 @@ func (r *Recorder) observe(raw trace.Event) {
 	}
 
 	v := Detail(e)
-	v.raw = raw
-	repeats := r.livelock && e.Kind == trace.TimerFired // it may be all that happens
-	if e.IsDetail() && !x.startsPartialFrame(e) && !repeats {
+	if e.IsDetail() && !r.matters(e, c) {
 		if e.Kind == trace.ReplyRead {
 			x.set(partialFrame, e.Client, uint64(e.Conn), 0)
 		}
@@ -220,6 +258,7 @@ func (r *Recorder) observe(raw trace.Event) {
 	x.count++
 	v.N = x.count
 	v.Connection = c.ID
+	v.lives = r.lives.add(e)
 	v.setFields(e)
 	c.record(e.Kind, v.N)
 	sent := 0
@@ -237,9 +276,33 @@ func (r *Recorder) observe(raw trace.Event) {
 	}
 	r.addToLegend(trace.NumberText(e.Owner.N), strconv.FormatUint(e.Owner.N, 10))
 	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
-	if e.Frame != wire.OpNone {
-		r.addToLegend(trace.Shorten(string(e.Word)), string(e.Word))
+}
+
+// matters reports whether the detail e, on connection c, gets a number in this run.
+func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
+	res := &r.result
+	switch {
+	case r.index.startsPartialFrame(e):
+		return true
+	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // its write was no detail
+		return true
+	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // it may be all that happens
+		return true
+	case !res.Fails() || res.Step == 0:
+		return false
 	}
+
+	// A client can go wrong over a timer, a keep-alive, or the way in which bytes are split into reads.
+	isInput := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
+	f := res.Failure
+	if f == nil || f.Event.Kind == trace.Nothing {
+		return isInput && e.Step == res.Step
+	}
+	if e.Client != f.Event.Client {
+		return false
+	}
+	related := e.Step == f.RelatedStep && e.Kind == f.Related
+	return related || sameEvent(e, &f.Event) || isInput && (e.Step == res.Step || e.Step == f.Event.Step)
 }
 
 // advanceRecent moves the start of the recent events past those that are older than the client's slack.
@@ -261,9 +324,9 @@ func (r *Recorder) append(v Event) {
 func (r *Recorder) event(n int) *Event { return &r.timeline.Events[r.positions[n-1]] }
 
 func (r *Recorder) addToLegend(short, full string) {
-	run := &r.timeline.Run
-	if name := (Name{Name: short, Full: full}); short != full && !slices.Contains(run.Legend, name) {
-		run.Legend = append(run.Legend, name)
+	if name := (Name{Name: short, Full: full}); short != full && !r.named[name] {
+		r.named[name] = true
+		r.timeline.Run.Legend = append(r.timeline.Run.Legend, name)
 	}
 }
 
@@ -273,7 +336,7 @@ func (r *Recorder) connection(e *trace.Event) *Connection {
 		return &Connection{}
 	}
 	t := &r.timeline
-	key := connKey{e.Client, e.Incarnation, e.Conn}
+	key := connKeyOf(e)
 	if _, ok := r.conns[key]; !ok {
 		r.conns[key] = len(t.Connections)
 		t.Connections = append(t.Connections, Connection{

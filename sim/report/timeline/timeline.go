@@ -16,11 +16,13 @@
 // The lines come in this order, except that events and details are interleaved chronologically. The types of this
 // package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
 //
-// A long run has only an [Excerpt]. With "ticketsim run --trace", all its events follow at the end, as details.
+// A long run has only an [Excerpt], and the earlier events that its verdict rests on. With "ticketsim run --trace", all
+// its events follow at the end, as details.
 //
 // Clients, callers, nodes, locks, owners and tokens are strings even where they look like numbers, since a token can
-// exceed 2^53. Events, connections and messages are numbered from 1. Texts abbreviate long names, and the run's legend
-// has the full ones.
+// exceed 2^53. Events, connections and messages are numbered from 1. Those numbers only link the lines of one timeline:
+// people see the step of an event, in texts as on the page. Texts abbreviate long names, and the run's legend has the
+// full ones.
 package timeline
 
 import (
@@ -39,6 +41,8 @@ type Timeline struct {
 	Events      []Event // numbered events and details, in chronological order
 	Messages    []Message
 	Evidence    []Evidence
+
+	keys []string // see trace.Header.Keys
 }
 
 // Run identifies a run and gives its verdict.
@@ -71,7 +75,7 @@ type Run struct {
 	Parameters []trace.Parameter `json:"parameters"` // what the seed drew
 }
 
-// Excerpt is the range of steps that the timeline of a long run has; see [StepsMax].
+// Excerpt is the range of steps that the timeline of a long run has in full; see [StepsMax].
 type Excerpt struct {
 	First int64 `json:"first_step"`
 	Last  int64 `json:"last_step"`
@@ -81,6 +85,8 @@ type Excerpt struct {
 type Name struct {
 	Name string `json:"name"`
 	Full string `json:"full"`
+	// Quoted shows the bytes of a key that differs from the name of its lock; see [trace.Quote].
+	Quoted string `json:"quoted,omitempty"`
 }
 
 // Connection is a connection between a client and a node.
@@ -133,9 +139,10 @@ type Event struct {
 	Fault      string `json:"fault,omitempty"`  // the name of the fault, if the event is one
 
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
-	Causal bool  `json:"causal,omitempty"` // whether the event shows the failure or led to it
+	Causal bool  `json:"causal,omitempty"` // whether the verdict rests on the event
 
 	isEvidence bool
+	lives      lives
 	raw        trace.Event // the event as it was emitted; zero for kindWant
 }
 

@@ -3,6 +3,7 @@ package timeline
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -54,6 +55,9 @@ func TestTimelinesAreConsistent(t *testing.T) {
 				origins[m.Origin]++
 				require.Equal(t, k+1, m.ID)
 				require.Equal(t, m.ID, events[m.Sent-1].Message)
+				if m.Origin == "forged" {
+					require.Regexp(t, `(malformed frame|, as) "`, events[m.Sent-1].Text, "it shows its bytes")
+				}
 				require.Equal(t, m.Fate == Read, m.Read > 0)
 				if s.Run.Verdict == "pass" {
 					require.NotEqual(t, InFlight, m.Fate, "%s %d: %+v", scenario.All[i].Name, seed, m)
@@ -73,4 +77,13 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	require.Positive(t, origins["forged"])
 	require.Positive(t, origins["sent twice"])
 	require.Greater(t, origins[""], 9*(origins["forged"]+origins["sent twice"]), "most replies are honest")
+}
+
+func TestPartitionNamesItsEnds(t *testing.T) {
+	spec := sim.Spec{Scenario: "swarm", Nodes: 1, Clients: 1, Ops: 40, Faults: "nemesis.partition=1,others=0"}
+	s := record(t, sim.NewRunner(nil), sim.Config{Spec: spec}, 1)
+	var text strings.Builder
+	s.WriteText(&text, slices.Values(s.Select(func(e *Event) bool { return e.N > 0 })))
+	require.Regexp(t, `(?s)holds back what (client 0 sends to node 0|node 0 sends to client 0).*the partition ends`,
+		text.String())
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"iter"
+	"slices"
 	"strings"
 
 	"ticketing/model/trace"
@@ -12,23 +14,45 @@ import (
 // maxTextEvents is the number of events above which Text shows only the causal ones.
 const maxTextEvents = 200
 
-// Text renders the events as numbered lines. For a run of more than 200 events it shows only those that led to the
-// failure. The events that are evidence are marked with ">".
+// Text is like [Timeline.WriteText] for all events but the details, and wraps long lines. For a run of more than 200
+// events it shows only those that the verdict rests on.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
 	if len(events) > maxTextEvents {
 		events = t.Select(func(e *Event) bool { return e.Causal })
 	}
 
-	var b strings.Builder
-	if x := t.Run.Excerpt; x != nil {
-		fmt.Fprintf(&b, "(the events are numbered from step %d on)\n", x.First)
+	var lines, wrapped strings.Builder
+	t.WriteText(&lines, slices.Values(events))
+	for line := range strings.Lines(lines.String()) {
+		wrapped.WriteString(trace.Wrap(strings.TrimSuffix(line, "\n"), len(heading)-len("event")))
 	}
-	for _, e := range events {
-		head := fmt.Sprintf("%s%3d. %s s: ", e.mark(), e.N, trace.Seconds(trace.Time(e.At)))
-		b.WriteString(trace.Wrap(head+e.Text, len(head)))
+	return wrapped.String()
+}
+
+// heading names the columns of Event.Line.
+const heading = " step     time (s)  event"
+
+// WriteText writes a heading and the [Event.Line] of each event, and then the key of each of their locks that has
+// another key than its name. It writes nothing if there is no event. Write errors are ignored.
+func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
+	used := map[int16]bool{}
+	for e := range events {
+		if len(used) == 0 {
+			fmt.Fprintln(w, heading)
+		}
+		used[trace.None] = true
+		if e.Kind != kindWant {
+			used[e.raw.Key] = true
+		}
+		fmt.Fprintln(w, e.Line())
 	}
-	return b.String()
+
+	for i, key := range t.keys {
+		if lock := lockName(int16(i), key); used[int16(i)] && lock.Quoted != "" {
+			fmt.Fprintf(w, "lock %s has the key %s\n", lock.Name, lock.Quoted)
+		}
+	}
 }
 
 // Select returns the events and details for which keep returns true, in order.
@@ -42,7 +66,8 @@ func (t *Timeline) Select(keep func(e *Event) bool) []*Event {
 	return events
 }
 
-// Line renders the event in three columns: the step, the time in seconds, and the sentence. Evidence is marked.
+// Line renders the event in three columns: the step, the time in seconds, and the sentence. Evidence is marked
+// with ">".
 func (e *Event) Line() string {
 	return fmt.Sprintf("%s%4d %12s  %s", e.mark(), e.Step, trace.Seconds(trace.Time(e.At)), e.Text)
 }
