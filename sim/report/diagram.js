@@ -15,17 +15,19 @@ function lanesOf(timeline, rows) {
   return [...lanes].sort((a, b) => laneOrder(a) - laneOrder(b));
 }
 
-// placeLanes spreads the lanes over about half of the width. Messages need room between clients and nodes.
-function placeLanes(lanes, width) {
+// placeLanes spreads the lanes over about half of the width. Messages need room between clients and nodes. The
+// margin on the left fits step numbers of so many digits. Labels go into the gap between clients and nodes, if any.
+function placeLanes(lanes, width, digits) {
   const narrow = width < 640;
-  const left = narrow ? 30 : 56;
+  const left = narrow ? 16 + 7 * digits : 24 + 8 * Math.max(4, digits);
   const room = width * (narrow ? 0.46 : 0.48) - left;
   const clients = lanes.filter(({kind}) => kind === 'client' || kind === 'caller').length;
   const both = clients > 0 && clients < lanes.length;
-  const middle = both ? Math.max(narrow ? 22 : 90, Math.min(190, room - lanes.length * 54)) : 0;
+  const middle = both ? Math.max(narrow ? 22 : 90, Math.min(210, room - lanes.length * 54)) : 0;
   const step = Math.max(15, Math.min(54, (room - middle) / lanes.length));
   const x = new Map(lanes.map((lane, i) => [lane, left + step * (i + 0.5) + (i >= clients ? middle : 0)]));
-  return {x, step, width: left + step * lanes.length + middle + 14, labels: middle > 80};
+  const gap = middle > 80 && {left: x.get(lanes[clients - 1]) + 24, right: x.get(lanes[clients]) - 12};
+  return {x, step, width: left + step * lanes.length + middle + 14, gap};
 }
 
 // lockClass returns the CSS class that sets the color of a lock.
@@ -54,8 +56,20 @@ const fates = {
   'in flight': {part: 0.6, end: 'dots'},
 };
 
-// drawMessage draws a labeled arrow between two points, styled by the fate of the message.
-function drawMessage({fate, origin, label}, x1, y1, x2, y2) {
+const charWidth = 7.5; // enough for the average character of a label, in pixels
+
+// fitLabel shortens the label of a message to about so many pixels. The end of a token is what tells it from others.
+function fitLabel(label, width) {
+  const room = Math.floor(width / charWidth);
+  if (label.length > room) label = label.replace(/#[\d…]{2,}(\d{3})$/, '#…$1');
+  if (label.length > room) label = label.replace(/ #[\d…]+$/, '');
+  if (label.length <= room) return label;
+  return room > 3 ? label.slice(0, room - 1) + '…' : '';
+}
+
+// drawMessage draws an arrow between two points, styled by the fate of the message. If there is a gap between the
+// lanes, the label is drawn there.
+function drawMessage({fate, origin, brief}, x1, y1, x2, y2, gap) {
   const {part, end, word} = fates[fate];
   const direction = Math.sign(x2 - x1);
   const from = x1 + 8 * direction;
@@ -71,13 +85,16 @@ function drawMessage({fate, origin, label}, x1, y1, x2, y2) {
   };
 
   const path = `M${from} ${y1}` + (origin === 'forged' ? zigzag(from, y1, x, y) : '') + `L${x} ${y}`;
-  const along = `translate(${from + 7 * direction} ${y1}) rotate(${Math.max(-34, Math.min(34, slope))})`;
-  return [
-    svg(end === 'open' ? 'path.wire.dashes' : 'path.wire', {d: path}),
-    ends[end](),
-    label && svg('text', {transform: along, y: -5, 'text-anchor': direction > 0 ? 'start' : 'end'}, label,
-      (origin ?? word) && svg('tspan.anomaly', ' ' + (origin ?? word))),
-  ];
+  const arrow = [svg(end === 'open' ? 'path.wire.dashes' : 'path.wire', {d: path}), ends[end]()];
+  if (!gap) return arrow;
+
+  const start = direction > 0 ? gap.left : gap.right;
+  const angle = Math.max(-34, Math.min(34, slope));
+  const along = `translate(${start} ${y1 + (y2 - y1) * (start - from) / (x2 - from)}) rotate(${angle})`;
+  const anomaly = origin ?? word;
+  const room = gap.right - gap.left - (anomaly ? anomaly.length + 1 : 0) * charWidth;
+  return [arrow, svg('text', {transform: along, y: -5, 'text-anchor': direction > 0 ? 'start' : 'end'},
+    fitLabel(brief, room), anomaly && svg('tspan.anomaly', ' ' + anomaly))];
 }
 
 function zigzag(x1, y1, x2, y2) {
@@ -96,11 +113,13 @@ function drawBand(timeline, band, x, from, to, step) {
   const color = lockClass(timeline, band.lock);
   if (band.kind === 'waits') return svg('path', {class: 'band waits ' + color, d: `M${x} ${from}V${to}`});
   const namePlace = band.slot > 0 ? {x: left + 3, y: from - 3} : {x: left - 5, y: from + 4, 'text-anchor': 'end'};
+  const digits = Math.floor((step - 20 - band.slot * (width + 2)) / charWidth); // that fit up to the next lane
+  const name = band.name?.length > digits ? digits > 2 && '…' + band.name.slice(1 - digits) : band.name;
   const fits = band.label && width > 9 && height > 20 + band.label.length * 6;
   return svg('g', {class: `band ${band.kind} ${color}`},
     svg('rect', {x: left, y: from, width, height, rx: 2}),
     fits && svg('text', {transform: `translate(${left + width / 2 - 3.5} ${from + 7}) rotate(90)`}, band.label),
-    band.name && step > 40 && svg('text', namePlace, band.name));
+    name && svg('text', namePlace, name));
 }
 
 // drawEvent draws the dot or the badges of an event, and its arrow if it has one.
@@ -173,7 +192,7 @@ class Diagram {
   draw(part) {
     this.observer.unobserve(part);
     if (part.hasChildNodes()) return;
-    const {timeline, places: {x, step, labels}} = this;
+    const {timeline, places: {x, step, gap}} = this;
     const {y: top, height} = part.viewBox.baseVal;
     const bottom = top + height;
     const near = (from, to) => from < bottom + 40 && to > top - 40;
@@ -186,8 +205,7 @@ class Diagram {
       if (band.overlapEnd) part.append(this.drawConflict(band, from));
     }
     for (const {message, x1, y1, x2, y2} of this.messages) {
-      const label = labels && message.brief;
-      if (near(y1, y2)) group('message', message.sent, drawMessage({...message, label}, x1, y1, x2, y2));
+      if (near(y1, y2)) group('message', message.sent, drawMessage(message, x1, y1, x2, y2, gap));
     }
     for (const {event, y} of this.events) {
       const kind = event.causal || timeline.causal.length === 0 ? `event ${event.kind}` : 'event aside';

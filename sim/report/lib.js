@@ -42,10 +42,11 @@ const openPage = text => open(URL.createObjectURL(new Blob([text], {type: 'text/
 
 const grouped = n => Math.round(n).toLocaleString('en');
 const count = (n, noun) => `${grouped(n)} ${noun}${n === 1 ? '' : 's'}`;
-const seconds = ns => (ns / 1e9).toFixed(6) + ' s';
+const seconds = ns => (Math.floor(ns / 1e3) / 1e6).toFixed(6) + ' s'; // rounded down, as in the text
 
 // duration formats nanoseconds as seconds or milliseconds.
 function duration(ns) {
+  if (ns >= 1e11) return grouped(ns / 1e9) + ' s';
   return ns >= 1e9 ? (ns / 1e9).toPrecision(3) + ' s' : Math.round(ns / 1e6) + ' ms';
 }
 

@@ -21,13 +21,14 @@ const page = {
 
 const idOf = n => `${page.timeline.id}-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
-const nameOf = timeline => timeline === timelines.at(-1) ? 'the original run' : 'the shrunk run';
+const nameOf = timeline =>
+  timelines.length === 1 ? 'the run' : `the ${timeline.id === 'full' ? 'original' : 'shrunk'} run`;
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
 // viewsOf returns the filters of a timeline. The last one shows everything.
 function viewsOf(timeline) {
   const {excerpt} = timeline.run;
-  const all = excerpt ? `steps ${grouped(excerpt.first_step)} to ${grouped(excerpt.last_step)}` : 'everything';
+  const all = excerpt ? `steps ${excerpt.first_step} to ${excerpt.last_step}` : 'everything';
   const views = [{name: `${all}: ${count(timeline.events.length, 'event')}`, shows: () => true}];
   if (timeline.events.length > shortRun) {
     const locks = locksOf(timeline).slice(0, 12);
@@ -99,13 +100,17 @@ function drawLines() {
   page.diagram?.remove();
   page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
   const lanes = lanesOf(timeline, page.rows);
-  const places = placeLanes(lanes, list.clientWidth);
+  const digits = Math.max(2, String(timeline.run.steps).length);
+  const places = placeLanes(lanes, list.clientWidth, digits);
   const items = page.rows.map(row => (row.item = drawRow(row)));
   const blocks = [];
   for (let i = 0; i < items.length; i += 100) blocks.push(html('ol', items.slice(i, i + 100)));
   list.classList.toggle('dense', items.length > 1000);
   list.style.setProperty('--diagram', places.width + 'px');
+  list.style.setProperty('--digits', digits);
   fill(list, blocks);
+  const shown = page.rows.filter(row => row.event).map(row => row.event);
+  fill(byId('span'), shown.length > 0 && [html('b', `Diagram of ${nameOf(timeline)}: `), spanOf(shown)]);
   fill(byId('lanes'), drawHeads(timeline, lanes, places));
   page.diagram = new Diagram(timeline, page.rows, places, list);
   mark(page.current);
@@ -113,6 +118,7 @@ function drawLines() {
 
 function drawRow(row) {
   if (row.pause) return html('li.pause', duration(row.pause) + ' later');
+  if (row.resumes) return html('li.pause', `before step ${row.resumes}, the page has only what led to the failure`);
   if (row.hidden) return drawFold(row);
   const {event, starts} = row;
   const {timeline} = page;
@@ -227,9 +233,13 @@ function show(timeline) {
 function drawOverview() {
   const {timeline} = page;
   const strip = byId('strip');
-  const title = timelines.length > 1 ? nameOf(timelines.at(-1)) : 'the run';
-  fill(byId('latency'), plot && drawPlot(plot, title, strip.clientWidth));
-  fill(strip, timeline.events.length > shortRun && drawStrip(timeline, strip.clientWidth, select));
+  const original = timelines.at(-1);
+  const zoomed = timeline === original && timeline.run.excerpt && timeline.complete;
+  fill(byId('latency'), plot && drawPlot(plot, nameOf(original), original.run.steps, zoomed, strip.clientWidth));
+  fill(strip, timeline.complete.length > shortRun && [
+    html('p.caption', html('b', `Overview of ${nameOf(timeline)}: `), spanOf(timeline.complete),
+      '; spaced by events, not by time'),
+    drawStrip(timeline, strip.clientWidth, select)]);
 }
 
 // follow selects the event that the URL fragment names.
@@ -255,7 +265,7 @@ function drawLegend() {
       .map(([kind, name]) => [band(kind), name]),
   ];
   const names = new Map(timelines.flatMap(timeline => [...timeline.run.locks, ...timeline.run.legend ?? []])
-    .filter(({name, full}) => name !== full).map(({name, full}) => [name, full]));
+    .filter(({name, full}) => name !== full).map(({name, full, quoted}) => [name, quoted ?? full]));
   const key = name => html('kbd', name);
   fill(byId('legend'),
     html('div.shapes.lock0', shapes.map(([shape, name]) => html('span', shape, name))),

@@ -1,11 +1,12 @@
-// The overview strip above a long run. It shows the events of a timeline from left to right.
+// The overview strip above a long run. It shows the steps that a timeline has in full, from left to right.
 
 function drawStrip(timeline, width, select) {
   const left = 76;
   const plotWidth = width - left - 10;
+  const first = timeline.complete[0].n;
   const last = timeline.events.length;
   const parts = [];
-  const x = n => left + plotWidth * (Math.min(n, last) - 1) / Math.max(1, last - 1);
+  const x = n => left + plotWidth * (Math.max(first, Math.min(n, last)) - first) / Math.max(1, last - first);
   let y = 8;
   const row = (name, height, shapes, color = '') => {
     if (shapes.flat().length === 0) return;
@@ -15,9 +16,10 @@ function drawStrip(timeline, width, select) {
   };
 
   // marks draws at most one mark per pixel column.
-  const marks = (kind, numbers) => [...new Set(numbers.map(n => Math.round(x(n))))].map(at =>
-    svg('path.' + kind, {d: kind === 'lost' ? `M${at - 3} ${y + 2}l6 6m0 -6l-6 6` : `M${at} ${y}v10`}));
-  const bars = bands => bands.map(band => svg('rect', {class: `band ${band.kind} ${lockClass(timeline, band.lock)}`,
+  const marks = (kind, numbers) => [...new Set(numbers.filter(n => n >= first).map(n => Math.round(x(n))))]
+    .map(at => svg('path.' + kind, {d: kind === 'lost' ? `M${at - 3} ${y + 2}l6 6m0 -6l-6 6` : `M${at} ${y}v10`}));
+  const bars = bands => bands.filter(band => band.to >= first).map(band => svg('rect', {
+    class: `band ${band.kind} ${lockClass(timeline, band.lock)}`,
     x: x(band.from), y, width: Math.max(1, x(band.to) - x(band.from) - 0.5), height: 10}));
 
   row('leader', 10, bars(timeline.bands.filter(band => band.kind === 'leads')));
@@ -30,19 +32,21 @@ function drawStrip(timeline, width, select) {
   const lost = timeline.messages.filter(({fate}) => fate === 'lost');
   row('faults', 10, [marks('fault', faults.map(event => event.n)), marks('lost', lost.map(message => message.sent))]);
   row('led to it', 10, marks('causal', timeline.causal.map(event => event.n)));
-  for (const n of timeline.badges.keys()) parts.push(svg('path.contradiction', {d: `M${x(n)} 4V${y}`}));
+  for (const n of timeline.badges.keys()) {
+    if (n >= first) parts.push(svg('path.contradiction', {d: `M${x(n)} 4V${y}`}));
+  }
   parts.push(drawAxis(timeline, x, y, plotWidth));
-  const jump = click => select(Math.round((click.offsetX - left) / plotWidth * (last - 1)) + 1);
+  const jump = click => select(Math.round((click.offsetX - left) / plotWidth * (last - first)) + first);
   const label = 'Overview: leaders, held locks and faults';
   return svg('svg.strip', {width, height: y + 20, onclick: jump, role: 'img', 'aria-label': label}, parts);
 }
 
 function drawAxis(timeline, x, y, plotWidth) {
-  const last = timeline.events.length;
+  const events = timeline.complete;
   const ticks = Math.max(2, Math.floor(plotWidth / 130));
   const digits = timeline.run.at_ns < 2e9 ? 3 : 2;
-  return [svg('path.axis', {d: `M${x(1)} ${y}H${x(last)}`}), Array.from({length: ticks + 1}, (_, i) => {
-    const event = timeline.events[Math.round((last - 1) * i / ticks)];
+  return [svg('path.axis', {d: `M${x(0)} ${y}H${x(Infinity)}`}), Array.from({length: ticks + 1}, (_, i) => {
+    const event = events[Math.round((events.length - 1) * i / ticks)];
     const anchor = i === 0 ? 'start' : i === ticks ? 'end' : 'middle';
     const time = (event.at_ns / 1e9).toFixed(digits) + ' s';
     return svg('text.name', {x: x(event.n), y: y + 15, 'text-anchor': anchor}, time);

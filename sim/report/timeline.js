@@ -22,6 +22,8 @@ function readTimeline(id, text) {
   }
 
   timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
+  // Before these events, a long run has only those that its verdict rests on.
+  timeline.complete = timeline.events.filter(event => event.step >= (timeline.run.excerpt?.first_step ?? 0));
   timeline.causal = timeline.events.filter(event => event.causal);
   timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
   timeline.evidence.forEach(({event}, i) => {
@@ -35,6 +37,12 @@ function readTimeline(id, text) {
 function locksOf({run, events, causal}) {
   const names = new Set([...causal, ...events].map(event => event.lock));
   return [...names].map(name => run.locks.find(lock => lock.name === name)).filter(Boolean);
+}
+
+// spanOf says which steps and times a list of events covers.
+function spanOf(events) {
+  const [first, last] = [events[0], events.at(-1)];
+  return `steps ${first.step} to ${last.step}, ${seconds(first.at_ns)} to ${seconds(last.at_ns)}`;
 }
 
 // keepUnits prevents line breaks between a number and its unit.
@@ -156,8 +164,8 @@ function placeSideBySide(bands) {
   return bands;
 }
 
-// rowsOf returns the rows of a view: visible events, folds that stand for hidden events, and pauses of 10 ms or
-// more.
+// rowsOf returns the rows of a view: visible events, folds that stand for hidden events, pauses of 10 ms or more, and
+// the start of the steps that a long run has in full.
 function rowsOf(timeline, shows) {
   const rows = [];
   let hidden = [];
@@ -170,6 +178,11 @@ function rowsOf(timeline, shows) {
   };
 
   for (const event of timeline.events) {
+    if (event === timeline.complete[0] && event.n > 1) {
+      fold();
+      rows.push({resumes: event.step});
+      before = undefined;
+    }
     if (!shows(event)) {
       hidden.push(event);
       continue;

@@ -71,6 +71,36 @@ func render(t testing.TB, r *report.Run) []byte {
 // countEventsJS is a script that counts the visible events.
 const countEventsJS = `document.querySelectorAll('li.line').length`
 
+// labelsOnLanes is a script that lists the labels of the diagram that cover a lane. It leaves out the texts that are
+// written along a band or on a badge.
+const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .dials) text')].filter(text => {
+	const {left, right} = text.getBoundingClientRect();
+	return [...document.querySelectorAll('.diagram .lane')].map(lane => lane.getBoundingClientRect().left)
+		.some(x => left < x && x < right);
+}).map(text => text.textContent)`
+
+// Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
+func TestLabelsCoverNoLane(t *testing.T) {
+	s := sweep.NewSession(nil)
+	file, _, err := replay.Record(s, 298, sim.Config{Spec: sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12}})
+	require.NoError(t, err)
+	r := report.Explain(s, file)
+	for i := range r.Timelines[0].Connections {
+		r.Timelines[0].Connections[i].Number = "900…741033"
+	}
+	for i := range r.Timelines[0].Messages {
+		r.Timelines[0].Messages[i].Brief = "not-found key999 #900…741033"
+	}
+
+	for _, view := range []string{"client 2", "everything"} {
+		p := open(t, render(t, r), 1440, 900, "light")
+		p.click(view)
+		p.screenshot("labels-" + view)
+		require.NotZero(t, eval[int](p, `document.querySelectorAll('.message text').length`))
+		require.Empty(t, eval[[]string](p, labelsOnLanes))
+	}
+}
+
 func TestRun(t *testing.T) {
 	text := render(t, failure(t, "byzantine"))
 	for _, scheme := range []string{"light", "dark"} {
@@ -133,6 +163,10 @@ func TestLongRun(t *testing.T) {
 		require.Less(t, eval[int](p, countEventsJS), 100)
 		require.Regexp(t, `(?s)of the [\d,]{5,} operations.*granted.*burst of faults.*leader change.*failure`,
 			eval[string](p, `document.querySelector('.plot figcaption').innerText`))
+		const span = `: steps \d+ to \d+, [\d.]+ s to [\d.]+ s`
+		require.Regexp(t, `(?s)Latency .* of the run`+span+`.*Overview of the run`+span+`.*Diagram of the run`+span,
+			eval[string](p, `document.body.innerText`))
+		require.Empty(t, eval[[]string](p, labelsOnLanes))
 		p.click("steps ")
 		require.Greater(t, eval[int](p, countEventsJS), 1000)
 	}
