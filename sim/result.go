@@ -33,6 +33,8 @@ type Result struct {
 	Evidence []string `json:"evidence,omitempty"`
 	// Failure is the first failure that is not known. It is nil if the verdict has another reason.
 	Failure *trace.Failure `json:"-"`
+	// Log is nil unless the verdict is Violation and the client is an [adapter.Logger], as guests and drivers are.
+	Log *Log `json:"log,omitempty"`
 	// Violations has the [trace.Failure.ID] of each violation by the client, known or not, earliest first.
 	Violations []string `json:"violations,omitempty"`
 	// Incomplete says that a limit ended the run or the check of its history, so Violations may lack some.

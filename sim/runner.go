@@ -141,6 +141,9 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	if err := r.cluster.Err(); err != nil {
 		return Result{}, err
 	}
+	if c.Stacks != nil {
+		r.dumpStacks(c.Stacks)
+	}
 
 	res := Result{
 		Seed:     seed,
@@ -231,9 +234,9 @@ func (r *Runner) checkHistory(res *Result, tested bool) {
 		Effects: r.effects.Effects, SelfTest: tested, Caught: r.serverCaught(),
 	}
 
+	judged := &r.history
 	if res.Checks.Has(spec.CheckLinearizability) {
 		// The client answers only for the history up to the server's fault.
-		judged := &r.history
 		if r.serverAtFault() {
 			judged = &r.honest
 			run.Damaged = new(r.checker.Check(h))
@@ -249,6 +252,7 @@ func (r *Runner) checkHistory(res *Result, tested bool) {
 	}
 	res.Verdict = cmp.Or(res.Verdict, Pass)
 	res.Summary = summary.Of(&run)
+	res.Log = r.logOf(res, judged.History(), run.Checked)
 }
 
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
@@ -292,6 +296,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 		case len(failures) > 0:
 			if first == nil {
 				first = new(*failures[0])
+				r.cluster.FreezeClientLogs()
 			}
 			// A self-test goes on in any case, so that callers see the damage and Porcupine gets their history.
 			selfTest := r.cluster.ServerFault() != fault.None && isAssumption(first)

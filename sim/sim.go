@@ -57,6 +57,8 @@ type Config struct {
 	Event func(*trace.Event)
 	// EventsFrom is the first step whose events Event gets. Tracing the earlier ones would slow a long run down.
 	EventsFrom int64
+	// Stacks, if not nil, is called when the run has ended, for each client that is an [adapter.StackDumper].
+	Stacks func(client int16, lines []string)
 
 	keepReads bool // see cluster.Cluster.KeepReads
 }

@@ -96,6 +96,7 @@ func (c *client) report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	f.At = c.event.At
 	f.Step = c.event.Step
 	f.RelatedStep = relatedStep
+	f.Clients = []int16{c.index}
 	if !slices.ContainsFunc(c.failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
 		c.failures = append(slices.Clip(c.failures), f)
 	}

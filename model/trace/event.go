@@ -158,6 +158,8 @@ const (
 	PartitionEnded // partition-ended
 	// Bytes reach a node: Node, the connection, Offset, Size.
 	BytesArrived // bytes-arrived
+	// A client has printed a line in this step, before its effects: Client, Incarnation, Data, which is printable.
+	ClientLogged // client-logged
 	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
 	BytesInFlight // bytes-in-flight
 )
@@ -210,7 +212,7 @@ type Event struct {
 	Word   []byte // an address, a nonce, the code in E, an unknown key, or the bytes from an invalid frame on
 	Offset uint64 // position in the sender's byte stream
 
-	Data    []byte // raw bytes from a node
+	Data    []byte // raw bytes from a node, or a line of a log
 	Partial bool   // the received bytes end inside a frame; set only while tracing
 	Size    int    // number of bytes, or the length of the frame
 	Failed  bool   // the write returned an error, the dial was refused, or the connection was reset

@@ -31,6 +31,11 @@ type Failure struct {
 	// Site tells apart failures of one property that have no event, for example the name of a function that panicked.
 	// It contains nothing that varies with the seed.
 	Site string `json:"site,omitempty"`
+
+	// Clients has the client that is at fault, or is empty if that is not known.
+	Clients []int16 `json:"-"`
+	// QuotesLog says that the notes have the end of that client's log.
+	QuotesLog bool `json:"-"`
 }
 
 // Evidence renders the failure as lines of text.

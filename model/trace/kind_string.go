@@ -57,12 +57,13 @@ func _() {
 	_ = x[PartitionBegan-46]
 	_ = x[PartitionEnded-47]
 	_ = x[BytesArrived-48]
-	_ = x[BytesInFlight-49]
+	_ = x[ClientLogged-49]
+	_ = x[BytesInFlight-50]
 }
 
-const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedacquire-regrantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedclient-stoppedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-beganfaults-endedrun-endedgrant-orphanedreply-writtenpartition-beganpartition-endedbytes-arrivedbytes-in-flight"
+const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-calledclose-repeatedoutcome-reacheddial-startedframe-writtenwrite-startedconn-closedconn-openedframe-sentframe-unsentwrite-endedbytes-receivedreply-readconn-endedtimer-firedstep-endedrequest-readmalformed-readbytes-writtenreply-forgedacquire-queuedlock-grantedacquire-regrantedlock-freedacquire-deniedgrant-not-foundleader-changednode-stepped-downnode-crashednode-restartedclient-crashedclient-stoppedprocess-pausedprocess-resumedclock-jumpedfault-injectedbytes-lostfaults-beganfaults-endedrun-endedgrant-orphanedreply-writtenpartition-beganpartition-endedbytes-arrivedclient-loggedbytes-in-flight"
 
-var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 331, 341, 355, 370, 384, 401, 413, 427, 441, 455, 469, 484, 496, 510, 520, 532, 544, 553, 567, 580, 595, 610, 623, 638}
+var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 216, 227, 237, 249, 263, 276, 288, 302, 314, 331, 341, 355, 370, 384, 401, 413, 427, 441, 455, 469, 484, 496, 510, 520, 532, 544, 553, 567, 580, 595, 610, 623, 636, 651}
 
 func (i Kind) String() string {
 	idx := int(i) - 0

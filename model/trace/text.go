@@ -24,6 +24,8 @@ func (e *Event) IsDetail() bool {
 	case TimerFired, StepEnded, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
 		ReplyForged, FaultsBegan, RunEnded:
 		return true
+	case ClientLogged: // What a client logs must not shift the numbers of the events.
+		return true
 	case FaultInjected:
 		return e.Fault.Row().Quiet
 	case WriteEnded:
@@ -52,6 +54,8 @@ func (e *Event) sentence() string {
 		return e.callSentence()
 	case e.Kind <= StepEnded || e.Kind == GrantOrphaned:
 		return e.clientSentence()
+	case e.Kind == ClientLogged:
+		return LogLine{Client: e.Client, Text: string(e.Data)}.String()
 	case e.Kind == BytesInFlight:
 		return e.connText() + ofClient(e.Client) + " has " + sizeText(e.Size) + " in flight"
 	case e.Kind == PartitionBegan || e.Kind == PartitionEnded:

@@ -32,6 +32,20 @@ type SelfChecker interface {
 	Finding() *trace.Failure
 }
 
+// A Logger is a Client that has a log, such as what it prints. Reports show the log, and no check or hash sees it.
+type Logger interface {
+	// TakeLog returns the lines since the last call. They must be printable, and bounded in number and length. The
+	// simulator asks after every Start and Step, even one that has failed.
+	TakeLog() []string
+}
+
+// A StackDumper is a Client that can show what its goroutines are doing.
+type StackDumper interface {
+	// Stacks returns their stack traces as printable lines, or nil if the client has crashed. The simulator asks only
+	// when a run is over, so the call may disturb the client.
+	Stacks() []string
+}
+
 // An Inspector is a Client that can show its orphans in a trace.
 type Inspector interface {
 	// Orphans yields the grants that the client is about to release because no caller has them.

@@ -40,6 +40,7 @@ type process struct {
 	adapter.Client
 	attributor adapter.Attributor  `state:"own"`
 	checker    adapter.SelfChecker `state:"own"`
+	logger     adapter.Logger      `state:"own"`
 	setup      *adapter.Setup      `state:"own"`
 	read       []byte              `state:"scratch"` // the buffer that is lent to the client as Input.Data
 }
@@ -93,6 +94,7 @@ func (cs *clients) newProcess() process {
 
 	p.attributor, _ = p.Client.(adapter.Attributor)
 	p.checker, _ = p.Client.(adapter.SelfChecker)
+	p.logger, _ = p.Client.(adapter.Logger)
 	return p
 }
 
@@ -120,6 +122,9 @@ func (cs *clients) start(c int) {
 	cs.enter()
 	err := cl.process.Start(cs.local(c), cl.process.setup)
 	cs.leave()
+	if cl.process.logger != nil {
+		cs.collectLog(c, cl.process.logger)
+	}
 	if err != nil {
 		panic(halt{err})
 	}
@@ -145,6 +150,9 @@ func (cs *clients) step(c int) {
 	cs.enter()
 	effects, err := cl.process.Step(now, &cs.input)
 	cs.leave()
+	if cl.process.logger != nil {
+		cs.collectLog(c, cl.process.logger)
+	}
 	if err != nil {
 		panic(halt{err})
 	}

@@ -85,6 +85,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.budgets = p.Budgets
 	e.quiescentBy = p.QuiescentIn
 	e.ending = ending{}
+	e.clientLogs = clientLogs{}
 	e.owners = state.Clear(e.owners)
 	e.dialect = dialects[p.Traits.Wire]
 	e.requests = e.requests[:0]

@@ -27,6 +27,7 @@ type env struct {
 	dialect      *dialect                `state:"config"`
 	requests     []numberedRequest       `state:"unused: wire 0.4"`
 	log          log
+	clientLogs   clientLogs          `state:"own"`
 	inClient     bool                `state:"scratch"` // code of a client is running
 	watch        func(inClient bool) `state:"own"`
 	ending       ending              `state:"report"`

@@ -72,10 +72,11 @@ func (c *Cluster) Failure() *trace.Failure {
 	return nil
 }
 
-// stamped returns f with the current time and step.
+// stamped returns f with the current time and step, and the client that was running.
 func (e *env) stamped(f trace.Failure) *trace.Failure {
 	f.At = e.queue.Now()
 	f.Step = e.log.step
+	f.Clients = slices.Clone(e.clientLogs.running)
 	return &f
 }
 

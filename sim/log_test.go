@@ -1,0 +1,51 @@
+package sim_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+)
+
+// talker is a client that logs another line in every step, even of a repeated run.
+type talker struct {
+	adapter.Client
+	lines *int
+}
+
+func (c talker) TakeLog() []string {
+	*c.lines++
+	return []string{fmt.Sprint("line ", *c.lines)}
+}
+
+func TestResultHasTheLogBeforeTheViolation(t *testing.T) {
+	silent := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	a, lines := *silent, 0
+	a.New = func() adapter.Client { return talker{silent.New(), &lines} }
+	runner := sim.NewRunner(&a)
+	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 3}}
+
+	var res sim.Result
+	for seed := uint64(0); res.Verdict != sim.Violation; seed++ {
+		require.Nil(t, res.Log)
+		require.Less(t, seed, uint64(100), "no seed fails")
+		res, _ = runner.Run(seed, config)
+	}
+	require.Greater(t, res.Steps, res.Step, "the run goes on after the violation")
+	require.Equal(t, []int16{res.Failure.Event.Client}, res.Log.Clients)
+	require.Len(t, res.Log.Lines, 10)
+	require.Equal(t, res.Step, res.Log.Lines[9].Step)
+	for _, line := range res.Log.Lines {
+		require.Equal(t, res.Failure.Event.Client, line.Client)
+	}
+
+	again, err := runner.Run(res.Seed, config)
+	require.NoError(t, err)
+	require.NotEqual(t, res.Log, again.Log)
+	require.True(t, res.SameRun(&again))
+}
