@@ -102,6 +102,14 @@ func (c *client) Deadline() trace.Time {
 // Finding implements [adapter.SelfChecker].
 func (c *client) Finding() *trace.Failure { return c.machine.finding }
 
+// TakeLog implements [adapter.Logger].
+func (c *client) TakeLog() []string {
+	if c.machine == nil { // Start has failed
+		return nil
+	}
+	return c.machine.log.Take()
+}
+
 // Close frees the memory of the guest. The client can be started again.
 func (c *client) Close() error {
 	m := c.machine

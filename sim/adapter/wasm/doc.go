@@ -10,8 +10,8 @@
 //     therefore recorded and shrunk like faults. Data races are not found: use the race detector for those.
 //   - A process starts from a snapshot of the memory, so no run depends on an earlier one.
 //
-// A panic, an exit, a deadlock, an endless loop, or growing by more than 128 MiB is a failure of the client. It is
-// reported with what the guest printed.
+// A panic, an exit, a deadlock, an endless loop, or growing by more than 128 MiB is a failure of the client. So is
+// printing more than 16 MiB in one step. What a guest prints is its log, and a failure quotes the end of that.
 //
 // A seed gives the same run only for the same compiled guest, which the Build field of the adapter identifies.
 package wasm

@@ -4,15 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/tail"
+	"ticketing/sim/internal/clientlog"
 )
 
-// linesMax is how many lines of a guest's output a failure quotes.
+// linesMax is how many lines of stack traces a hang or a leak quotes.
 const linesMax = 40
 
 // errBusy aborts a step that does too much without blocking.
@@ -21,46 +20,64 @@ var errBusy = errors.New("too many actions in one step")
 // An exitStatus aborts the step in which the guest exits.
 type exitStatus uint32
 
+// crashStatus is the status with which the Go runtime exits after a panic or a fatal error.
+const crashStatus exitStatus = 2
+
 func (s exitStatus) Error() string {
 	return fmt.Sprintf("the program exited with status %d", uint32(s))
 }
 
-// Patterns in what the Go runtime prints.
-var (
-	reportStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ \[)`)
-	stackFrame  = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
-	runtimeFunc = regexp.MustCompile(`^(panic$|runtime\.|internal/|sync\.|` + regexp.QuoteMeta(guestPackage) + `\.)`)
-)
+// A console collects what a guest writes to standard output and standard error in one step.
+type console struct{ strings.Builder }
 
-// outputNotes returns the start of the runtime's report, if there is one, and then the last lines before it. It puts
-// each stack frame on one line, and omits those of the runtime.
-func outputNotes(o tail.Buffer) []string {
-	log, report := string(o), ""
-	if at := reportStart.FindIndex(o); at != nil {
-		log, report = log[:at[0]], log[at[0]:]
+// Write aborts the step if the guest prints without end. Its fuel would last for gigabytes.
+func (c *console) Write(p []byte) (int, error) {
+	if c.Len()+len(p) > clientlog.StepBytesMax {
+		panic(errBusy)
 	}
+	return c.Builder.Write(p)
+}
 
-	notes := lines(stackFrame.ReplaceAllStringFunc(report, func(frame string) string {
-		match := stackFrame.FindStringSubmatch(frame)
-		if runtimeFunc.MatchString(match[1]) {
-			return ""
-		}
-		return "  at " + match[1] + ", " + match[2]
-	}))
-	notes = notes[:min(len(notes), linesMax)]
+// take returns what was written since the last call.
+func (c *console) take() string {
+	defer c.Reset()
+	return c.String()
+}
 
-	printed := lines(log)
-	for _, line := range printed[max(0, len(printed)-linesMax/4):] {
-		notes = append(notes, "printed: "+line)
+// withLog adds the end of the guest's log to the notes of f.
+func (m *machine) withLog(f *trace.Failure) *trace.Failure {
+	f.QuotesLog = true
+	for _, line := range m.log.Summary() {
+		f.Notes = append(f.Notes, "printed: "+line)
 	}
-	return notes
+	return f
+}
+
+// reportStart matches the first line of what the Go runtime prints when it crashes. That need not start a line, because
+// the client may have left one unfinished. The further lines of a panic's message start with a tab.
+var reportStart = regexp.MustCompile(`(?m)^(?:[^\t\n].*?)??(panic: |fatal error: )`)
+
+// cutReport splits the output of a step that ended with err into the client's log and the runtime's report, if any.
+//
+// The report is the last thing that a guest prints. The client may have logged something similar before, such as a
+// panic that it has recovered from, and that must not change the ID of the failure.
+func cutReport(err error, output string) (log, report string) {
+	if status, exited := errors.AsType[exitStatus](err); exited && status != crashStatus {
+		return output, ""
+	}
+	matches := reportStart.FindAllStringSubmatchIndex(output, -1)
+	if matches == nil {
+		return output, ""
+	}
+	at := matches[len(matches)-1][2]
+	return output[:at], output[at:]
 }
 
 // crashSite returns the innermost function outside the runtime and package guest in the first stack trace, or "".
-func crashSite(o tail.Buffer) string {
-	for _, match := range stackFrame.FindAllSubmatch(o, -1) {
-		if !runtimeFunc.Match(match[1]) {
-			return string(match[1])
+func crashSite(report string) string {
+	for _, match := range stackFrame.FindAllStringSubmatch(report, -1) {
+		if !runtimeFunc.MatchString(match[1]) {
+			return match[1]
 		}
 	}
 	return ""
@@ -71,26 +88,35 @@ func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
-// crashFailure describes a call into the guest that ended with err.
-func crashFailure(err error, o tail.Buffer) *trace.Failure {
-	f := &trace.Failure{Property: adapter.PropertyPanic, Site: crashSite(o), Notes: outputNotes(o)}
-	if !reportStart.Match(o) {
-		if status, ok := errors.AsType[exitStatus](err); ok {
-			err = status
-		}
-		f.Notes = slices.Insert(f.Notes, 0, lines(err.Error())[0])
+// crashFailure describes a call into the guest that ended with err, and logs its output. The notes have both ends of
+// the runtime's report, and then the last lines before it.
+func (m *machine) crashFailure(err error, output string) *trace.Failure {
+	log, report := cutReport(err, output)
+	if status, ok := errors.AsType[exitStatus](err); ok {
+		err = status
 	}
+	notes := lines(err.Error())[:1]
+	if report != "" {
+		var compact clientlog.Log
+		compact.Add(compactFrames(report))
+		notes = compact.Summary()
+	}
+
+	m.log.Add(log)
+	f := m.withLog(&trace.Failure{Property: adapter.PropertyPanic, Site: crashSite(report), Notes: notes})
+	m.log.Add(report)
 	return f
 }
 
 // wasmFrame matches a function in the stack trace of an error of wazero.
 var wasmFrame = regexp.MustCompile(`(?m)^\t\.(\S+\.\S+)\(`)
 
-// hangFailure describes a call into the guest that was aborted with err because it did not end.
-func hangFailure(err error, o tail.Buffer) *trace.Failure {
+// hangFailure describes a call into the guest that was aborted with err because it did not end, and logs its output.
+func (m *machine) hangFailure(err error, output string) *trace.Failure {
 	notes := []string{"endless loop: the client keeps running without waiting for a timer or the network"}
 	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {
 		notes = append(notes, "  at "+match[1])
 	}
-	return &trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: append(notes, outputNotes(o)...)}
+	m.log.Add(output)
+	return m.withLog(&trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: notes})
 }

@@ -36,13 +36,15 @@ func TestFullGetsLocksOverTLS(t *testing.T) {
 
 	var source withTLS
 	source.Reset(1)
-	granted := false
+	granted, logged := false, false
 	calm := sim.Spec{Scenario: "calm"}
 	result, err := runner.Run(1, sim.Config{Spec: calm, Source: &source, Event: func(e *trace.Event) {
 		granted = granted || e.Outcome == trace.Granted
+		logged = logged || e.Kind == trace.ClientLogged
 	}})
 	require.NoError(t, err)
 	require.Equal(t, sim.Pass, result.Verdict, result.Evidence)
 	require.Positive(t, source.processes)
 	require.True(t, granted)
+	require.True(t, logged, "the client's logger is on")
 }

@@ -112,8 +112,12 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		if err := json.Unmarshal(data, f); err != nil {
 			return err
 		}
-		f.Notes = append(f.Notes, outputNotes(m.output)...)
-		return f
+		f.Notes = append(f.Notes, stackLines(m.stacks, linesMax)...)
+		m.log.Add(m.output.take())
+		return m.withLog(f)
+	case abi.KindStacks:
+		m.stacks = string(data)
+		return nil
 	}
 	return fmt.Errorf("the client does not start: %s", data)
 }

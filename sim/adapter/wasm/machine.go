@@ -16,7 +16,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
-	"ticketing/sim/internal/tail"
+	"ticketing/sim/internal/clientlog"
 )
 
 // runtimeEnv configures the guest's runtime. Most runs end before their garbage matters. Stacks must not shrink,
@@ -25,12 +25,13 @@ var runtimeEnv = []string{"GOGC=off", "GOMEMLIMIT=96MiB", "GODEBUG=gcshrinkstack
 
 // A machine is an instance of a program. It runs one client process after another.
 type machine struct {
-	ctx     context.Context // leads imported functions to the machine
-	module  api.Module
-	stepFn  api.Function
-	memory  memory
-	hello   abi.Hello
-	crashed bool // a call did not return normally, so the instance cannot be used again
+	ctx        context.Context // leads imported functions to the machine
+	module     api.Module
+	stepFn     api.Function
+	memory     memory
+	hello      abi.Hello
+	bootOutput string // what the guest printed before the snapshot; the log of every process starts with it
+	crashed    bool   // a call did not return normally, so the instance cannot be used again
 
 	// The state of the process.
 	now       trace.Time // time since its start
@@ -38,13 +39,15 @@ type machine struct {
 	sleep     trace.Time // from now to its next timer, or trace.Never
 	random    rand.ChaCha8
 	scheduler scheduler
-	output    tail.Buffer    // standard output and standard error
+	log       clientlog.Log
 	finding   *trace.Failure // the first that the guest reported
 
 	// The state of the step.
 	message []byte
 	effects []adapter.Effect
-	err     error // the first that the guest reported
+	output  console
+	stacks  string // the dump that the guest sent, if any
+	err     error  // the first that the guest reported
 }
 
 type machineKey struct{}
@@ -89,6 +92,7 @@ func (m *machine) boot() error {
 		return errors.New("it uses another version of package guest than the simulator")
 	}
 	m.stepFn = m.module.ExportedFunction(stepFunction)
+	m.bootOutput = strings.Join(m.log.Take(), "\n")
 	return m.memory.save()
 }
 
@@ -100,7 +104,8 @@ func (m *machine) reset(s *adapter.Setup) error {
 	m.now, m.skew = 0, 0
 	m.finding = nil
 	m.scheduler = newScheduler(s.Source)
-	m.output = m.output[:0]
+	m.log = clientlog.Log{}
+	m.log.Add(m.bootOutput)
 	return m.memory.restore()
 }
 
@@ -108,25 +113,28 @@ func (m *machine) reset(s *adapter.Setup) error {
 func (m *machine) step(message []byte) error {
 	m.message = message
 	m.err = nil
+	m.stacks = ""
 	if f := m.call(m.stepFn, stepFuel, uint64(len(message))); f != nil && m.err == nil {
 		return f
 	}
 	return m.err
 }
 
-// call calls a function of the guest, and returns nil unless that crashes.
+// call calls a function of the guest, and returns nil unless that crashes. It logs what the guest prints.
 func (m *machine) call(fn api.Function, fuel uint32, args ...uint64) *trace.Failure {
 	binary.LittleEndian.PutUint32(m.memory.data[fuelAddress:], fuel)
 	err := fn.CallWithStack(m.ctx, args)
+	output := m.output.take()
 	if err == nil {
+		m.log.Add(output)
 		return nil
 	}
 
 	m.crashed = true
 	if binary.LittleEndian.Uint32(m.memory.data[fuelAddress:]) == 0 || errors.Is(err, errBusy) {
-		return hangFailure(err, m.output)
+		return m.hangFailure(err, output)
 	}
-	return crashFailure(err, m.output)
+	return m.crashFailure(err, output)
 }
 
 func (m *machine) close() error { return m.module.Close(m.ctx) }

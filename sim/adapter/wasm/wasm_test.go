@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -43,7 +44,8 @@ func TestFailures(t *testing.T) {
 		{"memory", adapter.PropertyPanic, "main.act", "out of memory"},
 		{"deadlock", adapter.PropertyHang, "deadlock", "at main.act"},
 		{"loop", adapter.PropertyHang, "endless loop", "at main.act"},
-		{"goroutine", adapter.PropertyCloseLeak, "goroutine", "at main.act.func1"},
+		{"flood", adapter.PropertyHang, "endless loop", "at main.act"},
+		{"goroutine", adapter.PropertyCloseLeak, "goroutine", "at main.act.func"},
 		{"timer", adapter.PropertyCloseLeak, "timer", "left after Close"},
 	} {
 		t.Run(test.key, func(t *testing.T) {
@@ -58,6 +60,7 @@ func TestFailures(t *testing.T) {
 			require.Equal(t, test.site, f.Site)
 			require.ErrorContains(t, f, test.note)
 			require.Contains(t, f.Notes, "printed: doing "+test.key)
+			require.Contains(t, c.(adapter.Logger).TakeLog(), "doing "+test.key)
 		})
 	}
 }
@@ -66,6 +69,42 @@ func TestPanicShowsFileAndCallers(t *testing.T) {
 	_, err := perform(t, newFaulty(t), 1, "panic")
 	require.Error(t, err)
 	require.Regexp(t, `at main\.act, \S+\.go:\d+; +at main\.\S+, \S+\.go:\d+`, err.Error())
+}
+
+func TestLog(t *testing.T) {
+	c := newFaulty(t)
+	for range 2 {
+		_, err := perform(t, c, 1, "nothing")
+		require.NoError(t, err)
+		require.Equal(t, []string{"booting", "doing nothing"}, c.(adapter.Logger).TakeLog())
+		require.Empty(t, c.(adapter.Logger).TakeLog())
+	}
+}
+
+// What a guest has logged before a panic changes neither the site nor the report, even if it looks like one.
+func TestPanicAfterLongLog(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "chatty-panic")
+	var f *trace.Failure
+	require.ErrorAs(t, err, &f)
+	require.Equal(t, "main.recurse", f.Site)
+	require.Equal(t, "panic: a deep bug", f.Notes[0])
+	require.ErrorContains(t, f, "at main.act")
+	require.Equal(t, "printed: unfinished", f.Notes[len(f.Notes)-1])
+
+	log := c.(adapter.Logger).TakeLog()
+	require.Contains(t, log, "panic: a deep bug")
+	require.Less(t, len(log), 500)
+	require.Nil(t, c.(adapter.StackDumper).Stacks())
+}
+
+func TestStacks(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "sleepers")
+	require.NoError(t, err)
+	stacks := strings.Join(c.(adapter.StackDumper).Stacks(), "\n")
+	require.Regexp(t, `^3 goroutines \[sleep\]:\n  at time.Sleep, .*\n  at main.act.func\d, \S+main.go:\d+\n`+
+		`  created by main.act, \S+$`, stacks)
 }
 
 func TestGarbageIsNoFailure(t *testing.T) {

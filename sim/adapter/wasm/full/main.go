@@ -2,7 +2,8 @@
 //
 //	ticketsim sweep --client full
 //
-// Each call of the workload goes through Acquire or Do, of the client or of a Retry.
+// Each call of the workload goes through Acquire or Do, of the client or of a Retry. The client logs to stderr, at the
+// level Debug.
 //
 // The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
 //
@@ -19,7 +20,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -40,7 +43,7 @@ var traits = trace.Traits{
 	DetachedRelease: true,
 }
 
-// TLS and logging are slow, so only one process in this many has them.
+// Only one process in this many has TLS, which is slow, or has its log searched for the secret.
 const (
 	tlsOneIn = 128
 	logOneIn = 4
@@ -82,14 +85,24 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if t.tls {
 		o.TLS, _ = tlsConfigs()
 	}
+	var log io.Writer = os.Stderr
 	if p.oneIn("log", logOneIn) {
-		o.Logger = slog.New(slog.NewTextHandler(p, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		log = io.MultiWriter(p, log)
 	}
+	o.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: withoutTime}))
 	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
 
 	var err error
 	p.client, err = client.New(o)
 	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
+}
+
+// withoutTime removes the time from a log record. The trace has the step and the time of each line.
+func withoutTime(_ []string, a slog.Attr) slog.Attr {
+	if a.Key == slog.TimeKey {
+		return slog.Attr{}
+	}
+	return a
 }
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }

@@ -8,7 +8,7 @@
 // Every simulated client process starts from a snapshot that is taken when Main is called. Do expensive preparation
 // before that, but draw random identities only afterwards, or all processes will share them.
 //
-// A guest has no files and no real network. What it prints is shown if it crashes.
+// A guest has no files and no real network. What it writes to stdout or stderr is its log, which traces show.
 package guest
 
 import (
@@ -77,7 +77,7 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 	go p.start(start, traits)
 	for {
 		p.check(awaitIdle())
-		p.handle(abi.ParseInput(receive()))
+		p.handle(receiveInput())
 	}
 }
 

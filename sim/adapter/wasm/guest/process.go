@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"os"
 	"runtime"
 	"time"
 
@@ -144,12 +143,12 @@ func (p *process) shutdown(op trace.OpID) {
 func (p *process) check(timerSet bool) {
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
-		printStacks()
+		sendStacks(failureStacksMax)
 		abort(adapter.PropertyHang, "deadlock",
 			"deadlock: a call is pending, and nothing waits for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:
-		printStacks()
+		sendStacks(failureStacksMax)
 		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is left after Close")
 	case timerSet:
 		abort(adapter.PropertyCloseLeak, "timer", "a timer is left after Close")
@@ -161,12 +160,27 @@ func abort(property, site, note string) {
 	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: []string{note}})
 }
 
-// printStacks prints the stacks of the client's goroutines. The host attaches them to the failure.
-func printStacks() {
-	buf := make([]byte, 16<<10)
-	stacks := bytes.SplitAfter(buf[:runtime.Stack(buf, true)], []byte("\n\n"))
-	const own = 2 // the calling goroutine, and the one on which the host calls the guest
-	os.Stderr.Write(bytes.Join(stacks[own:], nil))
+// The most bytes in a dump of the stacks: for a failure, which quotes only its start, and when the host asks for one.
+const (
+	failureStacksMax = 16 << 10
+	allStacksMax     = 8 << 20
+)
+
+// sendStacks sends up to size bytes of the stacks of all other goroutines to the host.
+func sendStacks(size int) {
+	buf := make([]byte, size)
+	_, others, _ := bytes.Cut(buf[:runtime.Stack(buf, true)], []byte("\n\n"))
+	send(abi.KindStacks, others)
+}
+
+// receiveInput ends the current step and returns the next input. Until then, it answers requests for the stacks.
+func receiveInput() adapter.Input {
+	for {
+		if message := receive(); len(message) > 0 {
+			return abi.ParseInput(message)
+		}
+		sendStacks(allStacksMax)
+	}
 }
 
 var effectBuf []byte

@@ -11,7 +11,7 @@ import (
 )
 
 // Version changes with every incompatible change to this package, or to the functions that a guest imports and exports.
-const Version = 2
+const Version = 3
 
 // A Kind is the type of a message from the guest.
 type Kind uint32
@@ -23,6 +23,7 @@ const (
 	KindFailure             // a trace.Failure that ends the run
 	KindFinding             // a trace.Failure after which the client can go on
 	KindError               // the text of the error that kept the client from starting
+	KindStacks              // a dump of runtime.Stack, for the KindFailure that follows or for an empty message
 )
 
 // Hello is the first message from the guest.
@@ -31,7 +32,8 @@ type Hello struct {
 	Traits  trace.Traits
 }
 
-// Setup is the first message to the guest in each run; see [adapter.Setup]. All further messages are inputs.
+// Setup is the first message to the guest in each run; see [adapter.Setup]. All further messages are inputs,
+// except that an empty one asks for KindStacks.
 type Setup struct {
 	Addrs     []string
 	Secret    []byte // JSON would alter a string that is not UTF-8

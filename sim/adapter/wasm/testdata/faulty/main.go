@@ -7,6 +7,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
+	"strings"
 	"time"
 
 	"ticketing/model/trace"
@@ -17,6 +19,7 @@ func main() {
 	if os.Getenv("SKIP_MAIN") != "" {
 		return
 	}
+	println("booting")
 	guest.Main(trace.Traits{Shutdown: true}, func(env *guest.Env) (*guest.Client, error) {
 		if len(env.Addrs) == 0 {
 			return nil, errors.New("no addresses")
@@ -36,6 +39,19 @@ func act(ctx context.Context, env *guest.Env, key string) {
 	switch key {
 	case "panic":
 		panic("a bug")
+	case "chatty-panic":
+		os.Stdout.WriteString("panic: recovered\n")
+		debug.PrintStack()
+		os.Stdout.WriteString(strings.Repeat("chatter\n", 100_000) + "unfinished")
+		recurse(80)
+	case "flood":
+		for chunk := make([]byte, 1<<20); ; {
+			os.Stdout.Write(chunk)
+		}
+	case "sleepers":
+		for range 3 {
+			go func() { time.Sleep(time.Hour) }()
+		}
 	case "exit":
 		os.Exit(3)
 	case "deadlock":
@@ -62,6 +78,13 @@ func act(ctx context.Context, env *guest.Env, key string) {
 	case "echo":
 		echo(ctx, env)
 	}
+}
+
+func recurse(depth int) {
+	if depth == 0 {
+		panic("a deep bug")
+	}
+	recurse(depth - 1)
 }
 
 // echo returns what it reads, for one second.
