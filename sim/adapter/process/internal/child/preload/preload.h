@@ -9,6 +9,7 @@
 //   clock.c    clocks and sleeps
 //   timer.c    timers that send a signal
 //   spin.c     busy loops
+//   console.c  writes to stdout and stderr
 //   random.c   random numbers
 //   machine.c  process IDs, CPUs and memory
 //   file.c     opening files
@@ -153,6 +154,11 @@ enum { READING_EFFORT = 1, YIELD_EFFORT = 10 };
 void spin_step(void);
 void spin_end(void);
 void spin(int effort);
+
+// console.c
+
+struct iovec;
+void console_prepare(int fd, const struct iovec *parts, int count);
 
 // random.c
 

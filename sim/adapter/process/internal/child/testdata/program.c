@@ -98,6 +98,7 @@ static void busy(const char *line) {
     for (long end = microseconds() + length; microseconds() < end;) {
         if (!strcmp(how, "yield")) sched_yield();
         if (!strcmp(how, "sleep")) usleep(0);
+        if (!strcmp(how, "log")) write(STDOUT_FILENO, "retrying\n", 9);
         if (!strcmp(how, "poll")) poll(&(struct pollfd){STDOUT_FILENO, POLLOUT}, 1, 0);
     }
 }
@@ -261,6 +262,11 @@ static void obey(const char *line) {
     if (!strcmp(line, "exit\n")) {
         fputs("last words", stderr);
         _exit(3);
+    }
+    if (!strcmp(line, "chatter\n")) {
+        static char text[1 << 20];
+        fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK);
+        write(STDERR_FILENO, text, sizeof text);
     }
     while (!strcmp(line, "spin\n")) continue;
     while (!strcmp(line, "pause\n")) pause();
