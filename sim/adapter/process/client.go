@@ -22,6 +22,7 @@ type client struct {
 	child  *child.Process // nil before Start and after Close
 	traits trace.Traits   // as the child announced them
 	calls  calls
+	log    driverLog
 
 	origin   trace.Time // the reading of the client's clock at which the child's clock was 0
 	started  trace.Time // its reading at Start
@@ -44,7 +45,7 @@ func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 	return err
 }
 
-// launch replaces the child with a new one, and returns its first line. That takes no time on the client's clock.
+// launch replaces the child with a new one, and returns its "ready" line. That takes no time on the client's clock.
 func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err error) {
 	c.Close()
 	*c = client{driver: c.driver, calls: newCalls(), origin: now, started: now}
@@ -56,27 +57,28 @@ func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err err
 	})
 	for ticks := 0; err == nil; ticks++ {
 		c.effects = append(c.effects, out.Effects...)
-		if len(out.Lines) > 0 {
-			return out.Lines[0], c.checkGreeting(out.Lines)
+		if protocol := c.log.addStep(out); len(protocol) > 0 {
+			return protocol[0], c.checkGreeting(protocol)
 		}
 		wake := c.child.Deadline()
 		if wake > readyTimeout || ticks == readyTicksMax {
-			return "", withStderr(errNotReady, c.child.Stderr())
+			return "", c.log.quoteIn(errNotReady)
 		}
 		c.origin = now - wake
 		out, err = c.child.Step(wake, &adapter.Input{Kind: adapter.Tick})
 	}
-	return "", fmt.Errorf("the driver does not start: %w", withRemedy(err))
+	c.log.addStep(out)
+	return "", fmt.Errorf("the driver does not start: %w", c.log.quoteIn(withRemedy(err)))
 }
 
-// checkGreeting returns an error unless the first output of the driver is one "ready" line.
+// checkGreeting returns an error unless the driver's protocol starts with one "ready" line.
 func (c *client) checkGreeting(printed []string) (err error) {
 	c.traits, err = lines.ParseReady(printed[0])
 	if err == nil && len(printed) > 1 {
-		err = fmt.Errorf(`unexpected line %.120q after "ready"; print it to stderr`, printed[1])
+		err = fmt.Errorf(`unexpected line %.120q after "ready"`, printed[1])
 	}
 	if err != nil {
-		return withStderr(err, c.child.Stderr())
+		return c.log.quoteIn(err)
 	}
 	return nil
 }
@@ -110,21 +112,22 @@ func (c *client) deliver(now trace.Time, in *adapter.Input) (child.Output, error
 
 // collect appends what the child has done to c.effects: first its I/O, and then the returns.
 func (c *client) collect(out child.Output, err error) error {
+	protocol := c.log.addStep(out)
 	if err != nil {
-		return stepError(err)
+		return c.stepError(err)
 	}
 	c.effects = append(c.effects, out.Effects...)
-	for _, line := range out.Lines {
+	for _, line := range protocol {
 		r, err := lines.ParseReturn(line)
 		if err != nil {
-			return withStderr(err, c.child.Stderr())
+			return c.log.quoteIn(err)
 		}
 		if r.Crashed {
-			return callCrashed(r, c.child.Stderr())
+			return c.callCrashed(r)
 		}
 		e, err := c.calls.end(r)
 		if err != nil {
-			return withStderr(fmt.Errorf("unexpected line %.120q: %w", line, err), c.child.Stderr())
+			return c.log.quoteIn(fmt.Errorf("unexpected line %.120q: %w", line, err))
 		}
 		c.effects = append(c.effects, e)
 	}

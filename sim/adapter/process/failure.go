@@ -4,20 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
-	"unicode"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/internal/clientlog"
 )
 
-// stderrLinesMax is how many lines of a driver's stderr are quoted.
-const stderrLinesMax = 20
-
 var errNotReady = errors.New(`the driver waits without being ready; ` +
-	`print "ready wire=0.3" or "ready wire=0.4" as its first line, and flush stdout after every line`)
+	`print "ready wire=0.3" or "ready wire=0.4" first, and flush stdout after every line`)
 
 const orLive = ", or test in real time with 'ticketsim live --driver'"
 
@@ -33,85 +29,45 @@ var remedies = []struct {
 		"(for Go, use --client)" + orLive},
 	{child.ErrExited, "check that the command exists, is built, and reads stdin to its end"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},
-	{child.ErrFlood, `print nothing but "ready" before the first call`},
+	{child.ErrFlood, `print less before "ready"`},
 }
 
-// withRemedy adds the remedy and the driver's stderr to an error of package child.
+// withRemedy adds the remedy to an error of package child, and what the compiler has printed.
 func withRemedy(err error) error {
-	var stderr string
+	var compiler driverLog
 	if e, ok := errors.AsType[*child.Error](err); ok {
-		stderr = e.Stderr
+		compiler.Add(e.Stderr)
 	}
 	for _, r := range remedies {
 		if errors.Is(err, r.err) {
 			err = fmt.Errorf("%w; %s", err, r.text)
 		}
 	}
-	return withStderr(err, stderr)
-}
-
-func withStderr(err error, stderr string) error {
-	if last := stderrTail(stderr); len(last) > 0 {
-		return fmt.Errorf("%w\nits stderr: %s", err, strings.Join(last, "\n"))
-	}
-	return err
+	return compiler.quoteIn(err)
 }
 
 // stepError converts an error of a driver that was ready. It returns a [*trace.Failure] if the client is at fault.
-func stepError(err error) error {
+func (c *client) stepError(err error) error {
 	e, ok := errors.AsType[*child.Error](err)
 	if !ok {
 		return err
 	}
-	notes := append([]string{e.Error()}, stderrNotes(e.Stderr)...)
 	switch e.Kind {
 	case child.ErrExited:
-		return &trace.Failure{Property: adapter.PropertyPanic, Site: "exit", Notes: notes}
+		return c.log.failure(adapter.PropertyPanic, "exit", e.Error())
 	case child.ErrSpin:
-		return &trace.Failure{Property: adapter.PropertyHang, Site: "endless loop", Notes: notes}
+		return c.log.failure(adapter.PropertyHang, "endless loop", e.Error())
 	case child.ErrFlood:
-		return &trace.Failure{Property: adapter.PropertyHang, Site: "flood", Notes: notes}
+		return c.log.failure(adapter.PropertyHang, "flood", e.Error())
 	}
-	return withRemedy(err)
+	return c.log.quoteIn(withRemedy(err))
 }
 
 // errorName matches the start of a text, as far as it is unlikely to vary with the seed.
 var errorName = regexp.MustCompile(`^[A-Za-z_.]{0,60}`)
 
 // callCrashed returns the failure for a call that has crashed.
-func callCrashed(r lines.Return, stderr string) *trace.Failure {
-	return &trace.Failure{
-		Property: adapter.PropertyPanic,
-		Site:     errorName.FindString(r.Text),
-		Notes:    append([]string{"a call crashed: " + printable(r.Text)}, stderrNotes(stderr)...),
-	}
-}
-
-func stderrNotes(stderr string) (notes []string) {
-	for _, line := range stderrTail(stderr) {
-		notes = append(notes, "stderr: "+line)
-	}
-	return notes
-}
-
-// javaNotice matches the line with which Java confirms the settings of the preload library.
-var javaNotice = regexp.MustCompile(`Picked up JAVA_TOOL_OPTIONS: .*`)
-
-// stderrTail returns the last lines of stderr that are not empty.
-func stderrTail(stderr string) (last []string) {
-	all := strings.FieldsFunc(javaNotice.ReplaceAllString(stderr, ""), func(r rune) bool { return r == '\n' })
-	for _, line := range all[max(0, len(all)-stderrLinesMax):] {
-		last = append(last, printable(line))
-	}
-	return last
-}
-
-// printable shortens a line and blanks its control characters, which could reach a terminal.
-func printable(line string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, fmt.Sprintf("%.240s", line))
+func (c *client) callCrashed(r lines.Return) *trace.Failure {
+	why := "a call crashed: " + clientlog.Printable(r.Text)
+	return c.log.failure(adapter.PropertyPanic, errorName.FindString(r.Text), why)
 }

@@ -13,6 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/internal/clientlog"
 	"ticketing/sim/internal/tail"
 )
 
@@ -35,9 +36,10 @@ type Live struct {
 	end    context.CancelCauseFunc
 	reap   func() // kills the driver and waits for it; may be called again
 
-	mu   sync.Mutex
-	last uint64
-	open map[uint64]liveCall
+	mu     sync.Mutex
+	last   uint64
+	open   map[uint64]liveCall
+	logged tail.Buffer // the lines of stdout that are not part of the protocol
 }
 
 type liveCall struct {
@@ -97,14 +99,14 @@ func (l *Live) launch(command string) (stdout io.Reader, err error) {
 // read handles the driver's output, and returns why it has stopped doing so.
 func (l *Live) read(stdout io.Reader, ready chan<- struct{}) (err error) {
 	in := bufio.NewScanner(stdout)
-	if in.Scan() {
+	if l.scan(in) {
 		if l.Traits, err = lines.ParseReady(in.Text()); err != nil {
 			return err
 		}
 		close(ready)
 	}
 	worked := false
-	for ; in.Err() == nil && in.Scan(); worked = true {
+	for ; in.Err() == nil && l.scan(in); worked = true {
 		if err := l.finish(in.Text()); err != nil {
 			return err
 		}
@@ -119,6 +121,19 @@ func (l *Live) read(stdout io.Reader, ready chan<- struct{}) (err error) {
 	return withRemedy(child.ErrExited)
 }
 
+// scan advances to the next line of the protocol, and reports whether there is one. It logs the lines before that.
+func (l *Live) scan(in *bufio.Scanner) bool {
+	for in.Scan() {
+		if lines.IsProtocol(in.Text()) {
+			return true
+		}
+		l.mu.Lock()
+		fmt.Fprintln(&l.logged, in.Text())
+		l.mu.Unlock()
+	}
+	return false
+}
+
 // finish passes a "ret" line to its call.
 func (l *Live) finish(line string) error {
 	r, err := lines.ParseReturn(line)
@@ -126,7 +141,7 @@ func (l *Live) finish(line string) error {
 		return err
 	}
 	if r.Crashed {
-		return fmt.Errorf("%w: %s", ErrCrashed, printable(line))
+		return fmt.Errorf("%w: %s", ErrCrashed, clientlog.Printable(line))
 	}
 
 	l.mu.Lock()
@@ -193,13 +208,17 @@ func (l *Live) await(op uint64, returned <-chan lines.Return, wait time.Duration
 // Ended reports whether the driver has failed or was closed.
 func (l *Live) Ended() bool { return l.ended.Err() != nil }
 
-// Close kills the driver. If that has failed before, Close returns why, with the end of its stderr. The error wraps
+// Close kills the driver. If that has failed before, Close returns why, with the end of its log. The error wraps
 // [ErrCrashed] if the client is at fault rather than the driver.
 func (l *Live) Close() error {
 	l.end(nil)
 	l.reap()
 	if err := context.Cause(l.ended); !errors.Is(err, context.Canceled) {
-		return withStderr(err, string(l.stderr))
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		var log driverLog
+		log.addStep(child.Output{Stderr: string(l.logged) + string(l.stderr)})
+		return log.quoteIn(err)
 	}
 	return nil
 }

@@ -6,7 +6,8 @@
 // [Live] runs the same driver in real time instead, on any system.
 //
 // A driver that does not start or breaks the line protocol cannot be tested, and the error says what to change. Once it
-// is ready, a crash, an endless loop or a flood of output is a failure of the client. Both quote the end of its stderr.
+// is ready, a crash, an endless loop or a flood of output is a failure of the client. Both quote the end of its log,
+// which is all that it prints apart from the line protocol.
 package process
 
 import (

@@ -102,8 +102,8 @@ func TestCalls(t *testing.T) {
 }
 
 func TestRemedy(t *testing.T) {
-	stderr := "Picked up JAVA_TOOL_OPTIONS: -Xint\n\x1b[2Jboom\n"
+	stderr := "\x1b[2Jboom\n"
 	err := withRemedy(&child.Error{Kind: child.ErrUnsupported, Stderr: stderr})
 	require.ErrorIs(t, err, child.ErrUnsupported)
-	require.ErrorContains(t, err, "live --driver'\nits stderr:  [2Jboom")
+	require.ErrorContains(t, err, "live --driver'\nit printed:  [2Jboom")
 }

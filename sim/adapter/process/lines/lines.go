@@ -13,6 +13,8 @@
 // The outcomes are those of package trace, and "crashed". "timed-out" stands for [trace.Expired], because it may come
 // from the client's own timer.
 //
+// Any other line on stdout belongs to the client's log, like those on stderr.
+//
 // Lines are passed without their newline. Secrets, addresses and keys must not contain white space.
 package lines
 
@@ -45,6 +47,15 @@ func Release(op, acquire uint64) string { return fmt.Sprintf("release %d %d", op
 
 // Cancel returns the line that cancels a call.
 func Cancel(op uint64) string { return fmt.Sprintf("cancel %d", op) }
+
+// IsProtocol reports whether a line of a driver's stdout is meant for the simulator, and not for the log: its first
+// word is "ready" or "ret".
+func IsProtocol(line string) bool {
+	for word := range strings.FieldsSeq(line) {
+		return word == "ready" || word == "ret"
+	}
+	return false
+}
 
 // The outcomes that a driver can report. In a line, each has the name that its String method returns.
 var (
@@ -84,7 +95,7 @@ func ParseReturn(line string) (Return, error) {
 
 func parseReturn(words []string) (r Return, err error) {
 	if len(words) < 3 || words[0] != "ret" {
-		return r, errors.New(`expected "ret OP OUTCOME [TEXT]"; print anything else to stderr`)
+		return r, errors.New(`expected "ret OP OUTCOME [TEXT]"`)
 	}
 	if r.Op, err = strconv.ParseUint(words[1], 10, 64); err != nil {
 		return r, errors.New("OP must be the number of a call")

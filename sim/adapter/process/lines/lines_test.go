@@ -52,7 +52,7 @@ func TestMalformed(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"":                              "expected",
-		"connecting to it":              "stderr",
+		"connecting to it":              "expected",
 		"ret x busy":                    "OP must",
 		"ret 1 ok":                      "OUTCOME must",
 		"ret 1 granted":                 "token",
@@ -62,5 +62,11 @@ func TestMalformed(t *testing.T) {
 	} {
 		_, err := lines.ParseReturn(line)
 		require.ErrorContains(t, err, want, line)
+	}
+}
+
+func TestIsProtocol(t *testing.T) {
+	for line, want := range map[string]bool{"ret 1 ok": true, " ready": true, "": false, "retry 1": false} {
+		require.Equal(t, want, lines.IsProtocol(line), line)
 	}
 }

@@ -25,7 +25,7 @@ func ParseReady(line string) (trace.Traits, error) {
 	words := strings.Fields(line)
 	isWire := func(word string) bool { return strings.HasPrefix(word, "wire=") }
 	if !slices.ContainsFunc(words, isWire) || words[0] != "ready" {
-		err := errors.New(`expected "ready wire=0.3" or "ready wire=0.4" first; print anything else to stderr`)
+		err := errors.New(`expected "ready wire=0.3" or "ready wire=0.4" first`)
 		return trace.Traits{}, malformed(line, err)
 	}
 

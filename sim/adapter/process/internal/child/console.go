@@ -4,19 +4,18 @@ import (
 	"bytes"
 	"fmt"
 
-	"ticketing/sim/internal/tail"
+	"ticketing/sim/internal/clientlog"
 )
 
 const (
-	stdoutMax = 1 << 20  // bytes in one step or line
-	stderrMax = 16 << 20 // bytes in one step
+	stdoutMax = 1 << 20                // bytes in one step or line
+	stderrMax = clientlog.StepBytesMax // bytes in one step
 )
 
 // A console collects what a process prints.
 type console struct {
-	stdout     []byte // not yet taken
-	stderr     tail.Buffer
-	stderrSize int // bytes in this step
+	stdout []byte // not yet taken
+	stderr []byte // of this step
 }
 
 func (c *console) addStdout(text []byte) error {
@@ -29,16 +28,25 @@ func (c *console) addStdout(text []byte) error {
 }
 
 func (c *console) addStderr(text []byte) error {
-	c.stderr.Write(text)
-	if c.stderrSize += len(text); c.stderrSize > stderrMax {
+	if c.stderr = append(c.stderr, text...); len(c.stderr) > stderrMax {
+		c.stderr = c.stderr[:stderrMax]
 		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stderr at once", stderrMax>>20)}
 	}
 	return nil
 }
 
-// takeLines ends a step. It removes the complete lines of stdout and returns them.
-func (c *console) takeLines() (lines []string) {
-	c.stderrSize = 0
+// takeStderr returns what was written to stderr since the last call.
+func (c *console) takeStderr() string {
+	text := string(c.stderr)
+	c.stderr = nil
+	return text
+}
+
+// takeLines removes the complete lines of stdout and returns them. After the last step, an unfinished line counts too.
+func (c *console) takeLines(lastStep bool) (lines []string) {
+	if lastStep && len(c.stdout) > 0 && !bytes.HasSuffix(c.stdout, []byte("\n")) {
+		c.stdout = append(c.stdout, '\n')
+	}
 	for {
 		line, rest, complete := bytes.Cut(c.stdout, []byte("\n"))
 		if !complete {

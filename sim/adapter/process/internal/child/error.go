@@ -17,7 +17,7 @@ var (
 type Error struct {
 	Kind   error  // one of the variables of this package
 	Detail string // may be empty
-	Stderr string // the end of what the process, or the compiler, wrote there
+	Stderr string // what the compiler wrote there; that of a process is in its Output
 }
 
 // Error returns one line, without Stderr.

@@ -1,6 +1,7 @@
 package child
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -139,10 +140,8 @@ func (l *link) receive() (message, error) {
 		if err != nil {
 			return message{}, os.NewSyscallError("poll", err)
 		}
-		if err := l.drain(stdout, l.console.addStdout); err != nil {
-			return message{}, err
-		}
-		if err := l.drain(stderr, l.console.addStderr); err != nil {
+		// Both pipes are drained in any case, so that a flood on one does not lose what was written to the other.
+		if err := cmp.Or(l.drain(stdout, l.console.addStdout), l.drain(stderr, l.console.addStderr)); err != nil {
 			return message{}, err
 		}
 

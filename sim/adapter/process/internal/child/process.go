@@ -43,6 +43,7 @@ type Config struct {
 type Output struct {
 	Effects []adapter.Effect // dials, writes and closes
 	Lines   []string         // complete lines of stdout, without their ends
+	Stderr  string           // all that it wrote there, at most 16 MiB
 }
 
 // A Process is a program in virtual time. It runs only during a call of its methods, which are not safe for concurrent
@@ -99,9 +100,6 @@ func (p *Process) Deadline() trace.Time { return p.deadline }
 
 // Pid returns the ID of the simulated process, which may be a descendant of the command.
 func (p *Process) Pid() int { return p.pid }
-
-// Stderr returns the end of what the process wrote there.
-func (p *Process) Stderr() string { return string(p.console.stderr) }
 
 // Close kills the process and its descendants. It may be called more than once, and returns nil.
 func (p *Process) Close() error {
@@ -174,11 +172,8 @@ func (p *Process) chooseThread(n int) int {
 
 // endStep collects the output of a step, and kills the process if the step has failed.
 func (p *Process) endStep() (Output, error) {
-	out := Output{Effects: p.effects, Lines: p.console.takeLines()}
+	out := Output{Effects: p.effects, Lines: p.console.takeLines(p.err != nil), Stderr: p.console.takeStderr()}
 	p.effects = p.effects[:0]
-	if e, ok := p.err.(*Error); ok {
-		e.Stderr = p.Stderr()
-	}
 	if p.err != nil {
 		p.Close()
 	}

@@ -370,8 +370,9 @@ func TestMisbehavior(t *testing.T) {
 func TestExit(t *testing.T) {
 	for _, script := range []string{"exec $0 echo", "sleep 1000 & $0 echo"} {
 		p, _ := start(t, configFor(t, script))
-		_, err := p.Send(0, "exit")
-		require.Equal(t, &Error{Kind: ErrExited, Detail: "exit status 3", Stderr: "last words"}, err)
+		out, err := p.Send(0, "exit")
+		require.Equal(t, &Error{Kind: ErrExited, Detail: "exit status 3"}, err)
+		require.Equal(t, "last words", out.Stderr)
 	}
 }
 
