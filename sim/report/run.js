@@ -99,6 +99,7 @@ function drawLines() {
   const list = byId('lines');
   page.diagram?.remove();
   page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
+  page.rows = withLog(page.rows, timeline, view.shows);
   const lanes = lanesOf(timeline, page.rows);
   const digits = Math.max(2, String(timeline.run.steps).length);
   const places = placeLanes(lanes, list.clientWidth, digits);
@@ -120,6 +121,7 @@ function drawRow(row) {
   if (row.pause) return html('li.pause', duration(row.pause) + ' later');
   if (row.resumes) return html('li.pause', `before step ${row.resumes}, the page has only what led to the failure`);
   if (row.hidden) return drawFold(row);
+  if (row.log) return drawLog(row.log);
   const {event, starts} = row;
   const {timeline} = page;
   const numbers = timeline.badges.get(event.n) ?? [];

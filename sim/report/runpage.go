@@ -88,5 +88,6 @@ func (r *Run) Write(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return p.write(w, "run.html", "page.css", "lib.js", "timeline.js", "diagram.js", "strip.js", "plot.js", "run.js")
+	return p.write(w, "run.html", "page.css", "lib.js", "timeline.js", "diagram.js", "strip.js", "plot.js", "log.js",
+		"run.js")
 }

@@ -31,6 +31,17 @@ func Describe(r *sim.Result) string {
 	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
 }
 
+// logText returns the lines of [sim.Result.Log] with their steps, for a description that comes without a timeline.
+func logText(r *sim.Result) (text string) {
+	if r.Log == nil {
+		return ""
+	}
+	for _, line := range r.Log.Lines {
+		text += fmt.Sprintf("    step %d: %v\n", line.Step, line)
+	}
+	return text
+}
+
 // TooLong explains why a replay file is Seeded.
 const TooLong = "the run is too long to record, so the file names it by its seed, which is valid for this build only"
 
@@ -38,9 +49,9 @@ const TooLong = "the run is too long to record, so the file names it by its seed
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 	switch {
 	case res.Crashed(): // Recording a timeline would repeat the crash, which can take seconds.
-		return Describe(res)
+		return Describe(res) + logText(res)
 	case f.Seeded:
-		return TooLong + "\n" + Describe(res)
+		return TooLong + "\n" + Describe(res) + logText(res)
 	}
 	return timeline.Of(s, f).Text() + Describe(res)
 }
@@ -93,7 +104,7 @@ func details(f *sweep.Finding) string {
 	if !f.Fails() {
 		return fileText(f) + "\n"
 	}
-	text := Describe(&f.Example)
+	text := Describe(&f.Example) + logText(&f.Example)
 	if f.Runs == 0 && f.Note != "" {
 		return text + trace.Wrap("    "+fileText(f), 8)
 	} else if f.Runs == 0 {

@@ -28,6 +28,7 @@ func Of(runner replay.Runner, f *replay.File) *Timeline {
 type Recorder struct {
 	window
 	lastStep int64 // later events are left out
+	log      logWindow
 
 	timeline  Timeline
 	header    trace.Header
@@ -92,6 +93,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		r.history.Observe(e)
 		if e.Step <= r.lastStep {
 			r.add(stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
+			r.limitLog(e)
 		}
 		if base.Event != nil {
 			base.Event(e)
@@ -103,6 +105,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 // Timeline returns the timeline of the recorded run, which has the given result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	r.slide(StepsMax)
+	r.forgetLog()
 	r.result = *res
 	for i, needed := range r.neededEarlier() {
 		e := &r.earlier[i]
@@ -164,6 +167,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		e.Brief = e.raw.Brief(r.header.Clients)
 	}
 	r.finishMessages(res.Crashed())
+	r.markLog(res)
 	return t
 }
 
@@ -233,6 +237,9 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.advanceRecent(e.At)
 	c := r.connection(e)
 	switch {
+	case e.Kind == trace.ClientLogged:
+		r.append(logLine(e))
+		return
 	case e.Kind == trace.BytesInFlight:
 		c.stream(e.ToNode).inFlight = uint64(e.Size)
 		return

@@ -16,6 +16,9 @@
 // The lines come in this order, except that events and details are interleaved chronologically. The types of this
 // package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
 //
+// A line of a client's log is a detail of the kind "client-logged". With "ticketsim run --stacks", lines of the type
+// "stacks" follow the evidence.
+//
 // A long run has only an [Excerpt], and the earlier events that its verdict rests on. With "ticketsim run --trace", all
 // its events follow at the end, as details.
 //
@@ -41,6 +44,7 @@ type Timeline struct {
 	Events      []Event // numbered events and details, in chronological order
 	Messages    []Message
 	Evidence    []Evidence
+	Stacks      []Stacks // empty unless the caller adds them
 
 	keys []string // see trace.Header.Keys
 }
@@ -64,6 +68,8 @@ type Run struct {
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
 	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
+
+	LogDropped int `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
@@ -139,7 +145,7 @@ type Event struct {
 	Fault      string `json:"fault,omitempty"`  // the name of the fault, if the event is one
 
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
-	Causal bool  `json:"causal,omitempty"` // whether the verdict rests on the event
+	Causal bool  `json:"causal,omitempty"` // whether the verdict rests on the event, or it is a line logged nearby
 
 	isEvidence bool
 	lives      lives

@@ -15,19 +15,21 @@ import (
 const maxTextEvents = 200
 
 // Text is like [Timeline.WriteText] for all events but the details, and wraps long lines. For a run of more than 200
-// events it shows only those that the verdict rests on.
+// events it shows only those that the verdict rests on. The last lines that were logged before the failure stand
+// between them.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
-	if len(events) > maxTextEvents {
-		events = t.Select(func(e *Event) bool { return e.Causal })
-	}
+	isShort := len(events) <= maxTextEvents
+	events = t.Select(func(e *Event) bool { return e.Causal || isShort && e.N > 0 })
 
-	var lines, wrapped strings.Builder
-	t.WriteText(&lines, slices.Values(events))
-	for line := range strings.Lines(lines.String()) {
-		wrapped.WriteString(trace.Wrap(strings.TrimSuffix(line, "\n"), len(heading)-len("event")))
-	}
-	return wrapped.String()
+	var b strings.Builder
+	t.write(&b, slices.Values(events), func(e *Event) string {
+		if e.raw.Kind == trace.ClientLogged { // It stays in one piece, so that it can be searched for.
+			return e.Line() + "\n"
+		}
+		return trace.Wrap(e.Line(), len(heading)-len("event"))
+	})
+	return b.String()
 }
 
 // heading names the columns of Event.Line.
@@ -36,6 +38,10 @@ const heading = " step     time (s)  event"
 // WriteText writes a heading and the [Event.Line] of each event, and then the key of each of their locks that has
 // another key than its name. It writes nothing if there is no event. Write errors are ignored.
 func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
+	t.write(w, events, func(e *Event) string { return e.Line() + "\n" })
+}
+
+func (t *Timeline) write(w io.Writer, events iter.Seq[*Event], format func(*Event) string) {
 	used := map[int16]bool{}
 	for e := range events {
 		if len(used) == 0 {
@@ -45,7 +51,7 @@ func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
 		if e.Kind != kindWant {
 			used[e.raw.Key] = true
 		}
-		fmt.Fprintln(w, e.Line())
+		fmt.Fprint(w, format(e))
 	}
 
 	for i, key := range t.keys {
@@ -106,6 +112,9 @@ func (t *Timeline) WriteJSON(w io.Writer) error {
 	}
 	for _, e := range t.Evidence {
 		write("evidence", e)
+	}
+	for _, s := range t.Stacks {
+		write("stacks", s)
 	}
 	return err
 }
