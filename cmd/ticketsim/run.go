@@ -24,6 +24,7 @@ type runCmd struct {
 	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
 	specFlags
 	Trace   bool   `help:"Print every event."`
+	Stacks  bool   `help:"Print the stacks of a guest's goroutines at the step of the violation."`
 	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
 	Repeat  bool   `help:"Check that the run is deterministic, by repeating it up to 86 times."`
 	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
@@ -67,6 +68,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 	defer s.Close()
 	r.build = s.Build
+	if c.Stacks && file.Client == "" {
+		return errNoStacks
+	}
 
 	if err := c.examine(t, s, r); err != nil {
 		return err
@@ -119,7 +123,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 
 // needsEvents reports whether a flag asks for more than the summary of a run that passes.
 func (c *runCmd) needsEvents() bool {
-	return c.Trace || c.JSON || c.History != "" || c.Record != ""
+	return c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
 }
 
 // writeHistory implements --history.
@@ -256,9 +260,12 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 	}
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
+	if c.Stacks {
+		r.timeline.Stacks = stacksAt(s, file, &r.Result)
+	}
 
 	switch {
-	case c.Trace && r.timeline.Run.Excerpt != nil:
+	case c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0):
 		r.stream = func(show func(timeline.Event)) {
 			// The outcome is known by now.
 			_, _, _ = file.Replay(s, sim.Config{Event: func(e *trace.Event) { show(timeline.Detail(e)) }})

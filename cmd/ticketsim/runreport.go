@@ -125,6 +125,9 @@ func (r *runReport) printDetails(w io.Writer) {
 		})
 		out.Flush()
 	}
+	if r.timeline != nil {
+		printStacks(w, r.timeline.Stacks)
+	}
 
 	if failed {
 		fmt.Fprintln(w, r.Command)
