@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -48,4 +49,10 @@ func TestResultHasTheLogBeforeTheViolation(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEqual(t, res.Log, again.Log)
 	require.True(t, res.SameRun(&again))
+}
+
+func TestQuotedLogIsNotCompared(t *testing.T) {
+	first := sim.Result{Failure: &trace.Failure{QuotesLog: true}, Evidence: []string{"printed: at 0x1000"}}
+	second := sim.Result{Failure: &trace.Failure{QuotesLog: true}, Evidence: []string{"printed: at 0x2000"}}
+	require.True(t, first.SameRun(&second))
 }

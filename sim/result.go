@@ -72,8 +72,10 @@ func (r *Result) Crashed() bool { return property.IsCrash(r.Property) }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
+	// A log may have process IDs and addresses. So may the other errors of a driver.
+	mayVary := r.Driver != "" || r.Failure != nil && r.Failure.QuotesLog
 	return r.ID() == other.ID() && r.Hash == other.Hash && r.Steps == other.Steps && r.Score == other.Score &&
-		(r.Driver != "" || slices.Equal(r.Evidence, other.Evidence)) // a driver's stderr may have process IDs
+		(mayVary || slices.Equal(r.Evidence, other.Evidence))
 }
 
 // clientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
