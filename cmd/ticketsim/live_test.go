@@ -125,7 +125,7 @@ func TestLiveBadDriver(t *testing.T) {
 		want   string
 	}{
 		{"/no/such/driver", statusUsage, "check that the command exists"},
-		{"echo why >&2; echo hello", statusUsage, "its stderr: why"},
+		{"echo why >&2; echo hello", statusUsage, "it printed: hello; why"},
 		{"cat /dev/zero", statusUsage, "too long"},
 		{called + "echo ret 1 released", statusUsage, "no open call"},
 		{called + "echo ret 1 fine", statusUsage, "malformed line"},
