@@ -89,20 +89,12 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if p.oneIn("log", logOneIn) {
 		log = io.MultiWriter(p, log)
 	}
-	o.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: withoutTime}))
+	o.Logger = slog.New(&logHandler{out: log})
 	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
 
 	var err error
 	p.client, err = client.New(o)
 	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
-}
-
-// withoutTime removes the time from a log record. The trace has the step and the time of each line.
-func withoutTime(_ []string, a slog.Attr) slog.Attr {
-	if a.Key == slog.TimeKey {
-		return slog.Attr{}
-	}
-	return a
 }
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+)
+
+// A logHandler writes each record as one line, at every level. It omits the time, which the trace has. In
+// WebAssembly, [slog.TextHandler] is slow enough to show in the time of a sweep.
+type logHandler struct {
+	out   io.Writer
+	attrs []byte // the text of those from WithAttrs
+}
+
+// Enabled implements [slog.Handler].
+func (h *logHandler) Enabled(context.Context, slog.Level) bool { return true }
+
+// Handle implements [slog.Handler].
+func (h *logHandler) Handle(_ context.Context, r slog.Record) error {
+	line := append([]byte(r.Level.String()+" "+r.Message), h.attrs...)
+	for a := range r.Attrs {
+		line = appendAttr(line, a)
+	}
+	_, err := h.out.Write(append(line, '\n'))
+	return err
+}
+
+// WithAttrs implements [slog.Handler].
+func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	text := slices.Clone(h.attrs)
+	for _, a := range attrs {
+		text = appendAttr(text, a)
+	}
+	return &logHandler{out: h.out, attrs: text}
+}
+
+// WithGroup implements [slog.Handler]. The names of groups are not shown.
+func (h *logHandler) WithGroup(string) slog.Handler { return h }
+
+func appendAttr(line []byte, a slog.Attr) []byte {
+	value := a.Value.Resolve().String()
+	if strings.Contains(value, " ") {
+		value = `"` + value + `"`
+	}
+	return append(line, " "+a.Key+"="+value...)
+}
