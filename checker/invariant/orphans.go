@@ -123,7 +123,9 @@ func (c *client) noteOrphanSettled(e *trace.Event, conn *conn) {
 	if o := c.orphan(releaseOf(e)); o != nil {
 		o.required = false
 		o.overtaken = false
-		o.settled = e.Frame != wire.OpGranted && !conn.sawFatalFrame()
+		// A caller and the lane may each have sent this release. The replies look alike, so the client may give the
+		// first to the caller, and keep the orphan until the second comes.
+		o.settled = e.Frame != wire.OpGranted && !conn.sawFatalFrame() && !c.inFlight(o.name)
 		o.changedAt = c.now()
 	}
 }
