@@ -44,7 +44,7 @@ func (c *runCmd) Run(t *tool) error {
 		return c.runDirectory(t)
 	}
 
-	r := &runReport{}
+	r := &runReport{timeline: &timeline.Timeline{}}
 	err := c.runOne(t, r)
 	if c.Bisect {
 		return bisectError(r, err)
@@ -68,7 +68,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 	defer s.Close()
 	r.build = s.Build
-	if c.Stacks && file.Client == "" {
+	if c.Stacks && r.Replayed.File.Client == "" {
 		return errNoStacks
 	}
 

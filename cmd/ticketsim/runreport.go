@@ -125,9 +125,7 @@ func (r *runReport) printDetails(w io.Writer) {
 		})
 		out.Flush()
 	}
-	if r.timeline != nil {
-		printStacks(w, r.timeline.Stacks)
-	}
+	printStacks(w, r.timeline.Stacks)
 
 	if failed {
 		fmt.Fprintln(w, r.Command)

@@ -58,7 +58,7 @@ func TestSocketAnswersAsTheKernelDoes(t *testing.T) {
 
 	for _, reset := range []bool{false, true} {
 		p, out := start(t, config)
-		lines := out.Lines
+		lines, stderr := out.Lines, out.Stderr
 		for i, in := range []adapter.Input{
 			opened, wrote, {Kind: adapter.Received, Data: []byte("abc")}, {Kind: adapter.Ended, Failed: reset},
 		} {
@@ -66,8 +66,9 @@ func TestSocketAnswersAsTheKernelDoes(t *testing.T) {
 			out, err := p.Step(time.Duration(i+1)*time.Millisecond, &in)
 			require.NoError(t, err)
 			lines = append(lines, out.Lines...)
+			stderr += out.Stderr
 		}
 		require.Equal(t, realAnswers(t, path, reset), lines)
-		require.Equal(t, "rtt 1000, idle 2", p.Stderr())
+		require.Equal(t, "rtt 1000, idle 2", strings.TrimSpace(stderr))
 	}
 }

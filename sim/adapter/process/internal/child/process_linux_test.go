@@ -74,7 +74,7 @@ func describe(out Output) string {
 }
 
 // expect delivers an input for the first connection, or a Tick at the deadline.
-func expect(t *testing.T, p *Process, in adapter.Input, want string) {
+func expect(t *testing.T, p *Process, in adapter.Input, want string) (stderr string) {
 	t.Helper()
 	var now trace.Time
 	if in.Kind == adapter.Tick {
@@ -84,6 +84,7 @@ func expect(t *testing.T, p *Process, in adapter.Input, want string) {
 	out, err := p.Step(now, &in)
 	require.NoError(t, err)
 	require.Equal(t, want, describe(out))
+	return out.Stderr
 }
 
 var (

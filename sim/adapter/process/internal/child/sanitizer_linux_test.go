@@ -33,11 +33,11 @@ func TestSanitizersReportNothingInACorrectProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			configFor := sanitized(t, "-fsanitize="+name)
 			for _, script := range []string{"$0 sanitized", "ASAN_OPTIONS= TSAN_OPTIONS= $0 sanitized"} {
-				p, _ := start(t, configFor(script))
-				expect(t, p, opened, "connect 0; ccaabb")
-				expect(t, p, adapter.Input{Kind: adapter.Received, Data: []byte("abc")}, "")
-				expect(t, p, ended, "close 0")
-				require.Empty(t, p.Stderr())
+				p, out := start(t, configFor(script))
+				require.Empty(t, out.Stderr)
+				require.Empty(t, expect(t, p, opened, "connect 0; ccaabb"))
+				require.Empty(t, expect(t, p, adapter.Input{Kind: adapter.Received, Data: []byte("abc")}, ""))
+				require.Empty(t, expect(t, p, ended, "close 0"))
 			}
 		})
 	}
