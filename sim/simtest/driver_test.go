@@ -25,6 +25,6 @@ func TestDriver(t *testing.T) {
 	require.Len(t, failures, 1)
 	require.Equal(t, adapter.PropertyPanic, failures[0].Property)
 
-	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo oops; read more"}, Seeds: 1})
+	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo ret oops; read more"}, Seeds: 1})
 	require.ErrorIs(t, err, sweep.ErrDriver)
 }
