@@ -12,8 +12,10 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"ticketing/model/trace"
+	"ticketing/sim"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 )
 
 // maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes. It has room for
@@ -53,7 +55,8 @@ func Parse(text []byte) (*File, error) {
 
 	var f File
 	var comment strings.Builder
-	rest := strings.ReplaceAll(string(text), "\r\n", "\n")
+	rest := strings.TrimPrefix(string(text), "\ufeff") // Some editors start a file with a byte order mark.
+	rest = strings.ReplaceAll(rest, "\r\n", "\n")
 	number := 1
 	for ; ; number++ {
 		line, after, ok := strings.Cut(rest, "\n")
@@ -78,6 +81,10 @@ func Parse(text []byte) (*File, error) {
 	}
 	if f.Verdict == 0 {
 		return nil, errors.New("no verdict")
+	}
+	// No further run could fail a file whose property is misspelled. Only a Go client can have properties of its own.
+	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
+		return nil, fmt.Errorf("unknown property %.40q", f.Property)
 	}
 
 	// Blank lines stand in for the header, so that errors have the line numbers of the file.

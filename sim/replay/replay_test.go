@@ -56,7 +56,7 @@ scenario.nodes 1/4
 `
 
 func TestParseAcceptsCRLF(t *testing.T) {
-	f, err := replay.Parse([]byte(strings.ReplaceAll(good, "\n", "\r\n")))
+	f, err := replay.Parse([]byte("\ufeff" + strings.ReplaceAll(good, "\n", "\r\n")))
 	require.NoError(t, err)
 	require.Equal(t, good, string(f.Text()))
 }
@@ -70,6 +70,7 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		{"violation", "fine", `line 5: "verdict fine match": "fine" is not a verdict`},
 		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
 		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
+		{"match", "mutch", `unknown property "mutch"`},
 		{"1/4", "4/4", "line 8: invalid draw 4/4"},
 		{"1/4\n", "1/", "truncated"},
 		{"draws\nscenario.nodes 1/4\n", "", "line 7: truncated: no draws"},
