@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "search again for each situation that it
 
 // Limits of a search.
 const (
-	nearbyRuns  = 20_000    // for a file that stays as it is
+	nearbyRuns  = 10_000    // for a file that stays as it is
 	updateRuns  = 1_000_000 // with -update
 	searchSteps = 400
 )
@@ -60,6 +60,7 @@ func show(f *replay.File, want situation) (again *replay.File, diverged bool, lo
 // search returns a short run that shows want and passes, or nil if so many runs have none. Most runs keep most of the
 // scenario draws of old, which have made the situation likely before, and some keep a part of its other draws too.
 func search(old *replay.File, want situation, runs uint64) *replay.File {
+	o := newObserver()
 	var random choice.Generator
 	scenarioLen := choice.ScenarioDraws(old.Draws)
 	for seed := range runs {
@@ -76,7 +77,7 @@ func search(old *replay.File, want situation, runs uint64) *replay.File {
 		var branch choice.Branch
 		branch.Reset(draws, seed)
 
-		o := newObserver()
+		o.run = run{}
 		c := o.config()
 		c.Spec, c.StepsMax = old.Spec, searchSteps
 		if seed%8 != 7 {
