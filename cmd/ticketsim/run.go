@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -181,7 +182,7 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	}
 	r.File = c.Target
 	file, err := replay.Load(c.Target)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
 	}
 	return file, err

@@ -168,7 +168,7 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run.Command = r.Command
 	run.Shrunk = r.originalSteps
 	if r.File != "" {
-		run.State = strings.TrimSpace(string(r.State) + " " + r.Why)
+		run.State, run.Why = string(r.State), r.Why
 	}
 	if err := r.timeline.WriteJSON(w); err != nil || r.stream == nil {
 		return err

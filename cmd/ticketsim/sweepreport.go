@@ -68,7 +68,7 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 func checkFindings(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
 		if f.Replay == sweep.Unreadable {
-			err = errors.Join(err, errors.New(f.Note+"; repair or delete it"))
+			err = errors.Join(err, errors.New(f.Note))
 		} else if f.Fails() && !slices.ContainsFunc(reported, func(o sweep.Finding) bool { return o.ID == f.ID }) {
 			err = errors.Join(err, verdictError(f.Example.Verdict, cmp.Or(f.ReplayFile, f.ID)+" fails"))
 		}

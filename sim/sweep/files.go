@@ -27,7 +27,7 @@ func (s *Store) replayFile(name, commit string) *Finding {
 	path := filepath.Join(s.dir, name)
 	file, err := replay.Load(path)
 	if err != nil {
-		f.Note = err.Error()
+		f.Note = err.Error() + "; repair or delete it"
 		return f
 	}
 
@@ -36,7 +36,8 @@ func (s *Store) replayFile(name, commit string) *Finding {
 	r := session.Replay(file, false)
 	switch {
 	case r.State == Unreadable:
-		f.Note = path + ": " + r.Why
+		f.Note = path + ": " + r.Why + "; move it to the directory of that client"
+		f.Example.Spec = file.Spec
 		return f
 	case !r.State.Fails():
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
@@ -78,22 +79,20 @@ func (s *Store) saveSeed(path string, r *sim.Result) error {
 	return file.Save(path)
 }
 
-// saveShrunk replaces the file of f with its shrunk example, if the file holds only a seed or has been deleted. A file
-// with draws is never replaced, so none is saved if ctx ends the shrinking early.
+// isReplaceable reports whether the file of a finding holds only a seed, or has been deleted. path may be empty.
+func isReplaceable(path string) bool {
+	file, err := replay.Load(path)
+	return path != "" && errors.Is(err, fs.ErrNotExist) || err == nil && file.Seeded
+}
+
+// saveShrunk replaces the file of f with its shrunk example, if it [isReplaceable]. A file with draws is there for
+// good, so it saves only the seed if ctx ends the shrinking early.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
-	if f.ReplayFile == "" {
+	if !isReplaceable(f.ReplayFile) {
 		return nil
 	}
-	switch old, err := replay.Load(f.ReplayFile); {
-	case errors.Is(err, fs.ErrNotExist):
-		if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil {
-			return err
-		}
-	case err != nil || !old.Seeded:
+	if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil || ctx.Err() != nil {
 		return err
-	}
-	if ctx.Err() != nil {
-		return nil
 	}
 
 	session := NewSession(s.adapter)

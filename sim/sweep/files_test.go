@@ -117,6 +117,15 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 	}
 }
 
+func TestDamagedFileIsNoCommand(t *testing.T) {
+	dir, found := withFinding(t)
+	require.NoError(t, os.WriteFile(found.ReplayFile, []byte("junk\n"), 0o666))
+	findings := busy.night(t, t.Context(), dir, Range{To: 20})
+	require.Len(t, findings, 2)
+	require.Empty(t, findings[0].ReplayFile)
+	require.Equal(t, Unreadable, findings[1].Replay)
+}
+
 func TestFilesOfOneIDAreBounded(t *testing.T) {
 	s := open(t, t.TempDir())
 	defer s.Close()
@@ -137,13 +146,14 @@ func TestKilledSweepKeepsSeedAndBuild(t *testing.T) {
 	_, err = s.Begin(p, false)
 	require.NoError(t, err)
 	o := Options{Spec: p.Spec, Seeds: p.Seeds, Workers: 1, Adapter: busy.client, Chunk: s.AddChunk}
-	_, err = Run(t.Context(), o)
+	total, err := Run(t.Context(), o)
 	require.NoError(t, err)
 
 	names, _ := filepath.Glob(filepath.Join(s.dir, "*"+replayExt))
 	file := load(t, names[0])
 	require.True(t, file.Seeded)
 	require.Equal(t, p.Build, file.Build)
+	require.Equal(t, total.Findings[0].Example.Seed, file.Seed, "the file has the run that a report describes")
 	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
 }
 

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -111,9 +112,12 @@ type search struct {
 	kept     []choice.Draw // what the file's own run drew until it left the recording, and at least its scenario
 	stepsMax int64
 
-	runs   int   // made so far
-	steps  int64 // what they have cost
-	others int   // those that have failed, but not under the property of the file
+	runs    int   // made so far
+	steps   int64 // what they have cost
+	crashes int   // those that have crashed or hung
+
+	others     int    // those that have failed, but not under the property of the file
+	firstOther string // the property of the first of them
 }
 
 // newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
@@ -151,11 +155,12 @@ func (x *search) run() *Replayed {
 		case !res.Fails(), res.Verdict == sim.Unknown: // The second is a run that has reached stepsMax.
 		case res.Property == x.file.Property, !x.file.Fails(), Untestable(&res) != nil:
 			return x.failure(res)
-		case res.Crashed():
-			x.others++
-			return nil // Each further crash could take seconds.
 		default:
 			x.others++
+			x.firstOther = cmp.Or(x.firstOther, res.Property)
+		}
+		if res.Crashed() {
+			x.crashes++
 		}
 	}
 	return nil
@@ -163,6 +168,9 @@ func (x *search) run() *Replayed {
 
 // hasBudget reports whether there is to be another run.
 func (x *search) hasBudget() bool {
+	if x.crashes == crashesMax { // Each can take seconds.
+		return false
+	}
 	steps := ShrinkSteps / furtherShare
 	if x.runs < furtherRunsSlow { // The share of a driver alone would pay for about five.
 		return x.steps < int64(steps)
@@ -211,8 +219,8 @@ func (x *search) failure(res sim.Result) *Replayed {
 func (x *search) note() string {
 	switch {
 	case x.others > 0:
-		return fmt.Sprintf("none of %d further runs violates %s, but %d fail in another way",
-			x.runs, x.file.Property, x.others)
+		return fmt.Sprintf("none of %d further runs violates %s, but %d failed in another way, the first under %s",
+			x.runs, x.file.Property, x.others, x.firstOther)
 	case !x.file.Fails():
 		return fmt.Sprintf("the run leaves its recording, and none of %d further runs fails", x.runs)
 	}

@@ -224,7 +224,9 @@ func (r *Results) Totals() (totals []*Total) {
 			t.findMissing()
 			t = r.withKnown(*t)
 			for i, f := range t.Findings {
-				if !exists(f.ReplayFile) {
+				// The file may have been deleted, damaged or edited since a seed of this build has hit the finding.
+				spoiled := func(g Finding) bool { return g.ReplayFile == f.ReplayFile && !g.Fails() }
+				if !exists(f.ReplayFile) || slices.ContainsFunc(r.replayed, spoiled) {
 					t.Findings[i].ReplayFile = ""
 				}
 			}

@@ -109,7 +109,8 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 	other.Property = "match"
 	r = buggy.Replay(&other, false)
 	require.Equal(t, sweep.Passes, r.State, "a further run counts only under the property of the file")
-	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ fail in another way$`, r.Why)
+	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ failed in another way`, r.Why)
+	require.Contains(t, r.Why, "the first under "+file.Property)
 
 	other.Verdict, other.Property = sim.Pass, ""
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")

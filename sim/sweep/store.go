@@ -181,7 +181,19 @@ func (s *Store) AddChunk(c *Chunk) (err error) {
 			return err
 		}
 	}
-	return s.append(entry{Chunk: &logged})
+	if err := s.append(entry{Chunk: &logged}); err != nil {
+		return err
+	}
+
+	// A report describes the best example of a finding. If the sweep ends before it has shrunk that, the file must
+	// name the same seed.
+	for _, best := range s.totalOf(c).Findings {
+		isNew := func(f Finding) bool { return f.ID == best.ID && f.Example.Seed == best.Example.Seed }
+		if slices.ContainsFunc(c.Findings, isNew) && isReplaceable(best.ReplayFile) {
+			err = errors.Join(err, s.saveSeed(best.ReplayFile, &best.Example))
+		}
+	}
+	return err
 }
 
 // MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, a timed sweep

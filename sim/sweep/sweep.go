@@ -36,7 +36,8 @@ const (
 // usualOps is about the mean number of operations of a seed.
 const usualOps = 128
 
-// crashesMax is the number of crashed runs at which a sweep stops. Each can take seconds.
+// crashesMax is the number of crashed runs at which a sweep stops, or the further runs of a file. Each can take
+// seconds.
 const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
