@@ -256,6 +256,7 @@ func (d *difference) failure(v *variation) *trace.Failure {
 		details := res.Evidence
 		if e := d.events[i]; e != nil {
 			step, at, text, details = e.Step, e.At, e.String(), nil
+			f.Differing = append(f.Differing, *e)
 		}
 		if i == 0 || step < f.Step {
 			f.Step, f.At = step, at

@@ -25,6 +25,9 @@ type Failure struct {
 	RelatedStep int64 `json:"-"`
 	// Call is an open call of the same client that the notes name and that neither event belongs to, or 0.
 	Call OpID `json:"-"`
+	// Differing has the events at which a run and its repetition first differ, in that order, if the notes report such
+	// a difference. A run that has ended by then has none.
+	Differing []Event `json:"-"`
 
 	// Notes explain the failure to people, one line each.
 	Notes []string `json:"notes,omitempty"`

@@ -181,8 +181,10 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{x.get(lastPause, e.Client, uint64(e.Node+1))}
 	case trace.LeaderChanged, trace.NodeSteppedDown:
 		return []int{x.stepInput}
-	case trace.WriteEnded: // only a failed write is a numbered event
-		return []int{fault}
+	case trace.WriteEnded:
+		if e.Failed {
+			return []int{fault}
+		}
 	case trace.BytesLost:
 		return []int{x.inStep(fault)}
 	}

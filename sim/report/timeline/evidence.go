@@ -7,7 +7,6 @@ import (
 	"ticketing/checker"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/property"
 )
 
 // OfHistory reports whether the property with this ID is one of the history, which is checked at the end of a run.
@@ -21,26 +20,80 @@ func (r *Recorder) explain(res *sim.Result) {
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
-	case property.NeedsRepeat(res.Property) && len(res.Evidence) > 0: // the run goes on after the difference
-		t.Evidence = r.plainEvidence(res.Evidence)
-		t.Evidence[0].Event = r.findLast(r.index.count, func(e *trace.Event) bool { return e.Step <= res.Step })
 	case OfHistory(res.Property) && len(r.stamps) > 0:
 		t.Evidence = r.historyEvidence(res)
 	default:
-		t.Evidence = r.plainEvidence(res.Evidence)
+		t.Evidence = r.plainEvidence(res)
 	}
-	r.markExcerpt(res.Failure)
+	r.markExcerpt(res)
 }
 
-// plainEvidence attaches lines of text to the last event.
-func (r *Recorder) plainEvidence(lines []string) (evidence []Evidence) {
-	for _, text := range lines {
+// plainEvidence returns the evidence of a failure that has only lines of text. The first line points to where the run
+// went wrong. If that is a read of several replies, the others follow the text.
+func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
+	for _, text := range res.Evidence {
 		evidence = append(evidence, Evidence{Text: text})
 	}
-	if len(evidence) > 0 {
-		evidence[0].Event = r.index.count
+	if len(evidence) == 0 {
+		return nil
+	}
+
+	events := r.locate(res)
+	evidence[0].Event = events[0]
+	for _, n := range events[1:] {
+		evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
 	}
 	return evidence
+}
+
+// locate returns the event at which the run differs from its repetition, or else the input of the client in the step of
+// the failure, or else the last event up to that step. It returns at least one number, which is 0 if there is no event.
+func (r *Recorder) locate(res *sim.Result) []int {
+	if f := res.Failure; f != nil {
+		for _, d := range f.Differing {
+			if n := r.findLast(r.index.count, func(e *trace.Event) bool { return sameEvent(e, &d) }); n > 0 {
+				return []int{n}
+			}
+		}
+	}
+
+	last := r.lastOfStep(res.Step)
+	n := r.findLast(last, func(e *trace.Event) bool { return e.Step == res.Step && isInput(e) })
+	if n == 0 {
+		return []int{last}
+	}
+	inputs := []int{n}
+	for ; r.event(n).raw.Kind == trace.ReplyRead && n > 1; n-- { // Any reply of the read may be the fatal one.
+		if e := r.event(n - 1); e.Step == res.Step && e.raw.Kind == trace.ReplyRead {
+			inputs = append(inputs, e.N)
+		}
+	}
+	return normalize(inputs)
+}
+
+// isDiffering reports whether e is one of f.Differing. f may be nil.
+func isDiffering(e *trace.Event, f *trace.Failure) bool {
+	return f != nil && slices.ContainsFunc(f.Differing, func(o trace.Event) bool { return sameEvent(e, &o) })
+}
+
+// isInput reports whether e makes the code of a client run. After a crash, that is the code of its next incarnation.
+func isInput(e *trace.Event) bool {
+	switch e.Kind {
+	case trace.AcquireCalled, trace.ReleaseCalled, trace.CancelCalled, trace.CloseCalled, trace.CloseRepeated,
+		trace.ConnOpened, trace.WriteEnded, trace.BytesReceived, trace.ReplyRead, trace.ConnEnded, trace.TimerFired,
+		trace.ClientCrashed:
+		return true
+	}
+	return e.Kind == trace.FaultInjected && e.Client != trace.None && e.Jump != 0 // The client is told of the jump.
+}
+
+// lastOfStep returns the number of the last event up to and including the given step, or 0.
+func (r *Recorder) lastOfStep(step int64) int {
+	n := r.index.count
+	for n > 0 && r.event(n).Step > step {
+		n--
+	}
+	return n
 }
 
 // invariantEvidence returns the event that violates an invariant and the earlier event that it contradicts. For an

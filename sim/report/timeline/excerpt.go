@@ -6,6 +6,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/sim"
 )
 
 // contextMax is the most events that an excerpt has only because they happened while a call was waiting. A client that
@@ -20,21 +21,29 @@ const contextMax = 24
 //   - the faults that struck any of them;
 //   - the latest of what else happened to the client while the violation built up.
 //
-// f is nil for a failure that no event shows.
-func (r *Recorder) markExcerpt(f *trace.Failure) {
+// A run can go on after the step of its violation. Of those events, it marks only the ends of the named lives.
+func (r *Recorder) markExcerpt(res *sim.Result) {
 	var cited []*Event
+	lastStep := res.Step
 	for _, evidence := range r.timeline.Evidence {
 		if evidence.Event > 0 {
 			e := r.event(evidence.Event)
 			e.isEvidence = true
 			cited = append(cited, e)
+			lastStep = max(lastStep, e.Step)
 		}
 	}
 	if len(cited) == 0 {
 		return
 	}
 
-	events := r.timeline.Select(func(e *Event) bool { return e.N > 0 })
+	all := r.timeline.Select(func(e *Event) bool { return e.N > 0 })
+	events := all[:r.lastOfStep(lastStep)]
+	f := res.Failure
+	if f != nil && f.Event.Kind == trace.Nothing {
+		r.markDiffering(f.Differing, len(events))
+		f = nil
+	}
 	r.nameLives(events, cited, f)
 	for _, e := range events {
 		if e.isEvidence || e.lives.named() {
@@ -53,6 +62,24 @@ func (r *Recorder) markExcerpt(f *trace.Failure) {
 	r.markContext(events, cited, waits, f)
 	markFaultsInStep(events, waits)
 	r.markFaultsOnWire(events, waits)
+
+	for _, e := range all[len(events):] {
+		returns := e.raw.Kind == trace.OutcomeReached && lives{acquire: e.lives.acquire}.named()
+		if returns || e.raw.Kind == trace.LockFreed && e.lives.named() {
+			e.Causal = true
+		}
+	}
+}
+
+// markDiffering names the calls and marks the dials that the differing events of two runs refer to, as far as this run
+// has them up to event last.
+func (r *Recorder) markDiffering(differing []trace.Event, last int) {
+	for _, d := range differing {
+		r.nameCall(last, d.Client, d.Op)
+		r.mark(r.findLast(last, func(e *trace.Event) bool {
+			return e.Kind == trace.DialStarted && connKeyOf(e) == connKeyOf(&d)
+		}))
+	}
 }
 
 // mark adds events to the excerpt, ignoring the number 0. A frame that is read comes with its write, which says
@@ -70,7 +97,7 @@ func (r *Recorder) mark(numbers ...int) {
 	}
 }
 
-// nameLives marks the lives that the violation is about.
+// nameLives marks the lives that the violation is about. f is nil for a failure that no event shows.
 func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	first := cited[0]
 	first.lives.name()
@@ -78,6 +105,14 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 		for _, n := range first.Causes { // The client may have reacted to what was meant for another call.
 			if cause := r.event(n); cause.Step == first.Step {
 				cause.lives.name()
+			}
+		}
+	}
+
+	if f == nil && (first.raw.Kind == trace.WriteEnded || first.raw.Kind == trace.ConnEnded) {
+		for _, e := range events[r.lastOfStep(first.Step-1):first.N] { // These are the frames of the write that ends.
+			if e.raw.Kind.OfFrame() && e.Connection == first.Connection {
+				e.lives.name()
 			}
 		}
 	}
@@ -95,13 +130,8 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 			}
 		}
 	}
-	if f != nil && f.Call != 0 {
-		n := r.findLast(first.N, func(e *trace.Event) bool {
-			return isCall(e.Kind) && e.Client == f.Event.Client && e.Op == f.Call
-		})
-		if n > 0 {
-			r.event(n).lives.name()
-		}
+	if f != nil {
+		r.nameCall(first.N, f.Event.Client, f.Call)
 	}
 
 	// Two rounds lead from an acquire to its grant and on to another acquire that has the same token.
@@ -111,6 +141,14 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 				e.lives.name()
 			}
 		}
+	}
+}
+
+// nameCall names the life of the latest call op of a client up to event last. It does nothing if op is 0.
+func (r *Recorder) nameCall(last int, client int16, op trace.OpID) {
+	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
+	if op != 0 && n > 0 {
+		r.event(n).lives.name()
 	}
 }
 
@@ -174,12 +212,15 @@ func (r *Recorder) markConnections(events, cited []*Event) {
 		if !used[c.ID] {
 			continue
 		}
-		r.mark(c.Dialled, c.Opened, c.Closed, c.Ended)
-		if !slices.ContainsFunc(cited, func(e *Event) bool { return e.Client == c.Client }) {
-			continue
-		}
-		for _, n := range normalize([]int{c.Closed, c.Ended}) {
-			r.mark(r.event(n).Causes...)
+		isCited := slices.ContainsFunc(cited, func(e *Event) bool { return e.Client == c.Client })
+		for _, n := range normalize([]int{c.Dialled, c.Opened, c.Closed, c.Ended}) {
+			if n > len(events) {
+				break
+			}
+			r.mark(n)
+			if isCited && (n == c.Closed || n == c.Ended) {
+				r.mark(r.event(n).Causes...)
+			}
 		}
 	}
 }
@@ -202,9 +243,12 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 			from = min(from, w.from.N)
 		}
 	}
-	if first.raw.Kind == trace.DialStarted { // A dial is too early, or goes to the wrong node, in view of the earlier.
+	switch {
+	case first.raw.Kind == trace.DialStarted: // A dial is too early, or goes to the wrong node, in view of the earlier.
 		from = 1
-	} else if first.lives == (lives{}) && first.Connection != 0 {
+	case f == nil && first.raw.Kind == trace.TimerFired: // The trace does not say what the timer was set for.
+		from = 1
+	case first.lives == (lives{}) && first.Connection != 0:
 		from = min(from, max(1, r.timeline.Connections[first.Connection-1].Dialled))
 	}
 

@@ -8,12 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/replay"
+	"ticketing/sim/spec"
 )
 
 // editingCore lets a function change the inputs of a core, and another the requests that it writes.
@@ -149,7 +153,7 @@ func (s *script) acquire(n uint64) {
 		trace.Event{Kind: trace.AcquireCalled, Op: 1},
 		trace.Event{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1, Owner: owner, Offset: n},
 		trace.Event{Kind: trace.LockGranted, Client: trace.None, Owner: owner, Token: n},
-		trace.Event{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: n},
+		trace.Event{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: n, Lease: 1000},
 	)
 }
 
@@ -210,4 +214,117 @@ func TestTextShowsUnusualKeys(t *testing.T) {
 	}
 	require.Regexp(t, `^ step .*\n +12 .*\n +12 .*\nlock b has the key "\\x00\\xc3\\xa9"\n$`,
 		r.Timeline(&sim.Result{Verdict: sim.Pass}).Text())
+}
+
+// stepsOf returns the steps of the events in the excerpt of s, and of those among them that are evidence.
+func stepsOf(s *Timeline) (shown, cited []int64) {
+	for _, e := range s.Select(func(e *Event) bool { return e.Causal }) {
+		shown = append(shown, e.Step)
+		if e.isEvidence {
+			cited = append(cited, e.Step)
+		}
+	}
+	return shown, cited
+}
+
+// Of what follows a violation of linearizability, the excerpt has only the end of a grant that it names.
+func TestExcerptEndsAtViolation(t *testing.T) {
+	r := NewRecorder(nil)
+	s := script{emit: start(r)}
+	s.add(trace.Event{Kind: trace.DialStarted, Conn: 1})
+	s.acquire(1)
+	s.acquire(2)
+	res := &sim.Result{Verdict: sim.Violation, Property: checker.Overlap, Step: s.step, Evidence: []string{"", ""}}
+	s.add(
+		trace.Event{Kind: trace.LockFreed, Client: trace.None, Token: 2},
+		trace.Event{Kind: trace.ConnClosed, Conn: 1},
+		trace.Event{Kind: trace.AcquireCalled, Client: 1, Op: 1},
+		trace.Event{Kind: trace.OutcomeReached, Client: 1, Op: 1, Outcome: trace.Granted, Token: 2, Lease: 1000},
+	)
+	for range contextMax {
+		s.add(trace.Event{Kind: trace.LeaderChanged, Client: trace.None})
+	}
+	shown, cited := stepsOf(r.Timeline(res))
+	require.Equal(t, []int64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, shown)
+	require.Equal(t, []int64{5, 9}, cited)
+}
+
+// The event of the first run is the evidence, even if it is a detail long before the end. The call that the second run
+// names is shown too.
+func TestExcerptOfDifference(t *testing.T) {
+	for _, steps := range []int64{10, 3 * StepsMax} {
+		r := NewRecorder(&replay.File{Step: 4})
+		s := script{emit: start(r)}
+		s.add(
+			trace.Event{Kind: trace.AcquireCalled, Op: 1},
+			trace.Event{Kind: trace.AcquireCalled, Op: 2},
+			trace.Event{Kind: trace.DialStarted, Conn: 1},
+		)
+		first := s.add(trace.Event{Kind: trace.FrameWritten, Frame: wire.OpDigest, Conn: 1})
+		second := trace.Event{Kind: trace.OutcomeReached, Op: 2, Step: first.Step}
+		for s.step < steps {
+			s.add(trace.Event{Kind: trace.LeaderChanged, Client: trace.None})
+		}
+
+		shown, cited := stepsOf(r.Timeline(&sim.Result{
+			Verdict: sim.Violation, Property: adapter.PropertyDeterminism, Step: first.Step, Evidence: []string{"differ"},
+			Failure: &trace.Failure{Differing: []trace.Event{first, second}},
+		}))
+		require.Equal(t, []int64{2, 3, 4}, shown)
+		require.Equal(t, []int64{4}, cited)
+	}
+}
+
+// A repetition that differs tells the timeline where.
+func TestExcerptOfNondeterministicClient(t *testing.T) {
+	clients := uint64(0)
+	run := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
+		clients++
+		shift := clients << 32
+		inner, err := demux.New(o)
+		return editingCore{Core: inner, request: func(m *wire.Message) { m.Owner += shift }}, err
+	}))
+	calm := sim.Spec{Scenario: "calm", Clients: 1, Ops: 4, Checks: spec.CheckLinearizability}
+	s := record(t, run, sim.Config{Spec: calm, Repeat: true}, 1)
+	require.Equal(t, adapter.PropertyDeterminism, s.Run.Property)
+	require.Regexp(t, `(?m)^>.* writes "acquire`, excerptOf(s))
+}
+
+// A step that does not return is shown by its input, whatever that is, and by the connection or call of that input.
+func TestExcerptOfFatalStep(t *testing.T) {
+	owner := trace.Owner{N: 1}
+	keepAlive := trace.Event{Kind: trace.ReplyRead, Frame: wire.OpKeepAlive, Conn: 1}
+	for name, c := range map[string]struct {
+		step         []trace.Event
+		shown, cited []int64
+	}{
+		"timer":  {[]trace.Event{{Kind: trace.TimerFired}}, []int64{1, 4, 5}, []int64{5}},
+		"bytes":  {[]trace.Event{{Kind: trace.BytesReceived, Conn: 1}}, []int64{1, 4, 5}, []int64{5}},
+		"frames": {[]trace.Event{keepAlive, keepAlive}, []int64{1, 4, 5, 5}, []int64{5, 5}},
+		"write": {[]trace.Event{
+			{Kind: trace.FrameSent, Frame: wire.OpAcquire, Conn: 1, Op: 1, Owner: owner},
+			{Kind: trace.WriteEnded, Conn: 1},
+		}, []int64{1, 2, 3, 4, 5, 5}, []int64{5}},
+	} {
+		// The crash of a worker process has no Failure.
+		for _, f := range []*trace.Failure{nil, {Property: adapter.PropertyHang}} {
+			r := NewRecorder(nil)
+			s := script{emit: start(r)}
+			s.add(
+				trace.Event{Kind: trace.DialStarted, Conn: 1},
+				trace.Event{Kind: trace.AcquireCalled, Op: 1},
+				trace.Event{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1, Owner: owner},
+				trace.Event{Kind: trace.DialStarted, Conn: 2},
+			)
+			for _, e := range c.step {
+				s.step = 4
+				s.add(e)
+			}
+			shown, cited := stepsOf(r.Timeline(&sim.Result{
+				Verdict: sim.Violation, Property: adapter.PropertyHang, Step: 5, Evidence: []string{"loop"}, Failure: f,
+			}))
+			require.Equal(t, c.shown, shown, name)
+			require.Equal(t, c.cited, cited, name)
+		}
+	}
 }

@@ -58,11 +58,16 @@ func connKeyOf(e *trace.Event) connKey { return connKey{e.Client, e.Incarnation,
 
 // NewRecorder returns an empty Recorder for a replay of f, which says where to expect the failure. f may be nil.
 func NewRecorder(f *replay.File) *Recorder {
+	var w window
+	if f != nil {
+		w.failureStep = f.Step
+	}
 	lastStep := int64(math.MaxInt64)
 	if f != nil && OfHistory(f.Property) {
 		lastStep = max(StepsMax, f.Step+StepsMax/8)
 	}
 	return &Recorder{
+		window:   w,
 		lastStep: lastStep,
 		stamps:   map[int]int{},
 		history:  &cluster.Recorder{},
@@ -293,6 +298,8 @@ func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 		return true
 	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // its write was no detail
 		return true
+	case (e.Kind == trace.RequestRead || e.Kind == trace.FrameUnsent) && c.requests.messageAt[e.Offset] > 0: // likewise
+		return true
 	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // it may be all that happens
 		return true
 	case !res.Fails() || res.Step == 0:
@@ -300,16 +307,19 @@ func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 	}
 
 	// A client can go wrong over a timer, a keep-alive, or the way in which bytes are split into reads.
-	isInput := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
+	canMislead := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
 	f := res.Failure
 	if f == nil || f.Event.Kind == trace.Nothing {
-		return isInput && e.Step == res.Step
+		if OfHistory(res.Property) {
+			return canMislead && e.Step == res.Step
+		}
+		return isDiffering(e, f) || e.Step == res.Step && (canMislead || isInput(e) || e.Kind == trace.FrameSent)
 	}
 	if e.Client != f.Event.Client {
 		return false
 	}
 	related := e.Step == f.RelatedStep && e.Kind == f.Related
-	return related || sameEvent(e, &f.Event) || isInput && (e.Step == res.Step || e.Step == f.Event.Step)
+	return related || sameEvent(e, &f.Event) || canMislead && (e.Step == res.Step || e.Step == f.Event.Step)
 }
 
 // advanceRecent moves the start of the recent events past those that are older than the client's slack.

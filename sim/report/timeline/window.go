@@ -17,6 +17,8 @@ const earlierMax = 1 << 17
 type window struct {
 	earlier []stamped // the events before recent, without most details
 	recent  []stamped // the events of at least the latest StepsMax steps
+
+	failureStep int64 // where the failure is expected; earlier keeps the details of that step
 }
 
 // stamped is an event, with the calls and returns that it adds to the history.
@@ -42,7 +44,7 @@ func (w *window) slide(limit int64) {
 		if len(w.earlier) == earlierMax {
 			w.forget()
 		}
-		if !e.IsDetail() || e.isArrival() || e.Kind == trace.ReplyRead || e.from < e.to {
+		if !e.IsDetail() || e.isArrival() || e.Kind == trace.ReplyRead || e.from < e.to || e.Step == w.failureStep {
 			w.earlier = append(w.earlier, e)
 		}
 	}
