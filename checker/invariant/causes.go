@@ -140,6 +140,14 @@ func (c *client) noteRequestEnded(req *request) {
 	}
 }
 
+// noteReplyPassedOver applies to a call that returns. If it ends Indeterminate although its reply has come, a client
+// with slack may not have read that reply yet, and still keep the waiter.
+func (c *client) noteReplyPassedOver(e *trace.Event, call *call) {
+	if e.Outcome == trace.Indeterminate && call.stage == answered && c.hasSlack() && c.traits.KeepsWaiters {
+		c.addLeftover(call.release, 0)
+	}
+}
+
 // exemptLeftover lets l count toward the load of the client. It ends one slack after the time of l.
 func (c *client) exemptLeftover(l leftover) bool {
 	return c.exempt("leftover", !c.hasPassed(l.until, 0))

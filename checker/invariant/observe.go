@@ -153,6 +153,7 @@ func (c *client) returned(e *trace.Event) {
 	}
 	c.noteUnwritten(e, call)
 	c.noteDetached(call)
+	c.noteReplyPassedOver(e, call)
 	c.recordReturn(e, call)
 }
 
