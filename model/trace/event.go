@@ -85,6 +85,8 @@ const (
 	BytesReceived // bytes-received
 	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
 	ReplyRead // reply-read
+	// A real process takes what has arrived out of its socket, while one of its threads is preempted in a send: Conn.
+	ReadWhilePreempted // read-while-preempted
 	// A connection is gone, or its dial failed: Conn, Failed.
 	ConnEnded // conn-ended
 	// The client's timer fires.

@@ -158,6 +158,8 @@ func (e *Event) clientSentence() string {
 			verb = "fails"
 		}
 		return fmt.Sprintf("the write of %s on %s %s after %s", client, conn, verb, sizeText(e.Size))
+	case ReadWhilePreempted:
+		return client + " reads from " + conn + " while a thread of it is still preempted"
 	case BytesReceived:
 		what := sizeText(len(e.Data))
 		if e.Partial {

@@ -141,6 +141,7 @@ const (
 	Write                        // Conn, Data: write any part of the stream; at most one write per Conn is in flight
 	Close                        // Conn, Reason: close a connection or abandon a dial, at most once and before Ended
 	Return                       // Op, Outcome, Token, and the optional details: a call returns
+	Read                         // Conn: a thread reads what has arrived while another is preempted; see Setup.Reserve
 )
 
 // An Effect is one action of a client.

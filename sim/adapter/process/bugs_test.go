@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/sim"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
@@ -65,6 +66,15 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 			require.Equal(t, want, result.Property, result.Evidence)
 		})
 	}
+}
+
+// The test driver reads on a thread of its own, which sees a reply while the sender is preempted.
+func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
+	result, err := runnerWithBug(t, "none").Run(0, sim.Config{Spec: sim.Spec{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "client.preemption=1",
+	}})
+	require.NoError(t, err)
+	require.NotZero(t, result.Score.Exercised&invariant.SetOf("register-first"))
 }
 
 func TestHalfCloseIsExplained(t *testing.T) {

@@ -234,6 +234,9 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 		cs.close(c, e)
 	case adapter.Return:
 		cs.workload.completed(c, e)
+	case adapter.Read:
+		cs.begin(trace.ReadWhilePreempted, c).Conn = e.Conn
+		cs.emit()
 	default:
 		breach("the client returns an unknown effect")
 	}

@@ -82,6 +82,15 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 	return n, pause
 }
 
+// noteRead reports that the process has read from a connection while one of its threads is preempted. One report for
+// each step is enough.
+func (p *Process) noteRead(id trace.ConnID) {
+	noted := slices.ContainsFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Read && e.Conn == id })
+	if c := p.conns[id]; c != nil && !c.closed && !noted {
+		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Read, Conn: id})
+	}
+}
+
 // closeConn closes a connection, even if the process has only shut down its sending side.
 func (p *Process) closeConn(id trace.ConnID, half bool) {
 	c := p.conns[id]

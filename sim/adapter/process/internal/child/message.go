@@ -16,6 +16,7 @@ const (
 	kindDial
 	kindSend
 	kindClose
+	kindRead
 	kindUsed
 
 	kindAnswer

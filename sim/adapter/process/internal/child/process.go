@@ -41,7 +41,7 @@ type Config struct {
 // Output is what a process did in one step, even if that failed. The slices are valid until the next step, and the
 // data of the effects for good.
 type Output struct {
-	Effects []adapter.Effect // dials, writes and closes
+	Effects []adapter.Effect // dials, writes and closes, and reads during a preemption
 	Lines   []string         // complete lines of stdout, without their ends
 	Stderr  string           // all that it wrote there, at most 16 MiB
 }
@@ -147,6 +147,8 @@ func (p *Process) serve(cpuMax time.Duration) error {
 			p.answer(p.write(m.conn, m.data))
 		case kindClose:
 			p.closeConn(m.conn, m.value != 0)
+		case kindRead:
+			p.noteRead(m.conn)
 		case kindUsed:
 			p.config.Used(string(m.data))
 		default:

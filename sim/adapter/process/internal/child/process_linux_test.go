@@ -65,7 +65,9 @@ func start(t *testing.T, config Config) (*Process, Output) {
 
 // describe lists the effects, in capitals, and then the lines.
 func describe(out Output) string {
-	names := map[adapter.EffectKind]string{adapter.Dial: "DIAL", adapter.Write: "WRITE", adapter.Close: "CLOSE"}
+	names := map[adapter.EffectKind]string{
+		adapter.Dial: "DIAL", adapter.Write: "WRITE", adapter.Close: "CLOSE", adapter.Read: "READ",
+	}
 	var parts []string
 	for _, e := range out.Effects {
 		parts = append(parts, fmt.Sprintf("%s(%s%s)", names[e.Kind], e.Addr, e.Data))
@@ -309,7 +311,8 @@ func TestPreemptedSend(t *testing.T) {
 	p, _ := start(t, config)
 	expect(t, p, opened, "WRITE(hello); connect 0")
 	require.Equal(t, time.Millisecond, p.Deadline())
-	expect(t, p, tick, "write 5")
+	expect(t, p, adapter.Input{Kind: adapter.Received, Data: []byte("abc")}, "") // no other thread reads it
+	expect(t, p, tick, "write 5; read 1")
 }
 
 // Only a wait for a reading of the wall clock follows its jumps.

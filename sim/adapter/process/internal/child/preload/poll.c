@@ -145,6 +145,7 @@ HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_A
                         : -1;
         if (size == 0) return n;
         if (n <= 0) return done ? (ssize_t)done : sock_read_result(fd, n);
+        host_note_read(fd);
         done += n;
     } while (wants_all && done < size);
     return done;

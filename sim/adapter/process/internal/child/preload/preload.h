@@ -74,6 +74,7 @@ enum kind {
     DIAL,      // conn connects to the host:port in data
     SEND,      // conn offers data; the host answers with the number of bytes accepted, or -1 if conn is broken
     CLOSE,     // conn is closed; value is 1 if the program has only shut down its sending side
+    READ,      // the program has read bytes of conn while one of its threads is preempted
     USED,      // the program has opened or examined the file whose path is in data
 
     // From the host. All but ANSWER are events, whose value is the time.
@@ -94,6 +95,7 @@ _Noreturn void die(const char *why);
 void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size);
 int64_t host_answer(void);
 void host_preempt(void);
+void host_note_read(int fd);
 void host_idle(int64_t deadline);
 void host_file_used(const char *path);
 
