@@ -95,7 +95,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 	switch e.Kind {
 	case trace.FaultsBegan:
 		for i := range c.run.config.Clients {
-			c.clients[i].search = search{}
+			c.clients[i].noteBurst()
 		}
 	case trace.LockGranted:
 		if e.Owner.Client == trace.None {

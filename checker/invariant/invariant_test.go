@@ -100,6 +100,43 @@ func TestScoreCountsExemptOccasions(t *testing.T) {
 	}
 }
 
+// A rule is exercised only where a client that ignored it would have failed.
+func TestOccasionsNeedAChanceToFail(t *testing.T) {
+	const (
+		overtaken = "Sockets Slack=10ms: [ready], acquire, preempt, write A, block, step, sent A, unblock, step, read T at=20ms"
+		frozen    = "leader node=1, [long wait], "
+		tested    = "check at=1s, step, hang up at=3s"
+	)
+	for _, test := range []struct {
+		why, script       string
+		rule              rule.Invariant
+		occasions, exempt uint32
+	}{
+		{"a thread reads the reply", overtaken + ", take, step, timed-out at=50ms", rule.RegisterFirst, 1, 0},
+		{"the reply stays in the socket", overtaken + ", step, timed-out at=50ms", rule.RegisterFirst, 0, 0},
+
+		{"the client gives up a reply", "[sent], hang up at=1501ms", rule.Stall, 1, 0},
+		{"the node hangs up first", "[sent], lose at=1501ms", rule.Stall, 0, 0},
+		{"a cancel closes the connection anyway", "[sent], cancel at=1501ms, indeterminate, hang up", rule.Stall, 0, 0},
+		{"a reply without a waiter never comes", "KeepsWaiters=false: [left], end", rule.Stall, 1, 1},
+		{"it comes late", "KeepsWaiters=false: [left], read T at=1m", rule.Stall, 1, 1},
+		{"a dial has no declared timeout", "DialTimeout=0s: dial, step, crash at=1m", rule.Stall, 1, 1},
+
+		{"the client leaves a frozen node", "Heartbeat=1s: " + frozen + tested, rule.Progress, 1, 0},
+		{"it has no bound", "Heartbeat=1s WriteTimeout=0s: " + frozen + tested, rule.Progress, 1, 1},
+		{"another call times out there", frozen + "[second], hang up at=1501ms", rule.Progress, 0, 0},
+		{"the node redirects it", frozen + "read M, hang up, indeterminate", rule.Progress, 0, 0},
+		{"a dial fails", "leader node=1, acquire, dial, lose, dial conn=2 node=1, open conn=2, write A conn=2",
+			rule.Progress, 0, 0},
+	} {
+		c := check(t, test.script)
+		require.Empty(t, broken(c), test.why)
+		s := c.Score()
+		require.Equal(t, [2]uint32{test.occasions, test.exempt}, [2]uint32{s.Occasions[test.rule], s.Exempt[test.rule]},
+			test.why)
+	}
+}
+
 // Of a round that has ended, the checker keeps only its owner and its grant.
 func TestWhatHasEndedIsForgotten(t *testing.T) {
 	const rounds = 200

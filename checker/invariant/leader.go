@@ -204,7 +204,7 @@ func (c *client) exemptUnreadFrame(cutShort bool, conn *conn, from trace.ConnID,
 func (c *client) noteWorking(conn *conn, req *request) {
 	if !req.isLeaderCheck() {
 		// To a client that has dropped the waiter, the reply is unmatched, and no sign that the connection works.
-		conn.proven = conn.proven || !conn.sawFatalFrame() && !c.exemptWaiterGone(req)
+		conn.proven = conn.proven || !conn.sawFatalFrame() && !c.mayHaveNoWaiter(req)
 		c.resetPace(conn)
 	}
 	r := &c.route

@@ -130,8 +130,7 @@ func (c *client) checkStalls() {
 		if start, timeout := c.handshakeTimer(conn); !conn.greeted && c.hasPassed(start, timeout) {
 			c.failStall(conn, &conn.dial, "the dial with its handshake", timeout)
 		}
-		stalled := conn.writing && c.hasPassed(conn.writeAt, c.traits.WriteTimeout)
-		if stalled && !c.exemptHandshakeWrite(conn) && !c.exemptAcceptedWrite(conn) {
+		if conn.writing && c.hasPassed(conn.writeAt, c.traits.WriteTimeout) && !c.mayLeaveWrite(conn) {
 			c.failStall(conn, &conn.write, "the write", c.traits.WriteTimeout)
 		}
 		if c.traits.Heartbeat > 0 && c.hasPassed(conn.heardAt, c.traits.Heartbeat) {
@@ -145,14 +144,26 @@ func (c *client) checkStalls() {
 			continue
 		}
 		conn := c.conn(req.conn)
-		_, most := c.replyTimeouts(req)
-		if conn.down || !c.hasPassed(req.due, most+req.drift) {
-			continue
-		}
-		if !c.exemptClosing() && !c.exemptForgedCheck(req) && !c.exemptWaiterGone(req) {
+		if _, most := c.replyTimeouts(req); !conn.down && c.isReplyMissing(req) && !c.mayLeaveReply(req) {
 			c.failStall(conn, &req.frame, "the reply, once it is due,", most)
 		}
 	}
+}
+
+// isReplyMissing reports whether the client has had time to give up the reply to req.
+func (c *client) isReplyMissing(req *request) bool {
+	_, most := c.replyTimeouts(req)
+	return c.hasPassed(req.due, most+req.drift)
+}
+
+// mayLeaveWrite reports whether the write on conn needs no timeout.
+func (c *client) mayLeaveWrite(conn *conn) bool {
+	return c.exemptHandshakeWrite(conn) || c.exemptAcceptedWrite(conn)
+}
+
+// mayLeaveReply reports whether the reply to req needs no timeout.
+func (c *client) mayLeaveReply(req *request) bool {
+	return c.exemptClosing() || c.exemptForgedCheck(req) || c.exemptWaiterGone(req)
 }
 
 // checkHeartbeat applies to a connection that has delivered no reply for the time of a heartbeat.
@@ -182,11 +193,54 @@ func (c *client) failStall(conn *conn, start *mark, what string, timeout trace.T
 	}
 }
 
-// countStall applies when conn goes down. That is an occasion only if something on it has stalled.
-func (c *client) countStall(conn *conn) {
-	if timeout, stalled := c.stalledTimeout(conn); stalled {
-		c.count(rule.Stall, c.exemptTainted(conn.tainted) || c.exemptUndeclared(timeout))
+// countStalls applies when conn goes down, or is left open at the end. Each dial, write and reply on it whose timeout has
+// run out is an occasion. If the connection has ended for another reason, the client would have got away without that
+// timeout, so the occasion counts only if it is exempt.
+func (c *client) countStalls(conn *conn) {
+	timedOut := c.isLeftUnprompted(conn)
+	count := func(timeout trace.Time, exempt bool) {
+		exempt = exempt || c.exemptTainted(conn.tainted) || c.exemptUndeclared(timeout)
+		if timedOut || exempt {
+			c.count(rule.Stall, exempt)
+		}
 	}
+
+	if c.mayHavePassed(c.handshakeExpiry(conn), 0) {
+		_, timeout := c.handshakeTimer(conn)
+		count(timeout, false)
+	}
+	if c.mayHavePassed(c.writeExpiry(conn), 0) {
+		count(c.traits.WriteTimeout, c.mayLeaveWrite(conn))
+	}
+	for i := range c.requests {
+		if req := &c.requests[i]; req.conn == conn.id && c.mayHavePassed(c.replyExpiry(conn, req), 0) {
+			count(c.traits.ReplyTimeout, c.mayLeaveReply(req))
+		}
+	}
+}
+
+// countStallsLeft applies to a client that will never be woken again.
+func (c *client) countStallsLeft() {
+	for i := range c.conns {
+		if conn := &c.conns[i]; !conn.down {
+			c.countStalls(conn)
+		}
+	}
+}
+
+// countLateReply applies to the reply to req. If the client was still waiting for it after its timeout, and that was no
+// violation, an exemption has allowed it.
+func (c *client) countLateReply(req *request) {
+	if c.isReplyMissing(req) && c.mayHavePassed(req.due, atLeast(c.traits.ReplyTimeout)) {
+		c.count(rule.Stall, true)
+	}
+}
+
+// isLeftUnprompted reports whether the client is closing conn, although neither a frame, a failed write, a caller nor
+// Close has made it. That leaves only its own timers.
+func (c *client) isLeftUnprompted(conn *conn) bool {
+	prompted := conn.sawFatalFrame() || conn.torn || c.closing && !c.isDraining() || c.hasCallerLeft(conn)
+	return c.event.Kind == trace.ConnClosed && !prompted
 }
 
 // exemptHandshakeWrite applies to a write of the handshake, which may have only the timer of that.
@@ -206,11 +260,15 @@ func (c *client) exemptForgedCheck(req *request) bool {
 	return c.exempt("forged-check", req.isLeaderCheck() && c.wasDelivered(req.id))
 }
 
-// exemptWaiterGone applies to a request whose call has returned. A client may drop its waiter then, and keep the
-// connection.
+// exemptWaiterGone applies to the request of a call that has returned. A client may drop its waiter then, and keep the
+// connection. What the client sends for itself, to release an orphan or to test a connection, has no such excuse.
 func (c *client) exemptWaiterGone(req *request) bool {
-	return c.exempt("waiter-gone", !c.traits.KeepsWaiters && !c.awaited(req))
+	ownRequest := req.lane || req.key < 0
+	return c.exempt("waiter-gone", !ownRequest && c.mayHaveNoWaiter(req))
 }
+
+// mayHaveNoWaiter reports whether the client may know nothing of req when its reply comes.
+func (c *client) mayHaveNoWaiter(req *request) bool { return !c.traits.KeepsWaiters && !c.awaited(req) }
 
 // closes: Close settles every call, closes every connection and returns, all within its timeout.
 

@@ -17,6 +17,8 @@ type obligation struct {
 	request name         // for rule cancel: the cancelled request
 	since   moment
 
+	readEarly bool // the client has read the reply that imposed it while a thread was preempted
+
 	event mark   // what imposed it
 	word  [2]int // the bounds of that event's Word in client.words
 }
@@ -48,7 +50,7 @@ func (c *client) impose(o obligation) {
 func (c *client) meet(op trace.OpID, conn trace.ConnID) {
 	for i := len(c.obligations) - 1; i >= 0; i-- {
 		if o := &c.obligations[i]; o.op == op && o.conn == conn {
-			c.countAll(o.rules, c.isExempt(o))
+			c.countAll(c.testedBy(o), c.isExempt(o))
 			c.obligations = slices.Delete(c.obligations, i, i+1)
 		}
 	}
@@ -63,7 +65,7 @@ func (c *client) checkObligations() {
 			continue
 		}
 		if c.isExempt(o) {
-			c.countAll(o.rules, true)
+			c.countAll(c.testedBy(o), true)
 		} else {
 			c.reportNeglected(o)
 		}

@@ -37,6 +37,7 @@ func (c *client) observe(e *trace.Event) {
 		c.checkDial(conn)
 		c.checkNotClosed(conn)
 	case trace.ClientCrashed, trace.ClientStopped:
+		c.countStallsLeft()
 		c.copyFrom(&client{clock: c.clock})
 	case trace.FaultInjected: // one that suspends the client
 		c.resumes = c.highest + e.Pause
@@ -73,6 +74,8 @@ func (c *client) observeConn(e *trace.Event, conn *conn) {
 		if !conn.down {
 			c.delivered(e, conn)
 		}
+	case trace.ReadWhilePreempted:
+		c.noteEarlyRead(conn)
 	case trace.ConnClosed:
 		if !conn.down {
 			c.checkClose(conn)
@@ -123,6 +126,7 @@ func (c *client) runEnded() {
 	c.running += forever
 	c.highest += forever
 	c.checkReactions()
+	c.countStallsLeft()
 	c.checkStalls()
 	c.checkShutdown()
 	c.checkAllReturned()
@@ -284,6 +288,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	c.input.rule = mostSpecific(rules)
 	c.input.answered = true
 	c.input.late = req.abandoned
+	c.countLateReply(req)
 	c.noteCauseOfReply(conn, req)
 	c.accepted(conn)
 	conn.heardAt = c.now()
@@ -321,7 +326,8 @@ func (c *client) takeRequest(req *request) name {
 // wentDown handles the end of conn, whichever side caused it.
 func (c *client) wentDown(conn *conn) {
 	cutShort := c.mayCutShort(conn)
-	c.countStall(conn)
+	c.countStalls(conn)
+	c.countTry(conn)
 	c.checkTries(conn)
 	c.notePace(conn)
 	c.meet(0, conn.id)

@@ -43,16 +43,21 @@ const defaultHeartbeat = 60 * trace.Second
 // triesMax allows a try for each address, one for the hint that it may give, and a few for nodes that worked before.
 func (c *client) triesMax() int { return (2*len(c.config.Addrs) + 4) * c.pool }
 
-// tryLimit returns how long a try may take: one heartbeat, and every other timeout twice, since a leader check may be
-// repeated.
-func (c *client) tryLimit() trace.Time {
-	t := c.traits
+// TryLimit returns for how long the guarantee progress lets the calls of a client wait at one node that does not lead:
+// one heartbeat, and every other timeout twice, since a leader check may be repeated. Only a call that would wait for
+// longer than that shows whether the client leaves such a node.
+func TryLimit(t *trace.Traits) trace.Time {
 	timeouts := t.DialTimeout + t.HandshakeTimeout + t.WriteTimeout + t.ReplyTimeout + t.ReplyStall + t.Slack
-	limit := cmp.Or(t.Heartbeat, defaultHeartbeat) + 2*timeouts
-	if t.EveryNode { // its turns at nodes that take no request do not show as tries, nor do its pauses
-		return trace.Time(c.config.Nodes) * (limit + t.BackoffMax)
+	return cmp.Or(t.Heartbeat, defaultHeartbeat) + 2*timeouts
+}
+
+// searchLimit returns how long calls may wait until the trace shows the end of a try. A client that connects to every
+// node may take a turn at each of them, and pause after it, without any sign of that.
+func (c *client) searchLimit() trace.Time {
+	if c.traits.EveryNode {
+		return trace.Time(c.config.Nodes) * (TryLimit(c.traits) + c.traits.BackoffMax)
 	}
-	return limit
+	return TryLimit(c.traits)
 }
 
 // isUntimed reports whether a try may take any time, because the client leaves one of its timeouts open.
@@ -67,14 +72,42 @@ func (c *client) mustProgress() bool {
 // noteLeaderReached applies when a request is written on conn, and when conn goes down. What the client does at the
 // leader is subject to the other guarantees.
 func (c *client) noteLeaderReached(conn *conn) {
-	if conn.node != c.server.leader {
+	if conn.node == c.server.leader {
+		c.search = search{}
+	}
+}
+
+// noteBurst applies when a burst begins. What the client has spent before does not count after it.
+func (c *client) noteBurst() {
+	c.search = search{}
+	for i := range c.conns {
+		c.conns[i].waited = 0
+	}
+}
+
+// countTry applies when conn goes down. That is an occasion if the client leaves a node that does not lead, and its
+// calls would otherwise have waited there for longer than the limit. If one of them would have ended the connection in
+// time, by its reply timeout or its deadline, then even a client that never notices a frozen node would have passed.
+func (c *client) countTry(conn *conn) {
+	if !c.mustProgress() || conn.node == c.server.leader || !conn.used || !c.isLeftUnprompted(conn) {
 		return
 	}
-	if c.search.tries > 0 {
-		c.count(rule.Progress, false) // the number of tries
-		c.count(rule.Progress, c.isUntimed())
+
+	ends := never.running
+	exempt := c.exemptTainted(conn.tainted) || c.isUntimed() || c.blindUntil() != 0
+	for i := range c.requests {
+		if req := &c.requests[i]; req.conn == conn.id && req.key >= 0 && !c.exemptWaiterGone(req) {
+			ends = min(ends, req.due.running)
+		}
 	}
-	c.search = search{}
+	for i := range c.calls {
+		if call := &c.calls[i]; call.conn == conn.id && !c.traits.KeepsWaiters {
+			ends = min(ends, call.deadline.running)
+		}
+	}
+	if c.callAt(conn) != nil && conn.waited+(ends-c.running) > TryLimit(c.traits) {
+		c.count(rule.Progress, exempt)
+	}
 }
 
 // checkTries applies when conn goes down.
@@ -102,22 +135,61 @@ func (c *client) checkTryTime(from trace.Time) {
 	if !c.mustProgress() {
 		return
 	}
-	call := c.starvedCall()
-	if call == nil {
+	starved := c.starvedCall()
+	if starved == nil {
 		return
 	}
 
 	// A part of this time may lie in the latest burst. No client's clock runs at less than half speed.
 	sinceBurst := (c.event.At - c.health.healedAt) / 2
-	c.search.waited += min(sinceBurst, max(0, c.running-max(from, c.blindUntil())))
+	passed := min(sinceBurst, max(0, c.running-max(from, c.blindUntil())))
 
-	if c.search.waited > c.tryLimit() && !c.isUntimed() {
+	for i := range c.conns {
+		conn := &c.conns[i]
+		if conn.down || conn.node == c.server.leader {
+			continue
+		}
+		if call := c.callAt(conn); call != nil {
+			c.addWait(&conn.waited, passed, TryLimit(c.traits), call)
+		}
+	}
+	if !c.exemptTainted(starved.tainted) { // or else the loop has just reported it
+		c.addWait(&c.search.waited, passed, c.searchLimit(), starved)
+	}
+}
+
+// addWait adds the time that has passed to that for which calls have waited in vain, and holds the sum to a limit.
+func (c *client) addWait(waited *trace.Time, passed, limit trace.Time, call *call) {
+	*waited += passed
+	if *waited <= limit {
+		return
+	}
+
+	if c.isUntimed() {
+		c.count(rule.Progress, true)
+	} else {
 		c.omit(rule.Progress, c.eventOf(&call.called), some(trace.LeaderChanged),
 			"node %d leads and is reachable, but calls have waited for at least %s without a request to it; "+
-				"the client's timeouts allow %s",
-			c.server.leader, trace.Span(c.search.waited), trace.Span(c.tryLimit()))
+				"the client's timeouts allow %s%s", c.server.leader, trace.Span(*waited), trace.Span(limit),
+			c.heartbeatAdvice(call))
 		c.search = search{}
 	}
+	*waited = 0
+}
+
+// heartbeatAdvice names the likely cause if call waits for a reply, and the client declares no heartbeat.
+func (c *client) heartbeatAdvice(call *call) string {
+	if c.traits.Heartbeat > 0 || call.needsRequest() {
+		return ""
+	}
+	return ". It declares no heartbeat, and so has a minute to notice that a node has frozen during a long wait"
+}
+
+// callAt returns a call that waits for a reply on conn, or nil.
+func (c *client) callAt(conn *conn) *call {
+	return first(c.calls, func(call *call) bool {
+		return call.conn == conn.id && !call.needsRequest() && !c.exemptTainted(call.tainted)
+	})
 }
 
 // starvedCall returns a call that waits during a try, either for its request or at a node that does not lead, or nil.
@@ -170,9 +242,12 @@ func (c *client) exemptSideConnection(ended *conn) bool {
 // exemptCallerLeft applies to a connection that the client may have closed because a caller gave up its request. That
 // says nothing about the node.
 func (c *client) exemptCallerLeft(conn *conn) bool {
-	return c.exempt("caller-left", conn.callerLeft || first(c.calls, func(call *call) bool {
-		return c.leaves(call, conn)
-	}) != nil)
+	return c.exempt("caller-left", c.hasCallerLeft(conn))
+}
+
+// hasCallerLeft reports whether a caller has given the client a cause to close conn.
+func (c *client) hasCallerLeft(conn *conn) bool {
+	return conn.callerLeft || first(c.calls, func(call *call) bool { return c.leaves(call, conn) }) != nil
 }
 
 // leaves reports whether the caller of call gives the client a cause to close conn.

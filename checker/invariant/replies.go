@@ -41,6 +41,24 @@ func (c *client) isSending(req *request) bool {
 	return !req.sent
 }
 
+// noteEarlyRead applies when a process reads from conn while one of its threads is preempted.
+func (c *client) noteEarlyRead(conn *conn) {
+	for i := range c.obligations {
+		if o := &c.obligations[i]; o.event.conn == conn.id {
+			o.readEarly = true
+		}
+	}
+}
+
+// testedBy returns the rules of which o is an occasion. A process that leaves a reply in its socket until its send has
+// returned, as one with a single thread does, finds the waiter however late it has registered that.
+func (c *client) testedBy(o *obligation) Set {
+	if c.traits.Sockets && !o.readEarly {
+		return o.rules &^ only(rule.RegisterFirst)
+	}
+	return o.rules
+}
+
 // checkReply requires a call to return, now that its result is there. After a fatal frame, no reply counts.
 func (c *client) checkReply(call *call, rules Set) {
 	if !call.unread {

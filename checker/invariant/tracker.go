@@ -151,6 +151,8 @@ type conn struct {
 	busyAt   moment `state:"unused: slack"` // when the first of the writes began that led up to it without a break
 	heardAt  moment // when it last delivered a matching reply
 
+	waited trace.Time `state:"unused: healthy periods"` // for how long calls have waited on it while another node led
+
 	dial      mark           `state:"report"`
 	write     mark           `state:"derived: the write"`               // the start of its latest write
 	fatal     mark           `state:"neutral: its presence is encoded"` // the first frame after which it must be closed
