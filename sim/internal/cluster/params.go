@@ -70,6 +70,7 @@ type WorkloadParams struct {
 	Hold     Window // delay between grant and release
 	CancelIn Window // delay between a call and its cancellation or repetition
 	WaitsMax uint32 `unit:"ms"` // maximum wait; an acquire uses all, an eighth or none of it
+	WaitsMin uint32 `unit:"ms"` // minimum wait; a shorter one is raised to it
 	LeaseMin uint32 `unit:"ms"`
 	LeaseMax uint32 `unit:"ms"`
 

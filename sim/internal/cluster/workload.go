@@ -198,7 +198,7 @@ func (w *workload) terms() (wait, lease uint32) {
 	if p.LeaseMax > p.LeaseMin {
 		lease += uint32(uint64(w.choose("caller.lease", 4)) * uint64(p.LeaseMax-p.LeaseMin) / 3)
 	}
-	return wait, lease
+	return max(wait, p.WaitsMin), lease
 }
 
 // cancel cancels a part of the round of v, as fault f.

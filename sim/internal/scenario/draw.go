@@ -6,6 +6,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/spec"
@@ -27,11 +28,14 @@ type builder struct {
 	src   choice.Source
 	given spec.Spec
 
+	adapter *adapter.Adapter // of the client under test
+
 	keys    int // becomes Params.Keys, with keyName
 	keyName func(i int) string
 	breaks  fault.Fault // see Scenario.Breaks
 	density uint16      // the probability that a run enables a fault
 	long    bool        // the run is one of the few that take most of a sweep's time
+	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
 }
 
 func (p *builder) choose(name string, n int) int { return p.chooseRarely(name, n, 0) }

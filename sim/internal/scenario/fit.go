@@ -2,23 +2,28 @@ package scenario
 
 import (
 	"cmp"
+	"math"
 	"strings"
 	"time"
 
+	"ticketing/checker/invariant"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/adapter"
 	"ticketing/sim/internal/cluster"
 )
 
 // fit adjusts the drawn parameters to the client under test.
-func fit(p *builder, a *adapter.Adapter) {
+func fit(p *builder) {
+	a := p.adapter
 	p.Tuning = &p.Core
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
 	p.Traits = a.Traits(p.Tuning)
 	dropUnsupportedFaults(p, a)
 	p.Server.Regrant = p.Server.Regrant || p.Traits.Regrant
+	if p.patient {
+		outlastTimeouts(p)
+	}
 	if a.Cost > 1 || p.Traits.Sockets {
 		limitWork(p)
 	}
@@ -56,6 +61,20 @@ func fit(p *builder, a *adapter.Adapter) {
 	}
 }
 
+// outlastTimeouts makes the waits of patient callers twice as long as the client may stay at a frozen node, if they are
+// shorter than that. The wire limits them.
+func outlastTimeouts(p *builder) {
+	w := &p.Workload
+	wait := max(time.Duration(w.WaitsMax)*ms, 2*invariant.TryLimit(&p.Traits))
+	longest := millisMax * ms
+	if p.Traits.Wire == trace.Wire04 {
+		longest = math.MaxUint8 * time.Second
+	}
+	w.WaitsMax = uint32(min(wait, longest) / ms)
+	w.WaitsMin = w.WaitsMax
+	p.QuiescentIn = max(p.QuiescentIn, 12*wait)
+}
+
 // fitProcess suits a client that is a real process, for which every start and every dial is expensive.
 func fitProcess(p *builder) {
 	p.Names = cluster.LoopbackNames
@@ -70,7 +89,9 @@ func fitProcess(p *builder) {
 	}
 
 	// Such a client may redial without a pause for as long as a node rejects it.
-	limitBurst(p, 12*time.Second)
+	if !p.patient {
+		limitBurst(p, 12*time.Second)
+	}
 	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
 }
 
@@ -101,6 +122,12 @@ func limitWork(p *builder) {
 
 // limitIdleTime suits a client for which virtual time is not free, because it redials or polls on timers of its own.
 func limitIdleTime(p *builder) {
+	// With some latency, time passes even if the client redials without a pause.
+	p.Net.DelayMin = max(p.Net.DelayMin, ms)
+	if p.patient {
+		return
+	}
+
 	const limit = 20 * time.Second
 	w := &p.Workload
 	for _, millis := range []*uint32{&w.WaitsMax, &w.LeaseMin, &w.LeaseMax} {
@@ -110,7 +137,4 @@ func limitIdleTime(p *builder) {
 	limitBurst(p, limit)
 	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)
 	p.QuiescentIn = usualQuiescentIn
-
-	// With some latency, time passes even if the client redials without a pause.
-	p.Net.DelayMin = max(p.Net.DelayMin, ms)
 }

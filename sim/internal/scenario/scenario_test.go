@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
@@ -135,10 +136,31 @@ func TestScenariosFitTheClient(t *testing.T) {
 			require.Positive(t, p.Ops)
 			require.LessOrEqual(t, p.Ops, 4096)
 			require.Positive(t, p.LastCallStep)
-			require.Less(t, p.QuiescentIn, time.Hour)
+			if p.Workload.WaitsMin == 0 {
+				require.Less(t, p.QuiescentIn, time.Hour)
+			}
 			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
 			require.Positive(t, p.Net.DelayMin)
 		}
+	}
+}
+
+// However slow a client is and however long its timeouts are, some waits outlast its time at a frozen node.
+func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
+	s, _ := Find("broken-nodes")
+	for _, traits := range []trace.Traits{
+		{EveryNode: true},
+		{ReplyTimeout: 10 * time.Minute},
+		{Sockets: true, Wire: trace.Wire04, DialTimeout: 10 * time.Second},
+	} {
+		a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return traits }}
+		var src choice.Seeded
+		var longest time.Duration
+		for seed := range uint64(30) {
+			src.Reset(seed)
+			longest = max(longest, time.Duration(s.Draw(&src, a, spec.Spec{}).Workload.WaitsMin)*time.Millisecond)
+		}
+		require.GreaterOrEqual(t, longest, 2*invariant.TryLimit(&traits), "%+v", traits)
 	}
 }
 
