@@ -43,6 +43,7 @@ type Config struct {
 	QueueMax   int        // maximum number of waiters per key
 	FirstToken uint64     // every granted token is greater than this
 	DriftPPM   int64      // maximum drift of a node's clock, in parts per million
+	ClientPPM  int64      // the same for a client's clock
 	TimerLag   trace.Time // maximum lateness of a node's timer
 	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
 

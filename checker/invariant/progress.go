@@ -140,8 +140,10 @@ func (c *client) checkTryTime(from trace.Time) {
 		return
 	}
 
-	// A part of this time may lie in the latest burst. No client's clock runs at less than half speed.
-	sinceBurst := (c.event.At - c.health.healedAt) / 2
+	// A part of this time may lie in the latest burst. The simulator's clock tells how much does not, and the client's
+	// may be slower than that.
+	sinceBurst := c.event.At - c.health.healedAt
+	sinceBurst -= sinceBurst / 1_000_000 * trace.Time(c.config.ClientPPM)
 	passed := min(sinceBurst, max(0, c.running-max(from, c.blindUntil())))
 
 	for i := range c.conns {
@@ -168,21 +170,25 @@ func (c *client) addWait(waited *trace.Time, passed, limit trace.Time, call *cal
 	if c.isUntimed() {
 		c.count(rule.Progress, true)
 	} else {
-		c.omit(rule.Progress, c.eventOf(&call.called), some(trace.LeaderChanged),
-			"node %d leads and is reachable, but calls have waited for at least %s without a request to it; "+
-				"the client's timeouts allow %s%s", c.server.leader, trace.Span(*waited), trace.Span(limit),
-			c.heartbeatAdvice(call))
+		c.failStarved(call, *waited, limit)
 		c.search = search{}
 	}
 	*waited = 0
 }
 
-// heartbeatAdvice names the likely cause if call waits for a reply, and the client declares no heartbeat.
-func (c *client) heartbeatAdvice(call *call) string {
-	if c.traits.Heartbeat > 0 || call.needsRequest() {
-		return ""
+// failStarved reports the request of call if that waits at another node than the leader, and otherwise the call itself.
+// The two have different causes, and so get different IDs.
+func (c *client) failStarved(call *call, waited, limit trace.Time) {
+	stuck, advice := &call.called, ""
+	if req := c.request(call.conn, call.name); req != nil && !call.needsRequest() {
+		stuck = &req.frame
+		if c.traits.Heartbeat == 0 {
+			advice = ". It declares no heartbeat, and so has a minute to notice that a node has frozen"
+		}
 	}
-	return ". It declares no heartbeat, and so has a minute to notice that a node has frozen during a long wait"
+	c.omit(rule.Progress, c.eventOf(stuck), some(trace.LeaderChanged),
+		"node %d leads and is reachable, but calls have waited for at least %s without a request to it; "+
+			"the client's timeouts allow %s%s", c.server.leader, trace.Span(waited), trace.Span(limit), advice)
 }
 
 // callAt returns a call that waits for a reply on conn, or nil.

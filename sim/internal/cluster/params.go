@@ -116,6 +116,7 @@ func (p *Params) invariantConfig(addrs []string, skip invariant.Set) invariant.C
 		QueueMax:   p.Server.QueueMax,
 		FirstToken: p.Server.FirstToken,
 		DriftPPM:   p.DriftPPM,
+		ClientPPM:  p.ClientPPM,
 		TimerLag:   p.Server.TimerLag,
 		FirstCall:  p.FirstCall,
 		Addrs:      addrs,
