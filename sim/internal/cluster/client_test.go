@@ -175,3 +175,39 @@ func TestTagsFindTheCall(t *testing.T) {
 		})
 	}
 }
+
+// A client without RepeatedRelease is not asked to release a token twice, even if a node grants it twice.
+func TestSharedGrantIsReleasedOnce(t *testing.T) {
+	a := *core.Default
+	a.Traits = func(tuning any) trace.Traits {
+		traits := core.Traits(tuning)
+		traits.RepeatedRelease = false
+		return traits
+	}
+	c := cluster.New(&a)
+	byzantine, _ := scenario.Find("byzantine")
+	given := spec.Spec{Clients: 1, Callers: 8, Ops: 32, Faults: "byzantine.shared-grant=0.5,others=0"}
+
+	shared := 0
+	for seed := range uint64(20) {
+		granted, released := map[uint64]bool{}, map[uint64]bool{}
+		c.SetTrace(func(e *trace.Event) {
+			switch {
+			case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted:
+				if granted[e.Token] {
+					shared++
+				}
+				granted[e.Token] = true
+			case e.Kind == trace.ReleaseCalled:
+				require.False(t, released[e.Token], "seed %d: %v", seed, e)
+				released[e.Token] = true
+			}
+		})
+		var src choice.Seeded
+		src.Reset(seed)
+		p := byzantine.Draw(&src, &a, given)
+		for c.Reset(&p, &src); c.Step(); {
+		}
+	}
+	require.Greater(t, shared, 5)
+}

@@ -334,11 +334,16 @@ func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 			w.attempts = 0
 		}
 		v.unsent = 0
+		mayRelease := w.mayRelease(v.client, e.Token)
 		v.state = holding
 		v.token = e.Token
 		w.probeGrant(v, v.lease)
 		w.nemesis.countGrant()
-		w.schedule(v, w.p.Workload.Hold)
+		if mayRelease {
+			w.schedule(v, w.p.Workload.Hold)
+		} else {
+			w.next(v, w.p.Workload.Think)
+		}
 	case v.open != 0: // wait for the other releases
 	case part != trace.PartAcquire && v.again:
 		// Release on a later turn: the client is still in its step and cannot take an input.
@@ -351,6 +356,20 @@ func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
 	default:
 		w.next(v, w.p.Workload.Think)
 	}
+}
+
+// mayRelease reports whether a caller of client c that has just been granted a token may release it. A byzantine node
+// can grant one token twice, and a client without RepeatedRelease must not be asked to release it twice.
+func (w *workload) mayRelease(c int, token uint64) bool {
+	if w.p.Traits.RepeatedRelease {
+		return true
+	}
+	for k := range w.p.Callers {
+		if w.of(c, k).token == token {
+			return false
+		}
+	}
+	return true
 }
 
 // unsentMax is how often the pause of a caller doubles.
