@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"math/bits"
 	"slices"
 
 	"ticketing/client/wire"
@@ -18,7 +19,13 @@ func (c *client) checkJustified(e *trace.Event, call *call) {
 	case c.mayFail(e.Outcome, call):
 	case exempt, c.exemptRacedLoss(e.Outcome, call), c.exemptEarlierRequest(e.Outcome, call):
 		c.count(rule.JustifiedFailure, true)
-	case call.stage == queued && !call.sent:
+	case call.stage == queued && !call.sent && c.refusedBy != 0:
+		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, its time is not up, and only %d of %d "+
+			"nodes have refused the secret since one last accepted it", bits.OnesCount8(c.refusedBy), c.knownNodes())
+	case call.reserved && !call.written:
+		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, its time is not up, and the client "+
+			"reserves room for the first release of a grant that it holds")
+	case call.stage == queued && !call.sent, call.lost && e.Outcome == trace.NotSent:
 		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, the client has room for it, and only %s "+
 			"have passed of the %s for which it waits for a connection", trace.Span(c.highest-call.start.reading),
 			trace.Span(c.queueLimit(millis(call.wait))))
@@ -41,16 +48,51 @@ func isResult(outcome trace.Outcome, call *call) bool {
 // mayFail reports whether call has a cause to end with an outcome that is no result.
 func (c *client) mayFail(outcome trace.Outcome, call *call) bool {
 	switch conn := c.conn(call.conn); {
-	case c.mayGiveUp(call), call.atCapacity, call.lost, call.unread, call.reply.isDismissal():
+	case c.mayGiveUp(call), c.exemptFull(call), call.reply.isDismissal():
+		return true
+	case call.shared && outcome == trace.NotSent && !c.traits.FailsFast:
+		// The call claims that its own request has not left, so what happens to that of another release is no cause.
+		return c.exemptRefusedSecret()
+	case call.lost, c.exemptUnread(call):
 		return true
 	case call.stage == queued:
-		// A write that failed leaves a doubt to a client that does not count its bytes.
-		failedWrite := call.conn != 0 && (c.traits.FailsFast || outcome.InDoubt())
-		return failedWrite || c.secretRefused
+		return c.exemptFailedWrite(outcome, call) || c.exemptRefusedSecret()
 	case conn != nil:
-		return conn.down || conn.sawFatalFrame() || c.hasCause(conn) || call.stage == answered && c.isWaitOver(call)
+		return conn.down || c.exemptDoomed(conn) || call.stage == answered && c.isWaitOver(call)
 	}
 	return false
+}
+
+// exemptFailedWrite applies to a call whose request was in a write that failed before its first byte. That leaves a
+// doubt to a client that does not count its bytes. It ends when the request is written again.
+func (c *client) exemptFailedWrite(outcome trace.Outcome, call *call) bool {
+	return c.exempt("failed-write", call.conn != 0 && (c.traits.FailsFast || outcome.InDoubt()))
+}
+
+// exemptDoomed applies to the calls on a connection that the client must or may close. It may fail them first.
+func (c *client) exemptDoomed(conn *conn) bool {
+	return c.exempt("doomed-connection", conn.sawFatalFrame() || c.hasCause(conn))
+}
+
+// exemptRefusedSecret applies to the calls that wait for a connection after a node has refused the secret, or every
+// node if the client declares trace.Traits.RetriesAuth. It ends when a node accepts the secret.
+func (c *client) exemptRefusedSecret() bool {
+	needed := 1
+	if c.traits.RetriesAuth {
+		needed = c.knownNodes()
+	}
+	return c.exempt("refused-secret", bits.OnesCount8(c.refusedBy) >= needed)
+}
+
+// knownNodes returns the number of nodes for which the client has an address.
+func (c *client) knownNodes() int { return min(c.config.Nodes, len(c.config.Addrs)) }
+
+// noteRefusalsKept applies when conn goes down. If the client has not read that its node accepts the secret, it still
+// counts the refusals from before.
+func (c *client) noteRefusalsKept(conn *conn, cutShort bool) {
+	if conn.cleared != 0 && c.exemptUnreadFrame(cutShort, conn, conn.id, conn.clearedAt) {
+		c.refusedBy |= conn.cleared
+	}
 }
 
 // mayGiveUp reports whether call has a cause to end that does not depend on its connection.
@@ -69,13 +111,19 @@ func (c *client) wasTaken(call *call) bool {
 	return call.start.running+c.traits.Slack < c.closedAt.running
 }
 
+// mayBeTurnedAway reports whether the client may not have taken call, because it is full or closed.
+func (c *client) mayBeTurnedAway(call *call) bool {
+	return call.atCapacity || c.closing && !c.wasTaken(call)
+}
+
 // mayHaveQueuedOut reports whether the time for which call waits for a connection, or is tried again, may be over.
 func (c *client) mayHaveQueuedOut(call *call) bool {
-	if call.stage != queued && (!call.release || c.traits.FailsFast) {
-		return false // a request under way has the timeout of its reply
+	// A request under way has the timeout of its reply. That of a shared release may not be under way yet.
+	if call.stage != queued && (!call.release || c.traits.FailsFast && !call.shared) {
+		return false
 	}
 	start := call.start
-	if c.exemptShared(call) {
+	if c.exemptFirstTimer(call) {
 		start.reading = min(start.reading, c.grants.find(call.name).givenUpAt)
 	}
 	return c.mayHavePassed(start, c.queueLimit(millis(call.wait)))
@@ -86,87 +134,9 @@ func (c *client) isWaitOver(call *call) bool {
 	return c.traits.StrictWait && !call.release && c.mayHavePassed(call.start, c.queueLimit(millis(call.wait)))
 }
 
-// noteLoad notes whether the client had room for a new call. With slack, that call may overtake other recent ones.
-func (c *client) noteLoad(newest *call) {
-	limit := c.traits.MaxAcquires
-	if newest.release {
-		limit = c.traits.MaxReleases
-	}
-	if limit == 0 || len(c.calls)+len(c.requests)+len(c.leftovers) <= limit {
-		return
-	}
-
-	load := 0
-	for _, l := range c.leftovers {
-		if l.release == newest.release && c.exemptLeftover(l) {
-			load++
-		}
-	}
-	for i := range c.calls {
-		if call := &c.calls[i]; call.release == newest.release && call.op != trace.CloseOp && call.stage == queued {
-			load++
-		}
-	}
-	load += c.underWay(newest.release)
-	for i := range c.calls {
-		if call := &c.calls[i]; load > limit && call.release == newest.release && !c.hasReacted(call.start) {
-			call.atCapacity = true
-		}
-	}
-}
-
-// A leftover is work that the trace no longer shows, but that may still take up room in the client.
-type leftover struct {
-	release bool
-	until   moment
-}
-
-func (c *client) addLeftover(release bool, span trace.Time) {
-	c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool { return c.hasPassed(l.until, 0) })
-	c.leftovers = append(c.leftovers, leftover{release: release, until: c.now().add(span)})
-}
-
-// noteDetached applies to a call that returns. A cancelled release may go on until it has had the time for a last try.
-func (c *client) noteDetached(call *call) {
-	if t := c.traits; call.release && call.cancelled && t.DetachedRelease {
-		c.addLeftover(true, atLeast(t.QueueTimeout)+atLeast(t.WriteTimeout)+atLeast(t.ReplyTimeout))
-	}
-}
-
-// noteRequestEnded applies to a request that is answered or lost. A client with slack may not know that yet.
-func (c *client) noteRequestEnded(req *request) {
-	if req.abandoned && c.hasSlack() {
-		c.addLeftover(req.release, 0)
-	}
-}
-
-// noteReplyPassedOver applies to a call that returns. If it ends Indeterminate although its reply has come, a client
-// with slack may not have read that reply yet, and still keep the waiter.
-func (c *client) noteReplyPassedOver(e *trace.Event, call *call) {
-	if e.Outcome == trace.Indeterminate && call.stage == answered && c.hasSlack() && c.traits.KeepsWaiters {
-		c.addLeftover(call.release, 0)
-	}
-}
-
-// exemptLeftover lets l count toward the load of the client. It ends one slack after the time of l.
-func (c *client) exemptLeftover(l leftover) bool {
-	return c.exempt("leftover", !c.hasPassed(l.until, 0))
-}
-
-// underWay counts the releases, or the acquires, that have a request: those of open calls, and those whose caller has
-// left.
-func (c *client) underWay(release bool) (count int) {
-	for i := range c.calls {
-		if call := &c.calls[i]; call.release == release && call.stage != queued {
-			count++
-		}
-	}
-	for i := range c.requests {
-		if req := &c.requests[i]; req.release == release && req.abandoned {
-			count++
-		}
-	}
-	return count
+// exemptFirstTimer applies to a later release of a grant, whose time may count from the first call of Release.
+func (c *client) exemptFirstTimer(call *call) bool {
+	return c.exempt("first-release-timer", call.shared)
 }
 
 // exemptTimedFromCall applies to a call whose reply would be overdue if it had been written at once. A client without a
@@ -192,7 +162,7 @@ func (c *client) exemptRacedLoss(outcome trace.Outcome, call *call) bool {
 // exemptEarlierRequest applies to a release of a grant that has had several requests. The call's own may be an earlier
 // one, which is overdue or lost.
 func (c *client) exemptEarlierRequest(outcome trace.Outcome, call *call) bool {
-	return c.exempt("earlier-request", call.shared && call.sentBefore && outcome.InDoubt())
+	return c.exempt("earlier-request", c.exemptShared(call) && call.sentBefore && outcome.InDoubt())
 }
 
 // justified-close: A connection that is in use is closed only for a cause that the trace shows.
@@ -256,21 +226,42 @@ func (c *client) mustRead(conn *conn) bool {
 
 // hasCause reports whether the client has a cause to close conn, other than a fatal frame and Close.
 func (c *client) hasCause(conn *conn) bool {
-	if conn.torn || conn.rejecting || c.exemptRecentCause(conn) {
+	if c.exemptTorn(conn) || c.exemptRejecting(conn) || c.exemptRecentCause(conn) {
 		return true
 	}
 	expired := first(c.requests, func(req *request) bool { return req.conn == conn.id && c.exemptTimedOutRelease(req) })
-	_, stalled := c.stalledTimeout(conn)
-	return stalled || expired != nil || first(c.calls, func(call *call) bool { return c.givesCause(call, conn) }) != nil
+	return expired != nil || c.exemptStalled(conn) || c.exemptGivenUp(conn) || c.exemptBackgroundHandedOver(conn)
 }
 
-// mayCutShort reports whether the client may not have read all that conn has delivered, now that it goes down.
-func (c *client) mayCutShort(conn *conn) bool {
+// exemptTorn applies to a connection on which a write has failed or was short. It is of no more use.
+func (c *client) exemptTorn(conn *conn) bool { return c.exempt("torn-write", conn.torn) }
+
+// exemptRejecting applies to a connection that has delivered an M, E or I for one request. It ends when the connection
+// works again: a client that has sent it a new request and got the result has chosen to stay.
+func (c *client) exemptRejecting(conn *conn) bool {
+	return c.exempt("rejected-request", conn.rejecting)
+}
+
+// exemptStalled applies to a connection while the timeout of its handshake, a write or a reply may have run out.
+func (c *client) exemptStalled(conn *conn) bool {
+	_, stalled := c.stalledTimeout(conn)
+	return c.exempt("timed-out", stalled)
+}
+
+// exemptGivenUp applies to a connection that the client may close to be rid of the request of an open call.
+func (c *client) exemptGivenUp(conn *conn) bool {
+	return c.exempt("given-up-call", first(c.calls, func(call *call) bool { return c.givesCause(call, conn) }) != nil)
+}
+
+// exemptCutShort applies to a connection that goes down while the client may not have read all that it has delivered.
+// The client may have closed it for another cause first, or with slack may have learned of its end from a write. It
+// covers only what was delivered in this step, or within the slack (see exemptUnread and exemptUnreadFrame).
+func (c *client) exemptCutShort(conn *conn) bool {
 	if !c.hasSlack() && c.input.conn != conn.id {
 		return false
 	}
-	// A client with slack may learn of the end from a write.
-	return c.hasCause(conn) || c.waitOverOn(conn) != nil || c.hasSlack() && c.event.Kind == trace.ConnEnded
+	closedFirst := c.hasCause(conn) || c.waitOverOn(conn) != nil
+	return c.exempt("cut-short", closedFirst || c.hasSlack() && c.event.Kind == trace.ConnEnded)
 }
 
 // The following return the earliest moment at which the client may give up what is under way on a connection.
@@ -383,6 +374,66 @@ func (c *client) exemptHandedOver(call *call, conn *conn) bool {
 	heldUp := conn.writing || c.recentDelay() > resolution
 	timedOut := c.mayBeOverdueFromCall(call) || c.mayHavePassed(call.start, atLeast(c.traits.WriteTimeout))
 	return c.exempt("handed-over", givenUp || heldUp && timedOut)
+}
+
+// A detached is a release whose call has returned without a result. A client with slack may go on with it.
+type detached struct {
+	name
+	since moment // the start of its call
+	until moment
+}
+
+// noteDetached applies to a call that returns. A release without a result may go on until it has had the time for a
+// last try. It takes up room only if it was cancelled, and the client declares that.
+func (c *client) noteDetached(e *trace.Event, call *call) {
+	if !call.release || isResult(e.Outcome, call) {
+		return
+	}
+	t := c.traits
+	span := atLeast(t.QueueTimeout) + atLeast(t.WriteTimeout) + atLeast(t.ReplyTimeout)
+	if call.cancelled && t.DetachedRelease {
+		c.addLeftover(true, span)
+	}
+	if c.hasSlack() && e.Outcome != trace.NotSent {
+		c.detached = slices.DeleteFunc(c.detached, func(d detached) bool { return c.hasPassed(d.until, 0) })
+		c.detached = append(c.detached, detached{name: call.name, since: call.start, until: c.now().add(span)})
+	}
+}
+
+// backgroundSince returns since when the client may have been working on a release for no caller, or never.
+func (c *client) backgroundSince(release name) moment {
+	d := first(c.detached, func(d *detached) bool { return d.name == release && !c.hasPassed(d.until, 0) })
+	switch o := c.orphan(release); {
+	case o != nil && !o.settled:
+		return o.arrivedAt
+	case d != nil:
+		g := c.grants.find(release)
+		if !g.released && !g.notFound {
+			return d.since
+		}
+	}
+	return never
+}
+
+// exemptBackgroundHandedOver is exemptHandedOver for a release in the background: that of an orphan, or one that has
+// outlived its call. While a write on conn holds its frame up, its timers may fire. They have started no earlier than
+// the release and the writes in its way. It ends one slack after those writes.
+func (c *client) exemptBackgroundHandedOver(conn *conn) bool {
+	if !c.hasSlack() || !conn.writing && c.hasReacted(conn.idleAt) {
+		return false
+	}
+	timeout := min(atLeast(c.traits.ReplyTimeout), atLeast(c.traits.WriteTimeout))
+	timedOut := func(release name, limit trace.Time) bool {
+		since := c.backgroundSince(release)
+		if since == never || c.inFlight(release) {
+			return false
+		}
+		return c.mayHavePassed(later(since, conn.busyAt), timeout) ||
+			!c.traits.KeepsWaiters && c.mayHavePassed(since, limit)
+	}
+	ofLane := first(c.orphans, func(o *orphan) bool { return timedOut(o.name, c.laneTimeout()) })
+	ofCall := first(c.detached, func(d *detached) bool { return timedOut(d.name, c.queueLimit(0)) })
+	return c.exempt("background-handed-over", ofLane != nil || ofCall != nil)
 }
 
 // exemptTimedOutRelease applies to a release in the background whose time may be up: that of an orphan, or that of the

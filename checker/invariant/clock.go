@@ -1,6 +1,9 @@
 package invariant
 
-import "ticketing/model/trace"
+import (
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
 
 const (
 	// resolution is by how much a timer may miss its limit in either direction, because it counts whole milliseconds.
@@ -97,9 +100,19 @@ func (c *client) exemptEarlyTimer() bool { return c.exempt("timer-started-early"
 // handedOver returns the moment at which the timer for the reply to the request in e starts.
 func (c *client) handedOver(e *trace.Event) moment {
 	m := c.begun()
-	if call, conn := c.call(e.Op), c.conn(e.Conn); call != nil && c.exemptQueuedBehindWrite(conn) {
-		m.reading = min(m.reading, max(call.changedAt.reading, conn.busyAt.reading))
+	conn := c.conn(e.Conn)
+	if !c.exemptQueuedBehindWrite(conn) {
+		return m
 	}
+
+	since := never
+	if e.Frame == wire.OpRelease {
+		since = c.backgroundSince(releaseOf(e))
+	}
+	if call := c.call(e.Op); call != nil {
+		since.reading = min(since.reading, call.changedAt.reading)
+	}
+	m.reading = min(m.reading, max(since.reading, conn.busyAt.reading))
 	return m
 }
 

@@ -20,7 +20,8 @@ func (c *client) appendState(reading trace.Time, dst []byte) []byte {
 	e := encoder{client: c, dst: dst, present: present}
 	e.uints(uint64(len(c.calls)), uint64(len(c.conns)), uint64(len(c.orphans)),
 		uint64(len(c.owners)), uint64(len(c.grants)), uint64(len(c.unwritten)), c.maxToken, uint64(c.pool))
-	e.flags(c.closing, c.secretRefused)
+	e.flags(c.closing)
+	e.uints(uint64(c.refusedBy))
 	if c.closing {
 		e.timer(c.closeBy, 0)
 	}
@@ -92,7 +93,7 @@ func (e *encoder) addRequest(req *request, conn *conn) {
 
 func (e *encoder) addOrphan(o *orphan) {
 	e.dst = o.name.append(e.dst)
-	e.uints(uint64(o.copies))
+	e.uints(uint64(o.copies), uint64(o.overflows))
 	e.flags(o.required, o.tried, o.settled, o.overtaken)
 	e.timer(o.arrivedAt, e.laneTimeout())
 	if o.required {

@@ -19,6 +19,7 @@
 //	requests.go  terms, prompt
 //	limits.go    returns, stall, closes, recovers
 //	causes.go    justified-failure, justified-close
+//	room.go      whether the client is full, for prompt and justified-failure
 //	progress.go  progress
 //	wire04.go    what differs on wire 0.4
 //	server.go    the assumptions

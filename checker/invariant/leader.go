@@ -211,6 +211,7 @@ func (c *client) noteWorking(conn *conn, req *request) {
 	if (r.working != conn.id || req.isLeaderCheck()) && c.mustRead(conn) && !c.exemptOldRequest(req) {
 		r.working = conn.id
 		r.workingAt = c.now()
+		conn.rejecting = false
 	}
 }
 

@@ -292,8 +292,12 @@ func (c *client) checkDrained() {
 	if req := c.unanswered(); req != nil && !c.exemptTainted(c.conn(req.conn).tainted) {
 		c.failUndrained(req.frame, "a request has no reply")
 	}
-	if o := first(c.orphans, func(o *orphan) bool { return o.required && !c.exemptLaneTimeout(o, c.now()) }); o != nil {
-		c.failUndrained(o.delivery, "a grant that no caller got is not released")
+	for i := range c.orphans {
+		if o := &c.orphans[i]; o.required && !c.exemptLaneTimeout(o, c.now()) {
+			if c.blameOverflow(o); o.required {
+				c.failUndrained(o.delivery, "a grant that no caller got is not released")
+			}
+		}
 	}
 }
 

@@ -11,16 +11,23 @@ import (
 // An obligation is a reaction that an event requires of the client: to return a call, or to close a connection. Whether
 // it is exempt is decided when it is met or overdue.
 type obligation struct {
-	rules   Set          // all that require it
-	op      trace.OpID   // the call to return, or 0
-	conn    trace.ConnID // the connection to close, or 0
-	request name         // for rule cancel: the cancelled request
-	since   moment
+	rules  Set          // all that require it
+	op     trace.OpID   // the call to return, or 0
+	conn   trace.ConnID // the connection to close, or 0
+	cancel cancellation // for rule cancel
+	since  moment
 
 	readEarly bool // the client has read the reply that imposed it while a thread was preempted
 
 	event mark   // what imposed it
 	word  [2]int // the bounds of that event's Word in client.words
+}
+
+// A cancellation is what an obligation to close a connection keeps of the cancelled call, which may return meanwhile.
+type cancellation struct {
+	request  name
+	op       trace.OpID
+	deadline moment
 }
 
 // mustReturn requires call to return because of the current event.

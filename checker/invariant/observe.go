@@ -19,7 +19,10 @@ func (c *client) observe(e *trace.Event) {
 	case trace.StepEnded:
 		c.stepEnded(e)
 	case trace.AcquireCalled, trace.ReleaseCalled:
-		c.noteLoad(c.recordCall(e))
+		reserved := e.Kind == trace.ReleaseCalled && c.takeReservation(releaseOf(e))
+		call := c.recordCall(e)
+		call.reserved = reserved
+		c.noteLoad(call)
 	case trace.CloseCalled:
 		c.recordCall(e)
 		c.closeBy = c.now().add(c.traits.CloseTimeout)
@@ -108,6 +111,7 @@ func (c *client) checkReactions() {
 	c.checkObligations()
 	c.checkOrphans()
 	c.checkPrompt()
+	c.checkDoubts()
 }
 
 func (c *client) stepEnded(e *trace.Event) {
@@ -115,6 +119,7 @@ func (c *client) stepEnded(e *trace.Event) {
 	c.wake = e.Timer
 	c.input = input{}
 	c.forgetStrays()
+	c.noteRoom()
 	if !c.hasSlack() {
 		c.checkReactions()
 	}
@@ -156,7 +161,7 @@ func (c *client) returned(e *trace.Event) {
 		c.noteDeclined(e, call)
 	}
 	c.noteUnwritten(e, call)
-	c.noteDetached(call)
+	c.noteDetached(e, call)
 	c.noteReplyPassedOver(e, call)
 	c.recordReturn(e, call)
 }
@@ -170,7 +175,7 @@ func (c *client) checkOutcome(e *trace.Event, call *call) {
 	case e.Outcome == trace.Indeterminate:
 		c.checkReplyUsed(call)
 		c.checkRejectionUsed(call)
-		c.checkMaybeSent(call)
+		c.checkMaybeSent(e, call)
 	case e.Outcome == trace.Failed:
 		c.checkReplyUsed(call)
 	case e.Outcome == trace.Cancelled:
@@ -194,6 +199,7 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		req := c.recordRequest(e, nil)
 		c.checkNotHeld(req)
 		c.checkOrphanWritten(req)
+		c.noteDoubtWritten(req)
 		c.noteStrayClaimed(req)
 	case e.Frame == wire.OpAcquire:
 		call := c.call(e.Op)
@@ -204,6 +210,7 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		c.noteOvertaken(call)
 		req := c.recordRequest(e, call)
 		req.withdrawn = withdrawn
+		c.noteDoubtWritten(req)
 		c.noteStrayClaimed(req)
 	}
 	if conn.used && !e.LeaderCheck {
@@ -249,7 +256,9 @@ func (c *client) delivered(e *trace.Event, conn *conn) {
 	}
 
 	switch e.Frame {
-	case wire.OpChallenge, wire.OpKeepAlive:
+	case wire.OpKeepAlive:
+	case wire.OpChallenge:
+		conn.challenged = true
 	case wire.OpAccepted:
 		c.accepted(conn)
 	case wire.OpMoved:
@@ -257,7 +266,9 @@ func (c *client) delivered(e *trace.Event, conn *conn) {
 	case wire.OpNotice:
 		c.checkNotice(e, conn)
 	case wire.OpError, wire.OpRefused, wire.OpNone:
-		c.secretRefused = c.secretRefused || refusesSecret(e)
+		if refusesSecret(e) {
+			c.refusedBy |= 1 << max(0, conn.node)
+		}
 		if backoff, ok := c.backoffAfter(e); ok {
 			c.checkBackoff(e, conn, backoff)
 		} else {
@@ -311,6 +322,9 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 		c.noteUnclaimedGrant(e, conn, true)
 	}
 	c.recordGrantReply(e, conn, claimed)
+	if claimed && e.Frame == wire.OpGranted {
+		c.noteGrantRoom(releaseOf(e), what)
+	}
 }
 
 // takeRequest forgets a request that has a reply, which proves that it was sent, and returns its name.
@@ -325,7 +339,7 @@ func (c *client) takeRequest(req *request) name {
 
 // wentDown handles the end of conn, whichever side caused it.
 func (c *client) wentDown(conn *conn) {
-	cutShort := c.mayCutShort(conn)
+	cutShort := c.exemptCutShort(conn)
 	c.countStalls(conn)
 	c.countTry(conn)
 	c.checkTries(conn)
@@ -333,6 +347,8 @@ func (c *client) wentDown(conn *conn) {
 	c.meet(0, conn.id)
 	c.noteRouteLost(conn, cutShort)
 	c.noteOrphansLost(conn, cutShort)
+	c.noteRefusalsKept(conn, cutShort)
+	c.noteDoubtsLost(conn)
 	c.recordDown(conn)
 
 	for i := range c.calls {

@@ -16,6 +16,7 @@ import (
 type orphan struct {
 	name             // of its release
 	copies    int    // how often it was delivered; each copy may take up a place
+	overflows int    // how many orphans the client may have dropped since this one came, and has not been seen to
 	required  bool   // the client has to release it
 	tried     bool   // a release was written
 	settled   bool   // a release was answered
@@ -83,21 +84,26 @@ func (c *client) noteUnparsed(conn *conn) {
 	}
 }
 
-// addOrphan notes a grant that the client may release. It has to if that is due, and neither this nor a full lane
-// exempts it.
+// addOrphan notes a grant that the client may release. It has to if that is due, unless it is exempt.
 func (c *client) addOrphan(what name, due, exempt bool) {
 	c.grants.add(what).orphaned = true
-	full := c.exemptLaneFull()
-	for i := range c.orphans {
-		c.dropRequirement(&c.orphans[i], full)
-	}
+	full := c.mayLaneBeFull()
 
 	o := c.orphan(what)
 	if o == nil {
 		c.orphans = append(c.orphans, orphan{name: what, required: due, delivery: markOf(c.event)})
 		o = &c.orphans[len(c.orphans)-1]
-		c.dropRequirement(o, exempt || full)
+		c.dropRequirement(o, exempt)
+	} else {
+		// The client may have dropped the first copy, or may drop it for this one, which it need not release.
+		c.dropRequirement(o, c.exemptLaneFull(full || o.overflows > 0))
 	}
+	for i := range c.orphans {
+		if waiting := &c.orphans[i]; full && waiting.required {
+			waiting.overflows++
+		}
+	}
+
 	o.copies++
 	if !o.required { // the client may take it only now
 		o.settled, o.overtaken = false, false
@@ -112,6 +118,7 @@ func (c *client) addOrphan(what name, due, exempt bool) {
 func (c *client) dropRequirement(o *orphan, exempt bool) {
 	if o.required && exempt {
 		o.required = false
+		o.overflows = 0
 		if !o.tried {
 			c.count(rule.Orphan, true)
 		}
@@ -122,6 +129,7 @@ func (c *client) dropRequirement(o *orphan, exempt bool) {
 func (c *client) noteOrphanSettled(e *trace.Event, conn *conn) {
 	if o := c.orphan(releaseOf(e)); o != nil {
 		o.required = false
+		o.overflows = 0
 		o.overtaken = false
 		// A caller and the lane may each have sent this release. The replies look alike, so the client may give the
 		// first to the caller, and keep the orphan until the second comes.
@@ -190,11 +198,27 @@ func (c *client) checkOrphanReleased(o *orphan) {
 	}
 
 	c.dropRequirement(o, c.exemptClosing() || c.exemptLaneTimeout(o, since) || c.exemptBehindOtherWrite())
+	c.blameOverflow(o)
 	if o.tried && broken == rule.Orphan {
 		broken, note = rule.Lane, "its release is lost with a connection"
 	}
 	if o.required {
 		c.omit(broken, c.eventOf(&o.delivery), some(trace.FrameWritten), "no caller gets this grant, and %s", note)
+	}
+}
+
+// blameOverflow applies to an orphan that the client has evidently dropped. An overflow of the lane explains one such
+// orphan. This one takes the earliest that came during its wait, which leaves the most for the others.
+func (c *client) blameOverflow(dropped *orphan) {
+	overflows := dropped.overflows
+	if !c.exemptLaneFull(overflows > 0) {
+		return
+	}
+	c.dropRequirement(dropped, true)
+	for i := range c.orphans {
+		if o := &c.orphans[i]; o.overflows >= overflows {
+			o.overflows--
+		}
 	}
 }
 
@@ -264,15 +288,18 @@ func (c *client) exemptOldToken(token uint64, late bool) bool {
 	return c.exempt("old-token", token <= c.maxToken && !matched)
 }
 
-// exemptLaneFull applies to a new orphan and all that are waiting, if no place in the lane is surely free. A full lane
-// may drop any entry. A client that declares no lane has room for one.
-func (c *client) exemptLaneFull() bool {
+// mayLaneBeFull reports whether no place in the lane is surely free. A client that declares no lane has room for one.
+func (c *client) mayLaneBeFull() bool {
 	used := 0
 	for i := range c.orphans {
 		used += c.orphans[i].copies
 	}
-	return c.exempt("lane-full", used >= max(1, c.traits.Lane))
+	return used >= max(1, c.traits.Lane)
 }
+
+// exemptLaneFull applies to one orphan for each that arrives while the lane may be full. The client may drop the new
+// one or any that is waiting, so which it is shows only when a release stays away (see blameOverflow).
+func (c *client) exemptLaneFull(overflowed bool) bool { return c.exempt("lane-full", overflowed) }
 
 // exemptLaneTimeout applies to an orphan whose time may have been up before its release was overdue.
 func (c *client) exemptLaneTimeout(o *orphan, since moment) bool {
@@ -312,7 +339,7 @@ func (c *client) exemptEarlierCall(o *orphan, call *call) bool {
 // checkHolder applies when a caller gets a grant.
 func (c *client) checkHolder(what name) {
 	g := c.grants.add(what)
-	exempt := g.givenUp || c.exemptOrphaned(g)
+	exempt := c.exemptGivenUpFirst(g) || c.exemptOrphaned(g)
 	c.count(rule.Holder, exempt)
 	if g.written && !exempt {
 		c.failHolder(what)
@@ -332,6 +359,9 @@ func (c *client) failHolder(what name) {
 	c.fail(rule.Holder, some(trace.LockGranted), "the client releases token %s, which a caller holds",
 		trace.NumberText(what.id))
 }
+
+// exemptGivenUpFirst applies to a grant that a node gives to a second caller after the first has begun to release it.
+func (c *client) exemptGivenUpFirst(g *grant) bool { return c.exempt("given-up-first", g.givenUp) }
 
 // exemptOrphaned applies to a grant of which a forged copy came for no caller first. The client had to release that.
 func (c *client) exemptOrphaned(g *grant) bool { return c.exempt("orphaned-first", g.orphaned) }

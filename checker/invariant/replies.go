@@ -83,7 +83,7 @@ func (c *client) checkMatch(e *trace.Event, call *call) {
 		return
 	}
 	if c.exemptStray(e, call) {
-		c.taint() // the client and the tracker disagree from here on
+		c.taintByStray(call, c.strayFor(e, call))
 		return
 	}
 
@@ -142,25 +142,44 @@ func (c *client) exemptOvertakenReply(call *call) bool {
 }
 
 // exemptShared applies to a release of a grant that has another one. The client may join them or send each separately,
-// so the trace does not tell which request and which reply are this call's own.
-func (c *client) exemptShared(call *call) bool { return c.exempt("shared-release", call.shared) }
+// so the trace does not tell which request and which reply are this call's own. It ends when the call has surely
+// joined the others.
+func (c *client) exemptShared(call *call) bool {
+	return c.exempt("shared-release", call.shared && !c.hasJoined(call))
+}
 
-// exemptOwnRequest lets such a release wait for a request of its own after a reply. It ends when none is in flight,
+// hasJoined reports whether a shared release surely has one request with the other releases of its grant.
+func (c *client) hasJoined(call *call) bool {
+	switch {
+	case !c.traits.JoinsReleases:
+		return false
+	case c.grants.find(call.name).orphaned:
+		return false // the lane may have a request of its own
+	case c.mayBeTurnedAway(call):
+		return false
+	case c.hasSlack():
+		// The request may have ended by the time that the client got to the call.
+		return call.stage == awaiting && c.hasReacted(call.start)
+	}
+	return true
+}
+
+// exemptOwnRequest lets a shared release wait for a request of its own after a reply. It ends when none is in flight,
 // although the client could have written it.
 func (c *client) exemptOwnRequest(call *call) bool {
-	if !call.shared {
+	if !c.exemptShared(call) {
 		return false
 	}
 	_, idle := c.idleSince()
 	return c.exempt("own-request", !idle || c.inFlight(call.name)) || c.exemptSharedWrite(call)
 }
 
-// exemptLaterReply lets such a release pass over a reply if another has come since, which it must then heed.
+// exemptLaterReply lets a shared release pass over a reply if another has come since, which it must then heed.
 func (c *client) exemptLaterReply(call *call, o *obligation) bool {
 	return c.exempt("later-reply", call.shared && call.stage == answered && call.reply != o.event)
 }
 
-// exemptSharedReply lets such a release repeat the result of any other release of its grant.
+// exemptSharedReply lets a shared release repeat the result of any other release of its grant.
 func (c *client) exemptSharedReply(e *trace.Event, call *call) bool {
 	if !call.shared {
 		return false
@@ -223,11 +242,37 @@ func (c *client) forgetStrays() {
 // exemptStray lets a call take a forged reply that came ahead of its request. A client with slack may have registered
 // the request, but not yet written it, so the trace may not even know its owner. It ends with the reply's connection.
 func (c *client) exemptStray(e *trace.Event, call *call) bool {
-	s := first(c.strays, func(s *stray) bool {
+	return c.exempt("stray-for-call", c.strayFor(e, call) != nil)
+}
+
+// strayFor returns the stray that call may have taken for the outcome in e, or nil.
+func (c *client) strayFor(e *trace.Event, call *call) *stray {
+	return first(c.strays, func(s *stray) bool {
 		ownerUnknown := !call.release && call.conn == 0 && c.owner(s.id) == nil
 		return s.reply.reports(e) && (s.name == call.name || ownerUnknown && s.key == call.key)
 	})
-	return c.exempt("stray-for-call", s != nil)
+}
+
+// taintByStray applies when taker has taken s for its reply. The tracker has given up the connection of s, and the
+// client has not, so they disagree about all that it carries. Other calls and connections are checked as before.
+func (c *client) taintByStray(taker *call, s *stray) {
+	taker.tainted = true
+	if s.reply.frame == wire.OpGranted {
+		c.noteUnseenGrant()
+	}
+	if conn := c.conn(s.reply.conn); conn != nil {
+		conn.tainted = true
+	}
+	for i := range c.calls {
+		if call := &c.calls[i]; call.conn == s.reply.conn {
+			call.tainted = true
+		}
+	}
+	for i := range c.orphans {
+		if o := &c.orphans[i]; o.delivery.conn == s.reply.conn {
+			c.dropRequirement(o, c.exemptTainted(true))
+		}
+	}
 }
 
 // exemptStrayForOrphan is the same for the release of an orphan, which the client then takes for answered.

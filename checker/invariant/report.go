@@ -121,6 +121,7 @@ func (c *client) taint() {
 	for i := range c.orphans {
 		c.dropRequirement(&c.orphans[i], c.exemptTainted(true))
 	}
+	c.doubts = c.doubts[:0]
 	c.route.forgetHint()
 }
 

@@ -21,6 +21,10 @@ func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
 		if owner := c.owner(e.Owner.N); owner != nil && owner.sent {
 			return false // checkNoResend has reported it
 		}
+		if c.exemptForgottenCall() {
+			c.forgotten--
+			return false
+		}
 		if call = c.likelyCall(e); call == nil {
 			c.failUnmatched(rule.Terms, trace.AcquireCalled, "no caller is waiting to send an acquire")
 			return false
@@ -262,9 +266,6 @@ func (c *client) exemptChecking(conn *conn) bool {
 func (c *client) exemptEnding(call *call) bool {
 	return c.exempt("ending-call", c.hasSlack() && c.mayGiveUp(call))
 }
-
-// exemptAtCapacity applies to a call for which the client had no room. It may wait for a place instead of failing.
-func (c *client) exemptAtCapacity(call *call) bool { return c.exempt("at-capacity", call.atCapacity) }
 
 // exemptRetryPause applies to a call that was written before, or had to wait for the working connection. A client that
 // finds the leader by trial and error pauses between its tries. It ends after the client's longest back-off.

@@ -29,8 +29,9 @@ type client struct {
 
 	input         input  `state:"scratch"`
 	closing       bool   // Close was called
-	secretRefused bool   // a node has refused the secret, and none has accepted it since
+	refusedBy     uint8  // one bit for each node that has refused the secret since any has accepted it
 	lostAt        moment `state:"unused: slack"` // when an open connection last went down
+	carrierLostAt moment `state:"unused: slack"` // when one that could carry requests last went down or ended
 	endedAt       moment // when a connection last ended
 	pool          int    // the most connections that the client has had to one node at once
 
@@ -39,6 +40,10 @@ type client struct {
 	words       []byte       `state:"report"` // see obligation.word
 	strays      []stray      `state:"unused: slack"`
 	unwritten   []unwritten
+	forgotten   int        `state:"unused: slack"` // see exemptForgottenCall
+	doubts      []doubt    `state:"unused: slack"`
+	detached    []detached `state:"unused: slack"`
+	room        room       `state:"unused: MaxHeld, calls that wait for room"`
 	orphans     []orphan
 	leftovers   []leftover  `state:"unused: slack, DetachedRelease"`
 	pastCauses  []pastCause `state:"unused: slack"`
@@ -98,10 +103,13 @@ type call struct {
 	lost       bool // the connection of its latest request has gone down without a reply
 	cancelled  bool
 	shared     bool // its grant has another release, of a caller or of the client itself
-	atCapacity bool // it was made when the client had no room for it
+	atCapacity bool // it was made when the client had no room for it, and may not have been taken since
 	unread     bool // the client may have closed the connection before it got to the reply
 	forged     bool // its reply came over a connection on which a node has forged one
 	tainted    bool // it was open during a violation
+
+	written  bool `state:"unused: separate releases"` // a request for it was written while it was open
+	reserved bool `state:"unused: MaxHeld"`           // it is a release that surely has room of its own
 
 	replyRule rule.Invariant // the rule that is broken if the call ignores its reply
 	retries   uint8          `state:"unused: wire 0.4"` // how often in a row it was sent again without a pause
@@ -141,7 +149,11 @@ type conn struct {
 	used       bool // a request other than a leader check was written on it
 	callerLeft bool // a call has returned whose caller gave a cause to close it
 
-	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request
+	challenged bool   `state:"unused: slack"` // it has delivered a challenge
+	cleared    uint8  `state:"unused: slack"` // the bits of client.refusedBy that it has last cleared
+	clearedAt  moment `state:"unused: slack"`
+
+	rejecting bool `state:"unused: wire 0.4"` // it has delivered an M, E or I for one request, and not worked since
 	midFrame  bool `state:"report"`           // its latest write ends inside a frame
 
 	dialedAt moment
@@ -196,6 +208,9 @@ type grant struct {
 	forged    bool // a reply about it came over a connection on which a node has forged one
 
 	givenUpAt trace.Time // the reading of the client's clock at the first Release
+
+	concluded     bool   `state:"unused: separate releases"` // a release has returned, and not as NotSent
+	reservedUntil moment `state:"unused: MaxHeld"`           // see noteGrantRoom
 }
 
 // An input summarizes what the client is reacting to in the current step.
@@ -302,6 +317,9 @@ func (c *client) recordReturn(e *trace.Event, call *call) {
 	if e.Outcome == trace.Granted {
 		c.grants.add(name{id: e.Token, key: call.key, release: true}).held = true
 	}
+	if call.release && e.Outcome != trace.NotSent {
+		c.grants.find(call.name).concluded = true
+	}
 	var req *request
 	if call.waitsFor(call.conn, call.name) {
 		req = c.request(call.conn, call.name)
@@ -341,7 +359,7 @@ func (c *client) recordRequest(e *trace.Event, owning *call) *request {
 		}
 		if owning != nil {
 			req.drift = driftDuring(wholeSeconds(owning.wait))
-			c.attach(owning, req)
+			c.recordWritten(owning, req)
 		}
 		return req
 	}
@@ -351,11 +369,19 @@ func (c *client) recordRequest(e *trace.Event, owning *call) *request {
 		for i := range c.calls {
 			if call := &c.calls[i]; call.name == req.name {
 				call.shared = call.shared || call.stage != queued || g.orphaned
-				c.attach(call, req)
+				c.recordWritten(call, req)
 			}
 		}
 	}
 	return req
+}
+
+// recordWritten records that req is being written for call. That shows that the client has found room for the call,
+// unless the request may be that of another release.
+func (c *client) recordWritten(call *call, req *request) {
+	call.written = true
+	call.atCapacity = call.atCapacity && call.shared
+	c.attach(call, req)
 }
 
 // attach makes req the latest request of call.
@@ -439,7 +465,10 @@ func (c *client) recordInput(e *trace.Event) {
 func (c *client) recordAccepted(conn *conn) {
 	conn.greeted = true
 	conn.admitted = true
-	c.secretRefused = false
+	if c.refusedBy != 0 && !conn.sawFatalFrame() {
+		conn.cleared, conn.clearedAt = c.refusedBy, c.now()
+		c.refusedBy = 0
+	}
 }
 
 // recordFatalFrame records that the current input closes conn by a rule.
@@ -493,12 +522,23 @@ func (c *client) recordDown(conn *conn) {
 	if conn.open {
 		c.lostAt = c.now()
 	}
+	if c.isCarrier(conn) {
+		c.carrierLostAt = c.now()
+	}
+}
+
+// isCarrier reports whether the handshake of conn has got far enough for the client to pass requests to it.
+func (c *client) isCarrier(conn *conn) bool {
+	return conn.greeted || conn.challenged && !c.traits.ChecksLeader
 }
 
 // recordEnd forgets a connection and its requests.
 func (c *client) recordEnd(conn *conn) {
 	id := conn.id
 	c.endedAt = c.now()
+	if c.isCarrier(conn) {
+		c.carrierLostAt = c.now()
+	}
 	c.conns = remove(c.conns, conn)
 	c.requests = slices.DeleteFunc(c.requests, func(req request) bool { return req.conn == id })
 	c.usedIDs = slices.DeleteFunc(c.usedIDs, func(e entry[bool]) bool { return e.key == int32(id) })
@@ -519,6 +559,8 @@ func (c *client) copyFrom(src *client) {
 	c.words = append(old.words[:0], src.words...)
 	c.strays = append(old.strays[:0], src.strays...)
 	c.unwritten = append(old.unwritten[:0], src.unwritten...)
+	c.doubts = append(old.doubts[:0], src.doubts...)
+	c.detached = append(old.detached[:0], src.detached...)
 	c.orphans = append(old.orphans[:0], src.orphans...)
 	c.pastCauses = append(old.pastCauses[:0], src.pastCauses...)
 	c.leftovers = append(old.leftovers[:0], src.leftovers...)

@@ -60,6 +60,9 @@ type Traits struct {
 
 	// MaxAcquires and MaxReleases are how many of each the client takes at a time. 0 means any number.
 	MaxAcquires, MaxReleases int
+	// MaxHeld is for how many grants the client reserves room, from the grant to the end of its release. While it has
+	// no more, the first release of a grant within its lease is always taken, and does not count toward MaxReleases.
+	MaxHeld int
 	// Lane is the number of orphan releases that the client has room for, and LaneTimeout how long it keeps trying
 	// each. If Lane is 0, it promises one try for one orphan at a time.
 	Lane        int
@@ -77,6 +80,11 @@ type Traits struct {
 	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
 	// included, and does not wait if there are none.
 	Drains bool
+	// JoinsReleases says that concurrent releases of one grant share one request, and so agree on whether it was sent.
+	JoinsReleases bool
+	// RetriesAuth says that a refused secret fails no call until every node has refused it, with none accepting it in
+	// between. Otherwise one refusal is enough.
+	RetriesAuth bool
 	// FailsFast says that an unsent call fails after QueueTimeout however long its wait is, or with its connection.
 	FailsFast bool
 	// StrictWait says that an acquire with a wait ends with it, without QueueTimeout or ReplyTimeout. To close a

@@ -58,6 +58,8 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"strict-wait":        &t.StrictWait,
 		"fails-fast":         &t.FailsFast,
 		"keeps-waiters":      &t.KeepsWaiters,
+		"joins-releases":     &t.JoinsReleases,
+		"retries-auth":       &t.RetriesAuth,
 		"regrant":            &t.Regrant,
 		"slack":              &t.Slack,
 		"dial-timeout":       &t.DialTimeout,
@@ -74,6 +76,7 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"dial-every":         &t.DialEvery,
 		"max-acquires":       &t.MaxAcquires,
 		"max-releases":       &t.MaxReleases,
+		"max-held":           &t.MaxHeld,
 		"lane":               &t.Lane,
 		"lane-timeout":       &t.LaneTimeout,
 		"build":              nil, // it only has to change the line
