@@ -306,6 +306,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	c.noteWorking(conn, req)
 	c.noteRequestEnded(req)
 
+	leaseEnds := req.writtenAt.reading + millis(req.frame.lease)
 	what := c.takeRequest(req)
 	claimed := false
 	for i := range c.calls {
@@ -323,7 +324,7 @@ func (c *client) answered(e *trace.Event, conn *conn, req *request) {
 	}
 	c.recordGrantReply(e, conn, claimed)
 	if claimed && e.Frame == wire.OpGranted {
-		c.noteGrantRoom(releaseOf(e), what)
+		c.noteGrantRoom(releaseOf(e), leaseEnds)
 	}
 }
 

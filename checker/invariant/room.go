@@ -32,7 +32,10 @@ func (r *room) of(release bool) *vacancy {
 
 // noteGrantRoom applies to a grant that is delivered for the open call of an acquire. A client that declares MaxHeld
 // reserves room for its release. If that is one grant too many, it may take the room from any of them.
-func (c *client) noteGrantRoom(release, acquire name) {
+//
+// leaseEnds is the first reading at which the client may take the lease for over. It does not count from the highest
+// reading, because a client need not have seen what its clock showed just before it was set back.
+func (c *client) noteGrantRoom(release name, leaseEnds trace.Time) {
 	limit := c.traits.MaxHeld
 	if limit == 0 {
 		return
@@ -41,7 +44,7 @@ func (c *client) noteGrantRoom(release, acquire name) {
 	if c.room.held+c.workBound() > limit && c.room.held+c.load(true) > limit {
 		c.room.crowdedIn = c.steps
 	}
-	c.grants.find(release).reservedUntil = moment{steps: c.steps, reading: c.owner(acquire.id).leaseEnds}
+	c.grants.find(release).reservedUntil = moment{steps: c.steps, reading: leaseEnds}
 }
 
 // noteUnseenGrant applies when the client may hold a grant that the tracker has not counted.
