@@ -63,6 +63,8 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 		switch {
 		case row.Needs == fault.Process, row.Needs == fault.WallClock:
 			continue // TestFindsTheBugsOfADriver needs these
+		case row.Needs == fault.Guest:
+			continue // package wasm tests it
 		case row.Needs == fault.Wire04:
 			client = adapter04("")
 		case row.Breaks != "":

@@ -127,6 +127,7 @@ const (
 	Wire03     Need = "wire 0.3"
 	Wire04     Need = "wire 0.4"
 	WallClock  Need = "a client with a wall clock"
+	Guest      Need = "a Go client that runs as WebAssembly"
 	Process    Need = "a driver"
 	InProcess  Need = "a Go client on wire 0.3, and a short run"
 )

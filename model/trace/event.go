@@ -136,7 +136,7 @@ const (
 	// A clock jumps: Client or Node, Jump.
 	ClockJumped // clock-jumped
 	// A fault without a kind of event of its own occurs: Fault, the node, client or connection if it affects just
-	// one, and perhaps Pause or Jump.
+	// one, and perhaps Pause or Jump. With fault.Switch, Word is printable, and names the place in the client's code.
 	FaultInjected // fault-injected
 	// The last bytes sent in one direction will never arrive: the connection, Size, ToNode.
 	BytesLost // bytes-lost

@@ -281,6 +281,9 @@ func (e *Event) faultSentence() string {
 		if span := e.Pause + e.Jump; span != 0 {
 			where += ", " + Span(span)
 		}
+		if e.Fault == fault.Switch {
+			return fmt.Sprintf("fault%s: %s before %s", where, e.Fault.Row().Text, e.Word)
+		}
 		return fmt.Sprintf("fault%s: %s", where, e.Fault.Row().Text)
 	case BytesLost:
 		direction := "to"

@@ -63,6 +63,8 @@ type Adapter struct {
 	StartSteps int64
 	// WallClock says that the client has a wall clock besides its monotonic one, and honors [Input.Jump].
 	WallClock bool
+	// Preemptible says that the client lets [Setup.Preempter] switch its goroutines.
+	Preemptible bool
 	// Tuned says that the client honors [Setup.Tuning].
 	Tuned bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
@@ -95,8 +97,30 @@ type Setup struct {
 	// again until it returns fewer. The Step must return one Write of exactly those bytes, even if there are none.
 	// The thread that sends is then preempted for the given pause, so that a reply can overtake it.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
+	// Preempter is for a client that is [Adapter.Preemptible]. It may be nil.
+	Preempter Preempter
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
+}
+
+// A Preempter decides where the goroutines of a client are switched, as the fault client.switch. The client calls it
+// during Start and Step.
+type Preempter interface {
+	// Distance draws where the next preemption happens. The client asks when a step begins and after each preemption.
+	// A distance that the step does not cover lapses, so that shrinking can remove one preemption without moving those
+	// of later steps.
+	Distance() Distance
+	// Preempted reports a preemption. where is printable, and names what the goroutine was about to call. pause is how
+	// long it sleeps on the client's clock, which [trace.Traits.Slack] must cover, or 0 if it only yields.
+	Preempted(where string, pause trace.Time)
+}
+
+// A Distance says at which of a client's next preemption points the goroutine that runs then is preempted.
+type Distance struct {
+	Points int // 1 is the next point that counts, and 0 means no preemption
+	// Sync counts only the points before a goroutine takes a lock, waits, or uses a channel or an atomic variable.
+	// Otherwise only the others count, such as the entries of functions.
+	Sync bool
 }
 
 // An InputKind is the type of an [Input].

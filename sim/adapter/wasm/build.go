@@ -70,7 +70,7 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	// Package guest links to functions of the runtime. The other flags make the code depend on the sources alone.
 	build := []string{"build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", "-trimpath", "-buildvcs=false",
 		"-race=false", "-cover=false", "-o", file}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(build, goFlags, []string{"--", path})...)
+	cmd := exec.CommandContext(ctx, "go", slices.Concat(build, inliningFlags(), goFlags, []string{"--", path})...)
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	switch {
@@ -103,13 +103,14 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 		return nil, fmt.Errorf("cannot load %s: %w", pkg, err)
 	}
 	return &adapter.Adapter{
-		Name:      pkg,
-		Sandboxed: true,
-		Build:     p.hash,
-		Cost:      100,
-		WallClock: true,
-		Tuned:     pkg == Full,
-		New:       func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
+		Name:        pkg,
+		Sandboxed:   true,
+		Build:       p.hash,
+		Cost:        100,
+		WallClock:   true,
+		Preemptible: true,
+		Tuned:       pkg == Full,
+		New:         func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
 		Traits: func(tuning any) trace.Traits {
 			if pkg == Full {
 				return withPauses(withCoreLimits(p.traits, tuning))

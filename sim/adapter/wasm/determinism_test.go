@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/simtest/long"
@@ -62,6 +63,28 @@ func testDeterminism(t *testing.T, pkg string, seeds int) {
 		require.Equal(t, want, run(seed))
 	}
 	require.Equal(t, strings.Join(hashes, ""), hashesOfNewProcess(t, seeds))
+}
+
+// The fault reaches a client that the guest's main package imports, and can be turned off.
+func TestSwitchFault(t *testing.T) {
+	a, err := wasm.Build(t.Context(), "ticketing/sim/example")
+	require.NoError(t, err)
+	runner := sim.NewRunner(a)
+	defer runner.Close()
+	faults := func(list string) (text string) {
+		spec := sim.Spec{Scenario: "calm", Faults: list + ",others=0", Ops: 8}
+		result, err := runner.Run(1, sim.Config{Spec: spec, Event: func(e *trace.Event) {
+			if e.Kind == trace.FaultInjected {
+				text += e.String() + "\n"
+			}
+		}})
+		require.NoError(t, err)
+		require.Equal(t, sim.Pass, result.Verdict, result.Evidence)
+		return text
+	}
+
+	require.Regexp(t, `a goroutine is preempted before locks\.\S+ in locks\.`, faults("client.switch=1"))
+	require.Empty(t, faults("client.switch=0"))
 }
 
 func hashesOfNewProcess(t *testing.T, seeds int) string {

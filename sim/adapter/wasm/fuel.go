@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// The host cannot preempt a guest. An endless loop would block the host's garbage collector, and with that any
+// The host cannot interrupt a guest. An endless loop would block the host's garbage collector, and with that any
 // watchdog. The code of a guest is therefore rewritten to count its jumps, and to trap when it runs out of fuel.
 const (
 	fuelAddress = 32      // of a uint32 in the guest's memory; Go leaves the first 4 KiB unused
@@ -34,19 +34,34 @@ var (
 
 var errMalformed = errors.New("not a WebAssembly module")
 
-// meter returns a copy of module whose functions burn fuel.
-func meter(module []byte) ([]byte, error) {
-	const header, codeSection = "\x00asm\x01\x00\x00\x00", 10
-	rest, ok := bytes.CutPrefix(module, []byte(header))
-	out := []byte(header)
+const moduleHeader = "\x00asm\x01\x00\x00\x00"
+
+// A section is a part of a WebAssembly module.
+type section struct {
+	id   byte
+	data []byte
+}
+
+func cutSections(module []byte) (sections []section, ok bool) {
+	rest, ok := bytes.CutPrefix(module, []byte(moduleHeader))
 	for ok && len(rest) > 0 {
-		id := rest[0]
-		var section []byte
-		section, rest, ok = cutSized(rest[1:])
-		if ok && id == codeSection {
-			section, ok = meterSection(section)
+		s := section{id: rest[0]}
+		s.data, rest, ok = cutSized(rest[1:])
+		sections = append(sections, s)
+	}
+	return sections, ok
+}
+
+// instrument returns a copy of module whose functions burn fuel and have preemption points.
+func instrument(module []byte) ([]byte, error) {
+	const codeSection = 10
+	sections, ok := cutSections(module)
+	out := []byte(moduleHeader)
+	for _, s := range sections {
+		if ok && s.id == codeSection {
+			s.data, ok = instrumentFunctions(s.data, newPointInserter(module))
 		}
-		out = appendSized(append(out, id), section)
+		out = appendSized(append(out, s.id), s.data)
 	}
 	if !ok {
 		return nil, errMalformed
@@ -54,30 +69,40 @@ func meter(module []byte) ([]byte, error) {
 	return out, nil
 }
 
-func meterSection(section []byte) ([]byte, bool) {
+func instrumentFunctions(section []byte, points *pointInserter) ([]byte, bool) {
 	count, rest, ok := cutNumber(section)
 	out := binary.AppendUvarint(nil, count)
-	for ok && len(rest) > 0 {
+	for n := uint64(0); ok && len(rest) > 0; n++ {
 		var body []byte
 		body, rest, ok = cutSized(rest)
-		out = appendSized(out, meterFunction(body))
+		locals, code := cutLocals(body)
+		code = meter(code)
+		if points != nil {
+			code = points.insert(n, code)
+		}
+		out = appendSized(out, slices.Concat(locals, code))
 	}
 	return out, ok
 }
 
-func meterFunction(body []byte) []byte {
+// cutLocals splits the body of a function after the declarations of its local variables.
+func cutLocals(body []byte) (locals, code []byte) {
 	groups, code, ok := cutNumber(body)
 	for i := uint64(0); ok && i < 2*groups; i++ { // each group of local variables has a count and a type
 		_, code, ok = cutNumber(code)
 	}
+	return body[:len(body)-len(code)], code
+}
 
-	code = bytes.TrimPrefix(code, loadStackPointer)
-	code = bytes.TrimPrefix(code, openBlock)
-	code, jumps := bytes.CutPrefix(code, openLoop)
+// meter returns the code of a function so that it burns fuel.
+func meter(code []byte) []byte {
+	rest := bytes.TrimPrefix(code, loadStackPointer)
+	rest = bytes.TrimPrefix(rest, openBlock)
+	rest, jumps := bytes.CutPrefix(rest, openLoop)
 	if !jumps {
-		return body
+		return code
 	}
-	return slices.Concat(body[:len(body)-len(code)], burnFuel, code)
+	return slices.Concat(code[:len(code)-len(rest)], burnFuel, rest)
 }
 
 // cutNumber splits data after an unsigned LEB128 number.

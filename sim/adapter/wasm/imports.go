@@ -15,7 +15,9 @@ import (
 	wasi "github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
+	"ticketing/sim/internal/clientlog"
 )
 
 const (
@@ -41,6 +43,7 @@ var guestImports = []imported{
 	{"receive", types{i32}, nil, (*machine).receive},
 	{"send", types{i32, i32, i32}, nil, (*machine).send},
 	{"pause", nil, types{i64}, (*machine).pause},
+	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
@@ -122,8 +125,24 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 	return fmt.Errorf("the client does not start: %s", data)
 }
 
-// pause() decides what happens at a preemption point; see [scheduler.pause].
+// pause() decides what happens in guest.Env.Yield; see [scheduler.pause].
 func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
+
+// preempt(address, size) decides what happens at the preemption point with the given description, where the countdown
+// has ended. Its result is like that of pause.
+func (m *machine) preempt(args []uint64) uint64 {
+	const descriptionMax = 200
+	where := clientlog.Printable(string(m.at(args[0], uint64(min(uint32(args[1]), descriptionMax)))))
+	pause := m.scheduler.preempt(m.now, where)
+	m.setCountdown(m.scheduler.distance())
+	return uint64(pause)
+}
+
+// setCountdown starts the countdown for the points that d counts, and stops the other.
+func (m *machine) setCountdown(d adapter.Distance) {
+	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(d.Sync):], uint32(d.Points))
+	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(!d.Sync):], 0)
+}
 
 // choose(address, size, n) makes a draw with the given name.
 func (m *machine) choose(args []uint64) uint64 {

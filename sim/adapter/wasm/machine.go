@@ -103,7 +103,7 @@ func (m *machine) reset(s *adapter.Setup) error {
 	m.random.Seed(key)
 	m.now, m.skew = 0, 0
 	m.finding = nil
-	m.scheduler = newScheduler(s.Source)
+	m.scheduler = newScheduler(s.Source, s.Preempter)
 	m.log = clientlog.Log{}
 	m.log.Add(m.bootOutput)
 	return m.memory.restore()
@@ -114,6 +114,9 @@ func (m *machine) step(message []byte) error {
 	m.message = message
 	m.err = nil
 	m.stacks = ""
+	m.scheduler.switches = 0
+	m.setCountdown(m.scheduler.distance())
+	defer m.setCountdown(adapter.Distance{}) // A request for the stacks is no part of the run.
 	if f := m.call(m.stepFn, stepFuel, uint64(len(message))); f != nil && m.err == nil {
 		return f
 	}

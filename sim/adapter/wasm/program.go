@@ -29,7 +29,7 @@ type program struct {
 }
 
 func newProgram(ctx context.Context, code []byte, env []string) (*program, error) {
-	code, err := meter(code)
+	code, err := instrument(code)
 	if err != nil {
 		return nil, err
 	}

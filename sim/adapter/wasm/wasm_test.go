@@ -225,7 +225,7 @@ func TestEvict(t *testing.T) {
 func TestStallBoundsConsecutivePauses(t *testing.T) {
 	var source choice.Seeded
 	source.Reset(1)
-	s := scheduler{source: &source, probability: choice.ProbOne, stall: -stallPeriod}
+	s := scheduler{source: &source, probability: choice.ProbOne}
 
 	var now trace.Time
 	for range 1000 {

@@ -101,8 +101,9 @@ func (cs *clients) newProcess() process {
 // start starts the current incarnation of client c.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
-	reserve := cl.process.setup.Reserve
-	if reserve == nil { // allocate it once, not in every run
+	reserve, preempts := cl.process.setup.Reserve, cl.process.setup.Preempter
+	if reserve == nil { // allocate them once, not in every run
+		preempts = preempter{cs, c}
 		reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
 	}
 	*cl.process.setup = adapter.Setup{
@@ -117,6 +118,7 @@ func (cs *clients) start(c int) {
 		Scope:     cs.p.IsScope(),
 		Source:    cs.env,
 		Reserve:   reserve,
+		Preempter: preempts,
 		Probes:    cs.probes,
 	}
 	cs.enter()

@@ -90,6 +90,8 @@ func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
 		return t.Wire == trace.Wire04
 	case fault.WallClock:
 		return a.WallClock
+	case fault.Guest:
+		return a.Preemptible
 	case fault.Process:
 		return t.Sockets
 	case fault.InProcess: // a process may redial without a pause for as long as a node rejects it

@@ -12,14 +12,13 @@ import (
 )
 
 // A monitor watches the steps of a client's core, and checks the I/O loop against them. It needs no locks,
-// since a guest is never preempted.
+// since this package is never preempted.
 type monitor struct {
 	env *guest.Env
 
-	origin  time.Time   // time zero of the core's clock
-	due     demux.Time  // the core's deadline
+	due     time.Time   // the core's deadline, or zero
 	alarm   *time.Timer // fires at due, as the loop's timer should; the simulator may deliver both late
-	alarmAt demux.Time  // when it fired, if no step has followed yet, and otherwise demux.Never
+	alarmAt time.Time   // when it fired, if no step has followed yet, and otherwise zero
 
 	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
 	writes  map[string]int                  // writes that the core asked for and the transport has not seen
@@ -49,9 +48,6 @@ func (d decision) String() string {
 func newMonitor(env *guest.Env) *monitor {
 	m := &monitor{
 		env:      env,
-		origin:   time.Now(),
-		due:      demux.Never,
-		alarmAt:  demux.Never,
 		conns:    map[demux.Generation]*connState{},
 		writes:   map[string]int{},
 		acquires: map[demux.OpID]string{},
@@ -59,7 +55,7 @@ func newMonitor(env *guest.Env) *monitor {
 		releases: map[demux.OpID]uint64{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
-		if now := demux.Time(time.Since(m.origin)); now >= m.due {
+		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
 			m.alarmAt = now
 		}
 	})
@@ -79,16 +75,18 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 
 // checkTime checks that the loop has not slept through the core's deadline, and sets the alarm for the next.
 func (m *monitor) checkTime(now, next demux.Time) {
-	if now > m.alarmAt {
-		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", time.Duration(now-m.alarmAt))
+	// The loop may have been preempted until this instant, or a goroutine that held its mutex.
+	excused := time.Now().Equal(m.env.Resumed())
+	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !excused {
+		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", late)
 	}
-	m.alarmAt = demux.Never
+	m.alarmAt, m.due = time.Time{}, time.Time{}
 
-	m.due = next
-	if m.due == demux.Never {
+	if next == demux.Never {
 		m.alarm.Stop()
 	} else {
-		m.alarm.Reset(time.Duration(m.due - now))
+		m.due = time.Now().Add(time.Duration(next - now))
+		m.alarm.Reset(time.Until(m.due))
 	}
 }
 

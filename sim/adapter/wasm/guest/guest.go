@@ -52,18 +52,20 @@ type Env struct {
 	// Tuning holds the demux.Options that the scenario drew, as JSON. Only this module's client gets them.
 	Tuning []byte
 
-	// A guest has one thread and is never preempted, so the state of this package needs no locks.
+	// A guest has one thread, and this package is never preempted, so its state needs no locks.
 	conns    map[trace.ConnID]*conn // connections that the network has not ended
 	lastConn trace.ConnID
 	open     int // connections that Dial has returned and that have not been closed
 	blocked  int // goroutines that wait for the network
-	paused   int // goroutines that sleep in Yield
+	paused   int // goroutines that sleep in Yield, or because they were preempted
+
+	resumed time.Time // see Resumed
 }
 
 // Main serves the simulator and never returns. It calls start once in each client process. start may dial and block;
 // calls wait for it. If it returns an error, the client cannot be tested.
 //
-// traits describe the client alone. The simulator adds the delays that it causes in [Env.Yield].
+// traits describe the client alone. The simulator adds the delays that it causes by preemption and in [Env.Yield].
 //
 // Outside the simulator, Main panics.
 func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
@@ -74,6 +76,7 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 	setup := parseSetup(receive())
 	seedRuntime(setup.Seed)
 	p := newProcess(&setup)
+	allowPreemption(p.env)
 	go p.start(start, traits)
 	for {
 		p.check(awaitIdle())
@@ -83,9 +86,16 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 
 // Yield marks a point at which a real machine could preempt the calling goroutine. The simulator decides whether it
 // continues, lets other goroutines go first, or sleeps for up to 64ms. Dials, reads, writes and closes call Yield.
-// More calls from inside the client expose more schedules.
-func (e *Env) Yield() {
-	switch pause := time.Duration(hostPause()); {
+// The client need not: the fault client.switch preempts it in its own code.
+func (e *Env) Yield() { e.pause(time.Duration(hostPause())) }
+
+// Resumed returns when a goroutine last woke from the sleep that a preemption had forced on it, or the zero time. A
+// check inside the guest must not blame the client for being late until then.
+func (e *Env) Resumed() time.Time { return e.resumed }
+
+// pause sleeps for the given time or, if that is negative, yields so many times.
+func (e *Env) pause(pause time.Duration) {
+	switch {
 	case pause > 0:
 		e.paused++
 		time.Sleep(pause)

@@ -13,4 +13,5 @@ func hostChoose(string, int32) int32 { panic(noHost) }
 func receive() []byte                { panic(noHost) }
 func send(abi.Kind, []byte)          { panic(noHost) }
 func awaitIdle() bool                { panic(noHost) }
+func allowPreemption(*Env)           { panic(noHost) }
 func seedRuntime(uint64)             { panic(noHost) }

@@ -75,6 +75,8 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		start := time.Now()
 		time.Sleep(time.Second)
 		panic("wall " + time.Now().Round(0).Sub(start).String() + ", monotonic " + time.Since(start).String())
+	case "points":
+		passPoints(env)
 	case "echo":
 		echo(ctx, env)
 	}
