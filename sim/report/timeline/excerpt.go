@@ -19,6 +19,7 @@ const contextMax = 24
 //   - the lives of the acquires and grants that the violation names;
 //   - the connections of all those events, from the dial to the end, and why they ended;
 //   - the faults that struck any of them;
+//   - the latest preemptions of the client's goroutines;
 //   - the latest of what else happened to the client while the violation built up.
 //
 // A run can go on after the step of its violation. Of those events, it marks only the ends of the named lives.
@@ -62,6 +63,7 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	r.markContext(events, cited, waits, f)
 	markFaultsInStep(events, waits)
 	r.markFaultsOnWire(events, waits)
+	markSwitches(events, cited)
 
 	for _, e := range all[len(events):] {
 		returns := e.raw.Kind == trace.OutcomeReached && lives{acquire: e.lives.acquire}.named()
@@ -335,6 +337,23 @@ func markFaultsInStep(events []*Event, waits []wait) {
 		case e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn: // The nemesis has several in one step.
 		case struck[place{e.Step, e.Connection}], struck[place{e.Step, 0}] && requested[e.Connection]:
 			e.Causal = true
+		}
+	}
+}
+
+// markSwitches marks the latest preemptions of goroutines in the clients of the evidence, or in any client if that
+// names none. The damage of a race can show long afterwards, so their age does not matter. A shrunk run has few.
+func markSwitches(events, cited []*Event) {
+	const switchesMax = 8
+	anyClient := !slices.ContainsFunc(cited, func(e *Event) bool { return e.Client != "" })
+	left := switchesMax
+	for _, e := range slices.Backward(events) {
+		if e.raw.Fault != fault.Switch || left == 0 {
+			continue
+		}
+		if anyClient || slices.ContainsFunc(cited, func(c *Event) bool { return c.Client == e.Client }) {
+			e.Causal = true
+			left--
 		}
 	}
 }

@@ -205,6 +205,21 @@ func TestExcerptHasFaultsOfItsConnection(t *testing.T) {
 	require.NotRegexp(t, "net.stall|net.reset", excerpt)
 }
 
+// A preemption counts even if it came before the call, unless it struck another client.
+func TestExcerptHasSwitchesOfItsClient(t *testing.T) {
+	r := NewRecorder(nil)
+	s := script{emit: start(r)}
+	s.add(
+		trace.Event{Kind: trace.FaultInjected, Fault: fault.Switch, Word: []byte("main.ours")},
+		trace.Event{Kind: trace.FaultInjected, Fault: fault.Switch, Word: []byte("main.theirs"), Client: 1},
+		trace.Event{Kind: trace.AcquireCalled, Op: 1},
+	)
+	f := &trace.Failure{Event: s.add(trace.Event{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.NotSent})}
+	excerpt := excerptOf(r.Timeline(&sim.Result{Verdict: sim.Violation, Failure: f}))
+	require.Contains(t, excerpt, "main.ours")
+	require.NotContains(t, excerpt, "main.theirs")
+}
+
 func TestTextShowsUnusualKeys(t *testing.T) {
 	r := NewRecorder(nil)
 	config := r.Config(sim.Config{})
