@@ -1,6 +1,9 @@
 package shrink
 
-import "ticketing/sim/choice"
+import (
+	"ticketing/model/fault"
+	"ticketing/sim/choice"
+)
 
 // round runs each pass once, the most productive first. The expensive random passes run only if the others made no
 // progress.
@@ -10,6 +13,7 @@ func (s *search) round() {
 		s.truncate()
 	}
 	s.walk(2000)
+	s.thin(fault.Switch.String())
 	s.zeroByName()
 	s.truncate()
 	s.spans(remove)
@@ -61,6 +65,30 @@ func (s *search) zeroByName() {
 			i = s.scenarioLen() - 1 // the draws have moved
 		}
 	}
+}
+
+// thin zeroes half of the nonzero draws with the given name at a time, then a quarter, and so on down to one. It is for
+// a fault that strikes so often that a slow client's budget would end before spans got to single draws.
+func (s *search) thin(name string) {
+	for size := (len(s.nonzero(name)) + 1) / 2; size > 0; size /= 2 {
+		for to := len(s.nonzero(name)); to > 0 && !s.stopped(); to = min(to-size, len(s.nonzero(name))) {
+			draws := s.edit()
+			for _, i := range s.nonzero(name)[max(0, to-size):to] {
+				draws[i].Value = 0
+			}
+			s.try(draws)
+		}
+	}
+}
+
+// nonzero returns the indexes of the nonzero draws with the given name in the best recording.
+func (s *search) nonzero(name string) (indexes []int) {
+	for i, d := range s.draws {
+		if d.Name == name && d.Value != 0 {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
 }
 
 // spans applies change to spans of draws, halving the span size down to a single draw. It works backwards because later

@@ -190,3 +190,23 @@ func TestRunGetsNoLonger(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, best.Steps)
 }
+
+// A small budget suffices to find the two switches that matter, even if no span of draws can be changed as a whole.
+func TestShrinkThinsSwitches(t *testing.T) {
+	const steps = 256
+	labelSwitch := choice.Label{Stream: choice.Schedule, Name: fault.Switch.String()}
+	run := func(src choice.Source, _ int64) shrink.Outcome {
+		fails := true
+		for step := range steps {
+			busy, switched := src.Choose(labelStep, 2) == 1, src.Choose(labelSwitch, 2) == 1
+			fails = fails && busy && (switched || step != 10 && step != 200)
+		}
+		return shrink.Outcome{Fails: fails, Steps: steps}
+	}
+
+	switched := choice.Draw{Name: labelSwitch.Name, N: 2, Value: 1}
+	draws := slices.Repeat([]choice.Draw{{Name: labelStep.Name, N: 2, Value: 1}, switched}, steps)
+	got, err := shrink.Shrink(draws, run, shrink.Options{Steps: 400 * steps})
+	require.NoError(t, err)
+	require.Len(t, slices.DeleteFunc(got.Draws, func(d choice.Draw) bool { return d != switched }), 2)
+}
