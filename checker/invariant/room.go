@@ -181,9 +181,11 @@ func (c *client) noteRequestEnded(req *request) {
 }
 
 // noteReplyPassedOver applies to a call that returns. If it ends Indeterminate although its reply has come, a client
-// with slack may not have read that reply yet, and still keep the waiter.
+// with slack may not have read that reply yet, and still keep the waiter. The same holds if the call is given up just
+// after its connection was lost.
 func (c *client) noteReplyPassedOver(e *trace.Event, call *call) {
-	if e.Outcome == trace.Indeterminate && call.stage == answered && c.hasSlack() && c.traits.KeepsWaiters {
+	unnoticed := call.stage == answered || call.lost && c.mayGiveUp(call)
+	if e.Outcome == trace.Indeterminate && unnoticed && c.hasSlack() && c.traits.KeepsWaiters {
 		c.addLeftover(call.release, 0)
 	}
 }
