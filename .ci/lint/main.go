@@ -1,4 +1,5 @@
-// Command lint enforces the design rules that the compiler cannot: layering, determinism and doc comments.
+// Command lint enforces the design rules that the compiler cannot: layering, the independence of the checks from the
+// client's codec, determinism and doc comments.
 //
 //	lint DIRECTORY
 //
@@ -76,6 +77,9 @@ func lint(root string) ([]string, error) {
 		}
 		checkImports(r, p)
 		checkDocs(r, p)
+		if judges.match(local(p)) && !clients.match(local(p)) {
+			checkCodec(r, p)
+		}
 		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) {
 			checkDeterministic(r, p)
 		}

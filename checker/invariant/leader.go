@@ -7,6 +7,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // A route is what the nodes have told a client about where and when to dial.
@@ -248,22 +249,22 @@ func (c *client) backoffAfter(e *trace.Event) (trace.Time, bool) {
 	switch {
 	case refusesSecret(e):
 		return c.traits.AuthBackoff, true
-	case e.Frame == wire.OpError && string(e.Word) == wire.CodeNoLeader:
+	case e.Frame == wire.OpError && string(e.Word) == wire03.CodeNoLeader:
 		return c.traits.NoLeaderBackoff, true
-	case e.Frame == wire.OpError && string(e.Word) == wire.CodeNotActive:
+	case e.Frame == wire.OpError && string(e.Word) == wire03.CodeNotActive:
 		return c.traits.NotActiveBackoff, true
 	}
 	return 0, false
 }
 
 func refusesSecret(e *trace.Event) bool {
-	return e.Frame == wire.OpRefused || e.Frame == wire.OpError && string(e.Word) == wire.CodeAuthFailed
+	return e.Frame == wire.OpRefused || e.Frame == wire.OpError && string(e.Word) == wire03.CodeAuthFailed
 }
 
 func (c *client) checkBackoff(e *trace.Event, conn *conn, span trace.Time) {
 	c.input.rule = rule.Backoff
 	c.doubtLeader()
-	if string(e.Word) == wire.CodeNoLeader {
+	if string(e.Word) == wire03.CodeNoLeader {
 		c.revokeHint(conn)
 	}
 	if c.mustRead(conn) {

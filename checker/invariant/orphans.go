@@ -6,6 +6,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // orphan: A parsed token that nobody will hold is released by its exact token. With no token known, nothing is sent.
@@ -310,7 +311,7 @@ func (c *client) exemptLaneTimeout(o *orphan, since moment) bool {
 // exemptLookalike applies to a forged grant of the leader check's own token while a leader check is in flight. That
 // may be its release, so it keeps its place in the lane.
 func (c *client) exemptLookalike(o *orphan) bool {
-	check := name{id: wire.LeaderCheckToken, key: trace.None, release: true}
+	check := name{id: wire03.LeaderCheckToken, key: trace.None, release: true}
 	return c.exempt("lookalike", o.id == check.id && c.inFlight(check))
 }
 

@@ -1,5 +1,6 @@
 // Package wire is the codec of Ticketing's wire protocol 0.3 (client/PROTOCOL.md). It converts between bytes and typed
-// messages, and is the only code that knows the bytes. It does no I/O and keeps no state.
+// messages, and is the only code of the client that knows the bytes. It does no I/O and keeps no state. The simulator
+// checks it with a codec of its own, model/wire03.
 //
 // A connection starts with a handshake: the server sends a challenge, and the client answers with a digest. Every
 // later frame is an op byte, a fixed header of big-endian integers, a tail, and a line feed. The header may itself

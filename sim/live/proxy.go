@@ -12,6 +12,7 @@ import (
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // proxyConnsMax limits the connections that a proxy relays to one node. Further ones wait.
@@ -93,7 +94,7 @@ func (p *proxy) dial(ctx context.Context, node string) (net.Conn, error) {
 	if err != nil || p.wire == trace.Wire04 { // its hints are indexes, which hold for the proxy too
 		return conn, err
 	}
-	c := &hintConn{Conn: conn, proxy: p, parse: wire.ParseChallenge, frames: bufio.NewScanner(conn)}
+	c := &hintConn{Conn: conn, proxy: p, parse: wire03.ParseChallenge, frames: bufio.NewScanner(conn)}
 	c.frames.Split(c.translate)
 	return c, nil
 }
@@ -134,9 +135,9 @@ func (c *hintConn) translate(data []byte, _ bool) (used int, out []byte, _ error
 		if i := slices.Index(c.proxy.nodes, string(m.Text)); i >= 0 && (m.Op == wire.OpMoved || m.Op == wire.OpNotice) {
 			m.Text = []byte(c.proxy.addrs[i])
 		}
-		out = wire.Append(out, &m)
+		out = wire03.Append(out, &m)
 		used += n
-		c.parse = wire.ParseReply
+		c.parse = wire03.ParseReply
 	}
 	c.parse = nil
 	return len(data), append(out, data[used:]...), nil

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
+	"ticketing/model/wire03"
 )
 
 // A Session is the server side of a connection.
@@ -18,7 +19,7 @@ type Session struct {
 	Partial       []byte // received bytes that do not yet form a complete request
 	Read          uint64 `state:"report"` // stream offset of the current request
 
-	digest [wire.DigestSize]byte // the correct answer to the challenge; on wire 0.4, padded with zeros
+	digest [wire03.DigestSize]byte // the correct answer to the challenge; on wire 0.4, padded with zeros
 
 	lost []uint64 `state:"unused: wire 0.4"` // the IDs of unanswered acquires that have left the queue
 }
@@ -34,9 +35,9 @@ func (s *Server) decode(sess *Session, buf []byte, m *wire.Message) (int, error)
 	case s.opts.Wire04:
 		return wire04.ParseDigest(buf, m)
 	case sess.Authenticated:
-		return wire.ParseRequest(buf, m)
+		return wire03.ParseRequest(buf, m)
 	}
-	return wire.ParseDigest(buf, m)
+	return wire03.ParseDigest(buf, m)
 }
 
 // Append appends the frame of m on the server's wire to dst, and returns the extended buffer.
@@ -44,7 +45,7 @@ func (s *Server) Append(dst []byte, m *wire.Message) []byte {
 	if s.opts.Wire04 {
 		return wire04.Append(dst, m)
 	}
-	return wire.Append(dst, m)
+	return wire03.Append(dst, m)
 }
 
 // encode returns the frame of m, which is valid until the next call.
@@ -88,8 +89,8 @@ func (s *Server) Challenge(c int32, nonce []byte) {
 		s.challenge04(c, nonce)
 		return
 	}
-	sess.digest = wire.Digest(s.opts.Secret, nonce)
-	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: nonce})
+	sess.digest = wire03.Digest(s.opts.Secret, nonce)
+	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName), Text: nonce})
 }
 
 // Receive processes bytes that arrived on session c, which need not end at a frame boundary. It does not retain data.
@@ -145,14 +146,14 @@ func (s *Server) handle(c int32, m *wire.Message) {
 	case m.Op == wire.OpDigest:
 		s.authenticate(c, m.Text)
 	case s.Host.Decide(ExpireSecret):
-		s.sendError(c, wire.CodeAuthFailed)
-	case !m.IsLeaderCheck() && s.Host.Decide(HangUp):
+		s.sendError(c, wire03.CodeAuthFailed)
+	case !wire03.IsLeaderCheck(m) && s.Host.Decide(HangUp):
 		s.Close(c)
 	case s.Nodes[s.Sessions[c].Node].Defect != NoDefect:
 		s.mishandle(c, m)
 	case !s.Nodes[s.Sessions[c].Node].Leads:
 		s.redirect(c, m.ID)
-	case m.IsLeaderCheck():
+	case wire03.IsLeaderCheck(m):
 		s.Propose(c, NoKey, m)
 	case key < 0 && m.Op == wire.OpRelease: // no such lock is ever held, so there is nothing to commit
 		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token, ID: m.ID})
@@ -174,7 +175,7 @@ func (s *Server) authenticate(c int32, digest []byte) {
 	valid := sess.Challenged && subtle.ConstantTimeCompare(digest, want) == 1
 	if !valid || s.Host.Decide(RefuseSecret) {
 		s.emit(Event{Kind: EventRefused, Node: sess.Node, Conn: c})
-		s.sendError(c, wire.CodeAuthFailed)
+		s.sendError(c, wire03.CodeAuthFailed)
 		return
 	}
 
@@ -214,7 +215,7 @@ func (s *Server) sendError(c int32, reason string) {
 	switch sess := &s.Sessions[c]; {
 	case !s.opts.Wire04:
 		s.reject(c, 0, reason)
-	case reason == wire.CodeAuthFailed && sess.Challenged && !sess.Authenticated:
+	case reason == wire03.CodeAuthFailed && sess.Challenged && !sess.Authenticated:
 		s.Send(c, &wire.Message{Op: wire.OpRefused})
 	}
 	s.Close(c)
@@ -224,7 +225,7 @@ func (s *Server) sendError(c int32, reason string) {
 // sets m.Key to the name of key; NoKey stands for the leader check.
 func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
 	if key == NoKey {
-		s.key = append(s.key[:0], wire.LeaderCheckKey...)
+		s.key = append(s.key[:0], wire03.LeaderCheckKey...)
 	} else {
 		s.key = s.Host.AppendKey(s.key[:0], key)
 	}

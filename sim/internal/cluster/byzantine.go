@@ -7,6 +7,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 	"ticketing/sim/server"
 )
 
@@ -93,7 +94,7 @@ func (b *byzantine) reply(conn int32, honest []byte) {
 			b.prepend(b.out)
 			return
 		}
-		breach("package wire encodes a malformed frame")
+		breach("the server encodes a malformed frame")
 	}
 	b.forged = b.honest
 	b.dialect.tamper(b)
@@ -243,7 +244,7 @@ func (b *byzantine) sharedGrant() {
 	b.forged.Key = b.word
 	b.forged.Owner = owner
 	b.taint(&b.honest, &b.forged)
-	b.write(wire.Append(append(b.out, b.frame...), &b.forged))
+	b.write(wire03.Append(append(b.out, b.frame...), &b.forged))
 }
 
 // otherAcquire returns an acquire on the connection that is still waiting for its reply.

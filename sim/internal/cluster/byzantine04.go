@@ -4,6 +4,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 )
 
 // This file has the Byzantine replies of wire 0.4. A forged ID is always far from those in use: one that the client is
@@ -86,7 +87,7 @@ func (b *byzantine) oversized04() {
 // errorFirst04 precedes the reply with an E for its request. The code may be unknown, or of the wrong kind.
 func (b *byzantine) errorFirst04() {
 	code := oneOf(b, "byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
-		wire04.CodeBadKeySet, wire.CodeNoLeader, "unknown")
+		wire04.CodeBadKeySet, wire03.CodeNoLeader, "unknown")
 	b.forged = wire.Message{Op: wire.OpError, ID: b.honest.ID, Text: []byte(code)}
 	b.writeForged(b.frame)
 }

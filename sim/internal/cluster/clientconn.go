@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
@@ -37,7 +37,7 @@ type clientConn struct {
 	read    uint64 // stream offset of partial
 
 	// The correct answer to the challenge, once that has been read.
-	digest [wire.DigestSize]byte `state:"derived: the challenge"`
+	digest [wire03.DigestSize]byte `state:"derived: the challenge"`
 }
 
 // clear frees the entry and keeps its buffers.

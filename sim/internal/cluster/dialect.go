@@ -4,6 +4,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // A dialect is what the cluster needs to know of one wire format. Its parsers are like a wire.Parser for the frame at
@@ -12,7 +13,7 @@ type dialect struct {
 	parseRequest func(offset uint64, data []byte, m *wire.Message) (int, error)
 	parseReply   func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
 	// digest returns the answer to a challenge, padded with zeros.
-	digest func(secret string, challenge *wire.Message) [wire.DigestSize]byte
+	digest func(secret string, challenge *wire.Message) [wire03.DigestSize]byte
 	// lastByte returns the byte that ends a request for key.
 	lastByte func(key string) byte
 
@@ -26,17 +27,17 @@ var dialects = [...]*dialect{trace.Wire03: &dialect03, trace.Wire04: &dialect04}
 var dialect03 = dialect{
 	parseRequest: func(offset uint64, data []byte, m *wire.Message) (int, error) {
 		if offset == 0 {
-			return wire.ParseDigest(data, m)
+			return wire03.ParseDigest(data, m)
 		}
-		return wire.ParseRequest(data, m)
+		return wire03.ParseRequest(data, m)
 	},
 	parseReply: func(_ *env, at framePosition, data []byte, m *wire.Message) (int, error) {
 		if at.offset == 0 {
-			return wire.ParseChallenge(data, m)
+			return wire03.ParseChallenge(data, m)
 		}
-		return wire.ParseReply(data, m)
+		return wire03.ParseReply(data, m)
 	},
-	digest:        func(secret string, m *wire.Message) [wire.DigestSize]byte { return wire.Digest(secret, m.Text) },
+	digest:        func(secret string, m *wire.Message) [wire03.DigestSize]byte { return wire03.Digest(secret, m.Text) },
 	lastByte:      func(string) byte { return lineFeed },
 	badChallenges: badChallenges03(),
 	tamper:        (*byzantine).tamper03,

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 	"ticketing/network"
 	"ticketing/sim/adapter"
 )
@@ -104,7 +105,7 @@ func (e *env) setFrame(v *trace.Event, m *wire.Message) {
 	v.Wait = uint32(m.Wait) * 1000
 	v.Lease = uint32(m.Lease) * 1000
 	v.Word = m.Text
-	v.LeaderCheck = m.IsLeaderCheck()
+	v.LeaderCheck = wire03.IsLeaderCheck(m)
 	if m.Op == wire.OpAcquire {
 		v.Op = e.owners.describe(v, m.Owner)
 	} else if answersAcquire(m.Op) && (m.ID == 0 || m.Owner != 0) {

@@ -6,6 +6,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 )
 
 // accepted opens session c and usually starts its handshake.
@@ -84,7 +85,7 @@ func (s *servers) nonce(c int32) []byte {
 }
 
 // maxNonce is the length of the nonce that fills a challenge up to the frame limit.
-const maxNonce = wire.MaxFrame - len(wire.ChallengeName) - 2
+const maxNonce = wire03.MaxFrame - len(wire03.ChallengeName) - 2
 
 // oddNonces lists valid nonces that a client must not trim, split, decode or truncate.
 var oddNonces = [...]string{"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce]}
@@ -92,14 +93,14 @@ var oddNonces = [...]string{"two words", " ", " padded ", "return\r", "\x00\xff"
 // badChallenges03 returns first frames that are not valid challenges.
 func badChallenges03() (all [][]byte) {
 	for _, m := range []wire.Message{
-		{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName)},
+		{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName)},
 		{Op: wire.OpChallenge, Text: []byte("nameless")},
-		{Op: wire.OpChallenge, Key: []byte(wire.ChallengeName), Text: []byte(padding[:maxNonce+1])},
+		{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName), Text: []byte(padding[:maxNonce+1])},
 		{Op: wire.OpKeepAlive},
-		{Op: wire.OpError, Text: []byte(wire.CodeNoLeader)},
+		{Op: wire.OpError, Text: []byte(wire03.CodeNoLeader)},
 		{Op: wire.OpMoved, Text: []byte("n1:1")},
 	} {
-		all = append(all, wire.Append(nil, &m))
+		all = append(all, wire03.Append(nil, &m))
 	}
 	return all
 }

@@ -5,26 +5,29 @@ import (
 	"strings"
 
 	"ticketing/client/wire"
+	"ticketing/model/wire03"
 )
 
 // lineFeed is the byte that tempts a careless parser to end a frame.
 const lineFeed = 0x0A
 
-var padding = strings.Repeat("x", wire.MaxFrame)
+var padding = strings.Repeat("x", wire03.MaxFrame)
 
 // appendText appends an M, L or E.
 func appendText(dst []byte, op wire.Op, text string) []byte {
-	return wire.Append(dst, &wire.Message{Op: op, Text: []byte(text)})
+	return wire03.Append(dst, &wire.Message{Op: op, Text: []byte(text)})
 }
 
-func appendKeepAlive(dst []byte) []byte { return wire.Append(dst, &wire.Message{Op: wire.OpKeepAlive}) }
+func appendKeepAlive(dst []byte) []byte {
+	return wire03.Append(dst, &wire.Message{Op: wire.OpKeepAlive})
+}
 
 // seal prepares arbitrary bytes for sending. It taints every reply that a client can parse from them. If they end
 // inside a frame, it completes that with keep-alives, so that it cannot swallow later frames and become a forgery that
 // the checkers do not know of.
 func (b *byzantine) seal(out []byte) []byte {
 	for at := 0; at < len(out); {
-		n, err := wire.ParseReply(out[at:], &b.forged)
+		n, err := wire03.ParseReply(out[at:], &b.forged)
 		switch {
 		case err != nil:
 			return out
@@ -49,7 +52,7 @@ func (b *byzantine) unknownOp() {
 func (b *byzantine) malformed() {
 	b.word = append(append(b.word[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
 	b.forged.Key = b.word
-	b.prepend(b.seal(wire.Append(b.out, &b.forged)))
+	b.prepend(b.seal(wire03.Append(b.out, &b.forged)))
 }
 
 // corrupt sends the reply with one byte changed, removed or inserted. The result often parses, as another reply.
@@ -74,9 +77,9 @@ func (b *byzantine) corrupt() {
 func (b *byzantine) oversized() {
 	variant := b.choose("byzantine.size", 4)
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
-	out := appendText(b.out, op, padding[:wire.MaxAddr-1+variant])
+	out := appendText(b.out, op, padding[:wire03.MaxAddr-1+variant])
 	if variant == 3 {
-		b.write(out[:wire.MaxFrame])
+		b.write(out[:wire03.MaxFrame])
 		return
 	}
 	b.prepend(out)
@@ -95,7 +98,7 @@ func (b *byzantine) errorFirst() {
 	if b.choose("byzantine.near-code", 2) == 1 {
 		b.word = b.appendNear(b.word[:0], []byte(code))
 	}
-	b.prepend(wire.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.word}))
+	b.prepend(wire03.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.word}))
 }
 
 // noticeFirst precedes the reply with an L that names an arbitrary node.
@@ -130,7 +133,7 @@ func (b *byzantine) foreignLeader() {
 // oddFrameFirst precedes the reply with one of oddFrames.
 func (b *byzantine) oddFrameFirst() {
 	odd := oneOf(b, "byzantine.odd-frame", oddFrames...)
-	b.prepend(b.seal(wire.Append(b.out, &odd)))
+	b.prepend(b.seal(wire03.Append(b.out, &odd)))
 }
 
 // oddFrames lists edge cases on both sides of the wire format.

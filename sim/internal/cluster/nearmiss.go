@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"ticketing/client/wire"
+	"ticketing/model/wire03"
 	"ticketing/sim/choice"
 )
 
@@ -24,7 +25,7 @@ func (b *byzantine) nearMiss() {
 		b.word = b.appendNear(b.word[:0], m.Key)
 		m.Key = b.word
 	}
-	b.prepend(b.seal(wire.Append(b.out, m)))
+	b.prepend(b.seal(wire03.Append(b.out, m)))
 }
 
 // nearNumber draws a mutation of an owner or token: a neighbor, which often belongs to another request, or a number
@@ -82,11 +83,11 @@ func (b *byzantine) skipToken(token uint64) {
 // longKey precedes the reply with a copy whose key is within one byte of the maximum length. The key may have half as
 // many characters as bytes.
 func (b *byzantine) longKey() {
-	size := wire.MaxKey - 1 + b.choose("byzantine.size", 3)
+	size := wire03.MaxKey - 1 + b.choose("byzantine.size", 3)
 	b.word = append(b.word[:0], padding[:size%2]...)
 	for pair := oneOf(b, "byzantine.letters", "xx", "é"); len(b.word) < size; {
 		b.word = append(b.word, pair...)
 	}
 	b.forged.Key = b.word
-	b.prepend(b.seal(wire.Append(b.out, &b.forged)))
+	b.prepend(b.seal(wire03.Append(b.out, &b.forged)))
 }

@@ -7,6 +7,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 	"ticketing/network"
 	"ticketing/sim/clock"
 )
@@ -129,11 +130,11 @@ func (cs *clients) probeAcquire(m *wire.Message) {
 // probeReply hits the probes for a frame of the given size that a client reads.
 func (cs *clients) probeReply(m *wire.Message, size int) {
 	cs.hitIf(m.Op == wire.OpKeepAlive, probeKeepAlive)
-	cs.hitIf(size == wire.MaxFrame, probeMaxFrame)
+	cs.hitIf(size == wire03.MaxFrame, probeMaxFrame)
 	if m.Op == wire.OpGranted && len(m.Key) > 0 {
 		cs.hitIf(hasLF(m.Owner), probeOwnerLF)
 		cs.hitIf(hasLF(m.Token), probeTokenLF)
-		cs.hitIf(len(m.Key) == wire.MaxKey, probeMaxKey)
+		cs.hitIf(len(m.Key) == wire03.MaxKey, probeMaxKey)
 		cs.hitIf(slices.Max(m.Key) >= utf8.RuneSelf, probeNonASCIIKey)
 	}
 }

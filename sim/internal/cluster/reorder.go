@@ -3,8 +3,8 @@ package cluster
 import (
 	"slices"
 
-	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 )
 
 // The protocol lets replies come in any order. So unlike other faults, those in this file go on between bursts.
@@ -23,7 +23,7 @@ func (s *servers) reorder(n int16) {
 type heldFrame struct {
 	conn  int32
 	size  int
-	frame [wire.MaxFrame]byte
+	frame [wire03.MaxFrame]byte
 }
 
 func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }

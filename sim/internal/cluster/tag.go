@@ -3,8 +3,8 @@ package cluster
 import (
 	"slices"
 
-	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // A tag identifies an acquire by its arguments, for clients that cannot say which call a frame belongs to. No two open
@@ -40,11 +40,11 @@ func (w *workload) retire(t tag) {
 
 // uniqueLease returns the first lease, from that of t on, which makes the tag unique.
 func (w *workload) uniqueLease(t tag) uint32 {
-	for range wire.MaxSeconds {
+	for range wire03.MaxSeconds {
 		if w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) {
 			return t.lease
 		}
-		t.lease = t.lease%(wire.MaxSeconds*1000) + 1000
+		t.lease = t.lease%(wire03.MaxSeconds*1000) + 1000
 	}
 	panic("cluster: a client has more acquires of one key than there are leases")
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 )
 
 // sendUnsolicited sends a reply that nobody requested, because f was drawn. The trace names f, unless the reply is of a
@@ -41,7 +42,7 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 
 	b.injectHere(f)
 	b.taint(&b.forged)
-	b.write(wire.Append(b.out, &b.forged))
+	b.write(wire03.Append(b.out, &b.forged))
 }
 
 // issuedOwner usually draws an owner that the client has written, because the lane takes no other (rule held-grant).
@@ -101,7 +102,7 @@ func (b *byzantine) sendReleaseReply() {
 	b.forged.Key = b.frame
 	b.forged.Token = b.recentToken()
 	b.taint(&b.forged)
-	b.write(wire.Append(b.out, &b.forged))
+	b.write(wire03.Append(b.out, &b.forged))
 }
 
 // answerCheck answers a leader check that the node has not committed, whether or not it leads. If it does, the client
@@ -111,5 +112,5 @@ func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
 	b.forged = *check
 	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)
 	b.taint(&b.forged)
-	b.write(wire.Append(b.out, &b.forged))
+	b.write(wire03.Append(b.out, &b.forged))
 }

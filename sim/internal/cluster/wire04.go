@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/client/wire/wire04"
+	"ticketing/model/wire03"
 )
 
 // On wire 0.4, a reply names only the ID of its request. The cluster gives each acquire frame an owner of its own, and
@@ -19,7 +20,7 @@ var dialect04 = dialect{
 		return wire04.ParseRequest(data, m)
 	},
 	parseReply: (*env).parseReply04,
-	digest: func(secret string, m *wire.Message) (padded [wire.DigestSize]byte) {
+	digest: func(secret string, m *wire.Message) (padded [wire03.DigestSize]byte) {
 		digest := wire04.Digest(secret, wire04.DefaultFingerprint(), m.Slot, m.Text)
 		copy(padded[:], digest[:])
 		return padded

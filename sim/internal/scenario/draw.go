@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"ticketing/client/demux"
-	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/cluster"
@@ -15,7 +15,7 @@ import (
 const ms = time.Millisecond
 
 // millisMax is the longest wait or lease, in milliseconds.
-const millisMax = wire.MaxSeconds * 1000
+const millisMax = wire03.MaxSeconds * 1000
 
 func window(lo, hi time.Duration) cluster.Window {
 	return cluster.Window{Min: lo, Max: hi}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ticketing/client/demux"
-	"ticketing/client/wire"
+	"ticketing/model/wire03"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -33,10 +33,10 @@ func names(p *builder) {
 		}
 	case 4, 5:
 		p.Names = cluster.LongNames
-		p.keyName = func(i int) string { return padded(shortKey(i), wire.MaxKey) }
+		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey) }
 	case 6: // a frame that does not fit in a write can be followed by one that would
 		p.Names = cluster.LongNames
-		p.keyName = func(i int) string { return padded(shortKey(i), wire.MaxKey>>(i*3%5)) }
+		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey>>(i*3%5)) }
 	case 7:
 		confusableNames(p)
 	}
@@ -48,7 +48,7 @@ func padded(key string, size int) string { return key + strings.Repeat("~", size
 // confusableNames draws keys, addresses and a secret that a sloppy comparison would confuse: they differ only at the
 // start, at the end, or in their length.
 func confusableNames(p *builder) {
-	padding := strings.Repeat("~", logUniform(p, "scenario.padding", 8, wire.MaxKey-8))
+	padding := strings.Repeat("~", logUniform(p, "scenario.padding", 8, wire03.MaxKey-8))
 	p.keyName = oneOf(p, "scenario.confusable",
 		func(i int) string { return shortKey(i) + padding },
 		func(i int) string { return padding + shortKey(i) },

@@ -1,0 +1,232 @@
+// Package wire03 is the codec of wire 0.3 for the code that judges a client: the simulated server, the cluster and the
+// checkers. It is written from client/PROTOCOL.md, and shares only the types of package wire with the client's codec.
+// If both sides used one codec, they would agree on its mistakes.
+//
+// It is meant to be compared with the protocol by eye, so it prefers repetition to tables. Fuzz tests compare it with
+// package wire.
+package wire03
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"math"
+	"unicode/utf8"
+
+	"ticketing/client/wire"
+)
+
+// Inclusive upper bounds on frames and their fields.
+const (
+	MaxFrame   = 192 + 1        // bytes in a frame, including the final line feed
+	MaxKey     = 128            // bytes in a key
+	MaxAddr    = MaxFrame - 2   // bytes in an address or an error reason
+	MaxSeconds = math.MaxUint16 // seconds in a wait or a lease
+)
+
+// DigestSize is the length of a digest in bytes.
+const DigestSize = 43
+
+// ChallengeName is the name that our server usually puts into its challenges.
+const ChallengeName = "sha256"
+
+// The reasons of an error that clients treat specially.
+const (
+	CodeNoLeader   = "no_leader"
+	CodeNotActive  = "not_active"
+	CodeAuthFailed = "auth_failed"
+)
+
+// The leader check is a release of this key and token (rule handshake).
+const (
+	LeaderCheckKey          = "ticketing/leader-check"
+	LeaderCheckToken uint64 = math.MaxUint64
+)
+
+// IsLeaderCheck reports whether m is the leader check or a reply that names it. A grant is never such a reply.
+func IsLeaderCheck(m *wire.Message) bool {
+	return m.Token == LeaderCheckToken && string(m.Key) == LeaderCheckKey && m.Op != wire.OpGranted
+}
+
+// Digest returns the answer to a challenge: the unpadded base64url of SHA-256(secret ‖ nonce).
+func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
+	text := make([]byte, 0, 512) // The usual sizes then need no allocation.
+	text = append(text, secret...)
+	text = append(text, nonce...)
+	sum := sha256.Sum256(text)
+	base64.RawURLEncoding.Encode(digest[:], sum[:])
+	return digest
+}
+
+var be = binary.BigEndian
+
+// Append appends the frame of m to dst and returns the extended buffer. It does not validate m, so that a server can
+// send invalid frames on purpose. For an Op that wire 0.3 lacks, it appends m.Text as a line.
+func Append(dst []byte, m *wire.Message) []byte {
+	tail := m.Key
+	switch m.Op {
+	case wire.OpKeepAlive:
+		tail = nil
+	case wire.OpChallenge:
+		dst = append(dst, m.Key...)
+		dst, tail = append(dst, ' '), m.Text
+	case wire.OpAcquire:
+		dst = be.AppendUint16(append(dst, 'A'), m.Wait)
+		dst = be.AppendUint16(dst, m.Lease)
+		dst = be.AppendUint64(dst, m.Owner)
+	case wire.OpGranted:
+		dst = be.AppendUint64(append(dst, 'A'), m.Token)
+		dst = be.AppendUint64(dst, m.Owner)
+	case wire.OpTimedOut:
+		dst = be.AppendUint64(append(dst, 'T'), m.Owner)
+	case wire.OpBusy:
+		dst = be.AppendUint64(append(dst, 'B'), m.Owner)
+	case wire.OpRelease, wire.OpReleased:
+		dst = be.AppendUint64(append(dst, 'R'), m.Token)
+	case wire.OpNotFound:
+		dst = be.AppendUint64(append(dst, 'N'), m.Token)
+	case wire.OpMoved:
+		dst, tail = append(dst, 'M'), m.Text
+	case wire.OpNotice:
+		dst, tail = append(dst, 'L'), m.Text
+	case wire.OpError:
+		dst, tail = append(dst, 'E'), m.Text
+	default: // A digest has no op byte.
+		tail = m.Text
+	}
+	dst = append(dst, tail...)
+	return append(dst, '\n')
+}
+
+// ParseChallenge is the [wire.Parser] for the first frame from a server.
+func ParseChallenge(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	line, n, err := split(buf, 0)
+	if n == 0 {
+		return 0, err
+	}
+	space := bytes.IndexByte(line, ' ')
+	if space <= 0 || space == len(line)-1 {
+		return 0, wire.ErrChallenge
+	}
+	*m = wire.Message{Op: wire.OpChallenge, Key: line[:space], Text: line[space+1:]}
+	return n, nil
+}
+
+// ParseDigest is the [wire.Parser] for the first frame from a client. It accepts any line; compare that with [Digest].
+func ParseDigest(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	line, n, err := split(buf, 0)
+	if n == 0 {
+		return 0, err
+	}
+	*m = wire.Message{Op: wire.OpDigest, Text: line}
+	return n, nil
+}
+
+// ParseRequest is the [wire.Parser] for all later frames from a client.
+func ParseRequest(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	if len(buf) == 0 {
+		return 0, nil
+	}
+	switch buf[0] {
+	case '\n':
+		m.Op = wire.OpKeepAlive
+		return 1, nil
+	case 'A':
+		return parse(buf, m, wire.OpAcquire, 2+2+8)
+	case 'R':
+		return parse(buf, m, wire.OpRelease, 8)
+	}
+	return 0, wire.ErrOp
+}
+
+// ParseReply is the [wire.Parser] for all later frames from a server.
+func ParseReply(buf []byte, m *wire.Message) (int, error) {
+	*m = wire.Message{}
+	if len(buf) == 0 {
+		return 0, nil
+	}
+	switch buf[0] {
+	case '\n':
+		m.Op = wire.OpKeepAlive
+		return 1, nil
+	case 'A':
+		return parse(buf, m, wire.OpGranted, 8+8)
+	case 'T':
+		return parse(buf, m, wire.OpTimedOut, 8)
+	case 'B':
+		return parse(buf, m, wire.OpBusy, 8)
+	case 'R':
+		return parse(buf, m, wire.OpReleased, 8)
+	case 'N':
+		return parse(buf, m, wire.OpNotFound, 8)
+	case 'M':
+		return parse(buf, m, wire.OpMoved, 0)
+	case 'L':
+		return parse(buf, m, wire.OpNotice, 0)
+	case 'E':
+		return parse(buf, m, wire.OpError, 0)
+	}
+	return 0, wire.ErrOp
+}
+
+// parse decodes a frame whose op byte stands for op, and is followed by a header of headerSize bytes. It leaves m alone
+// unless the frame is complete and valid.
+func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error) {
+	tail, n, err := split(buf, 1+headerSize)
+	if n == 0 {
+		return 0, err
+	}
+
+	header := buf[1:]
+	switch {
+	case headerSize == 0 && (len(tail) == 0 || !utf8.Valid(tail)):
+		return 0, wire.ErrTail
+	case headerSize > 0 && !validKey(tail):
+		return 0, wire.ErrKey
+	case op == wire.OpAcquire && be.Uint16(header[2:]) == 0:
+		return 0, wire.ErrLease
+	case op == wire.OpGranted && be.Uint64(header) == 0:
+		return 0, wire.ErrToken
+	}
+
+	m.Op = op
+	switch op {
+	case wire.OpAcquire:
+		m.Wait, m.Lease, m.Owner, m.Key = be.Uint16(header), be.Uint16(header[2:]), be.Uint64(header[4:]), tail
+	case wire.OpGranted:
+		m.Token, m.Owner, m.Key = be.Uint64(header), be.Uint64(header[8:]), tail
+	case wire.OpTimedOut, wire.OpBusy:
+		m.Owner, m.Key = be.Uint64(header), tail
+	case wire.OpRelease, wire.OpReleased, wire.OpNotFound:
+		m.Token, m.Key = be.Uint64(header), tail
+	default:
+		m.Text = tail
+	}
+	return n, nil
+}
+
+// split returns the tail of the frame at the start of buf, and the length of that frame, or 0 if it has no end yet. The
+// tail begins at start: a line feed before that belongs to the header.
+func split(buf []byte, start int) (tail []byte, n int, err error) {
+	for i := start; i < len(buf); i++ {
+		if buf[i] == '\n' {
+			return buf[start:i:i], i + 1, nil
+		}
+		if i+1 == MaxFrame {
+			return nil, 0, wire.ErrTooLong
+		}
+	}
+	return nil, 0, nil
+}
+
+// validKey reports whether the tail of a frame, which cannot contain a line feed, is a key.
+func validKey(tail []byte) bool {
+	if len(tail) == 0 || len(tail) > MaxKey {
+		return false
+	}
+	return bytes.IndexByte(tail, ' ') < 0 && bytes.IndexByte(tail, '\r') < 0 && utf8.Valid(tail)
+}
