@@ -51,7 +51,7 @@ func IsLeaderCheck(m *wire.Message) bool {
 
 // Digest returns the answer to a challenge: the unpadded base64url of SHA-256(secret ‖ nonce).
 func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
-	text := make([]byte, 0, 512) // The usual sizes then need no allocation.
+	text := make([]byte, 0, 2048) // The secrets of a simulation then need no allocation.
 	text = append(text, secret...)
 	text = append(text, nonce...)
 	sum := sha256.Sum256(text)

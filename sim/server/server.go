@@ -14,6 +14,9 @@ type Options struct {
 	Addrs  []string // advertised address of each node; at least one
 	Secret string   // what clients must authenticate with; may be empty
 
+	// ChallengeName is the name in the challenges of wire 0.3. If it is empty, wire03.ChallengeName applies.
+	ChallengeName string
+
 	// Wire04 selects wire 0.4 instead of 0.3; see wire04.CheckCluster. Regrant and QueueLost are then ignored: requests
 	// have no owner, and a queue never passes to another node.
 	Wire04      bool

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"slices"
 
@@ -90,7 +91,8 @@ func (s *Server) Challenge(c int32, nonce []byte) {
 		return
 	}
 	sess.digest = wire03.Digest(s.opts.Secret, nonce)
-	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName), Text: nonce})
+	s.text = append(s.text[:0], cmp.Or(s.opts.ChallengeName, wire03.ChallengeName)...)
+	s.Send(c, &wire.Message{Op: wire.OpChallenge, Key: s.text, Text: nonce})
 }
 
 // Receive processes bytes that arrived on session c, which need not end at a frame boundary. It does not retain data.

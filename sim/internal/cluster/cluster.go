@@ -89,7 +89,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.owners = state.Clear(e.owners)
 	e.dialect = dialects[p.Traits.Wire]
 	e.requests = e.requests[:0]
-	e.useNames(cmp.Or(p.Names, shortNames))
+	e.useNames(cmp.Or(p.Names, ShortNames))
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.layOutSlots()

@@ -88,7 +88,9 @@ func (s *servers) nonce(c int32) []byte {
 const maxNonce = wire03.MaxFrame - len(wire03.ChallengeName) - 2
 
 // oddNonces lists valid nonces that a client must not trim, split, decode or truncate.
-var oddNonces = [...]string{"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce]}
+var oddNonces = [...]string{
+	"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce], "MixedCase-_+/0==", "é열",
+}
 
 // badChallenges03 returns first frames that are not valid challenges.
 func badChallenges03() (all [][]byte) {

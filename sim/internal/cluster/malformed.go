@@ -48,8 +48,14 @@ func (b *byzantine) unknownOp() {
 	b.prepend(b.seal(bad))
 }
 
-// malformed precedes the reply with a copy whose key has an invalid suffix.
+// malformed precedes the reply with a copy whose key has an invalid suffix, or that grants token 0.
 func (b *byzantine) malformed() {
+	if b.honest.Op == wire.OpGranted && b.choose("byzantine.zero-token", 4) == 3 {
+		b.forged.Token = 0
+		b.prepend(wire03.Append(b.out, &b.forged))
+		return
+	}
+
 	b.word = append(append(b.word[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
 	b.forged.Key = b.word
 	b.prepend(b.seal(wire03.Append(b.out, &b.forged)))

@@ -17,10 +17,11 @@ type Names struct {
 	Secret string   // may be empty
 }
 
-var shortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"}, Secret: Secret}
+// ShortNames is the default.
+var ShortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"}, Secret: Secret}
 
 // LongNames has a secret that is longer than a frame and spans several blocks of SHA-256.
-var LongNames = &Names{Addrs: shortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
+var LongNames = &Names{Addrs: ShortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
 
 // LoopbackNames suits a real process: the addresses need no resolver, and the secret is long enough for every wire.
 var LoopbackNames = &Names{

@@ -3,24 +3,31 @@ package cluster
 import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
-	"ticketing/sim/server"
 )
 
 // repeatOldGrant may follow a grant on connection c with a copy of an earlier one that a caller of the same client
 // still holds. A client that releases unmatched grants must recognize the copy, or two callers get the lock.
 //
-// The copy comes right after a new grant, and is of the oldest, because that is the one that a client with a full table
-// has just forgotten. It says nothing false, so unlike a forgery it taints no token.
+// The copy comes right after a new grant, because that is when a client with a full table forgets one. It says nothing
+// false, so unlike a forgery it taints no token.
 func (b *byzantine) repeatOldGrant(c int32) {
 	s := b.servers
 	if s.rate(fault.ByzantineOldGrant) == 0 || !s.server.Sessions[c].Open {
 		return
 	}
 	conn := s.clients.dialers[c]
-	key, lock := s.oldestHeld(int(conn.client))
-	if lock == nil {
+	client := int(conn.client)
+	holder := s.oldestHolder(client)
+	if holder < 0 || !s.draws(fault.ByzantineOldGrant) {
 		return
 	}
+
+	// A full table usually drops the oldest grant, but other bugs lose track of any.
+	if b.choose("byzantine.any-old-grant", 2) == 1 {
+		holder = b.chooseWhere("byzantine.which-grant", b.p.Callers, func(k int) bool { return s.holds(client, k) })
+	}
+	key := s.clients.workload.of(client, holder).key
+	lock := &s.server.Locks[key]
 
 	b.word = append(b.word[:0], b.p.Keys[key]...)
 	b.forged = wire.Message{Op: wire.OpGranted, Key: b.word, Owner: lock.Owner, Token: lock.Token}
@@ -30,24 +37,28 @@ func (b *byzantine) repeatOldGrant(c int32) {
 			return
 		}
 	}
-	if s.strikes(fault.ByzantineOldGrant, s.atConn(c)) {
-		b.conn = c
-		b.write(s.server.Append(b.out, &b.forged))
-	}
+	b.conn = c
+	b.injectHere(fault.ByzantineOldGrant)
+	b.write(s.server.Append(b.out, &b.forged))
 }
 
-// oldestHeld returns the lock with the lowest token that a caller of a client holds, as both it and the server see it,
-// or nil.
-func (s *servers) oldestHeld(client int) (key int16, oldest *server.Lock) {
+// holds reports whether caller k of a client holds a lock, as both it and the server see it.
+func (s *servers) holds(client, k int) bool {
+	v := s.clients.workload.of(client, k)
+	l := &s.server.Locks[v.key]
+	return v.state == holding && l.Held && l.Token == v.token
+}
+
+// oldestHolder returns the caller of a client that holds the lock with the lowest token, or -1.
+func (s *servers) oldestHolder(client int) int {
+	callers := s.clients.workload
+	oldest := -1
 	for k := range s.p.Callers {
-		v := s.clients.workload.of(client, k)
-		l := &s.server.Locks[v.key]
-		held := v.state == holding && l.Held && l.Token == v.token
-		if held && (oldest == nil || l.Token < oldest.Token) {
-			key, oldest = v.key, l
+		if s.holds(client, k) && (oldest < 0 || callers.of(client, k).token < callers.of(client, oldest).token) {
+			oldest = k
 		}
 	}
-	return key, oldest
+	return oldest
 }
 
 // idOfAcquire returns the ID of the acquire with an owner on a connection of wire 0.4. It returns 0 if there is none,

@@ -26,6 +26,7 @@ func backoff(base, limit time.Duration) demux.Backoff {
 
 // boundaryValues pushes names, tokens and times to their limits.
 func boundaryValues(p *builder) {
+	p.extreme = true
 	names(p)
 
 	// Start just below the limits of int32, uint32, float64, int64 and uint64, or with bytes that resemble frame ends.

@@ -34,6 +34,7 @@ type builder struct {
 	keyName func(i int) string
 	breaks  fault.Fault // see Scenario.Breaks
 	density uint16      // the probability that a run enables a fault
+	extreme bool        // the run has boundary values
 	long    bool        // the run is one of the few that take most of a sweep's time
 	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
 }

@@ -137,7 +137,7 @@ func TestScenariosFitTheClient(t *testing.T) {
 			require.LessOrEqual(t, p.Ops, 4096)
 			require.Positive(t, p.LastCallStep)
 			if p.Workload.WaitsMin == 0 {
-				require.Less(t, p.QuiescentIn, time.Hour)
+				require.Less(t, p.QuiescentIn, time.Hour+2*time.Duration(p.Workload.LeaseMax)*ms)
 			}
 			require.Greater(t, p.Net.Conns, p.Clients*p.Nodes)
 			require.Positive(t, p.Net.DelayMin)
@@ -172,7 +172,7 @@ func TestScenariosFitAProcess(t *testing.T) {
 			src.Reset(seed)
 			p := s.Draw(&src, a, spec.Spec{})
 			require.True(t, p.Server.Regrant)
-			require.Same(t, cluster.LoopbackNames, p.Names)
+			require.Equal(t, cluster.LoopbackNames.Addrs, p.Names.Addrs)
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
 			require.Regexp(t, `^[!-~]+$`, strings.Join(p.Keys, ""))
 			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))

@@ -83,7 +83,7 @@ func TestExcerptShowsOddNonce(t *testing.T) {
 	}
 	spec := sim.Spec{Scenario: "swarm", Clients: 3, Faults: "server.odd-nonce=1,others=0"}
 	s := firstFailure(t, editingCore{input: refuse}, spec)
-	require.Regexp(t, `\(server.odd-nonce\)\n.* writes "challenge, nonce \\x00\\xff" .*, as "sha256\\x20\\x00\\xff\\n"`,
+	require.Regexp(t, `\(server.odd-nonce\)\n.* writes "challenge, nonce \\x00\\xff" .*, as ".+\\x20\\x00\\xff\\n"`,
 		excerptOf(s))
 	require.Regexp(t, `client \d reads "challenge, nonce \\x00\\xff"`, excerptOf(s))
 }
