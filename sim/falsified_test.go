@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
@@ -122,5 +124,29 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				require.Equal(t, l.byHistory, found[1] > 0)
 			}
 		})
+	}
+}
+
+// A core must not leave out the details of a result, because the invariants check only those that are there.
+func TestOmittedDetailsAreFound(t *testing.T) {
+	for want, omit := range map[string]func(*demux.Effect){
+		"without its lease":           func(e *demux.Effect) { e.Lease = 0 },
+		"without the number of tries": func(e *demux.Effect) { e.Tries = 0 },
+	} {
+		r := NewRunner(core.New(demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+			effects := core.Step(now, in)
+			for i := range effects {
+				omit(&effects[i])
+			}
+			return effects
+		})))
+
+		var evidence []string
+		for seed := uint64(0); seed < 100 && evidence == nil; seed++ {
+			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity"}})
+			require.NoError(t, err)
+			evidence = res.Evidence
+		}
+		require.Contains(t, fmt.Sprint(evidence), want)
 	}
 }

@@ -104,6 +104,10 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		if owner := c.clients[e.Owner.Client].owner(e.Owner.N); owner != nil {
 			owner.token = e.Token
 		}
+	case trace.LockFreed:
+		for i := range c.run.config.Clients {
+			c.clients[i].noteFreed(e)
+		}
 	case trace.FaultInjected:
 		if e.Fault.Row().Suspends {
 			c.clients[e.Client].observe(e)

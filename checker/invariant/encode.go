@@ -45,12 +45,21 @@ func (e *encoder) addCall(call *call) {
 	e.uints(uint64(call.op), uint64(call.stage), uint64(call.wait), uint64(call.lease), uint64(call.recovery),
 		e.connRank(call.conn), uint64(call.replyRule), uint64(call.reply.frame), call.reply.token)
 	e.flags(call.sent, call.sentBefore, call.lost, call.cancelled, call.release && e.closing && e.wasTaken(call))
-	e.flags(call.shared, call.atCapacity, call.unread, call.forged, call.tainted)
+	e.flags(call.shared, call.atCapacity, call.unread, call.forged, call.tainted, call.afterClose && !call.release)
 	e.timer(call.deadline, 0)
 	e.timer(call.replyDue, e.traits.ReplyTimeout+driftDuring(wholeSeconds(call.wait)))
 	if call.release || !call.sent {
 		e.timer(call.start, e.queueLimit(wholeSeconds(call.wait)))
 		e.dialTimer(call.start)
+	}
+	if call.release && !call.shared {
+		e.uints(uint64(call.tries))
+	}
+
+	// The bound on the whole call matters only if it comes before the limit for the reply.
+	boundFirst := call.replyDue != never && call.replyDue.running > call.start.running+e.latestDue(call)
+	if e.flags(boundFirst); boundFirst {
+		e.timer(call.start, e.latestDue(call)+e.traits.ReplyTimeout+e.traits.ReplyStall)
 	}
 }
 

@@ -20,6 +20,7 @@
 //	limits.go    returns, stall, closes, recovers
 //	causes.go    justified-failure, justified-close
 //	room.go      whether the client is full, for prompt and justified-failure
+//	results.go   of the above, the bound on a whole call, the details of its result, and what Close refuses
 //	progress.go  progress
 //	wire04.go    what differs on wire 0.4
 //	server.go    the assumptions
@@ -47,6 +48,7 @@ type Config struct {
 	ClientPPM  int64      // the same for a client's clock
 	TimerLag   trace.Time // maximum lateness of a node's timer
 	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
+	SecretSize int        // length of the right secret in bytes, which a report of a wrong digest mentions
 
 	// FirstCall promises a stable leader, a free lock, default client options, and no fault except a minority of silent
 	// nodes. The first acquire of a client that checks the leader must then be granted.

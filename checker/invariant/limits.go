@@ -42,6 +42,9 @@ func (c *client) checkReturns() {
 		case call.stage == awaiting && !call.release && c.traits.ReplyStall > 0:
 			c.checkReplyLimit(call)
 		}
+		if call := &c.calls[i]; call.stage == writing || call.stage == awaiting {
+			c.checkCallLimit(call)
+		}
 	}
 }
 

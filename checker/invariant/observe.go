@@ -112,6 +112,7 @@ func (c *client) checkReactions() {
 	c.checkOrphans()
 	c.checkPrompt()
 	c.checkDoubts()
+	c.checkRefusals()
 }
 
 func (c *client) stepEnded(e *trace.Event) {
@@ -145,11 +146,13 @@ func (c *client) returned(e *trace.Event) {
 	c.meet(call.op, 0)
 
 	if call.op == trace.CloseOp {
+		c.checkCloseOutcome(e)
 		c.closeReturned()
 	} else {
 		c.checkOutcome(e, call)
 		c.checkCommitted(e, call)
 		c.checkJustified(e, call)
+		c.checkDetails(e, call)
 		c.checkRecovers(e, call)
 		c.noteCauseOf(call)
 	}
@@ -190,7 +193,7 @@ func (c *client) checkOutcome(e *trace.Event, call *call) {
 func (c *client) frameWritten(e *trace.Event, conn *conn) {
 	switch {
 	case e.Frame == wire.OpNone:
-		c.checkMalformedWrite(conn)
+		c.checkMalformedWrite(e, conn)
 	case e.Frame == wire.OpRelease:
 		c.checkTokenKnown(nameOf(e))
 		c.noteForeignKey(nameOf(e))
@@ -205,6 +208,7 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		call := c.call(e.Op)
 		c.checkNoResend(e, call)
 		c.checkSentAgain(call)
+		c.checkRefusedUnwritten(call)
 		withdrawn := c.checkTerms(e, call)
 		c.countPrompt(call, conn)
 		c.noteOvertaken(call)
@@ -268,6 +272,7 @@ func (c *client) delivered(e *trace.Event, conn *conn) {
 	case wire.OpError, wire.OpRefused, wire.OpNone:
 		if refusesSecret(e) {
 			c.refusedBy |= 1 << max(0, conn.node)
+			c.everRefused = true
 		}
 		if backoff, ok := c.backoffAfter(e); ok {
 			c.checkBackoff(e, conn, backoff)

@@ -6,6 +6,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // match: A reply belongs to the request on its connection with the same side, key and identifier.
@@ -197,12 +198,34 @@ func (c *client) checkFatal(conn *conn) {
 }
 
 // checkMalformedWrite forbids the client to write such a frame itself.
-func (c *client) checkMalformedWrite(conn *conn) {
+func (c *client) checkMalformedWrite(e *trace.Event, conn *conn) {
 	// A client that has failed to reject a challenge answers it, and that is the same violation.
-	if !conn.sawFatalFrame() && !c.exemptTainted(conn.tainted) {
+	if conn.sawFatalFrame() || c.exemptTainted(conn.tainted) {
+		return
+	}
+	switch {
+	case e.WrongDigest && c.traits.Wire == trace.Wire03:
+		c.fail(rule.Fatal, some(trace.ConnOpened), "the digest must be the unpadded base64url of the SHA-256 of the "+
+			"whole secret, which has %d bytes in this run, followed by the whole nonce", c.config.SecretSize)
+	case e.Offset > 0 && c.traits.Wire == trace.Wire03:
+		c.fail(rule.Fatal, some(trace.ConnOpened), "the client has encoded a request wrongly: %s", requestFlaw(e.Word))
+	default:
 		c.fail(rule.Fatal, some(trace.ConnOpened),
 			"a client writes the digest of the challenge, then only valid requests")
 	}
+}
+
+// requestFlaw says why the bytes at the start of data are no request of wire 0.3.
+func requestFlaw(data []byte) string {
+	switch _, err := wire03.ParseRequest(data, new(wire.Message)); err {
+	case wire.ErrOp:
+		return "its first byte is neither A nor R"
+	case wire.ErrLease:
+		return "its lease is 0"
+	case wire.ErrKey:
+		return "what follows its header is not a key of 1 to 128 bytes of UTF-8 without a space or CR"
+	}
+	return "it has no line feed within the size of a frame"
 }
 
 // unmatched: A well-formed reply with no waiter closes the connection.

@@ -35,6 +35,8 @@ type client struct {
 	endedAt       moment // when a connection last ended
 	pool          int    // the most connections that the client has had to one node at once
 
+	everRefused bool `state:"unused: slack"` // a node has refused the secret at some time
+
 	// What one group of rules keeps for itself.
 	obligations []obligation `state:"unused: slack"`
 	words       []byte       `state:"report"` // see obligation.word
@@ -107,6 +109,9 @@ type call struct {
 	unread     bool // the client may have closed the connection before it got to the reply
 	forged     bool // its reply came over a connection on which a node has forged one
 	tainted    bool // it was open during a violation
+
+	afterClose bool  // it was made when the client had surely seen Close
+	tries      uint8 // how many requests it has had, apart from those that are known to be unsent
 
 	written  bool `state:"unused: separate releases"` // a request for it was written while it was open
 	reserved bool `state:"unused: MaxHeld"`           // it is a release that surely has room of its own
@@ -207,6 +212,10 @@ type grant struct {
 	notFound  bool // N was delivered for a release
 	forged    bool // a reply about it came over a connection on which a node has forged one
 
+	sent      bool `state:"unused: CauseExpired"` // the transport has accepted a byte of a release
+	sentTwice bool `state:"unused: CauseExpired"` // it has done so for a second one
+	freed     bool `state:"unused: CauseExpired"` // a release has ended it at the server
+
 	givenUpAt trace.Time // the reading of the client's clock at the first Release
 
 	concluded     bool   `state:"unused: separate releases"` // a release has returned, and not as NotSent
@@ -278,6 +287,7 @@ func (c *client) recordCall(e *trace.Event) *call {
 	})
 
 	call := &c.calls[i]
+	call.afterClose = c.isAfterClose()
 	switch {
 	case e.Kind == trace.CloseCalled:
 		c.closing = true
@@ -387,6 +397,7 @@ func (c *client) recordWritten(call *call, req *request) {
 // attach makes req the latest request of call.
 func (c *client) attach(call *call, req *request) {
 	call.sentBefore = call.sent || call.stage == writing
+	call.tries++
 	req.abandoned = false
 	call.name = req.name
 	call.conn = req.conn
@@ -430,6 +441,9 @@ func (c *client) recordSent(req *request) {
 	req.sent = true
 	if !req.release {
 		c.owner(req.id).sent = true
+	} else if g := c.grants.find(req.name); g != nil {
+		g.sentTwice = g.sent
+		g.sent = true
 	}
 }
 
@@ -438,6 +452,7 @@ func (c *client) recordFrameEnd(call *call, conn *conn, sent bool) {
 	call.sent = call.sent || sent
 	switch {
 	case !sent:
+		call.tries--
 		c.setStage(call, queued)
 	case conn.down:
 		c.recordLoss(call)

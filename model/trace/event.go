@@ -59,7 +59,7 @@ const (
 	CloseCalled // close-called
 	// Close is called again.
 	CloseRepeated // close-repeated
-	// Op returns: Outcome, Cause, Token, Lease, Deadline, Resent, Tries.
+	// Op returns: Outcome, Cause, Token, Lease, Deadline, Tries.
 	OutcomeReached // outcome-reached
 
 	// Events of clients also set Client and Incarnation.
@@ -194,7 +194,6 @@ type Event struct {
 	Recovery uint8 // attempts left to get a free lock after the faults, including this one; 0 in other calls
 	Outcome  Outcome
 	Cause    Cause
-	Resent   bool  // the release was sent more than once
 	Tries    uint8 // how many times the release was sent, at least in part
 
 	Unfinished  bool // the request was executed although its frame was cut off

@@ -11,7 +11,7 @@ import (
 // processor can overlap. The constants are arbitrary odd numbers.
 func (e *Event) Hash(before uint64) uint64 {
 	flags := uint64(0)
-	for i, on := range [...]bool{e.Resent, e.Released, e.Failed, e.Unfinished, e.ToNode} {
+	for i, on := range [...]bool{e.Released, e.Failed, e.Unfinished, e.ToNode} {
 		if on {
 			flags |= 1 << i
 		}

@@ -310,10 +310,8 @@ func (e *Event) outcomeText() string {
 		return fmt.Sprintf("granted, token %s, valid for %s", NumberText(e.Token), Span(e.Deadline))
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
-	case e.Outcome == NotSent && e.Cause != CauseNone:
-		return fmt.Sprintf("not-sent (%v)", e.Cause)
-	case e.Resent:
-		return fmt.Sprintf("%v, marked as resent", e.Outcome)
+	case e.Cause != CauseNone:
+		return fmt.Sprintf("%v (%v)", e.Outcome, e.Cause)
 	}
 	return e.Outcome.String()
 }

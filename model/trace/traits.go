@@ -35,6 +35,7 @@ type Traits struct {
 
 	// The client gives up neither sooner nor later than its timeouts. One that is 0 may be anything from a second up.
 	// A client with one timer for a whole call declares that as ReplyTimeout, and no QueueTimeout.
+	// The time that an acquire takes to find a connection counts toward its wait, unless the client has FailsFast.
 	DialTimeout      Time // for a dial with its handshake
 	HandshakeTimeout Time // for the handshake, if that has a timer of its own
 	WriteTimeout     Time // for a write
@@ -78,7 +79,7 @@ type Traits struct {
 	// KeepsWaiters says that a sent request stays pending after its caller's deadline, and its connection open.
 	KeepsWaiters bool
 	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
-	// included, and does not wait if there are none.
+	// included, and does not wait if there are none. It ends the calls of acquires at once.
 	Drains bool
 	// JoinsReleases says that concurrent releases of one grant share one request, and so agree on whether it was sent.
 	JoinsReleases bool

@@ -181,11 +181,10 @@ type Effect struct {
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
 
-	// Optional details for reports. Only Lease and Valid are checked.
+	// Optional details of a Close or a Return. The invariants require all but Reason to be true.
 	Reason trace.Reason
 	Cause  trace.Cause
-	Resent bool       // NotFound after more than one try
-	Tries  uint8      // how many times a release was sent
+	Tries  uint8      // how many times a release was sent; if that is above 1, NotFound needs trace.CauseResent
 	Lease  uint32     // the lease that the client reports for a grant, in milliseconds
 	Valid  trace.Time // for how much longer the client says that the grant is valid, on its clock; 0 if it does not say
 }

@@ -72,7 +72,24 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	if c.finding == nil {
 		c.finding = c.checkLeaks()
 	}
+	for i := range c.effects {
+		if e := &c.effects[i]; e.Kind == adapter.Return && c.finding == nil {
+			c.finding = checkComplete(e)
+		}
+	}
 	return c.effects, nil
+}
+
+// checkComplete requires the details that a core owes with a result. The invariants check only those that are there,
+// because other clients may leave them out.
+func checkComplete(e *adapter.Effect) *trace.Failure {
+	switch {
+	case e.Outcome == trace.Granted && e.Lease == 0:
+		return adapter.ContractViolation("the core returns a grant without its lease")
+	case (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && e.Tries == 0:
+		return adapter.ContractViolation("the core returns the reply to a release without the number of tries")
+	}
+	return nil
 }
 
 // leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
@@ -109,7 +126,9 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 		to.Data = from.Data
 		to.Reason = trace.Reason(from.Reason)
 		to.Cause = trace.Cause(from.Cause)
-		to.Resent = from.Resent
+		if from.Resent {
+			to.Cause = trace.CauseResent
+		}
 		to.Tries = from.Tries
 		to.Lease = from.Lease
 		to.Addr = ""

@@ -37,7 +37,7 @@ func (c minimal) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	effects, err := c.Client.Step(now, in)
 	for i := range effects {
 		e := &effects[i]
-		e.Reason, e.Cause, e.Resent, e.Tries, e.Lease = 0, 0, false, 0, 0
+		e.Reason, e.Cause, e.Tries, e.Lease = 0, 0, 0, 0
 	}
 	return effects, err
 }

@@ -61,5 +61,7 @@ func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 		cs.granted[c.op] = c.number
 	}
 	cs.open = slices.Delete(cs.open, i, i+1)
-	return adapter.Effect{Kind: adapter.Return, Op: c.op, Outcome: r.Outcome, Token: r.Token, Valid: r.Valid}, nil
+	return adapter.Effect{
+		Kind: adapter.Return, Op: c.op, Outcome: r.Outcome, Cause: r.Cause, Token: r.Token, Valid: r.Valid,
+	}, nil
 }

@@ -96,7 +96,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.net.Reset(e.p.Net, e.slot[networkSlot])
 	e.queue.Reset(e.slot[networkSlot]+e.uses[networkSlot].count(), p.Instants)
 
-	e.log.reset(&e.p, e.names.Addrs)
+	e.log.reset(&e.p, &e.names)
 	c.nemesis.nemesisState = nemesisState{}
 	c.servers.reset()
 	c.clients.reset()

@@ -26,11 +26,11 @@ type log struct {
 	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
 }
 
-func (l *log) reset(p *Params, addrs []string) {
+func (l *log) reset(p *Params, names *Names) {
 	l.step = 0
 	l.altered = 0
 	l.hash = 0x9e3779b97f4a7c15
-	l.checker.Reset(p.invariantConfig(addrs, l.skip))
+	l.checker.Reset(p.invariantConfig(names, l.skip))
 	for _, o := range l.listeners {
 		o.Reset(p)
 	}

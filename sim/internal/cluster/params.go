@@ -108,7 +108,7 @@ type NemesisParams struct {
 }
 
 // invariantConfig returns the parameters that the invariants depend on.
-func (p *Params) invariantConfig(addrs []string, skip invariant.Set) invariant.Config {
+func (p *Params) invariantConfig(names *Names, skip invariant.Set) invariant.Config {
 	return invariant.Config{
 		Nodes:      p.Nodes,
 		Clients:    p.Clients,
@@ -119,7 +119,8 @@ func (p *Params) invariantConfig(addrs []string, skip invariant.Set) invariant.C
 		ClientPPM:  p.ClientPPM,
 		TimerLag:   p.Server.TimerLag,
 		FirstCall:  p.FirstCall,
-		Addrs:      addrs,
+		Addrs:      names.Addrs,
+		SecretSize: len(names.Secret),
 		Traits:     p.Traits,
 		Skip:       skip,
 	}

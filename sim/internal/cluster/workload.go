@@ -15,14 +15,15 @@ import (
 type callerState uint8
 
 const (
-	thinking     callerState = iota // the turn starts an acquire
-	acquiring                       // the turn, if one is scheduled, cancels the acquire
-	holding                         // the turn releases or abandons the lock
-	releasing                       // the turn, if one is scheduled, cancels a release or starts another
-	recovering                      // the turn starts an acquire of the recovery phase
-	closing                         // the turn closes the client, whose callers have all finished
-	closingAgain                    // the turn closes the client again, then tries to acquire
-	finished                        // there are no more turns
+	thinking      callerState = iota // the turn starts an acquire
+	acquiring                        // the turn, if one is scheduled, cancels the acquire
+	holding                          // the turn releases or abandons the lock
+	releasing                        // the turn, if one is scheduled, cancels a release or starts another
+	recovering                       // the turn starts an acquire of the recovery phase
+	closing                          // the turn closes the client, whose callers have all finished
+	closingAgain                     // the turn closes the client again, then tries to acquire
+	finished                         // there are no more turns
+	acquiringLate                    // the turn starts an acquire, although the client has been closed
 )
 
 // workload drives the callers of all clients.
@@ -106,6 +107,8 @@ func (w *workload) act(v *caller) {
 		w.close(v.client, fault.None)
 	case closingAgain:
 		w.closeAgain(v)
+	case acquiringLate:
+		w.acquire(v)
 	}
 }
 
@@ -294,7 +297,6 @@ func (w *workload) completed(c int, e *adapter.Effect) {
 	event.Token = e.Token
 	event.Lease = e.Lease
 	event.Deadline = e.Valid
-	event.Resent = e.Resent
 	event.Tries = e.Tries
 	if v != nil && e.Outcome == trace.Granted && e.Lease == 0 {
 		event.Lease = v.lease
@@ -430,8 +432,7 @@ func (w *workload) close(c int, f fault.Fault) {
 	w.clients.all[c].closing = true
 	for k := range w.p.Callers {
 		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == recovering || v.state == closing {
-			v.state = finished
-			w.queue.Clear(w.slotOf(v))
+			w.stop(v)
 		}
 	}
 	if !w.p.Traits.Shutdown {
@@ -448,6 +449,20 @@ func (w *workload) close(c int, f fault.Fault) {
 		v.state = closingAgain
 		w.schedule(v, w.p.Workload.CancelIn)
 	}
+}
+
+// stop ends the rounds of an idle caller whose client is being closed. It may not have heard of that, and make one more
+// call: the release of its lock if it has one, and otherwise an acquire.
+func (w *workload) stop(v *caller) {
+	if !w.strikes(fault.CallAfterClose, nowhere) {
+		v.state = finished
+		w.queue.Clear(w.slotOf(v))
+		return
+	}
+	if v.state != holding {
+		v.state = acquiringLate
+	}
+	w.schedule(v, w.p.Workload.CancelIn)
 }
 
 func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {

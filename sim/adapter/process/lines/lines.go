@@ -11,7 +11,7 @@
 //
 // An OP is a decimal number that is never reused. Calls run concurrently. The driver exits at the end of its input.
 // The outcomes are those of package trace, and "crashed". "timed-out" stands for [trace.Expired], because it may come
-// from the client's own timer.
+// from the client's own timer. An outcome may be followed by a colon and a [trace.Cause], as in "failed:cancelled".
 //
 // Any other line on stdout belongs to the client's log, like those on stderr.
 //
@@ -65,6 +65,12 @@ var (
 	outcomes  = slices.Concat(ofAcquire, ofRelease, ofAnyCall)
 )
 
+// causes lists those that a driver can report. It cannot close its client.
+var causes = []trace.Cause{
+	trace.CauseFull, trace.CauseCancelled, trace.CauseDeadline, trace.CauseRefused, trace.CauseExpired,
+	trace.CauseResent,
+}
+
 // crashed stands in place of an outcome; see [Return.Crashed].
 const crashed = "crashed"
 
@@ -72,6 +78,7 @@ const crashed = "crashed"
 type Return struct {
 	Op      uint64
 	Outcome trace.Outcome // what the client's API claims about the lock; none if Crashed
+	Cause   trace.Cause   // how the API explains the outcome, if it does
 	Crashed bool          // the call ended with a panic, or an exception that is not part of the API
 	Token   uint64        // the fencing token, if the outcome is Granted
 	Valid   time.Duration // for how much longer the client says that the grant is valid, or 0
@@ -100,7 +107,15 @@ func parseReturn(words []string) (r Return, err error) {
 	if r.Op, err = strconv.ParseUint(words[1], 10, 64); err != nil {
 		return r, errors.New("OP must be the number of a call")
 	}
-	switch i := slices.IndexFunc(outcomes, func(o trace.Outcome) bool { return o.String() == words[2] }); {
+	outcome, cause, explained := strings.Cut(words[2], ":")
+	if explained {
+		i := slices.IndexFunc(causes, func(c trace.Cause) bool { return c.String() == cause })
+		if i < 0 {
+			return r, fmt.Errorf("the cause after the colon must be one of %v", causes)
+		}
+		r.Cause = causes[i]
+	}
+	switch i := slices.IndexFunc(outcomes, func(o trace.Outcome) bool { return o.String() == outcome }); {
 	case i >= 0:
 		r.Outcome = outcomes[i]
 	case words[2] == crashed:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/trace"
 	"ticketing/sim/adapter/process/lines"
 )
 
@@ -36,6 +37,12 @@ func TestParseReady(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
+func TestParseCause(t *testing.T) {
+	r, err := lines.ParseReturn("ret 3 not-found:expired LeaseLost")
+	require.NoError(t, err)
+	require.Equal(t, lines.Return{Op: 3, Outcome: trace.NotFound, Cause: trace.CauseExpired, Text: "LeaseLost"}, r)
+}
+
 func TestMalformed(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                "expected",
@@ -55,6 +62,7 @@ func TestMalformed(t *testing.T) {
 		"connecting to it":              "expected",
 		"ret x busy":                    "OP must",
 		"ret 1 ok":                      "OUTCOME must",
+		"ret 1 failed:tired":            "the cause after the colon",
 		"ret 1 granted":                 "token",
 		"ret 1 granted -1":              "token",
 		"ret 1 granted 7 2s":            "milliseconds",

@@ -47,12 +47,13 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	}
 
 	if !ok {
+		p.explain(ctx, "acquire", key, err)
 		outcome := p.outcomeOf(err)
 		p.monitor.acquireReturned(decision{key: key, outcome: outcome})
 		return guest.Grant{}, outcome
 	}
 	p.monitor.acquireReturned(decision{key: g.Key(), outcome: trace.Granted, token: g.Token(), lease: g.Lease()})
-	return guest.Grant{Token: g.Token(), Release: g.release}, trace.Granted
+	return guest.Grant{Token: g.Token(), Lease: g.Lease(), Release: g.release}, trace.Granted
 }
 
 type cancelKey struct{}
@@ -163,6 +164,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 
 	switch {
 	case err != nil:
+		g.explain(ctx, "release", g.Key(), err)
 		return g.outcomeOf(err)
 	case ending == client.NotEnded: // Do does not say why
 		return trace.Failed
@@ -176,5 +178,6 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	if ending == client.Released {
 		return trace.Released
 	}
+	guest.Explain(ctx, endingCauses[ending])
 	return trace.NotFound
 }

@@ -36,12 +36,26 @@ type Client struct {
 // A Grant is an acquired lock.
 type Grant struct {
 	Token uint64 // fencing token
+	// Lease is the length of the lease according to the client, which is held to that. It is zero if the client does
+	// not say.
+	Lease time.Duration
 	// ValidUntil is the end of the lease according to the client, which is held to that. It is zero if the client does
 	// not say.
 	ValidUntil time.Time
 	// Release frees the lock, and returns Released, NotFound, NotSent or Indeterminate.
 	Release func(ctx context.Context) trace.Outcome
 }
+
+// Explain gives the cause that the client's API names for the outcome of a call, and the client is held to that. ctx is
+// the context of [Client.Acquire] or [Grant.Release], which must not have returned, or is derived from it.
+func Explain(ctx context.Context, cause trace.Cause) {
+	if said, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
+		*said = cause
+	}
+}
+
+// causeKey is the key under which the context of a call has the place for its cause.
+type causeKey struct{}
 
 // Env is the environment of one client process. Its methods may be called from any goroutine.
 type Env struct {

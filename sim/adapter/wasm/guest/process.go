@@ -104,11 +104,13 @@ func (p *process) acquire(in adapter.Input) {
 	lease := time.Duration(in.Lease) * time.Millisecond
 	p.call(func() {
 		defer done()
-		grant, outcome := p.client.Acquire(ctx, in.Key, wait, lease)
-		e := adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: outcome}
+		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
+		grant, outcome := p.client.Acquire(context.WithValue(ctx, causeKey{}, &e.Cause), in.Key, wait, lease)
+		e.Outcome = outcome
 		if outcome == trace.Granted {
 			p.grants[in.Op] = grant
 			e.Token = grant.Token
+			e.Lease = uint32((grant.Lease + time.Millisecond - 1) / time.Millisecond)
 			e.Valid = max(0, time.Until(grant.ValidUntil))
 		}
 		emit(&e)
@@ -120,7 +122,9 @@ func (p *process) release(in adapter.Input) {
 	grant := p.grants[in.Grant]
 	p.call(func() {
 		defer done()
-		emit(&adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: grant.Release(ctx)})
+		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
+		e.Outcome = grant.Release(context.WithValue(ctx, causeKey{}, &e.Cause))
+		emit(&e)
 	})
 }
 

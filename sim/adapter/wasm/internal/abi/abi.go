@@ -72,9 +72,10 @@ func ParseInput(data []byte) adapter.Input {
 	}
 }
 
-// AppendEffect appends the encoding of e to dst, with Valid as the only optional detail.
+// AppendEffect appends the encoding of e to dst, with the optional details Valid, Lease and Cause.
 func AppendEffect(dst []byte, e *adapter.Effect) []byte {
-	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token, uint64(e.Valid))
+	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token, uint64(e.Valid),
+		uint64(e.Lease), uint64(e.Cause))
 	return append(appendString(dst, e.Addr), e.Data...)
 }
 
@@ -88,6 +89,8 @@ func ParseEffect(data []byte) adapter.Effect {
 		Conn:    trace.ConnID(r.number()),
 		Token:   r.number(),
 		Valid:   trace.Time(r.number()),
+		Lease:   uint32(r.number()),
+		Cause:   trace.Cause(r.number()),
 		Addr:    r.string(),
 		Data:    r.rest(),
 	}
