@@ -12,6 +12,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"math"
+	"slices"
 	"unicode/utf8"
 
 	"ticketing/client/wire"
@@ -212,13 +213,15 @@ func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error)
 // split returns the tail of the frame at the start of buf, and the length of that frame, or 0 if it has no end yet. The
 // tail begins at start: a line feed before that belongs to the header.
 func split(buf []byte, start int) (tail []byte, n int, err error) {
-	for i := start; i < len(buf); i++ {
-		if buf[i] == '\n' {
-			return buf[start:i:i], i + 1, nil
-		}
-		if i+1 == MaxFrame {
-			return nil, 0, wire.ErrTooLong
-		}
+	buf = buf[:min(len(buf), MaxFrame)]
+	if len(buf) <= start {
+		return nil, 0, nil
+	}
+	if size := bytes.IndexByte(buf[start:], '\n'); size >= 0 {
+		return slices.Clip(buf[start : start+size]), start + size + 1, nil
+	}
+	if len(buf) == MaxFrame {
+		return nil, 0, wire.ErrTooLong
 	}
 	return nil, 0, nil
 }
