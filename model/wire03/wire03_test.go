@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -33,6 +34,9 @@ func requireSameParse(t *testing.T, data []byte) {
 		got := want
 		wantSize, wantErr := pair[0](data, &want)
 		size, err := pair[1](data, &got)
+		if err == wantErr && size == wantSize && reflect.DeepEqual(&want, &got) {
+			continue // The assertions would take most of the fuzzer's time.
+		}
 		require.Equal(t, wantErr, err, "%q", data)
 		require.Equal(t, wantSize, size, "%q", data)
 		require.Equal(t, want, got, "%q", data)
