@@ -32,12 +32,12 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 func TestSumIsIndependentOfOrder(t *testing.T) {
 	seeds := long.N[uint64](100, 300)
 	o := sweep.Options{
-		Spec: sim.Spec{Scenario: "capacity", Ops: long.N(16, 0)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
+		Spec: sim.Spec{Scenario: "lease-edge", Ops: long.N(16, 0)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
 		Workers: 1, Adapter: buggy,
 	}
 	one, chunks := run(o)
 	require.Equal(t, seeds, one.Seeds)
-	require.Equal(t, map[string]uint64{"capacity": seeds}, one.Scenarios)
+	require.Equal(t, map[string]uint64{"lease-edge": seeds}, one.Scenarios)
 	require.Greater(t, len(chunks), 2)
 	require.NotEmpty(t, one.Findings)
 
