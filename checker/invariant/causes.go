@@ -16,7 +16,7 @@ func (c *client) checkJustified(e *trace.Event, call *call) {
 	switch {
 	case isResult(e.Outcome, call):
 		c.count(rule.JustifiedFailure, exempt || c.mayGiveUp(call))
-	case c.mayFail(e.Outcome, call):
+	case c.allows(rule.JustifiedFailure, func() bool { return c.mayFail(e.Outcome, call) }):
 	case exempt, c.exemptRacedLoss(e.Outcome, call), c.exemptEarlierRequest(e.Outcome, call):
 		c.count(rule.JustifiedFailure, true)
 	case call.stage == queued && !call.sent && c.refusedBy != 0:
@@ -170,7 +170,12 @@ func (c *client) exemptEarlierRequest(outcome trace.Outcome, call *call) bool {
 // checkClose applies when the client closes conn. If it does so in reaction to a harmless input, such as a matching
 // reply, an L or the start of a valid frame, it has broken the rule for that input.
 func (c *client) checkClose(conn *conn) {
-	if !c.mustRead(conn) || c.hasCause(conn) {
+	if !c.mustRead(conn) {
+		return
+	}
+	carries := first(c.requests, func(req *request) bool { return req.conn == conn.id }) != nil
+	if c.hasCause(conn) {
+		c.excuse(rule.JustifiedClose, carries || c.userOf(conn) != nil) // An idle connection may be closed anyway.
 		return
 	}
 	if c.closing {
@@ -178,7 +183,6 @@ func (c *client) checkClose(conn *conn) {
 		return
 	}
 	in := &c.input
-	carries := first(c.requests, func(req *request) bool { return req.conn == conn.id }) != nil
 	onlyNotice := in.rule == rule.Notice && !in.settled
 
 	if call := c.waitOverOn(conn); call != nil {

@@ -20,6 +20,7 @@ type run struct {
 	config   Config        `state:"config"`
 	traits   *trace.Traits `state:"own"`     // those in config
 	event    *trace.Event  `state:"scratch"` // the event being observed
+	exempted bool          `state:"scratch"` // an exemption has applied; see allows
 	server   serverMonitor
 	health   health           `state:"unused: healthy periods"`
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place

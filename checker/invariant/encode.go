@@ -52,6 +52,7 @@ func (e *encoder) addCall(call *call) {
 		e.timer(call.start, e.queueLimit(wholeSeconds(call.wait)))
 		e.dialTimer(call.start)
 	}
+	e.uints(uint64(call.excused))
 	if call.release && !call.shared {
 		e.uints(uint64(call.tries))
 	}

@@ -29,8 +29,8 @@
 //
 // An occasion is a situation in which an invariant requires something. An exemption lifts that requirement, because a
 // correct client may act otherwise, or because the trace cannot tell. It is a method whose name starts with "exempt".
-// It belongs to one call, connection or orphan, and ends with it at the latest. A [Score] counts the exempt occasions,
-// and a test disables each exemption in turn.
+// It belongs to one call, connection or orphan, and ends with it at the latest. A [Score] counts the exempt occasions.
+// Tests disable each exemption in turn, and require that what it has excused was counted.
 //
 // A violation is reported under the most specific invariant.
 package invariant

@@ -153,18 +153,17 @@ func (c *client) noteRouteLost(conn *conn, cutShort bool) {
 // forgetAdvice forgets the hint and the error from conn that the client need not heed once it has given conn up.
 func (c *client) forgetAdvice(conn *conn, cutShort bool) {
 	r := &c.route
+	bound := r.hinted || r.revoked
 	if c.exemptHintChain(conn) {
 		r.hinted = false
 	}
 	if c.exemptUnreadFrame(cutShort, conn, r.hint.conn, r.hintAt) {
 		r.forgetHint()
 	}
+	c.excuse(hintRule(r.hint.frame), bound && !r.hinted && !r.revoked)
+
 	r.backoffs = slices.DeleteFunc(r.backoffs, func(b backoff) bool {
-		unread := c.exemptUnreadFrame(cutShort, conn, b.error.conn, b.since)
-		if unread {
-			c.count(rule.Backoff, true)
-		}
-		return unread
+		return c.excuse(rule.Backoff, c.exemptUnreadFrame(cutShort, conn, b.error.conn, b.since))
 	})
 }
 
@@ -292,7 +291,7 @@ func (c *client) checkBackedOff(conn *conn) {
 		return false
 	})
 
-	if running > 0 && !c.exemptSibling(running) {
+	if running > 0 && !c.excuse(rule.Backoff, c.exemptSibling(running)) {
 		c.fail(rule.Backoff, latest.error, "that is %s after %v, after which the client must pause for %s",
 			trace.Span(c.highest-latest.since.reading), latest.error, trace.Span(latest.span))
 	}
@@ -315,12 +314,11 @@ const (
 func (c *client) checkPace(conn *conn) {
 	every := cmp.Or(c.traits.DialEvery, defaultDialEvery)
 	paidBy := c.pacer(conn)
-	exempt := c.exemptClockBehind()
-	if *paidBy != 0 {
-		c.count(rule.Paced, exempt)
-	}
-	if exempt {
+	if c.excuse(rule.Paced, c.exemptClockBehind()) {
 		return
+	}
+	if *paidBy != 0 {
+		c.count(rule.Paced, false)
 	}
 	*paidBy = max(*paidBy, c.highest) + max(1, every/trace.Time(c.pool))
 

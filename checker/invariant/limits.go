@@ -16,7 +16,7 @@ func (c *client) checkReturnsOnce(call *call) bool {
 		return false
 	}
 	if call.op != trace.CloseOp {
-		c.count(rule.Returns, c.exemptTainted(call.tainted))
+		c.countUnlessExcused(call.excused, rule.Returns, c.exemptTainted(call.tainted))
 	}
 	return true
 }
@@ -54,7 +54,7 @@ func (c *client) checkQueueLimit(call *call) {
 		wait = wholeSeconds(call.wait)
 	}
 	limit := c.queueLimit(wait)
-	if call.op != trace.CloseOp && c.hasPassed(call.start, limit) && !c.exemptUndeclared(c.traits.QueueTimeout) {
+	if call.op != trace.CloseOp && c.hasPassed(call.start, limit) && !c.excuseLate(call, c.traits.QueueTimeout) {
 		c.failLate(call, "its limit for finding a connection", limit)
 	}
 }
@@ -62,13 +62,18 @@ func (c *client) checkQueueLimit(call *call) {
 // checkReplyLimit applies to an acquire of a client that keeps its connection when the reply is overdue.
 func (c *client) checkReplyLimit(call *call) {
 	limit := c.traits.ReplyTimeout + driftDuring(wholeSeconds(call.wait))
-	if c.hasPassed(call.replyDue, limit) && !c.exemptUndeclared(c.traits.ReplyTimeout) {
+	if c.hasPassed(call.replyDue, limit) && !c.excuseLate(call, c.traits.ReplyTimeout) {
 		c.failLate(call, "its limit for the reply", call.replyDue.reading+limit-call.start.reading)
 	}
 }
 
+// excuseLate reports whether call may overrun a limit, because the client has not declared the timeout behind that.
+func (c *client) excuseLate(call *call, timeout trace.Time) bool {
+	return c.excuseOnce(&call.excused, rule.Returns, c.exemptUndeclared(timeout))
+}
+
 func (c *client) failLate(call *call, what string, limit trace.Time) {
-	if !c.exemptTainted(call.tainted) && !c.exemptAwaitsTransport(call) {
+	if !c.excuseOnce(&call.excused, rule.Returns, c.exemptTainted(call.tainted) || c.exemptAwaitsTransport(call)) {
 		c.omit(rule.Returns, c.eventOf(&call.called), call.called,
 			"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
 	}
@@ -234,9 +239,7 @@ func (c *client) countStallsLeft() {
 // countLateReply applies to the reply to req. If the client was still waiting for it after its timeout, and that was no
 // violation, an exemption has allowed it.
 func (c *client) countLateReply(req *request) {
-	if c.isReplyMissing(req) && c.mayHavePassed(req.due, atLeast(c.traits.ReplyTimeout)) {
-		c.count(rule.Stall, true)
-	}
+	c.excuse(rule.Stall, c.mayHavePassed(req.due, atLeast(c.traits.ReplyTimeout)) && c.isReplyMissing(req))
 }
 
 // isLeftUnprompted reports whether the client is closing conn, although neither a frame, a failed write, a caller nor
@@ -276,8 +279,8 @@ func (c *client) mayHaveNoWaiter(req *request) bool { return !c.traits.KeepsWait
 // closes: Close settles every call, closes every connection and returns, all within its timeout.
 
 // closeReturned notes that nothing may be left from now on.
-func (c *client) closeReturned() {
-	c.count(rule.Closes, false)
+func (c *client) closeReturned(call *call) {
+	c.countUnlessExcused(call.excused, rule.Closes, false)
 	c.checkDrained()
 	c.closeBy = c.now()
 }
@@ -345,10 +348,10 @@ func (c *client) checkShutdown() {
 	}
 	for i := range c.calls {
 		call := &c.calls[i]
-		if c.exemptTainted(call.tainted) || c.exemptAwaitsTransport(call) || c.exemptAwaitsEnds(call) {
-			continue
+		exempt := c.exemptTainted(call.tainted) || c.exemptAwaitsTransport(call) || c.exemptAwaitsEnds(call)
+		if !c.excuseOnce(&call.excused, rule.Closes, exempt) {
+			c.failShutdown(call.called, "the "+c.callText(call)+" does not return")
 		}
-		c.failShutdown(call.called, "the "+c.callText(call)+" does not return")
 	}
 }
 

@@ -57,10 +57,17 @@ func (c *client) impose(o obligation) {
 func (c *client) meet(op trace.OpID, conn trace.ConnID) {
 	for i := len(c.obligations) - 1; i >= 0; i-- {
 		if o := &c.obligations[i]; o.op == op && o.conn == conn {
-			c.countAll(c.testedBy(o), c.isExempt(o))
+			c.countAll(c.testedBy(o), c.isExempt(o) || c.wasMetLoosely(o))
 			c.obligations = slices.Delete(c.obligations, i, i+1)
 		}
 	}
+}
+
+// wasMetLoosely reports whether the current event meets an obligation that a reply has imposed, but late or without
+// passing that reply on. Unless that is reported as a violation, exemptBehindWrite or mayIgnoreReply has allowed it.
+func (c *client) wasMetLoosely(o *obligation) bool {
+	passedOver := c.event.Kind == trace.OutcomeReached && c.event.Outcome.InDoubt()
+	return o.event.kind == trace.ReplyRead && (passedOver || c.hasReacted(o.since))
 }
 
 // checkObligations ends the obligations that are overdue, and reports those that are not exempt.

@@ -147,7 +147,7 @@ func (c *client) returned(e *trace.Event) {
 
 	if call.op == trace.CloseOp {
 		c.checkCloseOutcome(e)
-		c.closeReturned()
+		c.closeReturned(call)
 	} else {
 		c.checkOutcome(e, call)
 		c.checkCommitted(e, call)

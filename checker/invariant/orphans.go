@@ -22,6 +22,7 @@ type orphan struct {
 	tried     bool   // a release was written
 	settled   bool   // a release was answered
 	overtaken bool   // an acquire was written while it was waiting
+	excused   Set    `state:"unused: slack, wire 0.4"` // see excuseOnce
 	arrivedAt moment // its latest delivery
 	changedAt moment // its arrival, the latest reply, the overtaking, or the latest loss of a connection
 	delivery  mark   `state:"neutral: without slack, it only decides what counts as an occasion"`
@@ -143,6 +144,7 @@ func (c *client) noteOrphanSettled(e *trace.Event, conn *conn) {
 func (c *client) noteOrphansLost(conn *conn, cutShort bool) {
 	for i := range c.orphans {
 		o := &c.orphans[i]
+		c.excuse(rule.Lane, o.tried && c.exemptOneTry() && c.request(conn.id, o.name) != nil)
 		c.dropRequirement(o, !o.tried && c.exemptUnreadFrame(cutShort, conn, o.delivery.conn, o.arrivedAt))
 		if cutShort && !c.hasRead(conn, o.changedAt) {
 			o.settled = false // the client may have missed the answer
@@ -157,7 +159,12 @@ func (c *client) noteOvertaken(call *call) {
 	for i := range c.orphans {
 		o := &c.orphans[i]
 		waiting := !o.overtaken && !c.inFlight(o.name) && !c.mayHavePassed(o.arrivedAt, c.laneTimeout())
-		if waiting && call != nil && !c.exemptEarlierCall(o, call) && !c.exemptOrphanRetry(o) {
+		if !waiting || call == nil {
+			continue
+		}
+		if c.exemptEarlierCall(o, call) || c.exemptOrphanRetry(o) {
+			c.excuseOnce(&o.excused, rule.Lane, o.required)
+		} else {
 			o.overtaken = true
 			o.changedAt = c.now()
 		}
@@ -194,17 +201,19 @@ func (c *client) checkOrphanReleased(o *orphan) {
 		since = later(o.changedAt, c.endedAt).add(c.traits.BackoffMax)
 		overdue = c.traits.BackoffMax > 0 && c.hasPassed(since, 0)
 	}
-	if !overdue || c.exemptNotYetRead(o) || c.exemptOrphanRetry(o) {
+	if o.tried && broken == rule.Orphan {
+		broken, note = rule.Lane, "its release is lost with a connection"
+	}
+	if !overdue || c.excuseOnce(&o.excused, broken, c.exemptNotYetRead(o) || c.exemptOrphanRetry(o)) {
 		return
 	}
 
 	c.dropRequirement(o, c.exemptClosing() || c.exemptLaneTimeout(o, since) || c.exemptBehindOtherWrite())
 	c.blameOverflow(o)
-	if o.tried && broken == rule.Orphan {
-		broken, note = rule.Lane, "its release is lost with a connection"
-	}
 	if o.required {
 		c.omit(broken, c.eventOf(&o.delivery), some(trace.FrameWritten), "no caller gets this grant, and %s", note)
+	} else if broken == rule.Lane { // dropRequirement counts for rule orphan
+		c.count(rule.Lane, true)
 	}
 }
 
@@ -271,8 +280,13 @@ func (c *client) laneRequests(id trace.ConnID) (count int) {
 
 // checkTokenKnown forbids guessing a token. Keys that the workload does not use are the client's own business.
 func (c *client) checkTokenKnown(release name) {
-	if release.key >= 0 && c.grants.find(release) == nil {
+	if release.key < 0 {
+		return
+	}
+	if g := c.grants.find(release); g == nil {
 		c.failUnmatched(rule.Orphan, trace.ReplyRead, "no reply has granted this lock with this token")
+	} else {
+		c.excuse(rule.Orphan, g.orphaned && !g.delivered) // The grant is known only through exemptUnparsed.
 	}
 }
 

@@ -155,6 +155,9 @@ func (c *client) checkTryTime(from trace.Time) {
 			c.addWait(&conn.waited, passed, TryLimit(c.traits), call)
 		}
 	}
+	if c.blindUntil() > from && c.hasPassed(starved.changedAt, TryLimit(c.traits)) {
+		c.excuseOnce(&starved.excused, rule.Progress, true)
+	}
 	if !c.exemptTainted(starved.tainted) { // or else the loop has just reported it
 		c.addWait(&c.search.waited, passed, c.searchLimit(), starved)
 	}
@@ -167,9 +170,7 @@ func (c *client) addWait(waited *trace.Time, passed, limit trace.Time, call *cal
 		return
 	}
 
-	if c.isUntimed() {
-		c.count(rule.Progress, true)
-	} else {
+	if !c.excuseOnce(&call.excused, rule.Progress, c.isUntimed()) {
 		c.failStarved(call, *waited, limit)
 		c.search = search{}
 	}

@@ -80,10 +80,10 @@ func (c *client) mayIgnoreReply(call *call) bool {
 
 // checkMatch requires a matching reply for an outcome that reports one.
 func (c *client) checkMatch(e *trace.Event, call *call) {
-	if call.reply.reports(e) || c.exemptSharedReply(e, call) {
+	if call.reply.reports(e) || c.excuse(rule.Match, c.exemptSharedReply(e, call)) {
 		return
 	}
-	if c.exemptStray(e, call) {
+	if c.excuse(rule.Match, c.exemptStray(e, call)) {
 		c.taintByStray(call, c.strayFor(e, call))
 		return
 	}

@@ -16,12 +16,12 @@ func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
 	unclaimed := false
 	if call == nil {
 		if u, ok := c.takeUnwritten(e); ok {
-			return !u.maybeYet
+			return !c.excuse(rule.NotSent, u.maybeYet)
 		}
 		if owner := c.owner(e.Owner.N); owner != nil && owner.sent {
 			return false // checkNoResend has reported it
 		}
-		if c.exemptForgottenCall() {
+		if c.excuse(rule.Terms, c.exemptForgottenCall()) {
 			c.forgotten--
 			return false
 		}
@@ -140,7 +140,7 @@ func (c *client) checkWait(e *trace.Event, call *call) {
 	case wait > wholeSeconds(call.wait), wait > 0 && call.wait == 0 && c.traits.Wire == trace.Wire04:
 		c.fail(rule.Terms, call.called, "the caller asked for a wait of %d ms, and the frame says %d ms",
 			call.wait, e.Wait)
-	case wait+resolution < remaining && !c.exemptCutByDeadline(call, wait):
+	case wait+resolution < remaining && !c.excuse(rule.Terms, c.exemptCutByDeadline(call, wait)):
 		c.fail(rule.Terms, call.called, "the caller asked for a wait of %d ms, of which %s are left, and the frame "+
 			"says %d ms", call.wait, trace.Span(remaining), e.Wait)
 	}
@@ -161,7 +161,7 @@ func (c *client) checkValidity(e *trace.Event, call *call) {
 		return
 	}
 	excess := c.reading + e.Deadline - c.owner(call.id).leaseEnds
-	if excess > resolution && !c.exemptLateReport(excess) {
+	if excess > resolution && !c.excuse(rule.Terms, c.exemptLateReport(excess)) {
 		c.fail(rule.Terms, some(trace.FrameWritten),
 			"that is %s too long: the lease may have begun as soon as the request was written", trace.Span(excess))
 	}
@@ -208,10 +208,10 @@ func (c *client) checkPrompt() {
 	}
 	for i := range c.calls {
 		call := &c.calls[i]
-		if !call.needsRequest() || !c.hasReacted(call.changedAt) || c.mayHoldBack(call) {
-			continue
+		overdue := call.needsRequest() && c.hasReacted(call.changedAt)
+		if overdue && !c.excuseOnce(&call.excused, rule.Prompt, c.mayHoldBack(call)) {
+			c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.ReplyRead), "%s", c.whyUnwritten(call))
 		}
-		c.omit(rule.Prompt, c.eventOf(&call.called), some(trace.ReplyRead), "%s", c.whyUnwritten(call))
 	}
 }
 
@@ -230,7 +230,7 @@ func (c *client) whyUnwritten(call *call) string {
 // countPrompt applies when the request of a call is written on conn. call may be nil.
 func (c *client) countPrompt(call *call, conn *conn) {
 	if call != nil && conn.id == c.route.working {
-		c.count(rule.Prompt, c.mayHoldBack(call))
+		c.countUnlessExcused(call.excused, rule.Prompt, c.mayHoldBack(call))
 	}
 }
 

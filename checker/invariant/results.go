@@ -44,7 +44,7 @@ func (c *client) checkCallLimit(call *call) {
 	if !c.hasPassed(call.start, limit+resolution+c.traits.Slack) {
 		return
 	}
-	if c.exemptUndeclared(c.traits.QueueTimeout) || c.exemptUndeclared(c.traits.ReplyTimeout) {
+	if c.excuseLate(call, min(c.traits.QueueTimeout, c.traits.ReplyTimeout)) {
 		return
 	}
 	if call.release {
@@ -90,7 +90,7 @@ func (c *client) untrueCause(e *trace.Event, call *call) string {
 			return "nobody has closed the client"
 		}
 	case trace.CauseRefused:
-		if c.refusedBy == 0 && !c.exemptOldRefusal() {
+		if c.refusedBy == 0 && !c.excuse(rule.JustifiedFailure, c.exemptOldRefusal()) {
 			return "no node refuses the secret"
 		}
 	}
@@ -147,7 +147,7 @@ func (c *client) checkEnding(e *trace.Event, call *call) {
 				"the lease did not expire: an earlier release of this client has freed the lock")
 		}
 	case trace.CauseResent:
-		if call.tries <= 1 && !c.exemptShared(call) && !c.exemptUnseenTry(call) {
+		if call.tries <= 1 && !c.excuse(rule.Committed, c.exemptShared(call) || c.exemptUnseenTry(call)) {
 			c.fail(rule.Committed, call.called, "no earlier release can have freed the lock: this one was sent once")
 		}
 	}
@@ -192,7 +192,7 @@ func (c *client) checkRefusals() {
 		case call.afterClose:
 			c.omit(rule.Closes, c.eventOf(&call.called), c.closeCall,
 				"the client is closed, so it has to refuse the call at once, and does not")
-		case c.traits.Drains && !c.exemptCloseAwaitsWrite(call):
+		case c.traits.Drains && !c.excuseOnce(&call.excused, rule.Closes, c.exemptCloseAwaitsWrite(call)):
 			c.omit(rule.Closes, c.eventOf(&c.closeCall), call.called,
 				"Close waits only for releases, so the %s must return now, and does not", c.callText(call))
 		}

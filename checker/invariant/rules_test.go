@@ -101,3 +101,32 @@ func TestEveryExemptionIsNeeded(t *testing.T) {
 		}
 	}
 }
+
+// A rule must not look fully checked where an exemption has kept it from failing.
+func TestWhatIsExcusedIsCounted(t *testing.T) {
+	// These decide whether there is an occasion at all: whether a connection is working, or has been a try at its node.
+	noOccasion := []string{"checking", "old-request", "doubt-behind-write", "side-connection", "caller-left"}
+	// One mistake can break two rules. It is reported under the more specific, and may be excused under the other.
+	general := map[string]rule.Invariant{"lane": rule.Orphan, "values": rule.JustifiedClose}
+
+	for _, example := range examples(t) {
+		if example.exemption == "" || slices.Contains(noOccasion, example.exemption) {
+			continue
+		}
+		config, events := parse(t, example.script)
+		config.disabled = example.exemption
+		without := New()
+		without.Reset(config)
+		feed(without, events)
+		id := without.Failures()[0].Property
+
+		exempt := check(t, example.script).Score().Exempt
+		count := exempt[slices.IndexFunc(rule.Invariants, func(r rule.Rule) bool { return r.ID == id })]
+		if other, ok := general[id]; ok {
+			count += exempt[other]
+		}
+		if count == 0 {
+			t.Errorf("%s excuses %s, but no exempt occasion is counted: %s", example.exemption, id, example.why)
+		}
+	}
+}

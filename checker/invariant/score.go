@@ -43,5 +43,46 @@ func (r *run) count(i rule.Invariant, exempt bool) {
 	}
 }
 
+// excuse applies where the client has done what i forbids, unless an exemption applies. It returns exempt, and counts
+// the occasion if that is true.
+func (r *run) excuse(i rule.Invariant, exempt bool) bool {
+	if exempt {
+		r.count(i, true)
+	}
+	return exempt
+}
+
+// excuseOnce is excuse for something that is overdue, and therefore checked again in every step. excused has the
+// invariants for which that call or orphan has been counted already.
+func (r *run) excuseOnce(excused *Set, i rule.Invariant, exempt bool) bool {
+	if exempt && *excused&only(i) == 0 {
+		*excused |= only(i)
+		r.count(i, true)
+	}
+	return exempt
+}
+
+// countUnlessExcused counts an occasion at its end, unless excuseOnce has counted it before.
+func (r *run) countUnlessExcused(excused Set, i rule.Invariant, exempt bool) {
+	if excused&only(i) == 0 {
+		r.count(i, exempt)
+	}
+}
+
+// allows is excuse for a judgment that mixes exemptions with reasons which the invariant itself names, such as a cancel
+// for a failure. It returns the judgment, and counts an exempt occasion only if an exemption has had a part in it.
+func (r *run) allows(i rule.Invariant, isLegal func() bool) bool {
+	r.exempted = false
+	legal := isLegal()
+	r.excuse(i, legal && r.exempted)
+	return legal
+}
+
 // exempt reports whether the exemption with a name applies, given its condition.
-func (r *run) exempt(name string, condition bool) bool { return condition && name != r.config.disabled }
+func (r *run) exempt(name string, condition bool) bool {
+	if !condition || name == r.config.disabled {
+		return false
+	}
+	r.exempted = true
+	return true
+}

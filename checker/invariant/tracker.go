@@ -116,6 +116,7 @@ type call struct {
 	written  bool `state:"unused: separate releases"` // a request for it was written while it was open
 	reserved bool `state:"unused: MaxHeld"`           // it is a release that surely has room of its own
 
+	excused   Set            // see excuseOnce
 	replyRule rule.Invariant // the rule that is broken if the call ignores its reply
 	retries   uint8          `state:"unused: wire 0.4"` // how often in a row it was sent again without a pause
 
