@@ -49,6 +49,7 @@ type Config struct {
 	TimerLag   trace.Time // maximum lateness of a node's timer
 	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
 	SecretSize int        // length of the right secret in bytes, which a report of a wrong digest mentions
+	KeyNames   []string   // the keys as callers spell them, for reports; it may be nil
 
 	// FirstCall promises a stable leader, a free lock, default client options, and no fault except a minority of silent
 	// nodes. The first acquire of a client that checks the leader must then be granted.

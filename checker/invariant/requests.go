@@ -35,8 +35,8 @@ func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
 	c.count(rule.Terms, false)
 	switch lease := millis(e.Lease); {
 	case int32(e.Key) != call.key:
-		c.fail(rule.Terms, call.called, "the caller asked for lock %s, and the frame names %s",
-			trace.KeyText(int16(call.key)), lockText(e))
+		c.fail(rule.Terms, call.called, "the caller asked for %s, and the frame names %s",
+			c.keyText(int16(call.key)), c.lockText(e))
 	case lease < millis(call.lease), lease > wholeSeconds(call.lease):
 		c.fail(rule.Terms, call.called, "the caller asked for a lease of %d ms, and the frame says %d ms",
 			call.lease, e.Lease)
@@ -70,11 +70,20 @@ func (c *client) likelyCall(e *trace.Event) (likely *call) {
 }
 
 // lockText names the lock of the frame in e, which the workload may not know.
-func lockText(e *trace.Event) string {
+func (c *client) lockText(e *trace.Event) string {
 	if e.Key == trace.None {
 		return "the unknown key " + trace.Quote(e.Word)
 	}
-	return "lock " + trace.KeyText(e.Key)
+	return c.keyText(e.Key)
+}
+
+// keyText names a lock of the workload as traces do. If the caller spells it differently, it adds that spelling.
+func (c *client) keyText(key int16) string {
+	name := trace.KeyText(key)
+	if names := c.config.KeyNames; int(key) < len(names) && names[key] != name {
+		return "lock " + name + " (" + trace.Quote([]byte(names[key])) + ")"
+	}
+	return "lock " + name
 }
 
 // closestCall returns a call that waits for a request, and from which the request in the current event differs in its
@@ -91,8 +100,7 @@ func (c *client) closestCall() (closest *call, difference string) {
 			}
 		case !call.release:
 		case call.id == frame.id:
-			return call, fmt.Sprintf("key: the call has lock %s, and the frame %s",
-				trace.KeyText(int16(call.key)), lockText(e))
+			return call, fmt.Sprintf("key: the call has %s, and the frame %s", c.keyText(int16(call.key)), c.lockText(e))
 		case call.key == frame.key:
 			closest, difference = call, fmt.Sprintf("token: the call has %d, and the frame %d", call.id, frame.id)
 		}

@@ -26,8 +26,8 @@ type Traits struct {
 	Wire Wire
 	// Regrant says that the client needs a server that gives a repeated acquire the grant that its owner already has.
 	Regrant bool
-	// Sockets says that the client is a real process. It gets numeric loopback addresses, keys and a secret in
-	// printable ASCII without spaces, and a latency of at least a millisecond.
+	// Sockets says that the client is a real process. It gets numeric loopback addresses, a secret in printable ASCII,
+	// keys without white space or controls, and a latency of at least a millisecond.
 	Sockets bool
 
 	// Slack is how long the client may take to react to an input or a timer. With 0, it reacts within the same step.

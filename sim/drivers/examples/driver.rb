@@ -57,7 +57,7 @@ end
 client = nil
 $stdout.sync = true
 puts 'ready wire=0.3'
-$stdin.each_line do |line|
+$stdin.binmode.each_line do |line|
   verb, op, *words = line.split
   next client = Client.new(op == '-' ? '' : op, words[0]) if verb == 'new'
 

@@ -121,6 +121,7 @@ func (p *Params) invariantConfig(names *Names, skip invariant.Set) invariant.Con
 		FirstCall:  p.FirstCall,
 		Addrs:      names.Addrs,
 		SecretSize: len(names.Secret),
+		KeyNames:   p.Keys,
 		Traits:     p.Traits,
 		Skip:       skip,
 	}

@@ -37,6 +37,8 @@ type builder struct {
 	extreme bool        // the run has boundary values
 	long    bool        // the run is one of the few that take most of a sweep's time
 	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
+
+	exactKeys bool // every client can take the keys as they are
 }
 
 func (p *builder) choose(name string, n int) int { return p.chooseRarely(name, n, 0) }

@@ -79,8 +79,9 @@ func outlastTimeouts(p *builder) {
 func fitProcess(p *builder) {
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
-	keyName := p.keyName
-	p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
+	if keyName := p.keyName; !p.exactKeys {
+		p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
+	}
 
 	// Otherwise starting the processes would take most of the time of a short run.
 	if p.given.Ops == 0 && !p.long && !p.FirstCall {

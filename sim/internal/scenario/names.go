@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,6 +40,48 @@ func names(p *builder) {
 		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey>>(i*3%5)) }
 	case 7:
 		confusableNames(p)
+	default:
+		similarKeys(p)
+	}
+}
+
+// spellings has groups of keys that differ in one respect only. Each key is also untidy in the other respects, so that
+// almost any run with them shows a client that cleans a key before it sends it. A # stands for the rest of the name.
+// They have no white space and no controls, which the lines of a driver cannot carry.
+var spellings = [...][]string{
+	// Case. The long s is equal to s under case folding, although both are lower case.
+	{"/Jobs//./Café#/", "/jobs//./café#/", "/JOBS//./CAFÉ#/", "/Job\u017f//./Café#/"},
+	// Slashes.
+	{"/Jobs//./Café#/", "/Jobs//./Café#", "Jobs//./Café#/", "/Jobs/./Café#/", `/Jobs\/./Café#/`, "/Jobs%2F/./Café#/"},
+	// Dots.
+	{"./Jobs//./Café#.", "./Jobs//./Café#", "./Jobs//Café#.", "/Jobs//./Café#.", "./Jobs//../Jobs/Café#."},
+	// Normal form: decomposed, composed, with a full-width J, and without the accent.
+	{"/Jobs//./Cafe\u0301#/", "/Jobs//./Caf\u00e9#/", "/\uff2aobs//./Caf\u00e9#/", "/Jobs//./Cafe#/"},
+	// The last byte, which is the second of a character.
+	{"/Jobs//./#Café", "/Jobs//./#Cafè", "/Jobs//./#Cafê"},
+}
+
+// similarKeys sometimes draws keys that name different locks, although a client that tidies up names would take them
+// for the same.
+func similarKeys(p *builder) {
+	drawn := p.chooseRarely("scenario.similar-keys", 1+len(spellings), oneIn(2))
+	if drawn == 0 {
+		return
+	}
+	group := spellings[drawn-1]
+	first := p.choose("scenario.first-spelling", len(group))
+	longest := p.rarely("scenario.longest-spellings", 4)
+
+	p.keys = max(p.keys, 2)
+	p.exactKeys = true
+	p.keyName = func(i int) string {
+		spelling := group[(first+i)%len(group)]
+		rest := strconv.Itoa(i / len(group))
+		if longest {
+			longestSpelling := slices.MaxFunc(group, func(a, b string) int { return len(a) - len(b) })
+			rest += strings.Repeat("~", wire03.MaxKey-len(longestSpelling)+len("#")-len(rest))
+		}
+		return strings.Replace(spelling, "#", rest, 1)
 	}
 }
 

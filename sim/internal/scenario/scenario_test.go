@@ -174,7 +174,7 @@ func TestScenariosFitAProcess(t *testing.T) {
 			require.True(t, p.Server.Regrant)
 			require.Equal(t, cluster.LoopbackNames.Addrs, p.Names.Addrs)
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
-			require.Regexp(t, `^[!-~]+$`, strings.Join(p.Keys, ""))
+			require.Regexp(t, `^[^\pZ\pC]+$`, strings.Join(p.Keys, ""))
 			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))
 		}
 	}
