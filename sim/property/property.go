@@ -132,6 +132,12 @@ var ofSimulator = []checker.Property{
 		Title:     "The client left something running after it was closed.",
 	},
 	{
+		ID:        adapter.PropertyLeak,
+		Statement: "The client's goroutines, sockets and memory do not grow with its past connections or calls.",
+		Rules:     []string{"own-capacity"},
+		Title:     "The client leaks while it runs.",
+	},
+	{
 		ID:        adapter.PropertyIOLoop,
 		Statement: "The I/O loop feeds the core every event once, in order and in time, and performs its effects.",
 		Rules:     []string{"sent-per-frame", "generations"},

@@ -77,6 +77,19 @@ func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 	require.NotZero(t, result.Score.Exercised&invariant.SetOf("register-first"))
 }
 
+func TestFindsSocketsThatAreLeftBehind(t *testing.T) {
+	// Each lock is left to its lease, so the run lasts long enough.
+	config := sim.Config{FailFast: true, Spec: sim.Spec{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 64, Faults: "caller.forget=1,others=0",
+	}}
+	require.NoError(t, config.Checks.UnmarshalText([]byte("linearizability")))
+	for bug, want := range map[string]string{"none": "", "keeps-sockets": "leak"} {
+		result, err := runnerWithBug(t, bug).Run(0, config)
+		require.NoError(t, err)
+		require.Equal(t, want, result.Property, result.Evidence)
+	}
+}
+
 func TestHalfCloseIsExplained(t *testing.T) {
 	config := sim.Config{FailFast: true, Spec: sim.Spec{Nodes: 1, Clients: 1, Callers: 1, Ops: 2, Faults: "others=0"}}
 	result, err := runnerWithBug(t, "half-closes").Run(0, config)

@@ -13,6 +13,7 @@ import (
 type calls struct {
 	last    uint64
 	open    []call
+	openMax int                   // the most that were open at once
 	granted map[trace.OpID]uint64 // the latest acquire with this ID that was granted
 }
 
@@ -28,6 +29,7 @@ func newCalls() calls { return calls{granted: map[trace.OpID]uint64{}} }
 func (cs *calls) begin(in *adapter.Input) uint64 {
 	cs.last++
 	cs.open = append(cs.open, call{number: cs.last, op: in.Op, kind: in.Kind})
+	cs.openMax = max(cs.openMax, len(cs.open))
 	return cs.last
 }
 

@@ -21,6 +21,7 @@ type client struct {
 	driver *driver
 	child  *child.Process // nil before Start and after Close
 	traits trace.Traits   // as the child announced them
+	addrs  int            // how many it was given
 	calls  calls
 	log    driverLog
 
@@ -40,6 +41,7 @@ func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 		return fmt.Errorf("the driver announced %.200q and now %.200q; do not change it while it is tested",
 			c.driver.ready, ready)
 	}
+	c.addrs = len(s.Addrs)
 	err = c.collect(c.child.Send(now-c.origin, lines.New(s.Secret, s.Addrs)))
 	c.starting = len(c.effects) > 0
 	return err
@@ -144,6 +146,14 @@ func (c *client) Deadline() trace.Time {
 		return trace.Never
 	}
 	return c.origin + c.child.Deadline()
+}
+
+// Finding implements [adapter.SelfChecker]. Of all that a process can leak, only its sockets are visible.
+func (c *client) Finding() *trace.Failure {
+	if c.child == nil {
+		return nil
+	}
+	return c.child.LeakedSockets(c.calls.openMax, c.addrs)
 }
 
 // Close ends the child. The client can be started again.

@@ -12,6 +12,7 @@ import time
 BUG = sys.argv[1]
 now = time.time if BUG == "wall-clock" else time.monotonic
 held = {}
+kept = []
 
 
 def read_line(conn, header):
@@ -63,7 +64,14 @@ def request(frame, wait):
         done.acquire(timeout=wait + 2)
     except OSError:
         pass
-    conn.close()
+    if BUG == "keeps-sockets":
+        kept.append(conn)
+        try:
+            conn.shutdown(socket.SHUT_RDWR)
+        except OSError:
+            pass
+    else:
+        conn.close()
     return replies[0] if replies else b""
 
 

@@ -13,7 +13,8 @@ type conn struct {
 	writable bool // it has opened, and has no write in flight
 	plugged  bool // a send fell short, and the process waits to be told when to try again
 	broken   bool // a write has failed
-	closed   bool // by the process
+	closed   bool // by the process, which may only have shut it down
+	freed    bool // the process has closed its socket
 }
 
 // handleNetwork passes an input on, if the process can observe it.
@@ -39,6 +40,9 @@ func (p *Process) handleNetwork(now trace.Time, in *adapter.Input) {
 		}
 	case adapter.Ended:
 		delete(p.conns, in.Conn)
+		if !c.freed {
+			p.sockets.Ended(in.Conn, max(p.now, now))
+		}
 		ending := kindEnded
 		if in.Failed {
 			ending = kindReset
@@ -89,6 +93,14 @@ func (p *Process) noteRead(id trace.ConnID) {
 	if c := p.conns[id]; c != nil && !c.closed && !noted {
 		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Read, Conn: id})
 	}
+}
+
+// closeSocket notes that the process has closed the last descriptor of a connection, which may have ended long ago.
+func (p *Process) closeSocket(id trace.ConnID) {
+	if c := p.conns[id]; c != nil {
+		c.freed = true
+	}
+	p.sockets.Closed(id)
 }
 
 // closeConn closes a connection, even if the process has only shut down its sending side.

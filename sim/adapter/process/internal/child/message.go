@@ -28,6 +28,12 @@ const (
 	kindReset
 )
 
+// The values of a message of kindClose, as in enum closing.
+const (
+	socketClosed = iota
+	shutSending
+)
+
 const (
 	hostFD     = 60 // carries the messages in the child; shell scripts leave it alone
 	headerSize = 24

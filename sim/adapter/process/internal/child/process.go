@@ -8,6 +8,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/internal/leak"
 	"ticketing/sim/choice"
 )
 
@@ -54,6 +55,8 @@ type Process struct {
 	link     *link
 	console  console
 	conns    map[trace.ConnID]*conn
+	sockets  leak.Sockets
+	now      trace.Time       // the highest time of any step
 	effects  []adapter.Effect // of this step
 	deadline trace.Time
 	err      error
@@ -98,6 +101,11 @@ func (p *Process) Send(now trace.Time, line string) (Output, error) {
 // Deadline returns the time at which the process needs a Tick, or [trace.Never].
 func (p *Process) Deadline() trace.Time { return p.deadline }
 
+// LeakedSockets returns a failure if the process leaves sockets behind, and otherwise nil; see [leak.Sockets.Check].
+func (p *Process) LeakedSockets(calls, addrs int) *trace.Failure {
+	return p.sockets.Check(p.now, calls, addrs)
+}
+
 // Pid returns the ID of the simulated process, which may be a descendant of the command.
 func (p *Process) Pid() int { return p.pid }
 
@@ -116,6 +124,7 @@ func (p *Process) resume(now trace.Time, event message) {
 	if p.err != nil {
 		return
 	}
+	p.now = max(p.now, now)
 	event.value = int64(now)
 	p.link.send(event)
 	p.err = p.serve(cmp.Or(p.config.cpuMax, stepCPUMax))
@@ -146,7 +155,10 @@ func (p *Process) serve(cpuMax time.Duration) error {
 		case kindSend:
 			p.answer(p.write(m.conn, m.data))
 		case kindClose:
-			p.closeConn(m.conn, m.value != 0)
+			p.closeConn(m.conn, m.value == shutSending)
+			if m.value == socketClosed {
+				p.closeSocket(m.conn)
+			}
 		case kindRead:
 			p.noteRead(m.conn)
 		case kindUsed:

@@ -73,7 +73,7 @@ enum kind {
     CHOOSE,    // the host answers with a number below value
     DIAL,      // conn connects to the host:port in data
     SEND,      // conn offers data; the host answers with the number of bytes accepted, or -1 if conn is broken
-    CLOSE,     // conn is closed; value is 1 if the program has only shut down its sending side
+    CLOSE,     // conn is closed; value says how (see enum closing)
     READ,      // the program has read bytes of conn while one of its threads is preempted
     USED,      // the program has opened or examined the file whose path is in data
 
@@ -86,6 +86,9 @@ enum kind {
     ENDED,    // the peer has closed conn
     RESET,    // conn was reset, or its dial was refused
 };
+
+// How a connection is closed. After shutdown, the program still has the socket.
+enum closing { SOCKET_CLOSED, SHUT_SENDING, SHUT_BOTH };
 
 enum { HOST_FD = 60, DATA_MAX = 1 << 15 };
 
