@@ -91,6 +91,7 @@ func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event 
 	e := n.newEvent(EventReceived, c, s.other())
 	e.Offset = p.delivered - uint64(len(n.out))
 	e.Data = n.out
+	e.Last = p.eof && !p.hasBytes()
 	if s == Dialer {
 		n.acceptHeld(q, src, c)
 	}

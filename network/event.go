@@ -38,6 +38,7 @@ type Event struct {
 	Kind   EventKind
 	Side   Side
 	Failed bool // the write ended with an error, the dial was refused, or the connection was reset
+	Last   bool // the peer has closed, and Data has the last bytes before its EOF
 	Conn   Conn
 	N      int    // bytes that the write accepted
 	Offset uint64 // bytes received before Data

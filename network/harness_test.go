@@ -36,6 +36,7 @@ type ledger struct {
 	pending          []byte    // data of the outstanding write
 	sent             [2][]byte // bytes accepted from the dialer, and bytes written by the acceptor
 	got              [2][]byte // received from each side
+	last             [2]bool   // an event has said that no more bytes will come from that side
 }
 
 func newHarness(t testing.TB, o Options, seed uint64) *harness {
@@ -208,6 +209,8 @@ func (r *harness) checkReceived(e *Event, l *ledger) {
 	from := e.Side.other()
 	require.NotEmpty(r.t, e.Data)
 	require.True(r.t, e.Side == Acceptor && l.accepted || e.Side == Dialer && l.opened)
+	require.False(r.t, l.last[from], "bytes arrived after the last")
+	l.last[from] = e.Last
 	l.got[from] = append(l.got[from], e.Data...)
 	sent := l.sent[from]
 	if from == Dialer && l.writing {

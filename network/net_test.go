@@ -144,6 +144,17 @@ func TestNoFaults(t *testing.T) {
 	require.True(t, f.n.conns[0].free())
 }
 
+func TestLastBytesAreMarked(t *testing.T) {
+	f := opened(t, Options{}, script{})
+	f.write(Acceptor, "first")
+	f.write(Acceptor, "second")
+	f.close(Acceptor)
+	f.want("dialer: received first")
+	require.False(t, f.n.event.Last)
+	f.want("dialer: received second")
+	require.True(t, f.n.event.Last)
+}
+
 func TestDialFails(t *testing.T) {
 	for name, c := range map[string]struct {
 		values script
