@@ -113,6 +113,9 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		if e.Fault.Row().Suspends {
 			c.clients[e.Client].observe(e)
 		}
+		if e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure {
+			c.clients[e.Client].recordTransportFault(e)
+		}
 	case trace.ReplyForged:
 		c.clients[e.Client].recordForgery(e)
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:

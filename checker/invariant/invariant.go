@@ -15,6 +15,7 @@
 //	replies.go   match, no-fifo, register-first, values, busy, fatal, unmatched, committed
 //	leader.go    moved, notice, backoff, paced
 //	sending.go   ends-sent, close-proves-nothing, no-resend, not-sent, cancel
+//	done.go      cancel, for a call whose context is done before it begins
 //	orphans.go   orphan, lane, holder
 //	requests.go  terms, prompt
 //	limits.go    returns, stall, closes, recovers

@@ -23,6 +23,7 @@ func (c *client) observe(e *trace.Event) {
 		call := c.recordCall(e)
 		call.reserved = reserved
 		c.noteLoad(call)
+		c.checkCancel(call) // its context may be done already
 	case trace.CloseCalled:
 		c.recordCall(e)
 		c.closeBy = c.now().add(c.traits.CloseTimeout)
@@ -113,6 +114,7 @@ func (c *client) checkReactions() {
 	c.checkPrompt()
 	c.checkDoubts()
 	c.checkRefusals()
+	c.checkDetached()
 }
 
 func (c *client) stepEnded(e *trace.Event) {
@@ -165,6 +167,7 @@ func (c *client) returned(e *trace.Event) {
 	}
 	c.noteUnwritten(e, call)
 	c.noteDetached(e, call)
+	c.noteDoneRelease(call)
 	c.noteReplyPassedOver(e, call)
 	c.recordReturn(e, call)
 }
@@ -209,6 +212,7 @@ func (c *client) frameWritten(e *trace.Event, conn *conn) {
 		c.checkNoResend(e, call)
 		c.checkSentAgain(call)
 		c.checkRefusedUnwritten(call)
+		c.checkNotDone(call)
 		withdrawn := c.checkTerms(e, call)
 		c.countPrompt(call, conn)
 		c.noteOvertaken(call)

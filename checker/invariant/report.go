@@ -122,6 +122,7 @@ func (c *client) taint() {
 		c.dropRequirement(&c.orphans[i], c.exemptTainted(true))
 	}
 	c.doubts = c.doubts[:0]
+	c.owed = c.owed[:0]
 	c.route.forgetHint()
 }
 

@@ -264,6 +264,9 @@ func (c *client) checkCancel(call *call) {
 	if !call.cancelled || call.stage == writing || call.stage == answered {
 		return
 	}
+	if c.excuseOnce(&call.excused, rule.Cancel, c.exemptDoneRelease(call)) {
+		return
+	}
 	c.mustReturn(only(rule.Cancel), call)
 	if call.stage != awaiting {
 		return

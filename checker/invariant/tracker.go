@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -49,7 +50,8 @@ type client struct {
 	orphans     []orphan
 	leftovers   []leftover  `state:"unused: slack, DetachedRelease"`
 	pastCauses  []pastCause `state:"unused: slack"`
-	usedIDs     table[bool] `state:"unused: wire 0.4"` // see checkFreshID
+	owed        []call      `state:"unused: DetachedRelease"` // see noteDoneRelease
+	usedIDs     table[bool] `state:"unused: wire 0.4"`        // see checkFreshID
 	route       route
 	search      search `state:"unused: healthy periods"`
 	closedAt    moment // when Close was called
@@ -104,6 +106,7 @@ type call struct {
 	sentBefore bool // that was so before its latest request
 	lost       bool // the connection of its latest request has gone down without a reply
 	cancelled  bool
+	doneBefore bool `state:"unused: guests"` // it was cancelled before it began
 	shared     bool // its grant has another release, of a caller or of the client itself
 	atCapacity bool // it was made when the client had no room for it, and may not have been taken since
 	unread     bool // the client may have closed the connection before it got to the reply
@@ -145,7 +148,7 @@ type conn struct {
 	greeted bool // its handshake is over
 	proven  bool // it has delivered a matching reply, other than that to a leader check
 	writing bool
-	torn    bool // a write has failed or was short
+	torn    bool // a write has failed or was short, or the TLS handshake has failed
 	forged  bool // its node has forged a reply on it
 	tainted bool // it was up during a violation
 	down    bool // it was closed, by either side
@@ -289,6 +292,8 @@ func (c *client) recordCall(e *trace.Event) *call {
 
 	call := &c.calls[i]
 	call.afterClose = c.isAfterClose()
+	call.doneBefore = e.Fault == fault.DoneContext
+	call.cancelled = call.doneBefore
 	switch {
 	case e.Kind == trace.CloseCalled:
 		c.closing = true
@@ -495,6 +500,20 @@ func (c *client) recordFatalFrame(conn *conn, by rule.Invariant) {
 	}
 }
 
+// recordTransportFault records a fault by which the client's own transport gives up a connection that the network
+// still has. After DataWithEnd, the client has read all that was delivered, and must not drop any of it. After
+// TLSFailure, it has read nothing.
+func (c *client) recordTransportFault(e *trace.Event) {
+	switch conn := c.conn(e.Conn); {
+	case conn == nil:
+	case e.Fault == fault.TLSFailure:
+		conn.torn = true
+	case !conn.sawFatalFrame():
+		conn.fatal = markOf(e)
+		conn.fatalRule = rule.Fatal
+	}
+}
+
 // recordResult records that the current input is the result of call.
 func (c *client) recordResult(call *call, conn *conn) {
 	call.reply = c.input.mark
@@ -579,6 +598,7 @@ func (c *client) copyFrom(src *client) {
 	c.detached = append(old.detached[:0], src.detached...)
 	c.orphans = append(old.orphans[:0], src.orphans...)
 	c.pastCauses = append(old.pastCauses[:0], src.pastCauses...)
+	c.owed = append(old.owed[:0], src.owed...)
 	c.leftovers = append(old.leftovers[:0], src.leftovers...)
 	c.usedIDs = append(old.usedIDs[:0], src.usedIDs...)
 	c.route.backoffs = append(old.route.backoffs[:0], src.route.backoffs...)

@@ -130,6 +130,8 @@ const (
 	Guest      Need = "a Go client that runs as WebAssembly"
 	Process    Need = "a driver"
 	InProcess  Need = "a Go client on wire 0.3, and a short run"
+	Contexts   Need = "a Go client that runs as WebAssembly, and can cancel"
+	TLS        Need = "the client full"
 )
 
 // What follows from the table.

@@ -102,10 +102,10 @@ func (e *Event) callSentence() string {
 		if e.Deadline > 0 {
 			text += ", deadline in " + Span(e.Deadline)
 		}
-		return text
+		return text + e.contextText()
 	case ReleaseCalled:
 		return fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
-			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op))
+			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op)) + e.contextText()
 	case CancelCalled:
 		return caller + " cancels its " + PartText(e.Op)
 	case CloseCalled:
@@ -116,6 +116,14 @@ func (e *Event) callSentence() string {
 		return "the " + OperationText(e.Client, e.Op) + " ends: " + e.outcomeText()
 	}
 	return ""
+}
+
+// contextText returns a suffix for a call whose context is done before it begins.
+func (e *Event) contextText() string {
+	if e.Fault != fault.DoneContext {
+		return ""
+	}
+	return ", with a context that is already done"
 }
 
 func (e *Event) clientSentence() string {

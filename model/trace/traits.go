@@ -96,6 +96,6 @@ type Traits struct {
 	Cancel          bool // calls can be cancelled
 	Deadlines       bool // an acquire can have a deadline besides its wait
 	Shutdown        bool // the client can be closed
-	DetachedRelease bool // cancelling a release at most ends the call, and its request goes on
+	DetachedRelease bool // cancelling a release, even before the call, at most ends the call: its request goes on
 	RepeatedRelease bool // a grant can be released more than once, also concurrently
 }

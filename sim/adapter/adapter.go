@@ -3,6 +3,7 @@
 package adapter
 
 import (
+	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/choice"
@@ -63,8 +64,9 @@ type Adapter struct {
 	StartSteps int64
 	// WallClock says that the client has a wall clock besides its monotonic one, and honors [Input.Jump].
 	WallClock bool
-	// Preemptible says that the client lets [Setup.Preempter] switch its goroutines.
-	Preemptible bool
+	// Guest says that the client has goroutines, calls with a context, and connections of type net.Conn. It honors
+	// [Input.Cancelled] and [Input.Rested], and calls [Setup.Strikes] and [Setup.Preempter].
+	Guest bool
 	// Tuned says that the client honors [Setup.Tuning].
 	Tuned bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
@@ -97,8 +99,11 @@ type Setup struct {
 	// again until it returns fewer. The Step must return one Write of exactly those bytes, even if there are none.
 	// The thread that sends is then preempted for the given pause, so that a reply can overtake it.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
-	// Preempter is for a client that is [Adapter.Preemptible]. It may be nil.
+	// Preempter is for a client that is an [Adapter.Guest]. It may be nil.
 	Preempter Preempter
+	// Strikes is for a client whose adapter carries out the faults of the transport. Called during a Step, at an
+	// opportunity for f on a connection, it reports whether f strikes, and adds it to the trace if so. It may be nil.
+	Strikes func(f fault.Fault, conn trace.ConnID) bool
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }
@@ -154,6 +159,16 @@ type Input struct {
 	Jump     trace.Time // how far the wall clock has jumped; negative means backwards
 	Data     []byte     // read-only, and valid only during the Step
 	N        int        // bytes that the transport accepted; if Ended comes instead of Wrote, all may have been
+
+	// Only a client with [Adapter.Guest] needs the following.
+
+	// Cancelled says of an Acquire or a Release that its context is done before the call. If a Release also has a
+	// Deadline, then that has passed, and is the reason.
+	Cancelled bool
+	// Last says of Received that the node has closed the connection, and that no more bytes will arrive.
+	Last bool
+	// Rested says of a Tick that there has been no call and no fault for longer than any timeout, wait or lease.
+	Rested bool
 }
 
 // An EffectKind is the type of an [Effect].

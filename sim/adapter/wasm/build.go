@@ -103,14 +103,14 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 		return nil, fmt.Errorf("cannot load %s: %w", pkg, err)
 	}
 	return &adapter.Adapter{
-		Name:        pkg,
-		Sandboxed:   true,
-		Build:       p.hash,
-		Cost:        100,
-		WallClock:   true,
-		Preemptible: true,
-		Tuned:       pkg == Full,
-		New:         func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
+		Name:      pkg,
+		Sandboxed: true,
+		Build:     p.hash,
+		Cost:      100,
+		WallClock: true,
+		Guest:     true,
+		Tuned:     pkg == Full,
+		New:       func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
 		Traits: func(tuning any) trace.Traits {
 			if pkg == Full {
 				return withPauses(withCoreLimits(p.traits, tuning))

@@ -14,6 +14,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	wasi "github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
@@ -45,6 +46,7 @@ var guestImports = []imported{
 	{"pause", nil, types{i64}, (*machine).pause},
 	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
+	{"strikes", types{i32, i32, i64}, types{i32}, (*machine).strikes},
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
 
@@ -147,6 +149,16 @@ func (m *machine) setCountdown(d adapter.Distance) {
 // choose(address, size, n) makes a draw with the given name.
 func (m *machine) choose(args []uint64) uint64 {
 	return uint64(m.scheduler.choose("guest."+string(m.at(args[0], args[1])), 0, int(int32(args[2]))))
+}
+
+// strikes(address, size, conn) returns 1 if the fault with the given name strikes a connection now; see
+// [adapter.Setup.Strikes]. It takes a name, because the numbers of the faults change whenever one is added.
+func (m *machine) strikes(args []uint64) uint64 {
+	f := fault.Named(string(m.at(args[0], args[1])))
+	if m.transportFault != nil && m.transportFault(f, trace.ConnID(args[2])) {
+		return 1
+	}
+	return 0
 }
 
 // timerSet() returns 1 if the guest had a timer when it last became idle.

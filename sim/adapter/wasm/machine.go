@@ -13,6 +13,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/internal/abi"
@@ -41,6 +42,8 @@ type machine struct {
 	scheduler scheduler
 	log       clientlog.Log
 	finding   *trace.Failure // the first that the guest reported
+
+	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.Strikes
 
 	// The state of the step.
 	message []byte
@@ -103,6 +106,7 @@ func (m *machine) reset(s *adapter.Setup) error {
 	m.random.Seed(key)
 	m.now, m.skew = 0, 0
 	m.finding = nil
+	m.transportFault = s.Strikes
 	m.scheduler = newScheduler(s.Source, s.Preempter)
 	m.log = clientlog.Log{}
 	m.log.Add(m.bootOutput)

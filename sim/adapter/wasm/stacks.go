@@ -14,6 +14,7 @@ const stackLinesMax = 1000
 // Patterns in the stack traces of the Go runtime.
 var (
 	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*?(\[.*\]):\n`)
+	waitTime        = regexp.MustCompile(`, \d+ minutes`) // would set apart goroutines that wait in the same place
 	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
 	creatorFrame    = regexp.MustCompile(`(?m)^created by (\S+).*\n\t(\S+:\d+).*$`)
 	runtimeFunc     = regexp.MustCompile(
@@ -48,7 +49,7 @@ func stackLines(dump string, limit int) []string {
 		if !strings.Contains(frames, "  at ") {
 			continue
 		}
-		stack := header[1] + ":\n" + strings.TrimRight(frames, "\n")
+		stack := waitTime.ReplaceAllString(header[1], "") + ":\n" + strings.TrimRight(frames, "\n")
 		if counts[stack]++; counts[stack] == 1 {
 			stacks = append(stacks, stack)
 		}

@@ -101,10 +101,11 @@ func (cs *clients) newProcess() process {
 // start starts the current incarnation of client c.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
-	reserve, preempts := cl.process.setup.Reserve, cl.process.setup.Preempter
+	reserve, strikes, preempts := cl.process.setup.Reserve, cl.process.setup.Strikes, cl.process.setup.Preempter
 	if reserve == nil { // allocate them once, not in every run
 		preempts = preempter{cs, c}
 		reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
+		strikes = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
 	}
 	*cl.process.setup = adapter.Setup{
 		Index:     c,
@@ -119,6 +120,7 @@ func (cs *clients) start(c int) {
 		Source:    cs.env,
 		Reserve:   reserve,
 		Preempter: preempts,
+		Strikes:   strikes,
 		Probes:    cs.probes,
 	}
 	cs.enter()

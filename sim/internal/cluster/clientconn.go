@@ -114,6 +114,7 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	node := v.Node
 	cs.emit()
 	cs.probeOverlap(probeDial, c, 0, 2)
+	cs.workload.rest.now.dials++
 
 	k := cs.addConn(c, e.Conn)
 	if node == trace.None {
@@ -188,6 +189,18 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 	return accepted, pause
 }
 
+// transportFault implements [adapter.Setup.Strikes] for client c.
+func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
+	cs.leave()
+	struck := cs.on(choice.Network).draws(f)
+	if struck {
+		cs.begin(trace.FaultInjected, c).Conn = id
+		cs.inject(f)
+	}
+	cs.enter()
+	return struck
+}
+
 func (cs *clients) write(c int, e *adapter.Effect) {
 	k := cs.writable(c, e.Conn)
 	k.writing = true
@@ -239,7 +252,7 @@ func (cs *clients) handle(c int, e *network.Event) {
 	case network.EventWrote:
 		cs.wrote(c, k, e.N, e.Failed)
 	case network.EventReceived:
-		cs.received(c, k, e.Offset, e.Data)
+		cs.received(c, k, e.Offset, e.Data, e.Last)
 	case network.EventClosed:
 		cs.ended(c, k, e.Failed)
 	}
@@ -296,7 +309,7 @@ const poison = 0xdb
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
 // received lends client c a copy of data, so that it cannot reach the memory of the network.
-func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte) {
+func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, last bool) {
 	cs.readReplies(c, k, offset, data)
 
 	p := &cs.all[c].process
@@ -305,6 +318,7 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte) {
 	in := cs.newInput(adapter.Received)
 	in.Conn = k.id
 	in.Data = lent
+	in.Last = last
 	cs.step(c)
 
 	if !bytes.Equal(lent, data) {

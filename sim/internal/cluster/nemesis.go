@@ -61,9 +61,10 @@ func (n *nemesis) start() {
 // drawCalm draws the number of grants in a healthy period, log-uniformly.
 func (n *nemesis) drawCalm() int { return max(1, n.p.Nemesis.CalmMax>>n.choose("nemesis.calm", 4)) }
 
-// countGrant begins a burst if the healthy period is over, and the recovery phase cannot have begun.
+// countGrant begins a burst if the healthy period is over, and the recovery phase cannot have begun. It does not
+// count while the callers come to rest, because they would miss that burst.
 func (n *nemesis) countGrant() {
-	if n.calm > 0 && (n.opsLeft > 0 || !n.p.Recovery) {
+	if n.calm > 0 && !n.workload.rest.begun && (n.opsLeft > 0 || !n.p.Recovery) {
 		if n.calm--; n.calm == 0 {
 			n.beginBurst()
 		}

@@ -34,6 +34,8 @@ type workload struct {
 	all       []caller
 	retired   []tag // the tags of the latest Indeterminate acquires, if the clients need tags
 	attempts  int   // acquires that remain of the recovery phase
+
+	rest rest `state:"unused: guests"`
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
@@ -66,6 +68,7 @@ func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 
 func (w *workload) reset() {
 	w.retired = w.retired[:0]
+	w.rest = rest{}
 	w.attempts = w.p.recoveryAttempts()
 	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
 	for i := range w.all {
@@ -89,6 +92,10 @@ func (w *workload) schedule(v *caller, in Window) { w.arm(w.slotOf(v), in) }
 
 // act takes the turn of v.
 func (w *workload) act(v *caller) {
+	if (v.state == thinking || v.state == closing) && w.rests(v) {
+		return
+	}
+
 	switch v.state {
 	case thinking:
 		w.startRound(v)
@@ -150,6 +157,9 @@ func (w *workload) acquire(v *caller) {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
 		w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+e.Deadline, -1) // 0 would mean none
+	} else if w.draws(fault.DoneContext) {
+		injected = fault.DoneContext
+		w.clients.input.Cancelled = true
 	}
 	if w.draws(fault.Cancel) {
 		w.schedule(v, p.CancelIn) // the fault is injected then, unless the acquire returns first
@@ -168,6 +178,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 		v.lease = w.uniqueLease(v.tag())
 		wait, lease = wireWait(w.p.Traits.Wire, wait), v.lease
 	}
+	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 
@@ -247,9 +258,18 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	e.Op = op
 	e.Key = v.key
 	e.Token = v.token
-	w.inject(f)
 
 	in := w.clients.newInput(adapter.Release)
+	if f == fault.None && w.draws(fault.DoneContext) {
+		f = fault.DoneContext
+		in.Cancelled = true
+		// A deferred release often gets the context of work that has timed out.
+		if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
+			in.Deadline = cmp.Or(w.clients.local(v.client)-clock.Second, -1)
+		}
+	}
+	w.inject(f)
+
 	in.Op = op
 	in.Key = w.p.Keys[v.key]
 	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
@@ -390,6 +410,7 @@ func (w *workload) backOff(v *caller, outcome trace.Outcome) {
 func (w *workload) next(v *caller, in Window) {
 	v.joins = 0
 	v.repeated = false
+	w.rest.busyAt = w.queue.Now()
 	if !w.hasWork(v) || w.clients.all[v.client].closing {
 		w.finish(v)
 		return
@@ -486,6 +507,7 @@ func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
 	w.attempts = src.attempts
+	w.rest = src.rest
 }
 
 func (w *workload) encode(e *encoder) {

@@ -91,7 +91,11 @@ func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
 	case fault.WallClock:
 		return a.WallClock
 	case fault.Guest:
-		return a.Preemptible
+		return a.Guest
+	case fault.Contexts:
+		return a.Guest && t.Cancel
+	case fault.TLS:
+		return a.Guest && a.Tuned
 	case fault.Process:
 		return t.Sockets
 	case fault.InProcess: // a process may redial without a pause for as long as a node rejects it

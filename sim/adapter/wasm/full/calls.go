@@ -83,6 +83,7 @@ type grant struct {
 	*client.Grant
 	leave  func() client.Ending // ends the body and waits for its Do; nil unless the body runs
 	ending client.Ending        // the result of its releases so far
+	ofDo   *watch               // watches the release that Do makes; nil until leave is called
 }
 
 // enter runs do in the background. It returns when the body has begun, or else with the error of the acquire. The body
@@ -132,6 +133,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		})
 		switch {
 		case g.Grant == nil && err != nil:
+			letGo() // or its parent would keep the context
 			entered <- err
 		case err != errBody || panics:
 			fail(g.env, adapter.PropertyReports, "Do does not end as its function did", err)
@@ -146,7 +148,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 
 // endingAfterPanic returns the result of the release that Do has made while it panicked, without making another.
 func (g *grant) endingAfterPanic() (ending client.Ending) {
-	if o := g.monitor.released[g.Token()].Outcome; o == demux.Released || o == demux.NotFound {
+	if w := g.ofDo; w != nil && (w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound) {
 		ending, _ = g.Release(context.Background())
 	}
 	return ending
@@ -155,11 +157,18 @@ func (g *grant) endingAfterPanic() (ending client.Ending) {
 func (g *grant) release(ctx context.Context) trace.Outcome {
 	var ending client.Ending
 	var err error
+	watch, stop := g.monitor.watch(g.Token())
+	defer stop()
 	if leave := g.leave; leave != nil {
 		g.leave = nil
+		g.ofDo = watch
 		ending = leave()
 	} else {
+		done := ctx.Err() != nil
 		ending, err = g.Release(ctx)
+		if done && err != nil && watch.result.Kind != demux.EffectComplete && !errors.Is(err, client.ErrClosed) {
+			fail(g.env, adapter.PropertyReports, "Release gives up because its context was done before the call", err)
+		}
 	}
 
 	switch {
@@ -170,7 +179,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 		return trace.Failed
 	case g.ending != client.NotEnded && ending != g.ending:
 		fail(g.env, adapter.PropertyReports, "releases of one grant end differently", g.ending, ending)
-	case ending == client.Lost && g.monitor.released[g.Token()].Resent:
+	case ending == client.Lost && watch.result.Resent:
 		fail(g.env, adapter.PropertyReports, "a release that was sent twice reports Lost", g.Grant)
 	}
 

@@ -10,7 +10,9 @@
 //   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
 //   - Do ends as its function does, and releases the lock first.
-//   - Nothing is left after Close.
+//   - A release ignores a context that is done before the call.
+//   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
+//   - Nothing piles up during a run, and nothing is left after Close.
 //   - No log or error contains the secret.
 package main
 
@@ -43,15 +45,16 @@ var traits = trace.Traits{
 	DetachedRelease: true,
 }
 
-// Only one process in this many has TLS, which is slow, or has its log searched for the secret.
 const (
-	tlsOneIn = 128
+	// Only tlsShare of tlsOutOf processes have TLS, which is slow.
+	tlsShare, tlsOutOf = 6, 128
+	// Only one process in this many has its log searched for the secret.
 	logOneIn = 4
 )
 
 func main() {
 	// Do once, before the snapshot, what would otherwise slow down every run.
-	tlsConfigs()
+	authority()
 	json.Unmarshal([]byte("{}"), new(demux.Options))
 
 	guest.Main(traits, start)
@@ -80,10 +83,10 @@ func start(env *guest.Env) (*guest.Client, error) {
 	p := &process{env: env, monitor: m}
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
-	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2), tls: p.oneIn("tls", tlsOneIn)}
+	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
 	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial, Trace: p.traceRequest}
-	if t.tls {
-		o.TLS, _ = tlsConfigs()
+	if env.Choose("tls", tlsOutOf) >= tlsOutOf-tlsShare {
+		t.tls, o.TLS = newTLSNodes(env)
 	}
 	var log io.Writer = os.Stderr
 	if p.oneIn("log", logOneIn) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"time"
 
@@ -21,17 +22,27 @@ type monitor struct {
 	alarmAt time.Time   // when it fired, if no step has followed yet, and otherwise zero
 
 	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
-	writes  map[string]int                  // writes that the core asked for and the transport has not seen
+	writes  []uint32                        // checksums of the writes that the transport has yet to see
 	streams int                             // connections of the transport that are dialing or open
 
-	callers   int                     // calls to Acquire in progress
-	acquires  map[demux.OpID]string   // the keys of the acquires that the core has not completed
-	decisions []decision              // results that the core has produced and no caller has returned
-	released  map[uint64]demux.Effect // by token, how the core has completed the latest release
-	releases  map[demux.OpID]uint64   // the tokens of the releases that the core has not completed
+	callers   int                   // calls to Acquire in progress
+	acquires  map[demux.OpID]string // the keys of the acquires that the core has not completed
+	decisions []decision            // results that the core has produced and no caller has returned
+	watched   []*watch              // one for each release of the workload in progress
+	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
 }
 
 type connState struct{ opened, writing bool }
+
+// A watch records how the core has last completed a release of a token.
+type watch struct {
+	token  uint64
+	result demux.Effect // zero if it has completed none
+}
+
+// writesMax bounds monitor.writes, so that the monitor does not look like a leak. Only a connection that ends can leave
+// an entry behind, and the transport sees its write soon or never.
+const writesMax = 256
 
 // A decision is the result of an acquire.
 type decision struct {
@@ -49,9 +60,8 @@ func newMonitor(env *guest.Env) *monitor {
 	m := &monitor{
 		env:      env,
 		conns:    map[demux.Generation]*connState{},
-		writes:   map[string]int{},
+		writes:   make([]uint32, 0, writesMax),
 		acquires: map[demux.OpID]string{},
-		released: map[uint64]demux.Effect{},
 		releases: map[demux.OpID]uint64{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
@@ -124,14 +134,21 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 		m.conns[e.Gen] = &connState{}
 	case demux.EffectWrite:
 		m.conns[e.Gen].writing = true
-		m.writes[string(e.Data)]++
+		if len(m.writes) == writesMax {
+			m.writes = slices.Delete(m.writes, 0, 1)
+		}
+		m.writes = append(m.writes, checksum(e.Data))
 	case demux.EffectComplete:
 		if key, ok := m.acquires[e.Op]; ok && e.Outcome != demux.NotSent {
 			lease := time.Duration(e.Lease) * time.Millisecond
 			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
 		}
 		if token, ok := m.releases[e.Op]; ok {
-			m.released[token] = *e
+			for _, w := range m.watched {
+				if w.token == token {
+					w.result = *e
+				}
+			}
 		}
 		delete(m.acquires, e.Op)
 		delete(m.releases, e.Op)
@@ -140,10 +157,25 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 
 // writing checks that the core asked for a write that has reached the transport.
 func (m *monitor) writing(data []byte) {
-	if m.writes[string(data)] == 0 {
+	i := slices.Index(m.writes, checksum(data))
+	if i < 0 {
 		fail(m.env, adapter.PropertyIOLoop, "the transport gets a write that the core did not ask for")
+		return
 	}
-	m.writes[string(data)]--
+	m.writes = slices.Delete(m.writes, i, i+1)
+}
+
+func checksum(data []byte) uint32 {
+	h := fnv.New32a()
+	h.Write(data)
+	return h.Sum32()
+}
+
+// watch records the results of the releases of token, until stop is called.
+func (m *monitor) watch(token uint64) (w *watch, stop func()) {
+	w = &watch{token: token}
+	m.watched = append(m.watched, w)
+	return w, func() { m.watched = slices.DeleteFunc(m.watched, func(other *watch) bool { return other == w }) }
 }
 
 func (m *monitor) acquireCalled() { m.callers++ }

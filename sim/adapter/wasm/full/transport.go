@@ -13,8 +13,8 @@ import (
 type transport struct {
 	env     *guest.Env
 	monitor *monitor
-	kernel  bool // a failed write reports how many bytes were sent; otherwise it reports none
-	tls     bool
+	kernel  bool      // a failed write reports how many bytes were sent; otherwise it reports none
+	tls     *tlsNodes // nil without TLS
 }
 
 func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -26,8 +26,8 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 
 	s := &stream{Conn: conn, transport: t}
-	if t.tls {
-		return terminateTLS(s), nil
+	if t.tls != nil {
+		return t.tls.terminate(s, addr, conn.(faulty)), nil
 	}
 	return s, nil
 }
@@ -36,6 +36,7 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 type stream struct {
 	net.Conn
 	*transport
+	closed bool
 }
 
 // KernelStream tells the client whether it can trust the count of a failed write.
@@ -52,7 +53,8 @@ func (s *stream) Write(p []byte) (int, error) {
 
 func (s *stream) Close() error {
 	err := s.Conn.Close()
-	if err == nil {
+	if !s.closed { // whatever the error
+		s.closed = true
 		s.monitor.streams--
 	}
 	return err

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -11,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 )
@@ -30,6 +33,10 @@ type conn struct {
 	reset  bool   // it did so with a reset, which no Read has reported yet
 	closed bool   // the client has closed the connection
 	unread []byte // bytes that have arrived
+	last   bool   // no more will arrive
+	eof    bool   // a Read has said so, although the network may not have ended the connection yet
+	empty  bool   // the latest Read has returned nothing, so the next must make progress
+	dialed bool   // Dial has returned the connection
 
 	writer   sync.Mutex // serializes calls to Write
 	writing  bool       // a write is in flight
@@ -44,6 +51,10 @@ type conn struct {
 //
 // A refused dial fails with ECONNREFUSED. After a reset, the first Read that finds no bytes fails with ECONNRESET, and
 // every Write with EPIPE.
+//
+// The faults whose names start with "conn." use the freedom that the interfaces leave to other transports. Read may
+// return nothing, overwrite all of its buffer, or return bytes together with an error. An error may be of any type,
+// unless it is about a deadline. Close may return an error. Dial may return a connection although ctx is done.
 func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.Yield()
 	defer e.Yield()
@@ -55,6 +66,7 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.lastConn++
 	c.id = e.lastConn
 	e.conns[c.id] = c
+	e.dialed[addr] = true
 	emit(&adapter.Effect{Kind: adapter.Dial, Conn: c.id, Addr: addr})
 
 	stop := context.AfterFunc(ctx, c.changed.Broadcast)
@@ -62,7 +74,13 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for !c.opened {
 		switch {
 		case c.ended:
-			return nil, c.opError("dial", syscall.ECONNREFUSED)
+			return nil, c.failure("dial", syscall.ECONNREFUSED)
+		case ctx.Err() != nil && c.Strikes(fault.LateDial):
+			// A dial has to return promptly, so it cannot wait for the network. The client gets a connection that has
+			// been reset, and still has to close it.
+			emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
+			c.opened, c.ended, c.reset = true, true, true
+			continue
 		case ctx.Err() != nil:
 			c.close()
 			return nil, c.opError("dial", ctx.Err())
@@ -70,6 +88,10 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		c.wait(time.Time{})
 	}
 	e.open++
+	c.dialed = true
+	if c.ended {
+		e.sockets.Ended(c.id, e.uptime())
+	}
 	return c, nil
 }
 
@@ -79,12 +101,18 @@ func (c *conn) handle(in *adapter.Input) {
 	case adapter.Opened:
 		c.opened = true
 	case adapter.Received:
-		c.unread = append(c.unread, in.Data...)
+		if !c.ended {
+			c.unread = append(c.unread, in.Data...)
+			c.last = in.Last
+		}
 	case adapter.Wrote:
 		c.writing = false
 		c.accepted = in.N
 		c.failed = in.Failed
 	case adapter.Ended:
+		if c.dialed && !c.ended && !c.closed {
+			c.env.sockets.Ended(c.id, c.env.uptime())
+		}
 		c.ended = true
 		c.reset = in.Failed
 		delete(c.env.conns, c.id)
@@ -107,24 +135,51 @@ func expired(deadline time.Time) bool { return !deadline.IsZero() && time.Until(
 // Read implements [net.Conn].
 func (c *conn) Read(p []byte) (int, error) {
 	defer c.env.Yield()
+	if len(p) > 0 && c.Strikes(fault.ScratchRead) {
+		scribble(p)
+	}
 	for {
 		switch {
 		case c.closed:
-			return 0, c.opError("read", net.ErrClosed)
+			return 0, c.failure("read", net.ErrClosed)
 		case expired(c.readDeadline):
 			return 0, c.opError("read", os.ErrDeadlineExceeded)
-		case len(c.unread) > 0 || len(p) == 0:
+		case len(p) == 0:
+			return 0, nil
+		case len(c.unread) > 0 && !c.empty && c.Strikes(fault.EmptyRead):
+			c.empty = true
+			return 0, nil
+		case len(c.unread) > 0:
+			c.empty = false
 			n := copy(p, c.unread)
 			c.unread = c.unread[n:]
+			if len(c.unread) == 0 && (c.last || c.ended) && c.Strikes(fault.DataWithEnd) {
+				c.eof = true
+				return n, c.endOfStream()
+			}
 			return n, nil
-		case c.reset:
-			c.reset = false
-			return 0, c.opError("read", syscall.ECONNRESET)
-		case c.ended:
-			return 0, io.EOF
+		case c.ended, c.eof:
+			return 0, c.endOfStream()
 		}
 		c.wait(c.readDeadline)
 	}
+}
+
+// scribble overwrites p, which is not empty, with a byte that no frame starts with.
+func scribble(p []byte) {
+	p[0] = 0xdb
+	for done := 1; done < len(p); done *= 2 {
+		copy(p[done:], p[:done])
+	}
+}
+
+// endOfStream returns the error of a Read that finds no more bytes. Only the first can be other than EOF.
+func (c *conn) endOfStream() error {
+	if c.reset {
+		c.reset = false
+		return c.failure("read", syscall.ECONNRESET)
+	}
+	return io.EOF
 }
 
 // Write implements [net.Conn].
@@ -138,7 +193,7 @@ func (c *conn) Write(p []byte) (int, error) {
 		abort(adapter.PropertyContract, "write buffer", "the client changed a buffer while Write was using it")
 	}
 	if err != nil {
-		return n, c.opError("write", err)
+		return n, c.failure("write", err)
 	}
 	return n, nil
 }
@@ -197,6 +252,9 @@ func (c *conn) Close() error {
 	c.close()
 	c.env.Yield()
 	c.env.open--
+	if c.Strikes(fault.CloseError) {
+		return c.failure("close", syscall.EIO)
+	}
 	return nil
 }
 
@@ -205,6 +263,7 @@ func (c *conn) close() {
 		emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
 	}
 	c.closed = true
+	c.env.sockets.Closed(c.id)
 	c.changed.Broadcast()
 }
 
@@ -215,14 +274,19 @@ func (c *conn) SetDeadline(t time.Time) error {
 
 // SetReadDeadline implements [net.Conn].
 func (c *conn) SetReadDeadline(t time.Time) error {
-	c.readDeadline = t
-	c.changed.Broadcast()
-	return nil
+	return c.setDeadline(&c.readDeadline, t)
 }
 
 // SetWriteDeadline implements [net.Conn].
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	c.writeDeadline = t
+	return c.setDeadline(&c.writeDeadline, t)
+}
+
+func (c *conn) setDeadline(deadline *time.Time, t time.Time) error {
+	if c.closed && c.Strikes(fault.OddError) {
+		return c.opError("set", net.ErrClosed)
+	}
+	*deadline = t
 	c.changed.Broadcast()
 	return nil
 }
@@ -235,6 +299,30 @@ func (c *conn) RemoteAddr() net.Addr { return c.addr }
 
 func (c *conn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: c.addr.Network(), Addr: c.addr, Err: err}
+}
+
+// Strikes reports whether f strikes the connection now. It is exported for the guest full, which adds TLS.
+func (c *conn) Strikes(f fault.Fault) bool { return hostStrikes(f.String(), uint64(c.id)) }
+
+// oddErrors are what other transports return for a connection that has failed: a pipe, TLS, a proxy, a tunnel that has
+// a context of its own, and TCP when its keep-alives get no answer. The last one has Timeout() true, and is final.
+var oddErrors = [...]error{
+	io.ErrClosedPipe,
+	io.ErrUnexpectedEOF,
+	errors.New("the proxy has failed"),
+	fmt.Errorf("tunnel: %w", io.EOF),
+	context.Canceled,
+	fmt.Errorf("tunnel: %w", context.DeadlineExceeded),
+	&net.OpError{Op: "tunnel", Net: "tcp", Err: net.ErrClosed},
+	&net.OpError{Op: "tunnel", Net: "tcp", Err: os.NewSyscallError("read", syscall.ETIMEDOUT)},
+}
+
+// failure returns the error of an operation that has failed with err. Only that of a deadline has a fixed type.
+func (c *conn) failure(op string, err error) error {
+	if err != os.ErrDeadlineExceeded && c.Strikes(fault.OddError) {
+		return oddErrors[c.env.Choose("odd-error", len(oddErrors))]
+	}
+	return c.opError(op, err)
 }
 
 // An address is a [net.Addr].

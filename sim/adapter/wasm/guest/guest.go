@@ -18,19 +18,31 @@ import (
 	"time"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/internal/leak"
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
 // A Client maps the calls of the simulated workload to the API of the client under test. Each call runs on its own
-// goroutine. Map an error that makes no claim about the lock to [trace.Indeterminate].
+// goroutine. Map an error that makes no claim about the lock to [trace.Indeterminate]. With [trace.Traits.Cancel], the
+// context of an acquire or a release may be done before the call.
 type Client struct {
 	// Acquire requests a lock, and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant matters only
 	// with Granted. ctx is cancelled or has a deadline only if the client's traits allow that.
 	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
 	// Close shuts the client down. It is required with [trace.Traits.Shutdown], and may be called more than once.
 	Close func()
-	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close.
+	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close, or if sockets, goroutines
+	// or memory pile up before that.
+	//
+	// For the latter, the callers rest now and then for longer than any timeout, wait or lease, and the idle client is
+	// measured. It may need any amount, and may grow once by any amount. It may also keep 2 goroutines and 1 KiB for
+	// each concurrent call, key, address and unreleased grant, and 16 bytes for each past call. Further growth by 6
+	// goroutines or 8 KiB is a leak. So are sockets that stay open for 10 s after their connections have ended, if
+	// there are more than 8, plus one for each address and concurrent call.
 	CheckLeaks bool
+	// History is the most bytes that the client keeps on purpose about past calls and connections, as in a cache of
+	// bounded size. CheckLeaks allows that much more growth.
+	History int
 }
 
 // A Grant is an acquired lock.
@@ -73,7 +85,10 @@ type Env struct {
 	blocked  int // goroutines that wait for the network
 	paused   int // goroutines that sleep in Yield, or because they were preempted
 
-	resumed time.Time // see Resumed
+	resumed time.Time       // see Resumed
+	origin  time.Time       // the start of the process, from which the deadlines of inputs count
+	dialed  map[string]bool // every address that the client has dialed
+	sockets leak.Sockets
 }
 
 // Main serves the simulator and never returns. It calls start once in each client process. start may dial and block;
@@ -133,6 +148,9 @@ func (e *Env) Choose(name string, n int) int {
 // Fail reports that a check inside the guest has failed. It uses the Property, Site and Notes of f. The run
 // continues, and only the first report counts.
 func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFinding, f) }
+
+// uptime returns the time since the process has started.
+func (e *Env) uptime() trace.Time { return time.Since(e.origin) }
 
 func parseSetup(data []byte) (s abi.Setup) {
 	if err := json.Unmarshal(data, &s); err != nil {

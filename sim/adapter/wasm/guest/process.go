@@ -17,14 +17,20 @@ type process struct {
 	env        *Env
 	client     *Client
 	started    chan struct{} // closed once client is set
-	origin     time.Time     // the deadlines of inputs count from here
 	goroutines int           // how many there were before the client started
 
 	calls   int // calls in progress
 	cancels map[trace.OpID]context.CancelFunc
-	grants  map[trace.OpID]Grant // the latest grant of each acquire
-	closing bool                 // Close was called
-	closed  bool                 // Close has returned
+	grants  map[trace.OpID]*heldGrant // the latest grant of each acquire
+	closing bool                      // Close was called
+	closed  bool                      // Close has returned
+	stock   stock
+}
+
+// A heldGrant is a grant that the workload has got.
+type heldGrant struct {
+	Grant
+	settled bool // a release of it has been answered
 }
 
 func newProcess(s *abi.Setup) *process {
@@ -35,12 +41,14 @@ func newProcess(s *abi.Setup) *process {
 			OwnerBase: s.OwnerBase,
 			Tuning:    s.Tuning,
 			conns:     map[trace.ConnID]*conn{},
+			origin:    time.Now(),
+			dialed:    map[string]bool{},
 		},
 		started:    make(chan struct{}),
-		origin:     time.Now(),
 		goroutines: runtime.NumGoroutine(),
 		cancels:    map[trace.OpID]context.CancelFunc{},
-		grants:     map[trace.OpID]Grant{},
+		grants:     map[trace.OpID]*heldGrant{},
+		stock:      stock{keys: map[string]bool{}},
 	}
 }
 
@@ -73,6 +81,7 @@ func (p *process) handle(in adapter.Input) {
 	case adapter.Shutdown:
 		p.shutdown(in.Op)
 	case adapter.Tick: // the runtime fires the timers that are due
+		p.stock.rested = in.Rested
 	default:
 		p.env.conns[in.Conn].handle(&in)
 	}
@@ -81,6 +90,8 @@ func (p *process) handle(in adapter.Input) {
 // call runs f on a new goroutine, once the client has started.
 func (p *process) call(f func()) {
 	p.calls++
+	p.stock.calls++
+	p.stock.callsMax = max(p.stock.callsMax, p.calls)
 	go func() {
 		<-p.started
 		f()
@@ -92,23 +103,28 @@ func (p *process) call(f func()) {
 func (p *process) context(in *adapter.Input) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancels[in.Op] = cancel
+	if in.Cancelled && in.Deadline == 0 {
+		cancel()
+	}
 	if in.Deadline == 0 {
 		return ctx, func() {} // the workload may still cancel it
 	}
-	return context.WithDeadline(ctx, p.origin.Add(in.Deadline))
+	return context.WithDeadline(ctx, p.env.origin.Add(in.Deadline))
 }
 
 func (p *process) acquire(in adapter.Input) {
 	ctx, done := p.context(&in)
 	wait := time.Duration(in.Wait) * time.Millisecond
 	lease := time.Duration(in.Lease) * time.Millisecond
+	p.stock.keys[in.Key] = true
 	p.call(func() {
 		defer done()
 		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
 		grant, outcome := p.client.Acquire(context.WithValue(ctx, causeKey{}, &e.Cause), in.Key, wait, lease)
 		e.Outcome = outcome
 		if outcome == trace.Granted {
-			p.grants[in.Op] = grant
+			p.grants[in.Op] = &heldGrant{Grant: grant}
+			p.stock.unsettled++
 			e.Token = grant.Token
 			e.Lease = uint32((grant.Lease + time.Millisecond - 1) / time.Millisecond)
 			e.Valid = max(0, time.Until(grant.ValidUntil))
@@ -124,6 +140,10 @@ func (p *process) release(in adapter.Input) {
 		defer done()
 		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
 		e.Outcome = grant.Release(context.WithValue(ctx, causeKey{}, &e.Cause))
+		if !grant.settled && (e.Outcome == trace.Released || e.Outcome == trace.NotFound) {
+			grant.settled = true
+			p.stock.unsettled--
+		}
 		emit(&e)
 	})
 }
@@ -145,6 +165,15 @@ func (p *process) shutdown(op trace.OpID) {
 
 // check looks for deadlocks and leaks while all goroutines wait.
 func (p *process) check(timerSet bool) {
+	if p.client != nil && p.client.CheckLeaks && !p.closing {
+		p.checkSockets()
+		if p.stock.rested {
+			p.takeStock()
+			timerSet = awaitIdle() // a collection may have woken goroutines, for example to run finalizers
+		}
+	}
+	p.stock.rested = false
+
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
 		sendStacks(failureStacksMax)
@@ -154,7 +183,7 @@ func (p *process) check(timerSet bool) {
 	case runtime.NumGoroutine() > p.goroutines:
 		sendStacks(failureStacksMax)
 		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is left after Close")
-	case timerSet:
+	case timerSet && !p.stock.collected: // after a collection, the timer may be that of the runtime's scavenger
 		abort(adapter.PropertyCloseLeak, "timer", "a timer is left after Close")
 	}
 }

@@ -44,11 +44,8 @@ type Setup struct {
 
 // AppendInput appends the encoding of in to dst.
 func AppendInput(dst []byte, in *adapter.Input) []byte {
-	var failed uint64
-	if in.Failed {
-		failed = 1
-	}
-	dst = appendNumbers(dst, uint64(in.Kind), failed, uint64(in.Op), uint64(in.Grant), uint64(in.Conn), in.Token,
+	dst = appendFlags(dst, in.Failed, in.Cancelled, in.Last, in.Rested)
+	dst = appendNumbers(dst, uint64(in.Kind), uint64(in.Op), uint64(in.Grant), uint64(in.Conn), in.Token,
 		uint64(in.Wait), uint64(in.Lease), uint64(in.Deadline), uint64(in.N))
 	return append(appendString(dst, in.Key), in.Data...)
 }
@@ -57,8 +54,12 @@ func AppendInput(dst []byte, in *adapter.Input) []byte {
 func ParseInput(data []byte) adapter.Input {
 	r := reader(data)
 	return adapter.Input{
+		Failed:    r.flag(),
+		Cancelled: r.flag(),
+		Last:      r.flag(),
+		Rested:    r.flag(),
+
 		Kind:     adapter.InputKind(r.number()),
-		Failed:   r.number() != 0,
 		Op:       trace.OpID(r.number()),
 		Grant:    trace.OpID(r.number()),
 		Conn:     trace.ConnID(r.number()),
@@ -96,6 +97,16 @@ func ParseEffect(data []byte) adapter.Effect {
 	}
 }
 
+func appendFlags(dst []byte, flags ...bool) []byte {
+	for _, on := range flags {
+		dst = append(dst, 0)
+		if on {
+			dst[len(dst)-1] = 1
+		}
+	}
+	return dst
+}
+
 func appendNumbers(dst []byte, numbers ...uint64) []byte {
 	for _, n := range numbers {
 		dst = binary.LittleEndian.AppendUint64(dst, n)
@@ -116,6 +127,7 @@ func (r *reader) next(n uint64) []byte {
 	return head
 }
 
+func (r *reader) flag() bool     { return r.next(1)[0] != 0 }
 func (r *reader) number() uint64 { return binary.LittleEndian.Uint64(r.next(8)) }
 func (r *reader) string() string { return string(r.next(r.number())) }
 func (r *reader) rest() []byte   { return *r }

@@ -4,9 +4,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -27,7 +29,8 @@ func main() {
 		acquire := func(ctx context.Context, key string, _, lease time.Duration) (guest.Grant, trace.Outcome) {
 			println("doing", key)
 			act(ctx, env, key)
-			return guest.Grant{Token: rand.Uint64(), ValidUntil: time.Now().Add(lease)}, trace.Granted
+			release := func(context.Context) trace.Outcome { return trace.Released }
+			return guest.Grant{Token: rand.Uint64(), ValidUntil: time.Now().Add(lease), Release: release}, trace.Granted
 		}
 		return &guest.Client{Acquire: acquire, Close: func() {}, CheckLeaks: true}, nil
 	})
@@ -79,7 +82,36 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		passPoints(env)
 	case "echo":
 		echo(ctx, env)
+	case "keep":
+		kept = append(kept, make([]byte, 256))
+	case "linger":
+		go func(buf []byte) {
+			time.Sleep(time.Second)
+			runtime.KeepAlive(buf)
+		}(make([]byte, 4096))
+	case "socket":
+		env.Dial(ctx, env.Addrs[0])
+	case "context":
+		fmt.Println(ctx.Err())
+	case "transport":
+		describeTransport(ctx, env)
 	}
+}
+
+// describeTransport prints the results of a dial, of all reads, and of the close.
+func describeTransport(ctx context.Context, env *guest.Env) {
+	conn, err := env.Dial(ctx, env.Addrs[0])
+	fmt.Println("dial:", err)
+	if err != nil {
+		return
+	}
+	for err == nil {
+		buf := []byte("....")
+		var n int
+		n, err = conn.Read(buf)
+		fmt.Printf("read: %d %q %v\n", n, buf, err)
+	}
+	fmt.Println("close:", conn.Close())
 }
 
 func recurse(depth int) {

@@ -1,0 +1,112 @@
+package wasm
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/fault"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/choice"
+)
+
+// logOf starts c, delivers the inputs, and returns what the acquire prints. Fault f strikes at its first opportunity.
+func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Input) []string {
+	strikes := func(asked fault.Fault, _ trace.ConnID) bool {
+		if asked != f {
+			return false
+		}
+		f = fault.None
+		return true
+	}
+	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}, Strikes: strikes}))
+	for _, in := range inputs {
+		_, err := c.Step(time.Second, &in)
+		require.NoError(t, err)
+	}
+	return c.(adapter.Logger).TakeLog()[2:] // after "booting" and "doing"
+}
+
+func TestFaultsOfTheTransport(t *testing.T) {
+	c := newFaulty(t)
+	call := adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "transport"}
+	opened := adapter.Input{Kind: adapter.Opened, Conn: 1}
+	received := adapter.Input{Kind: adapter.Received, Conn: 1, Data: []byte("hi"), Last: true}
+	ended := adapter.Input{Kind: adapter.Ended, Conn: 1}
+
+	const dialed, data, eof, closed = "dial: <nil>", `read: 2 "hi.." <nil>`, `read: 0 "...." EOF`, "close: <nil>"
+	for f, want := range map[fault.Fault][]string{
+		fault.None:        {dialed, data, eof, closed},
+		fault.EmptyRead:   {dialed, `read: 0 "...." <nil>`, data, eof, closed},
+		fault.ScratchRead: {dialed, `read: 2 "hi\xdb\xdb" <nil>`, eof, closed},
+		fault.DataWithEnd: {dialed, `read: 2 "hi.." EOF`, closed},
+		fault.CloseError:  {dialed, data, eof, "close: close tcp a:1: I/O error"},
+	} {
+		require.Equal(t, want, logOf(t, c, f, call, opened, received, ended), f)
+	}
+
+	ended.Failed = true
+	require.Equal(t, []string{"dial: io: read/write on closed pipe"}, logOf(t, c, fault.OddError, call, ended))
+
+	cancel := adapter.Input{Kind: adapter.Cancel, Op: 1}
+	require.Equal(t, []string{dialed, `read: 0 "...." read tcp a:1: Connection reset by peer`, closed},
+		logOf(t, c, fault.LateDial, call, cancel, ended))
+}
+
+func TestDoneContext(t *testing.T) {
+	c := newFaulty(t)
+	call := adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "context", Cancelled: true}
+	require.Equal(t, []string{"context canceled"}, logOf(t, c, fault.None, call))
+	call.Deadline = time.Millisecond
+	require.Equal(t, []string{"context deadline exceeded"}, logOf(t, c, fault.None, call))
+}
+
+func TestLeaksDuringARun(t *testing.T) {
+	const rests, callsPerRest = 5, 100
+	c := newFaulty(t)
+	for _, test := range []struct{ key, site, note string }{
+		{"nothing", "", ""},
+		{"linger", "", ""},
+		{"goroutine", "goroutines", "at main.act.func"},
+		{"keep", "memory", "bytes"},
+		{"socket", "sockets", "the first is connection 1"},
+	} {
+		t.Run(test.key, func(t *testing.T) {
+			require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}}))
+			var now trace.Time
+			var err error
+			step := func(in adapter.Input) (effects []adapter.Effect) {
+				if err == nil {
+					effects, err = c.Step(now, &in)
+				}
+				return slices.Clone(effects)
+			}
+
+			for range rests {
+				for range callsPerRest {
+					effects := step(adapter.Input{Kind: adapter.Acquire, Op: 1, Key: test.key})
+					if len(effects) > 0 && effects[0].Kind == adapter.Dial {
+						step(adapter.Input{Kind: adapter.Opened, Conn: effects[0].Conn})
+						step(adapter.Input{Kind: adapter.Ended, Conn: effects[0].Conn})
+					}
+					step(adapter.Input{Kind: adapter.Release, Op: 2, Grant: 1})
+				}
+				now += time.Minute
+				step(adapter.Input{Kind: adapter.Tick, Rested: true})
+			}
+
+			if test.site == "" {
+				require.NoError(t, err)
+				return
+			}
+			var f *trace.Failure
+			require.ErrorAs(t, err, &f)
+			require.Equal(t, adapter.PropertyLeak, f.Property)
+			require.Equal(t, test.site, f.Site)
+			require.ErrorContains(t, f, test.note)
+		})
+	}
+}
