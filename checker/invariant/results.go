@@ -122,7 +122,7 @@ func (c *client) mayHaveTimedOut(call *call) bool {
 // checkTriesReported applies to a release that returns. A client that counts its tries has to get the number right, and
 // has to mention them if they can explain the reply N.
 func (c *client) checkTriesReported(e *trace.Event, call *call) {
-	if e.Tries == 0 || c.exemptShared(call) {
+	if e.Tries == 0 || c.excuse(rule.Committed, c.exemptSharedTries(call)) {
 		return
 	}
 	switch {
@@ -147,7 +147,7 @@ func (c *client) checkEnding(e *trace.Event, call *call) {
 				"the lease did not expire: an earlier release of this client has freed the lock")
 		}
 	case trace.CauseResent:
-		if call.tries <= 1 && !c.excuse(rule.Committed, c.exemptShared(call) || c.exemptUnseenTry(call)) {
+		if call.tries <= 1 && !c.excuse(rule.Committed, c.exemptSharedTries(call) || c.exemptUnseenTry(call)) {
 			c.fail(rule.Committed, call.called, "no earlier release can have freed the lock: this one was sent once")
 		}
 	}
@@ -162,6 +162,10 @@ func (c *client) noteFreed(e *trace.Event) {
 		g.freed = true
 	}
 }
+
+// exemptSharedTries applies to a release of a grant that has another one. It may report the tries of that as its own,
+// even those from before it was called.
+func (c *client) exemptSharedTries(call *call) bool { return c.exempt("shared-tries", call.shared) }
 
 // exemptUnseenTry applies to a release during which a connection went down. A client with slack has a transport of its
 // own between it and the trace, and has to count a request that it had passed to that as a try.
