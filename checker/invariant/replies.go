@@ -159,8 +159,8 @@ func (c *client) hasJoined(call *call) bool {
 	case c.mayBeTurnedAway(call):
 		return false
 	case c.hasSlack():
-		// The request may have ended by the time that the client got to the call.
-		return call.stage == awaiting && c.hasReacted(call.start)
+		// The request may have ended by the time that the client got to the call, which then has a later one to itself.
+		return call.stage == awaiting && !call.sentBefore && c.hasReacted(call.start)
 	}
 	return true
 }

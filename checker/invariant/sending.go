@@ -291,7 +291,8 @@ func (c *client) isExemptFromCancelClose(o *obligation) bool {
 	if o.rules != only(rule.Cancel) {
 		return false
 	}
-	return c.exemptReplyFirst(o) || c.exemptDeadlineFirst(o) || c.exemptJoined(o.cancel.request, o.cancel.op)
+	overtaken := c.exemptReplyFirst(o) || c.exemptDeadlineFirst(o) || c.exemptCloseFirst(o)
+	return overtaken || c.exemptJoined(o.cancel.request, o.cancel.op)
 }
 
 // exemptDetached applies to a cancelled release of a client whose releases go on in the background.
@@ -305,6 +306,13 @@ func (c *client) exemptDeadlineFirst(o *obligation) bool {
 	// The check may run long after the client's slack was over, and the time since then does not count.
 	overdueFor := max(0, c.running-o.since.running-c.traits.Slack-resolution)
 	return c.exempt("deadline-first", c.mayHavePassed(o.cancel.deadline, overdueFor))
+}
+
+// exemptCloseFirst applies to a cancelled acquire if a client with slack may have seen Close first. That has ended the
+// call, so the cancel comes too late, and a client that drains keeps the connection for the reply.
+func (c *client) exemptCloseFirst(o *obligation) bool {
+	closedFirst := c.closing && c.closedAt.running <= o.since.running+c.traits.Slack
+	return c.exempt("close-first", c.hasSlack() && closedFirst && !o.cancel.request.release)
 }
 
 // exemptReplyFirst applies to a cancelled request whose reply the client may see before the cancel. A release
