@@ -161,6 +161,7 @@ func (c *client) returned(e *trace.Event) {
 	if e.Outcome == trace.Granted {
 		c.checkReportedLease(e, call)
 		c.checkValidity(e, call)
+		c.checkGrantedBeforeClose(call)
 		c.checkHolder(name{id: e.Token, key: call.key, release: true})
 	} else {
 		c.noteDeclined(e, call)

@@ -203,6 +203,14 @@ func (c *client) checkRefusals() {
 	}
 }
 
+// checkGrantedBeforeClose applies to a call that returns a grant. A client that drains has ended its acquires once it
+// has seen Close, and owes the release of what is granted to them afterwards. A caller might not get to release it.
+func (c *client) checkGrantedBeforeClose(call *call) {
+	if c.traits.Drains && call.repliedAfterClose && !c.exemptTainted(call.tainted) {
+		c.fail(rule.Closes, c.closeCall, "the grant came after Close, so the client has to release it itself")
+	}
+}
+
 // exemptCloseAwaitsWrite applies to an acquire that is being written when Close is called. Only the end of the write
 // tells its outcome, and a client that drains may keep the connection for its releases. With slack, the call may be in
 // a write that the trace does not show. It ends one slack after the write or its connection.

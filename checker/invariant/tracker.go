@@ -116,6 +116,8 @@ type call struct {
 	afterClose bool  // it was made when the client had surely seen Close
 	tries      uint8 // how many requests it has had, apart from those that are known to be unsent
 
+	repliedAfterClose bool `state:"unused: slack"` // its result came when the client had surely seen Close
+
 	written  bool `state:"unused: separate releases"` // a request for it was written while it was open
 	reserved bool `state:"unused: MaxHeld"`           // it is a release that surely has room of its own
 
@@ -521,6 +523,7 @@ func (c *client) recordResult(call *call, conn *conn) {
 	call.sent = true
 	call.unread = conn.sawFatalFrame()
 	call.forged = conn.forged
+	call.repliedAfterClose = c.isAfterClose()
 	c.setStage(call, answered)
 }
 
