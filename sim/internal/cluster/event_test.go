@@ -42,7 +42,7 @@ func TestEveryKindHappens(t *testing.T) {
 	}
 	// Two kinds need a faulty client, one a client that cannot be closed, and one a run that is cut short.
 	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
-	rare = append(rare, trace.ClientLogged) // The core has no log.
+	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted) // The core has no log, and no threads.
 	for kind, n := range kinds[trace.Nothing+1:] {
 		if k := trace.Kind(kind + 1); !slices.Contains(rare, k) {
 			require.Positive(t, n, "kind %d never happens", k)
