@@ -48,12 +48,16 @@ func (c *client) checkReturns() {
 	}
 }
 
-func (c *client) checkQueueLimit(call *call) {
-	var wait trace.Time
+// longestWait returns the longest wait that a request of call may ask for. On wire 0.4, a wait of 0 stays a try-lock.
+func (c *client) longestWait(call *call) trace.Time {
 	if call.isAcquire() && (call.wait > 0 || c.traits.Wire == trace.Wire03) {
-		wait = wholeSeconds(call.wait)
+		return wholeSeconds(call.wait)
 	}
-	limit := c.queueLimit(wait)
+	return 0
+}
+
+func (c *client) checkQueueLimit(call *call) {
+	limit := c.queueLimit(c.longestWait(call))
 	if call.op != trace.CloseOp && c.hasPassed(call.start, limit) && !c.excuseLate(call, c.traits.QueueTimeout) {
 		c.failLate(call, "its limit for finding a connection", limit)
 	}

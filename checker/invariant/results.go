@@ -15,7 +15,7 @@ func (c *client) latestDue(call *call) trace.Time {
 	if call.release {
 		return c.queueLimit(0)
 	}
-	wait := wholeSeconds(call.wait)
+	wait := c.longestWait(call)
 	if c.traits.FailsFast {
 		return c.queueLimit(wait) + wait
 	}
