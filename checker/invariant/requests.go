@@ -2,9 +2,11 @@ package invariant
 
 import (
 	"fmt"
+	"strings"
 
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 )
 
 // terms: An acquire asks for the lock, the wait and the lease that its caller asked for, and its grant reports that
@@ -51,22 +53,47 @@ func (c *client) checkTerms(e *trace.Event, call *call) (withdrawn bool) {
 }
 
 // likelyCall returns the acquire that a frame with the wrong key or lease is meant for, or nil. The simulator tells the
-// frames of most clients apart by those two.
+// frames of most clients apart by those two. Of equally likely calls, it returns the oldest.
 func (c *client) likelyCall(e *trace.Event) (likely *call) {
+	best := -1
 	for i := range c.calls {
-		switch call := &c.calls[i]; {
-		case !call.isAcquire(), call.stage != queued, call.sent:
-		case likely == nil:
-			likely = call
-		case (call.key == int32(e.Key)) != (likely.key == int32(e.Key)):
-			if call.key == int32(e.Key) {
-				likely = call
-			}
-		case call.start.steps < likely.start.steps:
-			likely = call
+		call := &c.calls[i]
+		if !call.isAcquire() || call.stage != queued || call.sent {
+			continue
+		}
+		if n := c.resemblance(call, e); n > best || n == best && call.start.steps < likely.start.steps {
+			likely, best = call, n
 		}
 	}
 	return likely
+}
+
+// resemblance says how much the acquire frame in e looks like the request of call. The same key counts most, and then
+// the same lease. After that comes the number of bytes that the keys share, since a client that mangles a key usually
+// leaves some of it.
+func (c *client) resemblance(call *call, e *trace.Event) (n int) {
+	const sameLease = wire03.MaxKey + 1
+	if call.key == int32(e.Key) {
+		return 2 * sameLease
+	}
+	if wholeSeconds(call.lease) == millis(e.Lease) {
+		n = sameLease
+	}
+
+	names := c.config.KeyNames
+	if int(call.key) >= len(names) {
+		return n
+	}
+	written := string(e.Word)
+	if e.Key != trace.None {
+		written = names[e.Key]
+	}
+	for _, b := range []byte(written) {
+		if strings.IndexByte(names[call.key], b) >= 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // lockText names the lock of the frame in e, which the workload may not know.
