@@ -162,7 +162,7 @@ type Input struct {
 
 	// Only a client with [Adapter.Guest] needs the following.
 
-	// Cancelled says of an Acquire or a Release that its context is done before the call. If a Release also has a
+	// Cancelled says of an Acquire or a Release that its context is done before the call. If it also has a
 	// Deadline, then that has passed, and is the reason.
 	Cancelled bool
 	// Last says of Received that the node has closed the connection, and that no more bytes will arrive.

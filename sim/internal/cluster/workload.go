@@ -159,13 +159,25 @@ func (w *workload) acquire(v *caller) {
 		w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+e.Deadline, -1) // 0 would mean none
 	} else if w.draws(fault.DoneContext) {
 		injected = fault.DoneContext
-		w.clients.input.Cancelled = true
+		e.Deadline = w.endContext(v)
 	}
 	if w.draws(fault.Cancel) {
 		w.schedule(v, p.CancelIn) // the fault is injected then, unless the acquire returns first
 	}
 	w.inject(injected)
 	w.clients.step(v.client)
+}
+
+// endContext makes the context of the call in the current input done already. It may have been cancelled, or have timed
+// out, as that of a deferred release often has. It returns the time to the deadline, which is negative, or else 0.
+func (w *workload) endContext(v *caller) (deadline clock.Time) {
+	in := &w.clients.input
+	in.Cancelled = true
+	if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
+		deadline = -clock.Second
+		in.Deadline = cmp.Or(w.clients.local(v.client)+deadline, -1) // 0 would mean none
+	}
+	return deadline
 }
 
 // tagged reports whether acquires must be told apart by their tags.
@@ -262,11 +274,7 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	in := w.clients.newInput(adapter.Release)
 	if f == fault.None && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
-		in.Cancelled = true
-		// A deferred release often gets the context of work that has timed out.
-		if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
-			in.Deadline = cmp.Or(w.clients.local(v.client)-clock.Second, -1)
-		}
+		w.endContext(v)
 	}
 	w.inject(f)
 
