@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -74,7 +75,7 @@ func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 
 	relative := *in
 	if in.Deadline != 0 {
-		relative.Deadline = max(1, in.Deadline-c.origin)
+		relative.Deadline = cmp.Or(in.Deadline-c.origin, -1) // it may lie before the start, and 0 would mean none
 	}
 	c.message = abi.AppendInput(c.message[:0], &relative)
 	err := m.step(c.message)

@@ -62,6 +62,14 @@ func TestDoneContext(t *testing.T) {
 	require.Equal(t, []string{"context canceled"}, logOf(t, c, fault.None, call))
 	call.Deadline = time.Millisecond
 	require.Equal(t, []string{"context deadline exceeded"}, logOf(t, c, fault.None, call))
+
+	// The deadline lies before the start of a client whose clock has not moved yet.
+	_, err := perform(t, c, 1, "nothing")
+	require.NoError(t, err)
+	call.Op, call.Deadline = 2, time.Hour-time.Second
+	_, err = c.Step(time.Hour, &call)
+	require.NoError(t, err)
+	require.Contains(t, c.(adapter.Logger).TakeLog(), "context deadline exceeded")
 }
 
 func TestLeaksDuringARun(t *testing.T) {
