@@ -303,12 +303,21 @@ func (c *client) checkDrained() {
 		c.failUndrained(req.frame, "a request has no reply")
 	}
 	for i := range c.orphans {
-		if o := &c.orphans[i]; o.required && !c.exemptLaneTimeout(o, c.now()) {
-			if c.blameOverflow(o); o.required {
-				c.failUndrained(o.delivery, "a grant that no caller got is not released")
-			}
+		o := &c.orphans[i]
+		owed := o.required && !c.exemptLaneTimeout(o, c.now())
+		if !owed || c.excuseOnce(&o.excused, rule.Closes, c.exemptUnexpected(o)) {
+			continue
+		}
+		if c.blameOverflow(o); o.required {
+			c.failUndrained(o.delivery, "a grant that no caller got is not released")
 		}
 	}
+}
+
+// exemptUnexpected applies to a grant that answers no request, for one slack after its delivery. The client may not
+// have read it yet, and had no reason to wait for it before it ended Close.
+func (c *client) exemptUnexpected(o *orphan) bool {
+	return c.exempt("unexpected", o.unasked && c.hasSlack() && !c.hasReacted(o.arrivedAt))
 }
 
 func (c *client) failUndrained(left mark, what string) {

@@ -22,6 +22,7 @@ type orphan struct {
 	tried     bool   // a release was written
 	settled   bool   // a release was answered
 	overtaken bool   // an acquire was written while it was waiting
+	unasked   bool   `state:"unused: slack"`           // it answers no request, so the client could not expect it
 	excused   Set    `state:"unused: slack, wire 0.4"` // see excuseOnce
 	arrivedAt moment // its latest delivery
 	changedAt moment // its arrival, the latest reply, the overtaking, or the latest loss of a connection
@@ -51,6 +52,7 @@ func (c *client) noteUnclaimedGrant(e *trace.Event, conn *conn, late bool) {
 	// If conn has delivered a fatal frame before this one, nothing counts.
 	counts := !conn.sawFatalFrame() || conn.fatal == c.input.mark
 	c.addOrphan(releaseOf(e), unused && counts, c.exemptTainted(conn.tainted) || c.exemptOldToken(e.Token, late))
+	c.orphan(releaseOf(e)).unasked = !late
 }
 
 // noteDeclined applies to an acquire that returns without the grant that was delivered for it.

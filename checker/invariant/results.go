@@ -215,7 +215,9 @@ func (c *client) checkGrantedBeforeClose(call *call) {
 // tells its outcome, and a client that drains may keep the connection for its releases. With slack, the call may be in
 // a write that the trace does not show. It ends one slack after the write or its connection.
 func (c *client) exemptCloseAwaitsWrite(call *call) bool {
-	inWrite := call.stage == writing
+	// A reply can overtake the end of the write. A call whose reply was left unread still waits for that end.
+	carrier := c.conn(call.conn)
+	inWrite := call.stage == writing || call.unread && carrier != nil && carrier.writing
 	if c.hasSlack() {
 		busy := first(c.conns, func(conn *conn) bool { return conn.writing || conn.down || !c.hasReacted(conn.idleAt) })
 		inWrite = inWrite || busy != nil || !c.hasReacted(c.endedAt)
