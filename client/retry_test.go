@@ -47,6 +47,25 @@ func TestRetry(t *testing.T) {
 	})
 }
 
+// A quietContext ends without closing a channel, so a select on it always takes its other case.
+type quietContext struct{ context.Context }
+
+func (quietContext) Done() <-chan struct{} { return nil }
+
+// If both the pause and the context have ended, the caller gets the error of the last attempt, and not that of a new
+// one, which could only be ErrNotSent.
+func TestRetryWhenPauseAndContextHaveEnded(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetFull(true)
+		ctx, cancel := context.WithCancel(context.Background())
+		time.AfterFunc(5*time.Millisecond, cancel) // during the first pause, which takes at least 10 ms
+
+		_, _, err := client.Retry{}.Acquire(quietContext{ctx}, c, "key", minute)
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.ErrorIs(t, err, context.Canceled)
+	})
+}
+
 func TestRetryWhenTheClientIsFull(t *testing.T) {
 	one := func(o *client.Options) { o.MaxAcquires = 1 }
 	inBubble(t, one, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
