@@ -292,7 +292,7 @@ func (c *client) isExemptFromCancelClose(o *obligation) bool {
 		return false
 	}
 	overtaken := c.exemptReplyFirst(o) || c.exemptDeadlineFirst(o) || c.exemptCloseFirst(o)
-	return overtaken || c.exemptJoined(o.cancel.request, o.cancel.op)
+	return overtaken || c.exemptJoined(o)
 }
 
 // exemptDetached applies to a cancelled release of a client whose releases go on in the background.
@@ -322,10 +322,13 @@ func (c *client) exemptReplyFirst(o *obligation) bool {
 	return c.exempt("reply-first", req == nil || req.writtenAt.steps > o.since.steps)
 }
 
-// exemptJoined applies to a release request that a call other than op may be waiting for.
-func (c *client) exemptJoined(request name, op trace.OpID) bool {
-	other := first(c.calls, func(call *call) bool { return call.name == request && call.op != op })
-	return c.exempt("joined-release", request.release && other != nil)
+// exemptJoined applies to a release request that a call other than the cancelled one may be waiting for.
+func (c *client) exemptJoined(o *obligation) bool {
+	other := first(c.calls, func(call *call) bool {
+		// Once the cancelled call has returned, a later call can have the same ID.
+		return call.name == o.cancel.request && (call.op != o.cancel.op || call.start.steps > o.since.steps)
+	})
+	return c.exempt("joined-release", o.cancel.request.release && other != nil)
 }
 
 // exemptWriteInDoubt applies to a cancelled call whose request was written after all, or may be one of several that are
