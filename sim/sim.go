@@ -76,4 +76,9 @@ func Scenarios(yield func(name, about string) bool) {
 			return
 		}
 	}
+	for _, s := range &scenario.Outages {
+		if !yield(s.Name, "An outage of the benchmark, and no part of the mix. "+s.About) {
+			return
+		}
+	}
 }

@@ -4,6 +4,7 @@
 //	ticketsim sweep [--seeds A..B | --for DURATION]   run many seeds, one simulation each
 //	ticketsim run SEED | FILE | DIR                   reproduce a seed, a replay file, or a directory of them
 //	ticketsim report DIR...                           merge the results of sweeps
+//	ticketsim bench                                   measure what outages cost the callers of a client
 //	ticketsim explore [--scope NAME]                  model-check small clusters exhaustively
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
@@ -46,6 +47,7 @@ type cli struct {
 	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, one simulation each."`
 	Run     runCmd     `cmd:"" help:"Reproduce a seed, a replay file, or a directory of replay files."`
 	Report  reportCmd  `cmd:"" help:"Merge the results of sweeps from many runs and machines."`
+	Bench   benchCmd   `cmd:"" help:"Measure what outages cost the callers of a client."`
 	Explore exploreCmd `cmd:"" help:"Model-check small clusters exhaustively."`
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`

@@ -30,6 +30,8 @@ func (e *env) rate(f fault.Fault) uint16 {
 	switch row := f.Row(); {
 	case row.Family != fault.None:
 		return e.rate(row.Family)
+	case e.healed && e.p.Nemesis.OnceAt > 0:
+		return 0
 	case !e.healed, row.When == fault.Always, row.When == fault.WhileWorking && e.opsLeft > 0:
 		return e.p.Rates[f]
 	}

@@ -51,6 +51,8 @@ func (n *nemesis) start() {
 	n.net.Heal(&n.queue)
 	switch {
 	case n.p.Nemesis.Burst.Max == 0:
+	case n.p.Nemesis.OnceAt > 0:
+		n.arm(n.slot[nemesisTurn], Window{Min: n.p.Nemesis.OnceAt, Max: n.p.Nemesis.OnceAt})
 	case n.choose("nemesis.first-burst", 5) == 0:
 		n.beginBurst()
 	default:
@@ -123,6 +125,11 @@ var turnFaults = [...]struct {
 
 // act takes one turn, injecting at most one fault of each kind.
 func (n *nemesis) act() {
+	if n.healed { // The only turn outside a burst is the one at NemesisParams.OnceAt.
+		n.beginBurst()
+		return
+	}
+
 	n.left--
 	for _, f := range &turnFaults {
 		if n.draws(f.fault) {
@@ -216,7 +223,9 @@ func (n *nemesis) jumpWallClock(c int, by clock.Time) {
 // heal ends a burst.
 func (n *nemesis) heal() {
 	n.healed = true
-	n.calm = n.drawCalm()
+	if n.p.Nemesis.OnceAt == 0 {
+		n.calm = n.drawCalm()
+	}
 	n.queue.Clear(n.slot[nemesisTurn])
 	n.endPause()
 	n.endPartition()

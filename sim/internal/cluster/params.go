@@ -55,6 +55,7 @@ type Params struct {
 	Nemesis  NemesisParams
 
 	QuiescentIn  clock.Time // work that remains this long after the latest acquire and burst is a liveness violation
+	LastCallAt   clock.Time // if positive, the callers start no acquire after this time, whatever is left of Ops
 	LastCallStep int64      // if positive, the callers start no acquire after this step, whatever is left of Ops
 	StepsMax     int64      // a run that takes more steps has the verdict unknown
 }
@@ -76,6 +77,10 @@ type WorkloadParams struct {
 
 	Deadline clock.Time // time from a call to its deadline, if it has one; not zero, but it may be negative
 	JoinsMax int        // maximum number of releases that join one in flight, 1 to trace.JoinsMax
+
+	// Tags makes the acquires differ in their leases even if the client can do without that (see tag), so that its
+	// locks last as long as those of any other client.
+	Tags bool
 }
 
 // ServerParams configures the lock server.
@@ -100,6 +105,10 @@ type ServerParams struct {
 type NemesisParams struct {
 	Burst   Window // duration of a burst; if it is zero, there are none
 	CalmMax int    // most grants between two bursts, so that the client gets work done however slow the cluster is
+
+	// OnceAt, if positive, is when the only burst begins, whatever the client has done by then. No fault strikes
+	// outside that burst, and CalmMax is ignored.
+	OnceAt clock.Time
 
 	Budget  int    // number of turns per burst
 	Every   Window // delay between turns

@@ -124,6 +124,9 @@ func (w *workload) startRound(v *caller) {
 	if w.opsLeft > 0 && !w.confirm("caller.go-on") { // so a long run ends soon after its recording does
 		w.opsLeft = 0
 	}
+	if last := w.p.LastCallAt; last > 0 && w.queue.Now() > last {
+		w.opsLeft = 0
+	}
 	if last := w.p.LastCallStep; last > 0 && w.log.step > last {
 		w.opsLeft = 0
 	}
@@ -181,7 +184,9 @@ func (w *workload) endContext(v *caller) (deadline clock.Time) {
 }
 
 // tagged reports whether acquires must be told apart by their tags.
-func (w *workload) tagged() bool { return w.clients.all[0].process.attributor == nil }
+func (w *workload) tagged() bool {
+	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
+}
 
 // beginAcquire starts the input and the event for an acquire of v.key.
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {

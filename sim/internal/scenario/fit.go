@@ -42,7 +42,7 @@ func fit(p *builder) {
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
-		mayRecover := !p.FirstCall && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
+		mayRecover := !p.FirstCall && !p.isOutage() && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
 		p.Recovery = mayRecover && p.rarely("scenario.recovery", 8)
 	}
 	for i := range p.keys {
@@ -55,7 +55,7 @@ func fit(p *builder) {
 	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
 	p.StepsMax = 200_000 + 1000*int64(p.Ops)
-	if a.Cost > 1 && p.given.Ops == 0 {
+	if a.Cost > 1 && p.given.Ops == 0 && !p.isOutage() {
 		// An operation takes about six steps. A client that redials without a pause can take a thousand.
 		p.LastCallStep = 2048 + 16*int64(p.Ops)
 	}

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/bench"
+	"ticketing/sim/report"
+	"ticketing/sim/sweep"
+)
+
+type benchCmd struct {
+	clientFlags
+	JSON bool `name:"json" help:"Print the result as one JSON object."`
+}
+
+const benchLegend = `
+  no lock     acquires that got no lock, be it because their wait ran out
+  unanswered  acquires and releases that ended without the server's answer
+  hung        acquires and releases that never returned
+  expired     locks that were left to their lease
+  pause       the longest time without a grant; like dials, it is the mean of the runs
+`
+
+// Run implements "ticketsim bench".
+func (c *benchCmd) Run(t *tool) error {
+	spec, err := (&specFlags{clientFlags: c.clientFlags}).spec()
+	if err != nil {
+		return err
+	}
+	client, err := t.client(spec, c.clientFlags)
+	if err != nil {
+		return err
+	}
+
+	p := t.begin(work{unit: "runs"})
+	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: runtime.GOMAXPROCS(0), Progress: p.track})
+	p.end()
+	if err != nil {
+		return benchError(err)
+	}
+
+	if c.JSON {
+		t.encode(struct {
+			Client string      `json:"client"`
+			Rows   []bench.Row `json:"rows"`
+		}{spec.ClientName(), rows})
+		return nil
+	}
+	fmt.Fprintf(t.out, "client %s, seeds 0..%d of each outage, in simulated time:\n", spec.ClientName(), rows[0].Runs)
+	_ = bench.WriteTable(t.out, rows) // Write errors surface when run flushes the output.
+	fmt.Fprint(t.out, benchLegend)
+	printBrokenRules(t, rows)
+
+	worst := &rows[0]
+	for i := range rows {
+		if rows[i].NoLockPercent() > worst.NoLockPercent() {
+			worst = &rows[i]
+		}
+	}
+	spec.Scenario = worst.Outage
+	fmt.Fprintf(t.out, "\n'ticketsim list scenarios' describes the outages. To plot a run of one:\n%s --html page.html\n",
+		report.SeedCommand(0, spec))
+	return nil
+}
+
+func printBrokenRules(t *tool, rows []bench.Row) {
+	heading := "\nThe client broke rules, and may owe its figures to that. 'ticketsim sweep' explains them.\n"
+	for _, r := range rows {
+		if len(r.Broken) > 0 {
+			fmt.Fprintf(t.out, "%s  %s: %s\n", heading, r.Outage, strings.Join(r.Broken, ", "))
+			heading = ""
+		}
+	}
+}
+
+// benchError gives an error of [bench.Run] its exit status.
+func benchError(err error) error {
+	if errors.Is(err, sweep.ErrWorker) {
+		return exitWith(statusInternal, "%v", err)
+	}
+	failed, ok := errors.AsType[*bench.RunError](err)
+	if !ok {
+		return err
+	}
+	if err := sweep.Untestable(&failed.Result); err != nil {
+		return err
+	}
+
+	s := statusInternal
+	switch failed.Result.Verdict {
+	case sim.Violation:
+		s = statusViolation
+	case sim.Unknown:
+		s = statusUnknown
+	}
+	return exitWith(s, "%v; see: %s", err, report.ResultCommand(&failed.Result))
+}
