@@ -246,7 +246,8 @@ func (c *client) exemptRejecting(conn *conn) bool {
 	return c.exempt("rejected-request", conn.rejecting)
 }
 
-// exemptStalled applies to a connection while the timeout of its handshake, a write or a reply may have run out.
+// exemptStalled applies to a connection while the timeout of its handshake, a write, a reply or Close may have run
+// out.
 func (c *client) exemptStalled(conn *conn) bool {
 	_, stalled := c.stalledTimeout(conn)
 	return c.exempt("timed-out", stalled)
@@ -293,6 +294,23 @@ func (c *client) replyExpiry(conn *conn, req *request) moment {
 	return req.due.add(atLeast(least))
 }
 
+// closeExpiry is never unless the client may have a release to take to another node.
+func (c *client) closeExpiry(conn *conn) moment {
+	if !c.closing || c.traits.CloseStall == 0 || !c.mayOweRelease() {
+		return never
+	}
+	return c.silentSince(conn).add(c.traits.CloseStall)
+}
+
+// mayOweRelease reports whether the client may be working on a release: for a caller, an orphan, or in the background.
+func (c *client) mayOweRelease() bool {
+	if len(c.orphans) > 0 || len(c.detached) > 0 || len(c.leftovers) > 0 {
+		return true
+	}
+	inFlight := first(c.requests, func(req *request) bool { return req.release && !req.isLeaderCheck() })
+	return inFlight != nil || first(c.calls, func(call *call) bool { return call.release }) != nil
+}
+
 // stalledTimeout returns the timeout that may have run out on conn, and whether there is one.
 func (c *client) stalledTimeout(conn *conn) (trace.Time, bool) {
 	if c.mayHavePassed(c.handshakeExpiry(conn), 0) {
@@ -301,6 +319,9 @@ func (c *client) stalledTimeout(conn *conn) (trace.Time, bool) {
 	}
 	if c.mayHavePassed(c.writeExpiry(conn), 0) {
 		return c.traits.WriteTimeout, true
+	}
+	if c.mayHavePassed(c.closeExpiry(conn), 0) {
+		return c.traits.CloseStall, true
 	}
 	overdue := first(c.requests, func(req *request) bool {
 		return req.conn == conn.id && (c.mayHavePassed(c.replyExpiry(conn, req), 0) || c.exemptForgedCheck(req))
@@ -352,6 +373,7 @@ func (c *client) noteCauseOf(call *call) {
 // noteCauseOfReply applies to the reply to req. Unless there is a cause, that is an occasion to keep conn open.
 func (c *client) noteCauseOfReply(conn *conn, req *request) {
 	c.noteCause(conn, c.replyExpiry(conn, req))
+	c.noteCause(conn, c.closeExpiry(conn))
 	if c.exemptDroppedWaiter(req) {
 		c.noteCause(conn, c.now())
 	}

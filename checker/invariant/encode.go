@@ -60,7 +60,7 @@ func (e *encoder) addCall(call *call) {
 	// The bound on the whole call matters only if it comes before the limit for the reply.
 	boundFirst := call.replyDue != never && call.replyDue.running > call.start.running+e.latestDue(call)
 	if e.flags(boundFirst); boundFirst {
-		e.timer(call.start, e.latestDue(call)+e.traits.ReplyTimeout+e.traits.ReplyStall)
+		e.timer(call.start, e.latestDue(call)+e.traits.ReplyTimeout+e.traits.LongestStall())
 	}
 }
 
@@ -79,7 +79,10 @@ func (e *encoder) addConn(conn *conn) {
 	}
 	e.flags(conn.proven, conn.hinted && !conn.proven, conn.admitted, conn.used, conn.callerLeft)
 	if !conn.greeted {
-		e.timer(e.handshakeTimer(conn))
+		e.timer(e.handshakeLimit(conn))
+	}
+	if e.closing && e.mayOweRelease() {
+		e.timer(e.silentSince(conn), e.traits.CloseStall)
 	}
 	if conn.writing {
 		e.timer(conn.writeAt, e.traits.WriteTimeout)
@@ -94,7 +97,13 @@ func (e *encoder) addRequest(req *request, conn *conn) {
 		_, most := e.replyTimeouts(req)
 		e.flags(e.exemptOldRequest(req))
 		e.uints(uint64(req.drift))
-		e.timer(req.due, most+req.drift)
+		e.timer(req.due, most+req.drift+e.traits.LongestStall()-e.traits.ReplyStall)
+
+		// Other replies extend the wait for this one only if they come after it is overdue.
+		extends := conn.heardAt.running > req.due.running+e.traits.ReplyTimeout
+		if e.flags(extends); extends {
+			e.timer(conn.heardAt, e.traits.ReplyStall)
+		}
 		if !req.release {
 			e.timer(later(req.writtenAt, conn.heardAt), e.traits.Heartbeat)
 		}

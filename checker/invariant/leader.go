@@ -120,7 +120,7 @@ func (c *client) checkHint(conn *conn) {
 		return
 	}
 	broken := hintRule(r.hint.frame)
-	exempt := c.exemptManyConnections()
+	exempt := c.exemptManyConnections() || r.revoked && c.exemptCloseMovesOn()
 	c.count(broken, exempt)
 
 	switch {
@@ -184,6 +184,12 @@ func (c *client) noteDial() {
 // do not show which node it takes for the leader.
 func (c *client) exemptManyConnections() bool {
 	return c.exempt("many-connections", c.traits.EveryNode || c.pool > 1)
+}
+
+// exemptCloseMovesOn applies to a dial during Close, if the client leaves silent nodes then. It takes the next address
+// instead of the same one, and so may get to the node of a revoked hint without following that.
+func (c *client) exemptCloseMovesOn() bool {
+	return c.exempt("close-moves-on", c.closing && c.traits.CloseStall > 0)
 }
 
 // exemptHintChain applies to the hint from a connection that followed a hint itself and never worked. A client need not
@@ -322,11 +328,17 @@ func (c *client) checkPace(conn *conn) {
 	}
 	*paidBy = max(*paidBy, c.highest) + max(1, every/trace.Time(c.pool))
 
-	if *paidBy-c.highest > dialBurst*every {
+	if *paidBy-c.highest > dialBurst*every && !c.excuse(rule.Paced, c.exemptCloseHurries()) {
 		*paidBy = 0
 		c.fail(rule.Paced, some(trace.DialStarted), "no node serves the client, and it has dialed %d times more often "+
 			"than once in %s", dialBurst, trace.Span(every))
 	}
+}
+
+// exemptCloseHurries applies to a dial during Close. A client that drains may keep its back-off from growing. The
+// guarantee closes forbids dials once the time for Close is up.
+func (c *client) exemptCloseHurries() bool {
+	return c.exempt("close-hurries", c.closing && c.traits.Drains)
 }
 
 // exemptClockBehind applies to a dial while the client's clock is catching up after it was set back. The trace does not

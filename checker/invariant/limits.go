@@ -118,15 +118,28 @@ func (c *client) handshakeTimer(conn *conn) (moment, trace.Time) {
 	return conn.dialedAt, c.traits.DialTimeout
 }
 
+// handshakeLimit is handshakeTimer with the greatest length to which that timer may have grown.
+func (c *client) handshakeLimit(conn *conn) (moment, trace.Time) {
+	if conn.open && c.traits.HandshakeTimeout > 0 {
+		return c.handshakeTimer(conn)
+	}
+	return conn.dialedAt, c.traits.LongestDial()
+}
+
 // replyTimeouts returns the least and the most time for which the client may keep a connection without the reply to
-// req, once its wait is over.
+// req, once its wait is over. Other replies can add to the latter; see replyLimit.
 func (c *client) replyTimeouts(req *request) (least, most trace.Time) {
 	t := c.traits
 	reply := t.ReplyTimeout + t.ReplyStall
 	switch {
 	case req.isLeaderCheck():
 		handshake := cmp.Or(t.HandshakeTimeout, t.DialTimeout)
-		return min(reply, handshake), max(reply, handshake)
+		most = max(reply, handshake)
+		if conn := c.conn(req.conn); !conn.greeted {
+			_, grown := c.handshakeLimit(conn)
+			most = max(most, grown)
+		}
+		return min(reply, handshake), most
 	case t.StrictWait && !req.release && req.frame.wait == 0:
 		return reply, max(reply, t.QueueTimeout)
 	}
@@ -139,7 +152,7 @@ func (c *client) checkStalls() {
 		if conn.down {
 			continue
 		}
-		if start, timeout := c.handshakeTimer(conn); !conn.greeted && c.hasPassed(start, timeout) {
+		if start, timeout := c.handshakeLimit(conn); !conn.greeted && c.hasPassed(start, timeout) {
 			c.failStall(conn, &conn.dial, "the dial with its handshake", timeout)
 		}
 		if conn.writing && c.hasPassed(conn.writeAt, c.traits.WriteTimeout) && !c.mayLeaveWrite(conn) {
@@ -152,20 +165,52 @@ func (c *client) checkStalls() {
 
 	for i := range c.requests {
 		req := &c.requests[i]
+		if c.closing {
+			c.checkCloseStall(req)
+		}
 		if !c.hasPassed(req.due, c.traits.ReplyTimeout) {
 			continue
 		}
 		conn := c.conn(req.conn)
-		if _, most := c.replyTimeouts(req); !conn.down && c.isReplyMissing(req) && !c.mayLeaveReply(req) {
-			c.failStall(conn, &req.frame, "the reply, once it is due,", most)
+		if !conn.down && c.isReplyMissing(req) && !c.mayLeaveReply(req) {
+			c.failStall(conn, &req.frame, "the reply, once it is due,", c.replyLimit(req))
 		}
 	}
 }
 
+// replyLimit returns the most time for which the client may keep a connection without the reply to req, once its wait
+// is over. That is longer while the connection delivers other replies.
+func (c *client) replyLimit(req *request) trace.Time {
+	t := c.traits
+	_, most := c.replyTimeouts(req)
+
+	// The client may be late to read the last reply, and late again for the timer that it then sets.
+	if !c.hasPassed(c.conn(req.conn).heardAt, t.ReplyStall+t.Slack) {
+		most += t.LongestStall() - t.ReplyStall
+	}
+	return most
+}
+
 // isReplyMissing reports whether the client has had time to give up the reply to req.
 func (c *client) isReplyMissing(req *request) bool {
-	_, most := c.replyTimeouts(req)
-	return c.hasPassed(req.due, most+req.drift)
+	return c.hasPassed(req.due, c.replyLimit(req)+req.drift)
+}
+
+// silentSince returns since when Close has been waiting for conn to deliver a reply.
+func (c *client) silentSince(conn *conn) moment {
+	return later(c.closedAt, later(conn.dialedAt, conn.heardAt))
+}
+
+// checkCloseStall requires Close to leave a connection on which a release goes unanswered, while there is time for
+// another.
+func (c *client) checkCloseStall(req *request) {
+	conn := c.conn(req.conn)
+	if c.traits.CloseStall == 0 || !c.isDraining() || conn.down || !req.release || req.isLeaderCheck() {
+		return
+	}
+	if c.hasPassed(later(c.silentSince(conn), req.writtenAt), c.traits.CloseStall+c.traits.Slack) {
+		c.failStall(conn, &req.frame, "the reply, during Close,", c.traits.CloseStall)
+	}
 }
 
 // mayLeaveWrite reports whether the write on conn needs no timeout.

@@ -47,7 +47,7 @@ func (c *client) triesMax() int { return (2*len(c.config.Addrs) + 4) * c.pool }
 // one heartbeat, and every other timeout twice, since a leader check may be repeated. Only a call that would wait for
 // longer than that shows whether the client leaves such a node.
 func TryLimit(t *trace.Traits) trace.Time {
-	timeouts := t.DialTimeout + t.HandshakeTimeout + t.WriteTimeout + t.ReplyTimeout + t.ReplyStall + t.Slack
+	timeouts := t.LongestDial() + t.HandshakeTimeout + t.WriteTimeout + t.ReplyTimeout + t.ReplyStall + t.Slack
 	return cmp.Or(t.Heartbeat, defaultHeartbeat) + 2*timeouts
 }
 

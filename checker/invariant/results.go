@@ -37,7 +37,7 @@ func (c *client) checkCallLimit(call *call) {
 		limit += driftDuring(wholeSeconds(call.wait))
 	}
 	if call.release || call.stage == writing {
-		limit += c.traits.ReplyStall
+		limit += c.traits.LongestStall()
 	}
 
 	// Two timers run in sequence, and the client may be late for each.

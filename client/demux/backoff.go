@@ -39,6 +39,16 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 		m.cursor = c.addr
 	}
 
+	if reason == ReasonDial {
+		m.growDialLimit()
+	}
+	// A shutdown has no time to give a silent node a second chance before the others have had theirs.
+	silent := reason == ReasonDial || reason == ReasonDeadline || reason == ReasonStall
+	if m.draining && silent && m.cursor == c.addr {
+		m.count(probeShutDownNextNode)
+		m.advanceCursor()
+	}
+
 	k := backoffClass[reason]
 	b := &m.opts.Backoff
 	all := [numClasses]Backoff{b.Moved, b.NoLeader, b.NotActive, b.Auth, b.Broken, b.Lost, b.Own}
@@ -49,7 +59,7 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	d, capped := all[k].delay(m.failures[k])
 	if capped {
 		m.count(probePacingCapped)
-	} else if !blameless {
+	} else if !blameless && !m.draining {
 		// Counting stops at the cap, so that states that behave the same have the same encoding.
 		m.failures[k]++
 	}
@@ -87,6 +97,7 @@ func (m *Machine) errorFrame(c *conn, reason []byte) {
 	case wire.CodeNoLeader:
 		m.count(probeBackoffNoLeader)
 		m.hint = 0
+		m.slowDials = 0 // Otherwise a silent node would hold the client ever longer during a long election.
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:
 		m.count(probeBackoffNotActive)

@@ -16,7 +16,11 @@ type conn struct {
 	proven bool // a request was answered (rule proven)
 	late   bool // a reply has been overdue
 
+	superseded   bool // an L has named another node since a leader check was last answered
 	checkOverdue bool // the answer to the leader check in flight is overdue
+	checkLimit   Time // if so, see request.replyLimit
+	worksUntil   Time // overdue replies are awaited until then, because another request has got its reply
+	leaveAt      Time // when a shutdown that owes a release leaves this node, unless it hears from it first
 
 	writing bool    // one write is outstanding
 	length  int     // size of the write in bytes
@@ -101,7 +105,8 @@ func (m *Machine) dial() {
 	c.gen = m.gen
 	c.state = dialing
 	c.addr, c.hinted = m.nextAddr()
-	c.checkBy = after(m.now, Time(m.opts.DialTimeout))
+	c.checkBy = after(m.now, m.dialLimit())
+	m.postponeLeaving(c)
 
 	if m.draining {
 		m.count(probeShutDownDial)
@@ -111,6 +116,21 @@ func (m *Machine) dial() {
 	m.dialAfter = after(m.now, Time(m.opts.DialSpacing))
 	m.dialFloor = m.dialAfter
 	m.emit(Effect{Kind: EffectDial, Gen: c.gen, Addr: int(c.addr)})
+}
+
+// dialLimit returns the time that the next dial has, with its handshake (rule deadline).
+func (m *Machine) dialLimit() Time {
+	return min(Time(m.opts.DialTimeout)<<m.slowDials, Time(m.opts.DialTimeoutMax))
+}
+
+// growDialLimit gives the next dial more time than the one that has timed out. With a fixed limit, a client would never
+// get past a lookup that is a little slower. And a crowd of clients would never get into a node that admits them in
+// turn: each would leave the queue before its turn, and join it again.
+func (m *Machine) growDialLimit() {
+	if m.dialLimit() < Time(m.opts.DialTimeoutMax) {
+		m.count(probeDeadlineDialGrows)
+		m.slowDials++
+	}
 }
 
 func (c *conn) reset() {
@@ -123,6 +143,7 @@ func (m *Machine) opened(c *conn) {
 		return
 	}
 	c.state = open
+	m.postponeLeaving(c)
 }
 
 // closeCurrent closes the current connection.
@@ -198,9 +219,14 @@ func (m *Machine) expireConnection(by Time) {
 	if c == nil {
 		return
 	}
-	if c.checkBy <= by && c.greeted() && !c.checkOverdue {
+	switch {
+	case c.checkBy > by, !c.greeted():
+	case !c.checkOverdue:
 		c.checkOverdue = true
+		c.checkLimit = m.replyLimit()
 		c.checkBy = m.overdue()
+	default:
+		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
 	}
 	if at, reason := m.connectionTimer(c); at <= by {
 		m.countTimeout(c, reason)
@@ -213,6 +239,9 @@ func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
 	if c.greeted() {
 		reason = ReasonDeadline
+	}
+	if m.mayLeave() {
+		at = min(at, c.leaveAt)
 	}
 	if c.writing && c.writeBy < at {
 		at, reason = c.writeBy, ReasonStall

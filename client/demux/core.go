@@ -73,6 +73,7 @@ type Effect struct {
 	Reason  Reason // why the connection is closed
 	Resent  bool   // the outcome is NotFound, but an earlier try may have released the grant (rule resent-n)
 	Tries   uint8  // number of times that a release was sent, 0 to 3
+	Undone  int    // if Closed, the number of releases that the shutdown has given up without a reply
 	Addr    int
 	Op      OpID
 	Gen     Generation
@@ -80,7 +81,7 @@ type Effect struct {
 	Lease   uint32 // requested lease in milliseconds after rounding, if Granted
 
 	// For EffectWrite, Data holds the bytes to write and stays valid until the InputWrote or InputClosed of Gen.
-	// For EffectClose, it holds the target of a redirect outside Options.Addrs, if any, valid until the next Step.
+	// For EffectClose, it holds the address that a redirect has named, if any, valid until the next Step.
 	Data []byte
 }
 
@@ -155,7 +156,7 @@ const (
 	ReasonTorn // torn
 	// ReasonStall is a write that did not finish within Options.WriteStall.
 	ReasonStall // stall
-	// ReasonDial is a dial with its handshake that exceeded Options.DialTimeout.
+	// ReasonDial is a dial with its handshake that took too long (rules deadline, shut-down).
 	ReasonDial // dial-timeout
 	// ReasonShut is the shutdown of the client (rule shut-down).
 	ReasonShut // shut-down

@@ -59,6 +59,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	m.encodeConns(&e)
 	if m.shuttingDown {
 		e.uint(uint64(m.closeOp))
+		e.uint(uint64(m.undone))
 	}
 	if stopped {
 		return e.dst
@@ -75,10 +76,13 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	}
 	if c := m.current(); c != nil {
 		e.time(m.heartbeatAt(c))
+		if m.mayLeave() {
+			e.time(c.leaveAt)
+		}
 	}
 	e.uint(m.refusals)
 	e.uint(m.counter)
-	e.dst = append(e.dst, byte(m.hint), byte(m.cursor))
+	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.slowDials)
 	e.dst = append(e.dst, m.failures[:]...)
 	e.time(m.dialAfter)
 	e.time(m.dialFloor)
@@ -109,6 +113,9 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 	if r.timer != 0 && r.stage != queued {
 		e.time(r.replyBy)
+		if r.overdue {
+			e.time(r.replyLimit)
+		}
 	}
 	if r.endCause == CauseNone && (r.side == releases || r.stage != sent) {
 		e.time(r.sendBy)
@@ -160,9 +167,15 @@ func (c *conn) encode(e *encoder) {
 	}
 
 	e.dst = append(e.dst, byte(c.state)|byte(c.phase)<<2)
-	e.dst = append(e.dst, flags(c.writing, c.hinted, c.greeted(), c.proven, c.late, c.checkOverdue))
+	e.dst = append(e.dst, flags(c.writing, c.hinted, c.greeted(), c.proven, c.late, c.checkOverdue, c.superseded))
 	e.uint(uint64(c.addr))
 	e.time(c.checkBy)
+	if c.checkOverdue {
+		e.time(c.checkLimit)
+	}
+	if c.late {
+		e.time(c.worksUntil)
+	}
 	if c.writing {
 		e.uint(uint64(c.length))
 		e.time(c.writeBy)
@@ -179,6 +192,9 @@ func (l *lane) encode(e *encoder) {
 		e.time(o.timer())
 		e.generation(o.gen)
 		e.dst = append(e.dst, flags(o.overdue))
+		if o.overdue {
+			e.time(o.replyLimit)
+		}
 		e.string(o.key)
 	}
 }

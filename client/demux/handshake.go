@@ -19,6 +19,7 @@ func (m *Machine) challenge(c *conn, nonce []byte) {
 	digest := wire.Digest(m.opts.Secret, nonce)
 	c.buf = wire.Append(c.buf[:0], &wire.Message{Op: wire.OpDigest, Text: digest[:]})
 	c.phase = challenged
+	m.postponeLeaving(c)
 }
 
 // appendCheck adds a leader check to the write.
@@ -43,8 +44,11 @@ func (m *Machine) checked(c *conn) {
 	c.phase = ready
 	c.checkBy = Never
 	c.checkOverdue = false
+	c.superseded = false
 	m.refusals = 0
+	m.slowDials = 0
 	m.postponeHeartbeat(c)
+	m.postponeLeaving(c)
 }
 
 // prove handles the reply to a request, the only evidence that a node works (rule proven).
@@ -56,6 +60,10 @@ func (m *Machine) prove(c *conn) {
 	m.cursor = c.addr
 	m.failures = [numClasses]uint8{}
 	m.postponeHeartbeat(c)
+	m.postponeLeaving(c)
+	if c.late { // Only a reply that comes after another was overdue can extend the wait for that.
+		c.worksUntil = after(m.now, Time(m.opts.ReplyStall))
+	}
 }
 
 // suspect holds back new requests until c has passed a leader check. One that is in flight will do.
@@ -65,13 +73,29 @@ func (c *conn) suspect() {
 	}
 }
 
-// overdue handles a reply that is overdue on the current connection, and returns when it is missing (rule overdue).
-// That time counts from now, because the reply may have been waiting in the socket while the process was paused.
+// overdue handles a reply that is overdue on the current connection, and returns when it is missing unless the
+// connection delivers other replies (rule overdue). That time counts from now, because the reply may have been waiting
+// in the socket while the process was paused.
 func (m *Machine) overdue() Time {
 	c := m.current()
 	c.late = true
 	c.suspect()
 	return after(m.now, Time(m.opts.ReplyStall))
+}
+
+// replyLimit returns when a reply that is overdue now is missing, however well its connection works.
+func (m *Machine) replyLimit() Time { return after(m.now, Time(m.opts.ReplyStallMax)) }
+
+// awaitedUntil returns for how long the replies to other requests keep an overdue reply from being missing, up to its
+// replyLimit. The node is then only slow, and closing the connection would fail every other acquire on it and leave
+// their grants to their leases.
+func (m *Machine) awaitedUntil(limit Time) Time { return min(m.current().worksUntil, limit) }
+
+// worksDespiteCheck reports whether c may carry releases although the answer to its leader check is still to come. A
+// slow node may take so long to get to the check that they would expire in the queue. Acquires still wait for the
+// answer: they would only add to the load of that node.
+func (m *Machine) worksDespiteCheck(c *conn) bool {
+	return c.phase == checking && c.worksUntil > m.now && !c.superseded
 }
 
 // awaitsAcquire reports whether an acquire is in flight. Releases need no heartbeat: they are overdue sooner.

@@ -11,9 +11,11 @@ func (m *Machine) nextAddr() (addr int32, hinted bool) {
 	}
 
 	addr = m.cursor
-	m.cursor = (m.cursor + 1) % int32(len(m.opts.Addrs))
+	m.advanceCursor()
 	return addr, false
 }
+
+func (m *Machine) advanceCursor() { m.cursor = (m.cursor + 1) % int32(len(m.opts.Addrs)) }
 
 // addrIndex returns the index of the configured address that equals addr byte for byte, or -1.
 func (m *Machine) addrIndex(addr []byte) int32 {
@@ -25,8 +27,8 @@ func (m *Machine) addrIndex(addr []byte) int32 {
 	return -1
 }
 
-// moved handles M (rule moved). An address outside the allowlist is attached to the EffectClose, so that the I/O loop
-// can log a warning.
+// moved handles M (rule moved). The address is attached to the EffectClose, so that the I/O loop can tell callers
+// which node the client is trying to reach.
 func (m *Machine) moved(c *conn, addr []byte) {
 	switch i := m.addrIndex(addr); i {
 	case -1:
@@ -40,9 +42,7 @@ func (m *Machine) moved(c *conn, addr []byte) {
 
 	at := len(m.effects)
 	m.closeCurrent(ReasonMoved)
-	if m.addrIndex(addr) < 0 {
-		m.effects[at].Data = addr
-	}
+	m.effects[at].Data = addr
 }
 
 // notice handles L (rule notice). The connection stays open, but if another node is said to lead, it carries no more
@@ -58,6 +58,7 @@ func (m *Machine) notice(c *conn, addr []byte) {
 	default:
 		m.count(probeNoticeHint)
 		m.hint = i + 1
+		c.superseded = true
 		if c.phase == ready {
 			c.phase = doubted
 		}

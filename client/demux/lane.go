@@ -1,6 +1,10 @@
 package demux
 
-import "ticketing/client/wire"
+import (
+	"slices"
+
+	"ticketing/client/wire"
+)
 
 // lane holds the releases of orphans, which are grants that no caller is waiting for (rules orphan, lane). It has its
 // own capacity, and its entries outlive the connection on which the grant arrived.
@@ -16,8 +20,10 @@ type orphan struct {
 	expiry Time       // the release is not sent from this time on (rule lane-end)
 	gen    Generation // the connection that carries the release; zero while queued
 
-	replyBy Time // as in request
-	overdue bool
+	// These are as in request.
+	replyBy    Time
+	replyLimit Time
+	overdue    bool
 }
 
 // timer returns when o expires if it is queued, and otherwise when its reply is overdue or missing.
@@ -38,11 +44,14 @@ func (l *lane) add(m *Machine, key string, token uint64) {
 	}
 	if len(l.entries) >= m.opts.MaxLane {
 		m.count(probeLaneFull)
+		m.giveUpRelease()
 		return
 	}
 
-	l.entries = append(l.entries, orphan{key: key, token: token, expiry: after(m.now, Time(m.opts.LaneTimeout))})
-	l.recount()
+	expiry := after(m.now, Time(m.opts.LaneTimeout))
+	l.entries = append(l.entries, orphan{key: key, token: token, expiry: expiry})
+	l.queued++
+	l.next = min(l.next, expiry)
 }
 
 // recount recomputes queued and next.
@@ -81,12 +90,16 @@ func (l *lane) expire(m *Machine) {
 		case o.timer() > m.now:
 		case o.gen == 0:
 			m.count(probeLaneEndQueued)
+			m.giveUpRelease()
 			return false
+		case o.overdue && m.awaitedUntil(o.replyLimit) > m.now:
+			o.replyBy = m.awaitedUntil(o.replyLimit)
 		case o.overdue:
 			missing = true
 		default:
 			m.count(probeOverdueLane)
 			o.overdue = true
+			o.replyLimit = m.replyLimit()
 			o.replyBy = m.overdue()
 		}
 		return true
@@ -107,6 +120,7 @@ func (l *lane) endConnection(m *Machine, gen Generation) {
 			return true
 		case o.expiry <= m.now:
 			m.count(probeLaneEndCarried)
+			m.giveUpRelease()
 			return false
 		}
 		m.count(probeLaneSurvived)
@@ -129,8 +143,13 @@ func (l *lane) acknowledge(m *Machine, gen Generation, reply *wire.Message) bool
 		} else {
 			m.count(probeLaneNotFound)
 		}
-		token := o.token
-		l.retain(func(o *orphan) bool { return o.token != token })
+		l.entries = slices.Delete(l.entries, i, i+1)
+
+		// The releases of one write share their timer. So this search usually ends at once, and spares a recount for
+		// each of thousands of replies.
+		if !slices.ContainsFunc(l.entries, func(o orphan) bool { return o.timer() == l.next }) {
+			l.recount()
+		}
 		return true
 	}
 	return false

@@ -35,12 +35,14 @@ type scalars struct {
 	dialAfter Time              // earliest time of the next dial (rule pacing)
 	dialFloor Time              // what that would be if no backoff had grown
 	failures  [numClasses]uint8 // connections ended since one was last proven, by backoff class
+	slowDials uint8             // how often the limit of a dial has doubled (rule deadline)
 	refusals  uint64            // one bit for each address that has refused the secret (rule wrong-secret)
 
 	shuttingDown bool // InputClose has arrived
 	draining     bool // the shutdown is still finishing releases
 	closeOp      OpID // the InputClose that is still to be completed, or 0
 	closeAt      Time // when CloseGrace runs out
+	undone       int  // releases that have been given up since InputClose
 }
 
 var _ Core = (*Machine)(nil)

@@ -31,7 +31,8 @@ type Options struct {
 	MaxAcquires int
 	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20, default 1024.
 	MaxReleases int
-	// MaxLane limits pending orphan releases: 1 to 4096, default 64. Each kept waiter can cause one.
+	// MaxLane limits pending orphan releases: 1 to 2^21. Every acquire in flight can cause one, so the default is
+	// MaxAcquires, and 4096 more for those of earlier acquires.
 	MaxLane int
 	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. The default of 4096 covers
 	// several lease periods of a busy client.
@@ -41,12 +42,18 @@ type Options struct {
 	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
 
-	// Grace is the time allowed for a reply on top of the wait (rule deadline). The default of 500ms covers a round
-	// trip and a commit.
+	// Grace is the time allowed for a reply on top of the wait (rule deadline). With more, fewer acquires fail because
+	// of a hiccup of the network, but each takes longer to fail at a dead node, and a caller's deadline leaves less
+	// time for its wait. The default is 1.5s.
 	Grace time.Duration
-	// ReplyStall is how long an overdue reply is still awaited before its connection is closed (rule overdue). With the
-	// default of 3s, a release outlasts two tries at a mute node.
+	// ReplyStall is how long an overdue reply is still awaited on a connection that delivers no other (rule overdue).
+	// With more, the connection survives longer stalls, but a broken leader holds the client for longer. With the
+	// default of 2s and that of Grace, a release outlasts two tries at a mute node.
 	ReplyStall time.Duration
+	// ReplyStallMax is how long an overdue reply is awaited while other requests get theirs (rule overdue). With more,
+	// an overloaded node may fall further behind, but a release that it has lost blocks its caller for longer. It must
+	// not be less than ReplyStall. The default is 30s, or ReplyStall if that is more.
+	ReplyStallMax time.Duration
 	// Heartbeat is the longest wait that needs no leader check: one is sent once a connection that owes a reply has
 	// been silent for Heartbeat plus Grace (rule heartbeat). The default is 10s.
 	Heartbeat time.Duration
@@ -54,12 +61,18 @@ type Options struct {
 	// release is retried (rules deadline, release-again). The default of 10s finds the leader among five nodes of which
 	// two are silent.
 	ConnectTimeout time.Duration
-	// DialTimeout limits a dial with its handshake (rule deadline). The default of 2s lets TCP retransmit a lost SYN
-	// once.
+	// DialTimeout limits a dial with its handshake (rule deadline). With less, a silent node is left sooner. The
+	// default of 2s lets TCP retransmit a lost SYN once.
 	DialTimeout time.Duration
+	// DialTimeoutMax is how far that limit grows: it doubles after each dial that has timed out, until a leader check
+	// is answered or a node says that there is no leader. With more, a slower start gets through, but a dial that is
+	// lost just before the end of a long outage prolongs that. It must not be less than DialTimeout. The default is
+	// 30s, or DialTimeout if that is more.
+	DialTimeoutMax time.Duration
 	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
 	WriteStall time.Duration
-	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). The default is 1s.
+	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). The default is 1s. See also
+	// [Options.CloseStall].
 	CloseGrace time.Duration
 	// LaneTimeout is how long the release of an orphan is retried (rule lane-end). The default is 30s.
 	LaneTimeout time.Duration
@@ -111,12 +124,11 @@ func (o Options) WithDefaults() (Options, error) {
 	err := cmp.Or(
 		setSize("MaxAcquires", &o.MaxAcquires, 1024, 1, maxTable),
 		setSize("MaxReleases", &o.MaxReleases, 1024, 1, maxTable),
-		setSize("MaxLane", &o.MaxLane, 64, 1, 4096),
 		setSize("MaxHeld", &o.MaxHeld, 4096, 1, maxTable),
 		setSize("MaxClosing", &o.MaxClosing, 4, 1, 64),
 		setSize("MaxWrite", &o.MaxWrite, 65536, 256, 1<<24),
-		setDuration("Grace", &o.Grace, 500*ms),
-		setDuration("ReplyStall", &o.ReplyStall, 3*s),
+		setDuration("Grace", &o.Grace, 1500*ms),
+		setDuration("ReplyStall", &o.ReplyStall, 2*s),
 		setDuration("Heartbeat", &o.Heartbeat, 10*s),
 		setDuration("ConnectTimeout", &o.ConnectTimeout, 10*s),
 		setDuration("DialTimeout", &o.DialTimeout, 2*s),
@@ -131,11 +143,21 @@ func (o Options) WithDefaults() (Options, error) {
 		setBackoff("Broken", &o.Backoff.Broken, 100*ms, 2*s),
 		setBackoff("Lost", &o.Backoff.Lost, 50*ms, 2*s),
 		setBackoff("Own", &o.Backoff.Own, 10*ms, s))
+
+	// These depend on options that the calls above have set.
+	err = cmp.Or(err,
+		setSize("MaxLane", &o.MaxLane, o.MaxAcquires+4096, 1, 2*maxTable),
+		setLongest("ReplyStallMax", &o.ReplyStallMax, o.ReplyStall, 30*s),
+		setLongest("DialTimeoutMax", &o.DialTimeoutMax, o.DialTimeout, 30*s))
 	if err == nil && o.First > MaxFirst {
 		err = optionErrorf("First", "is %d, more than %d", o.First, uint64(MaxFirst))
 	}
 	return o, cmp.Or(err, o.checkAddrs())
 }
+
+// CloseStall returns how long shutdown stays with a silent node while it owes a release (rule shut-down). A third of
+// CloseGrace leaves time for a node that works after two that are silent.
+func (o Options) CloseStall() time.Duration { return o.CloseGrace / 3 }
 
 // setSize replaces a zero option with fallback and checks its bounds, as do setDuration and setBackoff.
 func setSize(name string, size *int, fallback, low, high int) error {
@@ -148,6 +170,14 @@ func setSize(name string, size *int, fallback, low, high int) error {
 func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	if *d = cmp.Or(*d, fallback); *d < 0 || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in 1ns..1h", *d)
+	}
+	return nil
+}
+
+// setLongest is setDuration for the upper end of a limit that starts at least.
+func setLongest(name string, d *time.Duration, least, fallback time.Duration) error {
+	if *d = cmp.Or(*d, max(least, fallback)); *d < least || *d > time.Hour {
+		return optionErrorf(name, "is %v, not in %v..1h", *d, least)
 	}
 	return nil
 }

@@ -20,14 +20,16 @@ func documentedDefaults() Options {
 	o := requiredOptions()
 	o.MaxAcquires = 1024
 	o.MaxReleases = 1024
-	o.MaxLane = 64
+	o.MaxLane = 1024 + 4096
 	o.MaxHeld = 4096
 	o.MaxClosing = 4
 	o.MaxWrite = 65536
-	o.Grace = 500 * ms
-	o.ReplyStall = 3 * time.Second
+	o.Grace = 1500 * ms
+	o.ReplyStall = 2 * time.Second
+	o.ReplyStallMax = 30 * time.Second
 	o.Heartbeat = 10 * time.Second
 	o.DialTimeout = 2 * time.Second
+	o.DialTimeoutMax = 30 * time.Second
 	o.WriteStall = 5 * time.Second
 	o.ConnectTimeout = 10 * time.Second
 	o.CloseGrace = time.Second
@@ -59,6 +61,11 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		*o = documentedDefaults()
 		*field = v
 		want := *o
+		if name == "MaxAcquires" { // The defaults of three options follow others.
+			want.MaxLane = want.MaxAcquires + 4096
+		}
+		want.ReplyStallMax = max(want.ReplyStallMax, want.ReplyStall)
+		want.DialTimeoutMax = max(want.DialTimeoutMax, want.DialTimeout)
 
 		*o = requiredOptions()
 		*field = v
@@ -85,7 +92,7 @@ func TestSizeOptions(t *testing.T) {
 	}
 	check("MaxAcquires", &o.MaxAcquires, 1, 1<<20)
 	check("MaxReleases", &o.MaxReleases, 1, 1<<20)
-	check("MaxLane", &o.MaxLane, 1, 4096)
+	check("MaxLane", &o.MaxLane, 1, 1<<21)
 	check("MaxHeld", &o.MaxHeld, 1, 1<<20)
 	check("MaxClosing", &o.MaxClosing, 1, 64)
 	check("MaxWrite", &o.MaxWrite, 256, 1<<24)
@@ -106,6 +113,13 @@ func TestDurationOptions(t *testing.T) {
 	} {
 		checkOption(t, &o, name, field, []time.Duration{1, time.Hour}, []time.Duration{-1, time.Hour + 1})
 	}
+
+	check := func(name string, field *time.Duration, least time.Duration) {
+		invalid := []time.Duration{-1, least - 1, time.Hour + 1}
+		checkOption(t, &o, name, field, []time.Duration{least, time.Hour}, invalid)
+	}
+	check("ReplyStallMax", &o.ReplyStallMax, 2*time.Second)
+	check("DialTimeoutMax", &o.DialTimeoutMax, 2*time.Second)
 }
 
 func TestBackoffOptions(t *testing.T) {

@@ -41,26 +41,27 @@ const (
 )
 
 type request struct {
-	key       string
-	id        uint64     // the owner counter of an acquire, the token of a release
-	seq       uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
-	op        OpID       // the caller's operation (acquires only); zero for a kept waiter
-	gen       Generation // the connection that carries the request; zero while queued
-	sendBy    Time       // when the request stops waiting for a connection
-	replyBy   Time       // when the reply is overdue, and from then on when it is missing; meaningless while queued
-	deadline  Time       // the caller's deadline; Never if there is none, and for releases and kept waiters
-	waitEnd   Time       // call time + wait (acquires only)
-	grace     Time       // time allowed for the reply after the wait (acquires only)
-	start     int32      // offset of the frame in the outstanding write
-	timer     int32      // 1 + index in pending.timers, or 0
-	firstCall int32      // head of the list of calls (releases only)
-	lastCall  int32      `state:"derived: firstCall"`
-	lease     uint16     // requested lease in seconds (acquires only)
-	side      side
-	stage     stage
-	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
-	overdue   bool  // the reply is overdue on the connection that carries the request (rule overdue)
-	endCause  Cause // set if the request was abandoned during its write (rule sent-per-frame)
+	key        string
+	id         uint64     // the owner counter of an acquire, the token of a release
+	seq        uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
+	op         OpID       // the caller's operation (acquires only); zero for a kept waiter
+	gen        Generation // the connection that carries the request; zero while queued
+	sendBy     Time       // when the request stops waiting for a connection
+	replyBy    Time       // when the reply is overdue, and from then on when it is missing; meaningless while queued
+	replyLimit Time       // if overdue, when the reply is missing even on a connection that delivers others
+	deadline   Time       // the caller's deadline; Never if there is none, and for releases and kept waiters
+	waitEnd    Time       // call time + wait (acquires only)
+	grace      Time       // time allowed for the reply after the wait (acquires only)
+	start      int32      // offset of the frame in the outstanding write
+	timer      int32      // 1 + index in pending.timers, or 0
+	firstCall  int32      // head of the list of calls (releases only)
+	lastCall   int32      `state:"derived: firstCall"`
+	lease      uint16     // requested lease in seconds (acquires only)
+	side       side
+	stage      stage
+	tries      uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
+	overdue    bool  // the reply is overdue on the connection that carries the request (rule overdue)
+	endCause   Cause // set if the request was abandoned during its write (rule sent-per-frame)
 }
 
 // kept reports whether r is a kept waiter: a sent acquire whose call has returned (rules deadline, overdue, shut-down).

@@ -139,3 +139,19 @@ func TestKeptWaiterEndsWithItsReply(t *testing.T) {
 		require.Zero(t, h.m.Sizes().Acquires, reply)
 	}
 }
+
+// Every acquire in flight at Close can become an orphan (rule lane).
+func TestLaneHasRoomForEveryAcquire(t *testing.T) {
+	const n = 6000
+	h := newHarness(t, Options{MaxAcquires: n, MaxWrite: 1 << 20})
+	for op := range OpID(n) {
+		h.acquire(op+1, "k", 0)
+	}
+	h.handshake(1)
+	h.wroteAll(1)
+	h.feed(Input{Kind: InputClose, Op: n + 1})
+	for owner := 1; owner <= n; owner++ {
+		h.recv(1, fmt.Sprintf("granted k, token %d, owner %d", owner, owner))
+	}
+	require.Equal(t, n, h.m.Sizes().Lane)
+}

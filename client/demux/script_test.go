@@ -36,7 +36,8 @@ import (
 //	tick
 //	deadline        prints the client's Deadline
 //
-// {x*9} expands to x repeated nine times. Instants are relative to the start of the script.
+// {x*9} expands to x repeated nine times. Instants are relative to the start of the script. Options have their
+// defaults, except for grace=500ms and reply-stall=3s.
 //
 // The order of completions is unspecified, so for each input they are printed first, sorted by operation. Dials, writes
 // and closes follow in their original order. A block without effects prints "nothing".
@@ -167,7 +168,7 @@ func (s *script) format(e demux.Effect) string {
 		frames, _ := s.split(e.Data)
 		return fmt.Sprintf("write %d: %s", e.Gen, strings.Join(frames, " | "))
 	case demux.EffectClose:
-		if e.Data != nil {
+		if e.Data != nil && !slices.Contains(s.addrs, string(e.Data)) {
 			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)
 		}
 		return fmt.Sprintf("close %d %v", e.Gen, e.Reason)
@@ -182,6 +183,9 @@ func (s *script) format(e demux.Effect) string {
 	}
 	if e.Tries != 0 {
 		line += fmt.Sprintf(" tries=%d", e.Tries)
+	}
+	if e.Undone != 0 {
+		line += fmt.Sprintf(" undone=%d", e.Undone)
 	}
 	if e.Resent {
 		line += " resent"

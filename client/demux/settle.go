@@ -20,6 +20,9 @@ func (m *Machine) reject(op OpID, cause Cause) {
 // settle completes a request for all its callers and frees it.
 func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
+	if r.side == releases && res.outcome != Released && res.outcome != NotFound {
+		m.giveUpRelease()
+	}
 	for r.firstCall != 0 {
 		m.settleCall(r.firstCall, res)
 	}
@@ -90,6 +93,7 @@ func (m *Machine) settleCancelled(slot int32) bool {
 	if r.firstCall != 0 {
 		return false
 	}
+	m.giveUpRelease()
 	m.pending.drop(slot)
 	return true
 }
@@ -141,11 +145,16 @@ func (m *Machine) expireRequest(slot int32) {
 	case !r.overdue && m.isCarried(r):
 		m.count(overdueProbes[r.side])
 		r.overdue = true
+		r.replyLimit = m.replyLimit()
 		r.replyBy = m.overdue()
 		m.pending.arm(slot, r.replyBy)
 		if r.side == acquires && r.stage == sent {
 			m.keep(slot)
 		}
+	case r.stage == sent && m.awaitedUntil(r.replyLimit) > m.now:
+		m.count(probeOverdueAwaited)
+		r.replyBy = m.awaitedUntil(r.replyLimit)
+		m.pending.arm(slot, r.replyBy)
 	default:
 		// The end of the connection, or of the write, settles or requeues the request.
 		m.count(probeOverdueMissing)

@@ -18,6 +18,9 @@ func (m *Machine) shutDown(op OpID) {
 	// A backoff that has grown could use up that time without a single dial.
 	m.dialAfter = min(m.dialAfter, m.dialFloor)
 	m.failures = [numClasses]uint8{}
+	if c := m.current(); c != nil {
+		m.postponeLeaving(c)
+	}
 
 	for slot := range m.pending.all.slots {
 		switch r := m.pending.reqs.at(slot); {
@@ -44,12 +47,33 @@ func (m *Machine) advanceShutdown() {
 	if m.closeOp == 0 || m.draining || m.used > 0 {
 		return
 	}
-	m.emit(Effect{Kind: EffectComplete, Op: m.closeOp, Outcome: Closed})
+	m.emit(Effect{Kind: EffectComplete, Op: m.closeOp, Outcome: Closed, Undone: m.undone})
 	m.closeOp = 0
 }
 
 // owesRelease reports whether a release has no reply yet, or an acquire may still be granted.
 func (m *Machine) owesRelease() bool { return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 }
+
+// mayLeave reports whether the shutdown has a release that another node could take. An acquire in flight is no reason
+// to leave a silent node: it may be waiting for its lock, and only this connection can deliver the grant.
+func (m *Machine) mayLeave() bool {
+	return m.draining && (m.pending.all.len(releases) > 0 || len(m.lane.entries) > 0)
+}
+
+// postponeLeaving restarts the time for which a shutdown stays with a node that is silent. The usual limits would use
+// up all of CloseGrace there.
+func (m *Machine) postponeLeaving(c *conn) {
+	if m.draining {
+		c.leaveAt = after(m.now, Time(m.opts.CloseStall()))
+	}
+}
+
+// giveUpRelease notes a release that ends without a reply, if the shutdown has to report it.
+func (m *Machine) giveUpRelease() {
+	if m.shuttingDown {
+		m.undone++
+	}
+}
 
 // stop closes the current connection and gives up all that is left.
 func (m *Machine) stop() {
@@ -63,6 +87,7 @@ func (m *Machine) stop() {
 	for slot := range m.pending.all.slots {
 		m.abandon(slot, CauseClosed)
 	}
+	m.undone += len(m.lane.entries)
 	m.lane.reset()
 	m.held.reset()
 }

@@ -4,7 +4,8 @@ import "ticketing/client/wire"
 
 // flush emits at most one write. On a ready connection it holds lane releases, callers' releases and acquires in that
 // order (rule order). The requests are already in the tables, so even an immediate reply finds them (rule
-// register-first). Any other connection carries only the digest and leader checks (rule handshake).
+// register-first). Any other connection carries only the digest and leader checks (rule handshake), and releases
+// while it works (rule overdue).
 func (m *Machine) flush() {
 	c := m.current()
 	if c == nil || c.state != open || c.writing {
@@ -20,6 +21,11 @@ func (m *Machine) flush() {
 		c.checkBy = after(m.now, Time(m.opts.Grace))
 	case !m.hasQueued():
 		return
+	case m.worksDespiteCheck(c) && (m.pending.queue.len(releases) > 0 || m.lane.queued > 0):
+		c.buf = c.buf[:0]
+		if m.flushLane(c) {
+			m.flushReleases(c)
+		}
 	case c.phase == ready:
 		if !m.awaitsAcquire() {
 			m.postponeHeartbeat(c) // the node has owed nothing so far

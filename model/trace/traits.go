@@ -42,15 +42,25 @@ type Traits struct {
 	ReplyTimeout     Time // for a reply, after the wait and up to a thousandth more
 	QueueTimeout     Time // for finding a connection, with all retries; an acquire has its wait if that is longer
 
+	// DialTimeoutMax is the most that a dial may take, if the client's limit grows from DialTimeout. 0 means that it
+	// does not grow.
+	DialTimeoutMax Time
+
 	// ReplyStall is how long the client keeps a connection after a reply on it has missed its ReplyTimeout. An acquire
 	// returns before that. With 0, it closes the connection at once.
 	ReplyStall Time
+	// ReplyStallMax replaces ReplyStall as the upper bound while the connection delivers other replies, less than
+	// ReplyStall apart. 0 means that other replies make no difference.
+	ReplyStallMax Time
 	// Heartbeat is how long a connection with an acquire may go without any reply, before the client tests it with a
 	// request of its own, such as a leader check. If it is 0, the client has a minute to leave a frozen node.
 	Heartbeat Time
 
 	// CloseTimeout is how long Close may wait for work in progress. With 0, it does not wait.
 	CloseTimeout Time
+	// CloseStall is how long Close stays on a connection that delivers no reply while it owes a release. With 0, only
+	// the other timeouts apply.
+	CloseStall Time
 
 	// The shortest pauses before a dial after each error, with jitter taken off. With 0, any pause will do.
 	NoLeaderBackoff, NotActiveBackoff, AuthBackoff Time
@@ -99,3 +109,9 @@ type Traits struct {
 	DetachedRelease bool // cancelling a release, even before the call, at most ends the call: its request goes on
 	RepeatedRelease bool // a grant can be released more than once, also concurrently
 }
+
+// LongestDial returns the most time that the client gives a dial, or 0 if it declares none.
+func (t *Traits) LongestDial() Time { return max(t.DialTimeout, t.DialTimeoutMax) }
+
+// LongestStall returns the most time for which the client keeps a connection after a reply has missed its ReplyTimeout.
+func (t *Traits) LongestStall() Time { return max(t.ReplyStall, t.ReplyStallMax) }

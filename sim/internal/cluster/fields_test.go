@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
@@ -65,6 +66,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	}
 	sampleLostOrphan(c, audit)
 	sampleCloseGrace(c, audit)
+	sampleOverdueOrphan(c, audit)
 
 	for _, problem := range audit.Problems() {
 		t.Error(problem)
@@ -89,6 +91,35 @@ func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 		for c.Reset(&p, &src); !lost && c.Step(); {
 		}
 		if lost {
+			audit.Sample()
+			samples++
+		}
+	}
+}
+
+// sampleOverdueOrphan samples a rare state: the reply to the release of an orphan is overdue.
+func sampleOverdueOrphan(c *cluster.Cluster, audit *statetest.Audit) {
+	scope, _ := scenario.Find("orphan")
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+	p.Rates[fault.Reset] = 0
+	p.Rates[fault.HoldReply] = choice.ProbOne / 4
+	p.Server.HoldReply = cluster.Window{Min: clock.Second, Max: clock.Second}
+
+	// The client shows that a reply is overdue by a leader check.
+	var released, overdue bool
+	c.SetTrace(func(e *trace.Event) {
+		if e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease {
+			overdue = released && e.LeaderCheck
+			released = !e.LeaderCheck && e.Op == 0
+		}
+	})
+	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
+		var src choice.Seeded
+		src.Reset(seed)
+		released, overdue = false, false
+		for c.Reset(&p, &src); !overdue && c.Step(); {
+		}
+		if overdue {
 			audit.Sample()
 			samples++
 		}

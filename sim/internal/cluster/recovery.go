@@ -29,7 +29,7 @@ func (p *Params) recoveryAttempts() int {
 // A client may fail at once while it has no connection.
 func (p *Params) recoveryPause() clock.Time {
 	t := &p.Traits
-	return 2 * max(t.BackoffMax, t.DialTimeout, t.HandshakeTimeout, t.WriteTimeout, p.Overrun(), 5*clock.Second)
+	return 2 * max(t.BackoffMax, t.LongestDial(), t.HandshakeTimeout, t.WriteTimeout, p.Overrun(), 5*clock.Second)
 }
 
 // Overrun returns how much longer than its wait a call of a correct client can take. A request may be written just
@@ -37,7 +37,8 @@ func (p *Params) recoveryPause() clock.Time {
 func (p *Params) Overrun() clock.Time {
 	const undeclared = 20 * clock.Second
 	t := &p.Traits
-	return max(cmp.Or(t.QueueTimeout, undeclared)+2*clock.Second+t.ReplyTimeout+t.ReplyStall, t.CloseTimeout) + t.Slack
+	call := cmp.Or(t.QueueTimeout, undeclared) + 2*clock.Second + t.ReplyTimeout + t.LongestStall()
+	return max(call, t.CloseTimeout) + t.Slack
 }
 
 // sharedKeys returns the number of keys that ordinary acquires use.
