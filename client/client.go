@@ -44,19 +44,24 @@ func New(o Options) (*Client, error) {
 // String returns a constant. It keeps package fmt from reading the client's state, which would be a data race.
 func (c *Client) String() string { return "client.Client" }
 
-// Close shuts the client down. Pending acquires fail immediately with ErrNotSent or ErrIndeterminate, and later
-// requests with ErrNotSent. All of these errors also match ErrClosed.
+// Close shuts the client down. Pending acquires fail with ErrNotSent or ErrIndeterminate, and later requests with
+// ErrNotSent. All of these errors also match ErrClosed. An acquire fails immediately unless it is being written: only
+// the end of that write tells whether it was sent, and if the write stalls, that can take up to Options.CloseGrace.
 //
 // Close then finishes the releases that the client owes, and connects for them if it must: those that are under way,
 // and those of grants that arrive for acquires which have returned. It waits for no longer than Options.CloseGrace,
-// and not at all if every request has its reply. An acquire that is still queued at the service may yet be granted, so
-// Close waits for it too. It does not release the grants that callers hold: release them first, or they remain held
-// until their leases expire.
+// and not at all if every request has its reply. If a release is waiting, it leaves a silent node after a third of that
+// time, and tries the next. An acquire that is still queued at the service may yet be granted, so Close waits for it
+// too. It does not release the grants that callers hold: release them first, or they remain held until their leases
+// expire.
 //
-// Close returns nil once all connections and goroutines of the client are gone. That takes at most Options.CloseGrace,
-// provided that Options.Dial keeps its contract. If ctx is done first, Close returns an error that wraps ctx.Err(), and
-// the shutdown continues in the background. So a process that is about to exit should not pass a context whose deadline
-// it has missed. Further calls wait for the same shutdown.
+// Close returns once all connections and goroutines of the client are gone. That takes at most Options.CloseGrace,
+// provided that Options.Dial keeps its contract. The error matches [ErrUnreleased] if a release has stayed without a
+// reply, and is otherwise nil. An acquire without a reply is no error of Close: its caller has got ErrIndeterminate.
+//
+// If ctx is done first, Close returns an error that wraps ctx.Err(), and the shutdown continues in the background. So a
+// process that is about to exit should not pass a context whose deadline it has missed. Further calls wait for the same
+// shutdown, and return its result.
 func (c *Client) Close(ctx context.Context) error {
 	if !c.closed.Swap(true) {
 		pending := newCall()
@@ -66,7 +71,7 @@ func (c *Client) Close(ctx context.Context) error {
 
 	select {
 	case <-c.loop.done:
-		return nil
+		return c.loop.closeErr
 	case <-ctx.Done():
 		return fmt.Errorf("client: close: the wait for connections to end was cut short: %w", contextError(ctx))
 	}

@@ -25,8 +25,15 @@ var minute = client.AcquireOptions{Wait: time.Minute, Lease: time.Minute}
 func start(t testing.TB, o client.Options) *client.Client {
 	c, err := client.New(o)
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
+	t.Cleanup(func() { closeAnyway(t, c) })
 	return c
+}
+
+// closeAnyway closes a client that may be left with a release which no node answers.
+func closeAnyway(t testing.TB, c *client.Client) {
+	if err := c.Close(context.Background()); err != nil {
+		require.ErrorIs(t, err, client.ErrUnreleased)
+	}
 }
 
 // inBubble runs test with a three-node server and a client in a synctest bubble, which provides a fake clock and
@@ -38,7 +45,7 @@ func inBubble(t *testing.T, change func(o *client.Options),
 		s := clienttest.New(clienttest.Options{Nodes: 3, Secret: "secret"})
 		t.Cleanup(s.Close)
 		o := s.ClientOptions()
-		o.Grace = 500 * time.Millisecond
+		o.Grace, o.ReplyStall = 500*time.Millisecond, 3*time.Second
 		if change != nil {
 			change(&o)
 		}

@@ -24,8 +24,9 @@ type conn struct {
 	ctx      context.Context         // cancelling it aborts the dial and closes the stream
 	close    context.CancelCauseFunc // cancels ctx; the cause is nil if the core requested the close
 
-	idle    chan struct{}  // closed when the goroutine that dials and writes exits
-	running sync.WaitGroup // goroutines that may still be calling the transport
+	progress dialProgress
+	idle     chan struct{}  // closed when the goroutine that dials and writes exits
+	running  sync.WaitGroup // goroutines that may still be calling the transport
 
 	// The remaining fields are owned by the I/O loop.
 	opened   bool     // the dial succeeded
@@ -67,7 +68,7 @@ func (c *conn) start() {
 // run dials, starts the reader, and then performs writes until the connection ends.
 func (c *conn) run() {
 	defer close(c.idle)
-	raw, err := c.loop.dial(c.ctx, c.addr)
+	raw, err := c.loop.dial(c.ctx, c.addr, &c.progress)
 	c.loop.yield()
 	if err != nil {
 		c.close(err)

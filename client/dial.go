@@ -1,34 +1,173 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // keepAlive makes the operating system detect a dead idle connection within 25s.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}
 
+// A dialFunc connects to addr. While it looks up a name, it says so in progress.
+type dialFunc func(ctx context.Context, addr string, progress *dialProgress) (net.Conn, error)
+
+// dialProgress tells the I/O loop what a dial is waiting for, so that a timeout can name that.
+type dialProgress struct {
+	lookingUp atomic.Bool // the lookup of the name has begun, and has not succeeded
+	connected atomic.Bool // the transport is up, so only TLS is left
+}
+
 // dialer returns Options.Dial, or a TCP dialer if that is nil, wrapped so that it never returns (nil, nil).
-func (o *Options) dialer() func(ctx context.Context, addr string) (net.Conn, error) {
-	dial := o.Dial
-	if dial == nil {
-		d := net.Dialer{KeepAliveConfig: keepAlive}
-		dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+func (o *Options) dialer() dialFunc {
+	dial := newTCPDialer(o.network).dial
+	if own := o.Dial; own != nil {
+		dial = func(ctx context.Context, addr string, _ *dialProgress) (net.Conn, error) { return own(ctx, addr) }
 	}
 
-	return func(ctx context.Context, addr string) (net.Conn, error) {
+	return func(ctx context.Context, addr string, progress *dialProgress) (net.Conn, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		stream, err := dial(ctx, addr)
+		stream, err := dial(ctx, addr, progress)
 		if stream == nil && err == nil {
 			err = errors.New("Options.Dial returned neither a connection nor an error")
 		}
+		progress.connected.Store(err == nil)
 		return stream, err
 	}
+}
+
+// A network is what the default dialer needs of the operating system.
+type network interface {
+	LookupIPAddr(ctx context.Context, host string) ([]net.IPAddr, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// attemptDelay is how long one address of a name is tried alone, before the next is tried too (RFC 8305, section 5).
+const attemptDelay = 250 * time.Millisecond
+
+// A tcpDialer is the default dialer. It tries every address of a name, which net.Dialer does not do in time: that waits
+// for a silent address until its context ends, and starts with the same one at the next dial.
+type tcpDialer struct {
+	network network
+
+	mu sync.Mutex
+	// For each entry of Options.Addrs, the addresses that have been connected to, with the most recent one last.
+	used map[string][]string
+}
+
+// newTCPDialer returns a dialer for n, or for the real network if that is nil.
+func newTCPDialer(n network) *tcpDialer {
+	if n == nil {
+		n = struct {
+			*net.Resolver
+			*net.Dialer
+		}{net.DefaultResolver, &net.Dialer{KeepAliveConfig: keepAlive}}
+	}
+	return &tcpDialer{network: n, used: map[string][]string{}}
+}
+
+func (d *tcpDialer) dial(ctx context.Context, addr string, progress *dialProgress) (net.Conn, error) {
+	host, port, _ := net.SplitHostPort(addr) // New has checked it.
+	if _, err := netip.ParseAddr(host); err == nil {
+		return d.network.DialContext(ctx, "tcp", addr)
+	}
+
+	progress.lookingUp.Store(true)
+	ips, err := d.network.LookupIPAddr(ctx, host)
+	if len(ips) == 0 {
+		return nil, cmp.Or(err, error(&net.DNSError{Name: host, Err: "no address"}))
+	}
+	progress.lookingUp.Store(false)
+
+	targets := make([]string, len(ips))
+	for i, ip := range ips {
+		targets[i] = net.JoinHostPort(ip.String(), port)
+	}
+	d.sortByUse(addr, targets)
+	winner := d.race(ctx, targets)
+	if winner.err == nil {
+		d.noteUse(addr, winner.target)
+	}
+	return winner.conn, winner.err
+}
+
+// sortByUse puts the targets that were connected to most recently last. A node that accepts connections and then fails
+// would otherwise win every race, and hide the other addresses of its name for ever.
+func (d *tcpDialer) sortByUse(addr string, targets []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	used := slices.DeleteFunc(d.used[addr], func(old string) bool { return !slices.Contains(targets, old) })
+	d.used[addr] = used
+	slices.SortStableFunc(targets, func(a, b string) int { return slices.Index(used, a) - slices.Index(used, b) })
+}
+
+func (d *tcpDialer) noteUse(addr, target string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	others := slices.DeleteFunc(d.used[addr], func(old string) bool { return old == target })
+	d.used[addr] = append(others, target)
+}
+
+// An attempt is the result of connecting to one address.
+type attempt struct {
+	target string
+	conn   net.Conn
+	err    error
+}
+
+// race returns the first attempt that succeeds, or else the first that fails. It starts one for each target in turn, as
+// soon as an earlier one has failed or attemptDelay has passed. All have ended when it returns.
+func (d *tcpDialer) race(ctx context.Context, targets []string) attempt {
+	ctx, cancel := context.WithCancel(ctx)
+	results := make(chan attempt)
+	running := 0
+	defer func() {
+		cancel()
+		for range running {
+			if loser := <-results; loser.err == nil {
+				loser.conn.Close()
+			}
+		}
+	}()
+
+	var failed attempt
+	for running > 0 || len(targets) > 0 {
+		var next <-chan time.Time
+		if len(targets) > 0 {
+			a := attempt{target: targets[0]}
+			targets = targets[1:]
+			running++
+			go func() {
+				a.conn, a.err = d.network.DialContext(ctx, "tcp", a.target)
+				results <- a
+			}()
+			next = time.After(attemptDelay)
+		}
+
+		select {
+		case <-next:
+		case a := <-results:
+			running--
+			if a.err == nil {
+				return a
+			}
+			if failed.err == nil {
+				failed = a
+			}
+		}
+	}
+	return failed
 }
 
 // secure wraps stream in TLS, if configured, and completes the handshake. The client only ever closes the underlying

@@ -28,7 +28,7 @@
 //
 //	Acquire, if sent at once  wait + Grace
 //	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or the deadline of ctx if earlier
-//	Release                   ConnectTimeout + Grace + ReplyStall
+//	Release                   ConnectTimeout + Grace + ReplyStall, or ReplyStallMax at a node that answers others
 //	Do                        Acquire + the function + Release
 //	Close                     CloseGrace
 //

@@ -45,6 +45,9 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
+// ErrUnreleased is what the error of [Client.Close] matches if the client has given up a release.
+var ErrUnreleased = errors.New("a release got no reply, so its lock may be held until its lease ends")
+
 // An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
 // caller's context was done, it also matches that context's error and cause. If the request could not be sent in
 // time, or its reply was overdue, it matches context.DeadlineExceeded.

@@ -37,7 +37,7 @@ var nodeFailures = []struct {
 	reason error
 }{
 	{nil, nil, notSent + "timed out: cannot connect to n1:1: connection refused", client.ErrConnection},
-	{silent, &tls.Config{}, notSent + "timed out: cannot connect to n1:1: it takes too long", client.ErrConnection},
+	{silent, &tls.Config{}, notSent + "timed out: n1:1 has not completed the TLS handshake", client.ErrConnection},
 	{sends(challenge), &tls.Config{}, notSent + "timed out: cannot connect to n1:1: the node does not speak TLS",
 		client.ErrConnection},
 	{func(c net.Conn) { c.Read(make([]byte, 4096)) }, &tls.Config{},

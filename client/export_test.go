@@ -32,5 +32,8 @@ func (c *Client) Deadline(ctx context.Context) time.Duration {
 
 // Connect dials addr the way a client with these options would.
 func (o *Options) Connect(ctx context.Context, addr string) (net.Conn, error) {
-	return o.dialer()(ctx, addr)
+	return o.dialer()(ctx, addr, new(dialProgress))
 }
+
+// SetNetwork replaces the name service and the network behind the default dialer.
+func (o *Options) SetNetwork(n network) { o.network = n }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -24,10 +25,24 @@ type failure struct {
 	overdue bool // a reply did not arrive in time
 }
 
+// A search is what the client has learned since it last got to the leader. The zero value is an empty one.
+type search struct {
+	last   *failure            // of the latest connection
+	byAddr map[string]*failure // of the latest connection to each address
+	leader string              // the address that the latest redirect has named, or ""
+	warned map[obstacle]bool   // what has been logged at Warn
+}
+
+// An obstacle is a kind of failure at one address. Texts would not do: that of an expired certificate has the time.
+type obstacle struct {
+	addr                 string
+	why                  demux.Reason
+	lookingUp, connected bool // see dialProgress
+}
+
 // failures has a template for each reason why a connection can end. In the text, % stands for the address.
 var failures = [demux.NumReasons]failure{
-	demux.ReasonNone:      {reason: ErrConnection, text: "cannot connect to %"}, // used for a failed dial
-	demux.ReasonDial:      {reason: ErrConnection, text: "cannot connect to %: it takes too long"},
+	demux.ReasonNone:      {reason: ErrConnection, level: slog.LevelWarn, text: "cannot connect to %"}, // a failed dial
 	demux.ReasonLost:      {reason: ErrConnection, text: "the connection to % failed"},
 	demux.ReasonTorn:      {reason: ErrConnection, text: "the connection to % failed"},
 	demux.ReasonStall:     {reason: ErrConnection, text: "% does not read what it is sent"},
@@ -36,6 +51,11 @@ var failures = [demux.NumReasons]failure{
 	demux.ReasonNoLeader:  {reason: ErrNoLeader, text: "% says that there is no leader"},
 	demux.ReasonNotActive: {reason: ErrNoLeader, text: "% says that it is not active, as when it starts or stops"},
 	demux.ReasonShut:      {reason: ErrClosed, text: "the client is closed"},
+	demux.ReasonDial: {
+		reason: ErrConnection,
+		level:  slog.LevelWarn,
+		text:   "cannot connect to %: it takes too long",
+	},
 	demux.ReasonCancel: {
 		reason: ErrConnection,
 		text:   "a request was cancelled, which closed the connection to %",
@@ -57,17 +77,20 @@ var failures = [demux.NumReasons]failure{
 	},
 }
 
-// fail records and logs why c failed. If the node redirected the client to an address that is not configured, leader is
-// that address.
+// fail records and logs why c failed. If the node has redirected the client, leader is the address that it named.
 func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	f := failures[why]
 	f.addr = c.addr
 	f.network = network
 	f.text = strings.Replace(f.text, "%", c.addr, 1)
 	switch {
-	case why == demux.ReasonDial && c.opened, why == demux.ReasonDeadline && c.writing:
+	case why == demux.ReasonDial && c.progress.lookingUp.Load():
+		f.text = "cannot connect to " + c.addr + ": the lookup of its name takes too long"
+	case why == demux.ReasonDial && c.progress.connected.Load(), why == demux.ReasonDeadline && c.writing:
 		f.text = c.addr + c.waitingFor()
-	case leader != nil:
+	case why == demux.ReasonLost && !c.received: // This is how TLS 1.3 shows that the node rejects our certificate.
+		f.level = slog.LevelWarn
+	case leader != nil && !slices.Contains(l.opts.Addrs, string(leader)):
 		f.reason = ErrNotConfigured
 		f.level = slog.LevelWarn
 		f.text = fmt.Sprintf("%s says that the leader is %q, but the configured addresses are %s", c.addr, leader,
@@ -91,37 +114,89 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	}
 
 	c.failure = &f
-	l.failure = &f
 	if why == demux.ReasonAuth {
 		l.refusal = &f
 	}
-	if why == demux.ReasonLost && len(l.calls) == 0 {
-		l.failure = nil // losing an idle connection does not explain a later error
+	if why == demux.ReasonShut {
+		l.log.Info("connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
+		return // Close reports why the connection before this one has failed.
 	}
-	l.log.Log(context.Background(), f.level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
+
+	level := f.level
+	o := obstacle{addr: c.addr, why: why}
+	o.lookingUp, o.connected = c.progress.lookingUp.Load(), c.progress.connected.Load()
+	if level == slog.LevelWarn && l.search.warned[o] {
+		level = slog.LevelDebug
+	}
+	l.log.Log(context.Background(), level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
+
+	l.search.add(&f, o, string(leader))
+	if why == demux.ReasonLost && len(l.calls) == 0 {
+		l.search.last = nil // losing an idle connection does not explain a later error
+	}
 }
 
-// explain returns the best explanation for a request that fails in the current step, or nil if there is none. A
-// connection that is still being set up does not hide why the previous one failed, and no failure hides a wrong
-// secret (rule wrong-secret).
+// add records a failure. leader is the address that the node has named, if any.
+func (s *search) add(f *failure, o obstacle, leader string) {
+	if s.byAddr == nil {
+		s.byAddr, s.warned = map[string]*failure{}, map[obstacle]bool{}
+	}
+	s.last = f
+	s.byAddr[f.addr] = f
+	s.warned[o] = s.warned[o] || f.level == slog.LevelWarn
+	if o.why == demux.ReasonMoved || o.why == demux.ReasonNoLeader {
+		s.leader = leader
+	}
+}
+
+// explain returns the best explanation for a request that fails in the current step, or nil if there is none. No
+// failure hides a wrong secret (rule wrong-secret).
 func (l *loop) explain() *failure {
 	if l.core.SecretRefused() {
 		return l.refusal
 	}
-	if source := l.conns[l.in.Gen]; source != nil && source.failure != nil {
+	if source := l.conns[l.in.Gen]; source != nil && source.greeted && source.failure != nil {
 		return source.failure
 	}
-	if c := l.current; l.failure == nil && c != nil && c.failure == nil {
+
+	// If the leader cannot be reached, the client goes round all nodes. The others are not the obstacle, whether they
+	// redirect it or are down.
+	s := &l.search
+	ofLeader := s.byAddr[s.leader]
+	if ofLeader != nil && ofLeader.reason != ErrNoLeader {
+		return ofLeader
+	}
+
+	// A connection that is still being set up does not hide why the previous one failed, unless that only led to it.
+	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && ofLeader == nil) {
 		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
 	}
-	return l.failure
+	return s.last
+}
+
+// unreleased returns the error of a shutdown that has given up n releases, or nil if n is 0.
+func (l *loop) unreleased(n int) error {
+	if n == 0 {
+		return nil
+	}
+	details := ""
+	if f := l.explain(); f != nil && f.reason != ErrClosed {
+		details = ": " + f.text
+	} else if l.search.last != nil {
+		details = ": " + l.search.last.text
+	}
+	return fmt.Errorf("client: close: %w (%d in all)%s", ErrUnreleased, n, details)
 }
 
 // waitingFor describes what the node owes the client. The text follows the node's address.
 func (c *conn) waitingFor() string {
 	switch {
-	case !c.opened:
-		return " has not accepted the connection, or the TLS handshake"
+	case c.progress.lookingUp.Load():
+		return " has not been found: the lookup of its name is still under way"
+	case !c.progress.connected.Load():
+		return " has not accepted the connection"
+	case !c.opened && c.loop.tls != nil:
+		return " has not completed the TLS handshake"
 	case !c.received && c.loop.tls == nil: // a TLS server waits for the client to speak first
 		return " has not sent a challenge; does it need TLS?"
 	case !c.greeted:

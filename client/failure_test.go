@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/client/wire"
 )
 
 // idleLoop returns a loop that is not running.
@@ -28,7 +30,7 @@ func TestDeadlineDecidesTimeout(t *testing.T) {
 	for deadline, timedOut := range map[time.Duration]bool{time.Second: true, time.Second + 1: false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := idleLoop(t, Options{})
-			l.failure = &failures[demux.ReasonLost]
+			l.search.last = &failures[demux.ReasonLost]
 			pending := newCall()
 			pending.in.Deadline = demux.Time(deadline)
 			l.calls[1] = pending
@@ -58,6 +60,7 @@ func TestTLSIsNotSuggestedIfOn(t *testing.T) {
 	o := Options{TLS: &tls.Config{}}
 	require.Contains(t, o.String(), "TLS: true")
 	silent := conn{loop: idleLoop(t, o), opened: true}
+	silent.progress.connected.Store(true)
 	require.NotContains(t, silent.waitingFor(), "TLS")
 }
 
@@ -72,4 +75,49 @@ func TestEndOfConnectionFailsItsWrite(t *testing.T) {
 	c.writing, c.writeBuf = true, []byte("abc")
 	l.endConn(c, io.EOF)
 	require.Equal(t, demux.Input{Kind: demux.InputWrote, Gen: 1, N: 3, Failed: true}, inputs[0])
+}
+
+// The process has been paused beyond a deadline, and the grant is not the first event that the loop finds.
+func TestReadReplyBeatsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		paused, resume := false, make(chan struct{})
+		o := Options{Addrs: []string{"n1:1"}}
+		o.Dial = func(context.Context, string) (net.Conn, error) { return near, nil }
+		o.hooks.Step = func(*demux.Machine, demux.Time, *demux.Input, []demux.Effect) {
+			if paused {
+				<-resume
+			}
+		}
+		o.hooks.Tune = func(core *demux.Options) { core.OwnerBase = 0 }
+		c, err := New(o)
+		require.NoError(t, err)
+		defer c.Close(context.Background())
+
+		go io.Copy(io.Discard, far)
+		send := func(text string) {
+			synctest.Wait()
+			m, err := wire.ParseText(text)
+			require.NoError(t, err)
+			far.Write(wire.Append(nil, &m))
+			synctest.Wait()
+		}
+		acquire := func(key string) bool {
+			_, ok, _ := c.Acquire(context.Background(), key, AcquireOptions{Lease: time.Minute})
+			return ok
+		}
+		granted := make(chan bool)
+		go func() { granted <- acquire("a") }()
+		send("challenge nonce")
+		send("not-found leader check")
+
+		paused = true
+		go acquire("b") // The loop is paused in the step for this call.
+		synctest.Wait()
+		go acquire("c")
+		send("granted a, token 7, owner 1")
+		time.Sleep(3 * time.Second)
+		close(resume)
+		require.True(t, <-granted)
+	})
 }

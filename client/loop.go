@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,7 +21,7 @@ import (
 type loop struct {
 	// These fields are immutable.
 	opts   demux.Options // the core's options, without the secret
-	dial   func(ctx context.Context, addr string) (net.Conn, error)
+	dial   dialFunc
 	tls    *tls.Config // nil disables TLS
 	log    *slog.Logger
 	hooks  testhook.Hooks
@@ -37,7 +37,8 @@ type loop struct {
 	calls    map[demux.OpID]*call       // calls that await their result
 	conns    map[demux.Generation]*conn // connections that have not posted connGone
 	closed   bool                       // the core has shut down
-	failure  *failure                   // why the last connection failed; nil once another is greeted
+	closeErr error                      // what the shutdown has left undone; others may read it once done is closed
+	search   search                     // the failures since a connection was last greeted
 	refusal  *failure                   // the latest refusal of the secret
 	current  *conn                      // the most recently dialled connection
 	dials    uint64                     // total number of dials
@@ -154,10 +155,13 @@ func (l *loop) run() {
 		// requests are batched into one write. This halves the cost of an operation.
 		runtime.Gosched()
 		events = l.take(events)
+		if len(events) > 1 && l.core.Deadline() <= l.now() {
+			l.putReadFirst(events)
+		}
 		for i := range events {
 			l.handle(&events[i])
 		}
-		if tick { // tick last, so that a reply that has already arrived beats its deadline
+		if tick {
 			l.step(demux.Input{Kind: demux.InputTick})
 		}
 
@@ -166,6 +170,18 @@ func (l *loop) run() {
 			l.timerAt = d
 			l.timer.Reset(time.Duration(d - l.now()))
 		}
+	}
+}
+
+// putReadFirst moves the data that has been read from the current connection to the front of a batch, so that a reply
+// in it beats its deadline. Every step of the core fires the timers that are due, whatever its input. A batch has at
+// most one read of a connection, because the reader waits until that is consumed.
+func (l *loop) putReadFirst(events []event) {
+	i := slices.IndexFunc(events, func(e event) bool { return e.kind == connRead && e.conn == l.current })
+	if i > 0 && l.current.opened {
+		read := events[i]
+		copy(events[1:], events[:i])
+		events[0] = read
 	}
 }
 
@@ -284,7 +300,7 @@ func (l *loop) perform(e *demux.Effect) {
 		c.greeted = c.answered
 		c.answered = true
 		if c.greeted {
-			l.failure = nil
+			l.search = search{}
 		}
 		c.writing = true
 		c.writeBuf = append(c.writeBuf[:0], e.Data...)
@@ -307,7 +323,10 @@ func (l *loop) complete(e *demux.Effect) {
 	c := l.calls[e.Op]
 	delete(l.calls, e.Op)
 	l.outcomes[e.Outcome]++
-	l.closed = l.closed || e.Outcome == demux.Closed
+	if e.Outcome == demux.Closed {
+		l.closed = true
+		l.closeErr = l.unreleased(e.Undone)
+	}
 
 	c.result = result{Effect: *e}
 	if e.Outcome == demux.NotSent || e.Outcome == demux.Indeterminate {

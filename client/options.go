@@ -36,10 +36,12 @@ type Options struct {
 	// Dial, if not nil, replaces the default TCP dialer. The client layers TLS on top, if configured. Dial must return
 	// promptly once ctx is done, and closing the connection must unblock Read and Write. Deadlines need not be
 	// supported. Enable keep-alives to detect dead idle connections; the default dialer uses net.KeepAliveConfig with
-	// Idle 10s, Interval 5s and Count 3.
+	// Idle 10s, Interval 5s and Count 3. If a name has several addresses, it starts to try one more every 250ms.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Logger, if not nil, receives a record when a connection opens or ends. Requests and raw frames are never logged.
-	// The handler runs synchronously on the I/O loop and must not call the client.
+	// Logger, if not nil, receives a record when a connection opens or ends. What keeps the client from a node, such as
+	// a failed lookup or a bad certificate, is logged at Warn the first time, and at Debug from then until the client
+	// reaches the leader. Requests and raw frames are never logged. The handler runs synchronously on the I/O loop and
+	// must not call the client.
 	Logger *slog.Logger
 	// Trace, if not nil, is called at the start and end of every request.
 	Trace Trace
@@ -54,32 +56,42 @@ type Options struct {
 	// beyond the limit, but some orphans (grants that match no request) are then left to expire instead of being
 	// released.
 	MaxHeld int
-	// Grace is the time allowed for a reply on top of the request's wait; default 500ms. It should cover a round trip
-	// and a commit. The client adds 0.1% of the wait.
+	// Grace is the time allowed for a reply on top of the request's wait; default 1.5s. The client adds 0.1% of the
+	// wait. With more, fewer acquires fail because of a hiccup of the network, but each takes longer to fail at a dead
+	// node, and a context's deadline leaves less time for its wait.
 	Grace time.Duration
-	// ReplyStall is how much longer a reply that has missed its Grace is awaited; default 3s. After that the client
-	// closes the connection, which fails the other acquires in flight.
+	// ReplyStall is how much longer a reply that has missed its Grace is awaited, if no other request gets a reply
+	// either; default 2s. After that the client closes the connection, which fails the other acquires in flight. With
+	// more, the connection survives longer stalls, but a broken leader holds the client for longer.
 	ReplyStall time.Duration
+	// ReplyStallMax replaces ReplyStall while other requests keep getting replies; default 30s, and at least
+	// ReplyStall. With more, an overloaded node may fall further behind, but a release that it has lost blocks its
+	// caller for longer.
+	ReplyStallMax time.Duration
 	// ConnectTimeout is how long a request waits for a connection to the leader, unless its own wait is longer; default
-	// 10s. It also limits how long a release is resent. Allow one DialTimeout for each node that may be unresponsive.
+	// 10s. It also limits how long a release is resent. Allow for a dial to each node that may be unresponsive: the
+	// default is enough for two, which take 2s and 4s.
 	ConnectTimeout time.Duration
-	// DialTimeout limits one attempt to connect to one node, including TLS and authentication; default 2s.
+	// DialTimeout limits an attempt to connect to one node, including the lookup, TLS and authentication; default 2s.
+	// With less, a silent node is left sooner. The limit doubles after each attempt that has timed out, until one gets
+	// to the leader or learns that there is none.
 	DialTimeout time.Duration
+	// DialTimeoutMax is how far that limit grows; default 30s, and at least DialTimeout. With more, a slower start gets
+	// through, but an attempt that is lost just before the end of a long outage prolongs that.
+	DialTimeoutMax time.Duration
 	// WriteStall limits a single write; default 5s.
 	WriteStall time.Duration
-	// CloseGrace limits how long Close tries to finish releases; default 1s.
+	// CloseGrace limits how long Close tries to finish releases; default 1s. It spends at most a third of that on a
+	// node that is silent, so allow for several round trips in that third.
 	CloseGrace time.Duration
 
-	hooks testhook.Hooks // set through clienttest.Hooks
+	hooks   testhook.Hooks // set through clienttest.Hooks
+	network network        // replaces the real one in this package's tests
 }
 
 func init() {
 	testhook.Set = func(options any, h testhook.Hooks) { options.(*Options).hooks = h }
 }
-
-// maxOrphans is the capacity of the lane, the largest that the core allows. Every acquire that misses its deadline can
-// leave an orphan, and after a stall they all arrive at once.
-const maxOrphans = 4096
 
 // coreOptions validates o and returns the core's options, with defaults applied and a fresh random identity.
 func (o *Options) coreOptions() (demux.Options, error) {
@@ -93,12 +105,13 @@ func (o *Options) coreOptions() (demux.Options, error) {
 		Jitter:         binary.LittleEndian.Uint64(random[8:]) | 1, // zero would disable jitter
 		MaxAcquires:    o.MaxAcquires,
 		MaxReleases:    o.MaxReleases,
-		MaxLane:        maxOrphans,
 		MaxHeld:        o.MaxHeld,
 		Grace:          o.Grace,
 		ReplyStall:     o.ReplyStall,
+		ReplyStallMax:  o.ReplyStallMax,
 		ConnectTimeout: o.ConnectTimeout,
 		DialTimeout:    o.DialTimeout,
+		DialTimeoutMax: o.DialTimeoutMax,
 		WriteStall:     o.WriteStall,
 		CloseGrace:     o.CloseGrace,
 	}.WithDefaults()

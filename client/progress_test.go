@@ -146,3 +146,34 @@ func TestWrongSecretIsNamed(t *testing.T) {
 		require.Equal(t, s.Addrs[0], e.Addr)
 	})
 }
+
+// The leader freezes with a release in flight, and another takes over (rule shut-down).
+func TestCloseLeavesSilentNode(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		s.SetStall(0, clienttest.AfterHandshake)
+		s.SetLeader(2)
+		go g.Release(background)
+		synctest.Wait()
+
+		require.NoError(t, c.Close(background))
+		require.Zero(t, s.Status().Locks)
+	})
+}
+
+// Rule shut-down.
+func TestCloseReportsUndoneRelease(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		s.SetLeader(-1)
+		go g.Release(background)
+		synctest.Wait()
+
+		for range 2 {
+			err := c.Close(background)
+			require.ErrorIs(t, err, client.ErrUnreleased)
+			require.ErrorContains(t, err, "(1 in all)")
+			require.ErrorContains(t, err, "says that there is no leader")
+		}
+	})
+}

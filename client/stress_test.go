@@ -60,7 +60,7 @@ func stress(t *testing.T) {
 		c.Stats()
 	}
 	running.Go(func() { c.Close(soonDone()) })
-	require.NoError(t, c.Close(background))
+	closeAnyway(t, c)
 	running.Wait()
 
 	stats := c.Stats()

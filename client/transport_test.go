@@ -176,7 +176,7 @@ func TestLossOfAnIdleConnection(t *testing.T) {
 		s.Network.Reset()
 		synctest.Wait()
 		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
-		require.EqualError(t, err, notSent+"timed out: node-0:1 has not accepted the connection, or the TLS handshake")
+		require.EqualError(t, err, notSent+"timed out: node-0:1 has not accepted the connection")
 	})
 }
 

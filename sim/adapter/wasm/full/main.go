@@ -13,6 +13,7 @@
 //   - A release ignores a context that is done before the call.
 //   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
 //   - Nothing piles up during a run, and nothing is left after Close.
+//   - Close returns an error if and only if it has given up a release.
 //   - No log or error contains the secret.
 package main
 
@@ -119,8 +120,11 @@ func (p *process) close() {
 		cancel()
 	}
 
-	if err := p.client.Close(ctx); err != nil {
+	switch err := p.client.Close(ctx); {
+	case err != nil && !errors.Is(err, client.ErrUnreleased):
 		fail(p.env, adapter.PropertyCloseLeak, "Close fails", err)
+	case (err != nil) != p.monitor.unreleased:
+		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", err)
 	}
 	p.monitor.closed()
 	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {

@@ -30,6 +30,9 @@ type monitor struct {
 	decisions []decision            // results that the core has produced and no caller has returned
 	watched   []*watch              // one for each release of the workload in progress
 	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
+
+	closing    bool // the core has got InputClose
+	unreleased bool // it has given up a release since then
 }
 
 type connState struct{ opened, writing bool }
@@ -107,6 +110,8 @@ func (m *monitor) checkInput(in *demux.Input) string {
 		m.acquires[in.Op] = in.Key
 	case in.Kind == demux.InputRelease:
 		m.releases[in.Op] = in.Token
+	case in.Kind == demux.InputClose:
+		m.closing = true
 	case in.Gen == 0:
 	case c == nil:
 		return "the core gets an input for a connection that has ended"
@@ -143,7 +148,9 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			lease := time.Duration(e.Lease) * time.Millisecond
 			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
 		}
+		m.unreleased = m.unreleased || e.Undone > 0 // The core alone knows of the releases of orphans.
 		if token, ok := m.releases[e.Op]; ok {
+			m.unreleased = m.unreleased || m.closing && e.Outcome == demux.Indeterminate
 			for _, w := range m.watched {
 				if w.token == token {
 					w.result = *e

@@ -1,0 +1,223 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+)
+
+// A fakeNetwork stands behind the default dialer. Every name has one address for each of its hosts.
+type fakeNetwork struct {
+	server *clienttest.Server
+	lookup time.Duration // how long a lookup takes
+	hosts  []host
+}
+
+// A host answers an attempt to connect to it.
+type host func(ctx context.Context, s *clienttest.Server) (net.Conn, error)
+
+func healthy(ctx context.Context, s *clienttest.Server) (net.Conn, error) {
+	return s.Network.Dial(ctx, s.Addrs[0])
+}
+
+func dropsPackets(ctx context.Context, _ *clienttest.Server) (net.Conn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func refuses(context.Context, *clienttest.Server) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+
+// frozen accepts the connection, as the kernel does for a process that is stopped.
+func frozen(context.Context, *clienttest.Server) (net.Conn, error) {
+	near, far := net.Pipe()
+	go silent(far)
+	return near, nil
+}
+
+func (n *fakeNetwork) LookupIPAddr(ctx context.Context, name string) (ips []net.IPAddr, _ error) {
+	select {
+	case <-time.After(n.lookup):
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if len(n.hosts) == 0 {
+		return nil, &net.DNSError{Name: name, Err: "no such host"}
+	}
+	for i := range n.hosts {
+		ips = append(ips, net.IPAddr{IP: net.IPv4(127, 0, 0, byte(i))})
+	}
+	return ips, nil
+}
+
+func (n *fakeNetwork) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
+	var i int
+	if _, err := fmt.Sscanf(addr, "127.0.0.%d:5225", &i); err != nil {
+		return nil, err
+	}
+	return n.hosts[i](ctx, n.server)
+}
+
+// byName runs test with a client that has the default options, and reaches a healthy node through n.
+func byName(t *testing.T, n fakeNetwork, test func(t *testing.T, c *client.Client, warnings *strings.Builder)) {
+	synctest.Test(t, func(t *testing.T) {
+		n.server = clienttest.New(clienttest.Options{})
+		t.Cleanup(n.server.Close)
+		o := client.Options{Addrs: []string{"locks.test:5225"}}
+		o.SetNetwork(&n)
+		warnings := logWarnings(&o)
+		test(t, start(t, o), warnings)
+	})
+}
+
+// logWarnings makes a client log at the level Warn. Read the log once the client is closed.
+func logWarnings(o *client.Options) *strings.Builder {
+	var log strings.Builder
+	o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return &log
+}
+
+func TestConnectsByName(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tc := range map[string]struct {
+		network fakeNetwork
+		within  time.Duration
+		dials   uint64
+	}{
+		"a quick lookup":              {fakeNetwork{lookup: time.Second, hosts: []host{healthy}}, time.Second, 1},
+		"a lookup beyond DialTimeout": {fakeNetwork{lookup: 2500 * ms, hosts: []host{healthy}}, 4550 * ms, 2},
+		"a lookup of ten seconds":     {fakeNetwork{lookup: 10_000 * ms, hosts: []host{healthy}}, 25_000 * ms, 4},
+		"the first address refuses":   {fakeNetwork{hosts: []host{refuses, healthy}}, 0, 1},
+		"the first address is silent": {fakeNetwork{hosts: []host{dropsPackets, healthy}}, 250 * ms, 1},
+		"two addresses are silent":    {fakeNetwork{hosts: []host{dropsPackets, dropsPackets, healthy}}, 500 * ms, 1},
+		"two addresses are frozen":    {fakeNetwork{hosts: []host{frozen, frozen, healthy}}, 6150 * ms, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			byName(t, tc.network, func(t *testing.T, c *client.Client, _ *strings.Builder) {
+				began := time.Now()
+				acquire(t, c, "key")
+				require.LessOrEqual(t, time.Since(began), tc.within)
+				require.Equal(t, tc.dials, c.Stats().Dials)
+			})
+		})
+	}
+}
+
+// An address that connects after another has won would otherwise stay open for ever.
+func TestLateAddressIsClosed(t *testing.T) {
+	var far net.Conn
+	late := func(context.Context, *clienttest.Server) (near net.Conn, _ error) {
+		time.Sleep(300 * time.Millisecond)
+		near, far = net.Pipe()
+		return near, nil
+	}
+	byName(t, fakeNetwork{hosts: []host{late, healthy}}, func(t *testing.T, c *client.Client, _ *strings.Builder) {
+		acquire(t, c, "key")
+		require.Error(t, far.SetDeadline(time.Now()), "the connection is open")
+	})
+}
+
+func TestObstacleIsNamedAndLoggedOnce(t *testing.T) {
+	for obstacle, n := range map[string]fakeNetwork{
+		"the lookup of its name takes too long": {lookup: time.Hour},
+		"lookup locks.test: no such host":       {},
+		"connection refused":                    {hosts: []host{refuses, refuses}},
+		"it takes too long":                     {hosts: []host{dropsPackets}},
+	} {
+		byName(t, n, func(t *testing.T, c *client.Client, warnings *strings.Builder) {
+			for range 10 {
+				err := try(c, time.Second)
+				require.EqualError(t, err, notSent+"timed out: cannot connect to locks.test:5225: "+obstacle)
+			}
+			require.NoError(t, c.Close(background))
+			require.Equal(t, 1, strings.Count(warnings.String(), "\n"), warnings)
+			require.Contains(t, warnings.String(), obstacle)
+		})
+	}
+}
+
+// A call can end before the first dial has timed out.
+func TestLookupUnderWayIsNamed(t *testing.T) {
+	byName(t, fakeNetwork{lookup: time.Hour}, func(t *testing.T, c *client.Client, _ *strings.Builder) {
+		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
+		require.ErrorContains(t, err, "the lookup of its name is still under way")
+	})
+}
+
+// The follower has redirected the client, and the leader has not failed yet.
+func TestSilentLeaderIsNamed(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetLeader(1)
+		s.SetStall(1, clienttest.AfterChallenge)
+		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: "+s.Addrs[1]+" has not completed the handshake")
+	})
+}
+
+// A queue admits one connection every 10 ms, in the order of arrival. Like a node that does TLS handshakes, it also
+// spends that time on connections whose client has left.
+type queue struct {
+	server *clienttest.Server
+
+	mu   sync.Mutex
+	free time.Time // when the last connection in the queue is admitted
+}
+
+func (q *queue) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if addr == q.server.Addrs[0] {
+		select {
+		case <-time.After(q.join()):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return q.server.Network.Dial(ctx, addr)
+}
+
+// join returns how long a new connection has to wait.
+func (q *queue) join() time.Duration {
+	const cost, backlog = 10 * time.Millisecond, 4096
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	wait := max(0, time.Until(q.free)) + cost
+	if wait > backlog*cost {
+		return time.Hour
+	}
+	q.free = time.Now().Add(wait)
+	return wait
+}
+
+// After a restart of the leader, 800 clients come at once. It could admit them all in 8 s, if none gave up its place.
+// The followers answer at once, which must not make the clients impatient again.
+func TestCrowdGetsIn(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			s := clienttest.New(clienttest.Options{Nodes: nodes})
+			t.Cleanup(s.Close)
+			q := &queue{server: s}
+			ctx := timeout(t, time.Minute)
+
+			errs := make([]error, 800)
+			var clients sync.WaitGroup
+			for i := range errs {
+				c := start(t, client.Options{Addrs: s.Addrs, Dial: q.dial})
+				clients.Go(func() { _, _, errs[i] = c.Acquire(ctx, fmt.Sprint("key", i), minute) })
+			}
+			clients.Wait()
+			require.NoError(t, errors.Join(errs...))
+		})
+	}
+}
