@@ -62,8 +62,8 @@ func (c *benchCmd) Run(t *tool) error {
 		}
 	}
 	spec.Scenario = worst.Outage
-	fmt.Fprintf(t.out, "\n'ticketsim list scenarios' describes the outages. To plot a run of one:\n%s --html page.html\n",
-		report.SeedCommand(0, spec))
+	fmt.Fprintln(t.out, "\n'ticketsim list scenarios' describes the outages. To plot a run of one:")
+	fmt.Fprintln(t.out, report.SeedCommand(0, spec), "--html page.html")
 	return nil
 }
 
