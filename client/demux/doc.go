@@ -37,10 +37,15 @@
 //     second answer is unmatched. The answer leaves the leader hint alone.
 //   - After an L has ended readiness, the new check is written, alone, as soon as a request or lane entry is queued
 //     and no write is outstanding. After an overdue reply or for a heartbeat, it does not wait for a request.
-//     Requests in flight are unaffected. An L on a connection that is not ready affects only the hint. No L restores
+//     Requests in flight are unaffected. An L on a connection that is not ready causes no new check. No L restores
 //     readiness.
-//   - The first check must be answered within DialTimeout of the dial, or the connection is closed with ReasonDial. The
-//     answer to a later one can be overdue and missing like that to a release. WriteStall applies too, but loses a tie.
+//   - The first check must be answered within the limit of the dial, or the connection is closed with ReasonDial. That
+//     limit starts at DialTimeout, and doubles after each such close up to DialTimeoutMax. It starts over when a check
+//     is answered, and after E no_leader.
+//   - The answer to a later check can be overdue and missing like that to a release. WriteStall applies to every check
+//     too, but loses a tie.
+//   - While a later check is in flight, releases are written all the same if the connection works (see Deadlines),
+//     unless an L has named another node since a check was last answered. Acquires always wait for the answer.
 //
 // # Writes
 //
@@ -67,6 +72,9 @@
 //   - A kept waiter counts toward MaxAcquires, but its OpID is free. T, B and the end of its connection remove it
 //     without an effect.
 //   - InputCancel for an acquire whose Input.Deadline has been reached is ignored: its timer fires in the same step.
+//   - Once a reply on a connection has been overdue, each reply to a request shows for ReplyStall that the connection
+//     works. An overdue reply is not missing during that time, up to ReplyStallMax after it became overdue. That does
+//     not apply to a caller's request that is still being written.
 //   - If a reply is missing, its connection is closed with ReasonDeadline. The request then ends or is retried like any
 //     other on that connection.
 //   - Timers fire in deadline order, once the clock has reached them. On a tie the connection's timer fires first,
@@ -118,9 +126,14 @@
 //
 //   - InputClose settles queued acquires as NotSent, and makes sent ones kept waiters. One that is being written
 //     becomes either at InputWrote, or a kept waiter at its reply.
-//   - Every backoff returns to its Base, also one that is running.
+//   - Every backoff returns to its Base, also one that is running, and stays there.
+//   - While a release or a lane entry is left, a connection is closed once it has been silent for [Options.CloseStall].
+//     The end of its dial, its challenge, and the reply to a check or a request each end a silence. After any timeout,
+//     the cursor moves on if it points at that connection's address.
 //   - Everything else goes on until no request or lane entry is left, or for CloseGrace. Then the connection is closed
 //     with ReasonShut, and the remaining releases are settled as if they had been cancelled, but with CauseClosed.
 //   - InputClose completes as Closed when every request is settled and every connection has had its InputClosed. A
 //     second InputClose is ignored. Later requests are NotSent with CauseClosed.
+//   - Effect.Undone counts the releases and orphans that were given up without a reply from InputClose on. Calls that
+//     came later and were refused do not count.
 package demux
