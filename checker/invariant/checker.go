@@ -24,7 +24,7 @@ type run struct {
 	server   serverMonitor
 	health   health           `state:"unused: healthy periods"`
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
-	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt"`
+	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt BrokenAt"`
 
 	excused   bool `state:"unused: the self-test"` // the server has broken an assumption on purpose
 	firstCall bool // the outcome that Config.FirstCall is about is still to come

@@ -93,6 +93,7 @@ func (c *client) report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 
 	c.count(i, false)
 	c.score.Broken |= only(i)
+	c.score.BrokenAt[i] = c.event.At
 	f.At = c.event.At
 	f.Step = c.event.Step
 	f.RelatedStep = relatedStep

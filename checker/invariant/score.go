@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 )
 
 // A Set is a set of invariants. Bit i stands for rule.Invariant(i).
@@ -31,6 +32,8 @@ type Score struct {
 
 	Occasions [rule.NumInvariants]uint32 // how often the invariant required something, exempt or not
 	Exempt    [rule.NumInvariants]uint32 // how many of those occasions were exempt
+
+	BrokenAt [rule.NumInvariants]trace.Time // the time of the latest violation, or 0 if there was none
 }
 
 // count records an occasion of an invariant.

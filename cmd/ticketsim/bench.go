@@ -68,7 +68,7 @@ func (c *benchCmd) Run(t *tool) error {
 }
 
 func printBrokenRules(t *tool, rows []bench.Row) {
-	heading := "\nThe client broke rules, and may owe its figures to that. 'ticketsim sweep' explains them.\n"
+	heading := "\nThe client broke rules in these outages, and may owe its figures to that. A sweep explains them.\n"
 	for _, r := range rows {
 		if len(r.Broken) > 0 {
 			fmt.Fprintf(t.out, "%s  %s: %s\n", heading, r.Outage, strings.Join(r.Broken, ", "))

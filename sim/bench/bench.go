@@ -15,13 +15,11 @@ import (
 	"encoding/gob"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/model/rule"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/scenario"
@@ -51,7 +49,8 @@ type Row struct {
 	// Outage is the name of a scenario. With a seed below Runs, it names one of the runs.
 	Outage string `json:"outage"`
 	Figures
-	// Broken has the sorted IDs of the rules and guarantees that the client broke. It may owe its figures to that.
+	// Broken has the sorted IDs of the rules and guarantees that the client broke once the outage had begun. It may owe
+	// its figures to that. What it did earlier, to find the leader, is the same in every row and is left out.
 	Broken []string `json:"broken,omitempty"`
 }
 
@@ -93,9 +92,9 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 func (r *Row) add(m *measurement) {
 	r.Outage = m.Result.Scenario
 	r.Figures.add(m.Figures)
-	for _, id := range m.Result.Violations {
-		if broken, _, _ := strings.Cut(id, trace.IDSeparator); broken != property.Quiescence {
-			r.Broken = append(r.Broken, broken)
+	for i, at := range &m.Result.Score.BrokenAt {
+		if at >= scenario.OutageBegins {
+			r.Broken = append(r.Broken, rule.Invariants[i].ID)
 		}
 	}
 	slices.Sort(r.Broken)

@@ -211,6 +211,22 @@ func TestBrokenRuleIsNamed(t *testing.T) {
 	require.Greater(t, row.Acquires, 500, "the run goes on after a violation")
 }
 
+func TestRuleBrokenBeforeTheOutageIsNotNamed(t *testing.T) {
+	lied := false
+	liesOnce := faultyAdapter(func(e *demux.Effect) {
+		if e.Outcome == demux.Released && !lied {
+			e.Outcome, lied = demux.NotFound, true
+		}
+	})
+	results, err := runAll(t.Context(), Options{Adapter: liesOnce, Workers: 1}, []job{{Outage: "reset"}})
+	require.NoError(t, err)
+	require.NotEmpty(t, results[0].Result.Violations)
+
+	var row Row
+	row.add(&results[0])
+	require.Empty(t, row.Broken)
+}
+
 func TestPanicEndsTheBenchmark(t *testing.T) {
 	_, err := Run(t.Context(), Options{Adapter: faultyAdapter(func(*demux.Effect) { panic("bug") }), Workers: 2})
 	require.ErrorContains(t, err, "seed 0 of no-outage cannot be measured: panic")

@@ -9,7 +9,8 @@ import (
 
 // The timetable of every run of an outage. It does not depend on what the client does.
 const (
-	outageBegins = 5 * time.Second
+	// OutageBegins is the time before which nothing fails, so that the clients can find the leader.
+	OutageBegins = 5 * time.Second
 	outageLasts  = 10 * time.Second
 	// OutageCallsEnd is the time after which the callers start no acquire. It leaves the locks that the outage has
 	// stranded time to expire, so that their cost to other callers counts.
@@ -65,7 +66,7 @@ func ordinaryUse(p *builder) {
 	s.LeaseRestarts = false
 
 	n := &p.Nemesis
-	n.OnceAt, n.Burst = outageBegins, window(outageLasts, outageLasts)
+	n.OnceAt, n.Burst = OutageBegins, window(outageLasts, outageLasts)
 	n.Budget, n.Every = 1, window(ms, 100*ms)
 	clear(p.Rates[:])
 }
