@@ -29,6 +29,9 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		}
 		return demuxtest.BusyForTimedOut(core, now, in)
 	}
+	if crashKind == "exit-at-once" {
+		os.Exit(0)
+	}
 	if crashKind == "livelock" && in.Kind == demux.InputTick { // so the timer stays due
 		return nil
 	}
