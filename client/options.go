@@ -74,7 +74,7 @@ type Options struct {
 	ConnectTimeout time.Duration
 	// DialTimeout limits an attempt to connect to one node, including the lookup, TLS and authentication; default 2s.
 	// With less, a silent node is left sooner. The limit doubles after each attempt that has timed out, until one gets
-	// to the leader or learns that there is none.
+	// to the leader.
 	DialTimeout time.Duration
 	// DialTimeoutMax is how far that limit grows; default 30s, and at least DialTimeout. With more, a slower start gets
 	// through, but an attempt that is lost just before the end of a long outage prolongs that.

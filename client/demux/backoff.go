@@ -40,7 +40,7 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	}
 
 	if reason == ReasonDial {
-		m.growDialLimit()
+		m.growDialLimit(c)
 	}
 	// A shutdown has no time to give a silent node a second chance before the others have had theirs.
 	silent := reason == ReasonDial || reason == ReasonDeadline || reason == ReasonStall
@@ -97,7 +97,10 @@ func (m *Machine) errorFrame(c *conn, reason []byte) {
 	case wire.CodeNoLeader:
 		m.count(probeBackoffNoLeader)
 		m.hint = 0
-		m.slowDials = 0 // Otherwise a silent node would hold the client ever longer during a long election.
+
+		// During a long election, a silent node must not hold the client ever longer. But a follower that is cut off
+		// says no_leader too, and must not take back the time that a slow leader has been found to need.
+		m.slowDials = m.slowHints
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:
 		m.count(probeBackoffNotActive)

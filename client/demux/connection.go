@@ -126,10 +126,13 @@ func (m *Machine) dialLimit() Time {
 // growDialLimit gives the next dial more time than the one that has timed out. With a fixed limit, a client would never
 // get past a lookup that is a little slower. And a crowd of clients would never get into a node that admits them in
 // turn: each would leave the queue before its turn, and join it again.
-func (m *Machine) growDialLimit() {
+func (m *Machine) growDialLimit(c *conn) {
 	if m.dialLimit() < Time(m.opts.DialTimeoutMax) {
 		m.count(probeDeadlineDialGrows)
 		m.slowDials++
+	}
+	if c.hinted {
+		m.slowHints = m.slowDials
 	}
 }
 

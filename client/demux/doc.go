@@ -41,7 +41,7 @@
 //     readiness.
 //   - The first check must be answered within the limit of the dial, or the connection is closed with ReasonDial. That
 //     limit starts at DialTimeout, and doubles after each such close up to DialTimeoutMax. It starts over when a check
-//     is answered, and after E no_leader.
+//     is answered. E no_leader takes back its growth since a dial to a leader hint last timed out.
 //   - The answer to a later check can be overdue and missing like that to a release. WriteStall applies to every check
 //     too, but loses a tie.
 //   - While a later check is in flight, releases are written all the same if the connection works (see Deadlines),

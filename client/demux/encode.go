@@ -82,7 +82,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	}
 	e.uint(m.refusals)
 	e.uint(m.counter)
-	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.slowDials)
+	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.slowDials, m.slowHints)
 	e.dst = append(e.dst, m.failures[:]...)
 	e.time(m.dialAfter)
 	e.time(m.dialFloor)

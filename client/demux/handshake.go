@@ -46,7 +46,7 @@ func (m *Machine) checked(c *conn) {
 	c.checkOverdue = false
 	c.superseded = false
 	m.refusals = 0
-	m.slowDials = 0
+	m.slowDials, m.slowHints = 0, 0
 	m.postponeHeartbeat(c)
 	m.postponeLeaving(c)
 }

@@ -36,6 +36,7 @@ type scalars struct {
 	dialFloor Time              // what that would be if no backoff had grown
 	failures  [numClasses]uint8 // connections ended since one was last proven, by backoff class
 	slowDials uint8             // how often the limit of a dial has doubled (rule deadline)
+	slowHints uint8             // what slowDials was after the last dial to a leader hint that timed out
 	refusals  uint64            // one bit for each address that has refused the secret (rule wrong-secret)
 
 	shuttingDown bool // InputClose has arrived

@@ -65,9 +65,8 @@ type Options struct {
 	// default of 2s lets TCP retransmit a lost SYN once.
 	DialTimeout time.Duration
 	// DialTimeoutMax is how far that limit grows: it doubles after each dial that has timed out, until a leader check
-	// is answered or a node says that there is no leader. With more, a slower start gets through, but a dial that is
-	// lost just before the end of a long outage prolongs that. It must not be less than DialTimeout. The default is
-	// 30s, or DialTimeout if that is more.
+	// is answered. With more, a slower start gets through, but a dial that is lost just before the end of a long
+	// outage prolongs that. It must not be less than DialTimeout. The default is 30s, or DialTimeout if that is more.
 	DialTimeoutMax time.Duration
 	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
 	WriteStall time.Duration
