@@ -60,7 +60,7 @@ type tcpDialer struct {
 	network network
 
 	mu sync.Mutex
-	// For each entry of Options.Addrs, the addresses that have been connected to, with the most recent one last.
+	// For each entry of Options.Addrs, the addresses that have been tried, with the most recent one last.
 	used map[string][]string
 }
 
@@ -93,15 +93,19 @@ func (d *tcpDialer) dial(ctx context.Context, addr string, progress *dialProgres
 		targets[i] = net.JoinHostPort(ip.String(), port)
 	}
 	d.sortByUse(addr, targets)
-	winner := d.race(ctx, targets)
+	winner, started := d.race(ctx, targets)
+	for _, target := range targets[:started] {
+		d.noteUse(addr, target)
+	}
 	if winner.err == nil {
 		d.noteUse(addr, winner.target)
 	}
 	return winner.conn, winner.err
 }
 
-// sortByUse puts the targets that were connected to most recently last. A node that accepts connections and then fails
-// would otherwise win every race, and hide the other addresses of its name for ever.
+// sortByUse puts the targets that were tried most recently last. Otherwise two kinds of address would hide the others
+// of their name for ever: one that accepts connections and then fails, since it wins every race; and a silent one, if
+// the limit of a dial ends before the next attempt starts.
 func (d *tcpDialer) sortByUse(addr string, targets []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -127,8 +131,9 @@ type attempt struct {
 }
 
 // race returns the first attempt that succeeds, or else the first that fails. It starts one for each target in turn, as
-// soon as an earlier one has failed or attemptDelay has passed. All have ended when it returns.
-func (d *tcpDialer) race(ctx context.Context, targets []string) attempt {
+// soon as an earlier one has failed or attemptDelay has passed, but none once ctx is done. It also returns how many it
+// has started, all of which have ended by then.
+func (d *tcpDialer) race(ctx context.Context, targets []string) (_ attempt, started int) {
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan attempt)
 	running := 0
@@ -142,11 +147,11 @@ func (d *tcpDialer) race(ctx context.Context, targets []string) attempt {
 	}()
 
 	var failed attempt
-	for running > 0 || len(targets) > 0 {
+	for {
 		var next <-chan time.Time
-		if len(targets) > 0 {
-			a := attempt{target: targets[0]}
-			targets = targets[1:]
+		if started < len(targets) && ctx.Err() == nil {
+			a := attempt{target: targets[started]}
+			started++
 			running++
 			go func() {
 				a.conn, a.err = d.network.DialContext(ctx, "tcp", a.target)
@@ -154,20 +159,23 @@ func (d *tcpDialer) race(ctx context.Context, targets []string) attempt {
 			}()
 			next = time.After(attemptDelay)
 		}
+		if running == 0 {
+			failed.err = cmp.Or(failed.err, ctx.Err())
+			return failed, started
+		}
 
 		select {
 		case <-next:
 		case a := <-results:
 			running--
 			if a.err == nil {
-				return a
+				return a, started
 			}
 			if failed.err == nil {
 				failed = a
 			}
 		}
 	}
-	return failed
 }
 
 // secure wraps stream in TLS, if configured, and completes the handshake. The client only ever closes the underlying

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -115,6 +116,47 @@ func TestConnectsByName(t *testing.T) {
 	}
 }
 
+// Each dial here ends before it gets to the healthy address, unless it starts where the one before it has stopped.
+func TestCloseGetsPastSilentAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{})
+		t.Cleanup(s.Close)
+		o := client.Options{Addrs: []string{"locks.test:5225"}}
+		o.SetNetwork(&fakeNetwork{server: s, hosts: []host{healthy, dropsPackets, dropsPackets}})
+		c := start(t, o)
+		grant := acquire(t, c, "key")
+		s.Network.Reset()
+		time.Sleep(time.Second)
+
+		go grant.Release(background)
+		synctest.Wait()
+		require.NoError(t, c.Close(background))
+	})
+}
+
+// Both addresses accept connections, but the first is slow enough for the second to be tried too.
+func TestAddressesTakeTurns(t *testing.T) {
+	var won []int
+	hangsUp := func(id int, delay time.Duration) host {
+		return func(ctx context.Context, _ *clienttest.Server) (net.Conn, error) {
+			select {
+			case <-time.After(delay):
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+			won = append(won, id)
+			near, far := net.Pipe()
+			return near, far.Close()
+		}
+	}
+	n := fakeNetwork{hosts: []host{hangsUp(0, 300*time.Millisecond), hangsUp(1, 100*time.Millisecond)}}
+	byName(t, n, func(t *testing.T, c *client.Client, _ *strings.Builder) {
+		require.Error(t, try(c, time.Second))
+		require.NoError(t, c.Close(background))
+		require.Equal(t, []int{0, 1, 0, 1, 0, 1}, won[:6])
+	})
+}
+
 // An address that connects after another has won would otherwise stay open for ever.
 func TestLateAddressIsClosed(t *testing.T) {
 	var far net.Conn
@@ -146,6 +188,132 @@ func TestObstacleIsNamedAndLoggedOnce(t *testing.T) {
 			require.Contains(t, warnings.String(), obstacle)
 		})
 	}
+}
+
+func TestEachNewObstacleIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{})
+		t.Cleanup(s.Close)
+		var n atomic.Pointer[fakeNetwork]
+		o := client.Options{Addrs: []string{"locks.test:5225"}, DialTimeoutMax: 2 * time.Second}
+		o.SetNetwork(changingNetwork{&n})
+		warnings := logWarnings(&o)
+		c := start(t, o)
+
+		unreachable := func(context.Context, *clienttest.Server) (net.Conn, error) { return nil, syscall.EHOSTUNREACH }
+		for _, next := range []fakeNetwork{
+			{hosts: []host{refuses}}, {hosts: []host{unreachable}}, {}, {lookup: time.Hour},
+			{hosts: []host{dropsPackets}}, {hosts: []host{frozen}},
+			{hosts: []host{refuses}}, // not new
+			{hosts: []host{healthy}, server: s},
+			{hosts: []host{refuses}}, // new, because the client has got through since
+		} {
+			n.Store(&next)
+			s.Network.Reset()
+			synctest.Wait()
+			require.Equal(t, next.server != nil, try(c, time.Second) == nil)
+		}
+
+		require.NoError(t, c.Close(background))
+		lines := strings.Split(strings.TrimSpace(warnings.String()), "\n")
+		want := []string{
+			syscall.ECONNREFUSED.Error(), syscall.EHOSTUNREACH.Error(), "no such host", "the lookup of its name",
+			"it takes too long", "has not sent a challenge", syscall.ECONNREFUSED.Error(),
+		}
+		require.Len(t, lines, len(want))
+		for i, obstacle := range want {
+			require.Contains(t, lines[i], obstacle)
+		}
+	})
+}
+
+// A changingNetwork is whichever fakeNetwork was stored last.
+type changingNetwork struct{ *atomic.Pointer[fakeNetwork] }
+
+func (n changingNetwork) LookupIPAddr(ctx context.Context, name string) ([]net.IPAddr, error) {
+	return n.Load().LookupIPAddr(ctx, name)
+}
+
+func (n changingNetwork) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return n.Load().DialContext(ctx, network, addr)
+}
+
+// withDown returns the options of a client of s, for which one node refuses connections.
+func withDown(s *clienttest.Server, node int) client.Options {
+	o := s.ClientOptions()
+	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr == s.Addrs[node] {
+			return nil, syscall.ECONNREFUSED
+		}
+		return s.Network.Dial(ctx, addr)
+	}
+	return o
+}
+
+func TestNodeThatIsDownDoesNotHideUnknownLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{Nodes: 3})
+		t.Cleanup(s.Close)
+		o := withDown(s, 2)
+		o.Addrs = s.Addrs[1:]
+		c := start(t, o)
+		for range 20 {
+			require.ErrorIs(t, try(c, time.Second), client.ErrNotConfigured)
+		}
+	})
+}
+
+func TestFormerLeaderIsNotBlamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{Nodes: 3})
+		t.Cleanup(s.Close)
+		c := start(t, withDown(s, 0))
+		require.ErrorContains(t, try(c, time.Second), "cannot connect to "+s.Addrs[0])
+
+		// Without a leader, an error names the node that was tried last.
+		s.SetLeader(-1)
+		var errs error
+		for range 10 {
+			errs = errors.Join(errs, try(c, time.Second))
+		}
+		require.ErrorIs(t, errs, client.ErrNoLeader)
+	})
+}
+
+// A client that has got through before has the right setting for TLS.
+func TestSilentNodeOfKnownServiceNeedsNoTLS(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		acquire(t, c, "key")
+		s.SetStall(0, clienttest.BeforeChallenge)
+		s.Network.Reset()
+		synctest.Wait()
+		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: "+s.Addrs[0]+" has not completed the handshake")
+	})
+}
+
+// The leader takes 5 s to accept a connection. One follower redirects to it, and the other is cut off.
+func TestSlowLeaderIsReachedDespiteNoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, cutOff := clienttest.New(clienttest.Options{Nodes: 3}), clienttest.New(clienttest.Options{})
+		t.Cleanup(s.Close)
+		t.Cleanup(cutOff.Close)
+		cutOff.SetLeader(-1)
+		c := start(t, client.Options{Addrs: s.Addrs, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			switch addr {
+			case s.Addrs[0]:
+				select {
+				case <-time.After(5 * time.Second):
+				case <-ctx.Done():
+					return nil, ctx.Err()
+				}
+			case s.Addrs[1]:
+				return healthy(ctx, cutOff)
+			}
+			return s.Network.Dial(ctx, addr)
+		}})
+		require.NoError(t, try(c, 20*time.Second))
+	})
 }
 
 // A call can end before the first dial has timed out.

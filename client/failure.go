@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"unicode"
 
 	"ticketing/client/demux"
@@ -29,7 +30,7 @@ type failure struct {
 type search struct {
 	last   *failure            // of the latest connection
 	byAddr map[string]*failure // of the latest connection to each address
-	leader string              // the address that the latest redirect has named, or ""
+	leader string              // the address whose failure keeps the client from the leader, or ""; see add
 	warned map[obstacle]bool   // what has been logged at Warn
 }
 
@@ -37,7 +38,19 @@ type search struct {
 type obstacle struct {
 	addr                 string
 	why                  demux.Reason
-	lookingUp, connected bool // see dialProgress
+	lookingUp, connected bool   // see dialProgress
+	network              string // see kindOf
+}
+
+// kindOf returns a text that tells the errors of the network apart, but is the same whenever one of them recurs.
+func kindOf(err error) string {
+	for inner := err; inner != nil; inner = errors.Unwrap(err) {
+		err = inner
+	}
+	if errno, ok := err.(syscall.Errno); ok {
+		return errno.Error()
+	}
+	return fmt.Sprintf("%T", err)
 }
 
 // failures has a template for each reason why a connection can end. In the text, % stands for the address.
@@ -123,7 +136,7 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	}
 
 	level := f.level
-	o := obstacle{addr: c.addr, why: why}
+	o := obstacle{addr: c.addr, why: why, network: kindOf(network)}
 	o.lookingUp, o.connected = c.progress.lookingUp.Load(), c.progress.connected.Load()
 	if level == slog.LevelWarn && l.search.warned[o] {
 		level = slog.LevelDebug
@@ -144,7 +157,10 @@ func (s *search) add(f *failure, o obstacle, leader string) {
 	s.last = f
 	s.byAddr[f.addr] = f
 	s.warned[o] = s.warned[o] || f.level == slog.LevelWarn
-	if o.why == demux.ReasonMoved || o.why == demux.ReasonNoLeader {
+	switch {
+	case f.reason == ErrNotConfigured:
+		s.leader = f.addr // The client will never dial that leader, so the redirect itself is the obstacle.
+	case o.why == demux.ReasonMoved, o.why == demux.ReasonNoLeader:
 		s.leader = leader
 	}
 }
@@ -197,7 +213,7 @@ func (c *conn) waitingFor() string {
 		return " has not accepted the connection"
 	case !c.opened && c.loop.tls != nil:
 		return " has not completed the TLS handshake"
-	case !c.received && c.loop.tls == nil: // a TLS server waits for the client to speak first
+	case !c.received && c.loop.tls == nil && !c.loop.greeted: // a TLS server waits for the client to speak first
 		return " has not sent a challenge; does it need TLS?"
 	case !c.greeted:
 		return " has not completed the handshake"

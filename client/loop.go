@@ -38,6 +38,7 @@ type loop struct {
 	conns    map[demux.Generation]*conn // connections that have not posted connGone
 	closed   bool                       // the core has shut down
 	closeErr error                      // what the shutdown has left undone; others may read it once done is closed
+	greeted  bool                       // a connection has been greeted, so Options.TLS suits the service
 	search   search                     // the failures since a connection was last greeted
 	refusal  *failure                   // the latest refusal of the secret
 	current  *conn                      // the most recently dialled connection
@@ -300,6 +301,7 @@ func (l *loop) perform(e *demux.Effect) {
 		c.greeted = c.answered
 		c.answered = true
 		if c.greeted {
+			l.greeted = true
 			l.search = search{}
 		}
 		c.writing = true
