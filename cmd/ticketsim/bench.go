@@ -18,11 +18,11 @@ type benchCmd struct {
 }
 
 const benchLegend = `
-  no lock     acquires that got no lock, be it because their wait ran out
+  no lock     acquires that got no lock, including those whose wait ran out
   unanswered  acquires and releases that ended without the server's answer
   hung        acquires and releases that never returned
   expired     locks that were left to their lease
-  pause       the longest time without a grant; like dials, it is the mean of the runs
+  pause       the longest time without a grant to any caller; like dials, it is the mean of the runs
 `
 
 // Run implements "ticketsim bench".

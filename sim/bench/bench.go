@@ -40,7 +40,7 @@ type Options struct {
 	Adapter *adapter.Adapter
 	// Workers is the number of simulations in parallel, at least 1. It does not change the figures.
 	Workers int
-	// Progress, if not nil, is called after each run, by one goroutine at a time.
+	// Progress, if not nil, is called at the start and after each run, by one goroutine at a time.
 	Progress func(done, total uint64)
 }
 
@@ -126,6 +126,9 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 		}
 	}
 
+	if o.Progress != nil {
+		o.Progress(0, uint64(len(jobs)))
+	}
 	workers, working := errgroup.WithContext(ctx)
 	for range o.Workers {
 		workers.Go(func() (err error) {

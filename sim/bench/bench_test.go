@@ -152,6 +152,30 @@ func TestMeter(t *testing.T) {
 	require.Equal(t, want, m.finish())
 }
 
+func TestMeterTellsDenialsFromFailures(t *testing.T) {
+	m := newMeter()
+	owner := trace.Owner{N: 1}
+	for _, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: owner},
+		{Kind: trace.ReplyRead, Frame: wire.OpBusy, Owner: owner},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Refused},
+		{Kind: trace.AcquireCalled, Op: 2},
+		{Kind: trace.OutcomeReached, Op: 2, Outcome: trace.NotSent},
+	} {
+		m.observe(&e)
+	}
+	// Without any grant, the pause is the whole run.
+	require.Equal(t, Figures{Runs: 1, Acquires: 2, Unanswered: 1, Pauses: scenario.OutageCallsEnd}, m.finish())
+}
+
+func TestEveryFigureIsSummed(t *testing.T) {
+	one := Figures{1, 2, 3, 4, 5, 6, 7, 8, 9}
+	sum := one
+	sum.add(one)
+	require.Equal(t, Figures{2, 4, 6, 8, 10, 12, 14, 16, 18}, sum)
+}
+
 // The simulator adapts most scenarios to a client that is slow, a real process, or on wire 0.4. That would make the
 // figures of two clients incomparable.
 func TestEveryClientGetsTheSameWorkload(t *testing.T) {

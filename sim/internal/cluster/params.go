@@ -93,9 +93,10 @@ type ServerParams struct {
 	TokenGapMax int        // maximum number of tokens skipped at random before a grant
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
-	HoldReply      Window // how long a node holds back a reply
-	ChallengeDelay Window // how late a late challenge is
-	BrokenNodes    int    // number of followers that are broken from the start; they must be a minority
+	HoldReply      Window     // how long a node holds back a reply
+	ChallengeDelay Window     // how late a late challenge is
+	SlowWork       clock.Time // how long a slow node takes over a commit; if 0, it is drawn whenever a node becomes slow
+	BrokenNodes    int        // number of followers that are broken from the start; they must be a minority
 
 	GrantsOnly bool // tamper only with grants, by changing or sharing the token
 	NearMisses bool // tamper also by adding, removing or changing a byte

@@ -29,7 +29,10 @@ func (s *servers) workTime(n int16) Window {
 		s.slow = slowness{}
 	}
 	if s.slow == (slowness{}) && s.strikes(fault.SlowNode, atNode(n)) {
-		work := slowWork[s.choose("server.slow-work", len(slowWork))]
+		work := s.p.Server.SlowWork
+		if work == 0 {
+			work = slowWork[s.choose("server.slow-work", len(slowWork))]
+		}
 		s.slow = slowness{node: n, work: work, until: now + s.p.Nemesis.Burst.Max}
 	}
 

@@ -26,9 +26,9 @@ var Outages = [...]Scenario{
 	outage("leader-down", "The leader stays down, and refuses connections.", 1, fault.BreakLeader, fault.DownNode),
 	outage("frozen-leader", "The leader falls silent for good, with its sockets open.", 1,
 		fault.BreakLeader, fault.SilentNode),
-	outage("broken-leader", "The leader fails every request for good, but still passes the leader check.", 1,
+	outage("broken-leader", "For good, the leader ignores, refuses, misdirects or hangs up on every request.", 1,
 		fault.BreakLeader, fault.MuteNode, fault.RefusingNode, fault.MisleadingNode, fault.HangingUpNode),
-	outage("slow-leader", "For 10 s, the leader takes 8 to 512 ms over each request.", 1, fault.SlowNode),
+	outage("slow-leader", "For 10 s, the leader takes 128 ms over each request.", 1, fault.SlowNode),
 	outage("lost-replies", "For 10 s, 1 reply in 64 is lost with its connection.", 64, fault.DropReply),
 	outage("late-replies", "For 10 s, 1 reply in 32 is 1 to 6 s late.", 32, fault.HoldReply),
 	outage("stalls", "For 10 s, 1 write in 128 stalls its connection for 2 s or more.", 128, fault.Stall),
@@ -64,6 +64,7 @@ func ordinaryUse(p *builder) {
 	s := &p.Server
 	s.Election, s.HoldReply = window(150*ms, 300*ms), window(time.Second, 6*time.Second)
 	s.LeaseRestarts = false
+	s.SlowWork = 128 * ms // If it were drawn, a client's figures would depend more on its few seeds than on itself.
 
 	n := &p.Nemesis
 	n.OnceAt, n.Burst = OutageBegins, window(outageLasts, outageLasts)
