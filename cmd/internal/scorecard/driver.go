@@ -28,6 +28,7 @@ type driver struct {
 	Defects []defect
 	Sweep   *sweep.Chunk
 
+	benchmark benchmark
 	known     spec.Known
 	tolerated uint64   // the seeds that may show a violation that is not known
 	problems  []string // why the results must not be published
@@ -40,7 +41,7 @@ type defect struct {
 	Command           string // runs Replay
 }
 
-// testDriver builds and tests the driver in dir.
+// testDriver builds, tests and measures the driver in dir.
 func testDriver(ctx context.Context, dir string, check bool) (*driver, error) {
 	d, err := load(dir)
 	if err != nil {
@@ -57,7 +58,11 @@ func testDriver(ctx context.Context, dir string, check bool) (*driver, error) {
 		return nil, err
 	}
 	d.replayDefects(a)
-	return d, d.sweep(ctx, a, seeds)
+	if err := d.sweep(ctx, a, seeds); err != nil || len(d.problems) > 0 {
+		return d, err // No page is written, and a new crash would end the benchmark before it is reported.
+	}
+	d.benchmark, err = runBenchmark(ctx, d.Name, a)
+	return d, err
 }
 
 // load reads the files of the driver in dir.

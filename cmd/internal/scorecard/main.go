@@ -1,8 +1,9 @@
-// Command scorecard generates sim/drivers/SCORECARD.md. Run it from the root of the module:
+// Command scorecard generates sim/drivers/SCORECARD.md and its chart. Run it from the root of the module:
 //
 //	go run ./cmd/internal/scorecard [-check]
 //
-// It builds and sweeps each driver, and replays its defects. The directory of a driver has these files:
+// It builds and sweeps each driver, replays its defects, and runs the benchmark of availability for the drivers and for
+// our own clients. The directory of a driver has these files:
 //
 //	build, run            scripts that build and start it
 //	about.md              a paragraph on the client
@@ -11,8 +12,9 @@
 //	defects/NAME.replay   a shrunk run that shows the defect
 //
 // The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
-// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds, but
-// what only one seed has broken or exercised is ignored. The status is 2 if a driver cannot be tested.
+// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds and its
+// section on availability; what only one seed has broken or exercised is ignored. The status is 2 if a client cannot be
+// tested or measured.
 package main
 
 import (
@@ -29,6 +31,7 @@ import (
 const (
 	driversDir = "sim/drivers"
 	pageFile   = driversDir + "/SCORECARD.md"
+	chartFile  = driversDir + "/availability.svg"
 	seeds      = 300 // of each driver
 )
 
@@ -61,6 +64,10 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 	if err != nil {
 		return nil, errors.Join(err, errors.New("run this command from the root of the module"))
 	}
+	clients, err := benchOurs(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var drivers []*driver
 	for _, entry := range entries {
 		if !entry.IsDir() || entry.Name() == "examples" {
@@ -72,15 +79,23 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 			return problems, fmt.Errorf("%s: %w", entry.Name(), err)
 		}
 		drivers = append(drivers, d)
+		clients = append(clients, d.benchmark)
 		problems = append(problems, d.problems...)
 	}
+	if len(problems) > 0 {
+		return problems, nil
+	}
 
-	page, err := render(drivers)
-	if err != nil || len(problems) > 0 {
-		return problems, err
+	page, err := render(drivers, clients)
+	if err != nil {
+		return nil, err
 	}
 	if !check {
-		return nil, os.WriteFile(pageFile, page, 0o666)
+		chart, err := renderChart(clients)
+		if err != nil {
+			return nil, err
+		}
+		return nil, errors.Join(os.WriteFile(pageFile, page, 0o666), os.WriteFile(chartFile, chart, 0o666))
 	}
 	old, err := os.ReadFile(pageFile)
 	if changes := compare(old, page); err == nil && changes != "" {

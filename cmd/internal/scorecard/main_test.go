@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/xml"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/bench"
 	"ticketing/sim/replay"
 	"ticketing/sim/spec"
 	"ticketing/sim/sweep"
@@ -39,7 +41,7 @@ func TestDefectAndItsFix(t *testing.T) {
 	d.replayDefects(faulty)
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Empty(t, d.problems)
-	page, err := render([]*driver{d})
+	page, err := render([]*driver{d}, []benchmark{ours, theirs})
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| `values` | **broken** <sub>")
 	require.Equal(t, "held", d.Others())
@@ -49,6 +51,62 @@ func TestDefectAndItsFix(t *testing.T) {
 	sweep.ShrinkSteps = 10_000 // for few further runs
 	d.replayDefects(core.Default)
 	require.Len(t, d.problems, 1, "the defect is gone")
+}
+
+// outage returns a row in which the given number of 1,000 acquires got no lock.
+func outage(name string, noLock, hung int, broken ...string) bench.Row {
+	figures := bench.Figures{Runs: 1, Acquires: 1000, Grants: 1000 - noLock, Hung: hung}
+	return bench.Row{Outage: name, Figures: figures, Broken: broken}
+}
+
+var (
+	ours = benchmark{Name: "ours", Rows: []bench.Row{
+		outage("calm", 0, 0), outage("close", 100, 0), outage("fair", 100, 0), outage("unfair", 100, 0),
+		outage("frozen", 100, 0),
+	}}
+	theirs = benchmark{Name: "theirs", Rows: []bench.Row{
+		outage("calm", 0, 0), outage("close", 80, 0, "backoff"), outage("fair", 40, 0),
+		outage("unfair", 10, 0, "backoff", "no-resend"), outage("frozen", 10, 7),
+	}}
+)
+
+func TestPageSaysWhoIsAheadAndHow(t *testing.T) {
+	page, err := render(nil, []benchmark{ours, theirs})
+	require.NoError(t, err)
+	require.Contains(t, string(page), "| calm |  |\n| close |  |\n| fair | ahead |\n"+
+		"| unfair | ahead, but **breaks** `backoff`, `no-resend` |\n| frozen | calls hang |\n")
+}
+
+func TestChart(t *testing.T) {
+	chart, err := renderChart([]benchmark{ours, theirs})
+	require.NoError(t, err)
+	var svg struct {
+		Rects []struct {
+			Width int    `xml:"width,attr"`
+			Fill  string `xml:"fill,attr"`
+		} `xml:"g>rect"`
+		Labels []string `xml:"g>text"`
+	}
+	require.NoError(t, xml.Unmarshal(chart, &svg))
+
+	widths := map[string][]int{}
+	for _, r := range svg.Rects {
+		widths[r.Fill] = append(widths[r.Fill], r.Width)
+	}
+	require.Equal(t, []int{1, 216, 108, 27, 27, 270, 248, 259, 267, 267}, widths[colors[1]], "no lock, then grants")
+	require.Equal(t, []int{216, 27, 248, 267}, widths["url(#hatch)"])
+	require.Equal(t, []string{"0.0%", "8.0%", "4.0%", "1.0%", "1.0%, 7 calls hang"}, svg.Labels[5:10])
+}
+
+func TestAvailabilityMayChange(t *testing.T) {
+	page := func(about string, clients ...benchmark) []byte {
+		d := &driver{Name: "d", About: about, Sweep: new(sweep.Chunk)}
+		text, err := render([]*driver{d}, clients)
+		require.NoError(t, err)
+		return text
+	}
+	require.Empty(t, compare(page("a", ours, theirs), page("a", theirs, ours, ours)))
+	require.NotEmpty(t, compare(page("a", ours, theirs), page("b", ours, theirs)))
 }
 
 func TestOnlyCountsMayChange(t *testing.T) {

@@ -24,9 +24,13 @@ var pageText string
 
 var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
-func render(drivers []*driver) ([]byte, error) {
+// render returns the page. The first of the clients is the one that the others are compared with.
+func render(drivers []*driver, clients []benchmark) ([]byte, error) {
 	var b bytes.Buffer
-	err := pageTemplate.Execute(&b, map[string]any{"Drivers": drivers, "Rules": rule.Invariants, "Seeds": seeds})
+	err := pageTemplate.Execute(&b, map[string]any{
+		"Drivers": drivers, "Rules": rule.Invariants, "Seeds": seeds,
+		"Clients": clients, "Core": clients[0], "Others": clients[1:],
+	})
 	return b.Bytes(), err
 }
 
@@ -36,9 +40,14 @@ var smallPrint = regexp.MustCompile(` <sub>[^<]*</sub>`)
 // oneSeed matches a verdict that rests on a single seed, which comes and goes with the version of a runtime.
 var oneSeed = regexp.MustCompile(`<sub>1( of \d+)?</sub>`)
 
-// compare returns the differences between two pages, or "" if there are none. It ignores their small print, and the
-// cells whose verdict rests on one seed in either page.
+// availability matches the section with the benchmark, up to the next heading. Its figures move like the small print.
+var availability = regexp.MustCompile(`(?s)\n## Availability\n.*?\n## `)
+
+// compare returns the differences between two pages, or "" if there are none. It ignores their small print, their
+// section on availability, and the cells whose verdict rests on one seed in either page.
 func compare(old, page []byte) string {
+	heading := []byte("\n## ")
+	old, page = availability.ReplaceAll(old, heading), availability.ReplaceAll(page, heading)
 	before, after := bytes.Split(old, []byte("|")), bytes.Split(page, []byte("|"))
 	for i := range min(len(before), len(after)) {
 		if oneSeed.Match(before[i]) || oneSeed.Match(after[i]) {

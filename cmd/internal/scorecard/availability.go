@@ -1,0 +1,161 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"fmt"
+	"math"
+	"os"
+	"runtime"
+	"strings"
+	"text/template"
+
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/bench"
+)
+
+// A benchmark has the result of "ticketsim bench" for one client.
+type benchmark struct {
+	Name string
+	Rows []bench.Row
+}
+
+func runBenchmark(ctx context.Context, name string, a *adapter.Adapter) (benchmark, error) {
+	rows, err := bench.Run(ctx, bench.Options{Adapter: a, Workers: runtime.GOMAXPROCS(0)})
+	return benchmark{Name: name, Rows: rows}, err
+}
+
+// benchOurs measures the clients of this repository. The core comes first, because the others are compared with it.
+func benchOurs(ctx context.Context) ([]benchmark, error) {
+	var all []benchmark
+	for _, c := range []struct{ name, guest string }{{"core", ""}, {"full", "full"}, {"example", "./sim/example"}} {
+		fmt.Fprintln(os.Stderr, "measuring", c.name)
+		a := core.Default
+		if c.guest != "" {
+			var err error
+			if a, err = wasm.Build(ctx, c.guest); err != nil {
+				return nil, fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+		b, err := runBenchmark(ctx, c.name, a)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, err)
+		}
+		all = append(all, b)
+	}
+	return all, nil
+}
+
+// Table returns the table that "ticketsim bench" prints.
+func (b benchmark) Table() (string, error) {
+	var table strings.Builder
+	err := bench.WriteTable(&table, b.Rows)
+	return table.String(), err
+}
+
+// aheadBelow is the fraction of the core's failures below which a client is ahead. A smaller lead can be chance: in
+// five samples of eight seeds, the core itself got down to 0.58 of its own share.
+const aheadBelow = 0.5
+
+// Against returns the table cell that compares the client's outage i with ours.
+func (b benchmark) Against(ours benchmark, i int) string {
+	r := &b.Rows[i]
+	switch {
+	case r.Hung > 0: // A caller that hangs makes no more calls, so a low share of failures is no merit.
+		return "calls hang"
+	case r.NoLockPercent() >= aheadBelow*ours.Rows[i].NoLockPercent():
+		return ""
+	case len(r.Broken) > 0:
+		return "ahead, but **breaks** `" + strings.Join(r.Broken, "`, `") + "`"
+	}
+	return "ahead"
+}
+
+//go:embed chart.svg.tmpl
+var chartText string
+
+var chartTemplate = template.Must(template.New("chart").Parse(chartText))
+
+// The layout of the chart, in pixels. It has two panels side by side, in which each outage is a group of bars.
+const (
+	chartTop   = 84  // below the legend and the titles
+	panelLeft  = 120 // right of the names of the outages
+	panelWidth = 400
+	barMax     = 270 // leaves room in the panel for the label
+	barPitch   = 12
+	groupGap   = 10
+)
+
+// colors is the palette of Okabe and Ito, which colour-blind readers can tell apart.
+var colors = [...]string{"#0072b2", "#56b4e9", "#009e73", "#e69f00", "#d55e00", "#cc79a7", "#f0e442", "#000000"}
+
+// A mark is a text or a labelled bar of the chart.
+type mark struct {
+	X, Y, Width int
+	Color, Text string
+	Hatched     bool
+}
+
+// End returns the x at which the bar ends.
+func (m mark) End() int { return m.X + m.Width }
+
+// panels describes the two halves of the chart.
+var panels = [...]struct {
+	title, format string
+	value         func(*bench.Figures) float64
+}{
+	{"acquires that got no lock (less is better)", "%.1f%%", (*bench.Figures).NoLockPercent},
+	{"grants per second (more is better)", "%.1f", (*bench.Figures).GrantsPerSecond},
+}
+
+// renderChart draws the clients side by side, as SVG.
+func renderChart(clients []benchmark) ([]byte, error) {
+	var legend, titles, outages, bars []mark
+	groupTop := func(outage int) int { return chartTop + outage*(len(clients)*barPitch+groupGap) }
+	for i, r := range clients[0].Rows {
+		outages = append(outages, mark{X: panelLeft, Y: groupTop(i) + len(clients)*barPitch/2, Text: r.Outage})
+	}
+	for c, client := range clients {
+		legend = append(legend, mark{X: panelLeft + c*110, Color: colors[c%len(colors)], Text: client.Name})
+	}
+
+	for p, panel := range &panels {
+		left := panelLeft + p*panelWidth
+		titles = append(titles, mark{X: left, Y: chartTop, Text: panel.title})
+		longest := largest(clients, panel.value)
+		for c, client := range clients {
+			for i, r := range client.Rows {
+				value := panel.value(&r.Figures)
+				label := fmt.Sprintf(panel.format, value)
+				if r.Hung > 0 {
+					label += fmt.Sprintf(", %d calls hang", r.Hung)
+				}
+				bars = append(bars, mark{
+					X: left, Y: groupTop(i) + c*barPitch, Width: max(1, int(math.Round(barMax*value/longest))),
+					Color: legend[c].Color, Text: label, Hatched: len(r.Broken) > 0,
+				})
+			}
+		}
+	}
+
+	var b bytes.Buffer
+	err := chartTemplate.Execute(&b, map[string]any{
+		"Width": panelLeft + len(panels)*panelWidth, "Height": groupTop(len(outages)), "Left": panelLeft,
+		"Legend": legend, "Titles": titles, "Outages": outages, "Bars": bars,
+	})
+	return b.Bytes(), err
+}
+
+// largest returns the largest value of any client in any outage, and at least 1.
+func largest(clients []benchmark, value func(*bench.Figures) float64) float64 {
+	found := 1.0
+	for _, client := range clients {
+		for _, r := range client.Rows {
+			found = max(found, value(&r.Figures))
+		}
+	}
+	return found
+}
