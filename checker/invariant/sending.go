@@ -229,13 +229,13 @@ func (c *client) exemptOwnTransport(call *call) bool {
 
 // exemptUnseenWrite applies to a call that a client with slack may have passed to a connection which went down before
 // the trace showed a frame. For an acquire it ends one slack after that connection. A release may be tried again, and
-// keeps the doubt until it returns.
+// keeps the doubt until it returns. So does a second release that was called before then, and may have joined it.
 func (c *client) exemptUnseenWrite(call *call) bool {
 	if !c.hasSlack() {
 		return false
 	}
 	ending := first(c.conns, func(conn *conn) bool { return conn.down && c.isCarrier(conn) })
-	lostSinceCall := c.carrierLostAt.running+c.traits.Slack > call.start.running
+	lostSinceCall := c.carrierLostAt.running+c.traits.Slack > call.firstStart.running
 	return c.exempt("unseen-write", ending != nil || !c.hasReacted(c.carrierLostAt) || call.release && lostSinceCall)
 }
 

@@ -102,6 +102,9 @@ type call struct {
 	replyDue  moment // when the wait in its latest request ends
 	changedAt moment `state:"unused: slack"` // when it reached its stage
 
+	// For a release, the start of the oldest release of its grant that it may have joined, or else its own start.
+	firstStart moment `state:"unused: slack"`
+
 	sent       bool // the transport has accepted a byte of a request, which may have been executed
 	sentBefore bool // that was so before its latest request
 	lost       bool // the connection of its latest request has gone down without a reply
@@ -312,10 +315,18 @@ func (c *client) recordCall(e *trace.Event) *call {
 // recordRelease records that a caller gives up a grant. A request that is under way for it may serve this call too.
 func (c *client) recordRelease(call *call, what name) {
 	call.name = what
+	call.firstStart = call.start
 	g := c.grants.add(what)
 	if g.givenUp || g.orphaned {
 		for i := range c.calls {
-			c.calls[i].shared = c.calls[i].shared || c.calls[i].name == what
+			other := &c.calls[i]
+			if other.name != what {
+				continue
+			}
+			other.shared = true
+			if other.firstStart.running < call.firstStart.running {
+				call.firstStart = other.firstStart
+			}
 		}
 	}
 	if !g.givenUp {
