@@ -89,7 +89,7 @@ func (c *client) checkObligations() {
 
 func (c *client) countAll(rules Set, exempt bool) {
 	for ; rules != 0; rules &= rules - 1 {
-		c.count(rule.Invariant(bits.TrailingZeros32(uint32(rules))), exempt)
+		c.count(rule.Invariant(bits.TrailingZeros64(uint64(rules))), exempt)
 	}
 }
 
@@ -145,7 +145,7 @@ func mostSpecific(rules Set) rule.Invariant {
 			return i
 		}
 	}
-	return rule.Invariant(bits.TrailingZeros32(uint32(rules)))
+	return rule.Invariant(bits.TrailingZeros64(uint64(rules)))
 }
 
 // hasRead reports whether the client has had time to react to what conn delivered at m. conn is nil if it has ended.

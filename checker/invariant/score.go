@@ -7,8 +7,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Set is a set of invariants. Bit i stands for rule.Invariant(i).
-type Set uint32
+// A Set is a set of invariants, with room for 64. Bit i stands for rule.Invariant(i).
+type Set uint64
 
 // Every is the set of all invariants.
 const Every Set = 1<<rule.NumInvariants - 1

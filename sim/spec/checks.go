@@ -20,7 +20,7 @@ type Checks uint64
 // The two kinds of checks. Combine them with |.
 const (
 	CheckInvariants             = Checks(invariant.Every)
-	CheckLinearizability Checks = 1 << 62
+	CheckLinearizability Checks = CheckInvariants + 1 // the bit after those of the invariants
 
 	allChecks = CheckLinearizability | CheckInvariants
 )
