@@ -99,6 +99,7 @@ func (c *client) report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	f.RelatedStep = relatedStep
 	f.Clients = []int16{c.index}
 	if !slices.ContainsFunc(c.failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
+		c.addTraitNote(i, f)
 		c.failures = append(slices.Clip(c.failures), f)
 	}
 }

@@ -54,8 +54,7 @@ func TestExamples(t *testing.T) {
 				return
 			}
 			require.Equal(t, c.Score().Broken, c.Score().Broken&c.Score().Exercised)
-			require.Len(t, c.Failures()[0].Evidence(), 2)
-			require.Contains(t, c.Failures()[0].Notes[0], example.message)
+			require.Contains(t, strings.Join(c.Failures()[0].Evidence()[1:], "\n"), example.message)
 		})
 	}
 	for _, r := range rule.Invariants {
