@@ -62,7 +62,7 @@ func TestRests(t *testing.T) {
 			case e.Kind == trace.FaultsBegan, e.Kind == trace.FaultsEnded:
 				inBurst = e.Kind == trace.FaultsBegan
 				busyAt = e.At
-			case e.Kind <= trace.OutcomeReached && e.Op != trace.CloseOp:
+			case e.Kind.OfCaller() && e.Op != trace.CloseOp:
 				busyAt = e.At
 			}
 		}})

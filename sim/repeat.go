@@ -166,9 +166,9 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	return b, err
 }
 
-// isCompared reports whether e must recur in a repetition. The later kinds only serve reports, and a copy of the
-// cluster may emit them differently.
-func isCompared(e *trace.Event) bool { return e.Kind <= trace.RunEnded }
+// isCompared reports whether e must recur in a repetition. A copy of the cluster may differ in the events that only
+// serve reports.
+func isCompared(e *trace.Event) bool { return !e.Kind.ForReports() }
 
 // A difference is where two runs first differ.
 type difference struct {

@@ -60,7 +60,7 @@ func (c *Checker) Reset(config Config) {
 }
 
 // Wants reports whether the checker needs events of this kind. The result never changes.
-func (c *Checker) Wants(kind trace.Kind) bool { return kind <= trace.RunEnded }
+func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
 // Observe checks the next event, which needs to be valid only during the call. The client is not to blame for the
 // consequences of a broken assumption. So after a fault that breaks one, only the server is checked, and after the
@@ -71,7 +71,7 @@ func (c *Checker) Observe(e *trace.Event) {
 		return
 	}
 	r.event = e
-	ofClient := e.Kind <= trace.StepEnded
+	ofClient := e.Kind.OfClient()
 	if !ofClient || e.At > r.server.nextExpiry {
 		if r.server.observe(e); r.server.failure != nil {
 			r.failures = append(slices.Clip(r.failures), r.server.failure)

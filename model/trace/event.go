@@ -43,7 +43,7 @@ type Kind uint8
 // The kinds of events, each with the fields that it sets besides Kind, Step and At. "The frame" stands for Frame,
 // Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
 // keep-alives are frames too. Of the bytes that a client sends, events have only those that are no valid frame, and so
-// no event of a correct handshake has the digest (rule redact).
+// no event of a correct handshake has the digest (rule redact). A new kind must be added to its group in kind.go.
 const (
 	Nothing Kind = iota // nothing
 
@@ -147,7 +147,7 @@ const (
 	// The simulation is quiescent.
 	RunEnded // run-ended
 
-	// The remaining kinds serve reports. They are emitted only while tracing, and are neither checked nor hashed.
+	// The remaining kinds only serve reports; see [Kind.ForReports].
 
 	// A client decides to release a grant that no caller received: Client, Key, Token.
 	GrantOrphaned // grant-orphaned

@@ -50,9 +50,9 @@ func (e *Event) String() string {
 
 func (e *Event) sentence() string {
 	switch {
-	case e.Kind <= OutcomeReached:
+	case e.Kind.OfCaller():
 		return e.callSentence()
-	case e.Kind <= StepEnded || e.Kind == GrantOrphaned:
+	case e.Kind.OfClient() || e.Kind == GrantOrphaned:
 		return e.clientSentence()
 	case e.Kind == ClientLogged:
 		return LogLine{Client: e.Client, Text: string(e.Data)}.String()
@@ -62,7 +62,7 @@ func (e *Event) sentence() string {
 		return e.partitionSentence()
 	case e.Kind == LeaderChanged && e.Node == None:
 		return "there is no leader"
-	case e.Kind <= NodeRestarted || e.Kind > RunEnded:
+	case e.Kind.OfServer() || e.Kind == ReplyWritten || e.Kind == BytesArrived:
 		return fmt.Sprintf("node %d %s", e.Node, e.nodeAction())
 	}
 	return e.faultSentence()

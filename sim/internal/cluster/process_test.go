@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,9 +52,9 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 					client = trace.None
 					node = trace.None
 				case e.At >= until:
-				case client != trace.None && e.Kind <= trace.StepEnded:
+				case client != trace.None && e.Kind.OfClient():
 					require.NotEqual(t, client, e.Client, "seed %d: %v", seed, e)
-				case node != trace.None && e.Kind > trace.StepEnded && e.Kind < trace.LeaderChanged:
+				case node != trace.None && e.Kind.OfServer() && !slices.Contains(roleChanges, e.Kind):
 					require.NotEqual(t, node, e.Node, "seed %d: %v", seed, e)
 				}
 			})
@@ -112,3 +113,6 @@ func TestOnlySomeScenariosViolate(t *testing.T) {
 		require.Equal(t, s.Breaks != fault.None, violated > 0, s.Name)
 	}
 }
+
+// roleChanges can happen to a node while it is paused.
+var roleChanges = []trace.Kind{trace.LeaderChanged, trace.NodeSteppedDown, trace.NodeCrashed, trace.NodeRestarted}

@@ -113,7 +113,7 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	related := r.findRelated(r.event(evidence[0].Event), f)
 	if f.Omission {
 		related = r.addWant(f.Notes[0], f.Event.Client, []int{evidence[0].Event, related})
-	} else if f.Event.Kind == trace.RunEnded && related > 0 && r.event(related).raw.Kind <= trace.CloseCalled {
+	} else if f.Event.Kind == trace.RunEnded && related > 0 && r.event(related).raw.Kind.OfCaller() {
 		related = r.addWant(f.Notes[0], r.event(related).raw.Client, r.fateOf(related))
 	}
 	evidence[1].Event = related
@@ -163,7 +163,7 @@ func (r *Recorder) fateOf(call int) []int {
 // direct cause of e, and then the latest with the same owner, token, operation, connection, key or client.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	described := func(o *trace.Event) bool {
-		if o.Kind <= trace.StepEnded && e.raw.Kind <= trace.StepEnded && o.Client != e.raw.Client {
+		if o.Kind.OfClient() && e.raw.Kind.OfClient() && o.Client != e.raw.Client {
 			return false // No client answers for what another has seen.
 		}
 		if o.LeaderCheck && f.RelatedStep == 0 && e.Lock != "" && !f.Omission {

@@ -258,8 +258,8 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 	for _, e := range slices.Backward(events[from-1:]) {
 		ours := e.Client == "" || e.Client == first.Client || e.Client == last.Client
 		// All that the client reads and does in the step of the violation is one reaction, for whichever calls.
-		sameStep := (e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant) &&
-			e.Client != "" && e.raw.Kind <= trace.StepEnded
+		reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // The timeline adds events without a kind.
+		sameStep := (e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant) && e.Client != "" && reaction
 		if e.raw.Kind == trace.OutcomeReached && first.raw.Kind == trace.OutcomeReached {
 			sameStep = false // The end of a connection ends many calls, and each has its own verdict.
 		}

@@ -137,7 +137,7 @@ func (s *script) add(events ...trace.Event) (last trace.Event) {
 		if e.Owner.N == 0 {
 			e.Owner.Client = trace.None
 		}
-		if e.Kind <= trace.StepEnded {
+		if e.Kind.OfClient() {
 			e.Node = trace.None
 		}
 		s.emit(&e)
