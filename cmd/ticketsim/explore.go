@@ -26,6 +26,10 @@ type exploreCmd struct {
 	Scope string `xor:"scope" placeholder:"NAME" help:"Check only this scope; see 'ticketsim list scopes'."`
 	All   bool   `xor:"scope" help:"Check the large scopes too."`
 
+	Record string `xor:"record" placeholder:"FILE" help:"Save the counterexample as a new replay file."`
+	HTML   string `xor:"html" name:"html" placeholder:"FILE" help:"Write an HTML page of the counterexample."`
+	Out    string `xor:"record,html" placeholder:"DIR" help:"Save counterexamples as SCOPE.replay and SCOPE.html."`
+
 	Checks      string `placeholder:"LIST" help:"${checks}"`
 	Clients     string `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
 	Calls       string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
@@ -35,11 +39,8 @@ type exploreCmd struct {
 	MaxStates int `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
 	MaxDepth  int `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 
-	Record string `xor:"record" placeholder:"FILE" help:"Save the counterexample as a new replay file."`
-	HTML   string `xor:"html" name:"html" placeholder:"FILE" help:"Write an HTML page of the counterexample."`
-	Out    string `xor:"record,html" placeholder:"DIR" help:"Save counterexamples as SCOPE.replay and SCOPE.html."`
-	Stats  bool   `help:"Print search statistics."`
-	JSON   bool   `name:"json" help:"Print one JSON object for each scope and, without --scope, one with the totals."`
+	Stats bool `help:"Print search statistics."`
+	JSON  bool `name:"json" help:"Print one JSON object for each scope and, without --scope, one with the totals."`
 }
 
 // The defaults of --max-states and --max-depth, as in the tags above.

@@ -27,19 +27,19 @@ import (
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
 type liveCmd struct {
 	Addr          []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
-	Driver        string        `placeholder:"COMMAND" help:"Call the client of this driver instead of ours."`
 	SecretFile    string        `help:"File whose first line is the secret (default: TICKETSIM_SECRET, or empty)."`
+	Driver        string        `placeholder:"COMMAND" help:"Call the client of this driver instead of ours."`
+	For           time.Duration `default:"10s" help:"Duration of the workload."`
+	Proxy         bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
+	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
 	TLS           bool          `name:"tls" help:"Use TLS."`
 	CA            string        `name:"ca" placeholder:"FILE" help:"Use TLS and trust only these certificates."`
-	For           time.Duration `default:"10s" help:"Duration of the workload."`
-	Ops           int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
 	Callers       int           `default:"16" help:"Concurrent callers, spread over two clients."`
 	Keys          int           `default:"4" help:"Number of keys to contend for."`
+	Ops           int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
 	Seed          uint64        `help:"Seed for the workload and the faults."`
 	DriftPPM      uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
 	CheckTimeouts bool          `help:"Require that an acquire times out only while its key may be held."`
-	Proxy         bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
-	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
 	JSON          bool          `name:"json" help:"Print one JSON object."`
 }
 

@@ -41,8 +41,8 @@ Exit status: 0 passed, 1 violation, 2 bad argument or file, 3 unknown, 4 interna
 
 // cli declares the command line. Kong calls the Run method of the selected command.
 type cli struct {
-	Quiet   bool        `help:"Do not print progress."`
-	Version versionFlag `help:"Print the version and build hash. Include them in bug reports."`
+	Quiet   bool        `group:"output" help:"Do not print progress."`
+	Version versionFlag `group:"output" help:"Print the version and build hash. Include them in bug reports."`
 
 	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, one simulation each."`
 	Run     runCmd     `cmd:"" help:"Reproduce a seed, a replay file, or a directory of replay files."`
@@ -52,6 +52,12 @@ type cli struct {
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
 	List    listCmd    `cmd:"" help:"Describe the scenarios, faults, rules or scopes."`
+}
+
+// flagGroups are the headings under which --help lists the flags that most users do not need.
+var flagGroups = []kong.Group{
+	{Key: "simulation", Title: "What to simulate and check:"},
+	{Key: "output", Title: "Output and automation:"},
 }
 
 // A tool is the environment in which a command runs.
@@ -116,7 +122,8 @@ func (t *tool) command(args []string) error {
 	var flags cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Vars{"checks": checksFlagHelp, "faults": faultsFlagHelp, "known": knownFlagHelp},
+		kong.Vars{"checks": checksFlagHelp, "faults": faultsFlagHelp, "known": knownFlagHelp, "shard": shardFlagHelp},
+		kong.ExplicitGroups(flagGroups),
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := kong.Must(&flags, options...).Parse(args)
 	if exited {

@@ -23,16 +23,18 @@ import (
 
 type runCmd struct {
 	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
+
+	Shrink bool   `help:"Shrink the failure and print the minimal counterexample."`
+	HTML   string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
+	Record string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	Trace  bool   `help:"Print every event."`
 	specFlags
-	Trace   bool   `help:"Print every event."`
-	Stacks  bool   `help:"Print the stacks of a guest's goroutines at the step of the violation."`
-	Shrink  bool   `help:"Shrink the failure and print the minimal counterexample."`
-	Repeat  bool   `help:"Check that the run is deterministic, by repeating it up to 86 times."`
-	Record  string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
-	History string `placeholder:"FILE" help:"Write the calls and returns of the run, for 'ticketsim check'."`
-	Bisect  bool   `help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
-	HTML    string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
-	JSON    bool   `name:"json" help:"Print JSON lines (go doc ./sim/report/timeline), or one object per file."`
+
+	Stacks  bool   `group:"output" help:"Print the stacks of a guest's goroutines at the step of the violation."`
+	Repeat  bool   `group:"output" help:"Check that the run is deterministic, by repeating it up to 86 times."`
+	History string `group:"output" placeholder:"FILE" help:"Write the calls and returns, for 'ticketsim check'."`
+	Bisect  bool   `group:"output" help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
+	JSON    bool   `group:"output" name:"json" help:"Print JSON (go doc ./sim/report/timeline), or one object per file."`
 }
 
 // Run implements "ticketsim run".

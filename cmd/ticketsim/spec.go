@@ -20,18 +20,23 @@ import (
 
 // specFlags are the flags that say what to run. Each string is the [spec.Setting] of the same name.
 type specFlags struct {
-	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
 	clientFlags
-	Checks string `placeholder:"LIST" help:"${checks}"`
+	Known knownFlag `placeholder:"FILE" help:"${known}"`
+
+	simulationFlags `group:"simulation"`
+}
+
+// simulationFlags are those of the specFlags that most users never need.
+type simulationFlags struct {
+	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
+	Faults   string `placeholder:"LIST" help:"${faults}"`
+	Checks   string `placeholder:"LIST" help:"${checks}"`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
 	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: drawn from the seed)."`
 	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client (default: drawn from the seed)."`
 	Ops     string `placeholder:"N" help:"Make about N acquires and releases, up to 1000000 (default: drawn)."`
-	Faults  string `placeholder:"LIST" help:"${faults}"`
-
-	Known knownFlag `placeholder:"FILE" help:"${known}"`
 }
 
 const checksFlagHelp = "Of linearizability,invariants (default both), or rule names."

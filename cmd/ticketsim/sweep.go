@@ -20,15 +20,18 @@ import (
 type sweepCmd struct {
 	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
 	For   *time.Duration `placeholder:"DURATION" help:"Start no seeds after this time, for example 10m."`
+	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
+	Rules bool           `help:"Print the scorecard: the status of every rule."`
 	specFlags
-	Jobs        int          `placeholder:"N" help:"Run N simulations in parallel (default: one per CPU)."`
-	MaxFindings int          `placeholder:"N" default:"10" help:"Stop after N findings (default ${default})."`
-	Out         string       `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
-	Shard       *sweep.Shard `placeholder:"I/N" help:"Run shard I of N, from 0 (default: JOB_COMPLETION_INDEX)."`
-	Rules       bool         `help:"Print the scorecard: the status of every rule."`
-	Probes      bool         `help:"Print the hit count of every coverage probe."`
-	JSON        bool         `name:"json" help:"Print the result as one JSON object."`
+
+	Jobs        int          `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
+	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
+	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
+	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
+	JSON        bool         `group:"output" name:"json" help:"Print the result as one JSON object."`
 }
+
+const shardFlagHelp = "Run shard I of N, from 0 (default: JOB_COMPLETION_INDEX)."
 
 // Run implements "ticketsim sweep".
 func (c *sweepCmd) Run(t *tool) error {
