@@ -51,5 +51,5 @@
 //
 // Every protocol decision is made by the core, package demux: a pure state machine that is tested by deterministic
 // simulation. This package adds the I/O loop that connects the core to a clock, the network and callers. PROTOCOL.md
-// defines the rules that comments cite by ID.
+// and POLICY.md define the rules that comments cite by ID.
 package client

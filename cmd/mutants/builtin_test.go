@@ -46,10 +46,10 @@ func TestEveryInvariantHasAMutant(t *testing.T) {
 	}
 }
 
-// For each rule of the client, the last table of client/PROTOCOL.md names a source file and a mutant that cite it.
+// For each rule of the client, .github/RULES.md names a source file and a mutant that cite it.
 func TestRuleIndex(t *testing.T) {
 	root := filepath.Join("..", "..")
-	page, err := os.ReadFile(filepath.Join(root, "client", "PROTOCOL.md"))
+	page, err := os.ReadFile(filepath.Join(root, ".github", "RULES.md"))
 	require.NoError(t, err)
 	rows := map[string][]string{}
 	row := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `([^`]+)` \\| `([^`]+)` \\|$")

@@ -3,7 +3,7 @@ package trace
 // A Wire is a version of the wire format.
 type Wire uint8
 
-// The wire formats; see client/PROTOCOL.md.
+// The wire formats; see client/PROTOCOL.md and client/wire/wire04/README.md.
 const (
 	Wire03 Wire = iota // a reply names its key, and an owner or a token
 	Wire04             // a reply names a request ID
@@ -58,8 +58,8 @@ type Traits struct {
 
 	// CloseTimeout is how long Close may wait for work in progress. With 0, it does not wait.
 	CloseTimeout Time
-	// CloseStall is how long Close stays on a connection that delivers no reply while it owes a release. With 0, only
-	// the other timeouts apply.
+	// CloseStall is how long Close stays on a connection that delivers no reply while it owes a release. It then
+	// leaves for another node. With 0, only the other timeouts apply.
 	CloseStall Time
 
 	// The shortest pauses before a dial after each error, with jitter taken off. With 0, any pause will do.
@@ -89,7 +89,8 @@ type Traits struct {
 	// KeepsWaiters says that a sent request stays pending after its caller's deadline, and its connection open.
 	KeepsWaiters bool
 	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
-	// included, and does not wait if there are none. It ends the calls of acquires at once.
+	// included, and does not wait if there are none. All guarantees hold for them meanwhile. Close ends the calls of
+	// acquires at once, or at the end of their write, but awaits their replies.
 	Drains bool
 	// JoinsReleases says that concurrent releases of one grant share one request, and so agree on whether it was sent.
 	JoinsReleases bool

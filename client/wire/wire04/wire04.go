@@ -1,4 +1,4 @@
-// Package wire04 is the codec of Ticketing's wire protocol 0.4 (client/PROTOCOL.md), which our server speaks so that
+// Package wire04 is the codec of Ticketing's wire protocol 0.4 (see README.md), which our server speaks so that
 // current clients can be tested. It uses the messages of package wire, and has the same contract: no I/O, no state,
 // [Append] does not validate, and the parsers are strict.
 //
