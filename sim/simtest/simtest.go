@@ -11,7 +11,7 @@
 // Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
 // that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
 //
-// See sim/adapter/README.md for how to connect a client.
+// See sim/README.md for how to connect a client.
 package simtest
 
 import (
