@@ -14,7 +14,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// paramsOf returns the parameters of the scope that s names and resizes.
+// paramsOf validates s, and returns the parameters of the scope that s names and resizes.
 func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 	if !scenario.IsScope(s.Scenario) {
 		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
@@ -28,6 +28,9 @@ func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 	if _, err := s.Canonical(); err != nil {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
+
+	// A scope is a kind of scenario, and scenarios draw their parameters. The empty Replay answers every draw with 0,
+	// so the parameters are the same every time.
 	scope, _ := scenario.Find(s.Scenario)
 	return scope.Draw(&choice.Replay{}, a, s), nil
 }
@@ -37,16 +40,18 @@ type Size struct {
 	Nodes   int `json:"nodes"`
 	Keys    int `json:"keys"`
 	Clients int `json:"clients"`
-	Calls   int `json:"calls"`  // concurrent calls per client
-	Rounds  int `json:"rounds"` // how many acquires each caller makes, one after the other
+	Calls   int `json:"calls"`  // concurrent calls per client, which is its number of callers
+	Rounds  int `json:"rounds"` // how many times each caller tries to acquire a lock, one after the other
 
-	// Faults lists the budgets. What has none, such as a cancellation, may happen at every opportunity.
+	// Faults lists the faults that have a budget. Any other fault is either off in the scope or, like a cancellation,
+	// may happen at every opportunity.
 	Faults []Budget `json:"faults"`
 }
 
 // A Budget limits how often a fault occurs on one path.
 type Budget struct {
-	// Fault is the name of a fault, or "nemesis" for the turns in which all its faults strike, such as a leader change.
+	// Fault is the name of a fault, or "nemesis". The nemesis is the part of the simulator that disrupts the cluster
+	// from outside, for example by changing the leader. Its faults share one budget, which limits how often it acts.
 	Fault string `json:"fault"`
 	Max   int    `json:"max"`
 }

@@ -35,20 +35,23 @@ type Options struct {
 	// Stop, if not nil, is called every thousand steps or so with the number of states found so far. It interrupts the
 	// search by returning true. It runs on the goroutine that called Run.
 	Stop func(states int) bool
-	// Watch, if not nil, is like [sim.Runner.Watch] for the goroutine that called Run. path returns the draws that have
-	// led there, and must not be called later.
+	// Watch, if not nil, is called with true before code of the client runs, and with false afterwards, so that a
+	// supervisor knows whom to blame for a hang or a crash. It sees only the worker on the goroutine that called Run.
+	// path returns the draws from the start of the run to that worker's current step, and is valid only during the
+	// call of Watch.
 	Watch func(inClient bool, path func() []choice.Draw)
 
 	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
 
-// depthBounded reports whether the search must find all states within DepthMax steps.
+// depthBounded reports whether DepthMax is lower than the default. A path that reaches it is then cut off, and is no
+// livelock.
 func (o *Options) depthBounded() bool { return o.DepthMax < MaxDepth }
 
 // A Limit is the reason why a search was cut short.
 type Limit string
 
-// The limits.
+// The values of Report.Limit.
 const (
 	LimitNone   Limit = "none"        // no limit was reached
 	LimitStates Limit = "states"      // there are more than Options.StatesMax states
@@ -61,7 +64,7 @@ type Report struct {
 	States    uint64     `json:"states"`              // distinct states reached
 	Histories uint64     `json:"histories"`           // distinct complete histories that Porcupine has checked
 	Digest    uint64     `json:"digest,string"`       // order-independent hash of the states
-	Steps     uint64     `json:"steps"`               // transitions taken
+	Steps     uint64     `json:"steps"`               // transitions taken, and one more for each Terminal state
 	Terminal  uint64     `json:"terminal"`            // states without an enabled step
 	Symmetric uint64     `json:"symmetric"`           // transitions pruned by symmetry reduction
 	Depth     int        `json:"depth"`               // steps in the longest path
@@ -75,6 +78,9 @@ type Report struct {
 // CollisionProbability estimates the probability that the search missed a state because it has the fingerprint of
 // another. It is TLC's "calculated (optimistic)" estimate: distinct × (generated - distinct) / 2⁶⁴.
 func (r Report) CollisionProbability() float64 {
+	// A state is generated each time that a transition leads to it and its fingerprint is looked up. That leaves out
+	// the steps that found nothing to do, and the pruned ones. The initial states take no step, so the difference can
+	// be less than the number of distinct states.
 	generated := max(r.Steps-r.Terminal-r.Symmetric, r.States)
 	return float64(r.States) * float64(generated-r.States) / (1 << 64)
 }
@@ -88,12 +94,16 @@ type Violation struct {
 }
 
 // Replay runs the counterexample as an ordinary simulation of the scope s, and returns its replay file and result. r
-// must run the core that was checked. If the simulation passes, Replay tries it with [sim.Config.Repeat]. It returns
-// an error unless it gets the verdict of v.
+// must run the core that was checked. It returns an error unless it gets the verdict of v.
+//
+// An ordinary simulation never copies the core, so it misses a bug in the copying. If the verdict differs, Replay
+// therefore tries again with [sim.Config.Repeat], which also runs the simulation on copies.
 func (v *Violation) Replay(r replay.Runner, s sim.Spec) (file *replay.File, res sim.Result, err error) {
 	path := replay.File{Spec: s, Draws: v.Draws}
 	for _, repeat := range []bool{false, true} {
-		if file, res, _ = path.Replay(r, sim.Config{Repeat: repeat}); res.Verdict == v.Verdict {
+		// Only the verdict matters, so it is no error if the run departs from the draws or does not use them all.
+		file, res, _ = path.Replay(r, sim.Config{Repeat: repeat})
+		if res.Verdict == v.Verdict {
 			return file, res, nil
 		}
 	}
@@ -119,7 +129,8 @@ func Scopes() []string {
 // other field of s, or a negative limit.
 func Run(a *adapter.Adapter, s sim.Spec, o Options) (Report, error) {
 	a = cmp.Or(a, core.Default)
-	if _, ok := a.New().(*core.Client); !ok || min(o.StatesMax, o.DepthMax, o.Workers) < 0 {
+	_, isCore := a.New().(*core.Client)
+	if !isCore || min(o.StatesMax, o.DepthMax, o.Workers) < 0 {
 		return Report{}, errors.New("explore: the client is no core, or a limit is negative")
 	}
 	params, err := paramsOf(s, a)
@@ -129,7 +140,8 @@ func Run(a *adapter.Adapter, s sim.Spec, o Options) (Report, error) {
 	return check(func() *cluster.Cluster { return cluster.New(a) }, &params, s.Checks, o), nil
 }
 
-// check is Run for arbitrary clusters and parameters.
+// check fills in the defaults of o, and searches the clusters that newCluster makes with the parameters p. If it finds
+// a violation, it searches again for a counterexample that is short and the same every time.
 func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Checks, o Options) Report {
 	o.StatesMax = cmp.Or(o.StatesMax, 50_000_000)
 	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
@@ -143,15 +155,20 @@ func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Ch
 	if report.Violation == nil {
 		return report
 	}
-	// Which violation comes first depends on the scheduler. One worker always finds the same. It also takes the time to
-	// check each copy of the core, since a wrong one leads to violations that no simulation has.
-	t.checksCopies = true
-	runtime.GC() // the next search reuses the memory of the last
-	switch again := t.run(1); {
-	case again.Violation != nil:
-		report = again
-		t.shorten(report.Violation)
-	case again.Limit == LimitNone:
+
+	// With several workers, the Go scheduler decides which violation comes first. A single worker always finds the
+	// same. This search also takes the time to verify each copy of the core, since a wrong copy leads to violations
+	// that no simulation has.
+	t.verifyCopies = true
+	runtime.GC() // Free the visited set of the first search, so that the second can reuse its memory.
+	again := t.run(1)
+	if again.Violation != nil {
+		t.shorten(again.Violation)
+		return again
+	}
+
+	if again.Limit == LimitNone {
+		// The second search was complete, so it would have met the violation if the core always behaved the same.
 		v := report.Violation
 		v.Notes = []string{"several workers find a violation of " + v.Property + ", and one does not"}
 		v.Verdict, v.Property = sim.Violation, adapter.PropertyDeterminism
@@ -166,8 +183,9 @@ const shortenSteps = 1_000_000
 // leaves v unchanged.
 func (t task) shorten(v *Violation) {
 	t.stepsMax = shortenSteps
-	for t.opts.DepthMax = 0; t.opts.DepthMax < int(v.Step); t.opts.DepthMax++ {
-		runtime.GC()
+	for depth := range int(v.Step) {
+		t.opts.DepthMax = depth
+		runtime.GC() // Free the visited set of the previous search.
 		r := t.run(1)
 		if r.Violation != nil {
 			*v = *r.Violation

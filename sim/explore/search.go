@@ -18,17 +18,17 @@ type task struct {
 	opts       Options // with the defaults filled in
 	stepsMax   uint64  // limit on the steps of the first worker
 
-	checksCopies bool // each copy of a core must have the encoding of its original
+	verifyCopies bool // require each copy of a core to have the encoding of its original
 }
 
-// search is what the workers of one search share.
+// A search is what the workers of one search share.
 type search struct {
 	task
-	halted  atomic.Bool // tells all workers to return
+	halted  atomic.Bool // tells all workers to return; set by one that ends early or panics
 	visited visitedSet
 	states  atomic.Int64 // the size of visited
 
-	histories visitedSet // those that have been checked
+	histories visitedSet // the fingerprints of the complete histories that have been checked
 }
 
 // run searches from scratch with n workers. The first runs on the calling goroutine, which also gets the panics of the
@@ -60,7 +60,9 @@ func (t task) run(n int) Report {
 
 	if len(panics) > 0 {
 		p := <-panics
-		t.run(1) // most likely panics too, and then with the stack of the cause
+		// The stack of the other goroutine is lost. A search on this goroutine most likely runs into the same panic,
+		// which then has the stack of its cause.
+		t.run(1)
 		panic(p)
 	}
 	return s.summarize(workers)
@@ -68,9 +70,9 @@ func (t task) run(n int) Report {
 
 // summarize adds up the reports of the workers.
 func (s *search) summarize(workers []*worker) Report {
-	// Several workers may cross the limit at once.
+	// Several workers may cross StatesMax at once. The report must not depend on how many did.
 	sum := Report{States: min(uint64(s.states.Load()), uint64(s.opts.StatesMax)+1)}
-	otherwise := LimitNone
+	reachedDepthMax := false
 	for _, w := range workers {
 		r := &w.report
 		sum.Histories += r.Histories
@@ -82,10 +84,15 @@ func (s *search) summarize(workers []*worker) Report {
 		sum.Depth = max(sum.Depth, r.Depth)
 		sum.Limit = cmp.Or(sum.Limit, r.Limit)
 		sum.Violation = cmp.Or(sum.Violation, r.Violation)
-		if w.truncated {
-			otherwise = LimitDepth
-		}
+		reachedDepthMax = reachedDepthMax || w.reachedDepthMax
 	}
-	sum.Limit = cmp.Or(sum.Limit, otherwise)
+
+	switch {
+	case sum.Limit != "": // A limit that has ended the whole search says more than one that has cut off some paths.
+	case reachedDepthMax:
+		sum.Limit = LimitDepth
+	default:
+		sum.Limit = LimitNone
+	}
 	return sum
 }

@@ -24,7 +24,12 @@ const (
 // A mark is what the search remembers about a state.
 type mark struct {
 	status status
-	height uint16 // steps in the longest path that was searched from the state, at most MaxDepth
+
+	// height says how many steps the search has looked ahead from the state, at most MaxDepth. For a finished state it
+	// is the length of the longest path from there, which Report.Depth needs when another path reaches the state. For a
+	// truncated state it is the steps that were left until the depth limit, so a path that has more left must search
+	// the state again.
+	height uint16
 }
 
 const (
@@ -56,16 +61,17 @@ type slot struct {
 	mark      mark
 }
 
-// visit returns the mark of a state. If that is unseen, it adds the state as open.
-func (v *visitedSet) visit(key uint64) mark {
-	s := &v.shards[key%shardCount]
+// visit adds the state with the fingerprint fp to the set as open, unless it is there already. It returns the mark that
+// the state had before, whose status is unseen if the state is new.
+func (v *visitedSet) visit(fp uint64) mark {
+	s := &v.shards[fp%shardCount]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if 5*s.used >= 4*pageSlots*len(s.pages) {
+	if 5*s.used >= 4*pageSlots*len(s.pages) { // The shard is 80% full.
 		v.grow(s)
 	}
 
-	high, low := uint32(key>>32), uint32(key)
+	high, low := uint32(fp>>32), uint32(fp)
 	at := s.find(high, low)
 	old := at.mark
 	if old.status == unseen {
@@ -76,11 +82,11 @@ func (v *visitedSet) visit(key uint64) mark {
 }
 
 // update replaces the mark of a state that has been visited.
-func (v *visitedSet) update(key uint64, m mark) {
-	s := &v.shards[key%shardCount]
+func (v *visitedSet) update(fp uint64, m mark) {
+	s := &v.shards[fp%shardCount]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.find(uint32(key>>32), uint32(key)).mark = m
+	s.find(uint32(fp>>32), uint32(fp)).mark = m
 }
 
 // grow enlarges s by a quarter. The caller must hold its lock.
@@ -106,7 +112,8 @@ func (v *visitedSet) grow(s *shard) {
 // find returns the slot that holds a fingerprint, or else the empty slot where it belongs.
 func (s *shard) find(high, low uint32) *slot {
 	size := uint64(len(s.pages)) * pageSlots
-	for i := uint64(high) * size >> 32; ; i++ {
+	start := uint64(high) * size >> 32 // This scales high from [0, 2³²) to [0, size) without a division.
+	for i := start; ; i++ {
 		if i == size {
 			i = 0
 		}

@@ -23,28 +23,38 @@ type worker struct {
 	*search
 	first bool // this worker calls Options.Stop and Watch, and counts the transitions of the root
 
-	root      node    // not a state: its transitions lead to the initial states
-	path      []*node // path[0] is an initial state; nodes beyond depth are kept for reuse
-	depth     int     // index of the current state in path, or -1 at the root
-	taken     uint64  // steps taken, including those that another worker counts
-	truncated bool    // some path reached the depth limit
-	encoded   []byte  // scratch space for encoding a state
-	checker   *checker.Checker
-	report    Report // this worker's share
+	root            node    // not a state: its transitions lead to the initial states
+	path            []*node // path[0] is an initial state; nodes beyond depth are kept for reuse
+	depth           int     // index of the current state in path, or -1 at the root
+	taken           uint64  // steps taken, including those that are in the report of another worker
+	reachedDepthMax bool    // some path was cut off at the depth limit
+	encoded         []byte  // scratch space for encoding a state
+	checker         *checker.Checker
+	report          Report // this worker's share; its Limit is empty until a limit ends the search
 }
 
-// node is a state on the path of a worker.
+// A node is a state on the path of a worker.
+//
+// The worker goes through the transitions of a node in one or two passes. The first pass defers the successors that
+// other workers have opened. If there were any, a second pass takes all transitions again, and joins the other workers
+// in the successors that are still open.
 type node struct {
-	cluster    *cluster.Cluster
-	history    cluster.Recorder // of the path up to here; empty unless linearizability is checked
-	choices    choice.Odometer  // enumerates the transitions from this state
-	key        uint64           // the state's fingerprint
-	clusterKey uint64           // the same without the history, which never repeats
-	mark       mark             // the state's mark if it has no further successors
+	cluster *cluster.Cluster
+	history cluster.Recorder // the history of the path up to here; empty unless linearizability is checked
+	choices choice.Odometer  // enumerates the transitions from this state, and starts over after the last
+	mark    mark             // what the successors so far have shown; leave publishes it
 
-	counts   bool // the transitions go into the report; true in only one pass of one worker
-	deferred bool // this pass has left a successor to another worker
-	joining  bool // this is the second pass, which defers nothing
+	// fingerprint identifies the state in the visited set. clusterFingerprint leaves out the history, and serves to
+	// detect cycles: the history includes the time, so it can differ in each round of a cycle.
+	fingerprint        uint64
+	clusterFingerprint uint64
+
+	// countTransitions says that the transitions of this pass go into the report. It is set only in the first pass of
+	// the worker that has opened the state, so that the report does not depend on the number of workers.
+	countTransitions bool
+
+	deferred   bool // the first pass has left a successor to another worker
+	secondPass bool
 }
 
 // work searches until every state is finished or the search halts. If it ends early or panics, it halts the others.
@@ -58,13 +68,13 @@ func (w *worker) work() {
 
 	w.depth = -1
 	w.checker = checker.New()
-	w.root.counts = w.first
-	for !exhausted && w.report.Violation == nil && w.report.Limit == "" && !w.halted.Load() {
+	w.root.countTransitions = w.first
+	for !exhausted && !w.mustStop() {
 		switch n := w.at(w.depth); {
 		case n.choices.Next():
 			w.advance(n)
 		case n.deferred:
-			n.counts, n.deferred, n.joining = false, false, true
+			n.startSecondPass()
 		case n != &w.root:
 			w.leave(n)
 		default:
@@ -73,7 +83,20 @@ func (w *worker) work() {
 	}
 }
 
-// at returns the node at the given depth, which is at most one more than any before.
+// mustStop reports whether w has found a violation or reached a limit, or another worker has halted the search.
+func (w *worker) mustStop() bool {
+	return w.report.Violation != nil || w.report.Limit != "" || w.halted.Load()
+}
+
+// startSecondPass prepares n for taking its transitions again. Its choices have started over by themselves.
+func (n *node) startSecondPass() {
+	n.secondPass = true
+	n.deferred = false
+	n.countTransitions = false
+}
+
+// at returns the node at the given depth, and allocates it if the path has never been so long. The path can grow by
+// only one node at a time.
 func (w *worker) at(depth int) *node {
 	switch depth {
 	case -1:
@@ -84,6 +107,7 @@ func (w *worker) at(depth int) *node {
 	return w.path[depth]
 }
 
+// newNode returns a node whose cluster makes the selected checks, and reports to Options.Watch if w does.
 func (w *worker) newNode() *node {
 	n := &node{cluster: w.newCluster()}
 	n.cluster.SkipInvariants(invariant.Every &^ w.checks.Invariants())
@@ -99,42 +123,46 @@ func (w *worker) newNode() *node {
 
 func (t *task) checksHistories() bool { return t.checks.Has(spec.CheckLinearizability) }
 
-// advance takes the transition that the choices of the current node select.
+// advance takes the transition that the choices of from select, and deals with its outcome. from is the current node.
+// The step runs on a copy of its state, in the next node of the path.
 func (w *worker) advance(from *node) {
 	to := w.at(w.depth + 1)
 	c := to.cluster
-	count := uint64(0)
-	if from.counts {
+	count := uint64(0) // what this transition adds to a counter of the report
+	if from.countTransitions {
 		count = 1
 	}
 
-	more := true
+	stepped := true
 	if from == &w.root {
 		c.Reset(w.params, &from.choices)
 	} else {
-		if !w.checksCopies {
+		if !w.verifyCopies {
+			// If the core panics here, Guard records that as the failure of c, and Step then does nothing.
 			c.Guard(func() { c.CopyFrom(from.cluster) })
-		} else if !from.cluster.CopyTo(c) {
-			w.violated(*from.cluster.Failure())
+		} else if faithful := from.cluster.CopyTo(c); !faithful {
+			// CopyTo has compared the copy with the original, and has recorded the failure in the original.
+			w.recordViolation(*from.cluster.Failure())
 			return
 		}
 		to.history.CopyFrom(&from.history)
 		c.SetSource(&from.choices)
-		more = c.Step()
+		stepped = c.Step()
 		w.report.Steps += count
+		w.taken++
 		w.poll()
 	}
 	w.report.Rules |= c.Score().Exercised
 
 	switch f := c.Failure(); {
 	case f != nil:
-		w.violated(*f)
-	case !more:
+		w.recordViolation(*f)
+	case !stepped: // No step is enabled, so the path is complete.
 		w.report.Terminal += count
 		if w.checksHistories() {
 			w.checkHistory(to)
 		}
-	case !w.opts.noSymmetry && c.OutOfOrder():
+	case !w.opts.noSymmetry && c.OutOfOrder(): // Another path has the same run with the callers or clients swapped.
 		w.report.Symmetric += count
 	default:
 		w.arrive(from, to)
@@ -154,116 +182,150 @@ func (w *worker) checkHistory(end *node) {
 	switch checked.Verdict {
 	case checker.Pass:
 	case checker.Violation:
-		w.violated(f)
+		w.recordViolation(f)
 	case checker.Invalid:
 		f.Property = property.ValidHistory
-		w.violated(f)
-	default: // No history of a scope is long enough to use up the budget.
+		w.recordViolation(f)
+	default: // The checker has failed or given up. No history of a scope is long enough to justify giving up.
 		f.Property = string(checker.InternalError)
-		w.violated(f)
+		w.recordViolation(f)
 		w.report.Violation.Verdict = sim.InternalError
 	}
 }
 
-// poll counts a step, and now and then checks whether to stop.
+// poll ends the search if the task has used up its steps or Options.Stop asks for it. Only the first worker checks
+// that, once in pollSteps steps.
 func (w *worker) poll() {
-	w.taken++
 	if !w.first || w.taken%pollSteps != 0 {
 		return
 	}
-	if w.taken >= w.stepsMax || w.opts.Stop != nil && w.opts.Stop(int(w.states.Load())) {
+	if w.taken >= w.stepsMax {
+		w.report.Limit = LimitStop
+	} else if w.opts.Stop != nil && w.opts.Stop(int(w.states.Load())) {
 		w.report.Limit = LimitStop
 	}
 }
 
-// arrive decides what to do with a successor of the current node.
+// arrive looks up the state to, which is a successor of the current node from, and then enters, defers or skips it.
 func (w *worker) arrive(from, to *node) {
-	to.cluster.Guard(func() { w.encoded = to.cluster.AppendState(w.encoded[:0]) })
-	if f := to.cluster.Failure(); f != nil {
-		w.violated(*f)
+	if f := w.setFingerprints(to); f != nil {
+		w.recordViolation(*f)
 		return
 	}
-	to.clusterKey = fingerprint(w.encoded)
-	to.key = to.clusterKey
-	if w.checksHistories() {
-		w.encoded = binary.LittleEndian.AppendUint64(w.encoded[:0], to.clusterKey)
-		w.encoded = to.history.AppendState(to.cluster.Now(), w.encoded)
-		to.key = fingerprint(w.encoded)
-	}
-	m := w.visited.visit(to.key)
-	to.counts = m.status == unseen
-
-	switch {
-	case m.status != finished && w.onPath(to.clusterKey), w.depth+1 == MaxDepth:
+	before := w.visited.visit(to.fingerprint)
+	if w.isLivelock(to, before.status) {
 		notes := []string{"the path does not end"}
-		w.violated(trace.Failure{Property: property.Livelock, At: to.cluster.Now(), Notes: notes})
-	case m.status == unseen:
-		w.report.Digest += to.key
+		w.recordViolation(trace.Failure{Property: property.Livelock, At: to.cluster.Now(), Notes: notes})
+		return
+	}
+
+	stepsLeft := w.opts.DepthMax - (w.depth + 1) // from the successor to the depth limit
+	switch {
+	case before.status == unseen:
+		w.report.Digest += to.fingerprint
 		if w.states.Add(1) > int64(w.opts.StatesMax) {
 			w.report.Limit = LimitStates
 		}
+		to.countTransitions = true
 		w.enter(to)
-	case m.status == open && from.joining:
-		w.enter(to)
-	case m.status == open:
+	case before.status == open && !from.secondPass:
 		from.deferred = true
-	case m.status == truncated && w.depth+1+int(m.height) < w.opts.DepthMax:
-		// This path is shorter, so successors that were beyond the depth limit may now be within it.
-		w.visited.update(to.key, mark{status: open})
-		to.counts = true
+	case before.status == open:
+		// Join the worker that has opened the state, and leave the counting to it.
+		to.countTransitions = false
 		w.enter(to)
-	default:
-		w.searched(m)
+	case before.status == truncated && stepsLeft > int(before.height):
+		// This path to the state is shorter, so successors that were beyond the depth limit may now be within it. The
+		// state is opened anew and its transitions count again, so Report.Steps has all the work of a bounded search.
+		w.visited.update(to.fingerprint, mark{status: open})
+		to.countTransitions = true
+		w.enter(to)
+	default: // The state is finished, or has been searched at least as deep as this path could.
+		w.addSuccessor(before)
 	}
 }
 
-func (w *worker) onPath(clusterKey uint64) bool {
-	return slices.ContainsFunc(w.path[:w.depth+1], func(n *node) bool { return n.clusterKey == clusterKey })
+// setFingerprints computes the fingerprints of n. If the core panics while it encodes its state, setFingerprints
+// returns that failure instead.
+func (w *worker) setFingerprints(n *node) *trace.Failure {
+	n.cluster.Guard(func() { w.encoded = n.cluster.AppendState(w.encoded[:0]) })
+	if f := n.cluster.Failure(); f != nil {
+		return f
+	}
+
+	n.clusterFingerprint = fingerprint(w.encoded)
+	n.fingerprint = n.clusterFingerprint
+	if w.checksHistories() {
+		w.encoded = binary.LittleEndian.AppendUint64(w.encoded[:0], n.clusterFingerprint)
+		w.encoded = n.history.AppendState(n.cluster.Now(), w.encoded)
+		n.fingerprint = fingerprint(w.encoded)
+	}
+	return nil
 }
 
-// enter makes a successor the current node, unless it is at the depth limit.
+// isLivelock reports whether the path counts as endless if it goes on to successor, whose status is s.
+func (w *worker) isLivelock(successor *node, s status) bool {
+	if w.depth+1 == MaxDepth {
+		return true
+	}
+	if s == finished { // Every path from the state ends, so it is on no cycle and the scan can be saved.
+		return false
+	}
+	sameCluster := func(n *node) bool { return n.clusterFingerprint == successor.clusterFingerprint }
+	return slices.ContainsFunc(w.path[:w.depth+1], sameCluster)
+}
+
+// enter makes the successor n the current node. If n is at the depth limit, enter leaves it again at once, as
+// truncated.
 func (w *worker) enter(n *node) {
 	w.depth++
 	w.report.Depth = max(w.report.Depth, w.depth)
-	n.joining = false
-	n.mark = mark{status: finished}
+	n.secondPass = false
+	n.mark = mark{status: finished} // unless a successor turns out to be truncated
 	if w.depth == w.opts.DepthMax {
-		w.truncated = true
+		w.reachedDepthMax = true
 		n.mark.status = truncated
 		w.leave(n)
 	}
 }
 
-// leave publishes the mark of the current node and backtracks.
+// leave publishes the mark of the current node n in the visited set, and backtracks.
 func (w *worker) leave(n *node) {
 	if n.mark.status == truncated {
+		// The longest path from n is unknown. Record the steps that were left, which arrive compares with those of the
+		// next path that reaches n.
 		n.mark.height = uint16(w.opts.DepthMax - w.depth)
 	}
-	w.visited.update(n.key, n.mark)
+	w.visited.update(n.fingerprint, n.mark)
 	w.depth--
-	w.searched(n.mark)
+	w.addSuccessor(n.mark)
 }
 
-// searched notes that the current node has a successor that is finished or truncated.
-func (w *worker) searched(successor mark) {
+// addSuccessor updates the mark of the current node, and the depth in the report, with the mark of a successor that is
+// finished or truncated.
+func (w *worker) addSuccessor(successor mark) {
 	m := &w.at(w.depth).mark
-	m.status = min(m.status, successor.status)
+	if successor.status == truncated {
+		m.status = truncated
+	}
 	m.height = min(max(m.height, successor.height+1), MaxDepth)
-	w.report.Depth = min(max(w.report.Depth, w.depth+1+int(successor.height)), w.opts.DepthMax)
+
+	longestPath := w.depth + 1 + int(successor.height)
+	w.report.Depth = min(max(w.report.Depth, longestPath), w.opts.DepthMax)
 }
 
-// violated records f, with the draws so far as its counterexample.
-func (w *worker) violated(f trace.Failure) {
+// recordViolation puts f into the report, which ends the search. The draws so far are its counterexample.
+func (w *worker) recordViolation(f trace.Failure) {
 	f.Step = int64(w.depth + 1)
 	v := &Violation{Failure: f, Verdict: sim.Violation, Draws: w.draws()}
-	if rule.KindOf(f.Property) == rule.Assumption {
+	if rule.KindOf(f.Property) == rule.Assumption { // The server has broken the protocol, not the client.
 		v.Verdict = sim.Assumption
 	}
 	w.report.Violation = v
 	w.report.Depth = max(w.report.Depth, w.depth+1)
 }
 
-// draws returns those of the current path, and of the transition that is being taken.
+// draws returns the draws of the current path, followed by those of the transition that is being taken.
 func (w *worker) draws() (all []choice.Draw) {
 	for depth := -1; depth <= w.depth; depth++ {
 		all = append(all, w.at(depth).choices.Draws()...)
