@@ -166,7 +166,7 @@ func init() {
 
 // runOn runs j in the worker process of r, if it has one.
 func (j job) runOn(r *worker.Runner) (measurement, error) {
-	if r.InWorker() {
+	if r.UsesWorker() {
 		m, crash, err := r.RunBatch(j)
 		if err != nil {
 			return measurement{}, err

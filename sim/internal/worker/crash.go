@@ -1,32 +1,34 @@
 package worker
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/stack"
 	"ticketing/sim/property"
 )
 
-// A crash is the end of a worker process that its job has caused.
+// A crash is the end of a worker process that its job has caused. A hang is one kind of crash, because the watchdog
+// ends the process.
 type crash struct {
-	hang   bool          // the process exceeded a limit
+	hang   bool          // the process exceeded a limit of time or memory
 	reason string        // one line
-	frames []stack.Frame // empty after os.Exit
+	frames []stack.Frame // the top of the stack that the process printed; empty after a plain os.Exit
 }
 
-// fatalError matches the line in which the Go runtime says why it ends a process.
+// fatalError matches the line in which the Go runtime says why it ends a process. Its first group is the text of a
+// fatal error, and its second the word "panic". Only one of them matches.
 var fatalError = regexp.MustCompile(`(?m)^(?:fatal error: (?:runtime: )?(.{1,100})|(panic): )`)
 
+// newCrash works out why a worker process has ended, from its exit status and the end of its stderr.
 func newCrash(status int, stderr string) *crash {
 	c := &crash{frames: stack.Top(stderr), reason: fmt.Sprint("exit status ", status)}
-	if status == statusLimit && c.frames != nil {
+
+	// A client could call os.Exit with the watchdog's status, but only the watchdog prints a stack first.
+	if status == exitLimitExceeded && c.frames != nil {
 		// Which limit an endless loop reaches first depends on the machine, so it must not affect the result.
 		c.hang = true
 		c.reason = "the step does not return within its limits of CPU time and memory"
@@ -36,103 +38,38 @@ func newCrash(status int, stderr string) *crash {
 	return c
 }
 
-// A relay lets the source and the callbacks of a Config see a run that takes place in a worker process.
-type relay struct {
-	*sim.Config
-	delivered int // the highest message.Index so far; a run that is repeated sends its messages again
-
-	// How far a traced run has come.
-	step     int64
-	at       trace.Time
-	inClient bool
+// A blame has the verdict and the properties under which a crash is reported. They depend on whose fault it is.
+type blame struct {
+	verdict       sim.Verdict
+	crashProperty string
+	hangProperty  string
 }
 
-func (r *relay) handle(m *message) bool {
-	if m.Crossing != nil {
-		r.inClient = m.Crossing.InClient
-	} else if m.Event != nil {
-		r.step, r.at = m.Event.Step, m.Event.At
-	}
-	if m.Index <= r.delivered {
-		return true
-	}
+var (
+	blameClient    = blame{sim.Violation, property.Crash, adapter.PropertyHang}
+	blameSimulator = blame{sim.InternalError, property.SimulatorCrash, property.SimulatorHang}
+)
 
-	r.delivered = m.Index
+// blame decides whose fault c is, given whether the worker process was running code of the client at the time.
+func (c *crash) blame(inClient bool) blame {
 	switch {
-	case m.Draw != nil:
-		r.Source.Choose(m.Draw.Label, m.Draw.N)
-	case m.Header != nil:
-		r.Start(m.Header)
-	default:
-		r.Event(m.Event)
+	case inClient:
+		return blameClient
+	case c.frames == nil:
+		// There is no stack, so something has called os.Exit. The simulator never does, but a goroutine that the client
+		// has started can do so while the simulator is running.
+		return blameClient
 	}
-	return true
+	return blameSimulator
 }
 
-// crashResult returns the result of a traced run that has ended with c.
-func (r *relay) crashResult(seed uint64, c *crash) sim.Result {
-	step := max(1, r.step)
-	res := sim.Result{Seed: seed, Spec: scenario.ForSeed(r.Spec, seed), Step: step, Steps: step, At: r.at}
-	verdict, crashed, hung := sim.Violation, property.Crash, adapter.PropertyHang
-	if !r.inClient && c.frames != nil { // The simulator never calls os.Exit, but a goroutine of the client may.
-		verdict, crashed, hung = sim.InternalError, property.SimulatorCrash, property.SimulatorHang
-	}
+// setFailure makes c the failure of res, under the verdict and the property that b gives it.
+func (c *crash) setFailure(res *sim.Result, b blame) {
 	if c.hang {
-		SetFailure(&res, verdict, hung, c.reason)
+		SetFailure(res, b.verdict, b.hangProperty, c.reason)
 	} else {
-		SetFailure(&res, verdict, crashed, "the step ends the process: "+c.reason)
-		res.Symptom = trace.Slug(c.reason)
+		SetFailure(res, b.verdict, b.crashProperty, "the step ends the process: "+c.reason)
+		res.Symptom = trace.Slug(c.reason) // A stack overflow and a call of os.Exit are different findings.
 	}
 	res.Evidence = append(res.Evidence, stack.Lines(c.frames)...)
-	return res
-}
-
-// runInWorker is Run in the worker process. The Spec of c must be canonical.
-func (r *Runner) runInWorker(seed uint64, c sim.Config) (sim.Result, error) {
-	j := runJob{Seed: seed, Config: c, Start: c.Start != nil, Events: c.Event != nil}
-	_, branches := c.Source.(*choice.Branch) // It keeps no record, and sending the draws takes longer than the run.
-	j.Draws = c.Source != nil && !branches
-	j.Config.Source = nil
-	if j.Source = choice.TakeSnapshot(c.Source); j.Source == nil && c.Source != nil {
-		return sim.Result{}, errors.New("worker: this kind of source cannot be sent to a worker process")
-	}
-
-	seen := &relay{Config: &c}
-	x, err := r.process.do(job{Run: &j}, seen.handle)
-	if x.crash != nil {
-		x, err = r.retrace(j, seen)
-	}
-	if err != nil {
-		res := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
-		SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
-		return res, nil
-	}
-	return x.Result, nil
-}
-
-// retrace repeats a run that has crashed, to find out where. If a check fails before the crash, the run ends there
-// instead.
-func (r *Runner) retrace(j runJob, seen *relay) (exchange, error) {
-	run := func(repeat bool) (exchange, error) {
-		j.Traced = true
-		seen.step, seen.at, seen.inClient = 0, 0, false
-		j.Config.FailFast, j.Config.Repeat = true, repeat
-		x, err := r.process.do(job{Run: &j}, seen.handle)
-		if x.crash != nil {
-			x.Result = seen.crashResult(j.Seed, x.crash)
-		}
-		return x, err
-	}
-
-	repeat := j.Config.Repeat
-	once, err := run(false)
-	if err != nil || !repeat || once.Result.Fails() {
-		return once, err
-	}
-	repeated, err := run(true)
-	if res := &repeated.Result; repeated.crash != nil && res.Verdict == sim.Violation {
-		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"
-		SetFailure(res, sim.Violation, adapter.PropertyDeterminism, append([]string{note}, res.Evidence...)...)
-	}
-	return repeated, err
 }

@@ -14,79 +14,116 @@ import (
 	"ticketing/sim/property"
 )
 
+// This file runs a search of the model checker in a worker process. Package explore calls the goroutines of a search
+// workers too. Here they are called searchers, and Options.Workers is their number.
+//
+// The first searcher calls Options.Stop every thousand steps or so, and each such call is a poll. A search with a
+// single searcher takes the same steps every time, so the number of polls says how far it has come.
+
 // An exploreJob is a call of Runner.Explore.
 type exploreJob struct {
-	Scope     sim.Spec
-	Options   explore.Options // Its callbacks are not transmitted.
-	TraceFrom int             // the number of polls after which the job is traced (see runJob) and sends its paths
+	Scope   sim.Spec
+	Options explore.Options // Its callbacks are not transmitted.
+
+	// TraceFrom is the number of polls after which the job is traced. The worker then sends every crossing at once and,
+	// before each call of the client, the path that has led to it.
+	TraceFrom int
 }
 
-// Explore is like [explore.Run] for the client of r, and ignores Options.Watch.
+// neverTraced is a value of exploreJob.TraceFrom that no search reaches.
+const neverTraced = math.MaxInt
+
+// Explore model-checks the client of r on a scope, as [explore.Run] does. It ignores Options.Watch.
 //
-// A crash or a hang in a worker process is a violation, in a report that counts only states. An error may wrap
-// [ErrProcess].
+// If the search crashes or hangs its worker process, the report has that as its violation, with the path that leads to
+// it. The only other number that survives is that of the states. An error may wrap [ErrProcess].
 func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	o.Watch = nil
 	if r.process == nil {
 		return explore.Run(r.Adapter, scope, o)
 	}
-	defer r.process.stop() // The search has changed its limits.
+	// A search raises the limits of the worker process on threads and memory, so later jobs need a new process.
+	defer r.process.stop()
 
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
-	j := exploreJob{Scope: scope, Options: o, TraceFrom: math.MaxInt}
-	last, err := r.runSearch(j)
+	j := exploreJob{Scope: scope, Options: o, TraceFrom: neverTraced}
+	end, err := r.runSearch(j)
 
-	// Only one worker takes the same steps each time. Tracing them all would be slow, so first see how far it gets.
-	if first := last.crash; first != nil && o.Workers > 1 {
+	// The path to a crash can be found only by repeating the search, and only a search with a single searcher repeats
+	// itself. Tracing all of it would be slow, so first count the polls until it crashes, and then trace it from there.
+	if end.crash != nil && o.Workers > 1 {
+		parallelCrash := end.crash
 		j.Options.Workers = 1
-		last, err = r.runSearch(j)
+		end, err = r.runSearch(j)
+		reportIfUnrepeated(&end.Report, parallelCrash)
+	}
+	if end.crash != nil {
+		j.TraceFrom = end.lastPoll.Count
+		end, err = r.runSearch(j)
+	}
 
-		// What looked like a hang may have been the load of the other workers. A crash was real.
-		if found := &last.Report; found.Limit == explore.LimitNone && found.Violation == nil && !first.hang {
-			f := trace.Failure{Property: property.Crash, Notes: []string{"with several workers: " + first.reason}}
-			found.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
-		}
-	}
-	if last.crash != nil {
-		j.TraceFrom = last.Count
-		last, err = r.runSearch(j)
-	}
 	switch {
-	case last.Err != "":
-		return explore.Report{}, errors.New(last.Err)
-	case last.crash == nil:
-		return last.Report, err
+	case end.Err != "":
+		return explore.Report{}, errors.New(end.Err)
+	case end.crash != nil:
+		return end.crashReport(), nil
 	}
+	return end.Report, err
+}
 
-	// The limits allow for the memory of the search, so the client has exceeded them even if it is not running.
-	if last.crash.hang && !last.inClient {
-		last.crash = &crash{hang: true, reason: "the search runs out of memory"}
+// reportIfUnrepeated makes c, the crash of a search with several searchers, the violation of report if a single
+// searcher has since completed the same search and found nothing. report is the result of that second search.
+func reportIfUnrepeated(report *explore.Report, c *crash) {
+	if report.Limit != explore.LimitNone || report.Violation != nil {
+		return
 	}
-	seen := relay{Config: &sim.Config{Spec: scope}, inClient: last.inClient}
-	res := seen.crashResult(0, last.crash)
-	v := &explore.Violation{
-		Failure: trace.Failure{Property: res.Property, Notes: res.Evidence}, Verdict: res.Verdict, Draws: last.path,
+	if c.hang { // What looked like a hang may have been the load of the other searchers. Any other crash was real.
+		return
 	}
-	return explore.Report{States: uint64(last.States), Limit: explore.LimitNone, Violation: v}, nil
+	f := trace.Failure{Property: property.Crash, Notes: []string{"with several workers: " + c.reason}}
+	report.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
 }
 
 // A searchEnd is how an exploreJob has ended, and how far it had come.
 type searchEnd struct {
-	exchange
-	poll     // the latest
-	inClient bool
-	path     []choice.Draw
+	outcome
+	lastPoll poll
+
+	// These are set only if the job was traced when it ended.
+	inClient bool          // code of the client was running
+	path     []choice.Draw // the draws that led to the latest call of the client
 }
 
+// crashReport returns the report of a traced search that has crashed.
+func (e *searchEnd) crashReport() explore.Report {
+	var res sim.Result
+	if e.crash.hang && !e.inClient {
+		// The watchdog has ended the process between two calls of the client, which is taken to be for the size of the
+		// heap. That limit grows with the states of the search, so the excess belongs to the client: it can leak a
+		// little in each step, and the heap then passes the limit at any moment. The stack of that moment says nothing.
+		outOfMemory := crash{hang: true, reason: "the search runs out of memory"}
+		outOfMemory.setFailure(&res, blameClient)
+	} else {
+		e.crash.setFailure(&res, e.crash.blame(e.inClient))
+	}
+
+	v := &explore.Violation{
+		Failure: trace.Failure{Property: res.Property, Notes: res.Evidence}, Verdict: res.Verdict, Draws: e.path,
+	}
+	return explore.Report{States: uint64(e.lastPoll.States), Limit: explore.LimitNone, Violation: v}
+}
+
+// runSearch has the worker process run j once, and follows its progress. It passes each poll on to j.Options.Stop, and
+// interrupts the search if that returns true.
 func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
-	end.exchange, err = r.process.do(job{Explore: &j}, func(m *message) bool {
+	end.outcome, err = r.process.do(job{Explore: &j}, func(m *message) bool {
 		switch {
 		case m.Crossing != nil:
 			end.inClient = m.Crossing.InClient
 		case m.Poll != nil:
-			end.poll = *m.Poll
-			if j.Options.Stop != nil && j.Options.Stop(end.States) {
-				_ = r.process.jobs.Encode(job{}) // If the process has ended, do notices.
+			end.lastPoll = *m.Poll
+			if j.Options.Stop != nil && j.Options.Stop(m.Poll.States) {
+				r.interruptSearch()
 			}
 		default:
 			end.path = m.Path
@@ -96,14 +133,25 @@ func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 	return end, err
 }
 
+// interruptSearch asks the worker process to end its search at the next poll, and to reply with the report so far. The
+// arrival of any job does that, so it sends an empty one.
+func (r *Runner) interruptSearch() {
+	_ = r.process.jobs.Encode(job{}) // If the process has ended, process.do notices when it reads the next message.
+}
+
 // stateBytesMax is the heap that a search may need for each state, garbage included.
 const stateBytesMax = 32
 
-// explore runs j until another job arrives.
+// explore runs the search j inside the worker process, until it is complete or another job interrupts it.
 //
-// The watchdog sees only the first worker. If another one hangs, the state before stays unfinished, so the first joins
-// it there and hangs too.
+// Options.Watch reports only the first searcher to the watchdog, and that is enough to find a hang in any of them.
+// Suppose that another searcher hangs in a step from the state S. Then S is never finished, and neither is any state on
+// the path to S, because a state is finished only after all its successors. A searcher does not wait for an unfinished
+// state, but enters it and takes its steps itself. So the first searcher cannot complete the search without coming to S
+// and taking the same step. It hangs there too, and the watchdog sees that.
 func (s *server) explore(j *exploreJob) (r reply) {
+	// ServeIfWorker has tuned the runtime for one simulation at a time with a small heap. A search needs a thread for
+	// each searcher, and its visited set can outgrow any fixed limit, so garbage must stay a small part of the heap.
 	runtime.GOMAXPROCS(j.Options.Workers)
 	debug.SetMemoryLimit(math.MaxInt64)
 	debug.SetGCPercent(50)
@@ -113,8 +161,8 @@ func (s *server) explore(j *exploreJob) (r reply) {
 	j.Options.Stop = func(states int) bool {
 		polls++
 		s.traced = polls >= j.TraceFrom
-		s.watchdog.extraHeap.Store(max(s.watchdog.extraHeap.Load(), stateBytesMax*uint64(states)))
-		s.send(message{Poll: &poll{Count: polls, States: states}}, true)
+		s.watchdog.allowExtraHeap(stateBytesMax * uint64(states))
+		s.sendNow(message{Poll: &poll{Count: polls, States: states}})
 		select {
 		case <-s.jobs:
 			return true
@@ -124,9 +172,9 @@ func (s *server) explore(j *exploreJob) (r reply) {
 	}
 	j.Options.Watch = func(inClient bool, path func() []choice.Draw) {
 		if s.traced && inClient {
-			s.send(message{Path: path()}, false)
+			s.send(message{Path: path()}) // The crossing that follows flushes it.
 		}
-		s.cross(inClient)
+		s.reportCrossing(inClient)
 	}
 
 	var err error

@@ -16,7 +16,7 @@ import (
 	"ticketing/sim/replay"
 )
 
-// A job is a request to a worker process. Exactly one field is set.
+// A job is a request to a worker process. At most one field is set. The empty job only interrupts a search.
 type job struct {
 	Batch       Batch
 	Run         *runJob
@@ -25,17 +25,19 @@ type job struct {
 	Fingerprint uint64 // the seeds per scenario
 }
 
-// A runJob is a call of Runner.Run. The worker sends back what the source and the callbacks have to see.
+// A runJob is a call of Runner.Run. The source of draws and the callbacks of its Config stay in the parent, so the
+// worker sends back what they have to see.
 type runJob struct {
 	Seed   uint64
 	Config sim.Config       // Its source and its callbacks are not transmitted.
-	Source *choice.Snapshot // nil for the draws of Seed
+	Source *choice.Snapshot // a copy of Config.Source, or nil for the draws of Seed
 
-	Start, Events bool // which callbacks there are
-	Draws         bool // the source has to see the draws
+	SendHeader bool // the parent has a Config.Start, which gets the header of the trace
+	SendEvents bool // the parent has a Config.Event
+	SendDraws  bool // the parent's Config.Source has to make the same draws as the copy
 
-	// Traced makes the worker send every message at once, and say when it enters and leaves the client. That is slow,
-	// but the messages are then complete up to a crash.
+	// Traced makes the worker send every event and every crossing, and buffer no message. That is slow, but the
+	// messages are then complete up to a crash.
 	Traced bool
 }
 
@@ -47,22 +49,24 @@ type shrinkJob struct {
 
 // A message comes from a worker process. At most one field besides Index is set.
 type message struct {
-	Index int // counts the messages of a runJob that a source or a callback has to see, from 1; 0 for all others
+	// Index numbers the messages of a runJob that the parent's source or callbacks have to see, from 1. It is 0 in all
+	// others. If the run starts again after a crash, the parent skips the numbers that it has already passed on.
+	Index int
 
-	Reply *reply // ends a job; the first says that the worker is ready
+	Reply *reply // ends a job; a new process sends an empty one to say that it is ready
 
-	Header   *trace.Header
-	Event    *trace.Event
+	Header   *trace.Header // the argument of Config.Start
+	Event    *trace.Event  // the argument of Config.Event
 	Draw     *draw
 	Crossing *crossing
 	Progress *Shrinking
 	Poll     *poll
-	Path     []choice.Draw // what has led an exploreJob to its next crossing
+	Path     []choice.Draw // the draws that have led a traced search to the call of the client that comes next
 }
 
 // A reply is the result of a job.
 type reply struct {
-	Sum         any // of a Batch
+	Sum         any // what Batch.Run has returned
 	Result      sim.Result
 	Report      explore.Report
 	Fingerprint sim.Hash
@@ -70,15 +74,19 @@ type reply struct {
 }
 
 type (
-	// A draw holds the arguments of choice.Source.Choose.
+	// A draw holds the arguments of a call of choice.Source.Choose. The value that was drawn is not sent, because the
+	// parent's source arrives at the same one.
 	draw struct {
 		Label choice.Label
 		N     int
 	}
-	// A crossing holds the argument of sim.Runner.Watch.
+	// A crossing says that control passes from the simulator to the client, or back.
 	crossing struct{ InClient bool }
-	// A poll holds the argument of explore.Options.Stop, and counts its calls.
-	poll struct{ States, Count int }
+	// A poll is the periodic report of a search.
+	poll struct {
+		States int // found so far
+		Count  int // the polls so far, including this one; see exploreJob.TraceFrom
+	}
 )
 
 // Messages form a gob stream on the worker's stdout. A client may write there too, for example through a logger, so the
@@ -88,7 +96,7 @@ const (
 	lineBytesMax = 64 << 10 // a sender that has this much flushes it
 )
 
-// A sender writes messages.
+// A sender encodes the messages of a worker process, and collects them into lines.
 type sender struct {
 	out     io.Writer
 	pending bytes.Buffer
@@ -101,15 +109,29 @@ func newSender(out io.Writer) *sender {
 	return s
 }
 
-// send buffers m or, if now is set, writes it with all that is buffered.
-func (s *sender) send(m message, now bool) {
+// send adds m to the buffer, and writes the buffer only if it is full. A crash loses what has not been written.
+func (s *sender) send(m message) {
+	s.encode(m)
+	if s.pending.Len() >= lineBytesMax {
+		s.flush()
+	}
+}
+
+// sendNow writes m at once, after all that is buffered.
+func (s *sender) sendNow(m message) {
+	s.encode(m)
+	s.flush()
+}
+
+func (s *sender) encode(m message) {
 	if err := s.encoder.Encode(m); err != nil {
 		panic(err) // Every message has an encoding.
 	}
-	if now || s.pending.Len() >= lineBytesMax {
-		fmt.Fprintf(s.out, "%s%s\n", linePrefix, base64.StdEncoding.EncodeToString(s.pending.Bytes()))
-		s.pending.Reset()
-	}
+}
+
+func (s *sender) flush() {
+	fmt.Fprintf(s.out, "%s%s\n", linePrefix, base64.StdEncoding.EncodeToString(s.pending.Bytes()))
+	s.pending.Reset()
 }
 
 // A lineReader reads the gob stream from the output of a sender.
@@ -125,6 +147,7 @@ func (r *lineReader) Read(p []byte) (n int, err error) {
 		if err != nil {
 			return 0, err
 		}
+		// What comes before the prefix is output of the client. A line without a prefix leaves text empty.
 		_, text, _ := strings.Cut(line, linePrefix)
 		if r.pending, err = base64.StdEncoding.DecodeString(text); err != nil {
 			return 0, err

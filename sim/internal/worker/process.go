@@ -17,7 +17,7 @@ import (
 
 const (
 	workerEnv   = "TICKETING_SWEEP_WORKER" // set in a worker process
-	attemptsMax = 3                        // for a job whose process is killed from outside
+	attemptsMax = 3                        // how often a job is tried if signals keep killing its process
 )
 
 // ErrProcess means that a worker process could not be started, or ended for a reason that no seed reproduces.
@@ -32,7 +32,8 @@ type process struct {
 	stderr   tail.Buffer
 }
 
-// newProcess returns the process for the runs of a, or nil if they need none.
+// newProcess returns the process for the runs of a. It returns nil if a names no worker command, or if its client is
+// Sandboxed, which means that it already runs where it can neither hang nor end this process.
 func newProcess(a *adapter.Adapter) *process {
 	if a.Worker == nil || a.Sandboxed {
 		return nil
@@ -40,44 +41,46 @@ func newProcess(a *adapter.Adapter) *process {
 	return &process{argv: a.Worker}
 }
 
-// An exchange is how a job has ended.
-type exchange struct {
+// An outcome is how a job has ended: with a reply or with a crash.
+type outcome struct {
 	reply
-	crash *crash // nil unless the job has ended the process, in place of a reply
+	crash *crash // nil unless the job has ended the process
 }
 
-// do runs a job. handle gets each message before the reply, and returns false to end the job. If the process is killed,
-// the job starts again, and so do its messages. The error wraps ErrProcess.
-func (p *process) do(j job, handle func(*message) bool) (x exchange, err error) {
+// do runs a job, and starts the process first if necessary. handle gets each message before the reply, and returns
+// false to abandon the job. It may be nil if the job sends only a reply. If a signal kills the process, the job starts
+// again, and so do its messages. The error wraps ErrProcess.
+func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
+	var state *os.ProcessState
 	for range attemptsMax {
-		x = exchange{}
 		ready := p.cmd != nil
 		if !ready {
 			if err := p.start(); err != nil {
-				return x, fmt.Errorf("%w: %w", ErrProcess, err)
+				return outcome{}, fmt.Errorf("%w: %w", ErrProcess, err)
 			}
-			ready = p.receive(&x, nil)
+			_, ready = p.receive(nil) // A new process sends an empty reply once it is ready.
 		}
-		if ready && p.jobs.Encode(j) == nil && p.receive(&x, handle) {
-			return x, nil
+		if ready {
+			if r, ok := p.request(j, handle); ok {
+				return outcome{reply: r}, nil
+			}
 		}
 
-		_ = p.cmd.Wait() // The state says how it ended.
-		state := p.cmd.ProcessState
-		p.cmd = nil
-		switch {
-		case !state.Exited(): // The Go runtime exits even after a fatal error, so the signal came from outside.
-			err = fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
-		case !ready:
-			return x, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.stderr)
-		default:
-			x.crash = newCrash(state.ExitCode(), string(p.stderr))
-			return x, nil
+		state = p.wait()
+		if !state.Exited() {
+			// A signal has ended the process. The Go runtime exits with a status even after a fatal error, so the job
+			// is not the cause. The signal came from another program, or from receive.
+			continue
 		}
+		if !ready {
+			return outcome{}, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.stderr)
+		}
+		return outcome{crash: newCrash(state.ExitCode(), string(p.stderr))}, nil
 	}
-	return exchange{}, err
+	return outcome{}, fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
 }
 
+// start runs this executable as a worker process, with pipes for its jobs and its messages.
 func (p *process) start() error {
 	program, err := os.Executable()
 	if err != nil {
@@ -110,31 +113,49 @@ func (p *process) start() error {
 	return nil
 }
 
-// receive handles messages until the job is over. It returns false if the process ends first.
-func (p *process) receive(x *exchange, handle func(*message) bool) bool {
+// request sends j to the running process and receives its messages. ok is false if the process ends first.
+func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) {
+	if err := p.jobs.Encode(j); err != nil {
+		return reply{}, false
+	}
+	return p.receive(handle)
+}
+
+// receive passes messages to handle until a reply arrives, and returns the reply. If handle returns false, receive
+// stops the process and returns an empty reply. ok is false if the process has ended by itself, or had to be killed
+// because its messages were garbled. The caller must then wait for it.
+func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 	for {
 		var m message
 		switch err := p.messages.Decode(&m); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return false
+			return reply{}, false
 		case err != nil:
-			_ = p.cmd.Process.Kill() // The stream is garbled.
-			return false
+			_ = p.cmd.Process.Kill()
+			return reply{}, false
 		case m.Reply != nil:
-			x.reply = *m.Reply
-			return true
-		case !handle(&m):
+			return *m.Reply, true
+		}
+
+		if goOn := handle(&m); !goOn {
 			p.stop()
-			return true
+			return reply{}, true
 		}
 	}
+}
+
+// wait waits until the process has ended, and returns how it ended.
+func (p *process) wait() *os.ProcessState {
+	_ = p.cmd.Wait() // The state says how it ended.
+	state := p.cmd.ProcessState
+	p.cmd = nil
+	return state
 }
 
 // stop ends the process if it is running. p may be nil.
 func (p *process) stop() {
 	if p != nil && p.cmd != nil {
 		_ = p.cmd.Process.Kill() // It has nothing to save.
-		_ = p.cmd.Wait()
-		p.cmd = nil
+		p.wait()
 	}
 }

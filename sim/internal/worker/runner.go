@@ -1,14 +1,18 @@
 // Package worker runs simulations so that a client which panics, crashes or hangs yields a result like any other.
 //
-// A panic can be recovered, but a stack overflow, an endless loop or a call of os.Exit cannot. So if its adapter names
-// a worker command, a [Runner] hands all that it does to a worker process:
+// A panic can be recovered, but a stack overflow, an endless loop or a call of os.Exit cannot. So if the adapter of the
+// client has a worker command, which is the command line in Adapter.Worker, a [Runner] hands all that it does to a
+// worker process:
 //
 //  1. The parent starts its own executable again, which calls [ServeIfWorker] early in main.
 //  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink, a search or a fingerprint. The
 //     worker answers with messages on its stdout, the last of which is the reply. message.go has this protocol.
 //  3. A watchdog in the worker ends the process if a step exceeds its limits of CPU time or memory.
-//  4. If the process ends without a reply, the parent runs the job again in a new one, traced step by step, to learn
-//     where it crashes and whether the client or the simulator was running.
+//  4. If the process ends without a reply, the parent runs the job again in a new one, traced. A traced job reports
+//     each step at once, and each crossing: each time that control passes from the simulator to the client or back. So
+//     the last messages say where it crashes, and whether the client or the simulator is to blame.
+//
+// A Sandboxed client needs no worker process. It runs as WebAssembly or as a child process, under limits of its own.
 //
 // Package sweep decides which seeds to run, and is the way into this package.
 package worker
@@ -32,7 +36,7 @@ type Runner struct {
 
 	local   *sim.Runner
 	process *process            // nil unless the runs take place in a worker process
-	watch   func(inClient bool) // see sim.Runner; set only inside a worker process
+	watch   func(inClient bool) // is told of every crossing; set only inside a worker process
 }
 
 // NewRunner returns a Runner for the clients of a. It starts no process until one is needed.
@@ -40,19 +44,22 @@ func NewRunner(a *adapter.Adapter) *Runner {
 	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
 }
 
-// Close is like [sim.Runner.Close], and also ends the worker process.
+// Close ends the worker process and releases the resources of the clients. A later run starts new ones.
 func (r *Runner) Close() error {
 	r.process.stop()
 	return r.local.Close()
 }
 
-// Spec is [sim.Runner.Spec].
+// Spec returns the canonical form of s, with the client of r filled in. It returns an error if s is invalid or names
+// another client.
 func (r *Runner) Spec(s sim.Spec) (sim.Spec, error) { return r.local.Spec(s) }
 
-// TakeProbes is [sim.Runner.TakeProbes]. It counts only the runs in this process.
+// TakeProbes returns the hits of each coverage probe since the last call, by name. A coverage probe counts a rare
+// branch or interleaving that a sweep must reach. Runs that r has handed to a worker process are not included.
 func (r *Runner) TakeProbes() map[string]uint64 { return r.local.TakeProbes() }
 
-// Run is like [sim.Runner.Run], but the only error is an invalid c.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only for an invalid c. A panic, a crash or a
+// client that cannot be tested is a result that fails.
 //
 // c.Source and the callbacks see a run in a worker process with some delay, and up to its crash if it has one. c.Source
 // must then be nil or supported by choice.TakeSnapshot.
@@ -66,12 +73,14 @@ func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	return r.runHere(seed, c), nil
 }
 
-// runHere is Run in this process. The Spec of c must be canonical.
+// runHere runs a seed in this process. It turns a panic of the simulator or an error of the adapter into a result. The
+// Spec of c must be canonical, as [Runner.Spec] returns it.
 func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
 	defer func() {
 		if v := recover(); v != nil {
 			frames := stack.OfPanic()
+			// The panic may have left the simulator in any state, so replace it.
 			_ = r.local.Close() // The panic is the error to report.
 			r.local = sim.NewRunner(r.Adapter)
 			res = unfinished
@@ -90,30 +99,31 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	return res
 }
 
-// A Batch is many runs that a worker process makes on its own, so that only their sum has to be sent back. Its type,
-// and that of the sum, must be registered with package gob.
+// A Batch is many runs that a worker process makes on its own, so that only one value that sums them up has to be
+// sent back. Its type, and that of the sum, must be registered with package gob.
 type Batch interface {
 	// Run makes the runs on primary. It can repeat them on verifier, which has other instances of the same client.
 	Run(primary, verifier *Runner) (sum any)
 }
 
-// InWorker reports whether the runs of r take place in a worker process.
-func (r *Runner) InWorker() bool { return r.process != nil }
+// UsesWorker reports whether the runs of r take place in a worker process.
+func (r *Runner) UsesWorker() bool { return r.process != nil }
 
 // RunBatch has the worker process run b, and returns its sum. If a run ends the process, the sum is lost with it, and
-// crash says in one line how it ended. An error wraps [ErrProcess]. r must be [Runner.InWorker].
+// crash says in one line how it ended. An error wraps [ErrProcess]. [Runner.UsesWorker] must be true.
 func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
-	x, err := r.process.do(job{Batch: b}, nil)
-	if x.crash != nil {
-		crash = x.crash.reason
+	end, err := r.process.do(job{Batch: b}, nil)
+	if end.crash != nil {
+		crash = end.crash.reason
 	}
-	return x.Sum, crash, err
+	return end.Sum, crash, err
 }
 
-// SetFailure replaces the verdict of res with a failure that was detected from outside the run.
-func SetFailure(res *sim.Result, v sim.Verdict, id string, evidence ...string) {
+// SetFailure replaces the verdict of res with a failure that was detected from outside the run, such as a crash. It
+// clears the Symptom and the Failure of res, which belong to the verdict that it replaces.
+func SetFailure(res *sim.Result, v sim.Verdict, propertyID string, evidence ...string) {
 	res.Verdict = v
-	res.Property = id
+	res.Property = propertyID
 	res.Evidence = evidence
 	res.Symptom = ""
 	res.Failure = nil

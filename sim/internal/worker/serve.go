@@ -18,11 +18,11 @@ import (
 // A server is the inside of a worker process.
 type server struct {
 	*sender
-	primary  *Runner
-	verifier *Runner // see Batch
+	primary  *Runner // makes the runs
+	verifier *Runner // has other instances of the client, on which a Batch can repeat runs
 	jobs     chan job
 	watchdog watchdog
-	traced   bool // see runJob.Traced
+	traced   bool // the parent wants to be told of every crossing at once
 }
 
 // ServeIfWorker returns at once unless this is a worker process. If it is, it runs the jobs that arrive on stdin with
@@ -33,29 +33,35 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	}
 
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // The parent decides when to stop.
-	// Porcupine starts a goroutine for each history, which would wake a second thread. The watchdog needs none, because
-	// the runtime preempts a loop.
+
+	// The process runs one simulation at a time. Porcupine starts a goroutine for each history, and with a higher
+	// GOMAXPROCS the runtime would wake a second thread for it each time. The watchdog gets its turns on a single
+	// thread too, because the runtime preempts even an endless loop.
 	runtime.GOMAXPROCS(1)
 	debug.SetMaxStack(stackMax)
 	debug.SetMemoryLimit(heapMax / 8 * 7) // so that garbage alone does not reach the limit
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
+
 	s := &server{sender: newSender(os.Stdout), primary: NewRunner(a), verifier: NewRunner(a), jobs: make(chan job)}
+	os.Stdout = os.Stderr // Keep what a client prints out of the stream of messages.
 	s.watchdog.stepCPU = stepCPU
-	os.Stdout = os.Stderr
-	s.primary.watch = s.cross
-	s.verifier.watch = s.cross
+	s.primary.watch = s.reportCrossing
+	s.verifier.watch = s.reportCrossing
 
 	go readJobs(s.jobs)
 	s.watchdog.start()
-	for r := (reply{}); ; r = s.handle(<-s.jobs) {
-		s.watchdog.report(idle)
-		s.send(message{Reply: &r}, true)
+	var r reply // The first reply is empty, and tells the parent that the process is ready.
+	for {
+		s.watchdog.begin(idle)
+		s.sendNow(message{Reply: &r})
+		r = s.handle(<-s.jobs)
 	}
 }
 
-// readJobs exits when stdin ends. It goes on reading during a job, so not even a hung process outlives its parent.
+// readJobs passes the jobs on stdin to the channel, and exits the process when stdin ends. It goes on reading during a
+// job, so not even a hung process outlives its parent.
 func readJobs(jobs chan<- job) {
 	stdin := gob.NewDecoder(os.Stdin)
 	for {
@@ -67,93 +73,111 @@ func readJobs(jobs chan<- job) {
 	}
 }
 
-// cross is the [sim.Runner.Watch] of all runs.
-func (s *server) cross(entering bool) {
+// reportCrossing tells the watchdog, and in a traced job also the parent, that code of the client is about to run or
+// has returned. It is the [sim.Runner.Watch] of all runs.
+func (s *server) reportCrossing(entering bool) {
 	if s.traced {
-		yield()
-		s.send(message{Crossing: &crossing{InClient: entering}}, true)
+		runOtherGoroutines()
+		s.sendNow(message{Crossing: &crossing{InClient: entering}})
 	}
 	if entering {
-		s.watchdog.report(inClient)
+		s.watchdog.begin(inClient)
 	} else {
-		s.watchdog.report(inSimulator)
+		s.watchdog.begin(inSimulator)
 	}
 }
 
+// handle runs a job and returns its reply.
 func (s *server) handle(j job) (r reply) {
-	s.watchdog.report(inSimulator)
+	s.watchdog.begin(inSimulator)
 	s.traced = j.Run != nil && j.Run.Traced
 	switch {
 	case j.Batch != nil:
 		r.Sum = j.Batch.Run(s.primary, s.verifier)
 	case j.Run != nil:
-		r.Result = s.primary.runHere(j.Run.Seed, s.config(j.Run))
+		r.Result = s.primary.runHere(j.Run.Seed, s.runConfig(j.Run))
 	case j.Shrink != nil:
 		s.shrink(j.Shrink)
 	case j.Explore != nil:
 		r = s.explore(j.Explore)
 	case j.Fingerprint > 0:
 		runner := sim.NewRunner(nil)
-		runner.Watch = s.cross
+		runner.Watch = s.reportCrossing
 		r.Fingerprint = fingerprint(runner, j.Fingerprint)
 	}
-	yield()
+	runOtherGoroutines()
 	return r
 }
 
-// yield runs the goroutines that a client may have started, so that one that crashes does so while the blame is clear.
-func yield() {
+// runOtherGoroutines gives a turn to the goroutines that a client may have started. One that is going to crash then
+// does so now, and not during a later step or job that would get the blame.
+func runOtherGoroutines() {
 	runtime.Gosched()
 	runtime.Gosched() // For fairness, the scheduler now and then resumes the caller first.
 }
 
-// config returns the Config of j, with a source and callbacks that send what they see to the parent.
-func (s *server) config(j *runJob) sim.Config {
+// runConfig returns the Config of j, with a source and callbacks that send what they see to the parent.
+func (s *server) runConfig(j *runJob) sim.Config {
+	send := s.send
+	if j.Traced {
+		send = s.sendNow
+	}
+
+	// The parent passes a message on to its own source or callbacks only if it has a number. The numbers are the same
+	// whether or not the job is traced, so when the parent repeats a run that has crashed, it can skip what it has
+	// seen.
 	index := 0
-	send := func(wanted bool, m message) {
-		if wanted {
-			index++
-			m.Index = index
-		}
-		s.send(m, j.Traced)
+	sendNumbered := func(m message) {
+		index++
+		m.Index = index
+		send(m)
 	}
 
 	c := j.Config
 	if j.Source != nil {
 		c.Source = j.Source.Source()
 	}
-	if j.Draws {
-		c.Source = sendingSource{Source: c.Source, send: func(d *draw) { send(true, message{Draw: d}) }}
+	if j.SendDraws {
+		c.Source = sendingSource{Source: c.Source, send: func(d *draw) { sendNumbered(message{Draw: d}) }}
 	}
-	if j.Start {
-		c.Start = func(h *trace.Header) { send(true, message{Header: h}) }
+	if j.SendHeader {
+		c.Start = func(h *trace.Header) { sendNumbered(message{Header: h}) }
 	}
-	if j.Events || j.Traced {
-		c.Event = func(e *trace.Event) { send(j.Events && e.Step >= j.Config.EventsFrom, message{Event: e}) }
+	if j.SendEvents || j.Traced {
+		c.Event = func(e *trace.Event) {
+			if j.SendEvents && e.Step >= j.Config.EventsFrom {
+				sendNumbered(message{Event: e})
+			} else {
+				send(message{Event: e}) // It only tells the parent how far a traced run has come.
+			}
+		}
 	}
 	if j.Traced {
-		c.EventsFrom = 0
+		c.EventsFrom = 0 // The crash can be in any step.
 	}
 	return c
 }
 
+// A sendingSource is a source that tells the parent of each draw, so that the parent's source can make it too.
 type sendingSource struct {
 	choice.Source
 	send func(*draw)
 }
 
-// Choose implements [choice.Source].
+// Choose sends the draw and then makes it.
 func (s sendingSource) Choose(label choice.Label, n int) int {
-	if n > 1 { // No source takes note of any other draw.
+	if n > 1 { // A draw with only one possible value is not recorded, and does not change the state of any source.
 		s.send(&draw{label, n})
 	}
 	return s.Source.Choose(label, n)
 }
 
+// shrink runs j, and sends each report of its progress to the parent. To stop it, the parent kills the process.
 func (s *server) shrink(j *shrinkJob) {
-	// If the file does not fail, the parent notices when it confirms the result.
+	// Shrink returns an error if the file does not fail. The parent need not be told: it replays the best run that it
+	// knows of afterwards, and then finds the same.
 	_ = s.primary.Shrink(j.File, j.Budget, func(p Shrinking) bool {
-		s.send(message{Progress: &p}, true)
+		s.sendNow(message{Progress: &p})
 		return true
 	})
 }

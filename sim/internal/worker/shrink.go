@@ -7,14 +7,19 @@ import (
 	"ticketing/sim/replay"
 )
 
-// StartSteps returns what starting a run costs, in steps. It outweighs the steps of a run that is nearly minimal.
-func (r *Runner) StartSteps() int64 { return 24 + r.Adapter.StartSteps }
+// simulatorStartSteps is roughly how many steps take as long as setting up a simulation.
+const simulatorStartSteps = 24
+
+// StartSteps returns the cost of starting a run, measured in steps. A search whose budget is in steps charges it for
+// every run, besides the steps of the run. Otherwise the budget would not bound the time, because a very short run
+// takes longer to start than to finish.
+func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.StartSteps }
 
 // Shrinking is the progress of a search for a shorter run.
 type Shrinking struct {
-	Draws   []choice.Draw // the best run so far, or nil if that has been reported
+	Draws   []choice.Draw // the best run so far, or nil if it is the same as in the previous report
 	Steps   int64         // the part of the budget that is spent
-	Minimal bool          // the search has ended at a local minimum
+	Minimal bool          // the search has ended because no single change shortens the run further
 }
 
 // shrinkReports is how often a search reports its progress if it spends its whole budget.
@@ -24,35 +29,40 @@ const shrinkReports = 200
 // now and then, and at the end. It stops early once report returns false. The reported draws are valid until others are
 // reported. If a candidate crashes the worker process, the last report stands.
 func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) bool) error {
-	if r.process != nil {
-		_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Budget: budget}}, func(m *message) bool {
-			return report(*m.Progress)
-		})
-		return err
+	if r.process == nil {
+		return r.shrinkHere(f, budget, report)
 	}
+	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Budget: budget}}, func(m *message) bool {
+		return report(*m.Progress)
+	})
+	return err
+}
 
+// shrinkHere does the work of Shrink in this process.
+func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking) bool) error {
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
-		return shrink.Outcome{
-			Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: res.Failure == nil,
+		// No check has failed during a run without a Failure. If it fails, then only when its history is checked.
+		late := res.Failure == nil
+		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
+	}
+
+	// To save time, the runs reuse their clients. If a client keeps state across a Reset, a candidate can fail only
+	// because of an earlier one. So a candidate must fail again with new clients before it becomes the best. A
+	// Sandboxed client starts every run afresh, and needs none of this.
+	var confirm func(draws []choice.Draw) bool
+	if !r.Adapter.Sandboxed {
+		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, draws) }
+
+		// The first run, that of f itself, is not confirmed. Discard the clients of earlier jobs, so that it gets new
+		// ones.
+		if err := r.local.Close(); err != nil {
+			return err
 		}
 	}
 
-	// The runs reuse their clients. If those keep state across a Reset, a candidate can fail because of an earlier one.
-	confirm := func(draws []choice.Draw) bool {
-		var src choice.Replay
-		src.Reset(draws)
-		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, NewClients: true})
-		return f.Expects(res) && src.Divergence() == nil && src.Left() == 0
-	}
-	if r.Adapter.Sandboxed {
-		confirm = nil
-	} else if err := r.local.Close(); err != nil { // The search starts with the original, which nothing confirms.
-		return err
-	}
-
-	var reported int64
+	var reported int64 // the steps that were spent at the latest report
 	best, err := shrink.Shrink(f.Draws, run, shrink.Options{
 		Steps:      budget,
 		StartSteps: r.StartSteps(),
@@ -69,4 +79,12 @@ func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) boo
 		report(Shrinking{Draws: best.Draws, Steps: reported, Minimal: best.Minimal})
 	}
 	return err
+}
+
+// failsWithNewClients reports whether a run with new clients makes exactly the given draws, and has the failure of f.
+func (r *Runner) failsWithNewClients(f *replay.File, draws []choice.Draw) bool {
+	var src choice.Replay
+	src.Reset(draws)
+	res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, NewClients: true})
+	return f.Expects(res) && src.Divergence() == nil && src.Left() == 0
 }

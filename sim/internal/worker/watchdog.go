@@ -23,8 +23,8 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
-// statusLimit is the exit status of a worker process that has exceeded a limit of time or memory.
-const statusLimit = 124
+// exitLimitExceeded is the exit status of a worker process that has exceeded a limit of time or memory.
+const exitLimitExceeded = 124
 
 // An activity is what the goroutine that runs the jobs is doing.
 type activity uint64
@@ -36,79 +36,108 @@ const (
 	numActivities
 )
 
-// A watchdog ends a worker process whose job exceeds a limit.
+// A watchdog ends a worker process whose job exceeds a limit. The goroutine that runs the jobs announces each activity
+// that it begins, and the watchdog looks every pollInterval whether the same one is still going on.
 type watchdog struct {
-	stepCPU   time.Duration // the CPU time that one step of the client may take
-	goroutine string        // how the stack of the goroutine that runs the jobs starts
-	reports   activity      // the number of its reports, times numActivities
-	latest    atomic.Uint64 // that number, plus the latest activity
-	extraHeap atomic.Uint64 // bytes that the job may use beyond heapMax
+	stepCPU     time.Duration // the CPU time that one step of the client may take
+	stackHeader string        // how a dump of all stacks introduces the goroutine that runs the jobs: "goroutine 1 "
+	extraHeap   atomic.Uint64 // bytes that the job may use beyond heapMax
+
+	// current is the activity that is going on, together with its serial number: serial*numActivities + activity. The
+	// serial number tells one long step of the client from many short ones. Both are in one word so that they
+	// change together, without a lock.
+	current atomic.Uint64
+	serial  uint64 // the number of activities so far; only the goroutine that runs the jobs uses it
 }
 
 // start makes w watch the calling goroutine.
 func (w *watchdog) start() {
-	w.goroutine, _, _ = strings.Cut(string(debug.Stack()), "[")
+	w.stackHeader, _, _ = strings.Cut(string(debug.Stack()), "[")
 	go w.enforceLimits()
 }
 
-// report says that an activity begins. Each has its own limits.
-func (w *watchdog) report(a activity) {
-	w.reports += numActivities
-	w.latest.Store(uint64(w.reports + a))
+// begin announces that the previous activity has ended and a begins. The limits apply to each activity by itself.
+func (w *watchdog) begin(a activity) {
+	w.serial++
+	w.current.Store(w.serial*uint64(numActivities) + uint64(a))
 }
 
-// enforceLimits prints the stack and exits if one activity takes too much time or memory.
+// allowExtraHeap lets the heap exceed heapMax by the given number of bytes. It never lowers the allowance.
+func (w *watchdog) allowExtraHeap(bytes uint64) {
+	w.extraHeap.Store(max(w.extraHeap.Load(), bytes))
+}
+
+// enforceLimits runs for ever. If an activity takes too much time or memory, it prints the stack of the goroutine that
+// runs the jobs, and exits.
 func (w *watchdog) enforceLimits() {
 	var (
-		last, heapBefore uint64
-		cpu, spent       time.Duration
+		cpuBefore time.Duration // the CPU time of the process at the previous tick
+
+		timed       uint64        // the value of w.current for the activity that is being timed
+		spent       time.Duration // the time that it has taken
+		heapAtStart uint64        // the size of the heap at the first tick that saw it
 	)
 	for range time.Tick(pollInterval) {
-		used := cpuTime() - cpu
-		cpu += used
-		used /= time.Duration(runtime.GOMAXPROCS(0)) // the share of one of the workers of a search
+		// Only a search raises GOMAXPROCS above 1. Its goroutines all use CPU time, and the watched one is charged an
+		// equal share.
+		cpu := cpuTime()
+		used := (cpu - cpuBefore) / time.Duration(runtime.GOMAXPROCS(0))
+		cpuBefore = cpu
+
 		heap := heapBytes()
-		latest := w.latest.Load()
+		current := w.current.Load()
 		exceeded := heap > heapMax+w.extraHeap.Load()
 
-		switch doing := activity(latest) % numActivities; {
+		switch doing := activity(current) % numActivities; {
 		case doing == idle:
 			continue
-		case latest != last:
-			last, heapBefore, spent = latest, heap, 0
+		case current != timed: // The job has moved on since the previous tick.
+			timed, spent, heapAtStart = current, 0, heap
 		case doing == inSimulator:
 			spent += used
 			exceeded = exceeded || spent > simulatorCPU
-		default:
-			if stack := w.stack(); stack == "" {
-				fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
-				os.Exit(2)
-			} else if blockedState.MatchString(stack) { // A deadlock uses no CPU time.
+		case doing == inClient:
+			stack := w.stack()
+			if stack == "" {
+				exitAfterGoexit()
+			}
+			if blockedState.MatchString(stack) { // A deadlock uses no CPU time, so charge it the time that has passed.
 				used = pollInterval
 			}
 			spent += used
-			exceeded = exceeded || spent > w.stepCPU || heap > heapBefore+stepHeapMax
+			exceeded = exceeded || spent > w.stepCPU || heap > heapAtStart+stepHeapMax
 		}
 		if exceeded {
 			fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())
-			os.Exit(statusLimit)
+			os.Exit(exitLimitExceeded)
 		}
 	}
 }
 
+// exitAfterGoexit ends the process after the client has ended the goroutine that runs the jobs, with runtime.Goexit.
+// The parent would otherwise wait for a reply for ever. The message and the status imitate a fatal error of the Go
+// runtime, so that newCrash takes the reason from them.
+func exitAfterGoexit() {
+	fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
+	os.Exit(2)
+}
+
+// blockedState matches the stack of a goroutine that is waiting for something.
 var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait|syscall)`)
 
 // stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
 func (w *watchdog) stack() string {
-	all := make([]byte, tail.Size)
-	for s := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if strings.HasPrefix(s, w.goroutine) {
+	dump := make([]byte, tail.Size) // The parent keeps no more than this of the process's stderr.
+	dump = dump[:runtime.Stack(dump, true)]
+	for s := range strings.SplitSeq(string(dump), "\n\n") {
+		if strings.HasPrefix(s, w.stackHeader) {
 			return s
 		}
 	}
 	return ""
 }
 
+// heapBytes returns the size of the objects on the heap, including garbage that has not been freed yet.
 func heapBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
