@@ -90,7 +90,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			row.State = headline(&f)
 		}
 		file, err := replay.Load(f.ReplayFile)
-		if err == nil && row.Fails && i < runPagesMax && r.Session.Runs(file.Spec) {
+		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
 			failing := r.Session.Replay(file, false).File // It may be a further run that fails.
 			if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, failing), &row); err != nil {
 				return err

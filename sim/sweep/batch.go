@@ -9,12 +9,12 @@ import (
 	"ticketing/sim/internal/worker"
 )
 
-// A batch is consecutive seeds of one Spec.
+// A batch is consecutive seeds of one Spec. A worker process can run it on its own, and send back only its Sum.
 type batch struct {
-	sim.Spec     // canonical
+	sim.Spec     // in canonical form, which also means that it is valid
 	Seeds        Range
 	UntilFailure bool // stop after the first seed that fails
-	First        bool // it starts with the first seed of the sweep
+	StartsSweep  bool // Seeds.From is the first seed of the sweep
 }
 
 func init() {
@@ -22,29 +22,46 @@ func init() {
 	gob.Register(Sum{})
 }
 
-// Run implements [worker.Batch].
+// Run runs b inside a worker process. It implements [worker.Batch].
 func (b batch) Run(primary, verifier *worker.Runner) any {
-	return b.sum(&Session{runner: primary}, &Session{runner: verifier})
+	return b.runOn(&Session{runner: primary}, &Session{runner: verifier})
 }
 
-// sum runs b on primary, and repeats some of its seeds on verifier.
-func (b batch) sum(primary, verifier *Session) (sum Sum) {
-	for seed := b.Seeds.From; seed < b.Seeds.To && !(b.UntilFailure && sum.Failed() > 0); seed++ {
+// runOn runs the seeds of b on primary, and returns their sum. It runs two kinds of seeds again on verifier: each one
+// with a violation, to see whether it fails without the runs before it, and some that pass, to check determinism.
+func (b batch) runOn(primary, verifier *Session) (sum Sum) {
+	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
 		if err != nil {
 			panic(err) // The Spec has been validated.
 		}
-		// A driver can read anything on the machine, so even the shortest sweep checks it.
-		firstOfDriver := b.First && seed == b.Seeds.From && b.Driver != ""
 		if res.Verdict == sim.Violation {
-			res = verifier.alone(res)
-		} else if (runsTwice(seed) || firstOfDriver) && !res.Fails() {
+			res = verifier.rerunWithNewClients(res)
+		} else if !res.Fails() && b.checksDeterminism(seed) {
 			res = verifier.CheckDeterminism(res)
 		}
+
 		sum.addResult(&res)
+		if b.UntilFailure && sum.Failed() > 0 {
+			break
+		}
 	}
 	sum.Probes = primary.runner.TakeProbes()
 	return sum
+}
+
+// determinismEvery is the number of seeds for each one whose determinism a sweep checks.
+const determinismEvery = 128
+
+// checksDeterminism reports whether a seed of b that has passed runs a second time, to see if it does the same.
+func (b batch) checksDeterminism(seed uint64) bool {
+	// A driver is a program of its own, which can read something that is not simulated, such as a file. Most sweeps of
+	// a driver are shorter than determinismEvery, so its first seed is always checked.
+	if b.Driver != "" && b.StartsSweep && seed == b.Seeds.From {
+		return true
+	}
+	// Take the last seed of each group, so that a very short sweep does not pay for warming up a second runner.
+	return seed%determinismEvery == determinismEvery-1
 }
 
 // A batchRunner runs batches, one at a time, and examines their findings.
@@ -52,7 +69,7 @@ type batchRunner struct {
 	primary  *Session
 	verifier *Session // repeats seeds, for the determinism check and for violations
 
-	examined map[string]examination // by ID
+	examined map[string]examination // by the ID of the finding
 }
 
 func newBatchRunner(a *adapter.Adapter) *batchRunner {
@@ -64,81 +81,25 @@ func (w *batchRunner) close() {
 	w.verifier.Close()
 }
 
-// run runs a batch up to and including the first seed that crashes the worker process. The sum is valid even with an
-// error, which wraps ErrWorker or ErrDriver.
+// run runs a batch and examines its findings. If a seed crashes the worker process, the batch ends with that seed, and
+// crashed is true. The sum is valid even with an error, which wraps ErrWorker or ErrDriver.
 func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
-	sum, crashed, err = w.runBatch(b)
-	findings := sum.Findings
-	sum.Findings = nil
-	for _, f := range findings {
-		if alone := w.examine(&f); alone.ID() != f.ID {
-			sum.moveRuns(f.Example.Verdict, alone.Verdict, f.Runs)
-			f.setExample(&alone)
-		} else if alone.Seed == f.Example.Seed {
-			f.Example.Evidence = alone.Evidence
-		}
-		sum.addFindings(f)
+	switch {
+	case b.Driver != "":
+		sum, crashed, err = w.runDriver(b)
+	case w.primary.runner.UsesWorker():
+		sum, crashed, err = w.runInWorker(b)
+	default:
+		sum = b.runOn(w.primary, w.verifier)
 	}
+	w.examineFindings(&sum)
 	return sum, crashed, err
 }
 
-// An examination is a finding, and what the seed of its example shows by itself.
-type examination struct {
-	Finding
-	alone sim.Result
-}
-
-// examinedMax bounds the examinations that a batchRunner remembers.
-const examinedMax = 1024
-
-// examine runs the example of f in a new process, as the command that reports print does. It spares that effort if it
-// has examined a better example, which the sweep will prefer.
-func (w *batchRunner) examine(f *Finding) sim.Result {
-	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
-		return e.alone
-	}
-	fresh := NewSession(w.primary.runner.Adapter)
-	defer fresh.Close()
-	if len(w.examined) == examinedMax {
-		clear(w.examined)
-	}
-	w.examined[f.ID] = examination{Finding: *f, alone: fresh.CheckDeterminism(f.Example)}
-	return w.examined[f.ID].alone
-}
-
-// runBatch is run without the examination of the findings.
-func (w *batchRunner) runBatch(b batch) (sum Sum, crashed bool, err error) {
-	if b.Driver != "" {
-		return w.runDriver(b)
-	}
-	if !w.primary.runner.InWorker() {
-		return b.sum(w.primary, w.verifier), false, nil
-	}
-	whole, crash, err := w.primary.runner.RunBatch(b)
-	switch {
-	case err != nil:
-		return sum, false, err
-	case crash == "":
-		return whole.(Sum), false, nil
-	case b.Seeds.len() == 1:
-		sum = b.sum(w.primary, w.verifier) // The session finds out where it crashes.
-	default:
-		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
-		for seed := b.Seeds.From; seed < b.Seeds.To && !crashed && err == nil; seed++ {
-			var one Sum
-			one, crashed, err = w.runBatch(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
-			sum.Add(&one)
-		}
-	}
-	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s", ErrWorker, b.Seeds, crash)
-	}
-	return sum, true, err
-}
-
-// runDriver is run for a driver. A hang counts as a crash, since it takes as long to detect.
+// runDriver runs a batch of a driver. A driver that cannot be tested is an error and not a finding. A hang of the
+// driver ends no worker process, but it takes as long to detect, so it sets crashed too.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
-	sum = b.sum(w.primary, w.verifier)
+	sum = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := Untestable(res); err != nil {
@@ -147,4 +108,94 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 		crashed = crashed || res.Crashed()
 	}
 	return sum, crashed, nil
+}
+
+// runInWorker has the worker process run a batch. If the process crashes, runInWorker looks for the seed that is to
+// blame, and returns the sum up to and including that seed.
+func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
+	whole, crash, err := w.primary.runner.RunBatch(b)
+	if err != nil {
+		return Sum{}, false, err
+	}
+	if crash == "" {
+		return whole.(Sum), false, nil
+	}
+
+	if b.Seeds.len() == 1 {
+		// From this process, the seed goes through Session.Run, which turns the crash into a result that says where.
+		sum = b.runOn(w.primary, w.verifier)
+	} else {
+		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
+		sum, err = w.runOneByOne(b)
+	}
+
+	// Any failure counts as the cause, because a seed that fails a check before it crashes is reported under the check.
+	// If all seeds pass this time, no finding would tell of the crash, so it becomes an error.
+	if err == nil && sum.Failed() == 0 {
+		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s", ErrWorker, b.Seeds, crash)
+	}
+	return sum, true, err
+}
+
+// runOneByOne has the worker process run each seed of b as a batch of its own, up to and including the first that
+// crashes.
+func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
+	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
+		one, crashed, err := w.runInWorker(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
+		sum.Add(&one)
+		if crashed || err != nil {
+			return sum, err
+		}
+	}
+	return sum, nil
+}
+
+// examineFindings corrects each finding of sum by what its example shows in a new session.
+//
+// A report prints a command for each finding, which runs the seed of the example in a new process. That command must
+// show the failure. New clients are not enough to ensure that, because a client can keep state in a package variable.
+func (w *batchRunner) examineFindings(sum *Sum) {
+	findings := sum.Findings
+	sum.Findings = nil
+	for _, f := range findings {
+		fresh := w.examine(&f)
+		if fresh.ID() != f.ID {
+			// By itself the seed fails in another way, or is not Reproducible. The example is the only run that the
+			// finding keeps, so it stands for all of them, and they all take its new verdict and ID.
+			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
+			f.setExample(&fresh)
+		} else if fresh.Seed == f.Example.Seed {
+			// The examination may have added to the evidence. One that was remembered from another seed does not apply.
+			f.Example.Evidence = fresh.Evidence
+		}
+		sum.addFindings(f)
+	}
+}
+
+// An examination is a finding, and what the seed of its example has shown in a new session.
+type examination struct {
+	Finding
+	fresh sim.Result
+}
+
+// examinedMax bounds the examinations that a batchRunner remembers.
+const examinedMax = 1024
+
+// examine runs the example of f in a new session, and thus in a new worker process if there is one, and returns what it
+// shows there. If an example with the same ID that is at least as good has been examined, the sweep will keep that one,
+// so examine saves the effort and returns the earlier result.
+func (w *batchRunner) examine(f *Finding) sim.Result {
+	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
+		return e.fresh
+	}
+
+	session := NewSession(w.primary.runner.Adapter)
+	defer session.Close()
+	fresh := session.CheckDeterminism(f.Example)
+
+	if len(w.examined) == examinedMax {
+		clear(w.examined)
+	}
+	w.examined[f.ID] = examination{Finding: *f, fresh: fresh}
+	return fresh
 }

@@ -11,7 +11,8 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A Chunk is the result of consecutive seeds of one Spec on one build.
+// A Chunk is the result of consecutive seeds of one Spec on one build. The type also serves for a sum of such chunks,
+// as [Run] returns it and a [Total] holds it. The seeds of such a sum need not be consecutive.
 type Chunk struct {
 	Build sim.Hash `json:"build"` // see [Session.Build]
 	sim.Spec
@@ -22,7 +23,7 @@ type Chunk struct {
 	// overlap in part, or that disagree about a seed.
 	Repeats uint64 `json:"repeats,omitempty"`
 
-	parts []Sum // if [ReadResults] made this chunk, the sum of each directory
+	dirSums []Sum // if [ReadResults] made this chunk, the sum of each directory; see TooFrequent
 }
 
 // A Sum aggregates the results of runs. The zero value is the empty sum.
@@ -57,12 +58,14 @@ func (s *Sum) Add(other *Sum) {
 	}
 }
 
+// addResult adds one run to s.
 func (s *Sum) addResult(r *sim.Result) {
 	s.Seeds++
 	s.Steps += r.Steps
 	s.Operations += r.Ops
 	s.Summary.Add(&r.Summary)
-	// Mixing in the seed changes the sum even if two seeds merely swap their traces.
+	// Mixing in the seed changes the sum even if two seeds merely swap their traces. Mix maps 0 to 0, so the seed
+	// is first offset by the increment of SplitMix64.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
 	for _, id := range r.Violations {
@@ -78,7 +81,8 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Verdicts = summary.AddCounts(s.Verdicts, map[sim.Verdict]uint64{verdict: 1})
 }
 
-// hasFailuresOf reports whether s has every finding and every violation of other, in any number of runs.
+// hasFailuresOf reports whether s has every finding and every violation of other, in any number of runs. If s also
+// has all seeds of other, then other tells nothing new, and a Total can leave it out.
 func (s *Sum) hasFailuresOf(other *Sum) bool {
 	for _, f := range other.Findings {
 		if !slices.ContainsFunc(s.Findings, func(g Finding) bool { return g.ID == f.ID }) {
@@ -93,7 +97,8 @@ func (s *Sum) hasFailuresOf(other *Sum) bool {
 	return true
 }
 
-// moveRuns moves a number of runs from one verdict to another.
+// moveRuns changes the verdict under which some runs of s are counted. It leaves no verdict with a count of 0, so s
+// equals the sum that would have had the new verdict from the start.
 func (s *Sum) moveRuns(from, to sim.Verdict, runs uint64) {
 	s.Verdicts[from] -= runs
 	s.Verdicts[to] += runs
@@ -111,8 +116,11 @@ func (c *Chunk) NotCovered() (names []string) {
 	if c.Failed() > 0 || len(c.Violations) > 0 {
 		return nil
 	}
+	distinctSeeds := c.Seeds - c.Repeats
 	for name, hits := range c.Probes {
-		if seeds := coverage.Floor(c.Spec, name); hits == 0 && seeds > 0 && c.Seeds-c.Repeats >= seeds {
+		seedsNeeded := coverage.Floor(c.Spec, name) // 0 if the scenario need not reach the probe
+		expected := seedsNeeded > 0 && distinctSeeds >= seedsNeeded
+		if expected && hits == 0 {
 			names = append(names, name)
 		}
 	}
@@ -120,9 +128,12 @@ func (c *Chunk) NotCovered() (names []string) {
 	return names
 }
 
-// CheckRejections returns an error if Porcupine has rejected too few of the histories with a faulty server. Not every
-// fault shows in a history, so no single run can fail for that. It returns nil if a run has failed, because a broken
-// client may be why callers saw no damage.
+// CheckRejections is a self-test of Porcupine, the linearizability checker, and of its model of a lock. Some scenarios
+// make the server break the protocol, for example by losing a committed grant. The history, which is the calls and
+// returns that the callers saw, should then be rejected. Not every such fault shows in the history, so no single run
+// can fail for that. Instead, CheckRejections returns an error if too few of these histories were rejected.
+//
+// It returns nil if a run has failed, because a broken client may have kept the fault from reaching its callers.
 func (c *Chunk) CheckRejections() error {
 	s := &c.Summary
 	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)

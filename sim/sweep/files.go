@@ -17,11 +17,12 @@ const (
 	replayExt = ".replay"
 
 	savedBytesMax = 1 << 20 // a run with a larger file is saved as its seed
-	filesPerIDMax = 16      // if a directory has so many files of one ID and all pass, a new hit gets none
+	filesPerIDMax = 16      // if a directory has so many files of one ID and none shows it, no more are saved
 )
 
-// replayFile runs a replay file in the directory, and returns its outcome as the log has it.
-func (s *Store) replayFile(name, commit string) *Finding {
+// runFile replays the named file in the directory, and returns its outcome as a Finding for the log. If the file still
+// shows its failure, runFile also registers it in s.files, so that seeds which hit the same failure get no second file.
+func (s *Store) runFile(name, commit string) *Finding {
 	f := &Finding{ID: name, Commit: commit, ReplayFile: name, Replay: Unreadable}
 	f.Example.Verdict = sim.Unknown
 	path := filepath.Join(s.dir, name)
@@ -40,23 +41,30 @@ func (s *Store) replayFile(name, commit string) *Finding {
 		f.Example.Spec = file.Spec
 		return f
 	case !r.State.Fails():
+		// A run that passes does not say what has been fixed, so the example describes the failure that was recorded.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
 		s.files[r.Result.ID()] = name
 	}
 	f.setExample(&r.Result)
-	f.ID, f.Replay, f.Note = cmp.Or(file.ID(), name), r.State, r.Why
+	// The finding keeps the recorded ID even if the file now fails differently. The file of a run that passed has no
+	// ID, and goes by its name.
+	f.ID = cmp.Or(file.ID(), name)
+	f.Replay, f.Note = r.State, r.Why
 	return f
 }
 
-// fileOf returns the name of a file in the directory that shows the failure r, or "" if r can have none. If there is no
-// such file yet, it saves one.
+// ensureFile returns the name of a file in the directory that shows the failure r, and saves one if there is none yet.
+// It returns "" if r is not [Reproducible], or if the directory already has filesPerIDMax files with its ID.
 //
 // A file that has the ID of r and passes is left as it is, because it may be the only test of another bug with that ID.
 // The new file then gets a number. Apart from that, an ID has the same file name in every directory.
-func (s *Store) fileOf(r *sim.Result) (name string, err error) {
-	if name, ok := s.files[r.ID()]; ok || !Reproducible(r) {
+func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
+	if name, ok := s.files[r.ID()]; ok {
 		return name, nil
+	}
+	if !Reproducible(r) {
+		return "", nil
 	}
 
 	stem := fmt.Sprintf("%s-%08x", r.Property, crc32.ChecksumIEEE([]byte(r.ID())))
@@ -79,31 +87,51 @@ func (s *Store) saveSeed(path string, r *sim.Result) error {
 	return file.Save(path)
 }
 
-// isReplaceable reports whether the file of a finding holds only a seed, or has been deleted. path may be empty.
+// isReplaceable reports whether the Store may write the file of a finding: it holds only a seed, or has been deleted.
+// path is empty for a finding that has no file.
 func isReplaceable(path string) bool {
+	if path == "" {
+		return false
+	}
 	file, err := replay.Load(path)
-	return path != "" && errors.Is(err, fs.ErrNotExist) || err == nil && file.Seeded
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return file.Seeded
 }
 
-// saveShrunk replaces the file of f with its shrunk example, if it [isReplaceable]. A file with draws is there for
-// good, so it saves only the seed if ctx ends the shrinking early.
+// saveShrunk records the example of f, shrinks it and saves it in the file of f, if that [isReplaceable].
+//
+// A file with draws is never replaced, so a run that is only half shrunk would stay that way. If ctx ends the shrinking
+// early, the file therefore keeps only the seed, and a later sweep shrinks it.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if !isReplaceable(f.ReplayFile) {
 		return nil
 	}
-	if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil || ctx.Err() != nil {
+	// Save the seed first. It is what remains if any of the following steps gives up.
+	if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil {
 		return err
+	}
+	if ctx.Err() != nil {
+		return nil
 	}
 
 	session := NewSession(s.adapter)
 	defer session.Close()
 	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
-	if err != nil || res.ID() != f.ID { // Runs that have differed need not differ again.
+	if err != nil {
 		return err
 	}
-	if short, _, err := session.Shrink(ctx, file); err == nil && isSmall(short) {
-		file, res, _ = short.Replay(session, sim.Config{})
-	} else if !isSmall(file) {
+	if res.ID() != f.ID { // If the client is not deterministic, this run may not have the failure of the example.
+		return nil
+	}
+
+	// It is no error if the run cannot be shrunk, as for a crash. The whole recording is then saved, if it fits.
+	short, _, err := session.Shrink(ctx, file)
+	switch {
+	case err == nil && isSmall(short):
+		file, res, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
+	case !isSmall(file):
 		file = replay.OfSeed(&res)
 	}
 	if ctx.Err() != nil {
@@ -115,4 +143,5 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	return file.Save(f.ReplayFile)
 }
 
+// isSmall reports whether f is small enough to be saved with its draws.
 func isSmall(f *replay.File) bool { return len(f.Text()) <= savedBytesMax }

@@ -132,7 +132,7 @@ func TestFilesOfOneIDAreBounded(t *testing.T) {
 	failure := &sim.Result{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "match"}
 	for i := range filesPerIDMax + 1 {
 		clear(s.files) // as if all files had passed
-		name, err := s.fileOf(failure)
+		name, err := s.ensureFile(failure)
 		require.NoError(t, err)
 		require.Equal(t, i == filesPerIDMax, name == "")
 	}

@@ -17,14 +17,14 @@ import (
 type Finding struct {
 	ID           string            `json:"id"`
 	Runs         uint64            `json:"runs"`                    // number of failing runs on the current build
-	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // those runs by scenario
-	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every one of them
-	Example      sim.Result        `json:"example"`                 // the best of them, or else the run of ReplayFile
+	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // the failing runs by scenario
+	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
+	Example      sim.Result        `json:"example"`                 // the simplest failing run, or that of ReplayFile
 	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
 	ReplayFile   string            `json:"replay_file,omitempty"`   // the path of its file, if there is one
 
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
-	Incomplete uint64   `json:"incomplete,omitempty"` // the runs that are [sim.Result.Incomplete]
+	Incomplete uint64   `json:"incomplete,omitempty"` // the runs whose checks a limit has cut short
 
 	// These are set only if Runs is 0. A finding is fixed if its file [Passes].
 	Replay ReplayState `json:"replay,omitempty"` // the outcome of ReplayFile on the current build
@@ -39,10 +39,14 @@ func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
 
 // findingOf returns the finding whose only run is r.
 func findingOf(r *sim.Result) Finding {
+	// The server can misbehave in two ways, which the summary counts separately: it breaks an assumption as a self-test
+	// of the checks, or it sends tampered or unsolicited replies, which are the Byzantine faults.
+	faultyServer := r.Summary.FaultyServer > 0 || r.Summary.Faults[fault.Byzantine.String()] > 0
+
 	f := Finding{
 		Runs:         1,
 		Scenarios:    map[string]uint64{r.Scenario: 1},
-		FaultyServer: r.Summary.FaultyServer+r.Summary.Faults[fault.Byzantine.String()] > 0,
+		FaultyServer: faultyServer,
 		Violations:   slices.Sorted(slices.Values(r.Violations)),
 	}
 	if r.Incomplete {
@@ -52,7 +56,7 @@ func findingOf(r *sim.Result) Finding {
 	return f
 }
 
-// setExample gives f a copy of r, and its ID.
+// setExample makes a copy of r the example of f, and gives f the ID of r.
 func (f *Finding) setExample(r *sim.Result) {
 	f.ID = r.ID()
 	f.Example = *r
@@ -85,15 +89,16 @@ func (s *Sum) addFindings(findings ...Finding) {
 			continue
 		}
 
-		sum := &s.Findings[i]
-		if f.betterExample(sum) {
+		// The finding with the better example stays, with the fields that go with that, and gets the other's counts.
+		kept := &s.Findings[i]
+		if f.betterExample(kept) {
 			f.Scenarios = maps.Clone(f.Scenarios)
-			f, *sum = *sum, f
+			f, *kept = *kept, f
 		}
-		sum.Runs += f.Runs
-		sum.Incomplete += f.Incomplete
-		sum.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sum.Violations, f.Violations))))
-		sum.Scenarios = summary.AddCounts(sum.Scenarios, f.Scenarios)
+		kept.Runs += f.Runs
+		kept.Incomplete += f.Incomplete
+		kept.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(kept.Violations, f.Violations))))
+		kept.Scenarios = summary.AddCounts(kept.Scenarios, f.Scenarios)
 	}
 }
 
@@ -108,8 +113,11 @@ func (s *Sum) numFindings() (n int) {
 }
 
 // Ranked returns findings in the order in which to read them. The first is the most frequent violation that needs no
-// faulty server. A client that is not deterministic comes after the rules that it breaks: a bug that leaves state
-// behind spoils many later runs, and only the run that fails by itself shows the bug. Fixed findings come last.
+// faulty server. Fixed findings come last.
+//
+// A violation of client-determinism comes after the other violations, even if it is more frequent. A bug that leaves
+// state behind spoils many later runs, which all count as nondeterminism, and only the run that fails by itself shows
+// the bug.
 func Ranked(findings []Finding) []Finding {
 	verdicts := []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
@@ -125,6 +133,7 @@ func Ranked(findings []Finding) []Finding {
 	})
 }
 
+// trueFirst is a comparison function that sorts true before false.
 func trueFirst(a, b bool) int {
 	switch {
 	case a == b:

@@ -12,8 +12,9 @@ import (
 	"github.com/google/renameio/v2/maybe"
 )
 
-// ChunkFile is the name of the append-only log in the directory of a [Store]. Each line is a JSON object whose first
-// field is the checksum of the rest of the line:
+// ChunkFile is the name of the log in the directory of a [Store]. A sweep appends its plan, the outcomes of the replay
+// files and its chunks, and the Store now and then rewrites the log to compact it. Each line is a JSON object whose
+// first field is the checksum of the rest of the line:
 //
 //	{"crc32c":"01234567","chunk":{...}}
 const ChunkFile = "chunks.jsonl"
@@ -52,7 +53,8 @@ func (e *entry) encode() []byte {
 	if err != nil {
 		panic(err) // Every value of an entry has a JSON encoding.
 	}
-	return withChecksum(append(text[1:], '\n'))
+	fields := text[1:] // withChecksum supplies the opening brace.
+	return withChecksum(append(fields, '\n'))
 }
 
 // decode reads a log line into e and reports whether the line is intact.
@@ -83,8 +85,8 @@ func readLog(name string, visit func(entry)) (size int64, err error) {
 		}
 
 		var e entry
-		if !e.decode(line) {
-			if _, err := r.Peek(1); err == io.EOF {
+		if intact := e.decode(line); !intact {
+			if _, err := r.Peek(1); err == io.EOF { // The line is torn, or is the empty rest after the last one.
 				return size, nil
 			}
 			return 0, fmt.Errorf("%s: line %d is damaged; delete it to run its seeds again", name, number)
@@ -99,7 +101,9 @@ func readLog(name string, visit func(entry)) (size int64, err error) {
 func compact(name string) error {
 	var entries []entry
 	_, err := readLog(name, func(e entry) {
-		if len(entries) == 0 || !entries[len(entries)-1].merge(e) {
+		if n := len(entries); n > 0 && entries[n-1].canMerge(e) {
+			entries[n-1].merge(e)
+		} else {
 			entries = append(entries, e)
 		}
 	})
@@ -114,14 +118,18 @@ func compact(name string) error {
 	return maybe.WriteFile(name, text, 0o666)
 }
 
-// merge adds next to e if both hold chunks of the same build and Spec. It reports whether it did.
-func (e *entry) merge(next entry) bool {
+// canMerge reports whether e and next both hold chunks, of the same build and Spec.
+func (e *entry) canMerge(next entry) bool {
 	a, b := e.Chunk, next.Chunk
-	if a == nil || b == nil || a.Build != b.Build || a.Spec != b.Spec {
+	if a == nil || b == nil {
 		return false
 	}
+	return a.Build == b.Build && a.Spec == b.Spec
+}
+
+// merge adds the chunk of next to that of e.
+func (e *entry) merge(next entry) {
 	e.Ranges = e.seeds()
 	e.Ranges.add(next.seeds()...)
-	a.Add(&b.Sum)
-	return true
+	e.Chunk.Add(&next.Chunk.Sum)
 }

@@ -42,7 +42,7 @@ func parsePair(text []byte, sep string) (a, b uint64, ok bool) {
 // Ranges is a set of seeds. Its ranges are sorted and neither overlap nor touch.
 type Ranges []Range
 
-// add adds the seeds in ranges to the set.
+// add makes the set its union with ranges, which may be in any order, overlap or be empty.
 func (r *Ranges) add(ranges ...Range) {
 	for _, x := range ranges {
 		if x.len() == 0 {
@@ -65,11 +65,11 @@ func (r *Ranges) add(ranges ...Range) {
 // x.To.
 func (r Ranges) gap(x Range) Range {
 	i := sort.Search(len(r), func(i int) bool { return r[i].To > x.From })
-	if i < len(r) && r[i].From <= x.From {
+	if i < len(r) && r[i].From <= x.From { // x starts within r[i], so the gap starts where that ends.
 		x.From = min(x.To, r[i].To)
 		i++
 	}
-	if i < len(r) {
+	if i < len(r) { // The gap ends where the next range starts.
 		x.To = min(x.To, r[i].From)
 	}
 	return x

@@ -19,7 +19,8 @@ type ReplayState string
 const (
 	// StillFails means that the run has the recorded failure, or that a further run violates the same property.
 	StillFails ReplayState = "still fails"
-	// FailsDifferently means that the run fails with another ID, or that the file is of a run that passed.
+	// FailsDifferently means that the run fails with another ID, or that it fails although it passed when it
+	// was recorded.
 	FailsDifferently ReplayState = "fails differently"
 	// Passes means that the run passes, and that no further run violates the property of the file.
 	Passes ReplayState = "passes"
@@ -33,8 +34,8 @@ const (
 // Fails reports whether the replay file fails, in any way.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
-// Runs reports whether spec is for the client of s. It is false if s is nil.
-func (s *Session) Runs(spec sim.Spec) bool {
+// CanRun reports whether spec is for the client of s. It is false if s is nil.
+func (s *Session) CanRun(spec sim.Spec) bool {
 	if s == nil {
 		return false
 	}
@@ -55,13 +56,16 @@ type Replayed struct {
 
 // Replay runs f as a test, which fails or passes. If repeat is set, the run of f has [sim.Config.Repeat].
 //
-// A run that leaves its recording goes on as [choice.Replay] says. That it passes means little, because any change to
-// the client may have moved the run away from a bug that is still there. So Replay then makes a bounded number of
-// further runs, which are the same every time. They keep the scenario of f and its draws up to the divergence, or some
-// of those, and draw the rest anew. The file fails if one of them violates its property, or any property if it is of
-// a run that passed.
+// After a change to the client or the simulator, a run can ask for another draw than the next one in the file. It has
+// then diverged, or left its recording, and goes on with the recorded draws that fit best (see [choice.Replay]).
+//
+// It means little if the run of a failure now passes, because any change to the client may have moved the run away from
+// a bug that is still there. So Replay then makes a bounded number of further runs, which are the same every time. A
+// further run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. The
+// file fails if one of them violates its property. A file of a run that passed gets further runs only if it diverges,
+// and fails if one of them violates any property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
-	if !s.Runs(f.Spec) {
+	if !s.CanRun(f.Spec) {
 		why := fmt.Sprintf("recorded with the client %.200q", f.ClientName())
 		return Replayed{State: Unreadable, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
 	}
@@ -98,8 +102,8 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 // The bounds of the further runs of one file. They count steps and not time, so that all machines make the same runs.
 const (
 	furtherRunsMax   = 1000
-	furtherRunsSlow  = 30      // what even a slow client gets, unless the runs are long
-	furtherShare     = 10      // all runs together get one part in so many of ShrinkSteps: about a second with the core
+	furtherRunsMin   = 30      // even a slow client gets so many runs, unless they are long
+	furtherDivisor   = 10      // all runs together get ShrinkSteps divided by this: about a second with the core
 	furtherStepsMax  = 100_000 // the steps of one run, which must be short enough to record
 	furtherStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
 	repetitionsCost  = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
@@ -109,30 +113,35 @@ const (
 type search struct {
 	session  *Session
 	file     *replay.File
-	kept     []choice.Draw // what the file's own run drew until it left the recording, and at least its scenario
-	stepsMax int64
+	stepsMax int64 // the limit of each run
 
-	runs    int   // made so far
-	steps   int64 // what they have cost
-	crashes int   // those that have crashed or hung
+	// kept is the draws with which a further run may start: those of the file's own run until it left the recording. A
+	// run first draws its scenario, which is its configuration and its fault rates, and kept always has all of that.
+	kept []choice.Draw
 
-	others     int    // those that have failed, but not under the property of the file
-	firstOther string // the property of the first of them
+	runs    int   // the runs so far
+	steps   int64 // what the runs have cost
+	crashes int   // the runs that have crashed or hung
+
+	others     int    // the runs that have failed, but not under the property of the file
+	firstOther string // the property of the first such run
 }
 
 // newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
 func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *search {
 	kept := own.File.Draws
 	if f.Seeded {
-		// The file does not say what the seed drew at the time. Its scenario is the part most likely to be the same.
+		// The file does not say what the seed drew on the build that saved it. The scenario is the part that is most
+		// likely to be the same on this build.
 		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec has just run.
 		kept = start.Draws[:choice.ScenarioDraws(start.Draws)]
 	} else if d, ok := errors.AsType[*choice.Divergence](diverged); ok {
-		kept = kept[:max(choice.ScenarioDraws(kept), min(d.Made, len(kept)))]
+		beforeDivergence := min(d.Made, len(kept))
+		kept = kept[:max(choice.ScenarioDraws(kept), beforeDivergence)]
 	}
 
 	steps := f.Step
-	if !f.Fails() {
+	if !f.Fails() { // The file has no step of a failure, so take the length of the run.
 		steps = own.Result.Steps
 	}
 	return &search{session: s, file: f, kept: kept, stepsMax: min(2*steps+furtherStepsMore, furtherStepsMax)}
@@ -142,18 +151,19 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 func (x *search) run() *Replayed {
 	for x.hasBudget() {
 		x.runs++
-		seed, c := x.latest()
+		seed, c := x.furtherRun(x.runs)
 		res, _ := x.session.Run(seed, c) // There is no error, because the Spec has run before.
 
-		steps := x.session.runner.StartSteps() + res.Steps
+		steps := x.session.runner.StartSteps() + res.Steps // Setting a run up takes time too.
 		if c.Repeat {
 			steps *= repetitionsCost
 		}
 		x.steps += steps
 
 		switch {
-		case !res.Fails(), res.Verdict == sim.Unknown: // The second is a run that has reached stepsMax.
-		case res.Property == x.file.Property, !x.file.Fails(), Untestable(&res) != nil:
+		case !res.Fails():
+		case res.Verdict == sim.Unknown: // The run has reached stepsMax, which shows no bug.
+		case x.failsFile(&res):
 			return x.failure(res)
 		default:
 			x.others++
@@ -166,38 +176,59 @@ func (x *search) run() *Replayed {
 	return nil
 }
 
-// hasBudget reports whether there is to be another run.
+// failsFile reports whether the failure of a further run counts against the file.
+func (x *search) failsFile(res *sim.Result) bool {
+	switch {
+	case !x.file.Fails(): // The file is of a run that passed, so it is about no property in particular.
+		return true
+	case Untestable(res) != nil: // A driver that cannot be tested must not look as if its bug were fixed.
+		return true
+	}
+	return res.Property == x.file.Property
+}
+
+// hasBudget reports whether the search is still within its limits of crashes, runs and steps.
 func (x *search) hasBudget() bool {
 	if x.crashes == crashesMax { // Each can take seconds.
 		return false
 	}
-	steps := ShrinkSteps / furtherShare
-	if x.runs < furtherRunsSlow { // The share of a driver alone would pay for about five.
-		return x.steps < int64(steps)
+
+	// A slow client gets a smaller budget than the core. That of a driver would pay for only about five runs, so the
+	// first runs of every client are held to the budget of the core instead.
+	coreBudget := ShrinkSteps / furtherDivisor
+	if x.runs < furtherRunsMin {
+		return x.steps < int64(coreBudget)
 	}
-	return x.runs < furtherRunsMax && x.steps < x.session.budget(steps)
+	return x.runs < furtherRunsMax && x.steps < x.session.budget(coreBudget)
 }
 
-// latest returns what defines further run number x.runs.
-func (x *search) latest() (seed uint64, c sim.Config) {
+// furtherRun returns the seed and the Config of the further run with the given number, which counts from 1.
+//
+// A replay notices a divergence only when the run asks for a draw with another label than the recorded one. Many draws
+// have the same label, so a run can follow its recording for a while after the client has begun to do something else,
+// and the bug may be out of reach by then. So the runs take turns in keeping all of x.kept, a part of it, and only the
+// scenario.
+func (x *search) furtherRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
-	// Many draws have the same label, so a run can follow its recording for a while after the client has begun to do
-	// something else, and the bug may be out of reach by then. So the runs take turns in keeping all of the draws, some
-	// of them, and only the scenario.
-	n, scenarioLen := len(x.kept), choice.ScenarioDraws(x.kept)
-	switch turn := x.runs % 3; {
-	case turn == 0 && x.file.Seeded: // Even the scenario may be another one than at the time, so draw it anew too.
-		return x.file.Seed + uint64(x.runs), c
-	case turn == 0:
-		n = scenarioLen
-	case turn == 2:
-		n = scenarioLen + int(choice.Mix(uint64(x.runs))%uint64(n-scenarioLen+1))
+	all, scenarioOnly := len(x.kept), choice.ScenarioDraws(x.kept)
+	var keep int
+	switch number % 3 {
+	case 1:
+		keep = all
+	case 2: // any length from scenarioOnly to all, chosen by a hash of the number
+		keep = scenarioOnly + int(choice.Mix(uint64(number))%uint64(all-scenarioOnly+1))
+	case 0:
+		if x.file.Seeded {
+			// On this build the seed may not even draw the scenario that failed, so try another seed altogether.
+			return x.file.Seed + uint64(number), c
+		}
+		keep = scenarioOnly
 	}
 
 	var branch choice.Branch
-	branch.Reset(x.kept[:n], uint64(x.runs))
+	branch.Reset(x.kept[:keep], uint64(number))
 	c.Source = &branch
 	return x.file.Seed, c
 }
@@ -210,7 +241,8 @@ func (x *search) failure(res sim.Result) *Replayed {
 		r.State = FailsDifferently
 	}
 
-	seed, c := x.latest()
+	// The search does not record its runs, so make this one again.
+	seed, c := x.furtherRun(x.runs)
 	r.File, _, _ = replay.Record(x.session, seed, c)
 	return r
 }

@@ -27,16 +27,17 @@ type Plan struct {
 	Commit string `json:"commit,omitempty"`
 }
 
-// A build identifies the executable that ran a sweep. Results of different builds are never added up.
-type build struct{ fingerprint, program sim.Hash }
+// A buildID identifies the executable that ran a sweep. It is the Build and the Program of a Plan together. Results of
+// different builds are never added up.
+type buildID struct{ fingerprint, program sim.Hash }
 
-func (b build) String() string { return fmt.Sprintf("%v of program %v", b.fingerprint, b.program) }
+func (b buildID) String() string { return fmt.Sprintf("%v of program %v", b.fingerprint, b.program) }
 
-func (p *Plan) build() build { return build{fingerprint: p.Build, program: p.Program} }
+func (p *Plan) buildID() buildID { return buildID{fingerprint: p.Build, program: p.Program} }
 
 // resumes reports whether p asks for the same runs as an earlier plan.
 func (p *Plan) resumes(earlier *Plan) bool {
-	sameRuns := p.build() == earlier.build() && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
+	sameRuns := p.buildID() == earlier.buildID() && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
 	return sameRuns && p.Seeds == earlier.Seeds && p.Shard == earlier.Shard
 }
 
@@ -57,19 +58,20 @@ type Total struct {
 	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
 	Absent   []Shard `json:"absent,omitempty"`   // shards that never started, of a plan with seeds that have no result
 
-	build build
-	done  Ranges // the seeds in the sum
-	plans []Plan
+	buildID buildID
+	done    Ranges // the seeds in the sum
+	plans   []Plan // the distinct plans of the sweeps
 }
 
-// add adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
+// merge adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
 //
 // A sum cannot be split by seed. If it overlaps t in part, leaving it out would lose the failures of its other seeds.
 // So it is added whole, and the seeds in the overlap count twice in all numbers, which keeps those consistent.
-func (t *Total) add(sum *Sum, seeds Ranges) {
+func (t *Total) merge(sum *Sum, seeds Ranges) {
 	overlap := t.done.common(seeds)
 	t.Repeated.add(overlap...)
-	// A seed can pass on one machine and fail on another, for example if the client is not deterministic.
+	// Having the seeds is not enough. A seed can pass on one machine and fail on another, for example if the client is
+	// not deterministic.
 	if overlap.Seeds() == seeds.Seeds() && t.hasFailuresOf(sum) {
 		return
 	}
@@ -82,12 +84,15 @@ func (t *Total) add(sum *Sum, seeds Ranges) {
 
 // Results is the content of one or more [Store] directories.
 type Results struct {
-	totals   []*Total    // for a Store, in the order of their latest sweeps
-	current  Plan        // the latest plan; of several directories, with the Known entries that all have
-	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
-	known    *spec.Known // see SetKnown
+	totals []*Total // one for each Spec and build; for a Store, the one of the latest sweep is last
 
-	unfinished []attempt // see Unfinished
+	// current is the plan of the latest sweep. With several directories it is the latest plan of the first one, and its
+	// Known has only the entries that the latest plans of all directories have.
+	current Plan
+
+	replayed   []Finding   // the outcomes of the replay files in the latest sweep of each directory
+	known      *spec.Known // the list that SetKnown has set, or nil
+	unfinished []attempt   // timed sweeps that are not marked complete, and logs without a plan
 }
 
 // An attempt is a sweep into a directory. Its plan is zero if the sweep ended before it had logged one.
@@ -103,11 +108,11 @@ type attempt struct {
 // directory, and do not depend on the order of dirs.
 func ReadResults(dirs ...string) (*Results, error) {
 	var r Results
-	var firstDir string // the first directory with a plan
-	var parts []*Total  // the totals of each directory
+	var firstDir string    // the first directory with a plan
+	var dirTotals []*Total // the totals of all directories, not yet merged
 	for _, dir := range slices.Sorted(slices.Values(dirs)) {
 		var one Results
-		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.add(dir, e) }); err != nil {
+		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.apply(dir, e) }); err != nil {
 			return nil, err
 		}
 		if one.current == (Plan{}) {
@@ -118,24 +123,24 @@ func ReadResults(dirs ...string) (*Results, error) {
 		if firstDir == "" {
 			firstDir, r.current = dir, one.current
 		}
-		if first, this := r.current.build(), one.current.build(); this != first {
+		if first, this := r.current.buildID(), one.current.buildID(); this != first {
 			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", first, firstDir, this, dir)
 		}
 		// What a sweep has accepted in one directory must not excuse a finding in another.
 		r.current.Known = commonKnown(r.current.Known, one.current.Known)
 		r.replayed = append(r.replayed, one.replayed...)
 		r.unfinished = append(r.unfinished, one.unfinished...)
-		parts = append(parts, one.totals...)
+		dirTotals = append(dirTotals, one.totals...)
 	}
 
-	// The largest parts go first, so that a short sweep within a long one is left out and does not count twice.
-	slices.SortStableFunc(parts, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
-	for _, part := range parts {
-		t := r.Total(&Plan{Build: part.Build, Spec: part.Spec, Program: part.build.program})
-		t.add(&part.Sum, part.done)
+	// The largest totals go first, so that a short sweep within a long one is left out and does not count twice.
+	slices.SortStableFunc(dirTotals, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
+	for _, part := range dirTotals {
+		t := r.Total(&Plan{Build: part.Build, Spec: part.Spec, Program: part.buildID.program})
+		t.merge(&part.Sum, part.done)
 		t.Repeated.add(part.Repeated...)
 		t.plans = append(t.plans, part.plans...)
-		t.parts = append(t.parts, part.Sum)
+		t.dirSums = append(t.dirSums, part.Sum)
 	}
 	return &r, nil
 }
@@ -149,7 +154,7 @@ func SplitByClient(dirs []string) (groups [][]string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		client := r.current.OnlyClient().Label()
+		client := r.current.OnlyClient().Label() // The label of the core is a prefix of all others.
 		byClient[client] = append(byClient[client], dir)
 	}
 	for _, client := range slices.Sorted(maps.Keys(byClient)) {
@@ -158,31 +163,55 @@ func SplitByClient(dirs []string) (groups [][]string, err error) {
 	return groups, nil
 }
 
-// add applies an entry of the log in dir.
-func (r *Results) add(dir string, e entry) {
+// apply updates r with the next entry of the log in dir.
+func (r *Results) apply(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
-		r.current = *e.Plan
-		t := r.Total(e.Plan)
-		if !slices.Contains(t.plans, *e.Plan) {
-			t.plans = append(t.plans, *e.Plan)
-		}
-		r.totals = append(slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t }), t)
-		// A file that has failed stays so until it has a new outcome, because the sweep may be killed before that.
-		r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
-		if e.Plan.Timed {
-			r.unfinished = append(r.unfinished, attempt{dir: dir, plan: *e.Plan})
-		}
-	case e.Complete && r.Total(&r.current).Seeds > 0: // A sweep whose time was up before its first seed tested nothing.
-		r.unfinished = slices.DeleteFunc(r.unfinished, func(a attempt) bool { return r.current.resumes(&a.plan) })
+		r.addPlan(dir, e.Plan)
+	case e.Complete:
+		r.completeSweep()
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replayed != nil:
-		f := *e.Replayed
-		f.ReplayFile = filepath.Join(dir, f.ReplayFile)
-		sameFile := func(old Finding) bool { return old.ReplayFile == f.ReplayFile }
-		r.replayed = append(slices.DeleteFunc(r.replayed, sameFile), f)
+		r.addReplayed(dir, *e.Replayed)
 	}
+}
+
+// addPlan notes that a sweep with the plan p has begun in dir. The entries that follow belong to it.
+func (r *Results) addPlan(dir string, p *Plan) {
+	r.current = *p
+	t := r.Total(p)
+	if !slices.Contains(t.plans, *p) {
+		t.plans = append(t.plans, *p)
+	}
+	// Keep the totals in the order of their latest sweeps.
+	r.totals = slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t })
+	r.totals = append(r.totals, t)
+
+	// The sweep replays all files again, so forget the old outcomes, except for the failures. The sweep may be killed
+	// before it has logged the new outcome of a file, and a finding must not disappear because of that.
+	r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
+
+	// A timed sweep need not run all its seeds, so only an entry at its end shows that it was not stopped early.
+	if p.Timed {
+		r.unfinished = append(r.unfinished, attempt{dir: dir, plan: *p})
+	}
+}
+
+// completeSweep notes that the current sweep has run out of seeds or time. That also makes up for the earlier sweeps
+// that it has resumed.
+func (r *Results) completeSweep() {
+	if r.Total(&r.current).Seeds == 0 { // A sweep whose time was up before its first seed has tested nothing.
+		return
+	}
+	r.unfinished = slices.DeleteFunc(r.unfinished, func(a attempt) bool { return r.current.resumes(&a.plan) })
+}
+
+// addReplayed records f as the outcome of its replay file in dir, in place of any earlier one.
+func (r *Results) addReplayed(dir string, f Finding) {
+	f.ReplayFile = filepath.Join(dir, f.ReplayFile)
+	r.replayed = slices.DeleteFunc(r.replayed, func(old Finding) bool { return old.ReplayFile == f.ReplayFile })
+	r.replayed = append(r.replayed, f)
 }
 
 // addChunk adds c, which has the given seeds and is from the log in dir, to its total.
@@ -196,18 +225,18 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 		f.Commit = r.current.Commit
 		sum.Findings = append(sum.Findings, f)
 	}
-	r.totalOf(c).add(&sum, seeds)
+	r.totalOf(c).merge(&sum, seeds)
 }
 
-// Total returns the total for the Spec and build of p, which is empty if nothing has run. Only [Results.Totals]
-// fills in Missing and Absent.
+// Total returns the total for the Spec and build of p. If r has none yet, Total adds an empty one. Only
+// [Results.Totals] fills in Missing and Absent.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
-		if t.build == p.build() && t.Spec == p.Spec {
+		if t.buildID == p.buildID() && t.Spec == p.Spec {
 			return t
 		}
 	}
-	t := &Total{Chunk: Chunk{Build: p.Build, Spec: p.Spec}, build: p.build()}
+	t := &Total{Chunk: Chunk{Build: p.Build, Spec: p.Spec}, buildID: p.buildID()}
 	r.totals = append(r.totals, t)
 	return t
 }
@@ -217,24 +246,32 @@ func (r *Results) totalOf(c *Chunk) *Total {
 	return r.Total(&Plan{Build: c.Build, Spec: c.Spec, Program: r.current.Program})
 }
 
-// Totals returns a total for each Spec that the latest build ran, sorted by label.
+// Totals returns a total for each Spec that the latest build ran, sorted by the label of the Spec. It leaves out the
+// findings that are now accepted as known.
 func (r *Results) Totals() (totals []*Total) {
-	for _, t := range r.totals {
-		if t.build == r.current.build() {
-			t.findMissing()
-			t = r.withKnown(*t)
-			for i, f := range t.Findings {
-				// The file may have been deleted, damaged or edited since a seed of this build has hit the finding.
-				spoiled := func(g Finding) bool { return g.ReplayFile == f.ReplayFile && !g.Fails() }
-				if !exists(f.ReplayFile) || slices.ContainsFunc(r.replayed, spoiled) {
-					t.Findings[i].ReplayFile = ""
-				}
-			}
-			totals = append(totals, t)
+	for _, stored := range r.totals {
+		if stored.buildID != r.current.buildID() {
+			continue
 		}
+		stored.findMissing()
+		t := r.withoutAccepted(*stored)
+		for i, f := range t.Findings {
+			if !r.fileStillFails(f.ReplayFile) {
+				t.Findings[i].ReplayFile = ""
+			}
+		}
+		totals = append(totals, t)
 	}
 	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Label(), b.Label()) })
 	return totals
+}
+
+// fileStillFails reports whether the replay file of a finding can still be offered as a way to reproduce it. Since a
+// seed hit the finding, the file may have been deleted. It may also have been damaged or edited, so that a later sweep
+// has replayed it without a failure.
+func (r *Results) fileStillFails(path string) bool {
+	replayedWithoutFailure := func(f Finding) bool { return f.ReplayFile == path && !f.Fails() }
+	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)
 }
 
 // Findings returns what the seeds of the latest build have hit, and the other findings whose files its sweeps have
@@ -245,16 +282,25 @@ func (r *Results) Findings() []Finding {
 		sum.addFindings(t.Findings...)
 	}
 
-	// Each shard has its own file of a finding, and the worst outcome counts.
 	findings := sum.Findings
+
+	// A replay file belongs to no sweep in particular, so no sweep's own list of known violations applies to it.
 	known := r.accepted("")
+
+	// Several directories can each have a file for the same ID, with different outcomes. Ranked puts the worst outcome
+	// first, so that is the one that gets listed.
 	for _, f := range Ranked(r.replayed) {
 		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID })
-		// As with a seed, a known violation does not excuse a new one later in the same run.
-		accepted := known.Accepts(f.Example.ID()) && acceptsAll(known, f.Example.Violations)
-		if !listed && exists(f.ReplayFile) && !accepted {
-			findings = append(findings, f)
+		if listed || !exists(f.ReplayFile) {
+			continue
 		}
+
+		// What counts is how the file fails now, which is the ID of the example and can differ from the recorded f.ID.
+		// All violations of the run must be known, so that a known one does not excuse a new one that comes later.
+		if known.Accepts(f.Example.ID()) && acceptsAll(known, f.Example.Violations) {
+			continue
+		}
+		findings = append(findings, f)
 	}
 	return Ranked(findings)
 }
@@ -267,7 +313,7 @@ func (r *Results) Unfinished() (dirs []string) {
 		switch {
 		case a.plan == Plan{}:
 			dirs = append(dirs, a.dir)
-		case a.plan.build() == r.current.build() && len(r.Total(&a.plan).notRun(&a.plan)) > 0:
+		case a.plan.buildID() == r.current.buildID() && len(r.Total(&a.plan).notRun(&a.plan)) > 0:
 			dirs = append(dirs, a.dir)
 		}
 	}
@@ -282,16 +328,18 @@ func exists(name string) bool {
 // notRun returns the seeds of p, in all of its shards, that are not in t.
 func (t *Total) notRun(p *Plan) Ranges { return Ranges{p.Seeds}.without(t.done) }
 
-// findMissing sets t.Missing and t.Absent.
+// findMissing compares the plans of t with its results. It sets t.Missing to the seeds that should have run and have
+// not, and t.Absent to the shards that have not even logged a plan.
 func (t *Total) findMissing() {
-	// Which seeds a shard runs depends on the seeds of its plan, so a shard of other seeds cannot stand in for it.
-	type share struct {
+	// A shard is identified by the seeds of its plan as well as its number, because both decide which seeds it runs.
+	// Shard 1/4 of the seeds 0..1000 does not show that shard 1/4 of 1000..2000 has started.
+	type planShard struct {
 		seeds Range
 		shard Shard
 	}
-	seen := map[share]bool{}
+	seen := map[planShard]bool{}
 	for _, p := range t.plans {
-		seen[share{p.Seeds, p.Shard}] = true
+		seen[planShard{p.Seeds, p.Shard}] = true
 	}
 
 	t.Missing, t.Absent = nil, nil
@@ -305,7 +353,7 @@ func (t *Total) findMissing() {
 		}
 
 		for i := range p.Shard.Count {
-			s := share{p.Seeds, Shard{Number: i, Count: p.Shard.Count}}
+			s := planShard{p.Seeds, Shard{Number: i, Count: p.Shard.Count}}
 			if !seen[s] && !slices.Contains(t.Absent, s.shard) {
 				t.Absent = append(t.Absent, s.shard)
 			}

@@ -9,7 +9,7 @@ import (
 // chunksOf returns the chunks that a shard would run.
 func chunksOf(seeds Range, shard Shard, batch uint64) (chunks []Range) {
 	s := scheduler{Options: Options{Seeds: seeds, Shard: shard}, batchSeeds: batch, remaining: seeds}
-	for t := s.openTask(); t != nil; t = s.openTask() {
+	for t := s.nextTask(); t != nil; t = s.nextTask() {
 		chunks = append(chunks, t.unassigned)
 		t.unassigned = Range{}
 	}

@@ -16,10 +16,12 @@ import (
 	"ticketing/sim/property"
 )
 
-// ErrDriver means that a driver could not be tested, for example because it broke the line protocol.
+// ErrDriver means that a driver could not be tested, for example because it broke the protocol in which it talks
+// to the simulator.
 var ErrDriver = errors.New("the driver cannot be tested")
 
-// Untestable returns an error that wraps [ErrDriver] if r says that a driver could not be tested, or nil.
+// Untestable returns the reason why the driver in the run r could not be tested, as an error that wraps [ErrDriver]. It
+// returns nil for any other result.
 func Untestable(r *sim.Result) error {
 	if r.Property != property.AdapterError || r.Driver == "" {
 		return nil
@@ -38,8 +40,10 @@ var StepCPU = 500 * time.Millisecond
 // processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
 // report it as a violation. If a is Sandboxed, its runs stay here, and a worker only computes [Session.Build].
 //
-// A worker process is this executable, started with args. Its first call of Isolate must be for the client that is not
-// Sandboxed. That call does not return, so make it early in main. A worker process ends when its parent does.
+// A worker process is this executable, started with args. There, the first call of Isolate does not return, but runs
+// the parent's jobs with the client of that call. So make that call early in main, and make it for the client whose
+// runs the parent sends. It does not matter which Sandboxed clients the parent isolates later, because their runs are
+// never sent. A worker process ends when its parent does.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, StepCPU)
 	isolated := *a
@@ -61,27 +65,30 @@ func NewSession(a *adapter.Adapter) *Session {
 	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
 }
 
-// Close is like [sim.Runner.Close], and also ends the worker process.
+// Close ends the worker process and releases the resources of the clients. A later run starts new ones.
 func (s *Session) Close() error { return s.runner.Close() }
 
-// cost returns how many times slower the session's client is than the core.
-func (s *Session) cost() int { return max(1, s.runner.Adapter.Cost) }
+// slowdown returns how many times slower the session's client is than the core.
+func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 
-// budget returns the steps that a search with the session's client gets, in place of the given steps of the core. The
-// ratio is less than the client's cost, because with the core most of a search's time goes to preparing the runs.
-func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.cost()/4)) }
+// budget scales a budget of steps that suits the core down to the session's client, so that a search takes about as
+// long. It divides by only a quarter of the slowdown, because with the core most of a search's time goes to preparing
+// the runs.
+func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
-// Run is like [sim.Runner.Run], but the only error is an invalid c.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only for an invalid c. A panic, a crash or a
+// client that cannot be tested is a result that fails.
 //
 // If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it
 // with some delay. If it crashes or hangs, they see it up to that point, and the result is [sim.Result.Crashed].
 // c.Source must then be nil or supported by choice.TakeSnapshot.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
 
-// Explore is like [explore.Run] for the session's client, and ignores Options.Watch.
+// Explore model-checks the session's client on a scope, which is a configuration small enough to visit all its states.
+// It takes the arguments of [explore.Run], but ignores Options.Watch.
 //
 // If the client comes from [Isolate], the search takes place in a worker process. A crash or a hang is then a
-// violation, in a report that counts only states. An error may wrap [ErrWorker].
+// violation, and the number of states is the only count in its report. An error may wrap [ErrWorker].
 func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	return s.runner.Explore(scope, o)
 }

@@ -29,8 +29,9 @@ const (
 // Windows, where the occasional rewrite that compacts the log is not atomic.
 //
 // A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails while its
-// file does, and is fixed once that passes; see [Session.Replay]. A Store never changes or removes a file, except that
-// it replaces one that holds only a seed with its shrunk form.
+// file does, and is fixed once that passes; see [Session.Replay]. A Store never removes a file, and never changes one
+// that has draws. A file that holds only a seed is provisional: the Store replaces it with the seed of a better
+// example, and in the end with the shrunk run.
 //
 // To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, call
 // [Store.MarkComplete] unless the sweep has stopped early, and then call [Store.End].
@@ -113,7 +114,7 @@ func (s *Store) load() error {
 		return err
 	}
 
-	size, err := readLog(s.logName, func(e entry) { s.add(s.dir, e) })
+	size, err := readLog(s.logName, func(e entry) { s.apply(s.dir, e) })
 	if err == nil {
 		err = os.Truncate(s.logName, size)
 	}
@@ -121,8 +122,9 @@ func (s *Store) load() error {
 		return errors.Join(err, s.log.Close())
 	}
 
+	// To replace the file NAME atomically, package renameio writes ".NAME" followed by a number, and renames that.
 	for _, target := range []string{"*" + replayExt, ChunkFile} {
-		temporary, _ := filepath.Glob(filepath.Join(s.dir, "."+target+"[0-9]*")) // renameio's naming scheme
+		temporary, _ := filepath.Glob(filepath.Join(s.dir, "."+target+"[0-9]*"))
 		for _, name := range temporary {
 			os.Remove(name)
 		}
@@ -150,11 +152,12 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 		return nil, fmt.Errorf("%s holds the results of the client %q; use another directory", s.dir, last.ClientName())
 	}
 
-	// The plan supersedes the outcomes of the previous sweep, so it is logged only when the new ones are known.
+	// Logging the plan discards outcomes of the previous sweep, and replaying the files can take long. So replay them
+	// all first, and only then log the plan together with the new outcomes.
 	entries := []entry{{Plan: &p}}
 	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
 	for _, name := range names {
-		entries = append(entries, entry{Replayed: s.replayFile(name, p.Commit)})
+		entries = append(entries, entry{Replayed: s.runFile(name, p.Commit)})
 	}
 	for _, e := range entries {
 		if err := s.append(e); err != nil {
@@ -163,7 +166,9 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	}
 
 	for _, t := range s.totals {
-		if t.Spec == p.Spec && t.build == p.build() || newSeeds && ignoreKnown(t.Spec) == ignoreKnown(p.Spec) {
+		onThisBuild := t.Spec == p.Spec && t.buildID == p.buildID()
+		onAnyBuild := ignoreKnown(t.Spec) == ignoreKnown(p.Spec)
+		if onThisBuild || newSeeds && onAnyBuild {
 			skip.add(t.done...)
 		}
 	}
@@ -177,19 +182,25 @@ func (s *Store) AddChunk(c *Chunk) (err error) {
 	logged.Findings = slices.Clone(c.Findings)
 	for i := range logged.Findings {
 		f := &logged.Findings[i]
-		if f.ReplayFile, err = s.fileOf(&f.Example); err != nil {
+		if f.ReplayFile, err = s.ensureFile(&f.Example); err != nil {
 			return err
 		}
 	}
 	if err := s.append(entry{Chunk: &logged}); err != nil {
 		return err
 	}
+	return s.saveBetterSeeds(c)
+}
 
-	// A report describes the best example of a finding. If the sweep ends before it has shrunk that, the file must
-	// name the same seed.
+// saveBetterSeeds updates the file of each finding whose best example so far is in c, which has just been logged.
+//
+// A report describes the best example of a finding, and points to its file. The file was saved for the first example,
+// and End replaces it with the best. If the sweep is killed before that, the file must still name the same seed as the
+// report.
+func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	for _, best := range s.totalOf(c).Findings {
-		isNew := func(f Finding) bool { return f.ID == best.ID && f.Example.Seed == best.Example.Seed }
-		if slices.ContainsFunc(c.Findings, isNew) && isReplaceable(best.ReplayFile) {
+		isBest := func(f Finding) bool { return f.ID == best.ID && f.Example.Seed == best.Example.Seed }
+		if slices.ContainsFunc(c.Findings, isBest) && isReplaceable(best.ReplayFile) {
 			err = errors.Join(err, s.saveSeed(best.ReplayFile, &best.Example))
 		}
 	}
@@ -205,12 +216,13 @@ func (s *Store) MarkComplete() error {
 	return s.append(entry{Complete: true})
 }
 
-// End shrinks the findings of the sweep on up to workers goroutines. Once ctx is done, the remaining files keep only
-// their seeds, and the next sweep that has such a finding shrinks it.
+// End is the last step of a sweep. It shrinks the example of each finding whose file holds only a seed, on up to
+// workers goroutines, and saves the result in that file. Once ctx is done, the remaining files keep only their seeds,
+// and the next sweep that has such a finding shrinks it.
 func (s *Store) End(ctx context.Context, workers int) error {
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))
-	for _, f := range s.withKnown(*s.Total(&s.current)).Findings {
+	for _, f := range s.withoutAccepted(*s.Total(&s.current)).Findings {
 		g.Go(func() error { return s.saveShrunk(ctx, &f) })
 	}
 	return g.Wait()
@@ -228,7 +240,7 @@ func (s *Store) append(e entry) error {
 	if s.err != nil {
 		return s.err
 	}
-	s.add(s.dir, e)
+	s.apply(s.dir, e)
 
 	s.written += len(line)
 	if s.written >= compactEveryBytes {
