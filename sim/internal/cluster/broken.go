@@ -8,8 +8,8 @@ import (
 )
 
 // A minority of the nodes may break for good. Such a node is never elected and stays broken between bursts, so a client
-// has to find its way around it (the liveness mode of TigerBeetle's simulator). Unless it is down, it keeps its sockets
-// open.
+// that keeps returning to it makes no progress. (The liveness mode of TigerBeetle's simulator has the same purpose.)
+// Unless the node is down, it keeps its sockets open.
 
 // A breakage is the way in which a node is broken.
 type breakage uint8
@@ -17,19 +17,22 @@ type breakage uint8
 const (
 	notBroken breakage = iota
 
-	// A frozen node sends nothing on the connections that it has. These say how far a new one gets.
-	frozenOnDial
-	frozenOnAccept
-	frozenAfterChallenge
+	// A frozen node sends nothing on the connections that it has. The three kinds differ in how far a new one gets.
+	frozenOnDial         // the dial is never answered
+	frozenOnAccept       // the connection opens, but no challenge comes
+	frozenAfterChallenge // the challenge comes, and nothing after it
 
-	mute
-	refusing
-	misleading
-	hangingUp
+	// These nodes pose as the leader: they complete the handshake and pass the leader check, but fail every request.
+	mute       // the node does not reply
+	refusing   // the node replies with the error not_active
+	misleading // the node redirects the client to a node that need not be the leader
+	hangingUp  // the node closes the connection
 
-	down
+	down // the process has ended, so dials are refused
 )
 
+// breakages has, for each breakage, the fault under which it is reported. For a node that poses as the leader, it also
+// has the defect with which package server carries that out.
 var breakages = [...]struct {
 	fault  fault.Fault
 	defect server.Defect
@@ -44,20 +47,22 @@ var breakages = [...]struct {
 	down:                 {fault: fault.DownNode},
 }
 
+// frozen reports whether b is one of the three kinds of frozen node.
 func (b breakage) frozen() bool { return breakages[b].fault == fault.SilentNode }
 
-// breakFollowers breaks the nodes that are so from the start.
+// breakFollowers breaks as many followers as ServerParams.BrokenNodes says. It is called at the start of a run, once
+// there is a leader.
 func (s *servers) breakFollowers() {
-	follows := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
+	isWorkingFollower := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
-		n := int16(s.chooseWhere("server.broken-node", s.p.Nodes, follows))
+		n := int16(s.chooseWhere("server.broken-node", s.p.Nodes, isWorkingFollower))
 		if b := s.drawBreakage(); b != notBroken {
 			s.breakNode(n, b)
 		}
 	}
 }
 
-// breakLeader breaks the leader, provided that a majority remains to elect another.
+// breakLeader breaks the leader, provided that the other working nodes are a majority, which can elect a new one.
 func (s *servers) breakLeader() {
 	working := 0
 	for _, b := range s.broken[:s.p.Nodes] {
@@ -76,6 +81,8 @@ func (s *servers) breakLeader() {
 	}
 }
 
+// breakNode breaks node n for good, in the way b. The node loses its proposals, and if it was the leader, an election
+// follows.
 func (s *servers) breakNode(n int16, b breakage) {
 	s.injectAt(breakages[b].fault, atNode(n))
 	s.broken[n] = b
@@ -89,7 +96,7 @@ func (s *servers) breakNode(n int16, b breakage) {
 	node.Leads = false
 	node.Proposals = node.Proposals[:0]
 	s.armNode(n)
-	s.mislead(n)
+	s.chooseFalseLeaders(n)
 
 	for c := range s.server.Sessions {
 		if b.frozen() && s.server.Sessions[c].Node == n {
@@ -102,18 +109,28 @@ func (s *servers) breakNode(n int16, b breakage) {
 	}
 }
 
-// drawBreakage draws how the next node breaks. Half of the time it follows an earlier one, as if for a common cause.
-// It returns notBroken if every way is turned off.
+// drawBreakage draws how the next node breaks. If another node is broken already, then half of the time the next breaks
+// in the same way, as if for a common cause. drawBreakage returns notBroken if every way is turned off.
 func (s *servers) drawBreakage() breakage {
-	if earlier := slices.Max(s.broken[:]); earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
+	earlier := slices.Max(s.broken[:]) // Any broken node would do as the model, and notBroken is the lowest value.
+	if earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
 		return earlier
 	}
-	fits := func(b int) bool {
+
+	allowed := func(b int) bool {
 		f := breakages[b].fault
-		costsFirstCall := s.p.FirstCall && f.Row().Poses
-		return s.enabled(f) && !costsFirstCall
+		if s.p.FirstCall && f.Row().Poses {
+			// The first acquire must be granted in this run, but even a correct client would send it to a node that
+			// poses as the leader.
+			return false
+		}
+		return s.enabled(f)
 	}
-	return breakage(max(0, s.chooseWhere("server.breakage", len(breakages), fits)))
+	b := s.chooseWhere("server.breakage", len(breakages), allowed)
+	if b < 0 {
+		return notBroken
+	}
+	return breakage(b)
 }
 
 // noteBrokenNode repeats the report of a broken node when a client dials it, on connection c. Otherwise an excerpt of a
@@ -126,8 +143,10 @@ func (s *servers) noteBrokenNode(c int32) {
 	}
 }
 
-// mislead decides whom the misleading nodes name, now that node n has broken. Two of them name each other.
-func (s *servers) mislead(n int16) {
+// chooseFalseLeaders decides where the misleading nodes redirect their clients, now that node n has broken. If n is
+// misleading, it names an arbitrary node. But if another node is misleading already, that node and n name each other,
+// so two misleading nodes send a client round in a circle.
+func (s *servers) chooseFalseLeaders(n int16) {
 	if s.broken[n] == misleading {
 		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))
 	}

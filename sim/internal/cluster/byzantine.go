@@ -12,39 +12,45 @@ import (
 )
 
 // byzantine sends what no correct server sends: forged, malformed and unsolicited replies.
+//
+// A client cannot always tell a forged reply from a true one, and must not be blamed for believing it. So whenever a
+// node sends a well-formed reply that lies about a token or an owner, it first reports the lie; see taint.
 type byzantine struct {
 	component `state:"own"`
 	servers   *servers `state:"own"`
 	clients   *clients `state:"own"`
 
-	// The reply being tampered with.
-	conn   int32        `state:"scratch"`
-	frame  []byte       `state:"scratch"` // what a correct server would send
-	honest wire.Message `state:"scratch"` // frame, parsed
-	forged wire.Message `state:"scratch"` // starts as a copy of honest
+	// These fields describe the reply that is being tampered with.
+	conn   int32        `state:"scratch"` // the connection on which it is sent
+	frame  []byte       `state:"scratch"` // the honest reply, as a correct server would send it
+	honest wire.Message `state:"scratch"` // the honest reply, parsed
+	forged wire.Message `state:"scratch"` // a copy of honest, which a tampering may change and send
 
-	// Scratch buffers for one field and one write.
-	word, out []byte `state:"scratch"`
+	field []byte `state:"scratch"` // a buffer for one forged field, such as a key or an address
+	out   []byte `state:"scratch"` // an empty buffer, to which the bytes of one write are appended; see write
 }
 
-// Indices into tamperings.
+// The indices of those entries of tamperings that are referred to elsewhere.
 const (
 	tamperRepeat      = 1
 	tamperToken       = 4
 	tamperOp          = 5
 	tamperSharedGrant = 14
-	tamperNearMiss    = 16 // this entry and those after it require ServerParams.NearMisses
+	tamperNearMiss    = 16
 )
 
 // A tampering is one way to tamper with a reply.
 type tampering struct {
 	fault    fault.Fault
-	send     func(*byzantine)
-	applies  func(*byzantine) bool // nil means always
+	send     func(*byzantine)      // writes whatever the node sends in place of the honest reply
+	applies  func(*byzantine) bool // reports whether the honest reply is suitable; nil means that every reply is
 	fallback int                   // the entry to use if this one does not apply
+
+	needsNearMisses bool // the entry is drawn only in runs with ServerParams.NearMisses
 }
 
-// tamperings lists those of wire 0.3. Replay files record the indices.
+// tamperings lists the ways to tamper with a reply of wire 0.3. A replay file records which entry was drawn by its
+// position, so the order must not change.
 var tamperings = [...]tampering{
 	{fault: fault.ByzantineDrop, send: func(*byzantine) {}},
 	tamperRepeat: {fault: fault.ByzantineRepeat, send: (*byzantine).repeat},
@@ -68,158 +74,203 @@ var tamperings = [...]tampering{
 		applies: (*byzantine).canShare, fallback: tamperRepeat,
 	},
 	{
-		fault: fault.ByzantineRepeatedGrant, send: (*byzantine).repeatedGrant,
+		fault: fault.ByzantineRepeatedGrant, send: (*byzantine).grantReleasedToken,
 		applies: (*byzantine).answersRelease, fallback: tamperRepeat,
 	},
-	tamperNearMiss: {fault: fault.ByzantineNearMiss, send: (*byzantine).nearMiss},
-	{fault: fault.ByzantineLongKey, send: (*byzantine).longKey},
-	{fault: fault.ByzantineCorrupt, send: (*byzantine).corrupt},
+	tamperNearMiss: {fault: fault.ByzantineNearMiss, send: (*byzantine).nearMiss, needsNearMisses: true},
+	{fault: fault.ByzantineLongKey, send: (*byzantine).longKey, needsNearMisses: true},
+	{fault: fault.ByzantineCorrupt, send: (*byzantine).corrupt, needsNearMisses: true},
 }
 
-func (b *byzantine) hasOwner() bool       { return answersAcquire(b.honest.Op) }
-func (b *byzantine) hasToken() bool       { return b.honest.Token != 0 }
+// hasOwner reports whether the honest reply names an owner, as the replies to an acquire do.
+func (b *byzantine) hasOwner() bool { return answersAcquire(b.honest.Op) }
+
+// hasToken reports whether the honest reply names a token.
+func (b *byzantine) hasToken() bool { return b.honest.Token != 0 }
+
+// answersRelease reports whether the honest reply is the answer to a release or a leader check.
 func (b *byzantine) answersRelease() bool { return !b.hasOwner() }
 
+// canShare reports whether the honest reply is a grant, and another acquire on the connection could be given the same.
 func (b *byzantine) canShare() bool {
 	_, _, ok := b.otherAcquire()
 	return ok && b.honest.Op == wire.OpGranted
 }
 
-// reply tampers with the honest reply on conn and sends the result.
-func (b *byzantine) reply(conn int32, honest []byte) {
+// tamperWith is given the honest reply that a node is about to send on conn. It draws a way to tamper with that reply,
+// and sends the result.
+func (b *byzantine) tamperWith(conn int32, honest []byte) {
 	b.conn = conn
 	b.frame = append(b.frame[:0], honest...)
-	if n, _ := b.dialect.parseReply(b.env, b.servers.position(conn), b.frame, &b.honest); n != len(b.frame) {
-		if b.p.Server.Wire04 { // the client has used the ID again, for another kind of request
-			b.prepend(b.out)
-			return
+	n, _ := b.dialect.parseReply(b.env, b.servers.position(conn), b.frame, &b.honest)
+	if n != len(b.frame) {
+		if !b.p.Server.Wire04 {
+			breach("the server encodes a malformed frame")
 		}
-		breach("the server encodes a malformed frame")
+		// On wire 0.4, the parser checks a reply against the latest request with its ID. So it rejects even an honest
+		// grant if the client has meanwhile used the ID of the acquire again, for a release. There is then no parsed
+		// reply to tamper with.
+		b.writeHonest()
+		return
 	}
+
 	b.forged = b.honest
 	b.dialect.tamper(b)
 }
 
+// tamper03 draws one of the tamperings of wire 0.3 and applies it to the honest reply.
 func (b *byzantine) tamper03() {
 	if b.p.Server.GrantsOnly && b.honest.Op != wire.OpGranted {
-		b.prepend(b.out)
+		b.writeHonest()
 		return
 	}
 	b.apply(tamperings[:], b.chooseTampering())
 }
 
-// apply tampers with the reply as entry i of all says. It sends the honest reply if i is -1, or if the entry that
-// applies is turned off.
+// apply tampers with the reply as entry i of all says, or as its fallback says if that entry does not suit the reply.
+// It sends the honest reply instead if i is -1, or if the fault of the resulting entry is turned off.
 func (b *byzantine) apply(all []tampering, i int) {
-	for i >= 0 && all[i].applies != nil && !all[i].applies(b) {
-		i = all[i].fallback
-	}
-	if i < 0 || !b.enabled(all[i].fault) || !b.confirm(all[i].fault.String()) {
-		b.prepend(b.out)
+	if i < 0 {
+		b.writeHonest()
 		return
 	}
-	b.injectHere(all[i].fault)
-	all[i].send(b)
+	t := &all[i]
+	for t.applies != nil && !t.applies(b) {
+		t = &all[t.fallback]
+	}
+
+	// A seed always confirms. The draw lets the shrinker take this one tampering out of a failing run.
+	if !b.enabled(t.fault) || !b.confirm(t.fault.String()) {
+		b.writeHonest()
+		return
+	}
+	b.injectHere(t.fault)
+	t.send(b)
 }
 
-// chooseTampering returns an index into tamperings, or -1.
+// chooseTampering picks the entry of tamperings to apply to the honest reply. It returns -1 if the run allows none.
 func (b *byzantine) chooseTampering() int {
-	switch p := &b.p.Server; {
-	case p.GrantsOnly && b.canShare():
-		return tamperSharedGrant
-	case p.GrantsOnly:
+	p := &b.p.Server
+	if p.GrantsOnly {
+		if b.canShare() {
+			return tamperSharedGrant
+		}
 		return tamperToken
-	case !p.NearMisses:
-		return b.chooseAllowed(tamperings[:tamperNearMiss])
 	}
 
 	i := b.chooseAllowed(tamperings[:])
-	if b.enabled(fault.ByzantineNearMiss) && b.choose("byzantine.near-misses", 4) == 3 {
-		return tamperNearMiss // favored because it has many variants
+	// A near miss has many forms, so it replaces the drawn entry one time in four.
+	if p.NearMisses && b.enabled(fault.ByzantineNearMiss) && b.choose("byzantine.near-misses", 4) == 3 {
+		return tamperNearMiss
 	}
 	return i
 }
 
-// chooseAllowed draws the index of an entry whose fault is allowed in this run. It returns -1 if there is none.
+// chooseAllowed draws the index of an entry of all that this run allows. It returns -1 if there is none.
 func (b *byzantine) chooseAllowed(all []tampering) int {
-	return b.chooseWhere("byzantine.kind", len(all), func(i int) bool { return b.enabled(all[i].fault) })
+	allowed := func(i int) bool {
+		if all[i].needsNearMisses && !b.p.Server.NearMisses {
+			return false
+		}
+		return b.enabled(all[i].fault)
+	}
+	return b.chooseWhere("byzantine.kind", len(all), allowed)
 }
 
-// oneOf draws one of the options.
+// oneOf draws one of the options, each with the same probability. The name labels the draw in replay files.
 func oneOf[T any](b *byzantine, name string, options ...T) T {
 	return options[b.choose(name, len(options))]
 }
 
+// injectHere counts f and reports it in the trace as a fault on the connection b.conn.
 func (b *byzantine) injectHere(f fault.Fault) { b.injectAt(f, b.servers.atConn(b.conn)) }
 
-// forgesOwners reports whether the server may still invent owners.
+// forgesOwners reports whether a fault that forges replies is on and has budget left. Such a reply can name the first
+// or the latest owner that a client has written, so only then do those two belong in the state encoding.
 func (e *env) forgesOwners() bool {
 	return e.enabled(fault.Tamper) || e.enabled(fault.ByzantineAfterDigest) || e.enabled(fault.Unsolicited)
 }
 
-// taint tells the checkers that the tokens and owners in frames are affected by a forgery, so that they do not blame
-// the client for believing it. It also keeps the server from granting those tokens later.
+// taint emits ReplyForged for each of the frames. That tells the checkers that the tokens and owners in them are
+// affected by a forgery, so that they do not blame the client for believing it. taint also keeps the server from
+// granting those tokens later.
 func (b *byzantine) taint(frames ...*wire.Message) {
 	for _, m := range frames {
 		b.skipToken(m.Token)
-		b.setFrame(b.servers.beginOn(trace.ReplyForged, b.conn), m)
+		e := b.servers.beginOn(trace.ReplyForged, b.conn)
+		b.describeFrame(e, m)
 		b.emit()
 	}
 }
 
-// write sends out if the session is still open. The caller builds out by appending to b.out, which is kept empty.
+// write sends out on the connection, unless its session has closed. The caller builds out by appending to b.out. write
+// empties that buffer again, and keeps its memory for the next write.
 func (b *byzantine) write(out []byte) {
 	b.out = out[:0]
 	if b.servers.server.Sessions[b.conn].Open {
-		b.servers.send(b.conn, out)
+		b.servers.writeBytes(b.conn, out)
 	}
 }
 
-// prepend is like write, and sends the honest reply after out.
-func (b *byzantine) prepend(out []byte) { b.write(append(out, b.frame...)) }
+// writeHonest sends the honest reply and nothing else.
+func (b *byzantine) writeHonest() { b.write(append(b.out, b.frame...)) }
 
-// writeForged sends the forged reply followed by suffix, and taints both it and the honest reply.
-func (b *byzantine) writeForged(suffix []byte) {
+// writeBeforeHonest sends out and then the honest reply, in one write. The caller builds out by appending to b.out.
+func (b *byzantine) writeBeforeHonest(out []byte) { b.write(append(out, b.frame...)) }
+
+// writeForged sends b.forged in place of the honest reply. It taints both: the client is told something false, and
+// misses what is true.
+func (b *byzantine) writeForged() {
 	b.taint(&b.honest, &b.forged)
-	b.write(append(b.servers.server.Append(b.out, &b.forged), suffix...))
+	b.write(b.servers.server.Append(b.out, &b.forged))
 }
 
-// repeat sends the reply twice. The duplicate is truthful unless it is an R, which can match a later release of the
-// same token that released nothing.
+// writeForgedBeforeHonest sends b.forged and then the honest reply. It taints both, because a client that believes the
+// first may disregard the second.
+func (b *byzantine) writeForgedBeforeHonest() {
+	b.taint(&b.honest, &b.forged)
+	b.writeBeforeHonest(b.servers.server.Append(b.out, &b.forged))
+}
+
+// repeat sends the honest reply twice. The copy says nothing false, so it needs no taint, unless it is an R. A second R
+// can be taken for the answer to a later release of the same token, and then says that this release freed the lock.
 func (b *byzantine) repeat() {
 	if b.honest.Op == wire.OpReleased {
 		b.taint(&b.honest)
 	}
-	b.prepend(append(b.out, b.frame...))
+	b.writeBeforeHonest(append(b.out, b.frame...))
 }
 
-// otherOwner sends the reply with the wrong owner.
+// otherOwner sends the reply with an owner that resembles the right one. The client must not match it to the acquire
+// that the honest reply answers.
 func (b *byzantine) otherOwner() {
 	b.forged.Owner = b.nearNumber(b.honest.Owner)
-	b.writeForged(nil)
+	b.writeForged()
 }
 
-// otherKey sends the reply with the wrong key.
+// otherKey sends the reply with another key of the workload. If it happens to draw the right key, it sends one that the
+// workload does not use.
 func (b *byzantine) otherKey() {
-	b.word = append(b.word[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
-	if bytes.Equal(b.word, b.honest.Key) {
-		b.word = append(b.word[:0], "absent"...)
+	b.field = append(b.field[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
+	if bytes.Equal(b.field, b.honest.Key) {
+		b.field = append(b.field[:0], "absent"...)
 	}
-	b.forged.Key = b.word
-	b.writeForged(nil)
+	b.forged.Key = b.field
+	b.writeForged()
 }
 
-// otherToken sends the reply with the wrong token.
+// otherToken sends the reply with a token that resembles the right one or, one time in eight, with the largest token.
 func (b *byzantine) otherToken() {
 	if b.choose("byzantine.max-token", 8) == 7 {
 		b.forged.Token = math.MaxUint64
 	} else {
 		b.forged.Token = b.nearNumber(b.honest.Token)
 	}
-	b.writeForged(nil)
+	b.writeForged()
 }
 
-// otherOp sends the reply with the wrong result: it swaps T with B and R with N, and turns a grant into T, B or R.
+// otherOp sends the reply with the wrong result. It swaps timed-out with busy, and released with not-found. It turns a
+// grant into timed-out, busy or released.
 func (b *byzantine) otherOp() {
 	switch b.honest.Op {
 	case wire.OpGranted:
@@ -233,21 +284,22 @@ func (b *byzantine) otherOp() {
 	case wire.OpNotFound:
 		b.forged.Op = wire.OpReleased
 	}
-	b.writeForged(nil)
+	b.writeForged()
 }
 
 // sharedGrant sends the grant, and then grants the same token to another acquire on the connection, even one for
 // another key.
 func (b *byzantine) sharedGrant() {
 	key, owner, _ := b.otherAcquire()
-	b.word = append(b.word[:0], key...)
-	b.forged.Key = b.word
+	b.field = append(b.field[:0], key...)
+	b.forged.Key = b.field
 	b.forged.Owner = owner
 	b.taint(&b.honest, &b.forged)
 	b.write(wire03.Append(append(b.out, b.frame...), &b.forged))
 }
 
-// otherAcquire returns an acquire on the connection that is still waiting for its reply.
+// otherAcquire returns the key and owner of an acquire on the connection that is still waiting for its reply, either in
+// the queue of a lock or among the proposals of the node.
 func (b *byzantine) otherAcquire() (key string, owner uint64, ok bool) {
 	s := &b.servers.server
 	here := server.ReplyTo{Conn: b.conn, Incarnation: s.Sessions[b.conn].Incarnation}
@@ -266,9 +318,10 @@ func (b *byzantine) otherAcquire() (key string, owner uint64, ok bool) {
 	return "", 0, false
 }
 
-// repeatedGrant precedes the reply to a release with a new grant of the released token.
-func (b *byzantine) repeatedGrant() {
+// grantReleasedToken precedes the reply to a release with a grant of the token that is being released. The grant
+// usually names an owner that the client has written, so that the client may take it for an orphan.
+func (b *byzantine) grantReleasedToken() {
 	b.forged.Op = wire.OpGranted
 	b.forged.Owner = b.issuedOwner()
-	b.writeForged(b.frame)
+	b.writeForgedBeforeHonest()
 }

@@ -10,21 +10,24 @@ import (
 	"ticketing/sim/state"
 )
 
-// clients runs the client processes. It connects each to the simulated network and emits an event for every input and
-// effect.
+// clients runs the client processes. It passes each its inputs, such as a call or received bytes, and carries out the
+// effects that the process returns, such as a dial or a write, on the simulated network. It emits an event for every
+// input and effect.
+//
+// A client is named by its index c. Each start of its process, at first and after every crash, is a new incarnation.
 type clients struct {
 	component `state:"own"`
 	adapter   *adapter.Adapter `state:"own"`
 	keepReads bool             `state:"own"` // see Cluster.KeepReads
 	net       *network.Net     `state:"own"`
-	servers   *servers         `state:"own"` // each dial reserves a session there
+	servers   *servers         `state:"own"` // each dial reserves the node's end of the connection
 	workload  *workload        `state:"own"` // receives the outcomes
 	all       []client
 	dialers   []dialer                   // indexed by network connection
 	input     adapter.Input              `state:"scratch"` // the input under construction; see newInput
-	orphans   [trace.MaxClients][]orphan `state:"own"`     // those already reported by traceOrphans
+	orphans   [trace.MaxClients][]orphan `state:"own"`     // the orphaned grants that the trace has shown
 	frame     wire.Message               `state:"scratch"` // for parsing
-	replies   []byte                     `state:"scratch"` // a read, from the start of its first frame
+	replies   []byte                     `state:"scratch"` // an incomplete reply and the bytes that follow it
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be
@@ -47,21 +50,23 @@ type process struct {
 
 // client is one client process with its clock and its connections.
 type client struct {
-	process process
-	clock   clock.Local
-	conns   []clientConn
-	seen    clock.Time // the highest clock reading passed to the process
-	wake    clock.Time `state:"derived: process"` // the deadline of the process after its last step
-	spin    spin       `state:"neutral: a busy loop is a cycle"`
-	closing bool       // Close was called
-	closed  bool       // Close has completed
-	done    int        // callers that have finished
+	process        process
+	clock          clock.Local
+	conns          []clientConn
+	highestReading clock.Time // the highest clock reading passed to Step in this incarnation
+	wake           clock.Time `state:"derived: process"`                // the deadline of the process after its last step
+	spin           spin       `state:"neutral: a busy loop is a cycle"` // see checkSpin
+	closing        bool       // Close was called
+	closed         bool       // Close has completed
+	done           int        // callers that have finished
 
 	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
 	firstOwner, lastOwner uint64
 	hasOwners             bool
 }
 
+// reset prepares the clients for a new run, and draws the offset and the drift of their clocks. It reuses the processes
+// of earlier runs, and does not start them.
 func (cs *clients) reset() {
 	p := &cs.p
 	cs.dialers = state.Resize(cs.dialers, p.Net.Conns)
@@ -79,13 +84,14 @@ func (cs *clients) reset() {
 		}
 
 		offset := p.Uptime
-		if !p.IsScope() { // the draw would quadruple the states per client
+		if !p.IsScope() { // In a scope, the draw would quadruple the states per client.
 			offset += clock.Time(cs.choose("clock.offset", 4)) * clock.Second
 		}
-		*c = client{process: c.process, conns: c.conns[:0], clock: clock.NewLocal(offset, cs.clockRate(p.ClientPPM))}
+		*c = client{process: c.process, conns: c.conns[:0], clock: clock.NewLocal(offset, cs.drawDrift(p.ClientPPM))}
 	}
 }
 
+// newProcess creates an instance of the client under test, and finds out which optional interfaces it implements.
 func (cs *clients) newProcess() process {
 	cs.enter()
 	p := process{Client: cs.adapter.New(), setup: new(adapter.Setup)}
@@ -98,16 +104,19 @@ func (cs *clients) newProcess() process {
 	return p
 }
 
-// start starts the current incarnation of client c.
+// start configures and starts the process of client c, at the start of a run or after a crash.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
-	reserve, strikes, preempts := cl.process.setup.Reserve, cl.process.setup.Strikes, cl.process.setup.Preempter
-	if reserve == nil { // allocate them once, not in every run
-		preempts = preempter{cs, c}
-		reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
-		strikes = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
+	setup := cl.process.setup
+
+	// During a step, a client can call back to ask how many bytes a send takes, whether a fault strikes its transport,
+	// and when its threads switch. Creating these callbacks allocates, so later runs reuse them.
+	if setup.Reserve == nil {
+		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
+		setup.Strikes = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
+		setup.Preempter = preempter{cs, c}
 	}
-	*cl.process.setup = adapter.Setup{
+	*setup = adapter.Setup{
 		Index:     c,
 		Addrs:     cs.names.Addrs,
 		Secret:    cs.secretOf(c),
@@ -118,13 +127,13 @@ func (cs *clients) start(c int) {
 		OpShift:   cs.p.OpShift,
 		Scope:     cs.p.IsScope(),
 		Source:    cs.env,
-		Reserve:   reserve,
-		Preempter: preempts,
-		Strikes:   strikes,
+		Reserve:   setup.Reserve,
+		Preempter: setup.Preempter,
+		Strikes:   setup.Strikes,
 		Probes:    cs.probes,
 	}
 	cs.enter()
-	err := cl.process.Start(cs.local(c), cl.process.setup)
+	err := cl.process.Start(cs.local(c), setup)
 	cs.leave()
 	if cl.process.logger != nil {
 		cs.collectLog(c, cl.process.logger)
@@ -133,7 +142,7 @@ func (cs *clients) start(c int) {
 		panic(halt{err})
 	}
 
-	cl.seen = 0
+	cl.highestReading = 0 // The new incarnation has not taken a step yet.
 	cl.hasOwners = false
 	cs.poll(c)
 	cs.armTimer(c)
@@ -146,11 +155,12 @@ func (cs *clients) newInput(kind adapter.InputKind) *adapter.Input {
 	return &cs.input
 }
 
-// step feeds the current input to client c and performs the effects.
+// step passes the input that newInput has started to client c, and performs the effects that the client returns. Then
+// it schedules the client's timer anew.
 func (cs *clients) step(c int) {
 	cl := &cs.all[c]
 	now := cs.local(c)
-	cl.seen = max(cl.seen, now)
+	cl.highestReading = max(cl.highestReading, now)
 	cs.enter()
 	effects, err := cl.process.Step(now, &cs.input)
 	cs.leave()
@@ -161,15 +171,17 @@ func (cs *clients) step(c int) {
 		panic(halt{err})
 	}
 
-	traced := cs.log.trace == nil
+	// A trace shows the new orphans of the step: the grants that the client will release because no caller wants them.
+	// It puts them after the outcomes at the start of the effects and before the first I/O, which may be their release.
+	orphansDue := cs.log.trace != nil
 	for i := range effects {
-		if !traced && effects[i].Kind != adapter.Return { // report orphans after outcomes and before I/O
-			traced = true
+		if orphansDue && effects[i].Kind != adapter.Return {
+			orphansDue = false
 			cs.traceOrphans(c)
 		}
 		cs.perform(c, &effects[i])
 	}
-	if !traced {
+	if orphansDue {
 		cs.traceOrphans(c)
 	}
 
@@ -179,7 +191,8 @@ func (cs *clients) step(c int) {
 	cs.armTimer(c)
 }
 
-// poll asks client c for its deadline, and what it has found wrong with itself. A run keeps its first finding.
+// poll asks client c when it wants to be woken and, if it checks itself, whether it has found a failure. A run keeps
+// only the first such failure, and none that comes after the server has broken an assumption on purpose.
 func (cs *clients) poll(c int) {
 	cl := &cs.all[c]
 	var finding *trace.Failure
@@ -207,16 +220,19 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 // local reads the clock of client c.
 func (cs *clients) local(c int) clock.Time { return cs.all[c].clock.Local(cs.queue.Now()) }
 
+// armTimer schedules a tick for when the clock of client c reaches the time at which it wants to be woken. The tick may
+// be up to Params.TimerLag late.
 func (cs *clients) armTimer(c int) {
 	cl := &cs.all[c]
 	if cl.wake == clock.Never {
-		cs.queue.Clear(cs.slot[clientTimer] + c)
+		cs.queue.Clear(cs.firstSlot[clientTimer] + c)
 		return
 	}
 	at := max(cl.clock.Global(cl.wake), cs.queue.Now())
-	cs.queue.Set(cs.slot[clientTimer]+c, at, at+cs.p.TimerLag)
+	cs.queue.Set(cs.firstSlot[clientTimer]+c, at, at+cs.p.TimerLag)
 }
 
+// tick wakes client c because its timer has fired.
 func (cs *clients) tick(c int) {
 	cs.checkSpin(c)
 	if cs.local(c)-cs.all[c].wake >= clock.Second {
@@ -228,6 +244,7 @@ func (cs *clients) tick(c int) {
 	cs.step(c)
 }
 
+// perform carries out one effect of a step of client c.
 func (cs *clients) perform(c int, e *adapter.Effect) {
 	switch e.Kind {
 	case adapter.Dial:
@@ -239,6 +256,8 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 	case adapter.Return:
 		cs.workload.completed(c, e)
 	case adapter.Read:
+		// One thread of the client has read from its socket while another is preempted in a send. The bytes have
+		// already been delivered, so there is nothing to do but report it.
 		cs.begin(trace.ReadWhilePreempted, c).Conn = e.Conn
 		cs.emit()
 	default:
@@ -246,16 +265,17 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 	}
 }
 
-// exit ends the process of client c.
+// exit ends the process of client c. It drops the client's connections and timers, without telling the client.
 func (cs *clients) exit(c int) {
 	cs.net.Crash(&cs.queue, cs.src, cs.clientHost(c))
 	cl := &cs.all[c]
 	cl.conns = cl.conns[:0]
 	cl.wake = clock.Never
 	cs.armTimer(c)
-	cs.queue.Clear(cs.slot[refusedDial] + c)
+	cs.queue.Clear(cs.firstSlot[refusedDial] + c)
 }
 
+// copyFrom makes cs a deep copy of src. It reuses the processes and the buffers that cs already has.
 func (cs *clients) copyFrom(src *clients) {
 	cs.dialers = append(cs.dialers[:0], src.dialers...)
 	cs.all = state.Resize(cs.all, len(src.all))
@@ -272,8 +292,8 @@ func (cs *clients) copyFrom(src *clients) {
 		cs.enter()
 		process.Client.(adapter.Cloner).CopyFrom(from.process.Client)
 		cs.leave()
-		for k := range conns {
-			conns[k].copyFrom(&from.conns[k])
+		for j := range conns {
+			conns[j].copyFrom(&from.conns[j])
 		}
 		to.process = process
 		to.conns = conns
@@ -288,6 +308,7 @@ func (cs *clients) appendProcess(c int, dst []byte) []byte {
 	return dst
 }
 
+// encode appends the state of all clients, for the model checker.
 func (cs *clients) encode(e *encoder) {
 	for i := range cs.dialers {
 		e.Uint(uint64(cs.dialers[i].client + 1))
@@ -296,18 +317,22 @@ func (cs *clients) encode(e *encoder) {
 		c := &cs.all[i]
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = cs.appendProcess(i, e.Dst)
-		e.Uint(uint64(max(0, c.seen-cs.local(i))), uint64(cs.incarnations[i]), uint64(c.done))
+
+		// After its clock has jumped back, a client may keep to the highest reading until the clock has caught up. Its
+		// own encoding is then relative to that reading, and does not show how long its timers are delayed.
+		behind := max(0, c.highestReading-cs.local(i))
+		e.Uint(uint64(behind), uint64(cs.incarnations[i]), uint64(c.done))
 		if cs.forgesOwners() {
 			e.Uint(c.firstOwner, c.lastOwner)
 			e.Bool(c.hasOwners)
 		}
 		e.Bool(c.closing, c.closed)
-		for k := range c.conns {
-			if c.conns[k].id != 0 {
-				e.Uint(uint64(k + 1))
-				c.conns[k].encode(e, c.conns)
+		for j := range c.conns {
+			if k := &c.conns[j]; !k.isFree() {
+				e.Uint(uint64(j + 1))
+				k.encode(e, c.conns)
 			}
 		}
-		e.Uint(0)
+		e.Uint(0) // This ends the list of connections.
 	}
 }

@@ -17,104 +17,132 @@ import (
 // connsMax bounds the connections that one client has between dial and end.
 const connsMax = 256
 
-// A clientConn is a client's view of a connection.
+// A clientConn is a client's end of a connection, from the dial until the client is told that the connection has ended.
+// Functions that take one call it k, and call the index of its client c.
 type clientConn struct {
 	id      trace.ConnID // 0 marks a free entry
 	conn    network.Conn
 	refused bool // the dial never reached the network and is about to fail; conn is not set
 	opened  bool
-	closed  bool   // the client has closed the connection and ignores further replies
-	writing bool   // a write is in flight
-	data    []byte `state:"own"` // the client's buffer for that write, which must stay unchanged; nil in a clone
+	closed  bool // the client has closed the connection and ignores further replies
+	writing bool // a write is in flight
 
-	// State for splitting both byte streams into frames.
-	write   []byte // the accepted start of an incomplete request, and then a copy of data
-	head    int    // length of that start
-	cut     []byte // the whole request, if a short write cut it off
-	partial []byte // the start of an incomplete reply
-	final   bool   // a frame that is fatal to the connection has been read
-	sent    uint64 // stream offset of write
-	read    uint64 // stream offset of partial
+	// data is the client's own buffer for the write in flight, kept to check that the client does not change it. It is
+	// nil in a clone.
+	data []byte `state:"own"`
+
+	// A client may divide its requests into writes as it likes, and the network may accept only the start of a write.
+	// So to parse the requests, outgoing keeps the start of an incomplete one that earlier writes have sent. While a
+	// write is in flight, a copy of its bytes follows.
+	outgoing       []byte
+	carried        int    // how many bytes of outgoing are from earlier writes
+	outgoingOffset uint64 // position of outgoing in the client's byte stream
+	cutRequest     []byte // the whole of a request that a short write has cut off; it has had its events
+
+	// Likewise, a read may end in the middle of a reply.
+	partialReply []byte // the start of that reply
+	replyOffset  uint64 // position of partialReply in the node's byte stream
+	final        bool   // a frame that is fatal to the connection has been read, so nothing more is parsed
 
 	// The correct answer to the challenge, once that has been read.
 	digest [wire03.DigestSize]byte `state:"derived: the challenge"`
 }
 
+// isFree reports whether the entry k belongs to no connection, and so can be used for the next dial.
+func (k *clientConn) isFree() bool { return k.id == 0 }
+
 // clear frees the entry and keeps its buffers.
 func (k *clientConn) clear() {
-	*k = clientConn{write: k.write[:0], cut: k.cut[:0], partial: k.partial[:0]}
+	*k = clientConn{outgoing: k.outgoing[:0], cutRequest: k.cutRequest[:0], partialReply: k.partialReply[:0]}
 }
 
+// copyFrom makes k a deep copy of src, reusing the buffers of k.
 func (k *clientConn) copyFrom(src *clientConn) {
-	write := append(k.write[:0], src.write...)
-	partial := append(k.partial[:0], src.partial...)
-	cut := append(k.cut[:0], src.cut...)
+	old := *k
 	*k = *src
-	k.cut = cut
-	k.write = write
-	k.partial = partial
-	k.data = nil
+	k.outgoing = append(old.outgoing[:0], src.outgoing...)
+	k.cutRequest = append(old.cutRequest[:0], src.cutRequest...)
+	k.partialReply = append(old.partialReply[:0], src.partialReply...)
+	k.data = nil // The buffer belongs to the original client, which may reuse it once its own write has ended.
 }
 
-// encode appends the state of k, one of the connections all. Of the IDs it encodes only the order, because the encoding
-// of a client need not say which ID comes next.
+// encode appends the state of k, for the model checker. The slice all has the connections of its client.
+//
+// In place of its ID, it encodes how many of those connections are older. The IDs grow with every dial, so otherwise a
+// client that has dialed again would never be in the same state as before.
 func (k *clientConn) encode(e *encoder, all []clientConn) {
 	older := uint64(0)
 	for i := range all {
-		if all[i].id != 0 && all[i].id < k.id {
+		if !all[i].isFree() && all[i].id < k.id {
 			older++
 		}
 	}
 	e.Uint(older, uint64(k.conn))
-	e.Bool(k.refused, k.opened, k.closed, k.writing, k.final, !k.closed && k.sent > 0, !k.closed && k.read > 0)
-	e.Bytes(k.partial)
+
+	// Of the offsets it only matters whether they are past the first frame, which is parsed as part of the handshake.
+	pastDigest := !k.closed && k.outgoingOffset > 0
+	pastChallenge := !k.closed && k.replyOffset > 0
+	e.Bool(k.refused, k.opened, k.closed, k.writing, k.final, pastDigest, pastChallenge)
+	e.Bytes(k.partialReply)
 	if k.writing || !k.closed {
-		e.Uint(uint64(k.head))
-		e.Bytes(k.write)
-		e.Bytes(k.cut)
+		e.Uint(uint64(k.carried))
+		e.Bytes(k.outgoing)
+		e.Bytes(k.cutRequest)
 	}
 }
 
-// connOf returns the connection of client c with the given ID, or nil. ID 0 finds a free entry.
+// connOf returns the connection of client c with the given ID, or nil.
 func (cs *clients) connOf(c int, id trace.ConnID) *clientConn {
 	conns := cs.all[c].conns
 	for i := range conns {
-		if conns[i].id == id {
+		if !conns[i].isFree() && conns[i].id == id {
 			return &conns[i]
 		}
 	}
 	return nil
 }
 
-// addConn returns a new entry for a connection of client c.
+// addConn returns a new entry for the connection that client c dials with the given ID.
 func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
 	if id == 0 || cs.connOf(c, id) != nil {
 		breach("the client dials with a connection ID that is 0 or in use")
 	}
 
-	k := cs.connOf(c, 0)
-	if cl := &cs.all[c]; k == nil {
-		if len(cl.conns) == connsMax {
-			breach(fmt.Sprintf("the client has more than %d connections", connsMax))
-		}
-		cl.conns = slices.Grow(cl.conns, 1)[:len(cl.conns)+1]
-		k = &cl.conns[len(cl.conns)-1]
-	}
+	k := cs.all[c].freeConn()
 	k.clear()
 	k.id = id
 	return k
 }
 
+// freeConn returns the first free entry of cl.conns, and adds one if all are in use. The caller must clear it.
+func (cl *client) freeConn() *clientConn {
+	for i := range cl.conns {
+		if cl.conns[i].isFree() {
+			return &cl.conns[i]
+		}
+	}
+	if len(cl.conns) == connsMax {
+		breach(fmt.Sprintf("the client has more than %d connections", connsMax))
+	}
+	// Unlike append, this keeps the buffers of an entry that an earlier run has left beyond the length.
+	cl.conns = slices.Grow(cl.conns, 1)[:len(cl.conns)+1]
+	return &cl.conns[len(cl.conns)-1]
+}
+
+// dial starts the connection that client c asks for. The dial is refused if no node has its address, or if the
+// simulated network has no connection left.
 func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.checkSpin(c)
-	cs.emitLosses() // before the dial reuses a connection that a pending loss refers to
+	// The network names lost bytes by the index of their connection. This dial may reuse that index, and the loss would
+	// then be reported for the new connection.
+	cs.emitLostBytes()
 	v := cs.begin(trace.DialStarted, c)
 	v.Conn = e.Conn
 	cs.setAddr(v, e.Addr)
 	node := v.Node
 	cs.emit()
-	cs.probeOverlap(probeDial, c, 0, 2)
-	cs.workload.rest.now.dials++
+	cs.hitDialProbe(c)
+	cs.workload.rest.noteDial()
 
 	k := cs.addConn(c, e.Conn)
 	if node == trace.None {
@@ -129,43 +157,58 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 		return
 	}
 
-	// A fault can strike the dial itself, and its report names the dialer.
+	// The dialer must be set before the network dials, because a fault can strike the dial and its report names the
+	// dialer.
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
 	cs.servers.server.Begin(int32(conn), node)
 	k.conn = conn
 
-	dial := (*network.Net).Dial
-	if cs.servers.broken[node] == frozenOnDial {
-		dial = (*network.Net).DialLost
+	if cs.servers.broken[node] == frozenOnDial { // This node never answers a dial.
+		cs.net.DialLost(&cs.queue, cs.src, cs.clientHost(c), network.Host(node))
+	} else {
+		cs.net.Dial(&cs.queue, cs.src, cs.clientHost(c), network.Host(node))
 	}
-	dial(cs.net, &cs.queue, cs.src, cs.clientHost(c), network.Host(node))
 	cs.servers.noteBrokenNode(int32(conn))
 }
 
-// refuse makes the dial of k fail soon.
+// refuse makes the dial of k fail without reaching the network. The client is told in a later step, because it cannot
+// take an input while its effects are being performed.
 func (cs *clients) refuse(c int, k *clientConn) {
 	k.refused = true
-	if slot := cs.slot[refusedDial] + c; !cs.queue.Armed(slot) {
+	cs.armRefusal(c)
+}
+
+// armRefusal schedules endRefused for client c within a millisecond, unless it is already scheduled. All refused dials
+// of a client share one slot of the event queue.
+func (cs *clients) armRefusal(c int) {
+	if slot := cs.firstSlot[refusedDial] + c; !cs.queue.Armed(slot) {
 		cs.arm(slot, Window{Min: min(cs.p.Net.DelayMin, clock.Millisecond), Max: clock.Millisecond})
 	}
 }
 
-// endRefused reports the failure of the oldest refused dial of client c, and schedules that of the others.
+// endRefused tells client c that the oldest of its refused dials has failed. If it has others, they follow in later
+// steps.
 func (cs *clients) endRefused(c int) {
 	var oldest *clientConn
+	refused := 0
 	for i := range cs.all[c].conns {
 		k := &cs.all[c].conns[i]
-		if k.refused && oldest != nil {
-			cs.refuse(c, k)
+		if !k.refused {
+			continue
 		}
-		if k.refused && (oldest == nil || k.id < oldest.id) {
+		refused++
+		if oldest == nil || k.id < oldest.id {
 			oldest = k
 		}
+	}
+	if refused > 1 {
+		cs.armRefusal(c)
 	}
 	cs.ended(c, oldest, true)
 }
 
-// writable returns the connection on which client c is about to write.
+// writable returns the connection on which client c is about to write. It ends the run if the contract of
+// adapter.Client does not allow a write on that connection now.
 func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	k := cs.connOf(c, id)
 	if k == nil || !k.opened || k.closed || k.writing {
@@ -174,12 +217,16 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	return k
 }
 
-// reserve implements [adapter.Setup.Reserve] for client c.
+// reserve implements [adapter.Setup.Reserve] for client c. It serves a client that must know in the middle of a step
+// how many bytes it has sent, like the caller of send(2), and returns how many of size bytes the network accepts.
+//
+// If the network accepts them all, the sending thread may be preempted before its send returns. The pause is then long
+// enough for the reply to arrive first, which tests that the client is ready for a reply as soon as it sends.
 func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, pause trace.Time) {
-	cs.leave()
+	cs.leave() // The client has called back, so what follows is the simulator's code.
 	accepted = cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
-	if accepted == size && cs.on(choice.Schedule).draws(fault.Preemption) {
-		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max) // time enough for the reply
+	if accepted == size && cs.withStream(choice.Schedule).draws(fault.Preemption) {
+		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max)
 		v := cs.begin(trace.FaultInjected, c)
 		v.Conn = id
 		v.Pause = pause
@@ -189,10 +236,11 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 	return accepted, pause
 }
 
-// transportFault implements [adapter.Setup.Strikes] for client c.
+// transportFault implements [adapter.Setup.Strikes] for client c. It draws whether f strikes the connection with the
+// given ID, and injects f if so. The client's adapter carries the fault out.
 func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
-	cs.leave()
-	struck := cs.on(choice.Network).draws(f)
+	cs.leave() // The client has called back, so what follows is the simulator's code.
+	struck := cs.withStream(choice.Network).draws(f)
 	if struck {
 		cs.begin(trace.FaultInjected, c).Conn = id
 		cs.inject(f)
@@ -201,22 +249,26 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
 	return struck
 }
 
+// write starts a write of client c. It emits the requests that the write completes, and hands the bytes to the network,
+// which reports in a later step how many it has accepted; see wrote.
 func (cs *clients) write(c int, e *adapter.Effect) {
 	k := cs.writable(c, e.Conn)
 	k.writing = true
 	k.data = e.Data
-	k.write = append(k.write, e.Data...)
-	_, incomplete := cs.emitFrames(c, k, -1)
+	k.outgoing = append(k.outgoing, e.Data...)
+	incomplete := cs.emitFramesWritten(c, k)
 
 	v := cs.begin(trace.WriteStarted, c)
 	v.Conn = e.Conn
 	v.Size = len(e.Data)
-	v.Word = incomplete
+	v.Word = incomplete // If the write ends inside a request, the trace shows that request so far.
 	cs.emit()
 	cs.checkFlood(c)
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
 
+// close closes a connection of client c, or abandons its dial. The entry stays until the client is told that the
+// connection has ended.
 func (cs *clients) close(c int, e *adapter.Effect) {
 	v := cs.begin(trace.ConnClosed, c)
 	v.Conn = e.Conn
@@ -225,14 +277,15 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 	cs.emit()
 
 	k := cs.connOf(c, e.Conn)
-	if k == nil || k.id == 0 || k.closed {
+	if k == nil || k.closed {
 		breach("the client closes a connection that is not dialing or open")
 	}
 	k.closed = true
 	if k.refused {
-		return // its end is already scheduled
+		return // The network never knew this connection, and endRefused will end it.
 	}
 
+	// The probe counts a client that gives up waiting because a partition holds back the node's bytes.
 	node := network.Host(cs.servers.server.Sessions[k.conn].Node)
 	if e.Reason == trace.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
 		cs.probes.Hit(probeCutOff)
@@ -240,10 +293,12 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 	cs.net.Close(&cs.queue, cs.src, k.conn, network.Dialer)
 }
 
+// handle passes an event of the network to client c, which has dialed the connection. Events still arrive after the
+// client has closed the connection, until it has ended.
 func (cs *clients) handle(c int, e *network.Event) {
 	k := cs.connOf(c, cs.dialers[e.Conn].id)
 	if k.closed {
-		cs.probeOverlap(overlapProbes[e.Kind], c, k.id, 1)
+		cs.hitClosedConnProbe(c, k, e.Kind)
 	}
 
 	switch e.Kind {
@@ -258,6 +313,7 @@ func (cs *clients) handle(c int, e *network.Event) {
 	}
 }
 
+// opened tells client c that the dial of k has succeeded.
 func (cs *clients) opened(c int, k *clientConn) {
 	k.opened = true
 	cs.begin(trace.ConnOpened, c).Conn = k.id
@@ -267,6 +323,7 @@ func (cs *clients) opened(c int, k *clientConn) {
 	cs.step(c)
 }
 
+// wrote tells client c that its write on k has ended, and that the network has accepted the first n bytes.
 func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 	cs.endWrite(c, k, n)
 	v := cs.begin(trace.WriteEnded, c)
@@ -282,33 +339,36 @@ func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 	cs.step(c)
 }
 
-// endWrite completes the write in flight on k, given the number of bytes that the transport accepted.
+// endWrite completes the write in flight on k, of which the network has accepted the given number of bytes. It emits
+// whether each request of the write was sent, and keeps the start of one that is still incomplete.
 func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
-	if k.data != nil && !bytes.Equal(k.data, k.write[k.head:]) {
+	if k.data != nil && !bytes.Equal(k.data, k.outgoing[k.carried:]) {
 		breach("the client changes the bytes of a write in flight")
 	}
-	whole, _ := cs.emitFrames(c, k, k.head+accepted)
-	k.consume(whole, k.head+accepted)
+	whole := cs.emitFramesSent(c, k, k.carried+accepted)
+	k.keepOnly(whole, k.carried+accepted)
 	k.writing = false
 	k.data = nil
 }
 
-// consume drops the bytes of k.write before start, which are whole frames, and those from end on, which were not
-// accepted.
-func (k *clientConn) consume(start, end int) {
-	k.write = append(k.write[:0], k.write[start:end]...)
-	k.head = len(k.write)
-	k.sent += uint64(start)
+// keepOnly reduces k.outgoing to the bytes in [start, end) when a write has ended. They are the accepted start of a
+// request that the next write has to complete. The bytes before start are whole requests, and those from end on were
+// not accepted.
+func (k *clientConn) keepOnly(start, end int) {
+	k.outgoing = append(k.outgoing[:0], k.outgoing[start:end]...)
+	k.carried = len(k.outgoing)
+	k.outgoingOffset += uint64(start)
 }
 
-// poison overwrites a read buffer once the client has had it. No frame starts with this byte.
+// poison is the byte with which a read buffer is overwritten once the client has had it. No frame starts with it.
 const poison = 0xdb
 
 // KeepReads says whether the bytes that a client has received stay intact after its step. By default they are
 // overwritten at once, so that a client that keeps the buffer fails.
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
-// received lends client c a copy of data, so that it cannot reach the memory of the network.
+// received passes bytes that have arrived on k to client c. The client gets a copy, so that it cannot reach the memory
+// of the network. It may neither change that copy nor use it after its step, and received exposes both mistakes.
 func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, last bool) {
 	cs.readReplies(c, k, offset, data)
 
@@ -325,7 +385,7 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, la
 		breach("the client overwrites Input.Data, which is read-only")
 	}
 	if cs.keepReads {
-		p.read = nil
+		p.read = nil // The next read gets a new buffer, so this one stays intact.
 		return
 	}
 	for i := range lent {
@@ -337,7 +397,7 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, la
 // as fully accepted.
 func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	if k.writing {
-		cs.endWrite(c, k, len(k.write)-k.head)
+		cs.endWrite(c, k, len(k.outgoing)-k.carried)
 	}
 	id := k.id
 	k.clear()
@@ -353,8 +413,9 @@ func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	cs.step(c)
 }
 
-// emitLosses emits the bytes that the network has lost since the last call.
-func (cs *clients) emitLosses() {
+// emitLostBytes emits BytesLost for the bytes that the network has dropped since the last call, for example because
+// their connection was reset.
+func (cs *clients) emitLostBytes() {
 	for _, loss := range cs.net.TakeLosses() {
 		v := cs.env.begin(trace.BytesLost)
 		v.Size = loss.Size

@@ -11,22 +11,23 @@ import (
 // loggedMax is how many of the latest lines of each client's log a cluster keeps.
 const loggedMax = 1000
 
-// clientLogs has the ends of the logs of all clients. It stays empty unless they implement [adapter.Logger].
+// clientLogs has the latest lines that each client has logged, for the report of a failure. It stays empty unless the
+// clients implement [adapter.Logger].
 type clientLogs struct {
 	lines   [trace.MaxClients][]trace.LogLine
 	frozen  bool    // see Cluster.FreezeClientLogs
-	running []int16 // the client that has run last, or none
+	ranLast []int16 // one element, the client that ran last, or none before any has run
 }
 
-// collectLog takes the lines that client c has just logged, and traces them. It runs whether or not anybody looks, so
-// that the client cannot tell.
+// collectLog takes the lines that client c has just logged, keeps the latest, and traces them. It asks the client for
+// them even if nobody will read them, so that the client runs in the same way with and without tracing.
 func (cs *clients) collectLog(c int, logger adapter.Logger) {
 	cs.enter()
 	texts := logger.TakeLog()
 	cs.leave()
 
 	logs := &cs.clientLogs
-	logs.running = append(logs.running[:0], int16(c))
+	logs.ranLast = append(logs.ranLast[:0], int16(c))
 	for _, text := range texts {
 		if !logs.frozen {
 			line := trace.LogLine{Step: cs.log.step, At: cs.queue.Now(), Client: int16(c), Text: text}
@@ -41,10 +42,10 @@ func (cs *clients) collectLog(c int, logger adapter.Logger) {
 }
 
 // HasClientLogs reports whether the clients implement [adapter.Logger], and one of them has run.
-func (c *Cluster) HasClientLogs() bool { return len(c.env.clientLogs.running) > 0 }
+func (c *Cluster) HasClientLogs() bool { return len(c.env.clientLogs.ranLast) > 0 }
 
-// FreezeClientLogs keeps what the clients log in the rest of the run from displacing the lines for
-// [Cluster.ClientLog]. It is still traced.
+// FreezeClientLogs stops adding lines to those that [Cluster.ClientLog] can return, so that the rest of the run cannot
+// displace the lines so far. Later lines are still traced.
 func (c *Cluster) FreezeClientLogs() { c.env.clientLogs.frozen = true }
 
 // ClientLog returns the last n lines that the given clients have logged up to and including a step, oldest first. It

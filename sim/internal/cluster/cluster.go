@@ -40,8 +40,10 @@ func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
 
+	// Each part draws from the stream of random numbers for its subject. The nemesis and the forged replies share that
+	// of the server. The clients share that of the clocks, whose offset and drift they draw.
 	c.servers = servers{
-		component: e.on(choice.Server),
+		component: e.withStream(choice.Server),
 		net:       &c.net,
 		clients:   &c.clients,
 		byzantine: &c.byzantine,
@@ -49,16 +51,16 @@ func New(a *adapter.Adapter) *Cluster {
 	}
 	c.servers.server.Host = &c.servers
 	c.clients = clients{
-		component: e.on(choice.Clocks),
+		component: e.withStream(choice.Clocks),
 		adapter:   a,
 		net:       &c.net,
 		servers:   &c.servers,
 		workload:  &c.workload,
 	}
-	c.workload = workload{component: e.on(choice.Workload), clients: &c.clients, nemesis: &c.nemesis}
-	c.byzantine = byzantine{component: e.on(choice.Server), servers: &c.servers, clients: &c.clients}
+	c.workload = workload{component: e.withStream(choice.Workload), clients: &c.clients, nemesis: &c.nemesis}
+	c.byzantine = byzantine{component: e.withStream(choice.Server), servers: &c.servers, clients: &c.clients}
 	c.nemesis = nemesis{
-		component: e.on(choice.Server),
+		component: e.withStream(choice.Server),
 		net:       &c.net,
 		servers:   &c.servers,
 		clients:   &c.clients,
@@ -66,7 +68,7 @@ func New(a *adapter.Adapter) *Cluster {
 		byzantine: &c.byzantine,
 	}
 
-	c.net.Faults = networkFaults{component: e.on(choice.Network), clients: &c.clients}
+	c.net.Faults = networkFaults{component: e.withStream(choice.Network), clients: &c.clients}
 	e.uses = c.slotUses()
 	e.log = newLog()
 	return c
@@ -80,7 +82,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e := &c.env
 	e.p = *p
 	e.src = src
-	e.healed = !p.IsScope()
+	e.healthy = !p.IsScope() // A scope is one burst from start to end. In other runs the nemesis begins the bursts.
 	e.opsLeft = p.Ops
 	e.budgets = p.Budgets
 	e.quiescentBy = p.QuiescentIn
@@ -93,16 +95,21 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.layOutSlots()
-	c.net.Reset(e.p.Net, e.slot[networkSlot])
-	e.queue.Reset(e.slot[networkSlot]+e.uses[networkSlot].count(), p.Instants)
+	c.net.Reset(e.p.Net, e.firstSlot[networkSlot])
+	// The network's slots come last in the queue, and it knows their number only after its Reset.
+	slotCount := e.firstSlot[networkSlot] + e.uses[networkSlot].count()
+	e.queue.Reset(slotCount, p.Instants)
 
 	e.log.reset(&e.p, &e.names)
 	c.nemesis.nemesisState = nemesisState{}
 	c.servers.reset()
 	c.clients.reset()
 	c.workload.reset()
+
+	// All parts have been reset, so a run that ends here shows nothing of the previous one.
 	if p.Traits.Wire == trace.Wire04 {
-		if e.ending.err = wire04.CheckCluster(p.Nodes, e.names.Secret); e.ending.err != nil {
+		if err := wire04.CheckCluster(p.Nodes, e.names.Secret); err != nil {
+			e.ending.err = err
 			return
 		}
 	}
@@ -116,9 +123,13 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	}
 }
 
+// check panics if a size in p is out of bounds.
 func (p *Params) check() {
-	ok := p.Nodes >= 1 && p.Nodes <= trace.MaxNodes && p.Clients >= 1 && p.Clients <= trace.MaxClients &&
-		p.Callers >= 1 && p.Callers <= maxCallers && len(p.Keys) >= 1 && len(p.Keys) <= maxKeys &&
+	within := func(n, limit int) bool { return 1 <= n && n <= limit }
+	ok := within(p.Nodes, trace.MaxNodes) &&
+		within(p.Clients, trace.MaxClients) &&
+		within(p.Callers, maxCallers) &&
+		within(len(p.Keys), maxKeys) &&
 		p.Ops >= 0
 	if !ok {
 		panic(fmt.Sprintf("cluster: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",
@@ -130,9 +141,14 @@ func (p *Params) check() {
 // false once a client cannot go on; Failures or Err then says why. Other failures do not end the run.
 func (c *Cluster) Step() bool {
 	defer c.recoverClient()
-	return !c.env.ending.halted() && c.step()
+	if c.env.ending.halted() {
+		return false
+	}
+	return c.step()
 }
 
+// step takes the next slot from the event queue, which advances the time, and runs the action of that slot. If the
+// action belongs to a paused process, the step only puts it off. step returns false if nothing is scheduled.
 func (c *Cluster) step() bool {
 	e := &c.env
 	id, ok := e.queue.Take(e.src)
@@ -144,24 +160,25 @@ func (c *Cluster) step() bool {
 	}
 
 	e.log.step++
-	if c.nemesis.postpone(id) {
+	if c.nemesis.postponeIfPaused(id) {
 		return true
 	}
 
 	use, i := e.useOf(id)
 	use.fire(i)
-	c.clients.emitLosses()
+	c.clients.emitLostBytes()
 	return true
 }
 
-// deliver routes a network event to the node or the client.
-func (c *Cluster) deliver(e *network.Event) {
+// deliver passes a network event to the end of the connection at which it occurs: the node, which has accepted the
+// connection, or the client, which has dialed it.
+func (c *Cluster) deliver(event *network.Event) {
 	switch {
-	case e.Kind == network.EventNone:
-	case e.Side == network.Acceptor:
-		c.servers.handle(e)
+	case event.Kind == network.EventNone:
+	case event.Side == network.Acceptor:
+		c.servers.handle(event)
 	default:
-		c.clients.handle(int(c.clients.dialers[e.Conn].client), e)
+		c.clients.handle(int(c.clients.dialers[event.Conn].client), event)
 	}
 }
 
@@ -192,7 +209,7 @@ func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
 	c.env.probes = counts
-	all := c.clients.all[:cap(c.clients.all)] // Reset reuses the processes beyond the length
+	all := c.clients.all[:cap(c.clients.all)] // A later Reset reuses the processes beyond the length.
 	for i := range all {
 		counts.Attach(all[i].process.Client)
 	}
@@ -201,10 +218,11 @@ func (c *Cluster) SetProbes(counts *probe.Counts) {
 // SkipInvariants selects the invariants that later runs do not report.
 func (c *Cluster) SkipInvariants(skip invariant.Set) { c.env.log.skip = skip }
 
-// Client returns the client with the given index.
+// Client returns the instance of the client under test that runs as client i, for 0 <= i < Params.Clients.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }
 
-// Deadlines returns the time for which each client has last asked to be woken, on its own clock.
+// Deadlines returns the latest result of each client's Deadline method: the reading of its own clock at which it wants
+// to be woken. These are not the deadlines of calls.
 func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 	for i := range c.clients.all {
 		all[i] = c.clients.all[i].wake
@@ -215,7 +233,7 @@ func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 // Close releases the resources of the clients. A later Reset creates new ones.
 func (c *Cluster) Close() error {
 	var errs []error
-	for _, cl := range c.clients.all[:cap(c.clients.all)] {
+	for _, cl := range c.clients.all[:cap(c.clients.all)] { // An earlier run may have had more clients.
 		if closer, ok := cl.process.Client.(io.Closer); ok {
 			c.env.enter()
 			errs = append(errs, closer.Close())

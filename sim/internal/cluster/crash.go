@@ -6,12 +6,14 @@ import (
 	"ticketing/network"
 )
 
-// A crash keeps one node at a time down until it restarts. The zero value is no crash.
+// A crash records the node that has crashed and is waiting for its restart. There is at most one at a time, and the
+// zero value means none. Clients need no such record, because they restart at once.
 type crash struct {
 	active bool
 	node   int16
 }
 
+// encode appends the state of c for the model checker.
 func (c *crash) encode(e *encoder) {
 	e.Bool(c.active)
 	if c.active {
@@ -19,23 +21,25 @@ func (c *crash) encode(e *encoder) {
 	}
 }
 
+// crashNode draws a node, ends its process and schedules its restart. It does nothing while another crashed node is
+// waiting for its restart.
 func (n *nemesis) crashNode() {
 	if n.crash.active {
 		return
 	}
 	node := n.anyNode()
-	if !n.servers.server.Nodes[node].Up { // it is down for good, and must not restart
+	if !n.servers.server.Nodes[node].Up { // The node is down for good, and must not get a restart.
 		return
 	}
 	n.crash = crash{active: true, node: node}
-	if n.pause.node(node) {
+	if n.pause.hasNode(node) {
 		n.endPause()
 	}
 
 	n.servers.begin(trace.NodeCrashed, node)
 	n.inject(fault.NodeCrash)
 	n.servers.stop(node)
-	n.arm(n.slot[nodeRestart], n.p.Nemesis.Restart)
+	n.arm(n.firstSlot[nodeRestart], n.p.Nemesis.Restart)
 }
 
 // restartNode brings the crashed node back, if there is one, as a follower that knows no leader.
@@ -45,7 +49,7 @@ func (n *nemesis) restartNode() {
 	}
 	node := n.crash.node
 	n.crash = crash{}
-	n.queue.Clear(n.slot[nodeRestart])
+	n.queue.Clear(n.firstSlot[nodeRestart])
 
 	n.servers.begin(trace.NodeRestarted, node)
 	n.emit()
@@ -53,7 +57,8 @@ func (n *nemesis) restartNode() {
 	n.net.SetListening(network.Host(node), true)
 }
 
-// crashClient crashes and restarts a client. Its pending operations are lost, and its callers continue.
+// crashClient draws a client, ends its process and starts a new incarnation at once. Its open calls are lost, and its
+// callers continue. It does nothing if the client is being closed, or has had as many incarnations as a trace allows.
 func (n *nemesis) crashClient() {
 	c := n.anyClient()
 	if n.clients.all[c].closing || n.incarnations[c]+1 >= trace.MaxIncarnations {

@@ -7,19 +7,27 @@ import (
 	"ticketing/model/wire03"
 )
 
-// A dialect is what the cluster needs to know of one wire format. Its parsers are like a wire.Parser for the frame at
-// a position, and return messages that name keys, owners and addresses as on wire 0.3.
+// A dialect has the parts of the cluster that differ between the two wire formats, 0.3 and 0.4.
 type dialect struct {
+	// parseRequest parses the first frame of data into m, and returns its length. It returns 0 and no error if the
+	// frame is incomplete, and 0 and an error if it is invalid. The offset of data in the client's byte stream says
+	// what to expect: the first frame is the digest of the handshake, and all others are requests.
 	parseRequest func(offset uint64, data []byte, m *wire.Message) (int, error)
-	parseReply   func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
-	// digest returns the answer to a challenge, padded with zeros.
+
+	// parseReply is like parseRequest for the bytes from a node, which start with the challenge. On both wires, the
+	// message names keys, owners and addresses as a reply of wire 0.3 does.
+	parseReply func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
+
+	// digest returns the correct answer to a challenge. That of wire 0.4 is shorter, and is padded with zeros.
 	digest func(secret string, challenge *wire.Message) [wire03.DigestSize]byte
-	// lastByte returns the byte that ends a request for key.
+
+	// lastByte returns the byte that ends a request for key. The fault UnfinishedExecuted appends it to a request that
+	// was cut off, so that the server can parse and execute what the client never finished.
 	lastByte func(key string) byte
 
-	badChallenges [][]byte
-	tamper        func(*byzantine)              // sends something else than the honest reply
-	unsolicited   func(*byzantine, fault.Fault) // see sendUnsolicited
+	badChallenges [][]byte                      // invalid first frames, for the fault BadChallenge
+	tamper        func(*byzantine)              // sends something other than the honest reply
+	unsolicited   func(*byzantine, fault.Fault) // injects the fault, and sends a reply that nobody requested
 }
 
 var dialects = [...]*dialect{trace.Wire03: &dialect03, trace.Wire04: &dialect04}

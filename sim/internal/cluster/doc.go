@@ -9,12 +9,14 @@
 //   - the nodes of the lock server (package server), with leader election and optional Byzantine replies;
 //   - the nemesis, which pauses and crashes processes, resets and partitions connections, and makes clocks jump.
 //
+// The terms that the package uses are defined at the end.
+//
 // # What varies
 //
 // Package scenario draws the [Params] of each run. The faults come in bursts, and a healthy period between two lasts
 // until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In one run
-// of eight, a client must first show that it can get a free lock again. Slow clients get smaller and shorter runs than
-// those described here.
+// of eight, a client must first show that it can get a free lock again. Clients that are slow to simulate, such as real
+// processes, get smaller and shorter runs than those described here.
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
 //     keys, so that they take less than a millisecond and counterexamples are short. One in 22 has up to 16,384
@@ -24,8 +26,8 @@
 //     partitions days. Some servers reject a client throughout a burst, so that its back-off reaches the cap.
 //   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
 //     use only a few distinct delays, so that many events coincide.
-//   - Counters: in some runs clocks, owners, dials, tokens and operation IDs start near a boundary of 31, 32, 53, 63 or
-//     64 bits.
+//   - Counters: in some runs clocks, owners, dial counters, tokens and operation IDs start near a boundary of 31, 32,
+//     53, 63 or 64 bits.
 //   - Names: most are short, some have the maximum length. In some runs keys and addresses differ
 //     in a single byte, and each node has many addresses.
 //   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
@@ -38,15 +40,18 @@
 //
 // # Wire 0.4
 //
-// The traits of the client select the wire. On 0.4 there are 1, 3 or 5 nodes, a wait of 0 is a try-lock, and nodes
-// answer I both to requests that they have lost and to some that they have committed. The trace translates request IDs
-// into keys and owners, so its observers need not know the wire. No caller asks for a key set.
+// There are two wire formats, 0.3 and 0.4, and the traits of the client select one. On wire 0.3, a reply repeats the
+// key and the owner or token of its request. On wire 0.4, it repeats only a request ID. The trace translates these IDs
+// into keys and owners, so its observers need not know the wire.
+//
+// On wire 0.4 there are 1, 3 or 5 nodes, a wait of 0 is a try-lock, and nodes answer I both to requests that they have
+// lost and to some that they have committed. No caller asks for a key set, which is several locks in one request.
 //
 // # What is not simulated
 //
 //   - Consensus. A committed grant is never lost unless a fault of the self-test breaks that assumption. A client
 //     cannot observe how the nodes agree.
-//   - Node clocks that jump, or drift by more than 2% (assumption a-lease), with the same exception.
+//   - Node clocks that jump, or drift by more than 2% (assumption a-lease). Only the self-test makes one jump.
 //   - Bytes that are corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
 //   - More than one pause, one crashed node or one partition at a time. Simultaneous faults mask each other, and a
 //     client sees the same events when they come in sequence.
@@ -65,6 +70,62 @@
 //
 // Only the contract of adapter.Client; a client that breaks it, for example by writing to a closed connection, ends the
 // run. Frames are parsed from the byte stream, however the client divides it into writes. Owners are opaque: the server
-// echoes the number that a client wrote. Either the client says which call an owner belongs to, or the workload makes
-// the key and lease of each call unique.
+// echoes the number that a client wrote.
+//
+// The checkers need to know for which call an acquire frame was written. A client that implements adapter.Attributor
+// says so. For any other client, the workload gives each open acquire a different pair of key and lease, called its
+// tag, by which the frame is recognized.
+//
+// # Terms of the protocol
+//
+// client/PROTOCOL.md has the details. A name such as "rule redact" or "assumption a-lease" refers to that document, or
+// to client/POLICY.md.
+//
+//   - Frames are named by their first letter. A client sends A (acquire) and R (release). A node answers an acquire
+//     with A (a grant), T (timed out) or B (busy), and a release with R (released) or N (not found). It can also send M
+//     (moved, which redirects the client), L (a notice that names the leader), E (an error), and on wire 0.4 I (it
+//     cannot tell whether the request took effect).
+//   - An owner is the number that a client puts in an acquire, and by which it recognizes the reply. A token is the
+//     fencing token of a grant, by which it is released.
+//   - A leader check is a release that frees nothing. A client sends it to find out whether a node leads. The leader
+//     hint is the address that a node has reported to a client as the leader's.
+//   - An orphan is a grant that no caller will use, for example because the caller has cancelled. The lane is the queue
+//     in which a client keeps its orphans until it has released them.
+//   - A session is a node's end of a connection. A proposal is a request that a node has accepted and not yet
+//     committed. A deposed leader has been replaced, and does not know it yet.
+//
+// # Terms of the simulation
+//
+//   - A draw is one random choice. A seed determines all draws of a run, and a sweep runs many seeds. A replay file has
+//     the recorded draws of a run. The shrinker removes and lowers draws to find a shorter run that still fails. Draws
+//     come from several streams, so that an extra draw in one does not change what the others get from a seed.
+//   - A scope is a configuration that is small enough for the model checker to try every outcome of every draw. The
+//     model checker clones the cluster, and recognizes a state that it has seen by its encoding. Struct tags such as
+//     state:"own" say why a field need not be copied or encoded; package state explains them.
+//   - The event queue has a slot for each thing that can be scheduled. To arm a slot is to give it a window of time in
+//     which it will fire. A step of the cluster fires one slot. A step of a client passes it one input, and performs
+//     the effects that it returns. A turn is a step in which a caller or the nemesis acts.
+//   - An event is built in one shared variable. A method whose name starts with "begin" and that returns an event
+//     starts it, and emit or inject sends it to the observers.
+//   - A round of a caller consists of an acquire and the releases of its grant. These calls are the parts of the round.
+//     A call is open until it returns. A release joins another if it starts while that is open.
+//   - In the recovery phase, at the end of some runs, client 0 must get a free lock. In a rest, all callers pause for
+//     so long that whatever a client still keeps can be examined for leaks.
+//   - An incarnation of a client lasts from its start to its crash. A guest is a Go client that runs as WebAssembly, so
+//     that the simulator controls its goroutines. The cluster calls enter before it runs code of a client and leave
+//     afterwards, so that it knows whom to blame for a panic.
+//
+// # Terms for faults
+//
+//   - A burst is a period in which faults are injected. Outside the bursts the cluster is healthy, and only a few mild
+//     faults can occur.
+//   - At each opportunity for a fault, the code draws whether it strikes. To inject a fault is to count it and report
+//     it in the trace; the code that asked carries it out. The method "draws" only makes the draw, "inject" only
+//     injects, and "strikes" does both. A method whose name starts with "maybe" acts only if a fault calls for it.
+//   - A family is a fault that comes in several variants, such as the ways to tamper with a reply. When the family
+//     strikes, one of its variants is chosen, and the trace names that.
+//   - A Byzantine node sends what no correct server would. To taint a token or an owner is to tell the checkers that a
+//     forged reply has affected it, so that they do not blame a client that believes the reply.
+//   - In the self-test, the server breaks an assumption of the protocol on purpose, to show that the checkers notice.
+//     Each of its faults has a scenario of its own, and is off in all others.
 package cluster

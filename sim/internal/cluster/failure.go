@@ -23,6 +23,7 @@ type ending struct {
 	err         error          // why a client cannot be tested
 }
 
+// halted reports whether a client has ended the run, by failing or by being impossible to test.
 func (e *ending) halted() bool { return e.fatal != nil || e.err != nil }
 
 // Quiescent reports whether the run has ended because nothing was left to do.
@@ -46,13 +47,15 @@ func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 func (c *Cluster) Failures() []*trace.Failure {
 	all := c.env.log.checker.Failures()
 	all = withFailure(all, c.env.ending.finding)
-	if c.ServerFault() != fault.None { // A fatal failure ends the run, so it has come after the server's fault.
+	if c.ServerFault() != fault.None {
+		// A fatal failure ends the run, so it can only have come after the server's fault, and then it does not count.
 		return all
 	}
 	return withFailure(all, c.env.ending.fatal)
 }
 
-// withFailure returns a copy of all that has f last in its step, or all itself if f is nil.
+// withFailure returns a copy of all, which is ordered by step, with f inserted after the other failures of its step. It
+// returns all itself if f is nil.
 func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
 	if f == nil {
 		return all
@@ -72,11 +75,12 @@ func (c *Cluster) Failure() *trace.Failure {
 	return nil
 }
 
-// stamped returns f with the current time and step, and the client that was running.
+// stamped returns f with the current time and step. If the clients keep logs, it also names the client that ran last,
+// so that a report can show the log of that client.
 func (e *env) stamped(f trace.Failure) *trace.Failure {
 	f.At = e.queue.Now()
 	f.Step = e.log.step
-	f.Clients = slices.Clone(e.clientLogs.running)
+	f.Clients = slices.Clone(e.clientLogs.ranLast)
 	return &f
 }
 
@@ -86,7 +90,8 @@ type halt struct{ err error }
 // breach ends the run because a client has broken the contract of adapter.Client.
 func breach(text string) { panic(halt{adapter.ContractViolation(text)}) }
 
-// abandon ends the run with a violation of the property id. The site may be empty.
+// abandon ends the run with a violation of the property id. The site is a few words that tell this failure from others
+// of the same property, such as "busy loop". It may be empty.
 func abandon(id, site, format string, args ...any) {
 	panic(halt{&trace.Failure{Property: id, Site: site, Notes: []string{fmt.Sprintf(format, args...)}}})
 }
@@ -107,19 +112,24 @@ func (cs *clients) checkSpin(c int) {
 	if now := cs.queue.Now(); s.at != now {
 		*s = spin{at: now}
 	}
-	if s.count++; s.count > spinMax {
+	s.count++
+	if s.count > spinMax {
 		abandon(property.Quiescence, "busy loop",
 			"client %d is in a busy loop: it woke up or dialed %d times at one instant", c, spinMax)
 	}
 }
 
-// unansweredMax bounds the unanswered requests of one client, beyond the eight calls that each caller can have open. It
-// leaves room for requests whose callers have left.
-const unansweredMax = 4096
+// A client may have unansweredPerCaller unanswered requests for each of its callers, which is more than the calls that
+// a caller can have open. It may have unansweredSpare more, for requests whose callers have given up.
+const (
+	unansweredPerCaller = 8
+	unansweredSpare     = 4096
+)
 
-// checkFlood ends the run if client c writes requests without end. Checking them all would take hours.
+// checkFlood ends the run if client c writes requests without end. The invariant checker gets slower with every
+// unanswered request, so such a run would take hours.
 func (cs *clients) checkFlood(c int) {
-	if n := cs.log.checker.Unanswered(c); n > unansweredMax+8*cs.p.Callers {
+	if n := cs.log.checker.Unanswered(c); n > unansweredSpare+unansweredPerCaller*cs.p.Callers {
 		abandon(property.Quiescence, "flood", "client %d floods the server: %d of its requests are unanswered", c, n)
 	}
 }
@@ -128,20 +138,24 @@ func (cs *clients) checkFlood(c int) {
 // has returned or panicked. Nil turns that off. Reset and CopyFrom keep the setting.
 func (c *Cluster) SetWatch(watch func(inClient bool)) { c.env.watch = watch }
 
-// enter and leave enclose every call of a client. Whatever goes wrong between them is the client's fault. A panic skips
-// leave, so it must not be deferred.
-func (e *env) enter() { e.cross(true) }
-func (e *env) leave() { e.cross(false) }
+// enter notes that code of a client is about to run. Every call of a client stands between enter and leave, and
+// whatever goes wrong between the two is the client's fault.
+func (e *env) enter() { e.setInClient(true) }
 
-func (e *env) cross(inClient bool) {
+// leave notes that the code of a client has returned. Do not defer it: after a panic, recoverClient must still find
+// inClient set, or it would blame the simulator.
+func (e *env) leave() { e.setInClient(false) }
+
+// setInClient records whether code of a client is running, and tells the function given to SetWatch.
+func (e *env) setInClient(inClient bool) {
 	e.inClient = inClient
 	if e.watch != nil {
 		e.watch(inClient)
 	}
 }
 
-// recoverClient records a panic that a client caused as the end of the run, and lets any other propagate. It must be
-// deferred.
+// recoverClient ends the run if a client has panicked, or if the cluster has raised a halt because of a client. Any
+// other panic is a bug of the simulator, and propagates. recoverClient must be deferred.
 func (c *Cluster) recoverClient() {
 	e := &c.env
 	switch recovered := recover().(type) {

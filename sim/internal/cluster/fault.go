@@ -7,11 +7,17 @@ import (
 	"ticketing/sim/choice"
 )
 
-// Every fault, of the network as of the cluster, is decided by draw and goes through inject. Most call sites use
-// strikes, which does both. The others draw first, and inject once they know that the fault has an effect.
+// A fault, whether of the network or of the cluster, takes three steps. A draw decides whether it strikes. Injecting it
+// does the bookkeeping: the fault is counted and appears in the trace. Then the code that asked carries it out. Most
+// call sites use strikes, which draws and injects. The others call draws first, and inject once they know that the
+// fault has an effect.
+//
+// Some faults are variants of another fault, their family. For example, the family Tamper says that a node tampers with
+// a reply, and its variant ByzantineToken that it changes the token. Only the family is drawn at a rate. When it
+// strikes, its call site picks one of the allowed variants and injects that too.
 
 // Rates has the probability of each fault per opportunity, out of choice.ProbOne. Zero turns a fault off. A variant
-// strikes at the rate of its family, so any other value only allows it.
+// (see fault.Row.Family) strikes at the rate of its family, so for a variant it only matters whether the entry is zero.
 type Rates [fault.Num]uint16
 
 // Budgets limits how often each fault is injected in a run. Zero means unlimited.
@@ -19,10 +25,11 @@ type Budgets [fault.Num]uint8
 
 // enabled reports whether f is on in this run, and has budget left.
 func (e *env) enabled(f fault.Fault) bool {
-	return e.p.Rates[f] != 0 && (e.p.Budgets[f] == 0 || e.budgets[f] > 0)
+	unlimited := e.p.Budgets[f] == 0
+	return e.p.Rates[f] != 0 && (unlimited || e.budgets[f] > 0)
 }
 
-// rate returns the probability with which f strikes now.
+// rate returns the probability with which f strikes now. Most faults strike only during a burst.
 func (e *env) rate(f fault.Fault) uint16 {
 	if !e.enabled(f) {
 		return 0
@@ -30,17 +37,20 @@ func (e *env) rate(f fault.Fault) uint16 {
 	switch row := f.Row(); {
 	case row.Family != fault.None:
 		return e.rate(row.Family)
-	case e.healed && e.p.Nemesis.OnceAt > 0:
+	case !e.healthy:
+		return e.p.Rates[f]
+	case e.p.Nemesis.OnceAt > 0: // The run has a single burst, and no fault of any kind outside it.
 		return 0
-	case !e.healed, row.When == fault.Always, row.When == fault.WhileWorking && e.opsLeft > 0:
+	case row.When == fault.Always, row.When == fault.WhileWorking && e.opsLeft > 0:
 		return e.p.Rates[f]
 	}
 	return 0
 }
 
-// draw decides whether f strikes at this opportunity. It returns 0 if not, and otherwise a number in [1, outcomes]. A
-// fault that cannot strike makes no draw, so that replay files survive the addition of one.
-func (c component) draw(src choice.Source, f fault.Fault, outcomes int) int {
+// drawOutcome decides whether f strikes at this opportunity, and in which of several ways, such as the byte at which a
+// write stops. It returns 0 if f does not strike, and otherwise a number in [1, outcomes]. A fault that cannot strike
+// makes no draw, so that replay files survive the addition of a fault.
+func (c component) drawOutcome(src choice.Source, f fault.Fault, outcomes int) int {
 	rate := c.rate(f)
 	if rate == 0 {
 		return 0
@@ -48,11 +58,14 @@ func (c component) draw(src choice.Source, f fault.Fault, outcomes int) int {
 	return src.Choose(choice.Label{Stream: c.stream, Name: f.String(), Probability: rate}, 1+outcomes)
 }
 
-// draws is draw for a fault that has only one outcome.
-func (c component) draws(f fault.Fault) bool { return c.draw(c.src, f, 1) > 0 }
+// draws reports whether f strikes at this opportunity. Unlike strikes, it leaves it to the caller to inject f.
+func (c component) draws(f fault.Fault) bool { return c.drawOutcome(c.src, f, 1) > 0 }
 
-// inject spends the budget of f, counts it, and emits the event under construction as its report. That event is
-// FaultInjected, or one that says more, such as NodeCrashed. With fault.None, inject only emits the event.
+// inject does the bookkeeping for a fault that strikes; it does not carry the fault out. It counts f, spends one unit
+// of its budget, and emits the event that the caller has begun, marked with f. That event is FaultInjected, or one that
+// says more, such as NodeCrashed.
+//
+// With fault.None, inject only emits the event. This suits an event that a fault may or may not have caused.
 func (e *env) inject(f fault.Fault) {
 	if f != fault.None {
 		e.probes.Hit(f.Probe())
@@ -60,14 +73,14 @@ func (e *env) inject(f fault.Fault) {
 	if e.budgets[f] > 0 {
 		e.budgets[f]--
 	}
-	if f.IsFamily() { // the report is that of the variant
-		return
+	if f.IsFamily() {
+		return // The caller goes on to inject one of the variants, and the trace names only that.
 	}
-	if f.Row().Breaks != "" {
+	if f.Row().Breaks != "" { // With this fault the server breaks an assumption of the protocol.
 		e.ending.serverFault = f
 	}
 	if f.AltersFrames() {
-		e.log.altered = e.log.step
+		e.log.alteredStep = e.log.step
 	}
 	e.event.Fault = f
 	e.emit()
@@ -79,8 +92,10 @@ type place struct {
 	conn dialer
 }
 
+// nowhere is the place of a fault whose report names neither a node nor a connection.
 var nowhere = atNode(trace.None)
 
+// atNode returns the place of a fault that strikes node n, and none of its connections in particular.
 func atNode(n int16) place { return place{node: n, conn: dialer{client: trace.None}} }
 
 // injectAt injects f, and reports it as FaultInjected.
@@ -89,6 +104,7 @@ func (e *env) injectAt(f fault.Fault, at place) {
 	e.inject(f)
 }
 
+// beginFault starts a FaultInjected event for the given place.
 func (e *env) beginFault(at place) *trace.Event {
 	v := e.begin(trace.FaultInjected)
 	v.Node = at.node
@@ -105,18 +121,20 @@ func (c component) strikes(f fault.Fault, at place) bool {
 	return true
 }
 
-// networkFaults implements network.Injector.
+// networkFaults implements network.Injector, so that the faults of the network have rates, budgets and reports like
+// those of the cluster.
 type networkFaults struct {
 	component
 	clients *clients
 }
 
-// Draw decides whether f strikes.
-func (n networkFaults) Draw(src choice.Source, f fault.Fault, variants int) int {
-	return n.draw(src, f, variants)
+// Draw returns 0 if f does not strike at this opportunity, and otherwise a number in [1, outcomes].
+func (n networkFaults) Draw(src choice.Source, f fault.Fault, outcomes int) int {
+	return n.drawOutcome(src, f, outcomes)
 }
 
-// Inject injects f on connection c.
+// Inject counts f and reports it. The network knows connection c only by its index, so Inject adds the client and the
+// ID by which the trace knows it.
 func (n networkFaults) Inject(f fault.Fault, c network.Conn) {
 	n.injectAt(f, place{node: trace.None, conn: n.clients.dialers[c]})
 }

@@ -33,14 +33,14 @@ func TestWritesAreParsedAsAStream(t *testing.T) {
 				}
 			})
 
-			k := &clientConn{id: 1, sent: start}
+			k := &clientConn{id: 1, outgoingOffset: start}
 			for at := 0; at < len(stream); at += accepted {
 				data := stream[at:min(at+size, len(stream))]
-				k.write = append(k.write, data...)
+				k.outgoing = append(k.outgoing, data...)
 				c.clients.endWrite(0, k, min(accepted, len(data)))
 			}
 			require.Equal(t, want, got, "writes of %d bytes, of which %d are accepted", size, accepted)
-			require.Empty(t, k.write)
+			require.Empty(t, k.outgoing)
 		}
 	}
 }
@@ -53,7 +53,9 @@ func TestWrongDigestIsNotCalledMalformed(t *testing.T) {
 	data := wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: wrong[:]})
 
 	var e trace.Event
-	require.Equal(t, len(data), c.clients.readRequest(&e, k, data))
+	request, size := c.clients.parseRequest(&e, k, data)
+	require.Nil(t, request)
+	require.Equal(t, len(data), size)
 	require.Equal(t, wire.OpNone, e.Frame)
 	require.Equal(t, "a wrong digest", e.Label())
 }

@@ -6,6 +6,10 @@ import (
 	"ticketing/network"
 )
 
+// There is no consensus protocol: the cluster appoints the leader. Server.Leader is the one node that can commit.
+// Node.Leads says that a node believes that it leads, which a deposed leader does until it steps down.
+// Node.KnownLeader is the node to which a follower redirects its clients.
+
 // clearLeader leaves the cluster without a leader and schedules an election.
 func (s *servers) clearLeader() {
 	s.server.ClearLeader()
@@ -15,63 +19,79 @@ func (s *servers) clearLeader() {
 	s.armElection()
 }
 
-func (s *servers) armElection() { s.arm(s.slot[election], s.p.Server.Election) }
+// armElection schedules the end of an election, at which elect appoints the leader.
+func (s *servers) armElection() { s.arm(s.firstSlot[election], s.p.Server.Election) }
 
-// elect makes a running node the leader, unless a leader is already running.
+// elect ends an election by drawing a new leader. If no node can be elected, it schedules another election. It does
+// nothing if there is a leader that is not paused, as when the election was called during a pause that has since ended.
 func (s *servers) elect() {
-	if l := s.server.Leader; l >= 0 && !s.paused.node(l) {
+	if l := s.server.Leader; l >= 0 && !s.paused.hasNode(l) {
 		return
 	}
-	if n := s.chooseWhere("server.elect", s.p.Nodes, s.running); n >= 0 {
+	if n := s.chooseWhere("server.elect", s.p.Nodes, s.electable); n >= 0 {
 		s.becomeLeader(int16(n))
 	} else {
 		s.armElection()
 	}
 }
 
-func (s *servers) running(n int) bool {
-	return s.server.Nodes[n].Up && !s.paused.node(int16(n)) && s.broken[n] == notBroken
+// electable reports whether node n can become the leader: it is up, and neither paused nor broken.
+func (s *servers) electable(n int) bool {
+	return s.server.Nodes[n].Up && !s.paused.hasNode(int16(n)) && s.broken[n] == notBroken
 }
 
-// becomeLeader makes n the leader. Followers usually learn of it at once; a deposed leader finds out when it tries to
-// commit.
+// becomeLeader makes node n the leader, and tells the followers. A change of leader is also the opportunity for two
+// faults of the self-test, which are off in ordinary runs.
 func (s *servers) becomeLeader(n int16) {
 	s.begin(trace.LeaderChanged, n)
 	s.emit()
 
-	s.loseGrants(n)
+	s.maybeLoseGrants(n)
 	s.server.BecomeLeader(s.queue.Now(), n)
-	s.denyAsOldLeader(n)
+	s.maybeDenyAsOldLeader(n)
 	s.armTimer()
 
-	for i := range s.server.Nodes {
-		d := &s.server.Nodes[i]
-		if int16(i) == n || d.Leads || s.paused.node(int16(i)) || s.broken[i] != notBroken {
-			continue
-		}
-		if s.strikes(fault.StaleLeader, atNode(int16(i))) {
-			continue
-		}
-		d.KnownLeader = n
-		if s.strikes(fault.Notice, atNode(int16(i))) {
-			s.sendNotices(int16(i), n)
+	for other := range int16(len(s.server.Nodes)) {
+		if other != n {
+			s.tellFollower(other, n)
 		}
 	}
 }
 
+// tellFollower lets node n learn of a new leader, which it may then announce to its clients. With the fault
+// StaleLeader, the node misses the news.
+func (s *servers) tellFollower(n, leader int16) {
+	node := &s.server.Nodes[n]
+	if node.Leads { // A deposed leader finds out only when it tries to commit.
+		return
+	}
+	if s.paused.hasNode(n) || s.broken[n] != notBroken {
+		return
+	}
+	if s.strikes(fault.StaleLeader, atNode(n)) {
+		return
+	}
+
+	node.KnownLeader = leader
+	if s.strikes(fault.Notice, atNode(n)) {
+		s.sendNotices(n, leader)
+	}
+}
+
+// sendNotices makes node n send each of its clients an L that names leader. A paused or frozen node sends nothing.
 func (s *servers) sendNotices(n, leader int16) {
-	if !s.paused.node(n) && !s.broken[n].frozen() {
+	if !s.paused.hasNode(n) && !s.broken[n].frozen() {
 		s.server.SendNotices(n, leader)
 	}
 }
 
 // stop ends the process of node n. Its proposals and sessions are lost; committed state survives.
 func (s *servers) stop(n int16) {
-	d := &s.server.Nodes[n]
-	d.Up = false
-	d.Leads = false
-	d.KnownLeader = -1
-	d.Proposals = d.Proposals[:0]
+	node := &s.server.Nodes[n]
+	node.Up = false
+	node.Leads = false
+	node.KnownLeader = -1
+	node.Proposals = node.Proposals[:0]
 	s.armNode(n)
 
 	s.net.SetListening(network.Host(n), false)
@@ -86,15 +106,16 @@ func (s *servers) stop(n int16) {
 	}
 }
 
-// heal ensures that there is a leader and that every working node knows it.
+// heal restores order at the end of a burst: there is a leader, deposed leaders have stepped down, and every node that
+// is not broken knows the leader.
 func (s *servers) heal() {
 	if s.server.Leader < 0 {
-		s.queue.Clear(s.slot[election])
+		s.queue.Clear(s.firstSlot[election])
 		s.elect()
 	}
 
 	for i := range s.server.Nodes {
-		if d := &s.server.Nodes[i]; d.Leads && int16(i) != s.server.Leader {
+		if s.server.Nodes[i].Leads && int16(i) != s.server.Leader {
 			s.server.StepDown(int16(i))
 		}
 		if s.broken[i] == notBroken {

@@ -5,8 +5,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Listener observes the events of a run, except StepEnded and the kinds that only serve reports. Unlike the
-// invariant checker it is not part of the cluster's state.
+// A Listener observes the events of a run. It does not get StepEnded, nor the events that are made only while a trace
+// function is set, such as BytesInFlight. Unlike the invariant checker it is not part of the cluster's state.
 type Listener interface {
 	// Reset prepares the listener for a run with parameters p.
 	Reset(p *Params)
@@ -18,17 +18,21 @@ type Listener interface {
 type log struct {
 	step      int64  `state:"own"`
 	hash      uint64 `state:"own"`
-	altered   int64  `state:"own"` // the step in which a fault makes up or alters the next write of a node
 	checker   *invariant.Checker
 	skip      invariant.Set        `state:"config"`
 	listeners []Listener           `state:"own"`
 	trace     func(*trace.Event)   `state:"own"`
 	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
+
+	// alteredStep is the step in which a fault has last made up or altered what a node is about to write, or 0. The
+	// trace shows the raw bytes of that write, and only the parsed frames of any other.
+	alteredStep int64 `state:"own"`
 }
 
+// reset prepares the log, the invariant checker and the listeners for a new run.
 func (l *log) reset(p *Params, names *Names) {
 	l.step = 0
-	l.altered = 0
+	l.alteredStep = 0
 	l.hash = 0x9e3779b97f4a7c15
 	l.checker.Reset(p.invariantConfig(names, l.skip))
 	for _, o := range l.listeners {
@@ -36,6 +40,8 @@ func (l *log) reset(p *Params, names *Names) {
 	}
 }
 
+// newLog returns a log with a new invariant checker. It asks the checker once which kinds of events it observes, so
+// that emit can skip the others cheaply.
 func newLog() log {
 	l := log{checker: invariant.New()}
 	for k := range l.wanted {
@@ -45,7 +51,7 @@ func newLog() log {
 }
 
 // begin starts an event, which the caller completes and then emits. All events share one variable, which avoids
-// allocating and copying them.
+// allocating and copying them. So an event must be emitted before the next one begins.
 func (e *env) begin(kind trace.Kind) *trace.Event {
 	v := &e.event
 	*v = trace.Event{}
@@ -57,20 +63,23 @@ func (e *env) begin(kind trace.Kind) *trace.Event {
 	return v
 }
 
-// emitDetail sends the current event to the trace function only, which must be set.
+// emitDetail sends the current event to the trace function, which must be set, and to nobody else. It is for events
+// that only help a person to read a trace. They are not hashed, so a run has the same hash with and without tracing.
 func (e *env) emitDetail() {
 	e.event.At = e.queue.Now()
 	e.event.Step = e.log.step
 	e.log.trace(&e.event)
 }
 
-// emit sends the current event to all observers.
+// emit adds the current event to the hash of the run, and sends it to the invariant checker, the listeners and the
+// trace function.
 func (e *env) emit() {
 	v := &e.event
 	l := &e.log
 	v.At = e.queue.Now()
 	v.Step = l.step
-	if !v.Kind.OfFrame() || v.Kind == trace.FrameWritten { // the other frame events follow from those that are hashed
+	// Of the events that describe a frame, only FrameWritten is hashed. The others follow from hashed events.
+	if !v.Kind.OfFrame() || v.Kind == trace.FrameWritten {
 		l.hash = v.Hash(l.hash)
 	}
 

@@ -8,12 +8,19 @@ import (
 	"ticketing/model/wire03"
 )
 
-// lineFeed is the byte that tempts a careless parser to end a frame.
+// This file has the Byzantine replies of wire 0.3 that test a client's parser, and its handling of errors and leader
+// addresses. When a node tampers with a reply, b.frame has the bytes that a correct node would send, and b.honest is
+// that frame parsed. b.forged starts as a copy of b.honest. The bytes to send are built by appending to the empty
+// buffer b.out.
+
+// lineFeed ends a frame of wire 0.3. It can also occur in a binary field, where a careless parser takes it for the end.
 const lineFeed = 0x0A
 
+// padding supplies the bytes for a long key, address or nonce.
 var padding = strings.Repeat("x", wire03.MaxFrame)
 
-// appendText appends an M, L or E.
+// appendText appends a frame that carries only a text: a moved reply or a leader notice with an address, or an error
+// with a code.
 func appendText(dst []byte, op wire.Op, text string) []byte {
 	return wire03.Append(dst, &wire.Message{Op: op, Text: []byte(text)})
 }
@@ -22,18 +29,22 @@ func appendKeepAlive(dst []byte) []byte {
 	return wire03.Append(dst, &wire.Message{Op: wire.OpKeepAlive})
 }
 
-// seal prepares arbitrary bytes for sending. It taints every reply that a client can parse from them. If they end
-// inside a frame, it completes that with keep-alives, so that it cannot swallow later frames and become a forgery that
-// the checkers do not know of.
-func (b *byzantine) seal(out []byte) []byte {
+// taintAndComplete prepares arbitrary bytes for sending, and returns them. It overwrites b.forged.
+//
+// Damaged bytes may still parse as replies that a correct client believes. So each such reply is tainted, together with
+// the honest one: the checkers are told of the forgery, and do not blame the client.
+//
+// If the bytes end inside a frame, keep-alives are appended until that frame is complete or invalid. Otherwise the next
+// frame on the connection would complete it, and the result would be a forgery that is not tainted.
+func (b *byzantine) taintAndComplete(out []byte) []byte {
 	for at := 0; at < len(out); {
 		n, err := wire03.ParseReply(out[at:], &b.forged)
 		switch {
-		case err != nil:
+		case err != nil: // A client reads no further than an invalid frame.
 			return out
-		case n == 0:
+		case n == 0: // The frame is incomplete.
 			out = appendKeepAlive(out)
-		case len(b.forged.Key) > 0:
+		case len(b.forged.Key) > 0: // A frame without a key, such as an error, says nothing about a lock.
 			b.taint(&b.honest, &b.forged)
 		}
 		at += n
@@ -45,20 +56,20 @@ func (b *byzantine) seal(out []byte) []byte {
 func (b *byzantine) unknownOp() {
 	bad := append(b.out, b.frame...)
 	bad[0] ^= oneOf(b, "byzantine.op", 0x20, 0x80, bad[0])
-	b.prepend(b.seal(bad))
+	b.writeBeforeHonest(b.taintAndComplete(bad))
 }
 
 // malformed precedes the reply with a copy whose key has an invalid suffix, or that grants token 0.
 func (b *byzantine) malformed() {
 	if b.honest.Op == wire.OpGranted && b.choose("byzantine.zero-token", 4) == 3 {
 		b.forged.Token = 0
-		b.prepend(wire03.Append(b.out, &b.forged))
+		b.writeBeforeHonest(wire03.Append(b.out, &b.forged))
 		return
 	}
 
-	b.word = append(append(b.word[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
-	b.forged.Key = b.word
-	b.prepend(b.seal(wire03.Append(b.out, &b.forged)))
+	b.field = append(append(b.field[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
+	b.forged.Key = b.field
+	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &b.forged)))
 }
 
 // corrupt sends the reply with one byte changed, removed or inserted. The result often parses, as another reply.
@@ -75,20 +86,24 @@ func (b *byzantine) corrupt() {
 	default:
 		bad = slices.Insert(bad, at, bad[at])
 	}
-	b.write(b.seal(bad))
+	b.write(b.taintAndComplete(bad))
 }
 
-// oversized sends an L or M whose length is within one byte of the limit, and then the reply. The client's reaction
-// shows whether it accepted the frame. The longest variant may instead lack its end, for which no client must wait.
+// oversized sends a leader notice or a moved reply whose length is close to the limit for frames. Usually it is one
+// byte below the limit, at it, or one byte above, and the honest reply follows. The client's reaction then shows
+// whether it accepted the frame.
+//
+// A frame that is two bytes too long is cut off at the limit, and nothing follows. A client has to reject it without
+// waiting for its end.
 func (b *byzantine) oversized() {
-	variant := b.choose("byzantine.size", 4)
+	excess := oneOf(b, "byzantine.size", -1, 0, 1, 2)
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
-	out := appendText(b.out, op, padding[:wire03.MaxAddr-1+variant])
-	if variant == 3 {
+	out := appendText(b.out, op, padding[:wire03.MaxAddr+excess])
+	if excess == 2 {
 		b.write(out[:wire03.MaxFrame])
 		return
 	}
-	b.prepend(out)
+	b.writeBeforeHonest(out)
 }
 
 // truncated sends a strict prefix of the reply and closes the connection.
@@ -97,62 +112,62 @@ func (b *byzantine) truncated() {
 	b.servers.server.Close(b.conn)
 }
 
-// errorFirst precedes the reply with an E, whose code may be slightly misspelled.
+// errorFirst precedes the reply with an error frame. Half of the time its code is slightly misspelled, which a client
+// must not take for the real code.
 func (b *byzantine) errorFirst() {
 	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
-	b.word = append(b.word[:0], code...)
+	b.field = append(b.field[:0], code...)
 	if b.choose("byzantine.near-code", 2) == 1 {
-		b.word = b.appendNear(b.word[:0], []byte(code))
+		b.field = b.appendNear(b.field[:0], []byte(code))
 	}
-	b.prepend(wire03.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.word}))
+	b.writeBeforeHonest(wire03.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.field}))
 }
 
-// noticeFirst precedes the reply with an L that names an arbitrary node.
+// noticeFirst precedes the reply with a leader notice that names an arbitrary node.
 func (b *byzantine) noticeFirst() {
-	b.prepend(appendText(b.out, wire.OpNotice, b.anyAddr()))
+	b.writeBeforeHonest(appendText(b.out, wire.OpNotice, b.anyAddr()))
 }
 
 // anyAddr draws the address of a node.
 func (b *byzantine) anyAddr() string {
-	return oneOf(b, "nemesis.named-leader", b.addrs()...)
+	return oneOf(b, "nemesis.named-leader", b.advertisedAddrs()...)
 }
 
-// foreignLeader precedes the reply with an L or M whose address must not become the leader hint.
+// foreignLeader precedes the reply with a leader notice or a moved reply whose address the client must not adopt as
+// that of the leader. The address is unknown, only resembles a configured one, or is that of the sender itself.
 func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
-	own := b.addrs()[node] // a node that names itself gives no usable hint
+	own := b.advertisedAddrs()[node]
 	addr := oneOf(b, "byzantine.foreign-leader", "evil:1", "N0:1", "n0:01", "n0:1.", "[n0]:1", own)
 
 	out := b.out
-	switch {
-	case b.choose("byzantine.op", 2) == 0:
-		out = appendText(out, wire.OpNotice, addr)
-	case b.p.Nodes > 1 && addr == own: // first set a hint, which the M must not change
-		out = appendText(out, wire.OpNotice, b.addrs()[(node+1)%b.p.Nodes])
-		fallthrough
-	default:
-		out = appendText(out, wire.OpMoved, addr)
+	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
+	if op == wire.OpMoved && addr == own && b.p.Nodes > 1 {
+		// A notice first gives the client a usable address, which the moved reply must not displace.
+		out = appendText(out, wire.OpNotice, b.advertisedAddrs()[(node+1)%b.p.Nodes])
 	}
-	b.prepend(out)
+	out = appendText(out, op, addr)
+	b.writeBeforeHonest(out)
 }
 
 // oddFrameFirst precedes the reply with one of oddFrames.
 func (b *byzantine) oddFrameFirst() {
 	odd := oneOf(b, "byzantine.odd-frame", oddFrames...)
-	b.prepend(b.seal(wire03.Append(b.out, &odd)))
+	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &odd)))
 }
 
-// oddFrames lists edge cases on both sides of the wire format.
+// oddFrames lists edge cases of the wire format: frames that are just invalid, and frames that are just valid.
 var oddFrames = slices.Concat(invalidFrames, validFrames)
 
+// invalidFrames has frames that a client must reject.
 var invalidFrames = messages(
 	"challenge again", "granted a, token 0", "granted , token 1", "timed-out", "busy", "released", "not-found",
 	`timed-out \x20a`, `busy a\rb`, `released \x80`, `not-found \xc0\xaf`, `timed-out \xed\xa0\x80`,
 	"moved", "notice", "error", `moved n1:1\xff`, `notice n1:1\xc3`, `error no_leader\x80`,
 )
 
-// validFrames has replies that rarely match a request, and frames that need none. Every byte of 0x0A0A0A0A0A0A0A0A is a
-// line feed.
+// validFrames has frames that a client must be able to parse: replies that rarely match a request, and moved replies,
+// notices and errors with unusual texts. Every byte of 0x0A0A0A0A0A0A0A0A is a line feed.
 var validFrames = messages(
 	"granted ~, token 0xFFFFFFFFFFFFFFFF, owner 0xFFFFFFFFFFFFFFFF", "granted ~, token 1, owner 0",
 	"timed-out ~, owner 0x0A0A0A0A0A0A0A0A", `busy \x00`, `timed-out \t\u2028`, "released ~, token 0",
@@ -161,7 +176,7 @@ var validFrames = messages(
 	`error \x20no_leader`, `error no_leader\r`, "error no_leader x", `error not_active\x00`,
 )
 
-// messages parses constant texts with wire.ParseText.
+// messages parses messages in the notation of wire.ParseText. The texts are constants, so it panics on an error.
 func messages(texts ...string) []wire.Message {
 	var all []wire.Message
 	for _, text := range texts {

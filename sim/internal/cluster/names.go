@@ -8,7 +8,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// Secret is the default secret of the simulated clients. No event contains it (rule redact).
+// Secret is the default secret of the simulated clients. No event contains it (rule redact in client/PROTOCOL.md).
 const Secret = "sesame"
 
 // Names holds the strings with which the clients and nodes of a cluster are configured.
@@ -20,7 +20,8 @@ type Names struct {
 // ShortNames is the default.
 var ShortNames = &Names{Addrs: []string{"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"}, Secret: Secret}
 
-// LongNames has a secret that is longer than a frame and spans several blocks of SHA-256.
+// LongNames has the addresses of ShortNames, and a secret that is longer than a frame and spans several blocks of
+// SHA-256.
 var LongNames = &Names{Addrs: ShortNames.Addrs, Secret: strings.Repeat(Secret, 35)}
 
 // LoopbackNames suits a real process: the addresses need no resolver, and the secret is long enough for every wire.
@@ -29,7 +30,8 @@ var LoopbackNames = &Names{
 	Secret: strings.Repeat(Secret, 3),
 }
 
-// useNames sets the addresses and the secret of the run.
+// useNames sets the addresses and the secret of the run. Address i belongs to node i % Params.Nodes. Each node gets one
+// address, or with Params.Aliases as many as n can supply to every node alike.
 func (e *env) useNames(n *Names) {
 	known := e.p.Nodes
 	if e.p.Aliases {
@@ -39,8 +41,9 @@ func (e *env) useNames(n *Names) {
 	e.names.Secret = n.Secret
 }
 
-// addrs returns the address that each node advertises: the last of its aliases.
-func (e *env) addrs() []string { return e.names.Addrs[len(e.names.Addrs)-e.p.Nodes:] }
+// advertisedAddrs returns, for each node, the address by which replies name it as the leader. That is the last of its
+// addresses.
+func (e *env) advertisedAddrs() []string { return e.names.Addrs[len(e.names.Addrs)-e.p.Nodes:] }
 
 // keyOf returns the index of key in Params.Keys, or trace.None.
 func (e *env) keyOf(key []byte) int16 {
@@ -52,8 +55,8 @@ func (e *env) keyOf(key []byte) int16 {
 	return trace.None
 }
 
-// secretOf returns the secret with which client c is configured. Only the last client can have the wrong one, and it
-// has that even between bursts.
+// secretOf returns the secret with which client c is configured. With the fault WrongSecret, the last client has a
+// wrong one. That is a matter of configuration, so it lasts for the whole run and not only for a burst.
 func (e *env) secretOf(c int) string {
 	if e.enabled(fault.WrongSecret) && c == e.p.Clients-1 {
 		return "not " + Secret

@@ -5,35 +5,40 @@ import (
 	"ticketing/model/fault"
 )
 
-// repeatOldGrant may follow a grant on connection c with a copy of an earlier one that a caller of the same client
-// still holds. A client that releases unmatched grants must recognize the copy, or two callers get the lock.
+// maybeRepeatOldGrant may follow a grant on connection c with a copy of an earlier grant that a caller of the same
+// client still holds. The copy matches no request. A client that releases such grants must recognize this one, or it
+// frees the lock under its holder and a second caller gets it.
 //
-// The copy comes right after a new grant, because that is when a client with a full table forgets one. It says nothing
-// false, so unlike a forgery it taints no token.
-func (b *byzantine) repeatOldGrant(c int32) {
+// The copy comes right after a new grant because a client may track only a bounded number of held grants, and a new
+// grant is what makes it forget an old one. The copy says nothing false. So unlike a forgery it is not tainted, and the
+// checkers hold the client to all its guarantees.
+func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	s := b.servers
 	if s.rate(fault.ByzantineOldGrant) == 0 || !s.server.Sessions[c].Open {
 		return
 	}
-	conn := s.clients.dialers[c]
-	client := int(conn.client)
+	dialer := s.clients.dialers[c]
+	client := int(dialer.client)
 	holder := s.oldestHolder(client)
 	if holder < 0 || !s.draws(fault.ByzantineOldGrant) {
 		return
 	}
 
-	// A full table usually drops the oldest grant, but other bugs lose track of any.
+	// A client that runs out of room usually forgets its oldest grant, but other bugs lose track of any.
 	if b.choose("byzantine.any-old-grant", 2) == 1 {
-		holder = b.chooseWhere("byzantine.which-grant", b.p.Callers, func(k int) bool { return s.holds(client, k) })
+		holds := func(k int) bool { return s.callerHoldsLock(client, k) }
+		holder = b.chooseWhere("byzantine.which-grant", b.p.Callers, holds)
 	}
 	key := s.clients.workload.of(client, holder).key
 	lock := &s.server.Locks[key]
 
-	b.word = append(b.word[:0], b.p.Keys[key]...)
-	b.forged = wire.Message{Op: wire.OpGranted, Key: b.word, Owner: lock.Owner, Token: lock.Token}
+	b.field = append(b.field[:0], b.p.Keys[key]...)
+	b.forged = wire.Message{Op: wire.OpGranted, Key: b.field, Owner: lock.Owner, Token: lock.Token}
 	if s.p.Server.Wire04 {
-		// There a reply names only the ID of its request, and that means something only on the same connection.
-		if b.forged.ID = s.idOfAcquire(conn, lock.Owner); b.forged.ID == 0 {
+		// On wire 0.4 a reply names only the ID of its request. So a grant can be repeated only on the connection of
+		// its acquire, and only until the client uses that ID again.
+		b.forged.ID = s.idOfAcquire(dialer, lock.Owner)
+		if b.forged.ID == 0 {
 			return
 		}
 	}
@@ -42,8 +47,8 @@ func (b *byzantine) repeatOldGrant(c int32) {
 	b.write(s.server.Append(b.out, &b.forged))
 }
 
-// holds reports whether caller k of a client holds a lock, as both it and the server see it.
-func (s *servers) holds(client, k int) bool {
+// callerHoldsLock reports whether caller k of a client holds a lock, as both it and the server see it.
+func (s *servers) callerHoldsLock(client, k int) bool {
 	v := s.clients.workload.of(client, k)
 	l := &s.server.Locks[v.key]
 	return v.state == holding && l.Held && l.Token == v.token
@@ -51,10 +56,13 @@ func (s *servers) holds(client, k int) bool {
 
 // oldestHolder returns the caller of a client that holds the lock with the lowest token, or -1.
 func (s *servers) oldestHolder(client int) int {
-	callers := s.clients.workload
+	w := s.clients.workload
 	oldest := -1
 	for k := range s.p.Callers {
-		if s.holds(client, k) && (oldest < 0 || callers.of(client, k).token < callers.of(client, oldest).token) {
+		if !s.callerHoldsLock(client, k) {
+			continue
+		}
+		if oldest < 0 || w.of(client, k).token < w.of(client, oldest).token {
 			oldest = k
 		}
 	}

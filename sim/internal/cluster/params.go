@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/server"
 )
 
-// Upper bounds on Params. They keep tables small and indices within the fields of an event.
+// Upper bounds on Params, which Reset enforces. They keep tables small and indices within the fields of an event.
 const (
 	maxCallers = 2048 // per client
 	maxKeys    = 2048
@@ -23,25 +23,25 @@ type Params struct {
 
 	Nodes   int
 	Clients int
-	Callers int // callers per client
-	Ops     int // the callers start no further acquire once they have made this many acquires and releases
-	Rounds  int // if positive, the run is a scope: this many acquires per caller replace Ops, and there are no bursts
-	Keys    []string
-	Names   *Names // nil selects short names
-	Aliases bool   // use all of Names.Addrs, giving each node several addresses
-	OpShift int    // 0 to 47; see adapter.Setup
+	Callers int      // callers per client
+	Ops     int      // the callers start no further acquire once they have made this many acquires and releases
+	Rounds  int      // if positive, the run is a scope, in which each caller makes this many acquires; Ops is then 0
+	Keys    []string // the names of the locks
+	Names   *Names   // nil selects short names
+	Aliases bool     // use all of Names.Addrs, giving each node several addresses
+	OpShift int      // by how many bits a client shifts its operation IDs, to test large ones: 0 to 47
 
 	FirstCall bool // the first acquire must be granted; see invariant.Config
 	Recovery  bool // client 0 ends with a recovery phase, for which the last key is reserved
 
-	Rates   Rates
-	Budgets Budgets
+	Rates   Rates   // how likely each fault is
+	Budgets Budgets // how often each fault may strike in the whole run
 
 	Net network.Options // the cluster sets Hosts
 
 	Traits    trace.Traits // what the clients declare about themselves
-	Tuning    any          // see adapter.Setup
-	OwnerBase uint64       // the cluster adds a multiple of 100 for each client; see adapter.Setup
+	Tuning    any          // the timeouts and table sizes for this module's client; see adapter.Setup
+	OwnerBase uint64       // where the clients begin to count their owners; each adds its own multiple of 100
 	Entropy   uint64       // the seeds of the clients are derived from it
 
 	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
@@ -60,26 +60,32 @@ type Params struct {
 	StepsMax     int64      // a run that takes more steps has the verdict unknown
 }
 
-// IsScope reports whether the run is meant for model checking. It then makes no draw that would only add states, and
-// only their budgets limit the faults.
+// IsScope reports whether the run is a scope, that is, meant for exhaustive model checking. Such a run makes no draw
+// that would only add states. It has no healthy periods either, so the faults are limited only by Budgets and by the
+// number of turns of the nemesis.
 func (p *Params) IsScope() bool { return p.Rounds > 0 }
 
 // WorkloadParams configures the callers.
 type WorkloadParams struct {
 	Think    Window // delay before each acquire
-	Retry    Window // the same after an acquire that has failed; it grows while they are not sent
+	Retry    Window // replaces Think after a failed acquire; it doubles with each that was not sent, up to five times
 	Hold     Window // delay between grant and release
 	CancelIn Window // delay between a call and its cancellation or repetition
-	WaitsMax uint32 `unit:"ms"` // maximum wait; an acquire uses all, an eighth or none of it
-	WaitsMin uint32 `unit:"ms"` // minimum wait; a shorter one is raised to it
+	WaitsMax uint32 `unit:"ms"` // the longest wait of an acquire; each asks for all, an eighth or none of it
+	WaitsMin uint32 `unit:"ms"` // the shortest wait of an acquire; a shorter one is raised to it
 	LeaseMin uint32 `unit:"ms"`
 	LeaseMax uint32 `unit:"ms"`
 
-	Deadline clock.Time // time from a call to its deadline, if it has one; not zero, but it may be negative
-	JoinsMax int        // maximum number of releases that join one in flight, 1 to trace.JoinsMax
+	// Deadline is the time from an acquire to its deadline, for the acquires that get one. If it is negative, the
+	// deadline has passed before the call. It must not be 0, which in a trace means that there is no deadline.
+	Deadline clock.Time
 
-	// Tags makes the acquires differ in their leases even if the client can do without that (see tag), so that its
-	// locks last as long as those of any other client.
+	// JoinsMax is the most releases that a caller starts while an earlier release of the same grant is open. It is from
+	// 1 to trace.JoinsMax.
+	JoinsMax int
+
+	// Tags gives each acquire a unique tag even if the client can say which call a frame belongs to. Tags make some
+	// leases longer, so a scenario that compares clients sets this to give all of them the same leases.
 	Tags bool
 }
 
@@ -95,23 +101,24 @@ type ServerParams struct {
 
 	HoldReply      Window     // how long a node holds back a reply
 	ChallengeDelay Window     // how late a late challenge is
-	SlowWork       clock.Time // how long a slow node takes over a commit; if 0, it is drawn whenever a node becomes slow
+	SlowWork       clock.Time // how long a slow node takes over a commit; if 0, it is drawn each time one slows down
 	BrokenNodes    int        // number of followers that are broken from the start; they must be a minority
 
-	GrantsOnly bool // tamper only with grants, by changing or sharing the token
-	NearMisses bool // tamper also by adding, removing or changing a byte
+	// These two select how a Byzantine node of wire 0.3 tampers with its replies.
+	GrantsOnly bool // it tampers only with grants, by changing the token or giving it to two acquires
+	NearMisses bool // it also sends frames that are almost right, such as one with a byte added, removed or changed
 }
 
 // NemesisParams configures the bursts in which most faults come, and the turns of the nemesis within them.
 type NemesisParams struct {
 	Burst   Window // duration of a burst; if it is zero, there are none
-	CalmMax int    // most grants between two bursts, so that the client gets work done however slow the cluster is
+	CalmMax int    // the longest healthy period between two bursts, counted in grants rather than in time
 
 	// OnceAt, if positive, is when the only burst begins, whatever the client has done by then. No fault strikes
 	// outside that burst, and CalmMax is ignored.
 	OnceAt clock.Time
 
-	Budget  int    // number of turns per burst
+	Budget  int    // the most turns that the nemesis takes in one burst
 	Every   Window // delay between turns
 	Restart Window // downtime of a crashed node
 	Pause   Window // duration of a pause

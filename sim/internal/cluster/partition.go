@@ -12,6 +12,7 @@ type partition struct {
 	from, to network.Host
 }
 
+// encode appends the state of the partition, for the model checker.
 func (p *partition) encode(e *encoder) {
 	e.Bool(p.active)
 	if p.active {
@@ -19,7 +20,8 @@ func (p *partition) encode(e *encoder) {
 	}
 }
 
-// togglePartition starts a partition, or ends the current one.
+// togglePartition ends the current partition, if there is one. Otherwise it starts one, for which it draws the node,
+// the client and the direction.
 func (n *nemesis) togglePartition() {
 	if n.partition.active {
 		n.endPartition()
@@ -37,6 +39,7 @@ func (n *nemesis) togglePartition() {
 	n.tracePartition(trace.PartitionBegan)
 }
 
+// endPartition ends the current partition, if there is one, so that the traffic flows again.
 func (n *nemesis) endPartition() {
 	if n.partition.active {
 		n.net.Partition(&n.queue, n.partition.from, n.partition.to, false)

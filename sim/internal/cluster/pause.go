@@ -16,10 +16,13 @@ type pause struct {
 	until  clock.Time
 }
 
-func (p *pause) has(h network.Host) bool { return p.active && p.host == h }
+// hasHost reports whether the process on host h, a node or a client, is paused.
+func (p *pause) hasHost(h network.Host) bool { return p.active && p.host == h }
 
-func (p *pause) node(n int16) bool { return p.has(network.Host(n)) }
+// hasNode reports whether node n is paused.
+func (p *pause) hasNode(n int16) bool { return p.hasHost(network.Host(n)) }
 
+// encode appends the state of the pause, for the model checker.
 func (p *pause) encode(e *encoder) {
 	e.Bool(p.active)
 	if p.active {
@@ -27,37 +30,41 @@ func (p *pause) encode(e *encoder) {
 	}
 }
 
-func (n *nemesis) clientPaused(c int) bool { return n.pause.has(n.clientHost(c)) }
+func (n *nemesis) clientPaused(c int) bool { return n.pause.hasHost(n.clientHost(c)) }
 
 // pauseNode pauses a node, usually the leader. The others may elect a new leader meanwhile, causing a split brain.
 func (n *nemesis) pauseNode() {
 	s := &n.servers.server
 	node := s.Leader
-	if node < 0 || n.on(choice.Clocks).choose("nemesis.pause-any", 4) == 3 {
+	if node < 0 || n.withStream(choice.Clocks).choose("nemesis.pause-any", 4) == 3 {
 		node = n.anyNode()
 	}
 	if n.pause.active || !s.Nodes[node].Up {
 		return
 	}
 
-	n.beginPause(fault.PauseNode, network.Host(node))
-	if node == s.Leader && len(s.Nodes) > 1 && n.on(choice.Clocks).choose("nemesis.replace-leader", 2) == 0 {
+	n.pauseHost(fault.PauseNode, network.Host(node))
+	canBeReplaced := node == s.Leader && len(s.Nodes) > 1
+	if canBeReplaced && n.withStream(choice.Clocks).choose("nemesis.replace-leader", 2) == 0 {
 		n.servers.armElection()
 	}
 }
 
+// pauseClient pauses a client, unless some process is already paused.
 func (n *nemesis) pauseClient() {
 	if !n.pause.active {
-		n.beginPause(fault.PauseClient, n.clientHost(n.anyClient()))
+		n.pauseHost(fault.PauseClient, n.clientHost(n.anyClient()))
 	}
 }
 
-// beginPause pauses the process on host h. No other pause may be in effect.
-func (n *nemesis) beginPause(f fault.Fault, h network.Host) {
+// pauseHost injects f and pauses the process on host h, for one of eight evenly spaced lengths. No other pause may be
+// in effect.
+func (n *nemesis) pauseHost(f fault.Fault, h network.Host) {
 	in := n.p.Nemesis.Pause
-	length := in.Min + (in.Max-in.Min)*clock.Time(n.on(choice.Clocks).choose("nemesis.pause-length", 8))/7
+	sevenths := n.withStream(choice.Clocks).choose("nemesis.pause-length", 8)
+	length := in.Min + (in.Max-in.Min)*clock.Time(sevenths)/7
 	n.pause = pause{active: true, host: h, until: n.queue.Now() + length}
-	n.queue.Set(n.slot[endOfPause], n.pause.until, n.pause.until)
+	n.queue.Set(n.firstSlot[endOfPause], n.pause.until, n.pause.until)
 
 	n.beginPauseEvent(trace.ProcessPaused).Pause = length
 	n.inject(f)
@@ -69,8 +76,8 @@ func (n *nemesis) endPause() {
 		return
 	}
 
+	// A pause ends early if its process crashes or the burst ends. What was put off until its planned end is due now.
 	for id := range n.queue.Len() {
-		// Postponed slots become due now, even if the pause ends early.
 		if n.queue.Armed(id) && n.slotPaused(id) {
 			if opens, _ := n.queue.Window(id); opens == n.pause.until {
 				n.queue.Set(id, n.queue.Now(), n.queue.Now())
@@ -81,12 +88,13 @@ func (n *nemesis) endPause() {
 	n.beginPauseEvent(trace.ProcessResumed)
 	n.emit()
 	n.pause = pause{}
-	n.queue.Clear(n.slot[endOfPause])
+	n.queue.Clear(n.firstSlot[endOfPause])
 }
 
+// beginPauseEvent starts an event of the given kind that names the paused client or node.
 func (n *nemesis) beginPauseEvent(kind trace.Kind) *trace.Event {
 	e := n.begin(kind)
-	if client := int(n.pause.host) - n.p.Nodes; client >= 0 {
+	if client := int(n.pause.host) - n.p.Nodes; client >= 0 { // The hosts of the nodes come first.
 		e.Client = int16(client)
 	} else {
 		e.Node = int16(n.pause.host)
@@ -94,8 +102,9 @@ func (n *nemesis) beginPauseEvent(kind trace.Kind) *trace.Event {
 	return e
 }
 
-// postpone moves a slot of the paused process to the end of the pause, and reports whether it did.
-func (n *nemesis) postpone(id int) bool {
+// postponeIfPaused is given a slot that the event queue has just taken. If the slot's action belongs to the paused
+// process, it schedules the slot again for the end of the pause and returns true. The caller then skips the action.
+func (n *nemesis) postponeIfPaused(id int) bool {
 	if !n.pause.active || n.queue.Now() >= n.pause.until || !n.slotPaused(id) {
 		return false
 	}
@@ -103,8 +112,9 @@ func (n *nemesis) postpone(id int) bool {
 	return true
 }
 
-// slotPaused reports whether a slot belongs to the paused process.
+// slotPaused reports whether a slot of the event queue stands for an action of the paused process, such as its timer or
+// the delivery of bytes to it.
 func (n *nemesis) slotPaused(id int) bool {
 	use, i := n.useOf(id)
-	return use.host != nil && n.pause.has(use.host(i))
+	return use.host != nil && n.pause.hasHost(use.host(i))
 }

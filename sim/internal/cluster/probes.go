@@ -35,7 +35,9 @@ var (
 
 // Coverage probes for the traps of the wire format. Each fault has a probe of its own.
 var (
-	// A header field contains a line feed: the owner or token of a reply, or the wait or lease of a request.
+	// A frame of wire 0.3 ends with a line feed, but begins with a header of binary numbers, which can contain that
+	// byte too. These probes count such a byte in the owner or token of a grant, and in the wait or lease of an
+	// acquire.
 	probeOwnerLF = probe.New("wire.lf-in-owner")
 	probeTokenLF = probe.New("wire.lf-in-token")
 	probeWaitLF  = probe.New("wire.lf-in-wait")
@@ -52,7 +54,8 @@ var (
 	probeMaxKey      = probe.New("wire.max-key")
 	probeNonASCIIKey = probe.New("wire.non-ascii-key")
 
-	// A server that would regrant makes a grant. Only a faulty client gets an actual regrant (rule no-resend).
+	// A lock is granted by a server that has the option Regrant, and so would answer a repeated acquire with the same
+	// grant again. The probe cannot count such answers, because a correct client repeats no acquire (rule no-resend).
 	probeRegranting = probe.New("server.regranting")
 )
 
@@ -64,33 +67,46 @@ var overlapProbes = [...]probe.Probe{
 	network.EventClosed:   probeEnded,
 }
 
-// probeOverlap hits p if client c has at least conns connections that are newer than connection after.
-func (cs *clients) probeOverlap(p probe.Probe, c int, after trace.ConnID, conns int) {
-	for i := range cs.all[c].conns {
-		if cs.all[c].conns[i].id > after {
-			conns--
-		}
-	}
-	if conns <= 0 {
-		cs.probes.Hit(p)
-	}
+// hitDialProbe is called when client c dials, before the new connection has an entry. It hits probeDial if at least two
+// earlier connections of the client have not ended yet.
+func (cs *clients) hitDialProbe(c int) {
+	cs.hitIf(cs.connsAfter(c, 0) >= 2, probeDial)
 }
 
-// probeGrant records that v received a lease, in milliseconds, and hits probeLeaseEnd if another lease expires right
-// now.
-func (w *workload) probeGrant(v *caller, lease uint32) {
+// hitClosedConnProbe is called for a network event on a connection k that client c has closed. It hits the probe for
+// that kind of event if the client has already replaced k with a newer connection.
+func (cs *clients) hitClosedConnProbe(c int, k *clientConn, kind network.EventKind) {
+	cs.hitIf(cs.connsAfter(c, k.id) > 0, overlapProbes[kind])
+}
+
+// connsAfter returns how many connections of client c have not ended, and were dialed after the one with the given ID.
+// IDs are positive, so with 0 it counts all that have not ended.
+func (cs *clients) connsAfter(c int, id trace.ConnID) int {
+	n := 0
+	for i := range cs.all[c].conns {
+		if cs.all[c].conns[i].id > id {
+			n++
+		}
+	}
+	return n
+}
+
+// hitGrantProbes is called when v receives a grant. It hits probeLeaseEnd if the latest lease of any caller of the same
+// client ends at this very instant, and then notes when the new lease ends.
+func (w *workload) hitGrantProbes(v *caller) {
 	now := w.clients.local(v.client)
 	for k := range w.p.Callers {
 		if w.of(v.client, k).until == now {
 			w.probes.Hit(probeLeaseEnd)
 		}
 	}
-	v.until = now + clock.Time(lease)*clock.Millisecond
+	v.until = now + clock.Time(v.lease)*clock.Millisecond
 }
 
-// sharedToken returns a caller of client c that received the same grant as another, or nil. It is called when that
-// grant is about to be repeated.
-func (w *workload) sharedToken(c int) *caller {
+// pickSharedGrant looks for a grant that a Byzantine node has given to two callers of client c, and returns one of
+// those callers, or nil. The node is about to send that grant yet again. So pickSharedGrant also hits probeSharedToken
+// if one of the two callers no longer holds the lock.
+func (w *workload) pickSharedGrant(c int) *caller {
 	for k := range w.p.Callers {
 		for other := range k {
 			v := w.of(c, k)
@@ -107,13 +123,14 @@ func (w *workload) sharedToken(c int) *caller {
 	return nil
 }
 
+// hitIf counts a hit of the probe p if hit is true.
 func (cs *clients) hitIf(hit bool, p probe.Probe) {
 	if hit {
 		cs.probes.Hit(p)
 	}
 }
 
-// hasLF reports whether a byte of n is a line feed.
+// hasLF reports whether any of the bytes of n is a line feed.
 func hasLF(n uint64) bool {
 	for n != 0 && byte(n) != lineFeed {
 		n >>= 8
@@ -121,17 +138,17 @@ func hasLF(n uint64) bool {
 	return n != 0
 }
 
-// probeAcquire hits the probes for an acquire that a client writes.
-func (cs *clients) probeAcquire(m *wire.Message) {
+// hitAcquireProbes hits the probes for an acquire that a client writes.
+func (cs *clients) hitAcquireProbes(m *wire.Message) {
 	cs.hitIf(hasLF(uint64(m.Wait)), probeWaitLF)
 	cs.hitIf(hasLF(uint64(m.Lease)), probeLeaseLF)
 }
 
-// probeReply hits the probes for a frame of the given size that a client reads.
-func (cs *clients) probeReply(m *wire.Message, size int) {
+// hitReplyProbes hits the probes for a frame of the given size that a client reads.
+func (cs *clients) hitReplyProbes(m *wire.Message, size int) {
 	cs.hitIf(m.Op == wire.OpKeepAlive, probeKeepAlive)
 	cs.hitIf(size == wire03.MaxFrame, probeMaxFrame)
-	if m.Op == wire.OpGranted && len(m.Key) > 0 {
+	if m.Op == wire.OpGranted && len(m.Key) > 0 { // On wire 0.4, a grant that answers no request has no key.
 		cs.hitIf(hasLF(m.Owner), probeOwnerLF)
 		cs.hitIf(hasLF(m.Token), probeTokenLF)
 		cs.hitIf(len(m.Key) == wire03.MaxKey, probeMaxKey)
@@ -139,14 +156,15 @@ func (cs *clients) probeReply(m *wire.Message, size int) {
 	}
 }
 
-// probeSplit hits the probes for a read that ends with the incomplete frame r.
-func (cs *clients) probeSplit(r replyStream) {
-	if r.offset == 0 {
+// hitSplitProbes hits the probes for the place at which a read has ended. r holds the start of the incomplete frame.
+func (cs *clients) hitSplitProbes(r replyStream) {
+	if r.offset == 0 { // The first frame is the challenge.
 		cs.probes.Hit(probeSplitChallenge)
 		return
 	}
 
-	// Outside a header, a line feed would end the frame.
+	// A line feed ends a frame unless it is in the header. So if the incomplete frame ends with one, that is in the
+	// header. And if the frame is still incomplete with a line feed added, the read has ended inside the header.
 	cs.hitIf(r.data[len(r.data)-1] == lineFeed, probeSplitAtLF)
 	r.data = append(r.data, lineFeed)
 	cs.hitIf(cs.endsInsideFrame(r), probeSplitHeader)

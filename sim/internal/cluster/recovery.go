@@ -8,16 +8,17 @@ import (
 
 // In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its
 // other work is done, its last caller requests a lock that nobody else uses, until that is granted or the attempts are
-// used up.
+// used up. The lock is the last of Params.Keys.
 
-// The terms of an attempt, in milliseconds. The wait outlasts the lease of an earlier attempt whose grant was lost.
+// The wait and the lease of an attempt, in milliseconds. The wait outlasts the lease of an earlier attempt whose grant
+// was lost.
 const (
 	recoveryWait  = 20_000
 	recoveryLease = 1000
 )
 
-// recoveryAttempts returns the number of attempts. Each node may cost one for a connection that died silently, and one
-// for not being the leader.
+// recoveryAttempts returns how many attempts the client gets, or 0 if the run has no recovery phase. Each node may cost
+// one attempt for a connection that died silently, and one for not being the leader. Four more are a margin.
 func (p *Params) recoveryAttempts() int {
 	if !p.Recovery {
 		return 0
@@ -25,46 +26,61 @@ func (p *Params) recoveryAttempts() int {
 	return 4 + 2*p.Nodes
 }
 
-// recoveryPause returns the time after a failed attempt, which lets a back-off or a dial run out even on a slow clock.
-// A client may fail at once while it has no connection.
+// recoveryPause returns the time between a failed attempt and the next. It lets any back-off, dial or other timer of
+// the client run out, even on a slow clock. Without it, a client that fails calls at once while it has no connection
+// would use up its attempts before it could connect.
 func (p *Params) recoveryPause() clock.Time {
 	t := &p.Traits
 	return 2 * max(t.BackoffMax, t.LongestDial(), t.HandshakeTimeout, t.WriteTimeout, p.Overrun(), 5*clock.Second)
 }
 
-// Overrun returns how much longer than its wait a call of a correct client can take. A request may be written just
-// before the QueueTimeout, and its wait is rounded up at the call and in the frame.
+// Overrun returns how much longer than its wait a call of a correct client can take, according to the client's traits.
+// At worst, the client spends its whole QueueTimeout on finding a connection, writes the request just in time, waits
+// its ReplyTimeout beyond the wait, and then stays on the silent connection for as long as it may. A call of Close can
+// take CloseTimeout instead. In both cases the client may react as late as its Slack allows.
 func (p *Params) Overrun() clock.Time {
-	const undeclared = 20 * clock.Second
+	const (
+		undeclaredQueueTimeout = 20 * clock.Second
+		rounding               = 2 * clock.Second // A wait is rounded up at the call, and again in the frame.
+	)
 	t := &p.Traits
-	call := cmp.Or(t.QueueTimeout, undeclared) + 2*clock.Second + t.ReplyTimeout + t.LongestStall()
+	call := cmp.Or(t.QueueTimeout, undeclaredQueueTimeout) + rounding + t.ReplyTimeout + t.LongestStall()
 	return max(call, t.CloseTimeout) + t.Slack
 }
 
-// sharedKeys returns the number of keys that ordinary acquires use.
-func (p *Params) sharedKeys() int {
+// numSharedKeys returns how many keys, from the start of Params.Keys, ordinary acquires use.
+func (p *Params) numSharedKeys() int {
 	if p.Recovery {
 		return len(p.Keys) - 1
 	}
 	return len(p.Keys)
 }
 
-// scheduleRecovery schedules the next attempt for v.
+// recoveryKey returns the index of the key that is reserved for the recovery phase. The run must have that phase.
+func (p *Params) recoveryKey() int16 { return int16(len(p.Keys) - 1) }
+
+// isRecoveryKey reports whether the key with the given index is reserved for the recovery phase.
+func (p *Params) isRecoveryKey(key int16) bool { return p.Recovery && key == p.recoveryKey() }
+
+// scheduleRecovery schedules the next attempt of v. The first comes as soon as the faults have stopped, and each
+// further one after a pause.
 func (w *workload) scheduleRecovery(v *caller) {
 	delay := w.p.recoveryPause()
-	if w.attempts == w.p.recoveryAttempts() {
+	if w.attemptsLeft == w.p.recoveryAttempts() {
 		delay = w.nemesis.burstEnd() - w.queue.Now() + clock.Millisecond
 	}
 	v.state = recovering
 	w.schedule(v, Window{Min: delay, Max: delay})
 }
 
-// attemptRecovery makes one attempt.
+// attemptRecovery makes v acquire the reserved key. The event says how many attempts are left, including this one, so
+// that the invariant checker knows when the last has failed.
 func (w *workload) attemptRecovery(v *caller) {
-	v.key = int16(w.p.sharedKeys())
-	w.beginAcquire(v, recoveryWait, recoveryLease).Recovery = uint8(w.attempts)
-	w.attempts--
-	w.extendDeadline(w.queue.Now() + w.p.recoveryPause())
+	v.key = w.p.recoveryKey()
+	e := w.beginAcquire(v, recoveryWait, recoveryLease)
+	e.Recovery = uint8(w.attemptsLeft)
+	w.attemptsLeft--
+	w.expectWorkUntil(w.queue.Now() + w.p.recoveryPause())
 	w.emit()
 	w.clients.step(v.client)
 }

@@ -7,10 +7,12 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The protocol lets replies come in any order. So unlike other faults, those in this file go on between bursts.
+// The protocol lets replies come in any order. The faults in this file make use of that: a node commits requests out of
+// order, or holds back a reply while later ones pass. Unlike most faults, they go on between bursts.
 
-// reorder may swap the oldest proposal of node n with a later one, whose reply then overtakes.
-func (s *servers) reorder(n int16) {
+// maybeReorder may swap the oldest proposal of node n with a later one. A proposal is a request that the node has read
+// and not yet committed, so the later request is committed and answered first.
+func (s *servers) maybeReorder(n int16) {
 	pending := s.server.Nodes[n].Proposals
 	if len(pending) < 2 || !s.strikes(fault.Reorder, atNode(n)) {
 		return
@@ -28,7 +30,8 @@ type heldFrame struct {
 
 func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }
 
-// heldReplySlots returns how many slots held replies need. Every slot slows the queue down.
+// heldReplySlots returns how many slots of the event queue are needed to send held replies: one per connection. Every
+// slot slows the queue down, so a run in which no reply can be held gets none.
 func (s *servers) heldReplySlots() int {
 	if s.p.Rates[fault.HoldReply] > 0 {
 		return s.p.Net.Conns
@@ -36,8 +39,9 @@ func (s *servers) heldReplySlots() int {
 	return 0
 }
 
-// hold may hold back a reply on connection c, and reports whether it did.
-func (s *servers) hold(c int32, frame []byte) bool {
+// maybeHoldBack may hold back a reply on connection c, and reports whether it did. If so, the caller must not write the
+// frame: sendHeld does that later, together with the other held replies of the connection.
+func (s *servers) maybeHoldBack(c int32, frame []byte) bool {
 	if !s.strikes(fault.HoldReply, s.atConn(c)) {
 		return false
 	}
@@ -45,13 +49,13 @@ func (s *servers) hold(c int32, frame []byte) bool {
 	held := heldFrame{conn: c}
 	held.size = copy(held.frame[:], frame)
 	s.held = append(s.held, held)
-	if slot := s.slot[heldReply] + int(c); !s.queue.Armed(slot) {
+	if slot := s.firstSlot[heldReply] + int(c); !s.queue.Armed(slot) {
 		s.arm(slot, s.p.Server.HoldReply)
 	}
 	return true
 }
 
-// sendHeld writes all held replies of connection c, in any order.
+// sendHeld writes all held replies of connection c, in an order that it draws.
 func (s *servers) sendHeld(c int32) {
 	for {
 		i := s.chooseWhere("server.which-held", len(s.held), func(i int) bool { return s.held[i].conn == c })
@@ -63,10 +67,10 @@ func (s *servers) sendHeld(c int32) {
 	}
 }
 
-// dropHeld forgets the held replies of a connection that has ended.
+// dropHeld discards the held replies of connection c, on which the node will write nothing more.
 func (s *servers) dropHeld(c int32) {
 	if s.heldReplySlots() > 0 {
 		s.held = slices.DeleteFunc(s.held, func(h heldFrame) bool { return h.conn == c })
-		s.queue.Clear(s.slot[heldReply] + int(c))
+		s.queue.Clear(s.firstSlot[heldReply] + int(c))
 	}
 }

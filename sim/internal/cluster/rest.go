@@ -9,12 +9,16 @@ import (
 	"ticketing/sim/clock"
 )
 
-// A correct client may keep a goroutine or some memory for a while after a call or a connection has ended, until some
-// timeout. So only a client at rest shows what it has leaked. Now and then all callers finish their rounds and pause.
-// Then the clients are told to take stock (see adapter.Input.Rested), and the work goes on.
+// A correct client may keep a goroutine or some memory after a call or a connection has ended, until some timeout
+// passes. So a leak can be told apart only in a client that has been idle for long. A rest provides that: now and then
+// all callers finish their rounds and pause. At the end of the pause the clients are told to take stock, that is, to
+// measure their goroutines and memory (see adapter.Input.Rested), and the work goes on. A client leaks if the
+// measurements keep growing from rest to rest.
+//
+// Rests are in the table of faults, as fault.Rest, so that a run turns them on and traces them like any fault.
 
-// The bounds on the length of a rest. A run that would need a longer one has none, because an idle client may keep
-// dialing a node that is down.
+// The bounds on the length of a rest. A run that would need a longer rest has none, because an idle client may keep
+// dialing a node that is down, and all those dials would have to be simulated.
 const (
 	restMin = 30 * clock.Second
 	restMax = 15 * 60 * clock.Second
@@ -22,78 +26,111 @@ const (
 
 // rest is the state of the rests of one run.
 type rest struct {
-	begun       bool       // the callers start no further round
-	count       int        // rests that are over
-	now, before work       // what has been done so far, and up to the latest opportunity for a rest
-	busyAt      clock.Time // when a round last ended, or else when the rest began
-	longest     clock.Time // the longest sum of the wait and the lease of an acquire
+	begun bool // a rest is under way, so the callers start no further round
+	count int  // how many rests are over
+
+	total    activity // what the clients have done in the whole run
+	baseline activity // the total when the latest rest ended, or was due and did not take place
+
+	busyAt  clock.Time // when a caller was last seen in a round, or when the rest began if that is later
+	longest clock.Time // the longest sum of the wait and the lease of an acquire
 }
 
-// work counts what the clients of a run have done that could leak.
-type work struct{ dials, acquires int }
+// activity counts the things that the clients of a run have done, each of which could leak something.
+type activity struct{ dials, acquires int }
 
-// noteAcquire counts an acquire with the given terms, in milliseconds.
+// noteDial counts a dial.
+func (r *rest) noteDial() { r.total.dials++ }
+
+// noteAcquire counts an acquire with the given wait and lease, in milliseconds.
 func (r *rest) noteAcquire(wait, lease uint32) {
-	r.now.acquires++
+	r.total.acquires++
 	r.longest = max(r.longest, (clock.Time(wait)+clock.Time(lease))*clock.Millisecond)
 }
 
-// isDue reports whether enough has been done since the latest rest. The intervals grow, so that a long run has few.
-func (r *rest) isDue(closing bool) bool {
-	if closing { // what has leaked since the latest rest still adds to the evidence
-		return r.count >= 2 && r.now != r.before
-	}
-	return r.now.dials >= r.before.dials+max(4, r.before.dials/3) ||
-		r.now.acquires >= r.before.acquires+max(32, r.before.acquires/2)
+// isDue reports whether the clients have dialed or acquired enough since the baseline for another rest. The intervals
+// grow with the totals, so that a long run has few rests.
+func (r *rest) isDue() bool {
+	return r.total.dials >= r.baseline.dials+max(4, r.baseline.dials/3) ||
+		r.total.acquires >= r.baseline.acquires+max(32, r.baseline.acquires/2)
 }
+
+// isDueBeforeClose reports whether a last rest is worth taking before a client is closed. Any activity since the
+// baseline is enough, because what it has leaked adds to the growth that earlier rests have measured. But two rests
+// must have come before: the check ignores the first measurement and the largest rise, so it needs three to find a
+// leak.
+func (r *rest) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
 
 // restLength returns a time that outlasts every call and lease so far, even on a clock that runs at half speed.
 func (w *workload) restLength() clock.Time { return max(restMin, 2*(w.rest.longest+w.p.Overrun())) }
 
-// rests reports whether v has to wait for the end of a rest, instead of starting a round or closing its client. If so,
-// it schedules another turn. It also begins and ends the rests.
-func (w *workload) rests(v *caller) bool {
+// postponeForRest is called when v is about to start a round or to close its client. These are the moments at which
+// rests begin and end. If a rest is under way, or begins now, postponeForRest moves the turn of v to the earliest time
+// at which the rest can be over, and returns true. If the rest has lasted long enough, it ends it and lets v go ahead.
+func (w *workload) postponeForRest(v *caller) (postponed bool) {
 	r := &w.rest
-	if !r.begun && !w.beginRest(v) {
+	if !r.begun {
+		w.maybeBeginRest(v)
+	}
+	if !r.begun {
 		return false
 	}
 
+	// The length of the rest counts from the moment when the last caller has finished its round.
 	now := w.queue.Now()
 	if slices.ContainsFunc(w.all, caller.isInRound) {
 		r.busyAt = now
 	}
-	if left := r.busyAt + w.restLength() - now; left > 0 {
-		w.extendDeadline(now + left)
-		w.schedule(v, Window{Min: left, Max: left + w.p.Workload.Think.Max})
-		return true
+	left := r.busyAt + w.restLength() - now
+	if left <= 0 {
+		w.endRest()
+		return false
 	}
 
+	w.expectWorkUntil(now + left)
+	w.schedule(v, Window{Min: left, Max: left + w.p.Workload.Think.Max})
+	return true
+}
+
+// maybeBeginRest draws whether a rest begins in the turn of v, provided that one is due and possible.
+func (w *workload) maybeBeginRest(v *caller) {
+	if !w.enabled(fault.Rest) {
+		return
+	}
+	if !w.healthy { // The faults of a burst would keep the clients busy.
+		return
+	}
+
+	r := &w.rest
+	due := r.isDue()
+	if v.state == closing {
+		due = r.isDueBeforeClose()
+	}
+	if !due || w.restLength() > restMax {
+		return
+	}
+
+	// The baseline moves even if no rest begins, so that the draw is not repeated in every turn.
+	r.baseline = r.total
+	r.busyAt = w.queue.Now()
+	r.begun = w.draws(fault.Rest)
+}
+
+// endRest ends the rest, and makes every client that is still in use take stock.
+func (w *workload) endRest() {
+	r := &w.rest
 	r.begun = false
 	r.count++
-	r.before = r.now
+	r.baseline = r.total
 	for c := range w.clients.all {
 		if !w.clients.all[c].closing {
 			w.clients.takeStock(c)
 		}
 	}
-	return false
 }
 
-// beginRest begins a rest if one is due and the fault strikes, and reports whether it did.
-func (w *workload) beginRest(v *caller) bool {
-	r := &w.rest
-	if !w.enabled(fault.Rest) || !w.healed || !r.isDue(v.state == closing) || w.restLength() > restMax {
-		return false
-	}
-	r.before = r.now
-	r.busyAt = w.queue.Now()
-	r.begun = w.draws(fault.Rest)
-	return r.begun
-}
-
-func (v caller) isInRound() bool { return v.open != 0 || v.state == holding }
-
-// takeStock tells client c that it has rested.
+// takeStock tells client c that it has rested, so that it looks for leaks. The news travels as a flag on a tick, which
+// the trace shows like any other firing of the client's timer.
 func (cs *clients) takeStock(c int) {
 	cs.begin(trace.FaultInjected, c)
 	cs.inject(fault.Rest)

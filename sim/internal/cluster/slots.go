@@ -2,23 +2,28 @@ package cluster
 
 import "ticketing/network"
 
-// A slotKind is the purpose of a slot in the event queue. Replay files depend on the order.
+// The event queue has a fixed number of slots, one for each thing that can be scheduled, such as the timer of client 2
+// or the next turn of the nemesis. A slot is either idle, or armed with the window of time in which it will fire. The
+// queue knows slots only by their IDs. This file assigns the IDs, and says what happens when each slot fires.
+
+// A slotKind is the purpose of a slot in the event queue. The IDs are assigned kind after kind, so replay files depend
+// on this order.
 type slotKind int
 
 const (
-	clientTimer slotKind = iota
-	refusedDial
-	callerTurn
-	nodeWork
-	lateChallenge
-	heldReply
-	leaderTimer
-	election
-	nemesisTurn
-	nodeRestart
-	endOfPause
-	endOfFaults
-	networkSlot
+	clientTimer   slotKind = iota // per client: the time at which it has asked to be woken
+	refusedDial                   // per client: the failure of a dial that never reached the network
+	callerTurn                    // per caller: its next turn
+	nodeWork                      // per node: its next commit
+	lateChallenge                 // per connection: a challenge that has been delayed
+	heldReply                     // per connection: the replies that the node is holding back
+	leaderTimer                   // the next expiry of a lease or wait
+	election                      // the end of an election
+	nemesisTurn                   // the next turn of the nemesis
+	nodeRestart                   // the restart of the crashed node
+	endOfPause                    // the resumption of the paused process
+	endOfBurst                    // the end of the current burst of faults
+	networkSlot                   // the slots of package network, which must come last
 	numSlotKinds
 )
 
@@ -30,7 +35,8 @@ type slotUse struct {
 	host  func(i int) network.Host // the process whose pause delays that step; nil if there is none
 }
 
-// slotUses returns the use of each kind of slot.
+// slotUses returns the table that connects the event queue to the parts of c. For each kind of slot, it says how many
+// there are, which method handles one that fires, and which process does that work.
 func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 	e, p := &c.env, &c.env.p
 	one := func() int { return 1 }
@@ -69,11 +75,11 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 		nemesisTurn: {count: one, fire: func(int) { c.nemesis.act() }},
 		nodeRestart: {count: one, fire: func(int) { c.nemesis.restartNode() }},
 		endOfPause:  {count: one, fire: func(int) { c.nemesis.endPause() }},
-		endOfFaults: {count: one, fire: func(int) { c.nemesis.heal() }},
+		endOfBurst:  {count: one, fire: func(int) { c.nemesis.endBurst() }},
 		networkSlot: {
 			count: c.net.Slots,
-			fire:  func(i int) { c.deliver(c.net.Take(&e.queue, e.src, e.slot[networkSlot]+i)) },
-			host:  func(i int) network.Host { return c.net.HostOf(e.slot[networkSlot] + i) },
+			fire:  func(i int) { c.deliver(c.net.Take(&e.queue, e.src, e.firstSlot[networkSlot]+i)) },
+			host:  func(i int) network.Host { return c.net.HostOf(e.firstSlot[networkSlot] + i) },
 		},
 	}
 }
@@ -81,18 +87,21 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 // slots holds the ID of the first slot of each kind.
 type slots [numSlotKinds]int
 
-// layOutSlots numbers the slots of a run, kind after kind.
+// layOutSlots assigns the IDs of the slots for a run: those of each kind follow those of the previous kind.
 func (e *env) layOutSlots() {
 	for kind := range networkSlot {
-		e.slot[kind+1] = e.slot[kind] + e.uses[kind].count()
+		e.firstSlot[kind+1] = e.firstSlot[kind] + e.uses[kind].count()
 	}
 }
 
-// useOf returns the use of a slot and its index within its kind.
+// hasSlots reports whether the run has any slots of a kind other than networkSlot.
+func (e *env) hasSlots(kind slotKind) bool { return e.firstSlot[kind] < e.firstSlot[kind+1] }
+
+// useOf returns the use of the slot with the given ID, and the index of the slot within its kind.
 func (e *env) useOf(id int) (use *slotUse, i int) {
 	kind := networkSlot
-	for id < e.slot[kind] {
+	for id < e.firstSlot[kind] {
 		kind--
 	}
-	return &e.uses[kind], id - e.slot[kind]
+	return &e.uses[kind], id - e.firstSlot[kind]
 }

@@ -21,9 +21,9 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.p = from.p
 	e.names = from.names
 	e.ending = from.ending
-	e.slot = from.slot
+	e.firstSlot = from.firstSlot
 	e.src = from.src
-	e.healed = from.healed
+	e.healthy = from.healthy
 	e.opsLeft = from.opsLeft
 	e.budgets = from.budgets
 	e.quiescentBy = from.quiescentBy
@@ -43,8 +43,8 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.log.checker.CopyFrom(from.log.checker)
 }
 
-// CopyTo calls clone.CopyFrom(c) and checks the copies of the clients. If a client panics or its copy has another
-// encoding, CopyTo ends the run of c with a failure and returns false.
+// CopyTo is clone.CopyFrom(c) with a check that the clients copy themselves correctly. If a client panics or its copy
+// has another state encoding, CopyTo ends the run of c with a failure and returns false.
 func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	defer c.recoverClient()
 	encodings := make([][]byte, len(c.clients.all))
@@ -55,7 +55,7 @@ func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 		}
 	})
 	if f := clone.env.ending.fatal; f != nil {
-		panic(halt{f})
+		panic(halt{f}) // This moves the failure to c, whose run is the one that gets reported.
 	}
 
 	for i, got := range encodings {
@@ -73,11 +73,13 @@ func (c *Cluster) Guard(f func()) {
 	f()
 }
 
-// ScopeStepsMax is the length at which a run of a scope counts as endless. The longest have about a hundred steps.
+// ScopeStepsMax is the number of steps after which a run of a scope (see [Params.IsScope]) counts as endless. The
+// longest runs that do end have about a hundred steps.
 const ScopeStepsMax = 2048
 
-// CheckLivelock ends the run of a scope if it has ScopeStepsMax steps, or if its state is in seen, and adds the state
-// otherwise. seen maps encodings to steps. It does nothing if the run has ended, or if the clients have no encoding.
+// CheckLivelock ends the run of a scope with a failure if it has returned to an earlier state, or has taken
+// ScopeStepsMax steps. The map seen has the encodings of the earlier states, each with its step, and CheckLivelock adds
+// the current one. It does nothing if a client has halted the run, or if the clients cannot encode their state.
 func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	if c.Halted() {
 		return
@@ -114,10 +116,10 @@ func (c *Cluster) TakeLog(from *Cluster) {
 // behave identically from then on, given equal draws.
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
-	e.Bool(c.env.healed)
+	e.Bool(c.env.healthy)
 	e.Uint(uint64(c.env.opsLeft))
 	for f, budget := range &c.env.p.Budgets {
-		if budget > 0 {
+		if budget > 0 { // An unlimited fault has no count that could change.
 			e.Uint(uint64(c.env.budgets[f]))
 		}
 	}
@@ -135,23 +137,29 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
-// OutOfOrder reports whether a client or caller has started before its predecessor. The model checker prunes such
-// states (symmetry reduction). Callers that have not started are interchangeable, because nothing in a request depends
-// on the caller's index, so every pruned run has an equivalent with the two swapped. The same holds for clients, unless
-// jitter or clock drift distinguishes them.
-func (c *Cluster) OutOfOrder() bool {
+// StartedOutOfOrder reports whether a caller has started before the caller with the next lower index, or the first
+// caller of a client before that of the previous client. It is meant for scopes, where the model checker prunes such
+// states (symmetry reduction).
+//
+// Callers that have not started are interchangeable, because nothing in a request depends on the caller's index. So
+// every pruned run has an equivalent in which the two are swapped. The same holds for clients, because no scope has the
+// jitter or the clock drift that would distinguish them.
+func (c *Cluster) StartedOutOfOrder() bool {
 	p := &c.env.p
 	if c.env.enabled(fault.CloseAgain) {
-		return false // only caller 0 does that
+		return false // Only caller 0 closes a client for the second time, so the callers are not interchangeable.
 	}
-	begun := func(client, k int) bool {
+	started := func(client, k int) bool {
 		v := c.workload.of(client, k)
 		return v.state != thinking || int(v.left) != p.Rounds
 	}
 
 	for client := range p.Clients {
-		for k := range p.Callers {
-			if begun(client, k) && (k > 0 && !begun(client, k-1) || k == 0 && client > 0 && !begun(client-1, 0)) {
+		if client > 0 && started(client, 0) && !started(client-1, 0) {
+			return true
+		}
+		for k := 1; k < p.Callers; k++ {
+			if started(client, k) && !started(client, k-1) {
 				return true
 			}
 		}
@@ -159,7 +167,8 @@ func (c *Cluster) OutOfOrder() bool {
 	return false
 }
 
-// encoder appends values to a canonical encoding.
+// An encoder appends values to a canonical encoding. Times are encoded relative to now, so that two states that differ
+// only in when they occur are equal.
 type encoder struct {
 	state.Encoder
 	now clock.Time

@@ -7,14 +7,19 @@ import (
 	"ticketing/model/wire03"
 )
 
-// A tag identifies an acquire by its arguments, for clients that cannot say which call a frame belongs to. No two open
-// calls have the same tag. The tag of an Indeterminate call is retired, because its frame may yet be written.
+// A tag identifies an acquire by its arguments. When a client writes an acquire request, the trace has to say which
+// call it belongs to, and some clients cannot tell the simulator. For those, the workload picks the leases so that no
+// two open calls have the same tag, and finds the call from the key and the lease in the request.
+//
+// A call whose outcome is in doubt, such as Indeterminate, may have its request written after it has returned. Its tag
+// is therefore retired for a while, so that the request is not taken for that of a newer call.
 type tag struct {
 	client int
 	key    int16
-	lease  uint32 // whole seconds, in milliseconds
+	lease  uint32 // in milliseconds, and a multiple of 1000 because a request has whole seconds
 }
 
+// tag returns the tag of the latest acquire of v.
 func (v *caller) tag() tag { return tag{client: v.client, key: v.key, lease: v.lease} }
 
 // acquireOp returns the open acquire with tag t, or 0.
@@ -27,10 +32,11 @@ func (w *workload) acquireOp(t tag) trace.OpID {
 	return 0
 }
 
-// retiredMax bounds the retired tags, so that the leases of a long run fit in the byte of wire 0.4.
+// retiredMax bounds the number of retired tags. Each can make a later lease a second longer, and on wire 0.4 the
+// seconds of a lease have to fit in one byte, however long the run is.
 const retiredMax = 96
 
-// retire keeps t from being used for a while.
+// retire keeps t from being used until retiredMax further tags have been retired.
 func (w *workload) retire(t tag) {
 	if len(w.retired) == retiredMax {
 		w.retired = slices.Delete(w.retired, 0, 1)
@@ -38,7 +44,8 @@ func (w *workload) retire(t tag) {
 	w.retired = append(w.retired, t)
 }
 
-// uniqueLease returns the first lease, from that of t on, which makes the tag unique.
+// uniqueLease returns the lease of t, lengthened by as few whole seconds as it takes to make the tag differ from those
+// that are open or retired. After the longest lease of the wire it goes on with one second.
 func (w *workload) uniqueLease(t tag) uint32 {
 	for range wire03.MaxSeconds {
 		if w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) {

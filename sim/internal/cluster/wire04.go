@@ -11,6 +11,8 @@ import (
 
 // On wire 0.4, a reply names only the ID of its request. The cluster gives each acquire frame an owner of its own, and
 // adds to each reply the key, owner or token of its request, so that a trace reads the same on both wires.
+//
+// In this file a slot is not a slot of the event queue, but the index by which wire 0.4 names a node.
 
 var dialect04 = dialect{
 	parseRequest: func(offset uint64, data []byte, m *wire.Message) (int, error) {
@@ -31,17 +33,19 @@ var dialect04 = dialect{
 	unsolicited:   (*byzantine).unsolicited04,
 }
 
-// A numberedRequest is a request with an ID that a client has written. Like owners, these are not part of the state
-// encoding.
+// A numberedRequest is a request of wire 0.4 that a client has written. The cluster keeps them all, to look up what the
+// ID in a reply stands for. They are not part of the state encoding, since no model checking is done on wire 0.4.
 type numberedRequest struct {
 	at framePosition
 	wire.Message
 }
 
-// addRequest records that a client writes m, which has an ID.
+// addRequest records that a client writes the request m at a position. A request of wire 0.4 has no owner, so
+// addRequest makes one up for an acquire.
 func (e *env) addRequest(at framePosition, m wire.Message) {
 	m.Key = bytes.Clone(m.Key)
 	if m.Op == wire.OpAcquire {
+		// The caller enters this owner in e.owners, so the next acquire gets the next number.
 		m.Owner = uint64(len(e.owners)) + 1
 	}
 	e.requests = append(e.requests, numberedRequest{at, m})
@@ -57,7 +61,8 @@ func (e *env) ownerAt(at framePosition) uint64 {
 	return 0
 }
 
-// requestOf returns the latest request with an ID on a connection, or the zero Message.
+// requestOf returns the request with the given ID on a connection, or the zero Message. If the client has used the ID
+// more than once, it returns the latest.
 func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 	for _, r := range slices.Backward(e.requests) {
 		if r.at.dialer == conn && r.ID == id {
@@ -67,6 +72,9 @@ func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 	return wire.Message{}
 }
 
+// parseReply04 is the parseReply of dialect04. A node first sends the challenge, then its verdict on the client's
+// digest, and then replies. parseReply04 adds to a reply what it would contain on wire 0.3: the key and the owner or
+// token of its request, or the address of the node that it names.
 func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int, error) {
 	switch at.offset {
 	case 0:
@@ -80,8 +88,13 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	}
 
 	request := e.requestOf(at.dialer, m.ID)
-	// A reply to no request is unmatched, whatever its kind.
-	if err := wire04.CheckReply(m, request.Op, e.p.Nodes); err == wire04.ErrSlot || err != nil && request.ID != 0 {
+	err = wire04.CheckReply(m, request.Op, e.p.Nodes)
+	if err == wire04.ErrKind && request.ID == 0 {
+		// A reply of the wrong kind, such as a grant for a release, is malformed. But no request has this ID, so no
+		// kind is wrong: the reply is well-formed and merely matches nothing.
+		err = nil
+	}
+	if err != nil {
 		*m = wire.Message{}
 		return 0, err
 	}
@@ -92,9 +105,9 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	case wire.OpReleased, wire.OpNotFound:
 		m.Key, m.Token = request.Key, request.Token
 	case wire.OpMoved, wire.OpNotice:
-		m.Text = []byte("nobody")
+		m.Text = []byte("nobody") // This stands for the address if the reply names no node.
 		if m.Slot != wire04.NoSlot {
-			m.Text = []byte(e.addrs()[m.Slot])
+			m.Text = []byte(e.advertisedAddrs()[m.Slot])
 		}
 	}
 	return n, nil

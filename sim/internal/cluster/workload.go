@@ -27,55 +27,81 @@ const (
 )
 
 // workload drives the callers of all clients.
+//
+// Every call takes the same course. The workload starts an event and an input for it, and completes both. It emits the
+// event with inject, which also counts the fault that the call stands for, if that is not fault.None. Then it passes
+// the input to the client with clients.step. The outcome comes back through completed, in that step or a later one.
 type workload struct {
-	component `state:"own"`
-	clients   *clients `state:"own"`
-	nemesis   *nemesis `state:"own"`
-	all       []caller
-	retired   []tag // the tags of the latest Indeterminate acquires, if the clients need tags
-	attempts  int   // acquires that remain of the recovery phase
+	component    `state:"own"`
+	clients      *clients `state:"own"`
+	nemesis      *nemesis `state:"own"`
+	all          []caller
+	retired      []tag // the tags of the latest acquires that ended in doubt, if the acquires are tagged
+	attemptsLeft int   // how many more acquires the recovery phase may make
 
-	rest rest `state:"unused: guests"`
+	rest rest `state:"unused: only a guest rests"`
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
 type caller struct {
-	state    callerState
-	left     int16 // remaining acquires, in a scope
-	key      int16
-	open     uint8  // pending operations, one bit per part (see trace.PartAcquire)
-	again    bool   // release once more when the pending releases have returned
-	repeated bool   // that extra release has been scheduled in this round
-	joins    uint8  // remaining releases to start while the first is pending
-	unsent   uint8  // how many acquires since its last grant were not sent, up to unsentMax
-	token    uint64 // token of the latest grant
+	state      callerState
+	left       int16  // remaining acquires, in a scope
+	key        int16  // key of the latest acquire, as an index into Params.Keys
+	open       uint8  // the calls that have not returned: bit i stands for part i of the round
+	willRepeat bool   // the caller will release the lock once more when its open releases have returned
+	repeating  bool   // the releases have returned, and the repeated release is scheduled or under way
+	joins      uint8  // how many more releases the caller will start while one is open
+	unsent     uint8  // how many acquires since the latest grant were not sent, up to maxDoublings
+	token      uint64 // token of the latest grant
 
 	client int        `state:"config"`
 	index  int        `state:"config"`       // position among the callers of the client
 	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
-	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by probeGrant
+	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
 }
 
-// releaseOp returns a pending release of token by a caller of client c, or 0.
+// openReleases returns the bits of v.open that stand for releases.
+func (v *caller) openReleases() uint8 { return v.open &^ (1 << trace.PartAcquire) }
+
+// isOpenRelease reports whether the given part of the round of v is a release that has not returned.
+func (v *caller) isOpenRelease(part int) bool { return v.openReleases()&(1<<part) != 0 }
+
+// isInRound reports whether v has an open call or holds a lock.
+func (v caller) isInRound() bool { return v.open != 0 || v.state == holding }
+
+// isIdle reports whether v has no open call, and is waiting for the turn in which it makes its next ordinary one.
+func (v *caller) isIdle() bool {
+	switch v.state {
+	case thinking, holding, recovering, closing:
+		return true
+	}
+	return false
+}
+
+// releaseOp returns the call to which a release frame of client c belongs: the first open release of that key and
+// token. It returns 0 if no caller is releasing that grant, as when the client releases an orphan.
 func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 	for k := range w.p.Callers {
-		if v := w.of(c, k); v.open>>trace.PartRelease != 0 && v.key == key && v.token == token {
-			return trace.OpOf(k, bits.TrailingZeros8(v.open&^1))
+		v := w.of(c, k)
+		if v.openReleases() != 0 && v.key == key && v.token == token {
+			return trace.OpOf(k, bits.TrailingZeros8(v.openReleases()))
 		}
 	}
 	return 0
 }
 
+// reset prepares the callers for a new run.
 func (w *workload) reset() {
 	w.retired = w.retired[:0]
 	w.rest = rest{}
-	w.attempts = w.p.recoveryAttempts()
+	w.attemptsLeft = w.p.recoveryAttempts()
 	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
 	for i := range w.all {
 		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Rounds)}
 	}
 }
 
+// start schedules the first turn of every caller.
 func (w *workload) start() {
 	for i := range w.all {
 		w.schedule(&w.all[i], w.p.Workload.Think)
@@ -85,15 +111,21 @@ func (w *workload) start() {
 // of returns caller k of client c.
 func (w *workload) of(c, k int) *caller { return &w.all[c*w.p.Callers+k] }
 
-func (w *workload) slotOf(v *caller) int { return w.slot[callerTurn] + v.client*w.p.Callers + v.index }
+// slotOf returns the slot of the event queue that holds the next turn of v.
+func (w *workload) slotOf(v *caller) int {
+	return w.firstSlot[callerTurn] + v.client*w.p.Callers + v.index
+}
 
-// schedule gives v a turn within a window.
-func (w *workload) schedule(v *caller, in Window) { w.arm(w.slotOf(v), in) }
+// schedule gives v its next turn after a delay. That replaces any turn that v had.
+func (w *workload) schedule(v *caller, delay Window) { w.arm(w.slotOf(v), delay) }
 
 // act takes the turn of v.
 func (w *workload) act(v *caller) {
-	if (v.state == thinking || v.state == closing) && w.rests(v) {
-		return
+	// During a rest, the callers finish their rounds, but none starts a new one or closes its client.
+	if v.state == thinking || v.state == closing {
+		if postponed := w.postponeForRest(v); postponed {
+			return
+		}
 	}
 
 	switch v.state {
@@ -103,7 +135,8 @@ func (w *workload) act(v *caller) {
 		w.cancel(v, trace.PartAcquire, fault.Cancel)
 	case holding:
 		if w.draws(fault.LateCancel) {
-			w.cancel(v, trace.PartAcquire, fault.LateCancel) // must have no effect (rule grant-wins)
+			// The acquire has been granted, so the client must ignore this (rule grant-wins).
+			w.cancel(v, trace.PartAcquire, fault.LateCancel)
 		}
 		w.endHold(v)
 	case releasing:
@@ -111,7 +144,7 @@ func (w *workload) act(v *caller) {
 	case recovering:
 		w.attemptRecovery(v)
 	case closing:
-		w.close(v.client, fault.None)
+		w.closeClient(v.client, fault.None)
 	case closingAgain:
 		w.closeAgain(v)
 	case acquiringLate:
@@ -119,9 +152,11 @@ func (w *workload) act(v *caller) {
 	}
 }
 
-// startRound starts an acquire, unless the workload is over or the caller closes its client.
+// startRound starts an acquire, unless the workload is over or the caller closes its client instead.
 func (w *workload) startRound(v *caller) {
-	if w.opsLeft > 0 && !w.confirm("caller.go-on") { // so a long run ends soon after its recording does
+	// A seed always confirms. A replay that has used up its recorded draws does not, so a recording that the shrinker
+	// has cut short is not followed by thousands of further operations.
+	if w.opsLeft > 0 && !w.confirm("caller.go-on") {
 		w.opsLeft = 0
 	}
 	if last := w.p.LastCallAt; last > 0 && w.queue.Now() > last {
@@ -135,65 +170,83 @@ func (w *workload) startRound(v *caller) {
 	case !w.hasWork(v):
 		w.finish(v)
 	case w.mayClose() && w.draws(fault.CallerClose):
-		w.close(v.client, fault.CallerClose)
+		w.closeClient(v.client, fault.CallerClose)
 	default:
 		w.acquire(v)
 	}
 }
 
+// hasWork reports whether v may start another round. In a scope each caller has its own count of rounds. In any other
+// run all callers share Params.Ops.
 func (w *workload) hasWork(v *caller) bool { return v.left > 0 || w.opsLeft > 0 }
 
-// mayClose reports whether a client may be closed before its callers are done. That must not cut a long run short.
+// mayClose reports whether a fault may close a client before its callers are done. That is allowed only near the end of
+// the workload, because a closed client stays closed, and a long run would be cut short.
 func (w *workload) mayClose() bool { return w.opsLeft <= 100 }
 
+// acquire makes v call Acquire, with a key, a wait and a lease that it draws. Faults may give the call a deadline or a
+// context that is already done, and may cancel it later.
 func (w *workload) acquire(v *caller) {
 	p := &w.p.Workload
 	v.left = max(0, v.left-1)
 	w.opsLeft = max(0, w.opsLeft-1)
-	w.extendDeadline(w.queue.Now())
-	v.key = int16(w.choose("caller.key", w.p.sharedKeys()))
-	wait, lease := w.terms()
+	w.expectWorkUntil(w.queue.Now())
+	v.key = int16(w.choose("caller.key", w.p.numSharedKeys()))
+	wait, lease := w.drawWaitAndLease()
 
 	e := w.beginAcquire(v, wait, lease)
 	injected := fault.None
 	if w.draws(fault.Deadline) {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
-		w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+e.Deadline, -1) // 0 would mean none
+		w.setDeadline(v, p.Deadline)
 	} else if w.draws(fault.DoneContext) {
 		injected = fault.DoneContext
 		e.Deadline = w.endContext(v)
 	}
 	if w.draws(fault.Cancel) {
-		w.schedule(v, p.CancelIn) // the fault is injected then, unless the acquire returns first
+		// This fault is injected only in that turn, because the acquire may return first.
+		w.schedule(v, p.CancelIn)
 	}
 	w.inject(injected)
 	w.clients.step(v.client)
 }
 
-// endContext makes the context of the call in the current input done already. It may have been cancelled, or have timed
-// out, as that of a deferred release often has. It returns the time to the deadline, which is negative, or else 0.
+// setDeadline gives the call of v in the current input a deadline that is the given time from now.
+func (w *workload) setDeadline(v *caller, fromNow clock.Time) {
+	// In an input, 0 means that there is no deadline. So one that happens to fall on 0 is moved to just before it.
+	w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+fromNow, -1)
+}
+
+// endContext makes the context of the call in the current input done already. It draws whether the context has been
+// cancelled or has timed out, as that of a deferred release often has. If it has timed out, endContext returns the time
+// to the deadline, which is negative. Otherwise it returns 0.
 func (w *workload) endContext(v *caller) (deadline clock.Time) {
-	in := &w.clients.input
-	in.Cancelled = true
+	w.clients.input.Cancelled = true
 	if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
 		deadline = -clock.Second
-		in.Deadline = cmp.Or(w.clients.local(v.client)+deadline, -1) // 0 would mean none
+		w.setDeadline(v, deadline)
 	}
 	return deadline
 }
 
-// tagged reports whether acquires must be told apart by their tags.
+// tagged reports whether each acquire gets a unique tag, that is, a key and lease that no other open acquire of its
+// client has. This is needed if the client cannot say which call a frame belongs to, and a scenario can also ask for
+// it.
 func (w *workload) tagged() bool {
 	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
 }
 
-// beginAcquire starts the input and the event for an acquire of v.key.
+// beginAcquire opens an acquire of v.key, with a wait and a lease in milliseconds. It prepares the input for the client
+// and returns the event AcquireCalled. Its caller may add to both, and must then emit the event and step the client.
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
-	v.lease = wholeSeconds(lease)
-	if w.tagged() { // how such a client rounds is unknown
+	v.lease = roundUpToSeconds(lease)
+	if w.tagged() {
+		// The frame must carry exactly the lease of the tag, and it is unknown how this client would round a fraction
+		// of a second. So it is given times that need no rounding.
 		v.lease = w.uniqueLease(v.tag())
-		wait, lease = wireWait(w.p.Traits.Wire, wait), v.lease
+		lease = v.lease
+		wait = wireWait(w.p.Traits.Wire, wait)
 	}
 	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring
@@ -213,8 +266,9 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 	return e
 }
 
-// terms draws the wait and the lease of an acquire, in milliseconds.
-func (w *workload) terms() (wait, lease uint32) {
+// drawWaitAndLease draws the times of an acquire, in milliseconds. The wait is all, an eighth or none of WaitsMax, but
+// at least WaitsMin. The lease is one of four evenly spaced values from LeaseMin to LeaseMax.
+func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 	p := &w.p.Workload
 	wait = p.WaitsMax
 	lease = p.LeaseMin
@@ -232,7 +286,7 @@ func (w *workload) terms() (wait, lease uint32) {
 	return max(wait, p.WaitsMin), lease
 }
 
-// cancel cancels a part of the round of v, as fault f.
+// cancel makes v cancel the call that is the given part of its round. The trace names f as the fault that causes this.
 func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	op := trace.OpOf(v.index, part)
 	w.clients.begin(trace.CancelCalled, v.client).Op = op
@@ -242,32 +296,33 @@ func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	w.clients.step(v.client)
 }
 
-// endHold releases the lock, or abandons it to expire.
+// endHold makes v release its lock, or abandon it to expire. Before a release it draws what else v will do: start more
+// releases while this one is open, cancel one, or release once more after all have returned.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
 	if w.strikes(fault.Forget, nowhere) {
-		w.next(v, p.Think)
+		w.endRound(v, p.Think)
 		return
 	}
 
 	w.opsLeft = max(0, w.opsLeft-1)
 	v.state = releasing
-	v.again = !v.repeated && w.draws(fault.ReleaseAgain)
+	v.willRepeat = !v.repeating && w.draws(fault.ReleaseAgain)
 	v.joins = 0
 	if w.draws(fault.JoinRelease) {
 		v.joins = 1 + uint8(w.choose("caller.joins", p.JoinsMax))
 	}
-	if v.joins > 0 || w.draws(fault.CancelRelease) {
-		w.schedule(v, p.CancelIn)
+	w.maybeScheduleJoinOrCancel(v)
+
+	cause := fault.None
+	if v.repeating {
+		cause = fault.ReleaseAgain
 	}
-	if v.repeated {
-		w.release(v, trace.PartRelease, fault.ReleaseAgain)
-	} else {
-		w.release(v, trace.PartRelease, fault.None)
-	}
+	w.release(v, trace.PartRelease, cause)
 }
 
-// release starts a release as a part of the round of v. It is fault f, unless it is the first of the round.
+// release makes v call Release, as the given part of its round. If the release is an extra one, f is the fault that
+// causes it. For the ordinary release of a round, f is fault.None.
 func (w *workload) release(v *caller, part int, f fault.Fault) {
 	v.open |= 1 << part
 	op := trace.OpOf(v.index, part)
@@ -277,124 +332,166 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	e.Token = v.token
 
 	in := w.clients.newInput(adapter.Release)
+	in.Op = op
+	in.Key = w.p.Keys[v.key]
+	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
+	in.Token = v.token
+
+	// An event names one fault at most, so only an ordinary release can get a context that is done.
 	if f == fault.None && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
 		w.endContext(v)
 	}
 	w.inject(f)
-
-	in.Op = op
-	in.Key = w.p.Keys[v.key]
-	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
-	in.Token = v.token
 	w.clients.step(v.client)
 }
 
-// joinOrCancel starts another concurrent release, or cancels a pending one.
+// maybeScheduleJoinOrCancel gives v, which is about to start a release, a turn while that release is open. It needs one
+// if it has more releases to start, or if a fault makes it cancel one.
+func (w *workload) maybeScheduleJoinOrCancel(v *caller) {
+	if v.joins > 0 || w.draws(fault.CancelRelease) {
+		w.schedule(v, w.p.Workload.CancelIn)
+	}
+}
+
+// joinOrCancel takes the turn of a caller that has an open release. It either joins that release, by starting another
+// of the same grant, or cancels one.
 func (w *workload) joinOrCancel(v *caller) {
-	p := &w.p.Workload
-	open := bits.OnesCount8(v.open >> trace.PartRelease)
-	if v.joins == 0 || open > 1 && w.draws(fault.CancelRelease) {
-		if v.joins > 0 {
-			w.schedule(v, p.CancelIn)
-		}
-		w.cancel(v, w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease), fault.CancelRelease)
+	if v.joins == 0 { // Then the turn was scheduled for a cancellation.
+		w.cancelRelease(v)
+		return
+	}
+
+	// A release may also be cancelled between two joins, but not the only open one. Its return would end the round, and
+	// leave nothing to join.
+	if bits.OnesCount8(v.openReleases()) > 1 && w.draws(fault.CancelRelease) {
+		w.schedule(v, w.p.Workload.CancelIn)
+		w.cancelRelease(v)
 		return
 	}
 
 	v.joins--
-	if v.joins > 0 || w.draws(fault.CancelRelease) {
-		w.schedule(v, p.CancelIn)
+	w.maybeScheduleJoinOrCancel(v)
+
+	// A part is free, because a round has at most 1+JoinsMax releases at a time.
+	part := trace.PartRelease
+	for v.isOpenRelease(part) {
+		part++
 	}
-
-	// Use the lowest free part. One is free because a round has at most 1+JoinsMax concurrent releases.
-	w.release(v, trace.PartRelease+bits.TrailingZeros8(^(v.open>>trace.PartRelease)), fault.JoinRelease)
+	w.release(v, part, fault.JoinRelease)
 }
 
-func (v *caller) isOpenRelease(part int) bool {
-	return part >= trace.PartRelease && v.open&(1<<part) != 0
+// cancelRelease draws one of the open releases of v and cancels it.
+func (w *workload) cancelRelease(v *caller) {
+	part := w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease)
+	w.cancel(v, part, fault.CancelRelease)
 }
 
-// completed hands an outcome to its caller. If no such operation is pending, it only emits the event, and an invariant
-// reports the error.
-func (w *workload) completed(c int, e *adapter.Effect) {
-	if !e.Outcome.Valid() {
+// completed handles the effect with which client c returns from a call. It emits OutcomeReached, and lets the caller
+// proceed. If no such call is open, it only emits the event, and an invariant reports the error.
+func (w *workload) completed(c int, result *adapter.Effect) {
+	if !result.Outcome.Valid() {
 		breach("a call returns an unknown outcome")
 	}
 
-	v, part := w.pending(c, e.Op)
-	event := w.clients.begin(trace.OutcomeReached, c)
-	event.Outcome = e.Outcome
-	event.Op = e.Op
-	event.Cause = e.Cause
-	event.Token = e.Token
-	event.Lease = e.Lease
-	event.Deadline = e.Valid
-	event.Tries = e.Tries
-	if v != nil && e.Outcome == trace.Granted && e.Lease == 0 {
-		event.Lease = v.lease
+	v, part := w.findOpenCall(c, result.Op)
+	e := w.clients.begin(trace.OutcomeReached, c)
+	e.Outcome = result.Outcome
+	e.Op = result.Op
+	e.Cause = result.Cause
+	e.Token = result.Token
+	e.Lease = result.Lease
+	e.Deadline = result.Valid // This is how much longer the client says that a grant is valid.
+	e.Tries = result.Tries
+	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
+		// A client need not report the lease of a grant. The server grants the one that was asked for.
+		e.Lease = v.lease
 	}
 	w.emit()
 
-	if e.Op == trace.CloseOp {
+	if result.Op == trace.CloseOp {
 		w.clients.all[c].closed = true
 	}
-	if v != nil {
-		w.returned(v, part, e)
+	if v == nil {
+		return
+	}
+
+	v.open &^= 1 << part
+	if part == trace.PartAcquire {
+		w.acquireReturned(v, result)
+	} else {
+		w.releaseReturned(v)
 	}
 }
 
-// pending returns the caller and the part of an open acquire or release of client c, or nil if there is none.
-func (w *workload) pending(c int, op trace.OpID) (*caller, int) {
+// findOpenCall returns the caller of client c that has the acquire or release op open, and which part of its round op
+// is. It returns nil if no caller has.
+func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
 	if op == 0 || op >= trace.OpOf(w.p.Callers, 0) {
 		return nil, 0
 	}
 	k, part := trace.CallerOf(op)
-	if w.of(c, k).open&(1<<part) == 0 {
+	v = w.of(c, k)
+	if v.open&(1<<part) == 0 {
 		return nil, 0
 	}
-	return w.of(c, k), part
+	return v, part
 }
 
-// returned lets v proceed after a part of its round has returned.
-func (w *workload) returned(v *caller, part int, e *adapter.Effect) {
-	v.open &^= 1 << part
-	if part == trace.PartAcquire && e.Outcome.InDoubt() && w.tagged() {
+// acquireReturned lets v proceed after its acquire has returned: it holds the lock, or pauses before its next round.
+func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
+	if result.Outcome == trace.Granted {
+		w.beginHold(v, result.Token)
+		return
+	}
+
+	if result.Outcome.InDoubt() && w.tagged() {
+		// The client may still write the frame of this acquire. If a later call had the same tag by then, the frame
+		// would be attributed to that call.
 		w.retire(v.tag())
 	}
+	w.backOff(v, result.Outcome)
+}
 
-	switch {
-	case part == trace.PartAcquire && e.Outcome == trace.Granted:
-		if int(v.key) == w.p.sharedKeys() {
-			w.attempts = 0
-		}
-		v.unsent = 0
-		mayRelease := w.mayRelease(v.client, e.Token)
-		v.state = holding
-		v.token = e.Token
-		w.probeGrant(v, v.lease)
-		w.nemesis.countGrant()
-		if mayRelease {
-			w.schedule(v, w.p.Workload.Hold)
-		} else {
-			w.next(v, w.p.Workload.Think)
-		}
-	case v.open != 0: // wait for the other releases
-	case part != trace.PartAcquire && v.again:
-		// Release on a later turn: the client is still in its step and cannot take an input.
-		v.again = false
-		v.repeated = true
-		v.state = holding
-		w.schedule(v, w.p.Workload.CancelIn)
-	case part == trace.PartAcquire:
-		w.backOff(v, e.Outcome)
-	default:
-		w.next(v, w.p.Workload.Think)
+// beginHold lets v hold the lock that it has been granted with the given token, and schedules the release.
+func (w *workload) beginHold(v *caller, token uint64) {
+	if w.p.isRecoveryKey(v.key) { // The client has recovered, so it needs no further attempt.
+		w.attemptsLeft = 0
+	}
+	v.unsent = 0
+	mayRelease := w.mayRelease(v.client, token) // This must be asked before v has the token too.
+	v.state = holding
+	v.token = token
+	w.hitGrantProbes(v)
+	w.nemesis.countGrant()
+
+	if mayRelease {
+		w.schedule(v, w.p.Workload.Hold)
+	} else {
+		w.endRound(v, w.p.Workload.Think)
 	}
 }
 
-// mayRelease reports whether a caller of client c that has just been granted a token may release it. A byzantine node
-// can grant one token twice, and a client without RepeatedRelease must not be asked to release it twice.
+// releaseReturned lets v proceed after one of its releases has returned. Once all have, v ends its round, unless it is
+// to release the lock once more.
+func (w *workload) releaseReturned(v *caller) {
+	if v.open != 0 {
+		return
+	}
+	if !v.willRepeat {
+		w.endRound(v, w.p.Workload.Think)
+		return
+	}
+
+	// The release has to wait for a later turn, because the client is still in its step and cannot take an input.
+	v.willRepeat = false
+	v.repeating = true
+	v.state = holding
+	w.schedule(v, w.p.Workload.CancelIn)
+}
+
+// mayRelease reports whether a caller of client c that has just been granted a token may release it. A Byzantine node
+// can grant one token twice, and a client without the trait RepeatedRelease must not be asked to release it twice.
 func (w *workload) mayRelease(c int, token uint64) bool {
 	if w.p.Traits.RepeatedRelease {
 		return true
@@ -407,35 +504,41 @@ func (w *workload) mayRelease(c int, token uint64) bool {
 	return true
 }
 
-// unsentMax is how often the pause of a caller doubles.
-const unsentMax = 5
+// maxDoublings is how many times the pause of a caller can double while its acquires are not sent.
+const maxDoublings = 5
 
-// backOff pauses after an acquire that has failed. Otherwise the callers that fail at once would use up the run.
+// backOff ends the round of v, whose acquire has failed, and makes it pause before the next. The pause doubles with
+// each acquire that was not sent. Such calls can fail at once, so they would otherwise use up Params.Ops during one
+// outage.
 func (w *workload) backOff(v *caller, outcome trace.Outcome) {
+	// In a scope opsLeft is always 0, so the pause does not grow there, and the count adds no states.
 	if outcome == trace.NotSent && w.opsLeft > 0 {
-		v.unsent = min(v.unsent+1, unsentMax)
+		v.unsent = min(v.unsent+1, maxDoublings)
 	}
-	in := w.p.Workload.Retry
-	w.next(v, Window{Min: in.Min << v.unsent, Max: in.Max << v.unsent})
+	retry := w.p.Workload.Retry
+	w.endRound(v, Window{Min: retry.Min << v.unsent, Max: retry.Max << v.unsent})
 }
 
-// next schedules the next round of v within a window, or finishes v.
-func (w *workload) next(v *caller, in Window) {
+// endRound ends the round of v and schedules its next one after a delay. If no work is left, or the client is being
+// closed, v finishes instead.
+func (w *workload) endRound(v *caller, delay Window) {
 	v.joins = 0
-	v.repeated = false
+	v.repeating = false
 	w.rest.busyAt = w.queue.Now()
 	if !w.hasWork(v) || w.clients.all[v.client].closing {
 		w.finish(v)
 		return
 	}
 	v.state = thinking
-	w.schedule(v, in)
+	w.schedule(v, delay)
 }
 
-// finish ends the rounds of v. The last caller of a client goes on to the recovery phase, and closes the client.
+// finish handles a caller that will start no further round. The last caller of a client to finish closes that client.
+// On client 0, it first goes through the recovery phase, if the run has one, and comes back here after each attempt.
 func (w *workload) finish(v *caller) {
 	cl := &w.clients.all[v.client]
-	if v.client == 0 && w.attempts > 0 && cl.done == w.p.Callers-1 && !cl.closing {
+	lastOfOpenClient := cl.done == w.p.Callers-1 && !cl.closing
+	if lastOfOpenClient && v.client == 0 && w.attemptsLeft > 0 {
 		w.scheduleRecovery(v)
 		return
 	}
@@ -443,30 +546,31 @@ func (w *workload) finish(v *caller) {
 	v.state = finished
 	w.queue.Clear(w.slotOf(v))
 	cl.done++
-	if cl.done == w.p.Callers && !cl.closing {
+	if lastOfOpenClient {
 		v.state = closing
 		w.schedule(v, w.p.Workload.Think)
 	}
 }
 
-// crashed abandons the pending operations and held locks of client c. Its callers proceed to their next round.
+// crashed abandons the open calls and held locks of client c, which has crashed. Its callers proceed to their next
+// round.
 func (w *workload) crashed(c int) {
 	for k := range w.p.Callers {
-		if v := w.of(c, k); v.open != 0 || v.state == holding {
+		if v := w.of(c, k); v.isInRound() {
 			v.open = 0
-			v.again = false
-			w.next(v, w.p.Workload.Think)
+			v.willRepeat = false
+			w.endRound(v, w.p.Workload.Think)
 		}
 	}
 }
 
-// close closes client c, or ends its process if it cannot be closed, and stops its idle callers. It is fault
-// f, unless the callers are done.
-func (w *workload) close(c int, f fault.Fault) {
+// closeClient stops the idle callers of client c and calls its Close. If the client has no Close, its process is ended
+// instead. If the callers are not done yet, f is the fault that closes the client early. Otherwise f is fault.None.
+func (w *workload) closeClient(c int, f fault.Fault) {
 	w.clients.all[c].closing = true
 	for k := range w.p.Callers {
-		if v := w.of(c, k); v.state == thinking || v.state == holding || v.state == recovering || v.state == closing {
-			w.stop(v)
+		if v := w.of(c, k); v.isIdle() {
+			w.stopCaller(v)
 		}
 	}
 	if !w.p.Traits.Shutdown {
@@ -478,6 +582,7 @@ func (w *workload) close(c int, f fault.Fault) {
 	}
 	w.callClose(c, trace.CloseCalled, f)
 
+	// A second Close is always left to caller 0, provided that it has nothing else to do.
 	v := w.of(c, 0)
 	if v.state == finished && w.draws(fault.CloseAgain) {
 		v.state = closingAgain
@@ -485,9 +590,9 @@ func (w *workload) close(c int, f fault.Fault) {
 	}
 }
 
-// stop ends the rounds of an idle caller whose client is being closed. It may not have heard of that, and make one more
-// call: the release of its lock if it has one, and otherwise an acquire.
-func (w *workload) stop(v *caller) {
+// stopCaller ends the rounds of an idle caller whose client is being closed. With the fault CallAfterClose, the caller
+// is unaware of the Close and makes one more call: the release of its lock if it has one, and otherwise an acquire.
+func (w *workload) stopCaller(v *caller) {
 	if !w.strikes(fault.CallAfterClose, nowhere) {
 		v.state = finished
 		w.queue.Clear(w.slotOf(v))
@@ -499,6 +604,7 @@ func (w *workload) stop(v *caller) {
 	w.schedule(v, w.p.Workload.CancelIn)
 }
 
+// callClose calls Close on client c. It reports the call in an event of the given kind, which names f as its cause.
 func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
 	w.clients.begin(kind, c).Op = trace.CloseOp
 	w.inject(f)
@@ -507,7 +613,7 @@ func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
 	w.clients.step(c)
 }
 
-// closeAgain closes a client for the second time, which must have no effect, and then tries to use it.
+// closeAgain closes the client of v for the second time, which must have no effect, and then tries to use it.
 func (w *workload) closeAgain(v *caller) {
 	v.state = finished
 	w.callClose(v.client, trace.CloseRepeated, fault.CloseAgain)
@@ -516,25 +622,29 @@ func (w *workload) closeAgain(v *caller) {
 	}
 }
 
+// copyFrom gives w the state of src, for a clone of the cluster.
 func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
-	w.attempts = src.attempts
+	w.attemptsLeft = src.attemptsLeft
 	w.rest = src.rest
 }
 
+// encode appends the state of the workload for the model checker. It includes the key, lease and token of a caller only
+// while they matter, so that states which differ only in what is left over from earlier rounds count as one.
 func (w *workload) encode(e *encoder) {
-	e.Uint(uint64(w.attempts), uint64(len(w.retired)))
+	e.Uint(uint64(w.attemptsLeft), uint64(len(w.retired)))
 	for _, t := range w.retired {
 		e.Uint(uint64(t.client), uint64(t.key), uint64(t.lease))
 	}
 	for i := range w.all {
 		v := &w.all[i]
 		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins), uint64(v.unsent))
-		e.Bool(v.again, v.repeated)
+		e.Bool(v.willRepeat, v.repeating)
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))
 		}
+		// With ByzantineOwnGrant, a node may repeat the latest grant of a caller even after its round has ended.
 		if v.state == holding || v.state == releasing || w.enabled(fault.ByzantineOwnGrant) {
 			e.Uint(uint64(v.key), v.token)
 		}

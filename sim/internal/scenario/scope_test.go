@@ -50,7 +50,7 @@ func (f *finder) at(depth int) *cluster.Cluster {
 func (f *finder) search(depth int) bool {
 	from, next, missing := f.at(depth), f.at(depth+1), f.missing
 	key := string(from.AppendState([]byte{byte(len(missing))}))
-	if f.seen[key] || from.OutOfOrder() {
+	if f.seen[key] || from.StartedOutOfOrder() {
 		return false
 	}
 	f.seen[key] = true
