@@ -9,73 +9,119 @@ import (
 	"ticketing/model/trace"
 )
 
+// This file keeps a client from giving up for no reason. A cause is something in the trace that entitles the client to
+// fail a call or to close a connection, such as a cancel or a timeout. A cause never obliges it to.
+
 // justified-failure: A call ends without a result only for a cause that the trace shows.
 
+// checkJustified requires that call, which returns in e, either has a result or has a cause to fail.
 func (c *client) checkJustified(e *trace.Event, call *call) {
-	exempt := c.exemptTainted(call.tainted)
-	switch {
-	case isResult(e.Outcome, call):
-		c.count(rule.JustifiedFailure, exempt || c.mayGiveUp(call))
-	case c.allows(rule.JustifiedFailure, func() bool { return c.mayFail(e.Outcome, call) }):
-	case exempt, c.exemptRacedLoss(e.Outcome, call), c.exemptEarlierRequest(e.Outcome, call):
+	tainted := c.exemptTainted(call.tainted)
+	if claimsResult(e.Outcome, call) {
+		// If the client was free to fail the call, then its result does not show that it keeps the rule.
+		c.count(rule.JustifiedFailure, tainted || c.mayGiveUp(call))
+		return
+	}
+	if c.judgeAndCount(rule.JustifiedFailure, func() bool { return c.mayFail(e.Outcome, call) }) {
+		return
+	}
+	if tainted || c.exemptRacedLoss(e.Outcome, call) || c.exemptEarlierRequest(e.Outcome, call) {
 		c.count(rule.JustifiedFailure, true)
-	case call.stage == queued && !call.sent && c.refusedBy != 0:
+		return
+	}
+	c.failUnjustified(e.Outcome, call)
+}
+
+// failUnjustified reports that call has failed without a cause. The message rules out the cause that the client has
+// most likely acted on.
+func (c *client) failUnjustified(outcome trace.Outcome, call *call) {
+	unsent := call.stage == queued && !call.sent
+	switch {
+	case unsent && c.refusedBy != 0:
 		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, its time is not up, and only %d of %d "+
 			"nodes have refused the secret since one last accepted it", bits.OnesCount8(c.refusedBy), c.knownNodes())
 	case call.reserved && !call.written:
 		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, its time is not up, and the client "+
 			"reserves room for the first release of a grant that it holds")
-	case call.stage == queued && !call.sent, call.lost && e.Outcome == trace.NotSent:
+	case unsent, call.lost && outcome == trace.NotSent:
 		c.fail(rule.JustifiedFailure, call.called, "nobody has cancelled it, the client has room for it, and only %s "+
 			"have passed of the %s for which it waits for a connection", trace.Span(c.highest-call.start.reading),
 			trace.Span(c.queueLimit(millis(call.wait))))
 	case call.stage == answered:
 		c.fail(rule.JustifiedFailure, call.reply, "that ignores %v, and nothing has gone wrong", call.reply)
 	default:
-		c.fail(rule.JustifiedFailure, some(trace.FrameWritten),
+		c.fail(rule.JustifiedFailure, markOfKind(trace.FrameWritten),
 			"nobody has cancelled it, its connection works, and its reply is not overdue")
 	}
 }
 
-// isResult reports whether an outcome claims to pass on a reply. checkMatch sees to it that this is true.
-func isResult(outcome trace.Outcome, call *call) bool {
+// claimsResult reports whether an outcome of call claims to pass on a reply. checkOutcome verifies that claim.
+func claimsResult(outcome trace.Outcome, call *call) bool {
 	if outcome == trace.Expired || outcome == trace.Refused {
-		return call.stage == answered
+		return call.stage == answered // These do not say whether the server or the client has ended the call.
 	}
 	return outcome != trace.NotSent && !outcome.InDoubt()
 }
 
-// mayFail reports whether call has a cause to end with an outcome that is no result.
+// mayFail reports whether call has a cause to end with the given outcome, which is not a result.
+//
+// The order of the cases matters to the Score: the failure counts as exempt if any exemption has applied by the time
+// that a cause is found (see judgeAndCount).
 func (c *client) mayFail(outcome trace.Outcome, call *call) bool {
+	disownsRequest := call.shared && outcome == trace.NotSent
 	switch conn := c.conn(call.conn); {
 	case c.mayGiveUp(call), c.exemptFull(call), call.reply.isDismissal():
 		return true
-	case call.shared && outcome == trace.NotSent && !c.traits.FailsFast:
-		// The call claims that its own request has not left, so what happens to that of another release is no cause.
+	case disownsRequest && !c.traits.FailsFast:
+		// The call claims that its own request has not left, so what happens to the request of another release is no
+		// cause. Only a client with FailsFast fails an unsent call together with a connection.
 		return c.exemptRefusedSecret()
 	case call.lost, c.exemptUnread(call):
 		return true
 	case call.stage == queued:
 		return c.exemptFailedWrite(outcome, call) || c.exemptRefusedSecret()
-	case conn != nil:
-		return conn.down || c.exemptDoomed(conn) || call.stage == answered && c.isWaitOver(call)
+	case conn == nil:
+		return false
+	case conn.down, c.exemptDoomedConnection(conn):
+		return true
 	}
-	return false
+	// The timer of a strict wait may fire just as the reply arrives.
+	return call.stage == answered && c.isStrictWaitOver(call)
 }
 
-// exemptFailedWrite applies to a call whose request was in a write that failed before its first byte. That leaves a
-// doubt to a client that does not count its bytes. It ends when the request is written again.
+// exemptFailedWrite lets a call fail at once after a write has failed before the first byte of its request, instead of
+// waiting for another connection. The outcome has to be in doubt, unless the client declares FailsFast. call must be
+// at the stage queued, and not lost.
+//
+// For example, a client that does not count the bytes of a write gets an error from one, closes the connection, and
+// returns Failed. Without the exemption, justified-failure would require it to keep the unsent call until its
+// QueueTimeout. The exemption ends when the request is written again.
+//
+// Test trace: "passes by failed-write" in testdata/causes.txt.
 func (c *client) exemptFailedWrite(outcome trace.Outcome, call *call) bool {
-	return c.exempt("failed-write", call.conn != 0 && (c.traits.FailsFast || outcome.InDoubt()))
+	wasInWrite := call.conn != 0
+	return c.exempt("failed-write", wasInWrite && (c.traits.FailsFast || outcome.InDoubt()))
 }
 
-// exemptDoomed applies to the calls on a connection that the client must or may close. It may fail them first.
-func (c *client) exemptDoomed(conn *conn) bool {
-	return c.exempt("doomed-connection", conn.sawFatalFrame() || c.hasCause(conn))
+// exemptDoomedConnection lets the calls on conn fail while it is still up, if the client must or may close it.
+//
+// For example, a write fails, and the client first returns Indeterminate for an acquire that it had sent earlier, and
+// then closes the connection. Without the exemption, justified-failure would see a call fail on an intact connection.
+// The exemption ends when conn goes down, or the cause to close it goes away.
+//
+// Test trace: "passes by doomed-connection" in testdata/causes.txt.
+func (c *client) exemptDoomedConnection(conn *conn) bool {
+	return c.exempt("doomed-connection", conn.sawFatalFrame() || c.hasCauseToClose(conn))
 }
 
-// exemptRefusedSecret applies to the calls that wait for a connection after a node has refused the secret, or every
-// node if the client declares trace.Traits.RetriesAuth. It ends when a node accepts the secret.
+// exemptRefusedSecret lets the calls that wait for a connection fail after a node has refused the secret. If the client
+// declares RetriesAuth, every node must have refused it.
+//
+// For example, the client dials for an acquire, reads E auth_failed, and returns NotSent at once. Without the
+// exemption, justified-failure would require it to keep the call until its QueueTimeout. The exemption ends when a node
+// accepts the secret.
+//
+// Test trace: "passes by refused-secret" in testdata/causes.txt.
 func (c *client) exemptRefusedSecret() bool {
 	needed := 1
 	if c.traits.RetriesAuth {
@@ -87,116 +133,197 @@ func (c *client) exemptRefusedSecret() bool {
 // knownNodes returns the number of nodes for which the client has an address.
 func (c *client) knownNodes() int { return min(c.config.Nodes, len(c.config.Addrs)) }
 
-// noteRefusalsKept applies when conn goes down. If the client has not read that its node accepts the secret, it still
-// counts the refusals from before.
+// noteRefusalsKept restores the refusals of the secret that were cleared when the node of conn accepted it, if conn
+// goes down before the client has surely read that. Such a client still counts the refusals from before. cutShort is
+// the result of exemptCutShort.
 func (c *client) noteRefusalsKept(conn *conn, cutShort bool) {
 	if conn.cleared != 0 && c.exemptUnreadFrame(cutShort, conn, conn.id, conn.clearedAt) {
 		c.refusedBy |= conn.cleared
 	}
 }
 
-// mayGiveUp reports whether call has a cause to end that does not depend on its connection.
+// mayGiveUp reports whether call has a cause to end that does not depend on its connection: a cancel, Close, or a
+// timer.
 func (c *client) mayGiveUp(call *call) bool {
-	return call.cancelled || c.isEndedByClose(call) || c.mayHavePassed(call.deadline, 0) || c.mayHaveQueuedOut(call) ||
-		c.mayHavePassed(call.replyDue, atLeast(c.traits.ReplyTimeout)) || c.exemptTimedFromCall(call)
+	if call.cancelled || c.isEndedByClose(call) {
+		return true
+	}
+	return c.mayHavePassed(call.deadline, 0) || c.mayHaveQueuedOut(call) || c.mayReplyBeOverdue(call)
 }
 
-// isEndedByClose reports whether Close may end call. A client that drains goes on with the releases that it has taken.
+// mayReplyBeOverdue reports whether the client's timer for the reply to call may have fired.
+func (c *client) mayReplyBeOverdue(call *call) bool {
+	return c.mayHavePassed(call.replyDue, orOneSecond(c.traits.ReplyTimeout)) || c.exemptTimedFromCall(call)
+}
+
+// isEndedByClose reports whether Close is a cause to end call. It is for every call, except that a client which drains
+// has to go on with the releases that were called before Close.
 func (c *client) isEndedByClose(call *call) bool {
-	return c.closing && !(call.release && c.wasTaken(call) && c.isDraining())
+	if !c.closing {
+		return false
+	}
+	mustFinish := call.release && c.wasSeenBeforeClose(call) && c.isDraining()
+	return !mustFinish
 }
 
-// wasTaken reports whether the client has surely seen call before Close.
-func (c *client) wasTaken(call *call) bool {
-	return call.start.running+c.traits.Slack < c.closedAt.running
+// wasSeenBeforeClose reports whether the client has surely seen call before it saw Close.
+func (c *client) wasSeenBeforeClose(call *call) bool {
+	return call.start.running+c.traits.Slack < c.closeCalledAt.running
 }
 
-// mayBeTurnedAway reports whether the client may not have taken call, because it is full or closed.
+// mayNoticeAfter reports whether the client may have noticed an input only after the moment m, because the input came
+// later than m, or less than one slack earlier.
+func (c *client) mayNoticeAfter(input, m moment) bool {
+	return input.running+c.traits.Slack > m.running
+}
+
+// mayBeTurnedAway reports whether the client may have refused call right away, because it was full or closed.
 func (c *client) mayBeTurnedAway(call *call) bool {
-	return call.atCapacity || c.closing && !c.wasTaken(call)
+	return call.atCapacity || c.closing && !c.wasSeenBeforeClose(call)
 }
 
-// mayHaveQueuedOut reports whether the time for which call waits for a connection, or is tried again, may be over.
+// mayHaveQueuedOut reports whether the queue limit of call may have run out (see queueLimit).
 func (c *client) mayHaveQueuedOut(call *call) bool {
-	// A request under way has the timeout of its reply. That of a shared release may not be under way yet.
-	if call.stage != queued && (!call.release || c.traits.FailsFast && !call.shared) {
+	if !c.mayHaveQueueTimer(call) {
 		return false
 	}
 	start := call.start
-	if c.exemptFirstTimer(call) {
-		start.reading = min(start.reading, c.grants.find(call.name).givenUpAt)
+	if c.exemptFirstReleaseTimer(call) {
+		start.reading = min(start.reading, c.grants.find(call.name).releaseCalledAt)
 	}
 	return c.mayHavePassed(start, c.queueLimit(millis(call.wait)))
 }
 
-// isWaitOver reports whether call is an acquire that a client with trace.Traits.StrictWait may give up by now.
-func (c *client) isWaitOver(call *call) bool {
+// mayHaveQueueTimer reports whether the queue limit may still apply to call, at the stage that it has reached.
+func (c *client) mayHaveQueueTimer(call *call) bool {
+	switch {
+	case call.stage == queued:
+		return true
+	case !call.release:
+		return false // An acquire that is under way has the timeout of its reply instead.
+	case c.traits.FailsFast:
+		// The limit is only for unsent calls. A shared release may be one, if the request is that of another release.
+		return call.shared
+	}
+	return true // The limit of a release covers all its tries.
+}
+
+// isStrictWaitOver reports whether call is an acquire that a client with StrictWait may give up by now. Such a client
+// ends an acquire when its wait is over, and leaves no extra time for the reply.
+func (c *client) isStrictWaitOver(call *call) bool {
 	return c.traits.StrictWait && !call.release && c.mayHavePassed(call.start, c.queueLimit(millis(call.wait)))
 }
 
-// exemptFirstTimer applies to a later release of a grant, whose time may count from the first call of Release.
-func (c *client) exemptFirstTimer(call *call) bool {
+// exemptFirstReleaseTimer lets the queue limit of a shared release count from the first call of Release for its grant.
+//
+// For example, the client has no connection and a QueueTimeout of 3 s. A caller releases a grant, and 2 s later a
+// second caller does too. The client joins the two calls, and fails both at 3 s. Without the exemption,
+// justified-failure would report that the second call has waited for only 1 s. The exemption ends with the call.
+//
+// Test trace: "passes by first-release-timer" in testdata/causes.txt.
+func (c *client) exemptFirstReleaseTimer(call *call) bool {
 	return c.exempt("first-release-timer", call.shared)
 }
 
-// exemptTimedFromCall applies to a call whose reply would be overdue if it had been written at once. A client without a
-// QueueTimeout may have one timer for the whole call.
+// exemptTimedFromCall lets a client without a QueueTimeout give up call, and close its connection, as soon as the reply
+// would be overdue if the request had been written at once. Such a client may have one timer for the whole call.
+//
+// For example, an acquire has a wait of 1 s, and the ReplyTimeout is 500 ms. The request is written only after 1 s,
+// and the client closes the connection at 1.5 s. Without the exemption, justified-close would require it to wait until
+// 2.5 s. The exemption ends with the call.
+//
+// Test trace: "passes by timed-from-call" in testdata/causes.txt.
 func (c *client) exemptTimedFromCall(call *call) bool {
 	return c.exempt("timed-from-call", c.traits.QueueTimeout == 0 && c.mayBeOverdueFromCall(call))
 }
 
+// mayBeOverdueFromCall reports whether the wait of call and the ReplyTimeout may have passed since the call began.
 func (c *client) mayBeOverdueFromCall(call *call) bool {
-	return c.mayHavePassed(call.start, millis(call.wait)+atLeast(c.traits.ReplyTimeout))
+	return c.mayHavePassed(call.start, millis(call.wait)+orOneSecond(c.traits.ReplyTimeout))
 }
 
-// exemptRacedLoss applies to a call that a client with slack may have passed to a connection which has just failed,
-// before the trace shows a frame. It ends one slack after that.
+// exemptRacedLoss lets a client with slack fail a call together with a connection, although the trace shows no request
+// of the call on it. The outcome has to be in doubt, unless the client declares FailsFast.
+//
+// For example, a caller calls Acquire, and the client passes the request to the thread that writes. The connection
+// ends before the write begins, and the call returns Indeterminate. Without the exemption, justified-failure would
+// require the call to wait for another connection. (That it may be Indeterminate rather than NotSent is a matter for
+// exemptUnseenWrite.) The exemption ends one slack after the connection.
+//
+// Test trace: "passes by raced-loss" in testdata/causes.txt.
 func (c *client) exemptRacedLoss(outcome trace.Outcome, call *call) bool {
-	if !c.hasSlack() || call.stage != queued || !outcome.InDoubt() && !c.traits.FailsFast {
+	if !c.hasSlack() || call.stage != queued {
 		return false
 	}
-	failing := first(c.conns, func(conn *conn) bool { return conn.down || conn.sawFatalFrame() || c.hasCause(conn) })
-	return c.exempt("raced-loss", failing != nil || !c.hasReacted(later(c.lostAt, c.endedAt)))
+	if !outcome.InDoubt() && !c.traits.FailsFast {
+		return false
+	}
+	failing := first(c.conns, func(conn *conn) bool {
+		return conn.down || conn.sawFatalFrame() || c.hasCauseToClose(conn)
+	})
+	justFailed := !c.hasReacted(later(c.lostAt, c.endedAt))
+	return c.exempt("raced-loss", failing != nil || justFailed)
 }
 
-// exemptEarlierRequest applies to a release of a grant that has had several requests. The call's own may be an earlier
-// one, which is overdue or lost.
+// exemptEarlierRequest lets a shared release end in doubt if its grant has had several requests. The checker ties the
+// call to the latest of them, but the call's own may be an earlier one that is overdue or lost.
+//
+// For example, two callers release one grant, and the client sends a request for each. It closes the connection of the
+// first request, writes the second on a new one, and then returns Indeterminate to the first caller. Without the
+// exemption, justified-failure would see that call fail while its request is under way on an intact connection. The
+// exemption ends with the call, or when it has surely joined the other releases (see exemptShared).
+//
+// Test trace: "passes by earlier-request" in testdata/causes.txt.
 func (c *client) exemptEarlierRequest(outcome trace.Outcome, call *call) bool {
 	return c.exempt("earlier-request", c.exemptShared(call) && call.sentBefore && outcome.InDoubt())
 }
 
 // justified-close: A connection that is in use is closed only for a cause that the trace shows.
 
-// checkClose applies when the client closes conn. If it does so in reaction to a harmless input, such as a matching
-// reply, an L or the start of a valid frame, it has broken the rule for that input.
+// checkClose requires that the client, which closes conn, either has a cause for that or does not need conn.
 func (c *client) checkClose(conn *conn) {
-	if !c.mustRead(conn) {
-		return
-	}
-	carries := first(c.requests, func(req *request) bool { return req.conn == conn.id }) != nil
-	if c.hasCause(conn) {
-		c.excuse(rule.JustifiedClose, carries || c.userOf(conn) != nil) // An idle connection may be closed anyway.
-		return
-	}
-	if c.closing {
+	switch {
+	case !c.mustRead(conn):
+		// The client was free to drop the connection already.
+	case c.hasCauseToClose(conn):
+		// An idle connection may be closed anyway, so that is no occasion.
+		if c.hasRequests(conn) || c.userOf(conn) != nil {
+			c.count(rule.JustifiedClose, true)
+		}
+	case c.closing:
 		c.checkDrained()
-		return
+	default:
+		c.checkCloseWithoutCause(conn)
 	}
-	in := &c.input
-	onlyNotice := in.rule == rule.Notice && !in.settled
+}
 
-	if call := c.waitOverOn(conn); call != nil {
+// checkCloseWithoutCause reports a violation if the client, which closes conn without a cause, still needs it. If the
+// close is the reaction to a harmless input, such as a matching reply, an L or the start of a valid frame, then the
+// client has broken the rule for that input.
+func (c *client) checkCloseWithoutCause(conn *conn) {
+	if call := c.strictWaitOverOn(conn); call != nil {
+		// The client's timer explains the close, so no input is to blame. If the reply has just come, nothing is lost.
 		if call.stage != answered {
 			c.fail(rule.JustifiedClose, call.called, "the client gives up the %s as soon as its wait is over, which "+
 				"leaves no time for the reply", c.callText(call))
 		}
-	} else if in.conn == conn.id && (carries || onlyNotice) {
+		return
+	}
+
+	// An L must not close even an idle connection. But if the same read has answered a request, the client may close
+	// the connection because it is done with it.
+	in := &c.input
+	onlyNotice := in.rule == rule.Notice && !in.afterAnswer
+	if in.conn == conn.id && (c.hasRequests(conn) || onlyNotice) {
 		broken := in.rule
 		if in.late {
-			broken = rule.JustifiedClose // the rules for replies are about their calls
+			broken = rule.JustifiedClose // The rules for a reply are about its call, and that has returned.
 		}
 		c.fail(broken, in.mark, "%v is no reason to close it, and nothing has timed out", in.mark)
-	} else if call := c.userOf(conn); call != nil {
+		return
+	}
+
+	if call := c.userOf(conn); call != nil {
 		f := newFailure(c.event, rule.JustifiedClose.String(), conn.dial.kind,
 			"the "+c.callText(call)+" needs it, and nothing on it has failed, timed out or been cancelled")
 		f.Call = call.op
@@ -204,97 +331,146 @@ func (c *client) checkClose(conn *conn) {
 	}
 }
 
-// userOf returns a call that waits for a reply on a connection, or that has no other one to wait for, or nil.
+// hasRequests reports whether any request on conn is unanswered.
+func (c *client) hasRequests(conn *conn) bool {
+	return first(c.requests, func(req *request) bool { return req.conn == conn.id }) != nil
+}
+
+// userOf returns a call that needs the connection which is being closed, or nil. A call needs it if it waits for a
+// reply on it, or has yet to be written and has no other connection to wait for.
 func (c *client) userOf(closed *conn) *call {
 	other := first(c.conns, func(conn *conn) bool { return conn != closed && !conn.down })
+	onlyChoice := other == nil && !c.traits.EveryNode
 	return first(c.calls, func(call *call) bool {
 		if call.needsRequest() {
-			return other == nil && !c.traits.EveryNode && c.hasReacted(call.start)
+			return onlyChoice && c.hasReacted(call.start)
 		}
 		return call.waitsFor(closed.id, call.name)
 	})
 }
 
-// waitOverOn returns an acquire on conn whose strict wait is over, or nil.
-func (c *client) waitOverOn(conn *conn) *call {
+// strictWaitOverOn returns an acquire on conn for which isStrictWaitOver holds, or nil.
+func (c *client) strictWaitOverOn(conn *conn) *call {
 	if !c.traits.StrictWait {
 		return nil
 	}
-	return first(c.calls, func(call *call) bool { return call.conn == conn.id && c.isWaitOver(call) })
+	return first(c.calls, func(call *call) bool { return call.conn == conn.id && c.isStrictWaitOver(call) })
 }
 
-// mustRead reports whether the client has to handle what conn delivers.
+// mustRead reports whether the client has to handle what conn delivers. It need not once conn is down, is tainted or
+// has delivered a fatal frame, nor during Close unless it is draining.
 func (c *client) mustRead(conn *conn) bool {
-	return !conn.down && !conn.sawFatalFrame() && !c.exemptTainted(conn.tainted) && !c.exemptClosing()
+	if conn.down || conn.sawFatalFrame() {
+		return false
+	}
+	return !c.exemptTainted(conn.tainted) && !c.exemptClosing()
 }
 
-// hasCause reports whether the client has a cause to close conn, other than a fatal frame and Close.
-func (c *client) hasCause(conn *conn) bool {
-	if c.exemptTorn(conn) || c.exemptRejecting(conn) || c.exemptRecentCause(conn) {
+// hasCauseToClose reports whether the client has a cause to close conn, other than a fatal frame and Close. Each such
+// cause is an exemption.
+func (c *client) hasCauseToClose(conn *conn) bool {
+	if c.exemptTornWrite(conn) || c.exemptRejectedRequest(conn) || c.exemptRecentCause(conn) {
 		return true
 	}
 	expired := first(c.requests, func(req *request) bool { return req.conn == conn.id && c.exemptTimedOutRelease(req) })
-	return expired != nil || c.exemptStalled(conn) || c.exemptGivenUp(conn) || c.exemptBackgroundHandedOver(conn)
+	if expired != nil || c.exemptTimedOut(conn) {
+		return true
+	}
+	return c.exemptGivenUpCall(conn) || c.exemptBackgroundHandedOver(conn)
 }
 
-// exemptTorn applies to a connection on which a write has failed or was short. It is of no more use.
-func (c *client) exemptTorn(conn *conn) bool { return c.exempt("torn-write", conn.torn) }
+// exemptTornWrite lets the client close a connection on which a write has failed or was short. The stream may end in
+// the middle of a frame, so it is of no more use.
+//
+// For example, an acquire awaits its reply when a later write fails, and the client closes the connection. Without the
+// exemption, justified-close would report that the acquire still needs it. The exemption ends with the connection.
+//
+// Test trace: "passes by torn-write" in testdata/causes.txt.
+func (c *client) exemptTornWrite(conn *conn) bool { return c.exempt("torn-write", conn.torn) }
 
-// exemptRejecting applies to a connection that has delivered an M, E or I for one request. It ends when the connection
-// works again: a client that has sent it a new request and got the result has chosen to stay.
-func (c *client) exemptRejecting(conn *conn) bool {
+// exemptRejectedRequest lets the client close a connection that has dismissed one request (see isDismissal).
+//
+// For example, two acquires await their replies on wire 0.4, and the node answers the first with E no_leader. The
+// client closes the connection to try another node. Without the exemption, justified-close would report that the second
+// acquire still needs it. The exemption ends when the connection is working again: a client that has sent it a new
+// request, and got the result, has chosen to stay.
+//
+// Test trace: "passes by rejected-request" in testdata/causes.txt.
+func (c *client) exemptRejectedRequest(conn *conn) bool {
 	return c.exempt("rejected-request", conn.rejecting)
 }
 
-// exemptStalled applies to a connection while the timeout of its handshake, a write, a reply or Close may have run
-// out.
-func (c *client) exemptStalled(conn *conn) bool {
-	_, stalled := c.stalledTimeout(conn)
-	return c.exempt("timed-out", stalled)
+// exemptTimedOut lets the client close a connection on which a timeout may have run out.
+//
+// For example, the write of an acquire blocks, and the client closes the connection after its WriteTimeout, as the
+// guarantee "stall" requires. Without the exemption, justified-close would report that the acquire still needs it. The
+// exemption ends when the overdue handshake, write or reply completes after all; exemptRecentCause then takes over.
+//
+// Test trace: "passes by timed-out" in testdata/causes.txt.
+func (c *client) exemptTimedOut(conn *conn) bool {
+	return c.exempt("timed-out", c.mayHaveStalled(conn))
 }
 
-// exemptGivenUp applies to a connection that the client may close to be rid of the request of an open call.
-func (c *client) exemptGivenUp(conn *conn) bool {
-	return c.exempt("given-up-call", first(c.calls, func(call *call) bool { return c.givesCause(call, conn) }) != nil)
+// exemptGivenUpCall lets the client close a connection to be rid of the request of an open call that it may give up.
+// The protocol has no other way to take a request back.
+//
+// For example, the deadline of a sent acquire passes, and a client without KeepsWaiters closes the connection before it
+// returns Indeterminate. Without the exemption, justified-close would report that the acquire still needs the
+// connection. The exemption ends when the call returns; exemptRecentCause then takes over.
+//
+// Test trace: "passes by given-up-call" in testdata/causes.txt.
+func (c *client) exemptGivenUpCall(conn *conn) bool {
+	givenUp := first(c.calls, func(call *call) bool { return c.givesCauseToClose(call, conn) })
+	return c.exempt("given-up-call", givenUp != nil)
 }
 
-// exemptCutShort applies to a connection that goes down while the client may not have read all that it has delivered.
-// The client may have closed it for another cause first, or with slack may have learned of its end from a write. It
-// covers only what was delivered in this step, or within the slack (see exemptUnread and exemptUnreadFrame).
+// exemptCutShort lets the client miss the last frames of conn, which goes down in the current event. The client may
+// have closed it for a cause before it read them, or with slack may have learned of its end from a write.
+//
+// For example, a connection delivers T and ends right afterwards. A client with slack notices the end first, and
+// returns Indeterminate. Without the exemption, the rule "values" would report that it has ignored T. The exemption is
+// decided once, when conn goes down. exemptUnread and exemptUnreadFrame then apply it to the single frames.
+//
+// Test trace: "passes by cut-short" in testdata/causes.txt.
 func (c *client) exemptCutShort(conn *conn) bool {
 	if !c.hasSlack() && c.input.conn != conn.id {
-		return false
+		return false // The client has read what came in earlier steps, and nothing has come in this one.
 	}
-	closedFirst := c.hasCause(conn) || c.waitOverOn(conn) != nil
-	return c.exempt("cut-short", closedFirst || c.hasSlack() && c.event.Kind == trace.ConnEnded)
+	closedFirst := c.hasCauseToClose(conn) || c.strictWaitOverOn(conn) != nil
+	sawEndFirst := c.hasSlack() && c.event.Kind == trace.ConnEnded
+	return c.exempt("cut-short", closedFirst || sawEndFirst)
 }
 
-// The following return the earliest moment at which the client may give up what is under way on a connection.
-
+// handshakeExpiry returns the earliest moment at which the client may give up the dial or handshake of conn. It returns
+// never if the handshake is over.
 func (c *client) handshakeExpiry(conn *conn) moment {
 	if conn.greeted {
 		return never
 	}
 	start, timeout := c.handshakeTimer(conn)
-	return start.add(atLeast(timeout))
+	return start.add(orOneSecond(timeout))
 }
 
+// writeExpiry returns the earliest moment at which the client may give up the write on conn. It returns never if there
+// is no write.
 func (c *client) writeExpiry(conn *conn) moment {
 	if !conn.writing {
 		return never
 	}
-	return conn.writeAt.add(atLeast(c.traits.WriteTimeout))
+	return conn.writeAt.add(orOneSecond(c.traits.WriteTimeout))
 }
 
+// replyExpiry returns the earliest moment at which the client may close conn because req has no reply.
 func (c *client) replyExpiry(conn *conn, req *request) moment {
 	if req.isLeaderCheck() && !conn.greeted {
-		return never // it is a part of the handshake
+		return never // The first leader check is a part of the handshake, and has its timer.
 	}
 	least, _ := c.replyTimeouts(req)
-	return req.due.add(atLeast(least))
+	return req.due.add(orOneSecond(least))
 }
 
-// closeExpiry is never unless the client may have a release to take to another node.
+// closeExpiry returns the earliest moment at which Close may give up the silent connection conn, in order to take a
+// release to another node. It returns never unless the client declares a CloseStall and may have such a release.
 func (c *client) closeExpiry(conn *conn) moment {
 	if !c.closing || c.traits.CloseStall == 0 || !c.mayOweRelease() {
 		return never
@@ -311,26 +487,26 @@ func (c *client) mayOweRelease() bool {
 	return inFlight != nil || first(c.calls, func(call *call) bool { return call.release }) != nil
 }
 
-// stalledTimeout returns the timeout that may have run out on conn, and whether there is one.
-func (c *client) stalledTimeout(conn *conn) (trace.Time, bool) {
-	if c.mayHavePassed(c.handshakeExpiry(conn), 0) {
-		_, timeout := c.handshakeTimer(conn)
-		return timeout, true
-	}
-	if c.mayHavePassed(c.writeExpiry(conn), 0) {
-		return c.traits.WriteTimeout, true
-	}
-	if c.mayHavePassed(c.closeExpiry(conn), 0) {
-		return c.traits.CloseStall, true
+// mayHaveStalled reports whether the timeout of the handshake, a write, Close or a reply may have run out on conn.
+func (c *client) mayHaveStalled(conn *conn) bool {
+	switch {
+	case c.mayHavePassed(c.handshakeExpiry(conn), 0),
+		c.mayHavePassed(c.writeExpiry(conn), 0),
+		c.mayHavePassed(c.closeExpiry(conn), 0):
+		return true
 	}
 	overdue := first(c.requests, func(req *request) bool {
-		return req.conn == conn.id && (c.mayHavePassed(c.replyExpiry(conn, req), 0) || c.exemptForgedCheck(req))
+		if req.conn != conn.id {
+			return false
+		}
+		// Where a leader check cannot be told from a release, the trace does not show which timer is running.
+		return c.mayHavePassed(c.replyExpiry(conn, req), 0) || c.exemptForgedCheck(req)
 	})
-	return c.traits.ReplyTimeout, overdue != nil
+	return overdue != nil
 }
 
-// givesCause reports whether the client may close conn to be rid of the request of call.
-func (c *client) givesCause(call *call, conn *conn) bool {
+// givesCauseToClose reports whether the client may close conn to be rid of the request of call.
+func (c *client) givesCauseToClose(call *call, conn *conn) bool {
 	switch {
 	case call.stage == queued:
 		return c.exemptHandedOver(call, conn)
@@ -339,49 +515,74 @@ func (c *client) givesCause(call *call, conn *conn) bool {
 	case call.cancelled, c.exemptTimedFromCall(call):
 		return true
 	case call.release:
+		// A release has no deadline, so its queue limit takes that place.
 		return !c.traits.KeepsWaiters && c.mayHaveQueuedOut(call)
-	case c.traits.KeepsWaiters && call.stage != writing && !c.exemptJustSent(call):
-		return false
+	}
+
+	// What remains is the deadline of an acquire. A client with KeepsWaiters has promised to keep the connection then,
+	// but only for a request that it knows to be sent.
+	if c.traits.KeepsWaiters {
+		knownSent := call.stage != writing && !c.exemptJustSent(call)
+		if knownSent {
+			return false
+		}
 	}
 	return c.mayHavePassed(call.deadline, 0)
 }
 
-// A pastCause is a cause to close a connection that has gone away, or would have been one from some moment on.
+// A pastCause is a cause to close a connection that has just gone away, and on which the client may still act (see
+// exemptRecentCause). If it is a timer, it may have gone away before it was due.
 type pastCause struct {
-	conn       trace.ConnID
-	from, gone moment
+	conn trace.ConnID
+	from moment // when it became a cause, or would have
+	gone moment // when it went away
 }
 
-// noteCause notes that the current event ends what is a cause to close conn from the given moment on.
-func (c *client) noteCause(conn *conn, from moment) {
+// noteCauseGone notes that the current event removes a cause to close conn. For example, the end of a write removes the
+// timeout of that write. from is when the cause arose or would have arisen, or never if there was none.
+func (c *client) noteCauseGone(conn *conn, from moment) {
 	c.pastCauses = slices.DeleteFunc(c.pastCauses, func(p pastCause) bool { return c.hasReacted(p.gone) })
-	if from != never && (c.hasSlack() || c.mayHavePassed(from, 0)) {
+	if from == never {
+		return
+	}
+	// A client with slack stops its timer late, so even one that is not due yet may still fire.
+	if c.hasSlack() || c.mayHavePassed(from, 0) {
 		c.pastCauses = append(c.pastCauses, pastCause{conn: conn.id, from: from, gone: c.now()})
 	}
 }
 
-// noteCauseOf applies to a call that returns.
-func (c *client) noteCauseOf(call *call) {
+// noteCausesGoneWithCall notes the connections that call, which returns, has given a cause to close. The client may
+// return the call first and close them afterwards.
+func (c *client) noteCausesGoneWithCall(call *call) {
 	for i := range c.conns {
-		if conn := &c.conns[i]; c.givesCause(call, conn) {
-			c.noteCause(conn, c.now())
-			conn.callerLeft = conn.callerLeft || c.leaves(call, conn)
+		if conn := &c.conns[i]; c.givesCauseToClose(call, conn) {
+			c.noteCauseGone(conn, c.now())
+			conn.callerLeft = conn.callerLeft || c.isGivenUpByCaller(call, conn)
 		}
 	}
 }
 
-// noteCauseOfReply applies to the reply to req. Unless there is a cause, that is an occasion to keep conn open.
-func (c *client) noteCauseOfReply(conn *conn, req *request) {
-	c.noteCause(conn, c.replyExpiry(conn, req))
-	c.noteCause(conn, c.closeExpiry(conn))
+// noteCausesGoneWithReply notes the causes to close conn that last only until the client has handled the reply to req.
+// It also counts the reply as an occasion to keep conn open, which is exempt if the client may close it.
+func (c *client) noteCausesGoneWithReply(conn *conn, req *request) {
+	c.noteCauseGone(conn, c.replyExpiry(conn, req))
+	c.noteCauseGone(conn, c.closeExpiry(conn))
 	if c.exemptDroppedWaiter(req) {
-		c.noteCause(conn, c.now())
+		c.noteCauseGone(conn, c.now())
 	}
-	c.count(rule.JustifiedClose, !c.mustRead(conn) || conn.rejecting || c.exemptRecentCause(conn))
+
+	mayClose := !c.mustRead(conn) || conn.rejecting || c.exemptRecentCause(conn)
+	c.count(rule.JustifiedClose, mayClose)
 }
 
-// exemptRecentCause applies to a connection whose cause has just gone away, as when an overdue reply comes after all.
-// The client may have decided before, or not have stopped its timer yet. It ends with the step, or after one slack.
+// exemptRecentCause lets the client close a connection for a cause that has just gone away. It may have decided before,
+// or may not have stopped its timer yet.
+//
+// For example, the reply to an acquire arrives in the very step in which it becomes overdue. The client returns the
+// result, and closes the connection all the same. Without the exemption, the checker would report that the reply is no
+// reason to close it. The exemption ends with the step, or after one slack.
+//
+// Test trace: "passes by recent-cause" in testdata/causes.txt.
 func (c *client) exemptRecentCause(conn *conn) bool {
 	recent := first(c.pastCauses, func(p *pastCause) bool {
 		return p.conn == conn.id && !c.hasReacted(p.gone) && c.mayHavePassed(p.from, 0)
@@ -389,103 +590,150 @@ func (c *client) exemptRecentCause(conn *conn) bool {
 	return c.exempt("recent-cause", recent != nil)
 }
 
-// exemptHandedOver applies to a connection while a client with slack gives up a call without a request. It may have
-// passed the call to that connection before the trace shows a frame. If a write or a delay of the client holds the
-// frame up, even the timers of its write and its reply may fire.
+// exemptHandedOver lets a client with slack close conn to be rid of call, although the trace shows no request of that
+// call on it. The client may have passed the request to conn already. If a write or a delay of the client holds the
+// frame up, then even the timers for its write and its reply may fire.
+//
+// For example, one acquire awaits its reply. The client passes a second one to the thread that writes, sees it
+// cancelled, and closes the connection. Without the exemption, justified-close would find no cause, because the cancel
+// of an unwritten call is none. The exemption ends when the request is written, or the call returns.
+//
+// Test trace: "passes by handed-over" in testdata/causes.txt.
 func (c *client) exemptHandedOver(call *call, conn *conn) bool {
 	if !c.hasSlack() {
 		return false
 	}
-	givenUp := call.cancelled || c.mayHavePassed(call.deadline, 0) || c.isWaitOver(call)
+	givenUp := call.cancelled || c.mayHavePassed(call.deadline, 0) || c.isStrictWaitOver(call)
 	heldUp := conn.writing || c.recentDelay() > resolution
-	timedOut := c.mayBeOverdueFromCall(call) || c.mayHavePassed(call.start, atLeast(c.traits.WriteTimeout))
+	timedOut := c.mayBeOverdueFromCall(call) || c.mayHavePassed(call.start, orOneSecond(c.traits.WriteTimeout))
 	return c.exempt("handed-over", givenUp || heldUp && timedOut)
 }
 
-// A detached is a release whose call has returned without a result. A client with slack may go on with it.
+// A detached is a release whose call has returned in doubt. A client with slack may go on with it in the background,
+// whether or not it promises that with the trait DetachedRelease.
 type detached struct {
 	name
 	since moment // the start of its call
-	until moment
+	until moment // when the client has had the time for a last try
 }
 
-// noteDetached applies to a call that returns. A release without a result may go on until it has had the time for a
-// last try. It takes up room only if it was cancelled, and the client declares that.
+// noteDetached remembers call, which returns in e, if it is a release without a result. The client may go on with it
+// until it has had the time to find a connection, write the request and wait for the reply.
 func (c *client) noteDetached(e *trace.Event, call *call) {
-	if !call.release || isResult(e.Outcome, call) {
+	if !call.release || claimsResult(e.Outcome, call) {
 		return
 	}
 	t := c.traits
-	span := atLeast(t.QueueTimeout) + atLeast(t.WriteTimeout) + atLeast(t.ReplyTimeout)
+	lastTry := orOneSecond(t.QueueTimeout) + orOneSecond(t.WriteTimeout) + orOneSecond(t.ReplyTimeout)
+
+	// Only a release that the client has promised to go on with may keep its room, and so be a cause to refuse others.
 	if call.cancelled && t.DetachedRelease {
-		c.addLeftover(true, span)
+		c.addLeftover(ofReleases, lastTry)
 	}
 	if c.hasSlack() && e.Outcome != trace.NotSent {
 		c.detached = slices.DeleteFunc(c.detached, func(d detached) bool { return c.hasPassed(d.until, 0) })
-		c.detached = append(c.detached, detached{name: call.name, since: call.start, until: c.now().add(span)})
+		c.detached = append(c.detached, detached{name: call.name, since: call.start, until: c.now().add(lastTry)})
 	}
 }
 
-// backgroundSince returns since when the client may have been working on a release for no caller, or never.
+// backgroundSince returns since when the client may have been working on a release in the background: one that no
+// caller waits for, because it releases an orphan or has outlived its call. It returns never if it cannot be.
 func (c *client) backgroundSince(release name) moment {
-	d := first(c.detached, func(d *detached) bool { return d.name == release && !c.hasPassed(d.until, 0) })
-	switch o := c.orphan(release); {
-	case o != nil && !o.settled:
+	if o := c.orphan(release); o != nil && !o.settled {
 		return o.arrivedAt
-	case d != nil:
-		g := c.grants.find(release)
-		if !g.released && !g.notFound {
-			return d.since
-		}
 	}
-	return never
+	d := first(c.detached, func(d *detached) bool { return d.name == release && !c.hasPassed(d.until, 0) })
+	if d == nil {
+		return never
+	}
+	if g := c.grants.find(release); g.released || g.notFound {
+		return never
+	}
+	return d.since
 }
 
-// exemptBackgroundHandedOver is exemptHandedOver for a release in the background: that of an orphan, or one that has
-// outlived its call. While a write on conn holds its frame up, its timers may fire. They have started no earlier than
-// the release and the writes in its way. It ends one slack after those writes.
+// exemptBackgroundHandedOver lets a client with slack close conn because a release in the background has timed out,
+// although a write on conn has kept its frame from appearing in the trace.
+//
+// For example, a write blocks, and then a grant arrives for a caller who has left. The client queues the release of
+// that orphan behind the write, starts the timer for its reply, and closes the connection when that fires. Without the
+// exemption, justified-close would find nothing that has timed out. The exemption ends one slack after the write.
+//
+// Test trace: "passes by background-handed-over" in testdata/causes.txt.
 func (c *client) exemptBackgroundHandedOver(conn *conn) bool {
-	if !c.hasSlack() || !conn.writing && c.hasReacted(conn.idleAt) {
+	if !c.hasSlack() {
 		return false
 	}
-	timeout := min(atLeast(c.traits.ReplyTimeout), atLeast(c.traits.WriteTimeout))
-	timedOut := func(release name, limit trace.Time) bool {
-		since := c.backgroundSince(release)
-		if since == never || c.inFlight(release) {
-			return false
-		}
-		return c.mayHavePassed(later(since, conn.busyAt), timeout) ||
-			!c.traits.KeepsWaiters && c.mayHavePassed(since, limit)
+	if !conn.writing && c.hasReacted(conn.idleAt) {
+		return false // No write is in the way.
 	}
-	ofLane := first(c.orphans, func(o *orphan) bool { return timedOut(o.name, c.laneTimeout()) })
-	ofCall := first(c.detached, func(d *detached) bool { return timedOut(d.name, c.queueLimit(0)) })
+	ofLane := first(c.orphans, func(o *orphan) bool { return c.mayTimeOutUnwritten(o.name, conn, c.laneTimeout()) })
+	ofCall := first(c.detached, func(d *detached) bool { return c.mayTimeOutUnwritten(d.name, conn, c.queueLimit(0)) })
 	return c.exempt("background-handed-over", ofLane != nil || ofCall != nil)
 }
 
-// exemptTimedOutRelease applies to a release in the background whose time may be up: that of an orphan, or that of the
-// call which began it. A client that keeps no waiters closes the connection to be rid of it, as it would for a call.
+// mayTimeOutUnwritten reports whether a timer may have fired for a release in the background that waits behind the
+// writes on conn. limit is the time that the client gives that release with all its tries.
+func (c *client) mayTimeOutUnwritten(release name, conn *conn, limit trace.Time) bool {
+	since := c.backgroundSince(release)
+	if since == never || c.inFlight(release) {
+		return false
+	}
+
+	// The timers for its write and its reply have started no earlier than the release, and than the writes in its way.
+	timeout := min(orOneSecond(c.traits.ReplyTimeout), orOneSecond(c.traits.WriteTimeout))
+	if c.mayHavePassed(later(since, conn.busyAt), timeout) {
+		return true
+	}
+	// Only a client without KeepsWaiters closes a connection at the overall limit (see exemptTimedOutRelease).
+	return !c.traits.KeepsWaiters && c.mayHavePassed(since, limit)
+}
+
+// exemptTimedOutRelease lets a client without KeepsWaiters close the connection of req, if that is a release in the
+// background whose time may be up. The release of an orphan has the LaneTimeout. One that has outlived its call has the
+// queue limit, counted from the first call of Release.
+//
+// For example, a caller cancels a sent release, and the client goes on with it. When its QueueTimeout is over, the
+// client closes the connection to be rid of the request, as it would for an open call. Without the exemption,
+// justified-close would find no cause, because the call has returned. The exemption ends with the request.
+//
+// Test trace: "passes by timed-out-release" in testdata/causes.txt.
 func (c *client) exemptTimedOutRelease(req *request) bool {
 	if c.traits.KeepsWaiters || !req.release || c.awaited(req) {
 		return false
 	}
 	orphan, g := c.orphan(req.name), c.grants.find(req.name)
 	ofLane := orphan != nil && c.mayHavePassed(orphan.arrivedAt, c.laneTimeout())
-	ofCall := g != nil && g.givenUp && c.mayHavePassed(moment{reading: g.givenUpAt}, c.queueLimit(0))
+	ofCall := g != nil && g.releaseCalled && c.mayHavePassed(moment{reading: g.releaseCalledAt}, c.queueLimit(0))
 	return c.exempt("timed-out-release", ofLane || ofCall)
 }
 
-// exemptJustSent applies to a call whose write a client with slack may still take for unfinished.
+// exemptJustSent lets a client with slack treat the request of call as still being written just after it was sent. At
+// the deadline of such a call, even a client with KeepsWaiters may close the connection.
+//
+// For example, the write of an acquire ends 1 ms before its deadline. The client sees the deadline first, and closes
+// the connection to end the write. Without the exemption, justified-close would require it to keep the connection for
+// the reply. The exemption ends one slack after the call has reached its stage.
+//
+// Test trace: "passes by just-sent" in testdata/causes.txt.
 func (c *client) exemptJustSent(call *call) bool {
 	return c.exempt("just-sent", c.hasSlack() && !c.hasReacted(call.changedAt))
 }
 
-// exemptDroppedWaiter applies to the reply to a request whose caller has left. To a client that has dropped the waiter,
-// it is unmatched.
+// exemptDroppedWaiter lets a client without KeepsWaiters close a connection when it delivers the reply to req, if the
+// callers of req have left.
+//
+// For example, an acquire returns at its deadline, and the client forgets it. Its reply T then matches no waiter, so
+// the client closes the connection, as the rule "unmatched" says. Without the exemption, justified-close would report
+// that T is no reason to close it. The exemption ends with the step of the reply, or after one slack.
+//
+// Test trace: "passes by dropped-waiter" in testdata/causes.txt.
 func (c *client) exemptDroppedWaiter(req *request) bool {
 	return c.exempt("dropped-waiter", req.abandoned && !c.traits.KeepsWaiters)
 }
 
-// isDismissal reports whether m is a reply that ends one request without a result, as only those of wire 0.4 do.
+// isDismissal reports whether m, the reply to a request, ends that request without a result: M (moved), E (error) or
+// I (indeterminate). Only on wire 0.4 do such frames answer a single request.
 func (m *mark) isDismissal() bool {
 	return m.frame == wire.OpMoved || m.frame == wire.OpError || m.frame == wire.OpIndeterminate
 }

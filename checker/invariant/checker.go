@@ -16,17 +16,22 @@ type Checker struct {
 }
 
 // run is the state that the trackers of all clients share.
+//
+// Here and in the other types, a tag "state" says why CopyFrom or AppendState may leave out a field. Package sim/state
+// defines those tags. In particular, "unused" means only that the runs of a model checker do not need the field.
 type run struct {
-	config   Config        `state:"config"`
-	traits   *trace.Traits `state:"own"`     // those in config
-	event    *trace.Event  `state:"scratch"` // the event being observed
-	exempted bool          `state:"scratch"` // an exemption has applied; see allows
+	config Config        `state:"config"`
+	traits *trace.Traits `state:"own"`     // points to config.Traits
+	event  *trace.Event  `state:"scratch"` // the event being observed
+
+	exemptionApplied bool `state:"scratch"` // set by exempt, and read by judgeAndCount
+
 	server   serverMonitor
 	health   health           `state:"unused: healthy periods"`
 	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
 	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt BrokenAt"`
 
-	excused   bool `state:"unused: the self-test"` // the server has broken an assumption on purpose
+	sabotaged bool `state:"unused: the self-test"` // a fault has made the server break an assumption on purpose
 	firstCall bool // the outcome that Config.FirstCall is about is still to come
 }
 
@@ -62,35 +67,41 @@ func (c *Checker) Reset(config Config) {
 // Wants reports whether the checker needs events of this kind. The result never changes.
 func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
-// Observe checks the next event, which needs to be valid only during the call. The client is not to blame for the
-// consequences of a broken assumption. So after a fault that breaks one, only the server is checked, and after the
-// report of it nothing is.
+// Observe checks the next event, which needs to be valid only during the call.
+//
+// The client is not to blame for the consequences of a broken assumption. So once a fault has made the server break
+// one, only the server is checked. Once a broken assumption has been reported, nothing is checked any more.
 func (c *Checker) Observe(e *trace.Event) {
 	r := &c.run
 	if r.server.failure != nil {
 		return
 	}
 	r.event = e
+
+	// To the server's monitor, an event of a client only tells the time, which matters once a lease is overdue.
 	ofClient := e.Kind.OfClient()
 	if !ofClient || e.At > r.server.nextExpiry {
-		if r.server.observe(e); r.server.failure != nil {
+		r.server.observe(e)
+		if r.server.failure != nil {
 			r.failures = append(slices.Clip(r.failures), r.server.failure)
 			return
 		}
 	}
 
 	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
-		r.excused = true
+		r.sabotaged = true
 	}
-	switch {
-	case r.excused:
-	case ofClient:
+	if r.sabotaged {
+		return
+	}
+	if ofClient {
 		c.clients[e.Client].observe(e)
-	default:
+	} else {
 		c.observeEnvironment(e)
 	}
 }
 
+// observeEnvironment passes an event of the server or a fault on to the trackers of the clients that it concerns.
 func (c *Checker) observeEnvironment(e *trace.Event) {
 	c.run.health.observe(e)
 	switch e.Kind {
@@ -102,6 +113,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		if e.Owner.Client == trace.None {
 			break
 		}
+		// The outcome of the acquire will be compared with this token (guarantee committed).
 		if owner := c.clients[e.Owner.Client].owner(e.Owner.N); owner != nil {
 			owner.token = e.Token
 		}
@@ -113,6 +125,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		if e.Fault.Row().Suspends {
 			c.clients[e.Client].observe(e)
 		}
+		// These faults end a connection inside the client's transport, so no event of the network shows the cause.
 		if e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure {
 			c.clients[e.Client].recordTransportFault(e)
 		}
@@ -124,7 +137,7 @@ func (c *Checker) observeEnvironment(e *trace.Event) {
 		}
 	case trace.RunEnded:
 		for i := range c.run.config.Clients {
-			c.clients[i].runEnded()
+			c.clients[i].observeRunEnd()
 		}
 	}
 }
@@ -159,9 +172,9 @@ func (c *Checker) CopyFrom(src *Checker) {
 // AppendState appends a canonical encoding of the state between two steps. Times are relative to now, and to the
 // present readings of the clients' clocks.
 //
-// Checkers with equal encodings give equal verdicts from then on, in the runs of a model checker: those have no healthy
-// periods, and their clients have the traits of the core and are never delayed. What only other runs need is marked as
-// unused, and left out.
+// Checkers with equal encodings give equal verdicts from then on, but only in the runs of a model checker. Those runs
+// have no healthy periods between bursts of faults. Their clients have the traits of our core (package client/demux),
+// and are never woken late. The encoding leaves out the state that only other runs need.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	dst = c.run.server.appendState(now, dst)
 	dst = appendFlags(appendUints(dst, uint64(c.run.score.Broken)), c.run.firstCall)

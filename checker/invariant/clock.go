@@ -15,27 +15,32 @@ const (
 // never is a moment that does not come.
 var never = moment{reading: 2 * forever, running: 2 * forever}
 
-// A clock measures time as one client does, so drift needs no arithmetic.
+// A clock measures time as one client does, so drift needs no arithmetic. It has two scales.
 //
-// A client is never to blame if it is woken later than it asked, be it for a late timer, a pause, a preemption or
-// a jump of its clock. So what it must do in time is measured in running time, which leaves out those delays. What it
-// must not do too early is measured in readings, which include them.
+// A reading is what the client's clock shows. It decides whether the client has acted too early.
+//
+// The running time decides whether the client is too late. It leaves out every delay, which is time by which the client
+// is woken later than it has asked: because of a late timer, a pause, a preemption or a jump of its clock. For example,
+// a client asks to be woken in 5 ms, and is paused for 1 s. Its reading has then advanced by 1 s, its running time by
+// 5 ms, and the other 995 ms are a delay.
 type clock struct {
 	steps   int64      // the number of the client's current step
-	reading trace.Time // what its clock shows
-	highest trace.Time // the most that it has shown; a client may clamp its clock to that (rule clock)
-	running trace.Time // how long the client has slept by its own choice
-	wake    trace.Time // the reading at which it has asked to be woken
-	resumes trace.Time // the reading until which one of its threads is preempted
+	reading trace.Time // what the client's clock shows
+	highest trace.Time // the highest reading so far; a client may clamp its clock to that (rule clock)
+	running trace.Time // the running time
+	wake    trace.Time // the reading at which the client has asked to be woken
+	resumes trace.Time // the reading until which one of the client's threads is preempted
 
-	delay     trace.Time // the sum of the latest delays that lie within the client's slack of each other
-	delayedAt trace.Time // the running time of the last of them
+	delay     trace.Time // the sum of the latest series of delays, each within one slack of the one before
+	delayedAt trace.Time // the running time of the latest delay
 }
 
-// newClock returns a clock for which the zero moment is long past.
+// newClock returns a clock for which the zero moment is long past. So a moment that was never set needs no special
+// case.
 func newClock() clock { return clock{steps: 1, running: forever / 4} }
 
-// A moment is a point in a client's time.
+// A moment is a point in a client's time, on each of the scales of its clock. For the start of a timer, the reading may
+// be earlier than the running time suggests, so that each scale errs in the client's favor (see timerStart).
 type moment struct {
 	steps   int64      `state:"neutral: an order that matters after the step is encoded"`
 	reading trace.Time `state:"unused: delays of a client"`
@@ -46,11 +51,13 @@ func (m moment) add(span trace.Time) moment {
 	return moment{steps: m.steps, reading: m.reading + span, running: m.running + span}
 }
 
+// later returns the later of two moments, separately on each scale.
 func later(a, b moment) moment {
 	return moment{steps: max(a.steps, b.steps), reading: max(a.reading, b.reading), running: max(a.running, b.running)}
 }
 
-// advance sets the clock to a new reading, and reports whether any running time has passed.
+// advance sets the clock to a new reading, and divides the time that has passed into running time and delay. It reports
+// whether any running time has passed.
 func (c *client) advance(reading trace.Time) bool {
 	c.reading = reading
 	passed := reading - c.highest
@@ -69,11 +76,14 @@ func (c *client) advance(reading trace.Time) bool {
 	return slept > 0
 }
 
-// sleptUntil returns the running time that passes until the clock shows a reading.
+// sleptUntil returns the running time that passes until the clock shows a reading. Neither the time of a preemption
+// counts, nor the time after the client wanted to be woken.
 func (c *clock) sleptUntil(reading trace.Time) trace.Time {
 	return max(0, min(reading, c.wake)-max(c.highest, c.resumes))
 }
 
+// recentDelay returns the length of the delays that may have come between something that a client with slack has done
+// and the present event, in which the trace shows it. It is 0 if the latest delay is more than one slack ago.
 func (c *client) recentDelay() trace.Time {
 	if c.running-c.delayedAt > c.traits.Slack {
 		return 0
@@ -81,11 +91,12 @@ func (c *client) recentDelay() trace.Time {
 	return c.delay
 }
 
-// now returns the moment of an input.
+// now returns the present moment.
 func (c *clock) now() moment { return moment{steps: c.steps, reading: c.reading, running: c.running} }
 
-// begun returns the moment at which the timer of a dial, a handshake, a write or a reply starts.
-func (c *client) begun() moment {
+// timerStart returns the start of the timer for a dial, a handshake, a write or a reply that the trace shows now. Its
+// reading is the earliest at which the client may have started that timer, and its running time is the latest.
+func (c *client) timerStart() moment {
 	m := c.now()
 	if c.exemptEarlyTimer() {
 		m.reading -= c.traits.Slack + c.recentDelay()
@@ -93,46 +104,69 @@ func (c *client) begun() moment {
 	return m
 }
 
-// exemptEarlyTimer applies to such a timer of a client with slack, which may have started it before the trace shows
-// anything. It allows one slack, and the delays within that.
+// exemptEarlyTimer lets a client with slack start the timer for a dial, a handshake, a write or a reply before the
+// trace shows what the timer is for.
+//
+// For example, a client starts a timer of 1500 ms for a reply, and its writer gets to the request 10 ms later. If no
+// reply comes, the client closes the connection 1490 ms after the write. That would be reported as a violation of
+// justified-close. The exemption reaches back by one slack plus the recent delays, and ends with the timer.
+//
+// Test trace: "passes by timer-started-early" in testdata/causes.txt.
 func (c *client) exemptEarlyTimer() bool { return c.exempt("timer-started-early", c.hasSlack()) }
 
-// handedOver returns the moment at which the timer for the reply to the request in e starts.
-func (c *client) handedOver(e *trace.Event) moment {
-	m := c.begun()
+// replyTimerStart is like timerStart, for the timer that limits the reply to the request in e.
+func (c *client) replyTimerStart(e *trace.Event) moment {
+	start := c.timerStart()
 	conn := c.conn(e.Conn)
-	if !c.exemptQueuedBehindWrite(conn) {
-		return m
+	if c.exemptQueuedBehindWrite(conn) {
+		// The request cannot have waited before the client needed it, nor before the writes in its way began.
+		queuedSince := max(c.neededSince(e), conn.busyAt.reading)
+		start.reading = min(start.reading, queuedSince)
 	}
-
-	since := never
-	if e.Frame == wire.OpRelease {
-		since = c.backgroundSince(releaseOf(e))
-	}
-	if call := c.call(e.Op); call != nil {
-		since.reading = min(since.reading, call.changedAt.reading)
-	}
-	m.reading = min(m.reading, max(since.reading, conn.busyAt.reading))
-	return m
+	return start
 }
 
-// exemptQueuedBehindWrite applies to a request that follows other writes without a break, or is completed by the last
-// of them. A client with slack may have passed it to the connection, and started its timer, at any time during those.
+// neededSince returns the reading since which the client may have wanted to write the request in e. It returns that of
+// never if the trace shows no reason for the request.
+func (c *client) neededSince(e *trace.Event) trace.Time {
+	since := never.reading
+	if e.Frame == wire.OpRelease {
+		// A release needs no open call: it may be that of an orphan, or have outlived its call.
+		since = c.backgroundSince(releaseOf(e)).reading
+	}
+	if call := c.call(e.Op); call != nil {
+		since = min(since, call.changedAt.reading)
+	}
+	return since
+}
+
+// exemptQueuedBehindWrite lets a client with slack start the timer for a reply while the request still waits behind
+// other writes on conn. The same holds for a request that takes several writes, which the trace shows with the last.
+//
+// For example, a client with a ReplyTimeout of 500 ms queues a release and starts its timer, while an earlier write
+// blocks for 400 ms. If no reply comes, the client closes the connection only 100 ms after the release was written.
+// That would be reported as a violation of justified-close. The exemption ends once conn has been idle for one slack:
+// a request that is written after that has not waited for a write.
+//
+// Test trace: "passes by queued-behind-write" in testdata/causes.txt.
 func (c *client) exemptQueuedBehindWrite(conn *conn) bool {
 	return c.exempt("queued-behind-write", c.hasSlack() && !c.hasReacted(conn.idleAt))
 }
 
-// at returns the moment at which the clock shows a reading, or the present if it has done so already.
+// at returns the moment at which the clock will show a reading. If the clock has shown it already, the running time of
+// the result is the present one.
 func (c *clock) at(reading trace.Time) moment {
 	return moment{reading: reading, running: c.running + max(0, reading-c.highest)}
 }
 
-// mayHavePassed reports whether a timer that was set for span after m may have fired.
+// mayHavePassed reports whether a timer that was set for span after m may have fired. It compares readings, and serves
+// the checks that forbid acting too early.
 func (c *clock) mayHavePassed(m moment, span trace.Time) bool {
 	return c.highest+resolution > m.reading+span
 }
 
-// hasPassed reports whether the client has had time to act on a timer that was set for span after m.
+// hasPassed reports whether a timer that was set for span after m has surely fired, and the client has had its slack to
+// act on it. It compares running times, and serves the checks that forbid acting too late.
 func (c *client) hasPassed(m moment, span trace.Time) bool {
 	return c.running > m.running+span+resolution+c.traits.Slack
 }
@@ -151,5 +185,6 @@ func (r *run) hasSlack() bool { return r.traits.Slack > 0 }
 
 func millis(ms uint32) trace.Time { return trace.Time(ms) * trace.Millisecond }
 
-// wholeSeconds rounds a wait or a lease up to what the wire can express, and to at least a second (rule seconds).
-func wholeSeconds(ms uint32) trace.Time { return trace.Time(max(1, (ms+999)/1000)) * trace.Second }
+// ceilSeconds rounds a wait or a lease up to whole seconds, and to at least one, as a client does for the wire (rule
+// seconds).
+func ceilSeconds(ms uint32) trace.Time { return trace.Time(max(1, (ms+999)/1000)) * trace.Second }

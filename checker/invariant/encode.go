@@ -7,12 +7,14 @@ import (
 	"ticketing/model/trace"
 )
 
-// An encoder builds the encoding of one client; see [Checker.AppendState]. It leaves out a time that no check will read
-// again.
+// An encoder builds the encoding of one client; see [Checker.AppendState].
+//
+// The model checker merges states whose encodings are equal. So the encoder leaves out each value that no check will
+// read again, and most conditions in this file repeat the condition under which a check reads the value.
 type encoder struct {
 	*client
 	dst     []byte
-	present moment // the clock of the client stands at its latest event, which may be earlier
+	present moment // the time of the encoding; client.clock stands at the client's latest event, which may be earlier
 }
 
 func (c *client) appendState(reading trace.Time, dst []byte) []byte {
@@ -27,61 +29,71 @@ func (c *client) appendState(reading trace.Time, dst []byte) []byte {
 	}
 
 	for i := range c.calls {
-		e.addCall(&c.calls[i])
+		e.encodeCall(&c.calls[i])
 	}
 	for i := range c.conns {
-		e.addConn(&c.conns[i])
+		e.encodeConn(&c.conns[i])
 	}
 	for i := range c.orphans {
-		e.addOrphan(&c.orphans[i])
+		e.encodeOrphan(&c.orphans[i])
 	}
-	e.addPast()
-	e.addRoute(&c.route)
+	e.encodeHistory()
+	e.encodeRoute(&c.route)
 	return e.dst
 }
 
-func (e *encoder) addCall(call *call) {
+func (e *encoder) encodeCall(call *call) {
 	e.dst = call.name.append(e.dst)
 	e.uints(uint64(call.op), uint64(call.stage), uint64(call.wait), uint64(call.lease), uint64(call.recovery),
 		e.connRank(call.conn), uint64(call.replyRule), uint64(call.reply.frame), call.reply.token)
-	e.flags(call.sent, call.sentBefore, call.lost, call.cancelled, call.release && e.closing && e.wasTaken(call))
-	e.flags(call.shared, call.atCapacity, call.unread, call.forged, call.tainted, call.afterClose && !call.release)
+
+	// Close may have to finish a release that came before it, and has to refuse an acquire that comes after it.
+	releaseBeforeClose := call.release && e.closing && e.wasSeenBeforeClose(call)
+	acquireAfterClose := call.afterClose && !call.release
+	e.flags(call.sent, call.sentBefore, call.lost, call.cancelled, releaseBeforeClose)
+	e.flags(call.shared, call.atCapacity, call.unread, call.forged, call.tainted, acquireAfterClose)
+
 	e.timer(call.deadline, 0)
-	e.timer(call.replyDue, e.traits.ReplyTimeout+driftDuring(wholeSeconds(call.wait)))
-	if call.release || !call.sent {
-		e.timer(call.start, e.queueLimit(wholeSeconds(call.wait)))
+	e.timer(call.replyDue, e.traits.ReplyTimeout+driftDuring(ceilSeconds(call.wait)))
+	if call.release || !call.sent { // An acquire that was sent never waits for a connection again.
+		e.timer(call.start, e.queueLimit(ceilSeconds(call.wait)))
 		e.dialTimer(call.start)
 	}
-	e.uints(uint64(call.excused))
-	if call.release && !call.shared {
+	e.uints(uint64(call.counted))
+	if call.release && !call.shared { // Only such a call has to report its tries correctly.
 		e.uints(uint64(call.tries))
 	}
 
-	// The bound on the whole call matters only if it comes before the limit for the reply.
+	// The guarantee returns also bounds the whole call, from its start. That matters only if the bound comes before the
+	// limit for the reply.
 	boundFirst := call.replyDue != never && call.replyDue.running > call.start.running+e.latestDue(call)
-	if e.flags(boundFirst); boundFirst {
+	e.flags(boundFirst)
+	if boundFirst {
 		e.timer(call.start, e.latestDue(call)+e.traits.ReplyTimeout+e.traits.LongestStall())
 	}
 }
 
-func (e *encoder) addConn(conn *conn) {
-	e.uints(uint64(conn.node+1), uint64(conn.fatalRule))
+// encodeConn encodes conn with its requests.
+func (e *encoder) encodeConn(conn *conn) {
+	e.uints(uint64(conn.node+1), uint64(conn.fatalRule)) // The node may be trace.None, which is -1.
 	e.flags(conn.open, conn.greeted, conn.writing, conn.torn, conn.down)
 	e.flags(conn.forged, conn.tainted, conn.sawFatalFrame())
 	for i := range e.requests {
 		if req := &e.requests[i]; req.conn == conn.id {
-			e.addRequest(req, conn)
+			e.encodeRequest(req, conn)
 		}
 	}
-	e.flags(false) // ends the list
+	e.flags(false) // This ends the list, because each request starts with a flag that is set.
 	if conn.down {
 		return
 	}
-	e.flags(conn.proven, conn.hinted && !conn.proven, conn.admitted, conn.used, conn.callerLeft)
+
+	onHintChain := conn.hinted && !conn.proven // Nothing but exemptHintChain reads hinted.
+	e.flags(conn.proven, onHintChain, conn.admitted, conn.used, conn.callerLeft)
 	if !conn.greeted {
 		e.timer(e.handshakeLimit(conn))
 	}
-	if e.closing && e.mayOweRelease() {
+	if e.closing && e.mayOweRelease() { // Close leaves a silent node only for the sake of a release.
 		e.timer(e.silentSince(conn), e.traits.CloseStall)
 	}
 	if conn.writing {
@@ -89,28 +101,35 @@ func (e *encoder) addConn(conn *conn) {
 	}
 }
 
-func (e *encoder) addRequest(req *request, conn *conn) {
+// encodeRequest encodes req, which was written on conn, as an element of the list in encodeConn.
+func (e *encoder) encodeRequest(req *request, conn *conn) {
 	e.flags(true, req.sent, req.withdrawn, req.lane, req.abandoned)
 	e.dst = req.name.append(e.dst)
 	e.uints(req.wireID)
-	if !conn.down {
-		_, most := e.replyTimeouts(req)
-		e.flags(e.exemptOldRequest(req))
-		e.uints(uint64(req.drift))
-		e.timer(req.due, most+req.drift+e.traits.LongestStall()-e.traits.ReplyStall)
+	if conn.down {
+		return // No reply can come, so the timers no longer matter.
+	}
 
-		// Other replies extend the wait for this one only if they come after it is overdue.
-		extends := conn.heardAt.running > req.due.running+e.traits.ReplyTimeout
-		if e.flags(extends); extends {
-			e.timer(conn.heardAt, e.traits.ReplyStall)
-		}
-		if !req.release {
-			e.timer(later(req.writtenAt, conn.heardAt), e.traits.Heartbeat)
-		}
+	e.flags(e.exemptOldRequest(req))
+	e.uints(uint64(req.drift))
+
+	// The guarantee stall allows the most time if the connection keeps delivering other replies. The shorter limits
+	// for this reply follow from that one.
+	_, most := e.replyTimeouts(req)
+	e.timer(req.due, most+req.drift+e.traits.LongestStall()-e.traits.ReplyStall)
+
+	// Other replies extend the wait for this one only if they come after it is overdue.
+	extends := conn.heardAt.running > req.due.running+e.traits.ReplyTimeout
+	e.flags(extends)
+	if extends {
+		e.timer(conn.heardAt, e.traits.ReplyStall)
+	}
+	if !req.release { // Only a connection with an acquire needs a heartbeat.
+		e.timer(later(req.writtenAt, conn.heardAt), e.traits.Heartbeat)
 	}
 }
 
-func (e *encoder) addOrphan(o *orphan) {
+func (e *encoder) encodeOrphan(o *orphan) {
 	e.dst = o.name.append(e.dst)
 	e.uints(uint64(o.copies), uint64(o.overflows))
 	e.flags(o.required, o.tried, o.settled, o.overtaken)
@@ -120,8 +139,9 @@ func (e *encoder) addOrphan(o *orphan) {
 	}
 }
 
-// addPast encodes what the checks remember of calls that have returned.
-func (e *encoder) addPast() {
+// encodeHistory encodes what the checks remember beyond the end of a call: the owners, the grants, and the acquires
+// that returned before they were written.
+func (e *encoder) encodeHistory() {
 	for _, o := range e.owners {
 		e.dst = o.name.append(e.dst)
 		e.uints(o.value.token)
@@ -130,22 +150,23 @@ func (e *encoder) addPast() {
 	for i := range e.grants {
 		g := &e.grants[i].value
 		e.dst = e.grants[i].name.append(e.dst)
-		e.flags(g.delivered, g.claimed, g.held, g.givenUp, g.orphaned, g.written, g.released, g.notFound)
+		e.flags(g.delivered, g.claimed, g.held, g.releaseCalled, g.orphaned, g.written, g.released, g.notFound)
 		e.flags(g.forged)
-		if g.givenUp {
-			e.uints(until(g.givenUpAt+e.queueLimit(0), e.present.reading))
+		if g.releaseCalled { // The time of a later release of the grant may count from the first call of Release.
+			e.uints(until(g.releaseCalledAt+e.queueLimit(0), e.present.reading))
 		}
 	}
 	for _, u := range e.unwritten {
 		e.uints(uint64(u.key), uint64(u.lease))
-		e.flags(u.maybeYet)
+		e.flags(u.mayStillAppear)
 	}
 }
 
-func (e *encoder) addRoute(r *route) {
-	e.flags(r.hinted, r.revoked)
+// encodeRoute encodes what restricts the client's next dials: the leader hint, the pace and the back-offs.
+func (e *encoder) encodeRoute(r *route) {
+	e.flags(r.hasHint, r.revoked)
 	e.uints(uint64(r.named), e.connRank(r.working), uint64(hintRule(r.redirect)))
-	if r.hinted || r.revoked {
+	if r.hasHint || r.revoked {
 		e.uints(uint64(r.hintNode), uint64(r.hint.frame))
 	}
 	for _, paidBy := range r.paced {
@@ -155,11 +176,12 @@ func (e *encoder) addRoute(r *route) {
 		b := &r.backoffs[i]
 		e.uints(1+uint64(b.node), until(b.since.running+b.span, e.present.running))
 	}
-	e.uints(0)
+	e.uints(0) // This ends the list, because no back-off starts with 0.
 }
 
-// connRank stands for the ID of a connection, which only counts earlier dials. It is 0 for none, and 1 for one that has
-// ended.
+// connRank returns what the encoding has in place of a connection's ID: 0 for no connection, 1 for one that has ended,
+// and from 2 on the position among the others. The ID itself would tell apart states that differ only in how often the
+// client has dialed before.
 func (e *encoder) connRank(id trace.ConnID) uint64 {
 	if id == 0 {
 		return 0
@@ -167,20 +189,23 @@ func (e *encoder) connRank(id trace.ConnID) uint64 {
 	return uint64(2 + slices.IndexFunc(e.conns, func(conn conn) bool { return conn.id == id }))
 }
 
-// timer encodes the running time that remains until span has passed after m.
+// timer encodes the running time that remains until span has passed after m. The code is 0 if m is never, 1 if the next
+// event is sure to find the timer overdue, and otherwise 2 plus the time that remains.
 func (e *encoder) timer(m moment, span trace.Time) {
+	// hasPassed turns true only after more than one resolution. With two, it is true for every timer that has 0 left.
 	left := until(m.running+span+2*resolution, e.present.running)
 	switch {
 	case m == never:
 		e.uints(0)
-	case left == 0 && e.present.running > e.running: // the next event finds it overdue, even one that comes at once
+	case left == 0 && e.present.running > e.running:
+		// An event checks the timers only if running time has passed since the client's previous event. Here it has.
 		e.uints(1)
 	default:
 		e.uints(2 + left)
 	}
 }
 
-// dialTimer encodes by when the client has to dial for what it has needed since m.
+// dialTimer encodes by when a client that has needed a connection since m has to dial, if it has none.
 func (e *encoder) dialTimer(m moment) {
 	if len(e.conns) == 0 {
 		e.timer(later(m, e.endedAt), e.traits.BackoffMax)

@@ -101,6 +101,27 @@ func TestEveryExemptionIsNeeded(t *testing.T) {
 	}
 }
 
+// The comment of each exemption names a file that has an example for it.
+func TestEveryExemptionNamesItsTrace(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	require.NoError(t, err)
+	citation := regexp.MustCompile(`// Test trace: "(passes by ([a-z-]+))" in (testdata/\w+\.txt)\.\nfunc `)
+
+	var cited []string
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, m := range citation.FindAllStringSubmatch(string(source), -1) {
+			verdict, name, traces := m[1], m[2], m[3]
+			text, err := os.ReadFile(traces)
+			require.NoError(t, err)
+			require.True(t, strings.Contains(string(text), verdict+" |"), "%s has no example of %s", traces, name)
+			cited = append(cited, name)
+		}
+	}
+	require.ElementsMatch(t, exemptions(t), cited)
+}
+
 // A rule must not look fully checked where an exemption has kept it from failing.
 func TestWhatIsExcusedIsCounted(t *testing.T) {
 	// These decide whether there is an occasion at all: whether a connection is working, or has been a try at its node.

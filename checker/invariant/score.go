@@ -13,7 +13,7 @@ type Set uint64
 // Every is the set of all invariants.
 const Every Set = 1<<rule.NumInvariants - 1
 
-// only returns the set that has just i.
+// only returns the set whose only element is i.
 func only(i rule.Invariant) Set { return 1 << i }
 
 // SetOf returns the set with the invariant of the given ID. It is empty if there is no such invariant.
@@ -36,7 +36,7 @@ type Score struct {
 	BrokenAt [rule.NumInvariants]trace.Time // the time of the latest violation, or 0 if there was none
 }
 
-// count records an occasion of an invariant.
+// count adds an occasion of invariant i to the Score.
 func (r *run) count(i rule.Invariant, exempt bool) {
 	r.score.Occasions[i]++
 	if exempt {
@@ -46,46 +46,59 @@ func (r *run) count(i rule.Invariant, exempt bool) {
 	}
 }
 
-// excuse applies where the client has done what i forbids, unless an exemption applies. It returns exempt, and counts
-// the occasion if that is true.
-func (r *run) excuse(i rule.Invariant, exempt bool) bool {
+// countIfExempt returns exempt, and counts an exempt occasion of i if that is true. A check calls it when it has found
+// something that i forbids:
+//
+//	if tooShort && !c.countIfExempt(rule.Terms, c.exemptCutByDeadline(call, wait)) {
+//		c.fail(rule.Terms, ...)
+//	}
+//
+// It counts nothing if exempt is false, because the report of the violation counts the occasion.
+func (r *run) countIfExempt(i rule.Invariant, exempt bool) bool {
 	if exempt {
 		r.count(i, true)
 	}
 	return exempt
 }
 
-// excuseOnce is excuse for something that is overdue, and therefore checked again in every step. excused has the
-// invariants for which that call or orphan has been counted already.
-func (r *run) excuseOnce(excused *Set, i rule.Invariant, exempt bool) bool {
-	if exempt && *excused&only(i) == 0 {
-		*excused |= only(i)
+// countOnceIfExempt is like countIfExempt, but counts at most one occasion of i for a call or an orphan. An overdue
+// call is checked again in every step, and would otherwise be counted each time. counted is the field of that name in
+// the call or the orphan.
+func (r *run) countOnceIfExempt(counted *Set, i rule.Invariant, exempt bool) bool {
+	if exempt && *counted&only(i) == 0 {
+		*counted |= only(i)
 		r.count(i, true)
 	}
 	return exempt
 }
 
-// countUnlessExcused counts an occasion at its end, unless excuseOnce has counted it before.
-func (r *run) countUnlessExcused(excused Set, i rule.Invariant, exempt bool) {
-	if excused&only(i) == 0 {
+// countUnlessCounted counts an occasion of i for a call that has done what i requires, unless countOnceIfExempt has
+// counted one while the call was overdue.
+func (r *run) countUnlessCounted(counted Set, i rule.Invariant, exempt bool) {
+	if counted&only(i) == 0 {
 		r.count(i, exempt)
 	}
 }
 
-// allows is excuse for a judgment that mixes exemptions with reasons which the invariant itself names, such as a cancel
-// for a failure. It returns the judgment, and counts an exempt occasion only if an exemption has had a part in it.
-func (r *run) allows(i rule.Invariant, isLegal func() bool) bool {
-	r.exempted = false
+// judgeAndCount returns the answer of isLegal. If that is true, and an exemption has applied while isLegal ran, it
+// counts an exempt occasion of i.
+//
+// It serves a question that can be true for two kinds of reasons. For example, a call may fail because it was
+// cancelled. The rule justified-failure itself permits that, so it requires nothing and there is no occasion. A call
+// may also fail because the client is full. That is an exemption, which the Score has to show.
+func (r *run) judgeAndCount(i rule.Invariant, isLegal func() bool) bool {
+	r.exemptionApplied = false
 	legal := isLegal()
-	r.excuse(i, legal && r.exempted)
+	r.countIfExempt(i, legal && r.exemptionApplied)
 	return legal
 }
 
-// exempt reports whether the exemption with a name applies, given its condition.
+// exempt reports whether the named exemption applies: its condition holds, and no test has disabled it. Every exemption
+// ends in a call of exempt. If the exemption applies, exempt also sets exemptionApplied for judgeAndCount.
 func (r *run) exempt(name string, condition bool) bool {
 	if !condition || name == r.config.disabled {
 		return false
 	}
-	r.exempted = true
+	r.exemptionApplied = true
 	return true
 }

@@ -12,7 +12,13 @@ import (
 
 const million = 1_000_000
 
-// serverMonitor checks the protocol's assumptions about the server: a-token, a-lease, a-final and a-line.
+// a-token (rule.TokenGrows): Each grant has a higher token than all earlier ones.
+// a-lease (rule.LeaseEnds): Only the leader grants a lock, and only a free one. A grant lasts until it is released or
+// the lease that was asked for is over, and does not outlast that lease for long.
+// a-final (rule.Final): T, B and N come from the leader and are final. T does not come before the wait is over.
+// a-line (rule.LineWhole): The server executes only requests that a node has read in full.
+
+// serverMonitor checks the protocol's assumptions about the server.
 //
 // It measures waits and leases in simulated time, allowing for the drift of the nodes' clocks. Each new leader may
 // restart a lease, and no lease has to expire while there is no leader or the leader is paused.
@@ -40,11 +46,12 @@ type lock struct {
 	latest   trace.Time // the lease must have expired by this time
 }
 
-// acquire records what the server did with one owner.
+// An acquire records what the server did with one owner. An owner can have several requests, because some clients
+// repeat an acquire (assumption a-owner).
 type acquire struct {
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
-	lease           uint32     // the lease that was asked for, in milliseconds
+	lease           uint32     // the lease that the latest request asked for, in milliseconds
 	timeout         trace.Time // T must not be sent before this time
 }
 
@@ -68,6 +75,7 @@ func (s *serverMonitor) reset(c Config) {
 	}
 }
 
+// fail records that e breaks an assumption, unless one has been broken before.
 func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Kind, format string, args ...any) {
 	if s.failure == nil {
 		s.failure = newFailure(e, assumption, related, fmt.Sprintf(format, args...))
@@ -79,27 +87,24 @@ func (s *serverMonitor) holds(release name) bool {
 	return release.key >= 0 && s.locks[release.key].held && s.locks[release.key].token == release.id
 }
 
+// observe checks e against the assumptions, and updates the monitor's picture of the server.
 func (s *serverMonitor) observe(e *trace.Event) {
 	if e.At > s.nextExpiry {
 		s.checkExpired(e, s.nextExpiry)
 	}
 	switch e.Kind {
 	case trace.RequestRead:
-		s.read(e)
+		s.recordRequest(e)
 	case trace.LockGranted:
-		s.grant(e, &s.locks[e.Key])
+		s.checkGrant(e, &s.locks[e.Key])
 	case trace.AcquireRegranted:
-		s.regrant(e, &s.locks[e.Key])
+		s.checkRegrant(e, &s.locks[e.Key])
 	case trace.LockFreed:
-		s.free(e, &s.locks[e.Key])
+		s.checkFreed(e, &s.locks[e.Key])
 	case trace.AcquireDenied:
-		s.deny(e)
+		s.checkDenial(e)
 	case trace.GrantNotFound:
-		if l := &s.locks[e.Key]; e.Node != s.leader {
-			s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
-		} else if l.held && l.token == e.Token {
-			s.fail(e, rule.Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
-		}
+		s.checkNotFound(e, &s.locks[e.Key])
 	case trace.LeaderChanged:
 		s.leader = e.Node
 		s.restartLeases(e.At)
@@ -109,7 +114,8 @@ func (s *serverMonitor) observe(e *trace.Event) {
 			s.restartLeases(e.At)
 		}
 	case trace.ClockJumped:
-		// A jump of a node's clock breaks a-lease. Report the early expiry, and allow the early timeouts.
+		// A node whose clock jumps ahead ends both leases and waits early. That fault is to be reported under a-lease,
+		// when a lease expires. So the leases stay as they are, and the waits shrink, lest a T break a-final first.
 		if e.Client == trace.None {
 			s.shortenWaits(max(0, e.Jump))
 		}
@@ -118,13 +124,15 @@ func (s *serverMonitor) observe(e *trace.Event) {
 	}
 }
 
-// read records a request that a node has read.
-func (s *serverMonitor) read(e *trace.Event) {
+// recordRequest records a request that a node has read, so that a later commit can be traced to it. It ignores an
+// acquire without an owner, and a release of a key that the workload does not use.
+func (s *serverMonitor) recordRequest(e *trace.Event) {
 	switch {
 	case e.Unfinished:
 		s.fail(e, rule.LineWhole, trace.FrameWritten, "that frame is incomplete")
 	case e.Frame == wire.OpAcquire && e.Owner.Client != trace.None:
-		a := s.acquire(e.Owner)
+		a := s.acquireOf(e.Owner)
+		// A T may answer any of the pending requests, so the wait that ends first counts.
 		if timeout := e.At + s.minDuration(e.Wait); a.pending == 0 || timeout < a.timeout {
 			a.timeout = timeout
 		}
@@ -139,8 +147,8 @@ func (s *serverMonitor) read(e *trace.Event) {
 	}
 }
 
-// grant checks that lock l may be granted.
-func (s *serverMonitor) grant(e *trace.Event, l *lock) {
+// checkGrant checks that lock l may be granted as e says, and records the grant.
+func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
 		s.fail(e, rule.LeaseEnds, trace.LeaderChanged, "node %d leads", s.leader)
@@ -150,13 +158,13 @@ func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 		s.fail(e, rule.LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
 	if e.Owner.Client != trace.None {
-		a := s.acquire(e.Owner)
+		a := s.acquireOf(e.Owner)
 		switch {
 		case a.denied && a.pending == 0: // a denial is final for its request, not for a repetition of it
 			s.fail(e, rule.Final, trace.AcquireDenied, "T or B was sent for this owner")
 		case a.pending == 0:
 			s.fail(e, rule.LineWhole, trace.RequestRead, "no acquire with this owner is pending")
-		case a.pending == 1 && e.Lease < a.lease:
+		case a.pending == 1 && e.Lease < a.lease: // of several requests, an earlier one may have asked for less
 			s.fail(e, rule.LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--
@@ -174,9 +182,10 @@ func (s *serverMonitor) grant(e *trace.Event, l *lock) {
 	s.updateNextExpiry()
 }
 
-// regrant checks that a repeated acquire gets only the grant that its own owner holds (assumption a-owner).
-func (s *serverMonitor) regrant(e *trace.Event, l *lock) {
-	a := s.acquire(e.Owner)
+// checkRegrant checks that a repeated acquire gets only the grant that its own owner holds. The assumption a-owner
+// permits that much. Anything else gives the lock a second holder, and is reported under a-lease.
+func (s *serverMonitor) checkRegrant(e *trace.Event, l *lock) {
+	a := s.acquireOf(e.Owner)
 	switch {
 	case !l.held || l.token != e.Token || !a.granted:
 		s.fail(e, rule.LeaseEnds, trace.LockGranted, "this owner does not hold the lock with that token")
@@ -185,15 +194,16 @@ func (s *serverMonitor) regrant(e *trace.Event, l *lock) {
 	}
 }
 
-// deny checks a T or B.
-func (s *serverMonitor) deny(e *trace.Event) {
+// checkDenial checks that the T or B in e comes from the leader and answers a pending acquire, and that a T does not
+// come early. It records the denial.
+func (s *serverMonitor) checkDenial(e *trace.Event) {
 	if e.Node != s.leader {
 		s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
 	}
 	if e.Owner.Client == trace.None {
 		return
 	}
-	switch a := s.acquire(e.Owner); {
+	switch a := s.acquireOf(e.Owner); {
 	case a.granted && a.pending == 0:
 		s.fail(e, rule.Final, trace.LockGranted, "the acquire was granted")
 	case a.denied && a.pending == 0: // a repetition of the same denial
@@ -207,8 +217,18 @@ func (s *serverMonitor) deny(e *trace.Event) {
 	}
 }
 
-// free checks the end of a grant, by release or by lease expiry.
-func (s *serverMonitor) free(e *trace.Event, l *lock) {
+// checkNotFound checks that the N in e comes from the leader, and is not about the token that holds lock l.
+func (s *serverMonitor) checkNotFound(e *trace.Event, l *lock) {
+	switch {
+	case e.Node != s.leader:
+		s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
+	case l.held && l.token == e.Token:
+		s.fail(e, rule.Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
+	}
+}
+
+// checkFreed checks that the grant of lock l ends by a release or after its full lease, and records that l is free.
+func (s *serverMonitor) checkFreed(e *trace.Event, l *lock) {
 	switch {
 	case !l.held || l.token != e.Token:
 		s.fail(e, rule.LeaseEnds, trace.LockFreed, "that token does not hold the lock")
@@ -233,6 +253,7 @@ func (s *serverMonitor) restartLeases(now trace.Time) {
 	s.updateNextExpiry()
 }
 
+// updateNextExpiry recomputes nextExpiry. No lease has to expire while there is no leader, or the leader is paused.
 func (s *serverMonitor) updateNextExpiry() {
 	s.nextExpiry = trace.Never
 	for i := range s.locks {
@@ -264,11 +285,12 @@ func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag
 }
 
-// acquire returns the record of an owner, adding one if needed.
-func (s *serverMonitor) acquire(owner trace.Owner) *acquire {
+// acquireOf returns the record of an owner, adding one if needed.
+func (s *serverMonitor) acquireOf(owner trace.Owner) *acquire {
 	return s.acquires[owner.Client].add(name{id: owner.N})
 }
 
+// shortenWaits lets the wait of every acquire end earlier by the given time.
 func (s *serverMonitor) shortenWaits(by trace.Time) {
 	for _, acquires := range &s.acquires {
 		for i := range acquires {

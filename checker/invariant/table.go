@@ -2,8 +2,9 @@ package invariant
 
 import "slices"
 
-// A table maps names to values. It holds what a rule must remember for a whole run, so lookups take logarithmic time.
-// Unlike a map it has an order and is cheap to copy. Tokens and most owners rise, so most entries are added at the end.
+// A table maps names to values. It is a slice that is sorted by id and then by key, so unlike a map it has an order and
+// is cheap to copy. It holds what a rule must remember for a whole run, which is why it uses binary search. The ids are
+// mostly tokens or owners, which tend to rise during a run, so most entries are added at the end.
 type table[V any] []entry[V]
 
 type entry[V any] struct {
@@ -11,7 +12,7 @@ type entry[V any] struct {
 	value V
 }
 
-// search returns the index of the first entry that does not come before what.
+// search returns the index at which what is in the table, or would be inserted.
 func (t table[V]) search(what name) int {
 	low, high := 0, len(t)
 	for low < high {
@@ -25,7 +26,7 @@ func (t table[V]) search(what name) int {
 	return low
 }
 
-// find returns the value of a name, or nil. It is valid until the next add.
+// find returns a pointer to the value of a name, or nil. The pointer is valid until the next add.
 func (t table[V]) find(what name) *V {
 	if i := t.search(what); i < len(t) && t[i].name == what {
 		return &t[i].value

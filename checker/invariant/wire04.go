@@ -9,44 +9,47 @@ import (
 // This file has the rules that differ on wire 0.4, where every request and its reply have an ID.
 
 // match: A reply belongs to the request with its ID, which is used once on a connection.
-// unmatched: A reply with an unknown ID closes the connection. Its key is unknown, so nothing is released.
+// unmatched: A reply with an unknown ID closes the connection. Replies name no key on this wire, so the client cannot
+// release such a grant.
 
-// checkFreshID applies to a request that was sent.
+// checkFreshID forbids that req, which has been sent, has the ID of an earlier request on its connection.
 func (c *client) checkFreshID(req *request) {
 	if req.wireID == 0 {
 		return
 	}
 	used := c.usedIDs.add(name{id: req.wireID, key: int32(req.conn)})
 	if *used {
-		c.fail(rule.Match, some(trace.FrameSent), "a request with this ID was sent on this connection before")
+		c.fail(rule.Match, markOfKind(trace.FrameSent), "a request with this ID was sent on this connection before")
 	}
 	*used = true
 }
 
-// deliveredByID handles a reply that has an ID.
-func (c *client) deliveredByID(e *trace.Event, conn *conn) {
+// observeReplyWithID matches the reply in e with the request that has its ID, and passes it on to the right handler.
+func (c *client) observeReplyWithID(e *trace.Event, conn *conn) {
 	req := first(c.requests, func(req *request) bool { return req.conn == conn.id && req.wireID == e.ID })
 	switch {
 	case req == nil:
-		c.checkUnmatched(e, conn)
+		c.observeUnmatched(e, conn)
 	case c.input.isDismissal():
-		c.dismissed(e, conn, req)
+		c.observeDismissal(e, conn, req)
 	default:
-		c.answered(e, conn, req)
+		c.observeAnswer(e, conn, req)
 	}
 }
 
 // moved, backoff: M, E not_active and E no_leader settle one request as not executed. A paced retry may follow.
-// fatal: Any other E fails its call.
+// fatal: An E with any other code fails its call.
 // no-resend: After I, an acquire is Indeterminate. A release may always be sent again.
 
-// dismissed handles the M, E or I for req. The client may keep the connection or close it.
-func (c *client) dismissed(e *trace.Event, conn *conn, req *request) {
+// observeDismissal handles a dismissal: a reply that ends req without a result. The dismissals M and E are rejections,
+// which say that the request was not executed. The third, I, says that the server cannot tell. After each of them, the
+// client may keep the connection or close it.
+func (c *client) observeDismissal(e *trace.Event, conn *conn, req *request) {
 	what := c.takeRequest(req)
 	conn.rejecting = true
 	c.doubtLeader()
 	if o := c.orphan(what); o != nil {
-		o.changedAt = c.now()
+		o.changedAt = c.now() // The time for the next try of the release starts now.
 	}
 
 	switch _, backsOff := c.backoffAfter(e); {
@@ -58,6 +61,8 @@ func (c *client) dismissed(e *trace.Event, conn *conn, req *request) {
 	case backsOff:
 		c.input.rule = rule.Backoff
 		c.route.forgetHint()
+	default:
+		c.input.rule = rule.Fatal
 	}
 
 	for i := range c.calls {
@@ -68,31 +73,39 @@ func (c *client) dismissed(e *trace.Event, conn *conn, req *request) {
 	}
 }
 
+// recordDismissal records that the current input has ended the request of call without a result. If that request was
+// rejected, it no longer counts as sent.
 func (c *client) recordDismissal(call *call, conn *conn) {
 	c.recordResult(call, conn)
 	call.stage = queued
-	call.sent = call.sentBefore || !call.rejected()
+	call.sent = call.sentBefore || !call.wasRejected()
 }
 
-// rejected reports whether the latest request of call is known not to have been executed.
-func (call *call) rejected() bool {
+// wasRejected reports whether the latest request of call got an M or E, and so is known not to have been executed.
+func (call *call) wasRejected() bool {
 	return call.reply.frame == wire.OpMoved || call.reply.frame == wire.OpError
 }
 
+// checkDismissal imposes what a dismissal requires of call. A call that has been cancelled must return. So must an
+// acquire after an I or a fatal E, because it may not be sent again. Any other call may go on to its next try.
 func (c *client) checkDismissal(call *call) {
 	c.checkCancel(call)
 	switch {
 	case call.replyRule == rule.Moved, call.replyRule == rule.Backoff:
 		c.count(call.replyRule, c.exemptTainted(call.tainted) || c.exemptUnread(call))
 	case !call.release:
-		c.checkReply(call, only(call.replyRule))
+		c.requireReturn(call, only(call.replyRule))
 	}
 }
 
-// checkRejectionUsed forbids answering the rejection of a call's only request with Indeterminate.
+// checkRejectionUsed checks a call that returns Indeterminate. If the only request of the call has just been rejected,
+// the client knows that nothing was executed, and has broken the rule for that M or E.
 func (c *client) checkRejectionUsed(call *call) {
-	if !call.rejected() || call.sent || call.reply.step != c.event.Step {
+	if !call.wasRejected() || call.sent {
 		return
+	}
+	if call.reply.step != c.event.Step {
+		return // An outcome in a later step need not be a reaction to the rejection, and is left to the rule not-sent.
 	}
 	if conn := c.conn(call.conn); c.mustRead(conn) && !c.exemptShared(call) && !c.mayGiveUp(call) {
 		c.fail(call.replyRule, call.reply, "%v says that its request was not executed", call.reply)
@@ -102,9 +115,10 @@ func (c *client) checkRejectionUsed(call *call) {
 // retriesMax is how often in a row a call may be sent again without a pause. That is enough to try every node.
 const retriesMax = trace.MaxNodes
 
-// checkSentAgain applies to a request that is being written for call, which may be nil.
+// checkSentAgain checks a request that is being written for call, which may be nil, after an earlier one was rejected.
+// It forbids sending an acquire again after a fatal E, and more than retriesMax tries in a row without a pause.
 func (c *client) checkSentAgain(call *call) {
-	if call == nil || !call.rejected() {
+	if call == nil || !call.wasRejected() {
 		return
 	}
 	call.retries++
@@ -122,10 +136,16 @@ func (c *client) checkSentAgain(call *call) {
 	}
 }
 
-// exemptOrphanRetry applies to an orphan whose release got no result. The client may pause before its next try, and
-// write acquires meanwhile. It ends after the client's longest back-off.
+// exemptOrphanRetry lets a client on wire 0.4 pause before it writes the release of an orphan again, and write acquires
+// meanwhile.
+//
+// For example, the release gets the reply I, and the connection stays open. The client backs off before its next try,
+// although the connection is idle. That would be reported as a violation of lane. The exemption ends after the client's
+// longest back-off.
+//
+// Test trace: "passes by orphan-retry" in testdata/wire04.txt.
 func (c *client) exemptOrphanRetry(o *orphan) bool {
-	retries := o.tried && c.traits.Wire == trace.Wire04
+	isRetry := o.tried && c.traits.Wire == trace.Wire04
 	since := later(o.changedAt, c.route.workingAt)
-	return c.exempt("orphan-retry", retries && !c.hasPassed(since, atLeast(c.traits.BackoffMax)))
+	return c.exempt("orphan-retry", isRetry && !c.hasPassed(since, orOneSecond(c.traits.BackoffMax)))
 }
