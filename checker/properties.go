@@ -4,7 +4,7 @@ package checker
 type Property struct {
 	ID        string   // stable identifier, used in output
 	Statement string   // what must hold, in one sentence
-	Rules     []string // IDs of the rules in client/PROTOCOL.md that a violation may have broken
+	Rules     []string // IDs of the rules (see package rule) that a violation may have broken
 	Title     string   // headline of a violation, for readers who do not know the protocol
 }
 

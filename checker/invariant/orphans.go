@@ -436,7 +436,7 @@ func (c *client) exemptUnparsed(release name) bool {
 
 // exemptOldToken lets the client leave alone a grant for which it has no waiter, if the token is not higher than all
 // that its callers got. A client need not remember those tokens one by one, so it cannot rule out that a caller holds
-// this one (rule held-grant in client/PROTOCOL.md).
+// this one (rule held-grant in client/POLICY.md).
 //
 // For example, a caller holds token 7, and an unmatched grant of token 6 arrives. The client closes the connection, and
 // releases nothing. That would be reported as a violation of orphan. The exemption is decided when the grant arrives,

@@ -8,7 +8,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// Secret is the default secret of the simulated clients. No event contains it (rule redact in client/PROTOCOL.md).
+// Secret is the default secret of the simulated clients. No event contains it (rule redact in client/POLICY.md).
 const Secret = "sesame"
 
 // Names holds the strings with which the clients and nodes of a cluster are configured.

@@ -56,7 +56,7 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 }
 
 // issuedOwner draws the owner for a forged grant on b.conn. Usually it is one that the client has written, because a
-// client releases an orphan only if it generated the owner itself (rule held-grant in client/PROTOCOL.md). It favors
+// client releases an orphan only if it generated the owner itself (rule held-grant in client/POLICY.md). It favors
 // the client's first owner, whose acquire has most likely ended. Sometimes it draws an owner that only resembles one of
 // the client's.
 func (b *byzantine) issuedOwner() uint64 {
