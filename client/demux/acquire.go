@@ -7,7 +7,8 @@ import (
 
 const second = Time(time.Second)
 
-// acquire queues a caller's request for a lock, or rejects it immediately (rule own-capacity).
+// acquire handles InputAcquire. It queues a caller's request for a lock under a new owner, or rejects it immediately if
+// the client is shutting down or full (rule own-capacity).
 func (m *Machine) acquire(in *Input) {
 	mustBeValid(checkAcquire(in.Key, in.Wait, in.Lease))
 	m.mustBeNew(in.Op)
@@ -23,23 +24,23 @@ func (m *Machine) acquire(in *Input) {
 		return
 	}
 
-	m.counter++
-	slot := m.pending.add(acquires, in.Key, m.counter)
-	m.pending.byOp.insert(uint64(in.Op), 2*slot)
+	m.ownerCounter++
+	slot := m.pending.add(acquires, in.Key, m.ownerCounter)
+	m.pending.acquireByOp.insert(uint64(in.Op), slot)
 
-	wait := Time(m.seconds(in.Wait)) * second
+	wait := Time(m.roundUpToSeconds(in.Wait)) * second
 	r := m.pending.reqs.at(slot)
 	r.op = in.Op
-	r.lease = m.seconds(in.Lease)
-	r.grace = Time(m.opts.Grace) + wait/1000
+	r.lease = m.roundUpToSeconds(in.Lease)
+	r.grace = Time(m.opts.Grace) + wait/1000 // The server times the wait, and its clock may run a little slow.
 	r.waitEnd = after(m.now, wait)
 	r.sendBy = after(m.now, max(wait, Time(m.opts.ConnectTimeout)))
 	r.deadline = cmp.Or(in.Deadline, Never)
 	m.pending.arm(slot, r.sendBy)
 }
 
-// seconds rounds a wait or lease in milliseconds up to whole seconds, and to at least one (rule seconds).
-func (m *Machine) seconds(millis uint32) uint16 {
+// roundUpToSeconds rounds a wait or lease in milliseconds up to whole seconds, and to at least one (rule seconds).
+func (m *Machine) roundUpToSeconds(millis uint32) uint16 {
 	if millis == 0 {
 		m.count(probeSecondsZeroWait)
 		return 1
@@ -50,14 +51,17 @@ func (m *Machine) seconds(millis uint32) uint16 {
 	return uint16((millis + 999) / 1000)
 }
 
-// wireWait returns the wait, in seconds, for an acquire that is written now. If possible, the server's T arrives before
-// the caller's deadline (rule deadline). The result is never 0, which would wait forever.
+// wireWait returns the wait, in seconds, for the frame of an acquire that is written now. That is what remains of the
+// caller's wait after the time in the queue, rounded up.
 func (m *Machine) wireWait(r *request) uint16 {
 	wait := (r.waitEnd - m.now + second - 1) / second
+	// The server should give up one grace period before the caller's deadline. Its T then arrives in time, and the
+	// caller gets TimedOut instead of Indeterminate (rule deadline).
 	if limit := (r.deadline - m.now - r.grace) / second; limit < wait {
 		m.count(probeDeadlineCapped)
 		wait = limit
 	}
+	// On the wire, a wait of 0 means for ever.
 	if wait < 1 {
 		m.count(probeDeadlineMinimumWait)
 		wait = 1

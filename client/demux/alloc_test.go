@@ -36,7 +36,7 @@ func TestReconnectAllocatesOnlyOrphanKey(t *testing.T) {
 		gen++
 		b.handshake()
 		b.token++
-		orphan := wire.Message{Op: wire.OpGranted, Key: []byte("other-key"), Owner: b.m.counter, Token: b.token}
+		orphan := wire.Message{Op: wire.OpGranted, Key: []byte("other-key"), Owner: b.m.ownerCounter, Token: b.token}
 		b.reply = wire.Append(b.reply[:0], &orphan)
 		b.feed(Input{Kind: InputReceived, Gen: gen, Data: b.reply[:7]})
 		b.feed(Input{Kind: InputReceived, Gen: gen, Data: b.reply[7:]})

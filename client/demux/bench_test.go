@@ -65,7 +65,7 @@ func (b *loadedMachine) handshake() {
 
 func (b *loadedMachine) grant() {
 	b.token++
-	b.receive(wire.Message{Op: wire.OpGranted, Key: []byte(b.key), Owner: b.m.counter, Token: b.token})
+	b.receive(wire.Message{Op: wire.OpGranted, Key: []byte(b.key), Owner: b.m.ownerCounter, Token: b.token})
 }
 
 func (b *loadedMachine) release() {

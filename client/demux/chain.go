@@ -1,69 +1,74 @@
 package demux
 
-// chain holds one doubly linked list of slots for each side. A slot is in at most one list, and slot 0 means none.
+// chain holds one doubly linked list of slots for each side. A slot is the index of a value in a slab. It is in at most
+// one of the lists, and slot 0 means none.
 //
 // With container/list, which allocates every element, BenchmarkAcquireRelease takes 17 to 34% longer and
 // BenchmarkCopyFrom four times as long.
 type chain struct {
-	nodes []node
+	links []neighbors // indexed by slot
 	ends  [numSides]ends
 }
 
-type node struct {
+// neighbors holds the slots before and after one slot in its list.
+type neighbors struct {
 	prev int32 `state:"derived: next"`
 	next int32
 }
 
+// ends holds the first slot, the last slot and the length of one list.
 type ends struct {
 	head int32
 	tail int32 `state:"derived: head"`
 	n    int32
 }
 
-func (c *chain) head(s side) int32       { return c.ends[s].head }
-func (c *chain) len(s side) int          { return int(c.ends[s].n) }
-func (c *chain) next(slot int32) int32   { return c.nodes[slot].next }
-func (c *chain) before(slot int32) int32 { return c.nodes[slot].prev }
+func (c *chain) head(s side) int32     { return c.ends[s].head }
+func (c *chain) len(s side) int        { return int(c.ends[s].n) }
+func (c *chain) next(slot int32) int32 { return c.links[slot].next }
+func (c *chain) prev(slot int32) int32 { return c.links[slot].prev }
 
+// push appends slot to the list of side s.
 func (c *chain) push(s side, slot int32) {
-	for int(slot) >= len(c.nodes) {
-		c.nodes = append(c.nodes, node{})
+	for int(slot) >= len(c.links) {
+		c.links = append(c.links, neighbors{})
 	}
 
 	e := &c.ends[s]
-	c.nodes[slot] = node{prev: e.tail}
+	c.links[slot] = neighbors{prev: e.tail}
 	if e.tail == 0 {
 		e.head = slot
 	} else {
-		c.nodes[e.tail].next = slot
+		c.links[e.tail].next = slot
 	}
 	e.tail = slot
 	e.n++
 }
 
+// remove unlinks slot, which must be in the list of side s.
 func (c *chain) remove(s side, slot int32) {
 	e := &c.ends[s]
-	at := c.nodes[slot]
+	at := c.links[slot]
 	if at.prev == 0 {
 		e.head = at.next
 	} else {
-		c.nodes[at.prev].next = at.next
+		c.links[at.prev].next = at.next
 	}
 	if at.next == 0 {
 		e.tail = at.prev
 	} else {
-		c.nodes[at.next].prev = at.prev
+		c.links[at.next].prev = at.prev
 	}
 	e.n--
 }
 
 func (c *chain) reset() {
-	c.nodes = c.nodes[:0]
+	c.links = c.links[:0]
 	c.ends = [numSides]ends{}
 }
 
 func (c *chain) copyFrom(src *chain) {
-	c.nodes = append(c.nodes[:0], src.nodes...)
+	c.links = append(c.links[:0], src.links...)
 	c.ends = src.ends
 }
 

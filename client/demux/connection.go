@@ -1,50 +1,51 @@
 package demux
 
-// conn is the slot that a connection occupies from its dial until its InputClosed. It is in one of four states, and at
-// most one conn is dialing or open:
-//
-//   - vacant: the slot is free.
-//   - dialing: waiting for InputOpened.
-//   - open: exchanging frames. Its phase says whether they may be requests.
-//   - closing: the connection has ended, but the result of its outstanding write may still arrive.
+// conn is the slot that a connection occupies from its dial until its InputClosed. At most one conn is dialing or open,
+// and that one is the current connection.
 type conn struct {
-	gen    Generation
-	state  connState
-	phase  phase
-	addr   int32
-	hinted bool // the address came from a leader hint
-	proven bool // a request was answered (rule proven)
-	late   bool // a reply has been overdue
+	gen           Generation
+	state         connState
+	phase         phase // whether an open connection may carry requests
+	addr          int32 // index in Options.Addrs
+	hinted        bool  // the address came from a leader hint
+	handshakeDone bool  // the first leader check was answered (rule handshake)
+	proven        bool  // a request was answered (rule proven)
+	hadOverdue    bool  // a reply has been overdue on this connection; never cleared
+	superseded    bool  // an L has named another node since a leader check was last answered
 
-	superseded   bool // an L has named another node since a leader check was last answered
-	checkOverdue bool // the answer to the leader check in flight is overdue
-	checkLimit   Time // if so, see request.replyLimit
-	worksUntil   Time // overdue replies are awaited until then, because another request has got its reply
-	leaveAt      Time // when a shutdown that owes a release leaves this node, unless it hears from it first
+	// checkBy is when the answer to a leader check is due, or Never if none is expected. Until the handshake is done,
+	// it is the time limit of the whole dial. For a later check it is at first the time at which the answer becomes
+	// overdue. Once checkOverdue is set, it is the time at which the answer becomes missing. Replies to requests can
+	// then postpone it, but not beyond checkLimit.
+	checkBy      Time
+	checkLimit   Time
+	checkOverdue bool
 
-	writing bool    // one write is outstanding
-	length  int     // size of the write in bytes
-	frames  []frame `state:"derived: pending"` // the requests in the write
-	buf     []byte  `state:"own"`              // backs the write's Effect.Data
+	worksUntil   Time // until when the latest reply to a request keeps overdue replies from being missing
+	heartbeatDue Time // when the silence of the node calls for a leader check; see Machine.heartbeatAt
+	leaveAt      Time // when a shutdown gives up on this node if it stays silent; see Machine.mayLeave
 
-	checkBy Time   // when the dial with its handshake times out, or a later leader check is overdue or missing
-	quietBy Time   // when a heartbeat is due, unless a reply comes first; 0 until the handshake is over
-	writeBy Time   // when the outstanding write times out
+	writing bool       // one write is outstanding
+	length  int        // size of the write in bytes
+	writeBy Time       // when the write times out
+	frames  []frameRef `state:"derived: pending"` // the requests in the write
+	buf     []byte     `state:"own"`              // backs the write's Effect.Data
+
 	partial []byte // an incomplete received frame, shorter than wire.MaxFrame
 }
 
 type connState uint8
 
 const (
-	vacant connState = iota
-	dialing
-	open
-	closing
+	vacant  connState = iota // the slot is free
+	dialing                  // waiting for InputOpened
+	open                     // exchanging frames
+	closing                  // ended, but still waiting for InputClosed and for the result of any outstanding write
 )
 
-// frame refers to a request in a write. If seq no longer matches the slot, the request has been settled and the slot
-// may have been reused.
-type frame struct {
+// frameRef refers to a request in a write. A reply can settle the request before the write's result arrives, and a new
+// request can then take the slot. In either case the slot no longer has the sequence number seq.
+type frameRef struct {
 	slot int32
 	seq  uint64
 }
@@ -76,7 +77,8 @@ func (m *Machine) hasQueued() bool {
 	return m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
 }
 
-// wantsDial reports whether requests are waiting for a connection and a slot is free for one (rule pacing).
+// wantsDial reports whether something is queued, there is no current connection to carry it, and a slot is free for a
+// new one. It does not consider the backoff (rule pacing).
 func (m *Machine) wantsDial() bool {
 	return m.cur == 0 && m.hasQueued() && m.used < len(m.conns)
 }
@@ -104,7 +106,7 @@ func (m *Machine) dial() {
 	c.reset()
 	c.gen = m.gen
 	c.state = dialing
-	c.addr, c.hinted = m.nextAddr()
+	c.addr, c.hinted = m.takeAddr()
 	c.checkBy = after(m.now, m.dialLimit())
 	m.postponeLeaving(c)
 
@@ -114,32 +116,38 @@ func (m *Machine) dial() {
 	m.cur = i + 1
 	m.used++
 	m.dialAfter = after(m.now, Time(m.opts.DialSpacing))
-	m.dialFloor = m.dialAfter
+	m.baseDialAfter = m.dialAfter
 	m.emit(Effect{Kind: EffectDial, Gen: c.gen, Addr: int(c.addr)})
 }
 
-// dialLimit returns the time that the next dial has, with its handshake (rule deadline).
+// dialLimit returns how long the next dial may take, including its handshake (rule deadline).
 func (m *Machine) dialLimit() Time {
-	return min(Time(m.opts.DialTimeout)<<m.slowDials, Time(m.opts.DialTimeoutMax))
+	return min(Time(m.opts.DialTimeout)<<m.dialDoublings, Time(m.opts.DialTimeoutMax))
 }
 
-// growDialLimit gives the next dial more time than the one that has timed out. With a fixed limit, a client would never
-// get past a lookup that is a little slower. And a crowd of clients would never get into a node that admits them in
-// turn: each would leave the queue before its turn, and join it again.
+// growDialLimit doubles the time limit of later dials, up to DialTimeoutMax, after the dial of c has timed out.
+//
+// With a fixed limit, a client would never connect if resolving the name took a little longer than that limit. Nor
+// would it get into a busy node that admits clients one after the other: it would give up before its turn, and start
+// again at the end of the line.
 func (m *Machine) growDialLimit(c *conn) {
 	if m.dialLimit() < Time(m.opts.DialTimeoutMax) {
 		m.count(probeDeadlineDialGrows)
-		m.slowDials++
+		m.dialDoublings++
 	}
 	if c.hinted {
-		m.slowHints = m.slowDials
+		// The node is said to be the leader, and may need this much time. So E no_leader from another node must not
+		// take it back.
+		m.hintDoublings = m.dialDoublings
 	}
 }
 
+// reset makes the slot vacant, and keeps its buffers for the next connection.
 func (c *conn) reset() {
 	*c = conn{frames: c.frames[:0], buf: c.buf[:0], partial: c.partial[:0]}
 }
 
+// opened handles InputOpened. It ignores a dial that succeeds after the core has given it up.
 func (m *Machine) opened(c *conn) {
 	if c.state != dialing {
 		m.count(probeGenerationsStale)
@@ -149,7 +157,8 @@ func (m *Machine) opened(c *conn) {
 	m.postponeLeaving(c)
 }
 
-// closeCurrent closes the current connection.
+// closeCurrent tells the I/O loop to close the current connection, and treats it as ended from now on. The EffectClose
+// comes before the outcomes of the requests that end with it.
 func (m *Machine) closeCurrent(reason Reason) {
 	c := m.current()
 	m.emit(Effect{Kind: EffectClose, Gen: c.gen, Reason: reason})
@@ -169,24 +178,26 @@ func (m *Machine) closeCarrier(r *request, reason Reason) {
 	}
 }
 
-// closed handles the last input of a generation.
+// closed handles InputClosed, the last input of a generation, and frees the slot of c.
 func (m *Machine) closed(c *conn) {
 	if c == m.current() {
+		// The core has not closed this connection, so the peer or the network has.
 		if len(c.partial) > 0 {
 			m.count(probeRestDroppedMidFrame)
 		}
 		m.endConnection(c, ReasonLost)
 	}
 	if c.writing {
+		// The result of the write will never come. Any of its bytes may have left, so all count as accepted.
 		m.wrote(c, c.length, true)
 	}
 	c.reset()
 	m.used--
 }
 
-// endConnection disposes of the requests on a connection that has ended. Sent acquires become Indeterminate (rule
-// ends-sent). Releases and lane entries are requeued (rules release-again, lane). Requests being written wait for the
-// write's result. Held grants are unaffected (rule close-proves-nothing).
+// endConnection marks the current connection c as ended, disposes of its requests and schedules the next dial. Sent
+// acquires become Indeterminate (rule ends-sent). Releases and lane entries are requeued (rules release-again, lane).
+// Requests being written wait for the write's result. Held grants are unaffected (rule close-proves-nothing).
 func (m *Machine) endConnection(c *conn, reason Reason) {
 	m.countEnded(c, reason)
 	m.cur = 0
@@ -199,14 +210,15 @@ func (m *Machine) endConnection(c *conn, reason Reason) {
 		}
 	}
 	if requeued {
-		m.pending.requeue()
+		m.pending.rebuildQueues()
 	}
 
 	m.lane.endConnection(m, c.gen)
 	m.scheduleRedial(c, reason)
 }
 
-// endSent handles a sent request whose connection ended. It reports whether the request returned to its queue.
+// endSent handles a sent request whose connection has ended: a release is retried if possible, and an acquire ends as
+// Indeterminate. It reports whether the request was put back to be sent again.
 func (m *Machine) endSent(slot int32) bool {
 	if m.pending.reqs.at(slot).side == releases {
 		return m.retryRelease(slot)
@@ -216,20 +228,16 @@ func (m *Machine) endSent(slot int32) bool {
 	return false
 }
 
-// expireConnection fires the timers of the current connection that are due at or before by.
+// expireConnection closes the current connection if its timer is due at or before by.
 func (m *Machine) expireConnection(by Time) {
 	c := m.current()
 	if c == nil {
 		return
 	}
-	switch {
-	case c.checkBy > by, !c.greeted():
-	case !c.checkOverdue:
-		c.checkOverdue = true
-		c.checkLimit = m.replyLimit()
-		c.checkBy = m.overdue()
-	default:
-		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
+
+	// The first leader check must be answered within the limit of the dial. Only a later one gets more time.
+	if c.handshakeDone && c.checkBy <= by {
+		m.extendCheck(c)
 	}
 	if at, reason := m.connectionTimer(c); at <= by {
 		m.countTimeout(c, reason)
@@ -237,10 +245,26 @@ func (m *Machine) expireConnection(by Time) {
 	}
 }
 
-// connectionTimer returns when the current connection times out, or Never, and the reason to close it with.
+// extendCheck gives a leader check whose time is up as much more time as a release would get (rule overdue). The first
+// time, the answer becomes overdue. After that, it is awaited only while the connection delivers replies to requests.
+func (m *Machine) extendCheck(c *conn) {
+	if c.checkOverdue {
+		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
+		return
+	}
+
+	m.noteOverdue()
+	c.checkOverdue = true
+	c.checkBy = m.missingAt()
+	c.checkLimit = m.missingAtLatest()
+}
+
+// connectionTimer returns when the current connection c times out, or Never, and the reason to close it with. That is
+// the earliest of three times: the limit of the dial or of a later leader check, the end of the silence that a shutdown
+// tolerates, and the limit of the outstanding write.
 func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
-	if c.greeted() {
+	if c.handshakeDone {
 		reason = ReasonDeadline
 	}
 	if m.mayLeave() {

@@ -24,7 +24,8 @@ type Generation uint64
 // InputKind is the type of an Input.
 type InputKind uint8
 
-// The kinds of inputs. Each comment begins with the fields of Input that the kind uses.
+// The kinds of inputs. Each comment begins with the fields of Input that the kind uses. InputClose shuts down the whole
+// client, whereas InputClosed reports the end of one connection.
 const (
 	InputNone     InputKind = iota
 	InputAcquire            // Op, Key, Wait, Lease, Deadline: a caller requests a lock
@@ -49,8 +50,8 @@ type Input struct {
 	Wait     uint32 // milliseconds, up to wire.MaxSeconds s; rounded up to whole seconds, at least one (rule seconds)
 	Lease    uint32 // milliseconds, from 1 up to wire.MaxSeconds s; rounded up to whole seconds
 	Deadline Time   // the caller's deadline, at which the core ends the acquire (rule deadline); zero means none
-	Data     []byte
-	N        int
+	Data     []byte // the bytes that arrived
+	N        int    // the number of bytes of the write that the transport accepted
 }
 
 // EffectKind is the type of an Effect.
@@ -74,7 +75,7 @@ type Effect struct {
 	Resent  bool   // the outcome is NotFound, but an earlier try may have released the grant (rule resent-n)
 	Tries   uint8  // number of times that a release was sent, 0 to 3
 	Undone  int    // if Closed, the number of releases that the shutdown has given up without a reply
-	Addr    int
+	Addr    int    // the address to dial, as an index into Options.Addrs
 	Op      OpID
 	Gen     Generation
 	Token   uint64 // fencing token, if Granted
@@ -150,13 +151,14 @@ const (
 	ReasonUnmatched // unmatched
 	// ReasonCancel is the cancellation of a request that is sent or being written (rule cancel).
 	ReasonCancel // cancel
-	// ReasonDeadline is a missing reply, or a caller's deadline during its write (rules overdue, deadline).
+	// ReasonDeadline is a missing reply (rule overdue), a caller's deadline that passed while its acquire was being
+	// written (rule deadline), or a node that fell silent during the shutdown (rule shut-down).
 	ReasonDeadline // deadline
 	// ReasonTorn is a failed or short write (rule torn-stream).
 	ReasonTorn // torn
 	// ReasonStall is a write that did not finish within Options.WriteStall.
 	ReasonStall // stall
-	// ReasonDial is a dial with its handshake that took too long (rules deadline, shut-down).
+	// ReasonDial is a timeout before the end of the handshake (rules deadline, shut-down).
 	ReasonDial // dial-timeout
 	// ReasonShut is the shutdown of the client (rule shut-down).
 	ReasonShut // shut-down
@@ -195,7 +197,8 @@ type Core interface {
 	// options.
 	CopyFrom(src Core)
 	// AppendState appends a canonical encoding of the state to dst. Cores with equal encodings behave identically from
-	// then on. Times are encoded relative to now, and past times as now.
+	// then on, so the model checker explores only one of them. Times are encoded relative to now, and past times as
+	// now.
 	AppendState(now Time, dst []byte) []byte
 	// Reset returns the core to its initial state with options o, reusing its memory.
 	Reset(o Options)

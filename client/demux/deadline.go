@@ -1,7 +1,7 @@
 package demux
 
-// timer is a request's deadline in the heap pending.timers. Ties are broken by side and arrival, so that the firing
-// order does not depend on the layout of the heap.
+// timer is the entry of one request in the min-heap pending.timers. A request has at most one timer, which is set to
+// the next of its limits.
 type timer struct {
 	at   Time
 	seq  uint64
@@ -9,6 +9,8 @@ type timer struct {
 	side side
 }
 
+// before reports whether a fires before b. Ties are broken by side and arrival, so that the firing order does not
+// depend on the layout of the heap.
 func (a *timer) before(b *timer) bool {
 	if a.at != b.at {
 		return a.at < b.at
@@ -19,7 +21,7 @@ func (a *timer) before(b *timer) bool {
 	return a.seq < b.seq
 }
 
-// earliest returns the earliest deadline of any request, or Never.
+// earliest returns the time of the first timer of any request, or Never.
 func (p *pending) earliest() Time {
 	if len(p.timers) == 0 {
 		return Never
@@ -40,7 +42,7 @@ func (p *pending) arm(slot int32, at Time) {
 	p.sift(i)
 }
 
-// disarm removes the deadline of a request, if it has one.
+// disarm removes the timer of a request, if it has one.
 func (p *pending) disarm(slot int32) {
 	i := int(p.reqs.at(slot).timer) - 1
 	if i < 0 {
@@ -48,6 +50,7 @@ func (p *pending) disarm(slot int32) {
 	}
 	p.reqs.at(slot).timer = 0
 
+	// The heap's last timer fills the gap, unless it is the one that is removed.
 	last := len(p.timers) - 1
 	moved := p.timers[last]
 	p.timers = p.timers[:last]
@@ -58,8 +61,8 @@ func (p *pending) disarm(slot int32) {
 	p.sift(i)
 }
 
-// sift restores the heap order after the timer at i has changed. With heap.Fix from container/heap,
-// BenchmarkAcquireRelease takes 18% longer at 1,000 pending requests.
+// sift restores the heap order after the timer at i has changed, by moving that timer up or down. It is written out
+// because with heap.Fix from container/heap, BenchmarkAcquireRelease takes 18% longer at 1,000 pending requests.
 func (p *pending) sift(i int) {
 	t := p.timers[i]
 	for i > 0 {
@@ -88,6 +91,7 @@ func (p *pending) sift(i int) {
 	p.place(i, t)
 }
 
+// place stores t at position i of the heap, and records that position in its request.
 func (p *pending) place(i int, t timer) {
 	p.timers[i] = t
 	p.reqs.at(t.slot).timer = int32(i) + 1

@@ -3,20 +3,46 @@
 // outcome of each operation.
 //
 // The package does no I/O and reads no clock. An I/O loop, either that of package client or a simulation, feeds it
-// inputs and performs its effects; [Core] says what the loop must do. Comments cite the rules of client/PROTOCOL.md by
-// ID, and testdata/rules has a worked example of each rule.
+// inputs and performs its effects; [Core] says what the loop must do.
+//
+// Comments cite rules by ID. Those that bind every client are in client/PROTOCOL.md, and the choices of this client are
+// in client/POLICY.md. The directory testdata/rules has a worked example of each rule.
+//
+// # Frames
+//
+// Single capital letters are the frame types of package wire. The client sends A to acquire the lock that a key names,
+// and R to release it. Each acquire has an owner, a number that identifies it. Each grant has a token, and the
+// service's tokens increase. The server sends:
+//
+//   - A (granted), T (timed out) or B (busy) in reply to an acquire, with its key and owner.
+//   - R (released) or N (not found) in reply to a release, with its key and token.
+//   - M (moved) to redirect the client to another node, and L (notice) to name a new leader.
+//   - E (error) with a code, such as no_leader.
+//
+// A connection begins with a handshake. The server sends a challenge. The client answers with a digest of the challenge
+// and its secret, and with a leader check: a release that frees nothing, which the leader answers with N and any other
+// node with M or E. Later leader checks test a connection that is in doubt.
 //
 // # Terms
 //
-//   - A request is queued until it is handed to the I/O loop in an [EffectWrite], writing until the matching
-//     [InputWrote], and sent if the transport accepted at least one of its bytes. It is settled once its outcome has
-//     been reported.
+//   - A request is a caller's acquire or release. It is queued until it is handed to the I/O loop in an [EffectWrite],
+//     writing until the matching [InputWrote], and sent if the transport accepted at least one of its bytes. It is in
+//     flight while it is writing or sent, and settled once its outcome has been reported. It uses one try for each
+//     connection on which it is sent.
+//   - A reply is overdue once it is later than expected, which causes a leader check. It is missing once the client has
+//     waited for it as long as it will, which closes the connection. In between, the connection works for as long as it
+//     delivers the replies to other requests. The section Deadlines gives the times.
+//   - A heartbeat is a leader check that is sent because a node has been silent while an acquire waits there.
 //   - A connection is ready, and carries requests, from the answer to a leader check until an L names another
 //     configured node or a new check is due. It is proven once it has delivered the reply to a request.
 //   - A kept waiter is a sent acquire whose call has returned. It has no caller, but still matches a reply.
 //   - An orphan is a grant that no caller is waiting for. The lane is the queue of releases for orphans.
-//   - The leader hint is the address named by the latest M or L frame. Single capital letters are the frame types of
-//     package wire.
+//   - A held grant is one that a caller has received and not yet asked to release. The core tracks a bounded number of
+//     them, so that it never takes one for an orphan. The high-water mark is the highest token among those that it has
+//     had to stop tracking.
+//   - The leader hint is the address named by the latest M or L frame. The next dial uses it up. The allowlist is
+//     Options.Addrs: no other address becomes a hint.
+//   - The client is draining from InputClose until it has finished or given up its remaining releases.
 //
 // # Steps
 //
@@ -41,9 +67,10 @@
 //     readiness.
 //   - The first check must be answered within the limit of the dial, or the connection is closed with ReasonDial. That
 //     limit starts at DialTimeout, and doubles after each such close up to DialTimeoutMax. It starts over when a check
-//     is answered. E no_leader takes back its growth since a dial to a leader hint last timed out.
-//   - The answer to a later check can be overdue and missing like that to a release. WriteStall applies to every check
-//     too, but loses a tie.
+//     is answered. It also starts over at E no_leader, unless a dial to a leader hint has timed out since the last
+//     answer: then it returns to its value just after the latest such timeout, which a slow leader may need.
+//   - The answer to a later check can be overdue and missing like the reply to a release. WriteStall also applies to
+//     the write of every check. If both limits are reached at the same instant, the close has the reason of the check.
 //   - While a later check is in flight, releases are written all the same if the connection works (see Deadlines),
 //     unless an L has named another node since a check was last answered. Acquires always wait for the answer.
 //
@@ -62,13 +89,13 @@
 //   - Wait and lease are rounded up to whole seconds at the call, and a wait of 0 becomes one second. An acquire's
 //     grace is Options.Grace plus a thousandth of that rounded wait.
 //   - The wait in a frame, in seconds, is max(1, min(ceil(call + wait - now), floor(Input.Deadline - grace - now))).
-//   - A request has one timer. While it is queued, also for a second time, that is call + max(wait, ConnectTimeout).
-//     From its EffectWrite on, it is the time when the reply is overdue: write time + wait in the frame + grace. A
-//     release has a wait of 0. When that fires, it is set to ReplyStall. An acquire's Input.Deadline replaces any of
-//     these times if it is earlier.
+//   - A request has one timer. While the request is queued, even after a failed try, the timer is set to call +
+//     max(wait, ConnectTimeout). From its EffectWrite on, it is set to the time when the reply is overdue: write time +
+//     wait in the frame + grace. Once the reply is overdue, it is set to the time when the reply is missing, ReplyStall
+//     later. A release has a wait of 0. An acquire's Input.Deadline replaces any of these times if it is earlier.
 //   - A queued request that expires is NotSent with CauseDeadline, or Indeterminate if it has used a try.
-//   - A sent acquire whose deadline passes or whose reply is overdue is Indeterminate, and becomes a kept waiter. One
-//     that is overdue during its write does so at InputWrote.
+//   - A sent acquire whose deadline passes or whose reply is overdue is Indeterminate, and becomes a kept waiter. If
+//     the reply becomes overdue while the acquire is being written, that happens at InputWrote.
 //   - A kept waiter counts toward MaxAcquires, but its OpID is free. T, B and the end of its connection remove it
 //     without an effect.
 //   - InputCancel for an acquire whose Input.Deadline has been reached is ignored: its timer fires in the same step.
@@ -88,12 +115,14 @@
 //   - Each class in [Backoffs] counts its failures since a request was last answered. After the nth, the next dial
 //     is delayed by d = min(Base * 2^(n-1), Cap). With Jitter the delay is d/2 + x mod (d/2+1), where x is output g of
 //     SplitMix64 seeded with Jitter, and g is the generation of the next dial. Dials are always at least DialSpacing
-//     apart. A cancel on a connection without an overdue reply is delayed like a failure, but not counted.
+//     apart.
+//   - If a cancel closes a connection on which no reply has been overdue, the node is not to blame. The next dial is
+//     delayed as after a failure, but no failure is counted, and the cursor (see Addresses) returns to that node.
 //
 // # Addresses
 //
 //   - Without a leader hint, a dial takes the address at a round-robin cursor and advances the cursor. A hinted dial
-//     leaves the cursor alone. Proving a connection moves the cursor to its address, and so does such a cancel.
+//     leaves the cursor alone. Proving a connection moves the cursor to its address.
 //   - The hint is cleared by E no_leader, and when a hinted connection ends unproven, even if that connection supplied
 //     a newer hint.
 //   - M or L with an address outside the allowlist leaves the hint unchanged, as does an M that names its sender. An L
@@ -120,13 +149,14 @@
 //     flight, it awaits its reply like any release, but is never requeued. The lane holds each token at most once.
 //   - Held grants are kept in arrival order. Before one is added, the oldest is evicted for as long as its lease has
 //     expired or the table is full. Each eviction raises the high-water mark. The first release call for a grant
-//     takes over its slot until that call is settled.
+//     counts toward MaxHeld in its place until that call is settled.
 //
 // # Shutdown
 //
-//   - InputClose settles queued acquires as NotSent, and makes sent ones kept waiters. One that is being written
-//     becomes either at InputWrote, or a kept waiter at its reply.
-//   - Every backoff returns to its Base, also one that is running, and stays there.
+//   - InputClose settles queued acquires as NotSent, and makes sent ones kept waiters. An acquire that is being written
+//     waits for InputWrote, which shows whether it is NotSent or a kept waiter. If its reply comes first, it is treated
+//     as a kept waiter.
+//   - Every backoff returns to its Base and stays there. A delay that has already begun is shortened to match.
 //   - While a release or a lane entry is left, a connection is closed once it has been silent for [Options.CloseStall].
 //     The end of its dial, its challenge, and the reply to a check or a request each end a silence. After any timeout,
 //     the cursor moves on if it points at that connection's address.

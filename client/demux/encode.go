@@ -2,7 +2,11 @@ package demux
 
 import "encoding/binary"
 
-// encoder builds the canonical encoding of a state. Times are encoded relative to now, and past times as now.
+// encoder builds the canonical encoding of a state, by which the model checker recognizes the states that it has seen.
+//
+// States that behave differently must have different encodings. States that behave alike should have the same, or the
+// search grows. So a field is left out whenever it can no longer affect behavior, times are encoded relative to now and
+// past times as now, and no slot number is encoded.
 type encoder struct {
 	dst []byte
 	now Time
@@ -49,8 +53,7 @@ func flags(bits ...bool) (v byte) {
 	return v
 }
 
-// AppendState implements [Core]. The absolute generation is encoded only if jitter is on, since nothing else depends on
-// it.
+// AppendState implements [Core].
 func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	e := encoder{dst: dst, now: max(now, m.now), gen: m.gen}
 	stopped := m.shuttingDown && !m.draining
@@ -62,6 +65,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 		e.uint(uint64(m.undone))
 	}
 	if stopped {
+		// The client will never dial or write again, so nothing else matters.
 		return e.dst
 	}
 
@@ -69,6 +73,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 		e.time(m.closeAt)
 	}
 	if m.opts.Jitter != 0 {
+		// Only the jitter depends on the absolute generation.
 		e.uint(uint64(m.gen))
 	}
 	if len(m.lane.entries) > 0 {
@@ -81,11 +86,11 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 		}
 	}
 	e.uint(m.refusals)
-	e.uint(m.counter)
-	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.slowDials, m.slowHints)
+	e.uint(m.ownerCounter)
+	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.dialDoublings, m.hintDoublings)
 	e.dst = append(e.dst, m.failures[:]...)
 	e.time(m.dialAfter)
-	e.time(m.dialFloor)
+	e.time(m.baseDialAfter)
 	e.uint(m.held.highWater)
 	if m.held.len() > 0 {
 		m.held.encode(&e)
@@ -93,17 +98,21 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	return e.dst
 }
 
+// encodeRequests encodes the releases and then the acquires, each in arrival order.
 func (m *Machine) encodeRequests(e *encoder) {
 	for s := range numSides {
 		e.uint(uint64(m.pending.all.len(s)))
 		for slot := m.pending.all.head(s); slot != 0; slot = m.pending.all.next(slot) {
-			m.pending.encode(e, slot)
+			m.pending.encodeRequest(e, slot)
 		}
 	}
 }
 
-func (p *pending) encode(e *encoder, slot int32) {
+// encodeRequest encodes those fields of the request in slot that can still affect behavior.
+func (p *pending) encodeRequest(e *encoder, slot int32) {
 	r := p.reqs.at(slot)
+
+	// The stage fits in two bits, and the cause and the tries in three each.
 	e.dst = append(e.dst, byte(r.stage)|byte(r.endCause)<<2|r.tries<<5, flags(r.timer != 0, r.overdue))
 	e.string(r.key)
 	e.uint(r.id)
@@ -117,7 +126,7 @@ func (p *pending) encode(e *encoder, slot int32) {
 			e.time(r.replyLimit)
 		}
 	}
-	if r.endCause == CauseNone && (r.side == releases || r.stage != sent) {
+	if r.mayWaitForConnection() {
 		e.time(r.sendBy)
 	}
 
@@ -130,7 +139,8 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 
 	e.uint(uint64(r.op))
-	if r.kept() || r.endCause != CauseNone && r.timer == 0 {
+	if r.kept() || r.awaitsOnlyWrite() {
+		// The acquire will not be sent again, and no caller waits for its grant or its deadline.
 		return
 	}
 	e.time(r.deadline)
@@ -142,11 +152,23 @@ func (p *pending) encode(e *encoder, slot int32) {
 	}
 }
 
+// mayWaitForConnection reports whether r is queued or can return to its queue. A release can be retried after it was
+// sent, but an acquire cannot.
+func (r *request) mayWaitForConnection() bool {
+	return r.endCause == CauseNone && (r.side == releases || r.stage != sent)
+}
+
+// awaitsOnlyWrite reports whether r was given up during its write, and nothing but the result of that write can still
+// happen to it. An endCause alone does not show that: the shutdown sets one and leaves the timer running, so the
+// caller's deadline can still fire.
+func (r *request) awaitsOnlyWrite() bool { return r.endCause != CauseNone && r.timer == 0 }
+
 // encodeConns encodes the connections newest first, so that the result does not depend on their slots.
 func (m *Machine) encodeConns(e *encoder) {
 	e.uint(uint64(m.used))
 	last := m.gen + 1
 	for range m.used {
+		// Each round picks the newest connection that is older than the last one encoded.
 		newest := -1
 		for i := range m.conns {
 			c := &m.conns[i]
@@ -159,21 +181,26 @@ func (m *Machine) encodeConns(e *encoder) {
 	}
 }
 
+// encode encodes those fields of c that can still affect behavior, except for heartbeatDue and leaveAt. Whether these
+// two matter depends on the requests, so AppendState encodes them.
 func (c *conn) encode(e *encoder) {
 	e.generation(c.gen)
 	if c.state == closing {
+		// Only the result of a write can still come. Its length does not matter: there is no connection left to close
+		// after a short write, and the requests have encoded their own offsets.
 		e.dst = append(e.dst, byte(closing), flags(c.writing))
 		return
 	}
 
 	e.dst = append(e.dst, byte(c.state)|byte(c.phase)<<2)
-	e.dst = append(e.dst, flags(c.writing, c.hinted, c.greeted(), c.proven, c.late, c.checkOverdue, c.superseded))
+	e.dst = append(e.dst,
+		flags(c.writing, c.hinted, c.handshakeDone, c.proven, c.hadOverdue, c.checkOverdue, c.superseded))
 	e.uint(uint64(c.addr))
 	e.time(c.checkBy)
 	if c.checkOverdue {
 		e.time(c.checkLimit)
 	}
-	if c.late {
+	if c.hadOverdue {
 		e.time(c.worksUntil)
 	}
 	if c.writing {

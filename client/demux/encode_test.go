@@ -11,7 +11,7 @@ import (
 // perturbations each change one value on which later steps depend, so each must change the encoding. A perturbation
 // returns false if it does not apply to the given state.
 var perturbations = map[string]func(m *Machine) bool{
-	"counter":         func(m *Machine) bool { m.counter++; return !m.shuttingDown },
+	"counter":         func(m *Machine) bool { m.ownerCounter++; return !m.shuttingDown },
 	"hint":            func(m *Machine) bool { m.hint = (m.hint + 1) % 3; return !m.shuttingDown },
 	"cursor":          func(m *Machine) bool { m.cursor = (m.cursor + 1) % 3; return !m.shuttingDown },
 	"failures":        func(m *Machine) bool { m.failures[backoffClass[ReasonMoved]]++; return !m.shuttingDown },
@@ -34,14 +34,14 @@ var perturbations = map[string]func(m *Machine) bool{
 	},
 	"hinted":        onOpen(func(c *conn) bool { c.hinted = !c.hinted; return true }),
 	"proven":        onOpen(func(c *conn) bool { c.proven = !c.proven; return true }),
-	"late":          onOpen(func(c *conn) bool { c.late = !c.late; return true }),
+	"late":          onOpen(func(c *conn) bool { c.hadOverdue = !c.hadOverdue; return true }),
 	"check overdue": onOpen(func(c *conn) bool { c.checkOverdue = !c.checkOverdue; return true }),
-	"dial floor":    func(m *Machine) bool { return !m.shuttingDown && later(m, &m.dialFloor) },
-	"greeted":       onOpen(func(c *conn) bool { was := c.greeted(); c.quietBy = 0; return was }),
+	"dial floor":    func(m *Machine) bool { return !m.shuttingDown && later(m, &m.baseDialAfter) },
+	"handshake":     onOpen(func(c *conn) bool { c.handshakeDone = !c.handshakeDone; return true }),
 	"refusals":      func(m *Machine) bool { m.refusals ^= 1; return !m.shuttingDown },
 	"heartbeat": func(m *Machine) bool {
 		c := m.current()
-		return c != nil && m.heartbeatAt(c) != Never && later(m, &c.quietBy)
+		return c != nil && m.heartbeatAt(c) != Never && later(m, &c.heartbeatDue)
 	},
 	"overdue": onRequest(releases, func(r *request) bool { r.overdue = !r.overdue; return true }),
 	"length":  onOpen(func(c *conn) bool { c.length++; return c.writing }),

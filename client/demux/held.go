@@ -2,8 +2,11 @@ package demux
 
 import "ticketing/client/wire"
 
-// held tracks the grants that callers hold, so that a duplicate A does not cause the release of a lock in use (rule
-// held-grant). Grants that were evicted, or never fit, are protected by the high-water mark.
+// held tracks the grants that callers hold. If a server repeats an A, the copy matches no request and looks like an
+// orphan, but releasing it would free a lock that a caller is using (rule held-grant).
+//
+// The table is bounded. Grants that were evicted, or never fit, are protected by the high-water mark: no unmatched A
+// with a token at or below it is released. Tokens increase over time, so newer grants are above the mark.
 type held struct {
 	grants    slab[grant]
 	order     chain  `state:"unused: one side" only:"ends"` // arrival order; only heldSide is used
@@ -17,6 +20,8 @@ type grant struct {
 	expiry Time // receipt time + lease, on the client's clock
 }
 
+// heldSide is the list of held.order that is in use. A chain has two lists and this table needs only one, so the choice
+// is arbitrary.
 const heldSide = acquires
 
 func (h *held) len() int { return h.order.len(heldSide) }
@@ -31,7 +36,7 @@ func (h *held) find(key string, token uint64) int32 {
 	return 0
 }
 
-// remove removes a grant. It reports whether there was one.
+// remove stops tracking the grant with the given key and token. It reports whether the table had it.
 func (h *held) remove(key string, token uint64) bool {
 	slot := h.find(key, token)
 	if slot != 0 {
@@ -40,6 +45,7 @@ func (h *held) remove(key string, token uint64) bool {
 	return slot != 0
 }
 
+// drop removes the grant in slot, without raising the high-water mark.
 func (h *held) drop(slot int32) {
 	h.order.remove(heldSide, slot)
 	h.byID.remove(h.grants.at(slot).token, slot)
@@ -52,31 +58,35 @@ func (h *held) add(key string, token uint64, expiry Time) {
 	h.byID.insert(token, slot)
 }
 
-// hold records a grant that is being returned to a caller, evicting the oldest grants to make room.
+// hold records a grant that is being returned to a caller. It first evicts the oldest grant for as long as its lease is
+// over or the table is full.
 func (m *Machine) hold(key string, token uint64, leaseSeconds uint16) {
 	h := &m.held
-	// A peer may grant the same token twice.
+
+	// A faulty server may grant the same token twice. That is still one grant, which one release must remove.
 	h.remove(key, token)
 
 	for h.len() > 0 {
 		oldest := h.order.head(heldSide)
 		g := h.grants.at(oldest)
-		switch {
-		case g.expiry <= m.now:
-			m.count(probeHeldGrantLeaseOver)
-		case h.len()+m.pending.heldSlots >= m.opts.MaxHeld:
-			m.count(probeHeldGrantFull)
-		default:
-			oldest = 0
-		}
-		if oldest == 0 {
+		expired := g.expiry <= m.now
+		full := h.len()+m.pending.heldCalls >= m.opts.MaxHeld
+		if !expired && !full {
 			break
 		}
+		if expired {
+			m.count(probeHeldGrantLeaseOver)
+		} else {
+			m.count(probeHeldGrantFull)
+		}
+
+		// Even an expired grant raises the mark: a new leader may have restarted its lease, so it may still be in use.
 		h.highWater = max(h.highWater, g.token)
 		h.drop(oldest)
 	}
 
-	if m.pending.heldSlots >= m.opts.MaxHeld {
+	// Release calls can take up all of MaxHeld, and cannot be evicted. Only the mark can protect the new grant then.
+	if m.pending.heldCalls >= m.opts.MaxHeld {
 		m.count(probeHeldGrantNoSlot)
 		h.highWater = max(h.highWater, token)
 		return
@@ -98,7 +108,8 @@ func (m *Machine) mayRelease(reply *wire.Message) bool {
 	return false
 }
 
-// inUse reports whether a caller holds a grant or is releasing its token.
+// inUse reports whether a caller holds the grant with this key and token, or is releasing the token under any key.
+// Whether the keys are compared matters only with a faulty server, because a correct one never grants a token twice.
 func (m *Machine) inUse(key string, token uint64) bool {
 	switch {
 	case m.held.find(key, token) != 0:

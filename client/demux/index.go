@@ -2,7 +2,15 @@ package demux
 
 import "math/bits"
 
-// index is a multimap from nonzero keys to slots: a hash table with linear probing. The slots of a key are unordered.
+// index is a multimap from nonzero keys to slots. Its keys are numbers such as tokens and OpIDs, not the keys of locks.
+// The slots of a key are unordered, and are visited like this:
+//
+//	for i := x.first(key); i >= 0; i = x.next(key, i) {
+//		use(x.at(i))
+//	}
+//
+// It is a hash table with linear probing: a pair is stored in the first free cell at or after the home position of its
+// key, so a search can stop at the first free cell.
 //
 // With a built-in map, BenchmarkAcquireRelease takes 15 to 25% longer and BenchmarkCopyFrom four times as long.
 type index struct {
@@ -25,11 +33,22 @@ func (x *index) first(key uint64) int {
 	return x.seek(key, x.home(key))
 }
 
-// next returns the position of the next cell with key after position at, or -1.
-func (x *index) next(key uint64, at int) int { return x.seek(key, (at+1)&(len(x.cells)-1)) }
+// next returns the position of the next cell with key after position pos, or -1.
+func (x *index) next(key uint64, pos int) int { return x.seek(key, (pos+1)&(len(x.cells)-1)) }
 
+// at returns the slot at a position that first or next has returned.
 func (x *index) at(pos int) int32 { return x.cells[pos].slot }
 
+// find returns the slot of a key that has at most one, or 0 if it has none.
+func (x *index) find(key uint64) int32 {
+	pos := x.first(key)
+	if pos < 0 {
+		return 0
+	}
+	return x.at(pos)
+}
+
+// seek returns the position of the first cell with key from position i on, or -1 if a free cell comes first.
 func (x *index) seek(key uint64, i int) int {
 	for ; x.cells[i].key != 0; i = (i + 1) & (len(x.cells) - 1) {
 		if x.cells[i].key == key {
@@ -39,11 +58,13 @@ func (x *index) seek(key uint64, i int) int {
 	return -1
 }
 
-// home returns the position where probing for key begins, by Fibonacci hashing.
+// home returns the position where the search for key begins. It uses Fibonacci hashing: it multiplies key by 2^64
+// divided by the golden ratio, and keeps as many of the top bits as a position has.
 func (x *index) home(key uint64) int {
 	return int(key * 0x9e3779b97f4a7c15 >> bits.LeadingZeros64(uint64(len(x.cells)-1)))
 }
 
+// insert adds a pair. It grows the table so that at least half of the cells stay free.
 func (x *index) insert(key uint64, slot int32) {
 	if 2*(x.n+1) > len(x.cells) {
 		x.grow()
@@ -52,6 +73,7 @@ func (x *index) insert(key uint64, slot int32) {
 	x.n++
 }
 
+// put stores a pair in the first free cell from its home position on, without counting it.
 func (x *index) put(key uint64, slot int32) {
 	i := x.home(key)
 	for x.cells[i].key != 0 {
@@ -60,6 +82,7 @@ func (x *index) put(key uint64, slot int32) {
 	x.cells[i] = cell{key: key, slot: slot}
 }
 
+// grow doubles the number of cells, and stores all pairs anew.
 func (x *index) grow() {
 	old := x.cells
 	x.cells = make([]cell, max(minCells, 2*len(old)))
@@ -70,13 +93,16 @@ func (x *index) grow() {
 	}
 }
 
-// remove deletes a pair, which must be present. It shifts later cells back so that no probe sequence has a gap.
+// remove deletes a pair, which must be present.
 func (x *index) remove(key uint64, slot int32) {
 	i := x.first(key)
 	for x.cells[i].slot != slot {
 		i = x.next(key, i)
 	}
 
+	// Cell i is now a gap, at which the search for a later cell could stop too early. So a later cell j moves into the
+	// gap if its search passes through it, that is, if j is at least as far from its home as from i. That leaves a new
+	// gap at j. The mask makes the distances wrap around the end of the table.
 	mask := len(x.cells) - 1
 	for j := (i + 1) & mask; x.cells[j].key != 0; j = (j + 1) & mask {
 		if home := x.home(x.cells[j].key); (j-home)&mask >= (j-i)&mask {

@@ -253,7 +253,7 @@ func (d *randomLoop) callAcquire() {
 	op := &opState{acquire: true}
 	d.ops[d.nextOp] = op
 	// The machine gives it the next owner, unless a table is full.
-	d.owners[d.m.owner(d.m.counter+1)] = op
+	d.owners[d.m.owner(d.m.ownerCounter+1)] = op
 	d.live = append(d.live, d.nextOp)
 	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key()}
 	in.Wait = uint32(d.choose(3) * 1300)

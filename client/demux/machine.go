@@ -10,6 +10,8 @@ import (
 
 // Machine is the production [Core]. Create one with [New]. It is not safe for concurrent use.
 type Machine struct {
+	// A state tag gives the reason why CopyFrom or AppendState may skip a field. Package sim/state lists the reasons.
+
 	scalars
 	opts    Options `state:"config"`
 	pending pending
@@ -23,27 +25,35 @@ type Machine struct {
 
 // scalars is the part of a Machine's state that holds no references, and so can be copied or reset by assignment.
 type scalars struct {
-	now     Time
-	counter uint64 // the most recent owner, less Options.OwnerBase (rule owners)
+	now          Time
+	ownerCounter uint64 // the owner of the most recent acquire, less Options.OwnerBase (rule owners)
 
 	cur  int        // 1 + index in conns of the dialing or open connection, or 0
 	used int        // number of conns that are not vacant
 	gen  Generation // generation of the most recent dial
 
-	hint      int32             // 1 + index in Options.Addrs of the leader hint, or 0 (rule one-hint)
-	cursor    int32             // index of the address to dial next if there is no hint
-	dialAfter Time              // earliest time of the next dial (rule pacing)
-	dialFloor Time              // what that would be if no backoff had grown
-	failures  [numClasses]uint8 // connections ended since one was last proven, by backoff class
-	slowDials uint8             // how often the limit of a dial has doubled (rule deadline)
-	slowHints uint8             // what slowDials was after the last dial to a leader hint that timed out
-	refusals  uint64            // one bit for each address that has refused the secret (rule wrong-secret)
+	hint      int32 // 1 + index in Options.Addrs of the leader hint, or 0 (rule one-hint)
+	cursor    int32 // index of the address to dial next if there is no hint
+	dialAfter Time  // earliest time of the next dial (rule pacing)
 
-	shuttingDown bool // InputClose has arrived
+	// baseDialAfter is the earliest time of the next dial if every backoff were at its Base. A shutdown waits only
+	// until then.
+	baseDialAfter Time
+	// failures counts, by backoff class, the connections that have ended since a request was last answered.
+	failures [numClasses]uint8
+	// dialDoublings is how often the time limit of a dial has been doubled (rule deadline).
+	dialDoublings uint8
+	// hintDoublings is the part of dialDoublings that E no_leader does not take back, because a slow leader may need
+	// it. It catches up with dialDoublings whenever a dial to a leader hint times out.
+	hintDoublings uint8
+	// refusals has one bit for each address that has refused the secret (rule wrong-secret).
+	refusals uint64
+
+	shuttingDown bool // InputClose has arrived; never cleared
 	draining     bool // the shutdown is still finishing releases
 	closeOp      OpID // the InputClose that is still to be completed, or 0
 	closeAt      Time // when CloseGrace runs out
-	undone       int  // releases that have been given up since InputClose
+	undone       int  // releases that have been given up without a reply since InputClose
 }
 
 var _ Core = (*Machine)(nil)
@@ -68,7 +78,7 @@ func (m *Machine) Reset(o Options) {
 	o.Addrs = cloneAddrs(m.opts.Addrs, o.Addrs)
 
 	m.opts = o
-	m.scalars = scalars{counter: o.First, gen: Generation(o.First)}
+	m.scalars = scalars{ownerCounter: o.First, gen: Generation(o.First)}
 	m.pending.reset()
 	m.pending.seq = o.First
 	m.lane.reset()
@@ -87,7 +97,7 @@ func (m *Machine) Reset(o Options) {
 // out of range, or a new OpID that is zero or still in use.
 func (m *Machine) Step(now Time, in *Input) []Effect {
 	m.effects = m.effects[:0]
-	m.advance(now)
+	m.advanceClock(now)
 	m.handle(in)
 	m.expire()
 	m.advanceShutdown()
@@ -96,7 +106,8 @@ func (m *Machine) Step(now Time, in *Input) []Effect {
 	return m.effects
 }
 
-func (m *Machine) advance(now Time) {
+// advanceClock sets the clock to now, unless that would turn it back (rule clock).
+func (m *Machine) advanceClock(now Time) {
 	if now < m.now {
 		m.count(probeClockBackwards)
 		return
@@ -104,6 +115,7 @@ func (m *Machine) advance(now Time) {
 	m.now = now
 }
 
+// handle passes an input to its handler. It drops an input for a connection that is gone.
 func (m *Machine) handle(in *Input) {
 	switch in.Kind {
 	case InputTick:
@@ -124,6 +136,7 @@ func (m *Machine) handle(in *Input) {
 	}
 }
 
+// handleConnection passes an input that concerns connection c to its handler.
 func (m *Machine) handleConnection(c *conn, in *Input) {
 	switch in.Kind {
 	case InputOpened:
@@ -137,13 +150,16 @@ func (m *Machine) handleConnection(c *conn, in *Input) {
 	}
 }
 
-// expire fires all due timers in deadline order. On a tie the connection's timer fires first. The lane's timers come
-// before all others, and the heartbeat last.
+// expire fires all timers that are due. The lane's timers come first, and the heartbeat last. Between them, the timers
+// of the connection and of the requests fire in the order of their times, and the connection's wins a tie.
 func (m *Machine) expire() {
 	m.lane.expire(m)
 	for {
-		// Closing the connection can requeue a release whose time is already up.
+		// The connection's timer has its turn only if no request's timer is earlier.
 		m.expireConnection(min(m.pending.earliest(), m.now))
+
+		// The earliest timer may be a different one by now: closing the connection settles requests, and can requeue a
+		// release whose time is already up.
 		if m.pending.earliest() > m.now {
 			break
 		}
@@ -151,13 +167,13 @@ func (m *Machine) expire() {
 	}
 	if c := m.current(); c != nil && m.heartbeatAt(c) <= m.now {
 		m.count(probeHeartbeatDue)
-		c.suspect()
+		c.requireCheck()
 	}
 }
 
 // Deadline returns the time at which m next needs an InputTick, or Never.
 func (m *Machine) Deadline() Time {
-	d := min(m.pending.earliest(), m.lane.next)
+	d := min(m.pending.earliest(), m.lane.earliest)
 	if m.draining {
 		d = min(d, m.closeAt)
 	}
@@ -166,6 +182,7 @@ func (m *Machine) Deadline() Time {
 		return min(d, at, m.heartbeatAt(c))
 	}
 	if m.wantsDial() {
+		// Step would have dialed already, so only the backoff is in the way.
 		return min(d, m.dialAfter)
 	}
 	return d
@@ -197,6 +214,7 @@ func mustBeValid(err error) {
 	}
 }
 
+// mustBeNew panics if op is zero or belongs to an operation that is not settled.
 func (m *Machine) mustBeNew(op OpID) {
 	if op == 0 {
 		panic("demux: OpID is 0")

@@ -23,8 +23,8 @@ type Options struct {
 	OwnerBase uint64
 	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
-	// First is the initial value of the owner and generation counters, at most MaxFirst. Simulations set it to test a
-	// client that has been running for a very long time.
+	// First is the initial value of the counters that number owners, generations and requests, at most MaxFirst.
+	// Simulations set it to test a client that has been running for a very long time.
 	First uint64
 
 	// MaxAcquires limits pending acquires, kept waiters included: 1 to 2^20, default 1024.
@@ -32,12 +32,13 @@ type Options struct {
 	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20, default 1024.
 	MaxReleases int
 	// MaxLane limits pending orphan releases: 1 to 2^21. Every acquire in flight can cause one, so the default is
-	// MaxAcquires, and 4096 more for those of earlier acquires.
+	// MaxAcquires, plus 4096 for the orphans of earlier acquires.
 	MaxLane int
 	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. The default of 4096 covers
 	// several lease periods of a busy client.
 	MaxHeld int
-	// MaxClosing limits connections between dial and InputClosed: 1 to 64. The default of 4 allows for slow closes.
+	// MaxClosing limits the connections between dial and InputClosed: 1 to 64. The current connection counts too; all
+	// others are closing. The default of 4 allows for slow closes.
 	MaxClosing int
 	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
@@ -47,26 +48,29 @@ type Options struct {
 	// time for its wait. The default is 1.5s.
 	Grace time.Duration
 	// ReplyStall is how long an overdue reply is still awaited on a connection that delivers no other (rule overdue).
-	// With more, the connection survives longer stalls, but a broken leader holds the client for longer. With the
-	// default of 2s and that of Grace, a release outlasts two tries at a mute node.
+	// With more, the connection survives longer stalls, but a broken leader holds the client for longer. The default is
+	// 2s. With the other defaults, a release that twice gets no reply then still has time for its third try.
 	ReplyStall time.Duration
 	// ReplyStallMax is how long an overdue reply is awaited while other requests get theirs (rule overdue). With more,
 	// an overloaded node may fall further behind, but a release that it has lost blocks its caller for longer. It must
 	// not be less than ReplyStall. The default is 30s, or ReplyStall if that is more.
 	ReplyStallMax time.Duration
-	// Heartbeat is the longest wait that needs no leader check: one is sent once a connection that owes a reply has
-	// been silent for Heartbeat plus Grace (rule heartbeat). The default is 10s.
+	// Heartbeat sets when a silent connection is tested: it gets a leader check once it has owed a reply and been
+	// silent for Heartbeat plus Grace (rule heartbeat). So an acquire that waits no longer than Heartbeat normally
+	// causes no check. The default is 10s.
 	Heartbeat time.Duration
 	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
 	// release is retried (rules deadline, release-again). The default of 10s finds the leader among five nodes of which
 	// two are silent.
 	ConnectTimeout time.Duration
-	// DialTimeout limits a dial with its handshake (rule deadline). With less, a silent node is left sooner. The
-	// default of 2s lets TCP retransmit a lost SYN once.
+	// DialTimeout limits a single dial, including its handshake (rule deadline). With less, a silent node is left
+	// sooner. The default of 2s lets TCP retransmit a lost SYN once.
 	DialTimeout time.Duration
-	// DialTimeoutMax is how far that limit grows: it doubles after each dial that has timed out, until a leader check
-	// is answered. With more, a slower start gets through, but a dial that is lost just before the end of a long
-	// outage prolongs that. It must not be less than DialTimeout. The default is 30s, or DialTimeout if that is more.
+	// DialTimeoutMax is how far the limit of a dial can grow. The limit starts at DialTimeout, and doubles after each
+	// dial that has timed out, until a leader check is answered. With more, the client gets through to nodes that are
+	// slower to admit it. But it may recover later from a long outage, because a dial that is lost just before the
+	// outage ends takes the whole limit to fail. It must not be less than DialTimeout. The default is 30s, or
+	// DialTimeout if that is more.
 	DialTimeoutMax time.Duration
 	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
 	WriteStall time.Duration
@@ -99,7 +103,7 @@ type Backoffs struct {
 
 // Inclusive upper bounds on the fields of Options.
 const (
-	MaxAddrs = 64            // addresses; trying all of them in turn must not take long
+	MaxAddrs = 64            // addresses; each needs a bit in a uint64, and trying them all must not take long
 	maxTable = 1 << 20       // entries; slot numbers fit 32 bits with room to spare
 	MaxFirst = 1<<64 - 1<<32 // leaves the counters 2^32 values before they overflow
 )
@@ -146,19 +150,19 @@ func (o Options) WithDefaults() (Options, error) {
 	// These depend on options that the calls above have set.
 	err = cmp.Or(err,
 		setSize("MaxLane", &o.MaxLane, o.MaxAcquires+4096, 1, 2*maxTable),
-		setLongest("ReplyStallMax", &o.ReplyStallMax, o.ReplyStall, 30*s),
-		setLongest("DialTimeoutMax", &o.DialTimeoutMax, o.DialTimeout, 30*s))
+		setUpperLimit("ReplyStallMax", &o.ReplyStallMax, o.ReplyStall, 30*s),
+		setUpperLimit("DialTimeoutMax", &o.DialTimeoutMax, o.DialTimeout, 30*s))
 	if err == nil && o.First > MaxFirst {
 		err = optionErrorf("First", "is %d, more than %d", o.First, uint64(MaxFirst))
 	}
 	return o, cmp.Or(err, o.checkAddrs())
 }
 
-// CloseStall returns how long shutdown stays with a silent node while it owes a release (rule shut-down). A third of
-// CloseGrace leaves time for a node that works after two that are silent.
+// CloseStall returns how long shutdown stays with a silent node while it has a release to send or finish (rule
+// shut-down). It is a third of CloseGrace, so that after two silent nodes there is still time for one that works.
 func (o Options) CloseStall() time.Duration { return o.CloseGrace / 3 }
 
-// setSize replaces a zero option with fallback and checks its bounds, as do setDuration and setBackoff.
+// setSize replaces a zero *size with fallback, and returns an error unless the result is in low..high.
 func setSize(name string, size *int, fallback, low, high int) error {
 	if *size = cmp.Or(*size, fallback); *size < low || *size > high {
 		return optionErrorf(name, "is %d, not in %d..%d", *size, low, high)
@@ -166,6 +170,7 @@ func setSize(name string, size *int, fallback, low, high int) error {
 	return nil
 }
 
+// setDuration replaces a zero *d with fallback, and returns an error unless the result is in 1ns..1h.
 func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	if *d = cmp.Or(*d, fallback); *d < 0 || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in 1ns..1h", *d)
@@ -173,14 +178,16 @@ func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	return nil
 }
 
-// setLongest is setDuration for the upper end of a limit that starts at least.
-func setLongest(name string, d *time.Duration, least, fallback time.Duration) error {
+// setUpperLimit is like setDuration for an option that must not be less than another, as DialTimeoutMax must not be
+// less than DialTimeout. least is the value of the other option, and also raises the fallback if necessary.
+func setUpperLimit(name string, d *time.Duration, least, fallback time.Duration) error {
 	if *d = cmp.Or(*d, max(least, fallback)); *d < least || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in %v..1h", *d, least)
 	}
 	return nil
 }
 
+// setBackoff replaces a zero *b with the backoff from base to high, and returns an error unless the result is valid.
 func setBackoff(name string, b *Backoff, base, high time.Duration) error {
 	if *b = cmp.Or(*b, Backoff{Base: base, Cap: high}); b.Base <= 0 || b.Cap < b.Base || b.Cap > time.Hour {
 		return optionErrorf("Backoff."+name, "is %v to %v, not in 1ns..1h and growing", b.Base, b.Cap)
@@ -188,6 +195,7 @@ func setBackoff(name string, b *Backoff, base, high time.Duration) error {
 	return nil
 }
 
+// checkAddrs returns an error unless Addrs holds 1 to MaxAddrs valid and distinct addresses.
 func (o Options) checkAddrs() error {
 	if len(o.Addrs) == 0 || len(o.Addrs) > MaxAddrs {
 		return optionErrorf("Addrs", "has %d addresses, not 1..%d", len(o.Addrs), MaxAddrs)

@@ -11,7 +11,8 @@ func (m *Machine) AcquireOf(owner uint64) OpID {
 	return 0
 }
 
-// owner returns the owner for a value of the counter (rule owners). The sum may wrap around; the counter never does.
+// owner returns the owner that goes on the wire for a value of ownerCounter (rule owners). The sum may wrap around. The
+// counter never does, so the tables store and compare counters.
 func (m *Machine) owner(counter uint64) uint64 { return m.opts.OwnerBase + counter }
 
 // counterOf is the inverse of owner.
@@ -20,5 +21,5 @@ func (m *Machine) counterOf(owner uint64) uint64 { return owner - m.opts.OwnerBa
 // issued reports whether this client has given owner to one of its acquires.
 func (m *Machine) issued(owner uint64) bool {
 	counter := m.counterOf(owner)
-	return m.opts.First < counter && counter <= m.counter
+	return m.opts.First < counter && counter <= m.ownerCounter
 }

@@ -39,7 +39,7 @@ func (d *randomLoop) peerFrame(l *link) []byte {
 	case 5:
 		return encode([]string{"granted k0, token 0", "moved", "moved " + filler(wire.MaxFrame)}[d.choose(3)])
 	case 6, 7:
-		owner := d.m.owner(d.m.counter + 1 - uint64(d.choose(9)))
+		owner := d.m.owner(d.m.ownerCounter + 1 - uint64(d.choose(9)))
 		return encode(fmt.Sprintf("granted %s, token %d, owner %d", d.key(), 1+d.choose(12), owner))
 	case 8:
 		return encode(fmt.Sprintf("released %s, token %d", d.key(), 1+d.choose(12)))

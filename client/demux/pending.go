@@ -2,66 +2,75 @@ package demux
 
 // pending is the table of every request that is not settled, and of the kept waiters.
 //
-// A request is in one of three stages (rule sent-per-frame):
-//
-//   - queued: it waits for a connection.
-//   - writing: it is part of an outstanding write. It stays in this stage even if its connection ends.
-//   - sent: a byte was accepted on the current connection.
+// A request is named by its slot, which is its index in reqs. Slot 0 means none. An acquire has one caller, and stores
+// that caller's OpID itself. A release can be shared by several callers (rule one-release), so it has a list of calls,
+// which have slots of their own in calls.
 type pending struct {
 	reqs  slab[request]
 	calls slab[call] // the calls waiting for releases
-	all   chain      // all requests, in arrival order
+	all   chain      // all requests, in one list for each side, in arrival order
 
-	seq   uint64 `state:"neutral: only order matters"` // sequence number of the latest request
-	queue chain  `state:"derived: reqs"`               // queued requests, in arrival order
-	byID  index  `state:"derived: reqs"`               // maps request.id to slots in reqs
-	// Maps an OpID to 2*slot in reqs for an acquire, or to 2*slot+1 in calls for a release.
-	byOp   index   `state:"derived: reqs"`
-	timers []timer `state:"derived: reqs"` // min-heap of request deadlines
+	seq         uint64  `state:"neutral: only order matters"` // sequence number of the latest request
+	queue       chain   `state:"derived: reqs"`               // like all, but only the queued requests
+	byID        index   `state:"derived: reqs"`               // maps request.id to slots in reqs
+	acquireByOp index   `state:"derived: reqs"`               // maps the OpID of an acquire to its slot in reqs
+	callByOp    index   `state:"derived: calls"`              // maps the OpID of a release call to its slot in calls
+	timers      []timer `state:"derived: reqs"`               // min-heap of the requests' timers
 
-	// Number of calls that count toward MaxHeld rather than MaxReleases (rule own-capacity).
-	heldSlots int `state:"derived: calls"`
+	// heldCalls is the number of calls that count toward MaxHeld rather than MaxReleases; see call.held.
+	heldCalls int `state:"derived: calls"`
 }
 
 // side distinguishes releases from acquires. A reply only matches requests on its own side (rule match).
 type side uint8
 
 const (
-	releases side = iota // first, because releases take priority
+	releases side = iota // first, because releases take priority in loops over both sides and between timers
 	acquires
 	numSides
 )
 
+// stage is how far a request has got on its way to the server (rule sent-per-frame).
 type stage uint8
 
 const (
-	queued stage = iota
-	writing
-	sent
+	queued  stage = iota // it waits for a connection
+	writing              // it is part of an outstanding write, and stays in this stage even if the connection ends
+	sent                 // at least one of its bytes was accepted on the current connection
 )
 
+// A request is an acquire or a release in the pending table.
 type request struct {
-	key        string
-	id         uint64     // the owner counter of an acquire, the token of a release
-	seq        uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
-	op         OpID       // the caller's operation (acquires only); zero for a kept waiter
-	gen        Generation // the connection that carries the request; zero while queued
-	sendBy     Time       // when the request stops waiting for a connection
-	replyBy    Time       // when the reply is overdue, and from then on when it is missing; meaningless while queued
-	replyLimit Time       // if overdue, when the reply is missing even on a connection that delivers others
-	deadline   Time       // the caller's deadline; Never if there is none, and for releases and kept waiters
-	waitEnd    Time       // call time + wait (acquires only)
-	grace      Time       // time allowed for the reply after the wait (acquires only)
-	start      int32      // offset of the frame in the outstanding write
-	timer      int32      // 1 + index in pending.timers, or 0
-	firstCall  int32      // head of the list of calls (releases only)
-	lastCall   int32      `state:"derived: firstCall"`
-	lease      uint16     // requested lease in seconds (acquires only)
-	side       side
-	stage      stage
-	tries      uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
-	overdue    bool  // the reply is overdue on the connection that carries the request (rule overdue)
-	endCause   Cause // set if the request was abandoned during its write (rule sent-per-frame)
+	key    string
+	id     uint64     // the owner counter of an acquire, the token of a release
+	seq    uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
+	op     OpID       // the caller's operation (acquires only); zero for a kept waiter
+	gen    Generation // the connection that carries the request; zero while queued
+	sendBy Time       // when the request stops waiting for a connection
+
+	// replyBy is at first the time at which the reply becomes overdue. Once overdue is set, it is the time at which the
+	// reply becomes missing. Replies to other requests can then postpone it, but not beyond replyLimit. Neither field
+	// means anything while the request is queued.
+	replyBy    Time
+	replyLimit Time
+
+	deadline  Time   // the caller's deadline; Never if there is none, and for releases and kept waiters
+	waitEnd   Time   // call time + wait (acquires only)
+	grace     Time   // time allowed for the reply after the wait (acquires only)
+	start     int32  // offset of the frame in the outstanding write
+	timer     int32  // 1 + index in pending.timers, or 0
+	firstCall int32  // head of the list of calls (releases only)
+	lastCall  int32  `state:"derived: firstCall"`
+	lease     uint16 // requested lease in seconds (acquires only)
+	side      side
+	stage     stage
+	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
+	overdue   bool  // the reply is overdue on the connection that carries the request (rule overdue)
+
+	// endCause is set if the request was given up while it was being written: by the cancel or the deadline of an
+	// acquire, or by the shutdown. The request is then never queued again. If it ends as NotSent, this is the cause
+	// (rule sent-per-frame).
+	endCause Cause
 }
 
 // kept reports whether r is a kept waiter: a sent acquire whose call has returned (rules deadline, overdue, shut-down).
@@ -69,13 +78,18 @@ func (r *request) kept() bool { return r.side == acquires && r.op == 0 }
 
 // call is one caller of a release (rule one-release).
 type call struct {
-	op        OpID
-	req       int32 `state:"derived: request.firstCall"`
-	next      int32
-	held      bool // the call took over the slot of a held grant (rule own-capacity)
-	cancelled bool // the call was cancelled during a write and is settled when the write finishes
+	op   OpID
+	req  int32 `state:"derived: request.firstCall"` // slot of the release
+	next int32 // slot of the next call of the same release, or 0
+
+	// held is set if the call releases a grant that was in the held table. The call then counts toward MaxHeld in place
+	// of that grant, and so is never rejected for lack of room (rule own-capacity).
+	held bool
+	// cancelled is set if the call was cancelled during a write. It is settled when the write finishes.
+	cancelled bool
 }
 
+// add creates a queued request without a caller or a timer, and returns its slot.
 func (p *pending) add(s side, key string, id uint64) int32 {
 	p.seq++
 	slot := p.reqs.add(request{side: s, key: key, id: id, seq: p.seq, deadline: Never})
@@ -85,7 +99,7 @@ func (p *pending) add(s side, key string, id uint64) int32 {
 	return slot
 }
 
-// drop frees a request that is settled.
+// drop removes a request from the table and frees its slot. All its callers must have been settled.
 func (p *pending) drop(slot int32) {
 	r := p.reqs.at(slot)
 	p.disarm(slot)
@@ -97,7 +111,7 @@ func (p *pending) drop(slot int32) {
 	p.reqs.drop(slot)
 }
 
-// bindCall adds a caller to a release.
+// bindCall appends the call op to the callers of the release in slot. held is the value for call.held.
 func (p *pending) bindCall(slot int32, op OpID, held bool) {
 	callSlot := p.calls.add(call{op: op, req: slot, held: held})
 	if r := p.reqs.at(slot); r.firstCall == 0 {
@@ -108,9 +122,9 @@ func (p *pending) bindCall(slot int32, op OpID, held bool) {
 		r.lastCall = callSlot
 	}
 
-	p.byOp.insert(uint64(op), 2*callSlot+1)
+	p.callByOp.insert(uint64(op), callSlot)
 	if held {
-		p.heldSlots++
+		p.heldCalls++
 	}
 }
 
@@ -132,9 +146,9 @@ func (p *pending) unbindCall(callSlot int32) {
 		r.lastCall = prev
 	}
 
-	p.byOp.remove(uint64(c.op), 2*callSlot+1)
+	p.callByOp.remove(uint64(c.op), callSlot)
 	if c.held {
-		p.heldSlots--
+		p.heldCalls--
 	}
 	p.calls.drop(callSlot)
 }
@@ -149,10 +163,13 @@ func (p *pending) allCancelled(r *request) bool {
 	return true
 }
 
-func (p *pending) live(op OpID) bool { return p.byOp.first(uint64(op)) >= 0 }
+// live reports whether op is an acquire or a release call that is not settled.
+func (p *pending) live(op OpID) bool {
+	return p.acquireByOp.find(uint64(op)) != 0 || p.callByOp.find(uint64(op)) != 0
+}
 
-// release returns the slot of the pending release of key and token, or 0.
-func (p *pending) release(key string, token uint64) int32 {
+// findRelease returns the slot of the pending release of key and token, or 0.
+func (p *pending) findRelease(key string, token uint64) int32 {
 	for i := p.byID.first(token); i >= 0; i = p.byID.next(token, i) {
 		if r := p.reqs.at(p.byID.at(i)); r.side == releases && r.key == key {
 			return p.byID.at(i)
@@ -171,8 +188,8 @@ func (p *pending) releasing(token uint64) bool {
 	return false
 }
 
-// take dequeues a request whose frame begins at offset start of a write on connection gen. Its reply is overdue at
-// replyBy.
+// take moves a request from its queue to the writing stage. Its frame begins at offset start of a write on connection
+// gen, and its reply is overdue at replyBy.
 func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	r := p.reqs.at(slot)
 	p.queue.remove(r.side, slot)
@@ -183,7 +200,8 @@ func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	p.arm(slot, replyBy)
 }
 
-// putBack marks a request as queued again. It must be followed by requeue.
+// putBack returns a request to the queued stage, with its original time limit for finding a connection. It does not
+// link the request into its queue: call rebuildQueues after the last putBack.
 func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
 	r.stage = queued
@@ -192,8 +210,9 @@ func (p *pending) putBack(slot int32) {
 	p.arm(slot, r.sendBy)
 }
 
-// requeue rebuilds the queues in arrival order.
-func (p *pending) requeue() {
+// rebuildQueues links all queued requests into the queues anew, in arrival order. A request that was put back thus
+// comes before those that arrived after it (rule unsent-moves).
+func (p *pending) rebuildQueues() {
 	p.queue.ends = [numSides]ends{}
 	for slot := range p.all.slots {
 		if r := p.reqs.at(slot); r.stage == queued {
@@ -207,11 +226,12 @@ func (p *pending) reset() {
 	p.calls.reset()
 	p.seq = 0
 	p.timers = p.timers[:0]
-	p.heldSlots = 0
+	p.heldCalls = 0
 	p.all.reset()
 	p.queue.reset()
 	p.byID.reset()
-	p.byOp.reset()
+	p.acquireByOp.reset()
+	p.callByOp.reset()
 }
 
 func (p *pending) copyFrom(src *pending) {
@@ -219,9 +239,10 @@ func (p *pending) copyFrom(src *pending) {
 	p.calls.copyFrom(&src.calls)
 	p.seq = src.seq
 	p.timers = append(p.timers[:0], src.timers...)
-	p.heldSlots = src.heldSlots
+	p.heldCalls = src.heldCalls
 	p.all.copyFrom(&src.all)
 	p.queue.copyFrom(&src.queue)
 	p.byID.copyFrom(&src.byID)
-	p.byOp.copyFrom(&src.byOp)
+	p.acquireByOp.copyFrom(&src.acquireByOp)
+	p.callByOp.copyFrom(&src.callByOp)
 }

@@ -15,7 +15,7 @@ import (
 func (h *harness) grant(op OpID, key string, token uint64) {
 	h.acquire(op, key, 0)
 	h.wroteAll(1)
-	h.recv(1, fmt.Sprintf("granted %s, token %d, owner %d", key, token, h.m.counter))
+	h.recv(1, fmt.Sprintf("granted %s, token %d, owner %d", key, token, h.m.ownerCounter))
 	h.got = nil
 }
 

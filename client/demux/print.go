@@ -16,7 +16,7 @@ func (m *Machine) Format(f fmt.State, _ rune) {
 
 // Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes (rule redact).
 func (in Input) Format(f fmt.State, _ rune) {
-	type plain Input
+	type plain Input // without methods, so that Format does not call itself
 	n := len(in.Data)
 	in.Data = nil
 	fmt.Fprintf(f, "%+v with %d bytes", plain(in), n)
@@ -25,7 +25,7 @@ func (in Input) Format(f fmt.State, _ rune) {
 // Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes, which may contain the
 // digest (rule redact).
 func (e Effect) Format(f fmt.State, _ rune) {
-	type plain Effect
+	type plain Effect // without methods, so that Format does not call itself
 	n := len(e.Data)
 	e.Data = nil
 	fmt.Fprintf(f, "%+v with %d bytes", plain(e), n)

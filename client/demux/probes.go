@@ -11,9 +11,11 @@ import (
 // setting.
 func (m *Machine) SetProbes(c *probe.Counts) { m.probes = c }
 
+// count records that a run has reached coverage probe p. It never affects what the Machine does.
 func (m *Machine) count(p probe.Probe) { m.probes.Hit(p) }
 
-// The coverage probes. Each name is the ID of a rule, a slash, and a branch that only some runs take.
+// The coverage probes. Each name is the ID of a rule, a slash, and a branch that only some runs take. In these names,
+// "kept" refers to a kept waiter, and "remembered" to a request that was given up during its write.
 var (
 	probeMatchReply                   = probe.New("match/reply")
 	probeMatchOtherSide               = probe.New("match/other-side")
@@ -167,8 +169,9 @@ func (m *Machine) countTimeout(c *conn, reason Reason) {
 	case c.state == dialing:
 		m.count(probeDeadlineDial)
 	case c.phase != checking:
+		// This also counts a connection that is past its handshake, if a shutdown leaves it for its silence.
 		m.count(probeHandshakeNoChallenge)
-	case c.greeted():
+	case c.handshakeDone:
 		m.count(probeHeartbeatNoAnswer)
 	default:
 		m.count(probeHandshakeNoAnswer)
@@ -197,9 +200,11 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 	if reason == ReasonLost {
 		m.count(probeGenerationsLost)
 	}
-	if reason == ReasonMoved && !c.greeted() {
+	if reason == ReasonMoved && !c.handshakeDone {
 		m.count(probeHandshakeRefused)
 	}
+
+	// Rule close-proves-nothing is put to the test only if a caller holds a grant whose lease is still running.
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
 		if m.held.grants.at(slot).expiry > m.now {
 			m.count(probeCloseProvesNothingHeld)

@@ -2,8 +2,9 @@ package demux
 
 import "ticketing/client/wire"
 
-// received parses the bytes that arrived on a connection, frame by frame. It drops everything after a frame that
-// closes the connection (rule rest-dropped), as an invalid one does (rule fatal).
+// received handles InputReceived. It splits data into frames, handles each, and saves an incomplete last frame for the
+// next call. An invalid frame closes the connection (rule fatal). Once any frame has closed it, the remaining bytes are
+// dropped (rule rest-dropped).
 func (m *Machine) received(c *conn, data []byte) {
 	var reply wire.Message
 	for len(data) > 0 {
@@ -12,7 +13,8 @@ func (m *Machine) received(c *conn, data []byte) {
 			return
 		}
 
-		// Only the parser can tell where a frame ends, so an incomplete one is extended as far as any frame can reach.
+		// If an earlier read left the start of a frame, this one continues it. Only the parser can tell where the frame
+		// ends, so it gets as many new bytes as the longest frame could need.
 		head := data
 		buffered := len(c.partial)
 		if buffered > 0 {
@@ -27,17 +29,19 @@ func (m *Machine) received(c *conn, data []byte) {
 			return
 		}
 		if n == 0 {
+			// The frame is incomplete. It has to be copied, because data is valid only during this step.
 			c.partial = append(c.partial[:0], head...)
 			return
 		}
 
-		m.reply(c, &reply)
+		m.handleFrame(c, &reply)
 		c.partial = c.partial[:0]
-		data = data[n-buffered:]
+		data = data[n-buffered:] // The buffered part of the frame did not come from data.
 	}
 }
 
-// parse is the [wire.Parser] for the next frame on c.
+// parse parses the next frame on c: the challenge at first, and a reply after that. It is a [wire.Parser], and so
+// returns the length of the frame, or 0 if buf does not hold all of it.
 func (c *conn) parse(buf []byte, msg *wire.Message) (int, error) {
 	if c.phase == unchallenged {
 		return wire.ParseChallenge(buf, msg)
@@ -45,27 +49,29 @@ func (c *conn) parse(buf []byte, msg *wire.Message) (int, error) {
 	return wire.ParseReply(buf, msg)
 }
 
-func (m *Machine) reply(c *conn, r *wire.Message) {
-	switch r.Op {
+// handleFrame passes a frame that arrived on c to its handler.
+func (m *Machine) handleFrame(c *conn, msg *wire.Message) {
+	switch msg.Op {
 	case wire.OpChallenge:
-		m.challenge(c, r.Text)
+		m.handleChallenge(c, msg.Text)
 	case wire.OpKeepAlive:
 		m.count(probeMatchKeepAlive)
 	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
-		m.handleAcquireReply(c, r)
+		m.handleAcquireReply(c, msg)
 	case wire.OpReleased, wire.OpNotFound:
-		m.handleReleaseReply(c, r)
+		m.handleReleaseReply(c, msg)
 	case wire.OpMoved:
-		m.moved(c, r.Text)
+		m.handleMoved(c, msg.Text)
 	case wire.OpNotice:
-		m.notice(c, r.Text)
+		m.handleNotice(c, msg.Text)
 	case wire.OpError:
-		m.errorFrame(c, r.Text)
+		m.handleError(c, msg.Text)
 	}
 }
 
-// match finds the request that a reply belongs to, or 0. Side, key and identifier must be equal, and the request must
-// be writing or sent on this connection (rule match). The order of arrival does not matter (rule no-fifo).
+// match returns the slot of the request that a reply belongs to, or 0. The request must be on side s, have the
+// identifier id and the key of the reply, and be writing or sent on connection c (rule match). The order of arrival
+// does not matter (rule no-fifo).
 func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	for i := m.pending.byID.first(id); i >= 0; i = m.pending.byID.next(id, i) {
 		slot := m.pending.byID.at(i)
@@ -91,8 +97,8 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 }
 
 // handleAcquireReply settles an acquire with A, T or B. T is an ordinary result (rule values), and B is reported
-// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). The whole lease is reported,
-// because the client cannot know when it began (rule lease-start).
+// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). A grant reports the whole lease,
+// not what is left of it, because the client cannot know when it began (rule lease-start).
 func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	slot := m.match(c, acquires, m.counterOf(reply.Owner), reply)
 	if slot == 0 {
@@ -104,9 +110,11 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 
 	r := m.pending.reqs.at(slot)
 	if m.shuttingDown {
-		m.keep(slot) // a caller could no longer release a grant
+		// The shutdown rejects new release calls, so a caller that got the lock now could not give it back.
+		m.keep(slot)
 	}
 	if r.kept() {
+		// No caller is waiting, so a grant is an orphan, which the client releases itself (rule orphan).
 		if reply.Op != wire.OpGranted {
 			m.count(probeDeadlineKeptRefused)
 		} else if !m.inUse(r.key, reply.Token) {
@@ -135,7 +143,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 // released the grant (rule resent-n).
 func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	if c.phase == checking && reply.IsLeaderCheck() {
-		m.checked(c)
+		m.handleCheckAnswer(c)
 		return
 	}
 
@@ -154,7 +162,7 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 
 	r := m.pending.reqs.at(slot)
 	if r.stage == writing {
-		// A matched reply proves that the request was sent (rule sent-per-frame).
+		// The reply came before the result of the write, which would have counted this try (rule sent-per-frame).
 		r.tries++
 	}
 
@@ -168,8 +176,8 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.settle(slot, result{outcome: NotFound})
 }
 
-// unmatchedAcquire closes the connection after an A, T or B that matches no request. A grant that is safe to release
-// enters the lane (rules unmatched, held-grant, wrong-key).
+// unmatchedAcquire closes the connection after an A, T or B that matches no request (rules unmatched, wrong-key). The
+// grant of an A enters the lane, unless releasing it could free a lock in use (rule held-grant).
 func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)
@@ -187,7 +195,7 @@ func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 func (m *Machine) countMatched(slot int32) {
 	m.count(probeMatchReply)
 	r := m.pending.reqs.at(slot)
-	if older := m.pending.all.before(slot); older != 0 && m.pending.reqs.at(older).gen == r.gen {
+	if older := m.pending.all.prev(slot); older != 0 && m.pending.reqs.at(older).gen == r.gen {
 		m.count(probeNoFifoOvertook)
 	}
 	if r.stage == writing {

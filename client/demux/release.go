@@ -3,8 +3,9 @@ package demux
 // maxTries is the maximum number of connections on which a release is sent (rule release-again).
 const maxTries = 3
 
-// release queues a caller's release, or rejects it immediately. Either way the grant no longer counts as held (rule
-// one-release). The first release of a held grant takes over the grant's slot, so it always fits (rule own-capacity).
+// release handles InputRelease. It queues a caller's release, or rejects it immediately. Either way the grant no longer
+// counts as held. If the same grant is already being released, the call joins that release and shares its outcome (rule
+// one-release).
 func (m *Machine) release(in *Input) {
 	mustBeValid(checkRelease(in.Key, in.Token))
 	m.mustBeNew(in.Op)
@@ -16,14 +17,15 @@ func (m *Machine) release(in *Input) {
 		m.reject(in.Op, CauseClosed)
 		return
 	case held:
+		// The call takes the grant's place under MaxHeld, so there is always room for it (rule own-capacity).
 		m.count(probeOwnCapacityHeldSlot)
-	case m.pending.calls.len()-m.pending.heldSlots >= m.opts.MaxReleases:
+	case m.pending.calls.len()-m.pending.heldCalls >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
 		m.reject(in.Op, CauseFull)
 		return
 	}
 
-	slot := m.pending.release(in.Key, in.Token)
+	slot := m.pending.findRelease(in.Key, in.Token)
 	if slot == 0 {
 		slot = m.pending.add(releases, in.Key, in.Token)
 		r := m.pending.reqs.at(slot)
@@ -35,7 +37,8 @@ func (m *Machine) release(in *Input) {
 	m.pending.bindCall(slot, in.Op, held)
 }
 
-// retryRelease requeues a release whose connection ended, unless it has no tries left. It reports whether it did.
+// retryRelease puts back a release whose connection has ended, so that the next connection sends it again. If the
+// release has no tries left, it ends as Indeterminate instead. retryRelease reports whether it was put back.
 func (m *Machine) retryRelease(slot int32) bool {
 	if m.pending.reqs.at(slot).tries >= maxTries {
 		m.count(probeReleaseAgainSpent)
@@ -48,28 +51,28 @@ func (m *Machine) retryRelease(slot int32) bool {
 	return true
 }
 
-// cancelJoined cancels one of the calls that share the release in slot, and leaves the release pending. It returns
-// false if the release has no other call and is not being written. The whole release must then be abandoned.
-func (m *Machine) cancelJoined(callSlot, slot int32) bool {
+// cancelCall cancels one call of a release. The release goes on for as long as another call wants it (rule
+// one-release).
+func (m *Machine) cancelCall(callSlot int32) {
+	slot := m.pending.calls.at(callSlot).req
 	r := m.pending.reqs.at(slot)
-	if r.stage == writing {
-		// The release continues if it still has callers when the write finishes.
+	switch {
+	case r.stage == writing:
+		// Only the result of the write can tell NotSent from Indeterminate, so the call is settled then. If no caller
+		// is left, closing the connection makes even a stalled write finish.
 		m.count(cancelProbes[writing])
 		m.pending.calls.at(callSlot).cancelled = true
 		if m.pending.allCancelled(r) {
 			m.closeCarrier(r, ReasonCancel)
 		}
-		return true
-	}
-
-	if r.firstCall == r.lastCall {
+	case r.firstCall != r.lastCall:
+		// Other calls share the release, so only this one ends.
+		m.count(probeOneReleaseCancelAlone)
+		m.settleCall(callSlot, m.resultWithoutReply(slot, CauseCancelled))
+	default:
 		if r.stage == queued && r.tries > 0 {
 			m.count(probeCancelBetweenTries)
 		}
-		return false
+		m.cancelRequest(slot)
 	}
-
-	m.count(probeOneReleaseCancelAlone)
-	m.settleCall(callSlot, m.resultWithoutReply(slot, CauseCancelled))
-	return true
 }

@@ -10,6 +10,7 @@ type result struct {
 	lease   uint32
 }
 
+// emit adds e to the effects of the current step.
 func (m *Machine) emit(e Effect) { m.effects = append(m.effects, e) }
 
 // reject settles an operation as NotSent without adding it to the table.
@@ -17,11 +18,12 @@ func (m *Machine) reject(op OpID, cause Cause) {
 	m.emit(Effect{Kind: EffectComplete, Op: op, Outcome: NotSent, Cause: cause})
 }
 
-// settle completes a request for all its callers and frees it.
+// settle reports res to every caller of a request, and removes the request from the table. A kept waiter has no caller,
+// and so is removed without an effect.
 func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
 	if r.side == releases && res.outcome != Released && res.outcome != NotFound {
-		m.giveUpRelease()
+		m.noteUndone()
 	}
 	for r.firstCall != 0 {
 		m.settleCall(r.firstCall, res)
@@ -32,7 +34,8 @@ func (m *Machine) settle(slot int32, res result) {
 	m.pending.drop(slot)
 }
 
-// settleAcquire completes the caller of an acquire. Unless it is dropped, the acquire remains as a kept waiter.
+// settleAcquire reports res to the caller of an acquire, and detaches that caller. The acquire itself stays in the
+// table, where it is now a kept waiter.
 func (m *Machine) settleAcquire(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
 	m.countSettled(acquires, res.outcome)
@@ -44,12 +47,12 @@ func (m *Machine) settleAcquire(slot int32, res result) {
 		Token:   res.token,
 		Lease:   res.lease,
 	})
-	m.pending.byOp.remove(uint64(r.op), 2*slot)
+	m.pending.acquireByOp.remove(uint64(r.op), slot)
 	r.op = 0
 	r.deadline = Never
 }
 
-// settleCall completes one caller of a release and removes it.
+// settleCall reports res to one caller of a release, and removes that call. The release itself stays in the table.
 func (m *Machine) settleCall(callSlot int32, res result) {
 	c := m.pending.calls.at(callSlot)
 	tries := m.pending.reqs.at(c.req).tries
@@ -65,8 +68,8 @@ func (m *Machine) settleCall(callSlot int32, res result) {
 	m.pending.unbindCall(callSlot)
 }
 
-// resultWithoutReply returns NotSent if no byte of the request was ever accepted, and Indeterminate otherwise (rules
-// not-sent, no-resend).
+// resultWithoutReply returns the result for a caller that stops waiting before the reply: NotSent with the given cause
+// if no byte of the request was ever accepted, and Indeterminate otherwise (rules not-sent, no-resend).
 func (m *Machine) resultWithoutReply(slot int32, cause Cause) result {
 	if m.pending.reqs.at(slot).tries > 0 {
 		return result{outcome: Indeterminate}
@@ -74,9 +77,9 @@ func (m *Machine) resultWithoutReply(slot int32, cause Cause) result {
 	return result{outcome: NotSent, cause: cause}
 }
 
-// settleCancelled settles the calls that were cancelled while their release was being written. If no calls remain, it
-// drops the release and returns true (rule one-release).
-func (m *Machine) settleCancelled(slot int32) bool {
+// settleCancelled settles the calls that were cancelled while their release was being written, and drops the release if
+// that leaves it without a caller (rule one-release). It does nothing for an acquire.
+func (m *Machine) settleCancelled(slot int32) (dropped bool) {
 	r := m.pending.reqs.at(slot)
 	if r.side != releases {
 		return false
@@ -93,28 +96,30 @@ func (m *Machine) settleCancelled(slot int32) bool {
 	if r.firstCall != 0 {
 		return false
 	}
-	m.giveUpRelease()
+	m.noteUndone()
 	m.pending.drop(slot)
 	return true
 }
 
-// keep makes a sent acquire a kept waiter, unless it is one already. Its caller gets Indeterminate.
+// keep makes a sent acquire a kept waiter, unless it is one already. Its caller gets Indeterminate. The acquire stays
+// in the table, so that its reply does not close the connection as unmatched, and a grant can be released.
 func (m *Machine) keep(slot int32) {
 	if r := m.pending.reqs.at(slot); !r.kept() {
 		m.settleAcquire(slot, result{outcome: Indeterminate})
-		m.pending.arm(slot, r.replyBy)
+		m.pending.arm(slot, r.replyBy) // The caller's deadline no longer shortens the timer.
 	}
 }
 
-// abandon gives up on a request (rules cancel, deadline). A request that is being written is settled when the write
-// finishes, any other immediately. Its connection, if it has one, is closed, which also ends a stalled write (rule
-// sent-per-frame).
+// abandon gives up a request for the given cause, without waiting for its reply (rules cancel, deadline). If a
+// connection carries the request, it is closed, since the reply would match nothing.
 func (m *Machine) abandon(slot int32, cause Cause) {
 	r := m.pending.reqs.at(slot)
 	switch r.stage {
 	case queued:
 		m.settle(slot, m.resultWithoutReply(slot, cause))
 	case writing:
+		// Only the result of the write can tell NotSent from Indeterminate, so the request is settled then. Closing the
+		// connection makes even a stalled write finish (rule sent-per-frame).
 		r.endCause = cmp.Or(r.endCause, cause)
 		m.pending.disarm(slot)
 		m.closeCarrier(r, reasonOf(cause))
@@ -132,57 +137,63 @@ func reasonOf(cause Cause) Reason {
 	return ReasonCancel
 }
 
-// expireRequest handles the timer of a request (rules deadline, overdue).
+// expireRequest handles the timer of a request (rules deadline, overdue). A request has a single timer, so its state
+// tells which of its limits has been reached.
 func (m *Machine) expireRequest(slot int32) {
 	r := m.pending.reqs.at(slot)
 	switch {
 	case r.stage == queued, r.stage == writing && r.deadline <= m.now:
+		// No connection took the request in time, or the caller's deadline passed before it was known to be sent.
 		m.countExpired(r)
 		m.abandon(slot, CauseDeadline)
 	case r.deadline <= m.now:
+		// The caller's deadline passed after the acquire was sent. That is no fault of the connection.
 		m.count(probeDeadlineKept)
 		m.keep(slot)
 	case !r.overdue && m.isCarried(r):
+		// The reply has just become overdue. It is still awaited, but the caller of a sent acquire returns now.
 		m.count(overdueProbes[r.side])
+		m.noteOverdue()
 		r.overdue = true
-		r.replyLimit = m.replyLimit()
-		r.replyBy = m.overdue()
+		r.replyLimit = m.missingAtLatest()
+		r.replyBy = m.missingAt()
 		m.pending.arm(slot, r.replyBy)
 		if r.side == acquires && r.stage == sent {
 			m.keep(slot)
 		}
 	case r.stage == sent && m.awaitedUntil(r.replyLimit) > m.now:
+		// The reply was overdue already, but the connection has delivered others since, so it gets more time.
 		m.count(probeOverdueAwaited)
 		r.replyBy = m.awaitedUntil(r.replyLimit)
 		m.pending.arm(slot, r.replyBy)
 	default:
-		// The end of the connection, or of the write, settles or requeues the request.
+		// The reply is missing, or the request is in an unfinished write on a connection that has already ended. Either
+		// way it needs no more timer: the end of the connection or of the write settles or requeues it.
 		m.count(probeOverdueMissing)
 		m.pending.disarm(slot)
 		m.closeCarrier(r, ReasonDeadline)
 	}
 }
 
-// cancel handles InputCancel (rule cancel).
+// cancel handles InputCancel for the acquire or the release call op (rule cancel).
 func (m *Machine) cancel(op OpID) {
-	i := m.pending.byOp.first(uint64(op))
-	if i < 0 {
+	if slot := m.pending.acquireByOp.find(uint64(op)); slot != 0 {
+		m.cancelRequest(slot)
+	} else if callSlot := m.pending.callByOp.find(uint64(op)); callSlot != 0 {
+		m.cancelCall(callSlot)
+	} else {
+		// The operation is settled already, and its outcome stands (rule grant-wins).
 		m.count(probeGrantWinsLateCancel)
-		return
 	}
+}
 
-	ref := m.pending.byOp.at(i)
-	slot := ref / 2
-	if ref%2 == 1 { // a release call; see pending.byOp
-		slot = m.pending.calls.at(ref / 2).req
-		if m.cancelJoined(ref/2, slot) {
-			return
-		}
-	}
-
+// cancelRequest abandons a request whose only caller has cancelled it.
+func (m *Machine) cancelRequest(slot int32) {
 	r := m.pending.reqs.at(slot)
 	if r.deadline <= m.now {
-		return // the timer fires in this step, and may spare the connection
+		// The request's timer fires later in this step and ends the call. Unlike a cancel, it leaves the connection of
+		// a sent acquire open.
+		return
 	}
 	m.count(cancelProbes[r.stage])
 	m.abandon(slot, CauseCancelled)

@@ -2,8 +2,9 @@ package demux
 
 import "cmp"
 
-// shutDown handles InputClose (rule shut-down). It ends the calls of all acquires, and keeps those that were sent, so
-// that their grants can be released. Releases go on as before.
+// shutDown handles InputClose, and starts draining: for up to CloseGrace, the client finishes the releases that it owes
+// (rule shut-down). The calls of all acquires end. Those that were sent become kept waiters, so that their grants can
+// still be released.
 func (m *Machine) shutDown(op OpID) {
 	if m.shuttingDown {
 		return
@@ -15,8 +16,8 @@ func (m *Machine) shutDown(op OpID) {
 	m.closeOp = op
 	m.closeAt = after(m.now, Time(m.opts.CloseGrace))
 
-	// A backoff that has grown could use up that time without a single dial.
-	m.dialAfter = min(m.dialAfter, m.dialFloor)
+	// A backoff that has grown could use up all of CloseGrace without a single dial.
+	m.dialAfter = min(m.dialAfter, m.baseDialAfter)
 	m.failures = [numClasses]uint8{}
 	if c := m.current(); c != nil {
 		m.postponeLeaving(c)
@@ -29,6 +30,7 @@ func (m *Machine) shutDown(op OpID) {
 		case r.stage == queued:
 			m.abandon(slot, CauseClosed)
 		case r.stage == writing:
+			// The call ends when the write does. Unlike abandon, this leaves the connection open for the releases.
 			r.endCause = cmp.Or(r.endCause, CauseClosed)
 		default:
 			m.count(probeShutDownKept)
@@ -37,13 +39,15 @@ func (m *Machine) shutDown(op OpID) {
 	}
 }
 
-// advanceShutdown stops once no release is owed or the time is up, and completes InputClose when nothing is left.
+// advanceShutdown ends the draining once there is no work left or CloseGrace is over. After that, it completes
+// InputClose as soon as all connections are gone.
 func (m *Machine) advanceShutdown() {
-	if m.draining && (!m.owesRelease() || m.closeAt <= m.now) {
-		m.stop()
+	if m.draining && (!m.hasWorkLeft() || m.closeAt <= m.now) {
+		m.endDraining()
 	}
 
-	// Checking the connections is enough: any remaining request is being written to one of them.
+	// The requests need no check of their own. Any that is left after the draining waits for the result of a write, and
+	// is settled before the slot of its connection is freed.
 	if m.closeOp == 0 || m.draining || m.used > 0 {
 		return
 	}
@@ -51,33 +55,36 @@ func (m *Machine) advanceShutdown() {
 	m.closeOp = 0
 }
 
-// owesRelease reports whether a release has no reply yet, or an acquire may still be granted.
-func (m *Machine) owesRelease() bool { return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 }
+// hasWorkLeft reports whether any request or lane entry is left. A kept waiter counts, because it may still get a grant
+// that has to be released.
+func (m *Machine) hasWorkLeft() bool { return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 }
 
-// mayLeave reports whether the shutdown has a release that another node could take. An acquire in flight is no reason
-// to leave a silent node: it may be waiting for its lock, and only this connection can deliver the grant.
+// mayLeave reports whether the shutdown should close a connection that falls silent, because it has a release that
+// another node could take. An acquire in flight is no reason to leave: it may be waiting for its lock, and only this
+// connection can deliver the grant.
 func (m *Machine) mayLeave() bool {
 	return m.draining && (m.pending.all.len(releases) > 0 || len(m.lane.entries) > 0)
 }
 
-// postponeLeaving restarts the time for which a shutdown stays with a node that is silent. The usual limits would use
-// up all of CloseGrace there.
+// postponeLeaving restarts the time for which a shutdown stays with c while its node is silent. A shutdown needs this
+// shorter limit because by default DialTimeout and Grace are each longer than all of CloseGrace.
 func (m *Machine) postponeLeaving(c *conn) {
 	if m.draining {
 		c.leaveAt = after(m.now, Time(m.opts.CloseStall()))
 	}
 }
 
-// giveUpRelease notes a release that ends without a reply, if the shutdown has to report it.
-func (m *Machine) giveUpRelease() {
+// noteUndone counts a release that has been given up without a reply, for Effect.Undone. Only those after InputClose
+// count.
+func (m *Machine) noteUndone() {
 	if m.shuttingDown {
 		m.undone++
 	}
 }
 
-// stop closes the current connection and gives up all that is left.
-func (m *Machine) stop() {
-	if m.owesRelease() {
+// endDraining closes the current connection, and gives up all remaining requests and lane entries.
+func (m *Machine) endDraining() {
+	if m.hasWorkLeft() {
 		m.count(probeShutDownGrace)
 	}
 	m.draining = false

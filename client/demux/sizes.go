@@ -5,7 +5,7 @@ type Sizes struct {
 	Acquires int // acquires that are not settled, and kept waiters; at most Options.MaxAcquires
 	Releases int // release calls that are not settled, joined ones included
 	Lane     int // orphan releases; at most Options.MaxLane
-	Held     int // grants remembered for rule held-grant; at most Options.MaxHeld
+	Held     int // grants that the client tracks because callers hold them; at most Options.MaxHeld
 }
 
 // Sizes returns the current sizes of m's tables.
@@ -26,32 +26,41 @@ func (m *Machine) Leaks() int {
 	n := m.Sizes()
 	o := &m.opts
 
-	requests := n.Acquires + p.all.len(releases)
-	heldSlots := 0
+	// Free slots are zeroed, so the two loops need not skip them.
+	heldCalls := 0
 	for i := range p.calls.slots {
 		if p.calls.slots[i].held {
-			heldSlots++
+			heldCalls++
 		}
 	}
-
-	ops, endless := n.Releases, 0
+	acquireCallers, endless := 0, 0
 	for i := range p.reqs.slots {
 		r := &p.reqs.slots[i]
 		if r.op != 0 {
-			ops++
+			acquireCallers++
 		}
 		if r.seq != 0 && r.timer == 0 && r.stage != writing { // Neither a timer nor the end of a write will free it.
 			endless++
 		}
 	}
 
-	leaks := endless + max(0, n.Acquires-o.MaxAcquires, n.Releases-heldSlots-o.MaxReleases, n.Lane-o.MaxLane,
-		n.Held+heldSlots-o.MaxHeld)
-	for _, pair := range [...][2]int{
-		{p.reqs.len(), requests}, {p.byID.n, requests}, {p.byOp.n, ops},
-		{h.grants.len(), n.Held}, {h.byID.n, n.Held}, {p.heldSlots, heldSlots},
-	} {
-		leaks += max(pair[0]-pair[1], pair[1]-pair[0])
-	}
-	return leaks
+	overLimit := max(0,
+		n.Acquires-o.MaxAcquires,
+		n.Releases-heldCalls-o.MaxReleases,
+		n.Lane-o.MaxLane,
+		n.Held+heldCalls-o.MaxHeld)
+
+	requests := n.Acquires + p.all.len(releases)
+	mismatched := distance(p.reqs.len(), requests) +
+		distance(p.byID.n, requests) +
+		distance(p.acquireByOp.n, acquireCallers) +
+		distance(p.callByOp.n, n.Releases) +
+		distance(p.heldCalls, heldCalls) +
+		distance(h.grants.len(), n.Held) +
+		distance(h.byID.n, n.Held)
+
+	return endless + overLimit + mismatched
 }
+
+// distance returns the absolute difference between two counts.
+func distance(a, b int) int { return max(a-b, b-a) }

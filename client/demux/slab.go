@@ -7,9 +7,10 @@ type slab[T any] struct {
 	free  []int32 `state:"neutral: slots are interchangeable"`
 }
 
+// at returns a pointer to the value in slot. The pointer is valid until the next add.
 func (s *slab[T]) at(slot int32) *T { return &s.slots[slot] }
 
-// len returns the number of slots in use.
+// len returns the number of slots in use. Slot 0 does not count, and exists only after the first add.
 func (s *slab[T]) len() int { return max(1, len(s.slots)) - 1 - len(s.free) }
 
 // add stores v and returns its slot. It invalidates the pointers returned by at.
@@ -22,6 +23,7 @@ func (s *slab[T]) add(v T) int32 {
 	}
 
 	if len(s.slots) == 0 {
+		// Slot 0 means none, so it is never handed out.
 		var none T
 		s.slots = append(s.slots, none)
 	}

@@ -32,8 +32,10 @@ func (m *Machine) sizeConns(n int) {
 	m.conns = slices.Grow(m.conns[:0], n)[:n]
 }
 
+// copyFrom makes c a copy of src that uses c's own buffers.
 func (c *conn) copyFrom(src *conn) {
 	if src.state == vacant {
+		// The other fields of a vacant slot do not matter, since a dial resets them.
 		c.state = vacant
 		return
 	}

@@ -108,7 +108,7 @@ func TestRequeueRestoresArrival(t *testing.T) {
 	p.putBack(slots[2])
 	p.putBack(slots[0])
 	require.Zero(t, p.reqs.at(slots[0]).gen, "the state must not depend on which connection failed to send it")
-	p.requeue()
+	p.rebuildQueues()
 	var order []int32
 	for s := p.queue.head(acquires); s != 0; s = p.queue.next(s) {
 		order = append(order, s)
