@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/client/wire"
 )
 
 // An index behaves like a list of pairs. The key range is small, to force collisions.
@@ -153,4 +155,16 @@ func TestReleasing(t *testing.T) {
 		require.True(t, p.releasing(token))
 		require.False(t, p.releasing(token+1))
 	}
+}
+
+// Once the release of an orphan is answered, its timer no longer asks for a tick.
+func TestAnsweredOrphanHasNoTimer(t *testing.T) {
+	m, err := New(smallOptions())
+	require.NoError(t, err)
+	m.lane.add(m, "k", 7)
+	require.True(t, m.appendLane(&conn{gen: 1}))
+	require.NotEqual(t, Never, m.Deadline())
+
+	require.True(t, m.lane.acknowledge(m, 1, &wire.Message{Op: wire.OpReleased, Key: []byte("k"), Token: 7}))
+	require.Equal(t, Never, m.Deadline())
 }
