@@ -172,7 +172,8 @@ func (c *client) wasSeenBeforeClose(call *call) bool {
 }
 
 // mayNoticeAfter reports whether the client may have noticed an input only after the moment m, because the input came
-// later than m, or less than one slack earlier.
+// later than m, or less than one slack earlier. For example, a connection is lost 1 ms before a call begins. The client
+// may still pass the call to that connection, and so the loss can explain why the call fails.
 func (c *client) mayNoticeAfter(input, m moment) bool {
 	return input.running+c.traits.Slack > m.running
 }

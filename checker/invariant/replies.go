@@ -190,8 +190,9 @@ func (c *client) hasJoined(call *call) bool {
 	case c.mayBeTurnedAway(call):
 		return false // A client that is full or closed may refuse the call instead.
 	case c.hasSlack():
-		// The first request may have ended before the client got to the call, which then has a later one to itself. So
-		// the call has surely joined only if its first request is still under way after the slack.
+		// The request of the earlier release may have ended before the client got to this call, which then gets a new
+		// one. So the call has surely joined only if no request was sent for it before the present one, and that still
+		// awaits its reply one slack after the call began.
 		return call.stage == awaiting && !call.sentBefore && c.hasReacted(call.start)
 	}
 	return true

@@ -79,6 +79,7 @@ func (c *client) failWasSent(call *call) {
 	const sent = "the transport has accepted a byte of its request"
 	switch {
 	case call.shared:
+		// The request may have been written for another caller, so a cancel of this one need not be what went wrong.
 		c.fail(rule.NotSent, markOfKind(trace.FrameSent),
 			"the transport has accepted a byte of a release of its grant, and that request is this call's too")
 	case call.cancelled:

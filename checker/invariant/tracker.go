@@ -237,8 +237,11 @@ type grant struct {
 
 	releaseCalledAt trace.Time // the reading of the client's clock at the first Release
 
-	concluded     bool   `state:"unused: separate releases"` // a release has returned, and not as NotSent
-	reservedUntil moment `state:"unused: MaxHeld"`           // the step of its delivery, and the end of its lease
+	// A release has returned, and not as NotSent. A request that was sent may have been that call's, so another release
+	// of the grant can still be NotSent (see exemptOthersRequest).
+	concluded bool `state:"unused: separate releases"`
+
+	reservedUntil moment `state:"unused: MaxHeld"` // the step of its delivery, and the end of its lease
 }
 
 // An input summarizes what the client is reacting to in the current step. If the client then does something wrong, the

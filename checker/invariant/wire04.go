@@ -141,7 +141,8 @@ func (c *client) checkSentAgain(call *call) {
 //
 // For example, the release gets the reply I, and the connection stays open. The client backs off before its next try,
 // although the connection is idle. That would be reported as a violation of lane. The exemption ends after the client's
-// longest back-off.
+// longest back-off. That counts from the reply, or from when the connection became working if that was later, since the
+// client could not try before.
 //
 // Test trace: "passes by orphan-retry" in testdata/wire04.txt.
 func (c *client) exemptOrphanRetry(o *orphan) bool {

@@ -18,7 +18,8 @@ func (m *Machine) owner(counter uint64) uint64 { return m.opts.OwnerBase + count
 // counterOf is the inverse of owner.
 func (m *Machine) counterOf(owner uint64) uint64 { return owner - m.opts.OwnerBase }
 
-// issued reports whether this client has given owner to one of its acquires.
+// issued reports whether this client has given owner to one of its acquires. An unmatched grant to any other owner may
+// be another client's lock, and must not be released as an orphan (rule held-grant).
 func (m *Machine) issued(owner uint64) bool {
 	counter := m.counterOf(owner)
 	return m.opts.First < counter && counter <= m.ownerCounter

@@ -546,8 +546,9 @@ func (r *Recorder) AppendHistory(dst []byte) []byte {
 	return e.Dst
 }
 
-// AppendState appends a canonical encoding of r at a time. Recorders with equal encodings end with equal histories,
-// given the same further events.
+// AppendState appends a canonical encoding of r. Recorders with equal encodings end with equal histories, given the
+// same further events. now is the present time. It is a part of the encoding because the history has absolute times,
+// while the encoding of the cluster says only how long after now its events will come.
 func (r *Recorder) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: r.AppendHistory(dst)}
 	e.Uint(uint64(now), uint64(len(r.open)), uint64(len(r.calls)), uint64(len(r.tries)))
