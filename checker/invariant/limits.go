@@ -212,7 +212,11 @@ func (c *client) checkStalls() {
 // checkConnStall holds conn, which is up, to the timeouts of its handshake and its write, and to the Heartbeat.
 func (c *client) checkConnStall(conn *conn) {
 	if start, timeout := c.handshakeLimit(conn); !conn.greeted && c.hasPassed(start, timeout) {
-		c.failStall(conn, &conn.dial, "the dial with its handshake", timeout)
+		what := "the dial with its handshake"
+		if c.traits.ChecksLeader {
+			what = "the dial with its handshake and its first leader check"
+		}
+		c.failStall(conn, &conn.dial, what, timeout)
 	}
 	if conn.writing && c.hasPassed(conn.writeAt, c.traits.WriteTimeout) && !c.mayWriteBeUntimed(conn) {
 		c.failStall(conn, &conn.write, "the write", c.traits.WriteTimeout)
@@ -229,7 +233,7 @@ func (c *client) checkReplyStall(req *request) {
 	}
 	conn := c.conn(req.conn)
 	if !conn.down && c.hasReplyLimitPassed(req) && !c.mayReplyBeUntimed(req) {
-		c.failStall(conn, &req.frame, "the reply, once it is due,", c.replyLimit(req))
+		c.failStall(conn, &req.frame, "the reply, counted from the write plus the wait,", c.replyLimit(req))
 	}
 }
 

@@ -33,8 +33,8 @@ type runCmd struct {
 	Stacks  bool   `group:"output" help:"Print the stacks of a guest's goroutines at the step of the violation."`
 	Repeat  bool   `group:"output" help:"Check that the run is deterministic, by repeating it up to 86 times."`
 	History string `group:"output" placeholder:"FILE" help:"Write the calls and returns, for 'ticketsim check'."`
-	Bisect  bool   `group:"output" help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 cannot be tested."`
-	JSON    bool   `group:"output" name:"json" help:"Print JSON (go doc ./sim/report/timeline), or one object per file."`
+	Bisect  bool   `group:"output" help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 untestable."`
+	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/report/timeline."`
 }
 
 // Run implements "ticketsim run".

@@ -112,7 +112,7 @@ func details(f *sweep.Finding) string {
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
 	if f.FaultyServer {
-		runs += "; all with a faulty server"
+		runs += "; all with a server that misbehaves, which does not excuse the client"
 	}
 	return text + trace.Wrap(runs, 8)
 }
