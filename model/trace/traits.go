@@ -35,6 +35,7 @@ type Traits struct {
 
 	// The client gives up neither sooner nor later than its timeouts. One that is 0 may be anything from a second up.
 	// A client with one timer for a whole call declares that as ReplyTimeout, and no QueueTimeout.
+	// ReplyTimeout counts from the start of the request's write, however long that takes, plus the wait in the request.
 	// The time that an acquire takes to find a connection counts toward its wait, unless the client has FailsFast.
 	DialTimeout      Time // for a dial with its handshake
 	HandshakeTimeout Time // for the handshake, if that has a timer of its own
@@ -82,6 +83,7 @@ type Traits struct {
 	// EveryNode says that the client connects to every node, rather than to one at a time.
 	EveryNode bool
 	// ChecksLeader says that the client sends the requests of callers only to a node that has shown that it leads.
+	// The first leader check is then a part of the handshake, so DialTimeout or HandshakeTimeout runs until its answer.
 	ChecksLeader bool
 	// Redials says that after a connection that has answered a request, the client dials the same node again unless it
 	// has a hint. Only then can the trace show that it has forgotten a hint.
