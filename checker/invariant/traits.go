@@ -58,6 +58,7 @@ func (c *client) suspectTraits(broken rule.Invariant, f *trace.Failure) (s suspe
 		s.addIf(!t.EveryNode, "EveryNode")
 	case broken == rule.Recovers:
 		s.addIf(true, "BackoffMax", "QueueTimeout")
+		s.addIf(len(c.owners) == 0, "Wire") // The client has never got as far as writing an acquire.
 		s.addIf(t.ChecksLeader, "ChecksLeader")
 	case broken == rule.Orphan && f.Omission, broken == rule.Lane:
 		s.addIf(true, "Lane", "LaneTimeout")

@@ -162,7 +162,8 @@ func (w *worker) advance(from *node) {
 		if w.checksHistories() {
 			w.checkHistory(to)
 		}
-	case !w.opts.noSymmetry && c.StartedOutOfOrder(): // Another path has the same run with the callers or clients swapped.
+	case !w.opts.noSymmetry && c.StartedOutOfOrder():
+		// Another path has the same run with the callers or clients swapped.
 		w.report.Symmetric += count
 	default:
 		w.arrive(from, to)
