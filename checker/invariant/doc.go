@@ -12,8 +12,8 @@
 //
 //   - Every result that a caller got is that of the reply to its own request, and agrees with what the server
 //     committed. No caller was told NotSent about a request that was sent, or Indeterminate about one that was not.
-//   - No acquire was sent twice, and each asked for what its caller had asked for. No lock was released while a caller
-//     held it. The grants that came too late for their callers were released, as far as the lane had room and time.
+//   - No acquire was sent twice, and each asked for what its caller had asked for. The client released no lock that one of
+//     its callers held. It released the grants that came too late, as far as its lane had room and time.
 //   - In the step of a reply, a cancel or the end of a connection, the client returned the calls and closed the
 //     connection as the rules require. It followed the leader hint, and paused after an error.
 //   - It gave up a call, or closed a connection in use, only for a cause that the trace shows. Each declared timeout
@@ -23,11 +23,13 @@
 //
 // A client with slack has goroutines or threads, and gets the time [trace.Traits.Slack] for each reaction. The trace
 // shows when an input reached it, but not when it looked at that input, nor what waits in its buffers. A pass proves
-// the same with three concessions:
+// the same with concessions, of which these are the chief ones:
 //
 //   - Each reaction and each timer may be late by the slack, and a timer may have started that much earlier.
 //   - Inputs that came within one slack may have been handled in any order. If a grant and a cancel came 1 ms apart,
 //     then both Granted and Indeterminate pass.
+//   - While a write blocks, the client need not read that connection, and the timers of the requests behind the write
+//     may already run.
 //   - A request may have been handed to a connection before the trace shows it. So Indeterminate passes for a request
 //     that was never written, if a connection that could have held it went down.
 //
@@ -63,9 +65,9 @@
 //
 // # Terms
 //
-// The protocol defines owner, token, orphan, lane, leader hint and leader check, and names the replies by letters: A
-// (granted), T (timed out), B (busy), R (released), N (not found), M (moved), L (notice of a leader) and E (error). An
-// orphan is a grant that no caller will get, and the lane is the queue in which the client releases orphans.
+// Owner, token, leader hint and leader check are terms of the protocol. Replies are named by letters: A (granted), T
+// (timed out), B (busy), R (released), N (not found), M (moved), L (notice of a leader) and E (error). An orphan is a
+// grant that no caller will get, and the lane is the queue in which the client releases orphans.
 //
 //	step         the client handles one input: a call, a read, the end of a write, or its timer
 //	call         an Acquire, Release or Close that has not returned
