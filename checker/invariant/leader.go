@@ -283,7 +283,7 @@ func (c *client) noteWorking(conn *conn, req *request) {
 	// requests back for it (see exemptChecking), so its time to write them starts again.
 	r := &c.route
 	isNews := r.working != conn.id || req.isLeaderCheck()
-	if isNews && c.mustRead(conn) && !c.exemptOldRequest(req) {
+	if isNews && c.mustRead(conn) && !c.exemptOldRequest(req) && !c.exemptHeartbeat(conn, req) {
 		r.working = conn.id
 		r.workingAt = c.now()
 		conn.rejecting = false
@@ -331,6 +331,21 @@ func (c *client) exemptOldRequest(req *request) bool {
 	doubtedAt := c.route.doubtedAt
 	old := req.writtenAt.steps < doubtedAt.steps || c.mayNoticeAfter(doubtedAt, req.writtenAt)
 	return c.exempt("old-request", old)
+}
+
+// exemptHeartbeat keeps the reply to req from making conn the working connection, if req is a leader check of a client
+// that connects to every node and does not declare ChecksLeader. Such a client also tests connections that it has not
+// chosen for new requests, and only to see that their nodes are alive.
+//
+// For example, an acquire waits on connection 1, and an L names a node that refuses the client. The client keeps trying
+// that node, and meanwhile tests connection 1 with a heartbeat, which is answered. Without the exemption, the guarantee
+// "prompt" would require the next request on connection 1. The exemption ends when conn answers any other new request.
+// Until then, the guarantee "progress" limits how long the client may stay away from the leader.
+//
+// Test trace: "passes by heartbeat" in testdata/requests.txt.
+func (c *client) exemptHeartbeat(conn *conn, req *request) bool {
+	isHeartbeat := req.isLeaderCheck() && !c.traits.ChecksLeader
+	return c.exempt("heartbeat", c.traits.EveryNode && isHeartbeat && c.route.working != conn.id)
 }
 
 // backoff: E no_leader, not_active and auth_failed close the connection, and each has its own pause before the next

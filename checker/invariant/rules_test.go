@@ -125,7 +125,9 @@ func TestEveryExemptionNamesItsTrace(t *testing.T) {
 // A rule must not look fully checked where an exemption has kept it from failing.
 func TestWhatIsExcusedIsCounted(t *testing.T) {
 	// These decide whether there is an occasion at all: whether a connection is working, or has been a try at its node.
-	noOccasion := []string{"checking", "old-request", "doubt-behind-write", "side-connection", "caller-left"}
+	noOccasion := []string{
+		"checking", "old-request", "heartbeat", "doubt-behind-write", "side-connection", "caller-left",
+	}
 	// One mistake can break two rules. It is reported under the more specific, and may be excused under the other.
 	general := map[string]rule.Invariant{"lane": rule.Orphan, "values": rule.JustifiedClose}
 
