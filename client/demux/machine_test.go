@@ -114,6 +114,20 @@ func TestBackoffGrows(t *testing.T) {
 	require.Equal(t, 50*millisecond, h.m.dialAfter-h.now)
 }
 
+// The limit of a dial stays at its maximum. If it were doubled further, it would overflow during a long outage.
+func TestDialLimitStopsGrowing(t *testing.T) {
+	h := newHarness(t, Options{ConnectTimeout: time.Hour})
+	h.acquire(1, "k", 0)
+	var limit Time
+	for gen := Generation(1); gen <= 64; gen++ {
+		limit = h.m.Deadline() - h.now
+		h.advanceTo(h.m.Deadline())
+		h.closed(gen)
+		h.advanceTo(h.m.dialAfter)
+	}
+	require.Equal(t, 30*second, limit)
+}
+
 // Each class has a cap of its own, and the answers to leader checks do not keep it from getting there.
 func TestBackoffAfterMoved(t *testing.T) {
 	h := newHarness(t, Options{ConnectTimeout: time.Hour})
