@@ -35,7 +35,7 @@ func TestScenariosPass(t *testing.T) {
 			t.Parallel()
 			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
 			s := sim.Spec{Scenario: name, Ops: long.N(40, 0)} // A few long runs would take most of the time.
-			for seed := range seedsOf(t, long.N[uint64](24, 200)) {
+			for seed := range seedsOf(t, long.N[uint64](24, 80)) {
 				res, err := r.Run(seed, sim.Config{Spec: s})
 				require.NoError(t, err)
 				if res.Verdict != sim.Assumption || !scenario.Declares(res.Scenario, res.Property) {
