@@ -12,8 +12,8 @@
 //
 //   - Every result that a caller got is that of the reply to its own request, and agrees with what the server
 //     committed. No caller was told NotSent about a request that was sent, or Indeterminate about one that was not.
-//   - No acquire was sent twice, and each asked for what its caller had asked for. The client released no lock that one of
-//     its callers held. It released the grants that came too late, as far as its lane had room and time.
+//   - No acquire was sent twice, and each asked for what its caller had asked for. The client released no lock that one
+//     of its callers held. It released the grants that came too late, as far as its lane had room and time.
 //   - In the step of a reply, a cancel or the end of a connection, the client returned the calls and closed the
 //     connection as the rules require. It followed the leader hint, and paused after an error.
 //   - It gave up a call, or closed a connection in use, only for a cause that the trace shows. Each declared timeout

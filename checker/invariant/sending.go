@@ -223,7 +223,7 @@ func (c *client) mayHoldUnseenRequest(conn *conn) bool {
 }
 
 // An unwritten is an acquire that has returned before its frame appeared. If a frame appears that belongs to no open
-// call, checkTerms looks for its call among these.
+// call, checkAcquireWithoutCall looks for its call among these.
 type unwritten struct {
 	key            int32
 	lease          trace.Time
@@ -282,8 +282,8 @@ func (c *client) takeUnwritten(e *trace.Event) (_ unwritten, ok bool) {
 //
 // For example, 65 acquires return Failed while the client has no connection, which is more than unwrittenMax. The
 // client then connects, and writes the frame of the first. Without the exemption, the guarantee "terms" would report
-// that no caller has asked for it. The exemption ends when each such call has had one frame: checkTerms counts
-// client.forgotten down.
+// that no caller has asked for it. The exemption ends when each such call has had one frame: checkAcquireWithoutCall
+// counts client.forgotten down.
 //
 // Test trace: "passes by forgotten-call" in testdata/sending.txt.
 func (c *client) exemptForgottenCall() bool { return c.exempt("forgotten-call", c.forgotten > 0) }
