@@ -8,6 +8,7 @@
 //
 // A mutant is swept first. If it survives, the tests of the packages that it changes are run. One that only changes
 // policy goes straight to the tests. A mutant that nothing kills must be listed, with a reason, in survivors.txt.
+// A guest runs about a hundred times slower than the core, so its mutants get a hundredth of --seeds.
 //
 // All mutants are compiled into one binary with go build -overlay, so the source tree is never modified. Each mutated
 // function starts with a switch that calls the variant of the selected mutant (mutant schemata: Untch, Offutt and
