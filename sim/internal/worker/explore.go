@@ -148,7 +148,8 @@ const stateBytesMax = 32
 // Suppose that another searcher hangs in a step from the state S. Then S is never finished, and neither is any state on
 // the path to S, because a state is finished only after all its successors. A searcher does not wait for an unfinished
 // state, but enters it and takes its steps itself. So the first searcher cannot complete the search without coming to S
-// and taking the same step. It hangs there too, and the watchdog sees that.
+// and taking the same step. It hangs there too, and the watchdog sees that. If the first searcher stops earlier, at a
+// violation or a limit, it waits for the others, and the watchdog limits that wait.
 func (s *server) explore(j *exploreJob) (r reply) {
 	// ServeIfWorker has tuned the runtime for one simulation at a time with a small heap. A search needs a thread for
 	// each searcher, and its visited set can outgrow any fixed limit, so garbage must stay a small part of the heap.

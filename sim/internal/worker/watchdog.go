@@ -19,9 +19,11 @@ const (
 	stackMax     = 4 << 20  // an endless recursion must reach it well before stepCPU
 	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
 	heapMax      = 1 << 30
-	simulatorCPU = 30 * time.Second // the simulator's time between two calls of the client
 	pollInterval = 50 * time.Millisecond
 )
+
+// simulatorCPU limits the simulator's time between two calls of the client. Only tests change it.
+var simulatorCPU = 30 * time.Second
 
 // exitLimitExceeded is the exit status of a worker process that has exceeded a limit of time or memory.
 const exitLimitExceeded = 124
@@ -94,6 +96,9 @@ func (w *watchdog) enforceLimits() {
 		case current != timed: // The job has moved on since the previous tick.
 			timed, spent, heapAtStart = current, 0, heap
 		case doing == inSimulator:
+			if waitsForSearchers.MatchString(w.stack()) { // One of them may be in a deadlock, which uses no CPU time.
+				used = pollInterval
+			}
 			spent += used
 			exceeded = exceeded || spent > simulatorCPU
 		case doing == inClient:
@@ -124,6 +129,10 @@ func exitAfterGoexit() {
 
 // blockedState matches the stack of a goroutine that is waiting for something.
 var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait|syscall)`)
+
+// waitsForSearchers matches the stack of the first goroutine of a search while it waits for the others to return. The
+// simulator's other waits are no sign of a hang: it may be writing to a parent that has been suspended, for example.
+var waitsForSearchers = regexp.MustCompile(`^goroutine .*\[sync\.WaitGroup\.Wait`)
 
 // stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
 func (w *watchdog) stack() string {

@@ -1,0 +1,54 @@
+package worker_test
+
+import (
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/explore"
+	"ticketing/sim/internal/worker"
+	"ticketing/sim/sweep"
+)
+
+// exploreIsolated searches a scope in a worker process, which is the test t.
+func exploreIsolated(t *testing.T, a *adapter.Adapter, o explore.Options) explore.Report {
+	usual := *worker.SimulatorCPU
+	*worker.SimulatorCPU = 500 * time.Millisecond // The worker process runs this line too, and then stays in Isolate.
+	defer func() { *worker.SimulatorCPU = usual }()
+
+	r := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	defer r.Close()
+	report, err := r.Explore(sim.Spec{Scenario: "handshake"}, o)
+	require.NoError(t, err)
+	return report
+}
+
+// The first searcher reaches the limit on states, and then waits for the second, which is blocked for good.
+func TestSearchEndsAlthoughAnotherSearcherIsBlocked(t *testing.T) {
+	secondIsBlocked := make(chan struct{})
+	announce := sync.OnceFunc(func() { close(secondIsBlocked) })
+	step := func(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+		if isFirst := strings.Contains(string(debug.Stack()), "worker.ServeIfWorker"); !isFirst {
+			announce()
+			select {}
+		}
+		if hasSecond := runtime.GOMAXPROCS(0) > 1; hasSecond {
+			<-secondIsBlocked
+		}
+		return c.Step(now, in)
+	}
+
+	report := exploreIsolated(t, core.New(demuxtest.New(step)), explore.Options{Workers: 2, StatesMax: 50})
+	require.Equal(t, explore.LimitStates, report.Limit)
+	require.Nil(t, report.Violation)
+}
