@@ -17,6 +17,8 @@ type crash struct {
 	hang   bool          // the process exceeded a limit of time or memory
 	reason string        // one line
 	frames []stack.Frame // the top of the stack that the process printed; empty after a plain os.Exit
+
+	simulatorTimeout bool // the limit of the hang was simulatorCPU
 }
 
 // fatalError matches the line in which the Go runtime says why it ends a process. Its first group is the text of a
@@ -28,9 +30,10 @@ func newCrash(status int, stderr string) *crash {
 	c := &crash{frames: stack.Top(stderr), reason: fmt.Sprint("exit status ", status)}
 
 	// A client could call os.Exit with the watchdog's status, but only the watchdog prints a stack first.
-	if status == exitLimitExceeded && c.frames != nil {
-		// Which limit an endless loop reaches first depends on the machine, so it must not affect the result.
+	if (status == exitLimitExceeded || status == exitSimulatorTimeout) && c.frames != nil {
+		// Which limit an endless loop reaches first depends on the machine, so the reason does not name it.
 		c.hang = true
+		c.simulatorTimeout = status == exitSimulatorTimeout
 		c.reason = "the step does not return within its limits of CPU time and memory"
 	} else if m := fatalError.FindStringSubmatch(stderr); m != nil {
 		c.reason = m[1] + m[2]

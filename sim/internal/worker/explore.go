@@ -97,10 +97,10 @@ type searchEnd struct {
 // crashReport returns the report of a traced search that has crashed.
 func (e *searchEnd) crashReport() explore.Report {
 	var res sim.Result
-	if e.crash.hang && !e.inClient {
-		// The watchdog has ended the process between two calls of the client, which is taken to be for the size of the
-		// heap. That limit grows with the states of the search, so the excess belongs to the client: it can leak a
-		// little in each step, and the heap then passes the limit at any moment. The stack of that moment says nothing.
+	if e.crash.hang && !e.inClient && !e.crash.simulatorTimeout {
+		// The watchdog has ended the process between two calls of the client, for the size of the heap. That limit
+		// grows with the states of the search, so the excess is taken to be the client's: it can leak a little in each
+		// step, and the heap then passes the limit at any moment. The stack of that moment says nothing.
 		outOfMemory := crash{hang: true, reason: "the search runs out of memory"}
 		outOfMemory.setFailure(&res, blameClient)
 	} else {

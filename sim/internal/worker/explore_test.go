@@ -12,11 +12,13 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/explore"
 	"ticketing/sim/internal/worker"
+	"ticketing/sim/property"
 	"ticketing/sim/sweep"
 )
 
@@ -51,4 +53,18 @@ func TestSearchEndsAlthoughAnotherSearcherIsBlocked(t *testing.T) {
 	report := exploreIsolated(t, core.New(demuxtest.New(step)), explore.Options{Workers: 2, StatesMax: 50})
 	require.Equal(t, explore.LimitStates, report.Limit)
 	require.Nil(t, report.Violation)
+}
+
+func TestHangOfSimulatorInSearchIsAnInternalError(t *testing.T) {
+	a := *core.Default
+	a.Traits = func(any) trace.Traits { // The simulator calls this outside the steps of the client.
+		for rounds := 0; ; rounds++ {
+		}
+	}
+
+	v := exploreIsolated(t, &a, explore.Options{Workers: 1}).Violation
+	require.NotNil(t, v)
+	require.Equal(t, property.SimulatorHang, v.Property, v.Notes)
+	require.Equal(t, sim.InternalError, v.Verdict)
+	require.Contains(t, v.Notes[1], "explore_test.go:")
 }

@@ -25,8 +25,11 @@ const (
 // simulatorCPU limits the simulator's time between two calls of the client. Only tests change it.
 var simulatorCPU = 30 * time.Second
 
-// exitLimitExceeded is the exit status of a worker process that has exceeded a limit of time or memory.
-const exitLimitExceeded = 124
+// The exit statuses of a worker process that has exceeded a limit.
+const (
+	exitLimitExceeded    = 124 // a limit of memory, or of the client's time
+	exitSimulatorTimeout = 125 // simulatorCPU
+)
 
 // An activity is what the goroutine that runs the jobs is doing.
 type activity uint64
@@ -69,8 +72,7 @@ func (w *watchdog) allowExtraHeap(bytes uint64) {
 	w.extraHeap.Store(max(w.extraHeap.Load(), bytes))
 }
 
-// enforceLimits runs for ever. If an activity takes too much time or memory, it prints the stack of the goroutine that
-// runs the jobs, and exits.
+// enforceLimits runs for ever. If an activity takes too much time or memory, it ends the process.
 func (w *watchdog) enforceLimits() {
 	var (
 		cpuBefore time.Duration // the CPU time of the process at the previous tick
@@ -100,7 +102,9 @@ func (w *watchdog) enforceLimits() {
 				used = pollInterval
 			}
 			spent += used
-			exceeded = exceeded || spent > simulatorCPU
+			if spent > simulatorCPU {
+				w.exit(exitSimulatorTimeout)
+			}
 		case doing == inClient:
 			stack := w.stack()
 			if stack == "" {
@@ -113,10 +117,15 @@ func (w *watchdog) enforceLimits() {
 			exceeded = exceeded || spent > w.stepCPU || heap > heapAtStart+stepHeapMax
 		}
 		if exceeded {
-			fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())
-			os.Exit(exitLimitExceeded)
+			w.exit(exitLimitExceeded)
 		}
 	}
+}
+
+// exit prints the stack of the goroutine that runs the jobs, and ends the process with the given status.
+func (w *watchdog) exit(status int) {
+	fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())
+	os.Exit(status)
 }
 
 // exitAfterGoexit ends the process after the client has ended the goroutine that runs the jobs, with runtime.Goexit.
