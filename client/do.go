@@ -9,6 +9,10 @@ import "context"
 // caller into running fn again. The Ending reports the result of the release. After Lost or Gone, someone else may have
 // held the lock while fn ran.
 //
+// Do returns the error of fn unchanged, so that error says nothing about the lock of Do. If fn itself uses a Client and
+// passes on its error, the result matches ErrNotSent, for example, although fn has run. A caller that repeats Do on such
+// an error must therefore note in fn that it was called. [Retry.Do] never looks at the error of fn.
+//
 // Do takes as long as [Client.Acquire], fn and [Grant.Release] together. There is no try-lock: even with a wait of
 // zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do
 // can return as long after fn as Release may take: 13.5s by default.

@@ -51,6 +51,10 @@ var ErrUnreleased = errors.New("a release got no reply, so its lock may be held 
 // An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
 // caller's context was done, it also matches that context's error and cause. If the request could not be sent in
 // time, or its reply was overdue, it matches context.DeadlineExceeded.
+//
+// It matches no other error variable of this package, even if the cause of the context or the error of Options.Dial
+// does. So an acquire that was sent never matches ErrNotSent, although errgroup.WithContext may have cancelled it with
+// the ErrNotSent of another.
 type Error struct {
 	Op      string // "acquire" or "release"
 	Key     string // the name of the lock
@@ -122,9 +126,39 @@ func (e *Error) Unwrap() []error {
 // contextError returns an error that wraps both the error and the cause of ctx, or nil if ctx is not done.
 func contextError(ctx context.Context) error {
 	err := ctx.Err()
-	cause := context.Cause(ctx)
-	if err == nil || errors.Is(cause, err) {
-		return cause
+	if err == nil {
+		return nil
 	}
-	return fmt.Errorf("%w: %w", err, cause)
+
+	cause := context.Cause(ctx)
+	switch {
+	case cause == err:
+		return err
+	case errors.Is(cause, err):
+		return contextCause{cause}
+	}
+	return fmt.Errorf("%w: %w", err, contextCause{cause})
+}
+
+// ownErrors lists the error variables of this package. Each of them makes a statement about one particular call.
+var ownErrors = []error{
+	ErrBusy, ErrNotSent, ErrIndeterminate, ErrHeld,
+	ErrFull, ErrClosed, ErrAuthFailed, ErrNoLeader, ErrNotConfigured, ErrConnection,
+	ErrUnreleased,
+}
+
+// A contextCause wraps the cause of a caller's context, which may be the error of another call of this package. It lets
+// errors.Is and errors.As find all that the cause contains, except what describes the result of that other call. It has
+// no Unwrap method, because both functions would use that to get around it.
+type contextCause struct{ error }
+
+// Is reports whether the cause matches target, unless target is one of ownErrors.
+func (c contextCause) Is(target error) bool {
+	return !slices.Contains(ownErrors, target) && errors.Is(c.error, target)
+}
+
+// As looks for target in the cause, unless target asks for an *Error.
+func (c contextCause) As(target any) bool {
+	_, own := target.(**Error)
+	return !own && errors.As(c.error, target)
 }
