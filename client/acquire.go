@@ -33,15 +33,16 @@ type AcquireOptions struct {
 // If it can be sent at once, Acquire returns within that wait plus Options.Grace. Otherwise it first waits for a
 // connection to the leader, and the bound is max(wait, Options.ConnectTimeout) + 1s + Options.Grace. A write that
 // stalls adds up to Options.ReplyStall. With the default options and a wait of zero, Acquire thus takes up to 2.5s in
-// the first case and 14.5s in any. The client adds 0.1% of the wait to Options.Grace.
+// the first case and 14.5s in any. The client adds 0.1% of the wait that it sends to Options.Grace.
 //
 // If the reply is late, Acquire returns ErrIndeterminate, and the client releases a grant that still arrives. During a
 // long wait, the client notices within 15s that the node has frozen, and returns ErrIndeterminate too.
 //
-// If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first. If there is
-// no time for even one second plus Options.Grace, a lock that stays held yields ErrIndeterminate at the deadline. The
-// request then stays queued for the rest of its second, and the client releases a late grant, provided that its
-// connection is still open. Other callers are not affected, unless the request was still being written.
+// If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first, but no more
+// than that: a longer o.Wait never makes it give up sooner. If there is no time for even one second plus Options.Grace,
+// a lock that stays held yields ErrIndeterminate at the deadline. The request then stays queued for the rest of its
+// second, and the client releases a late grant, provided that its connection is still open. Other callers are not
+// affected, unless the request was still being written.
 //
 // In contrast, cancelling ctx after the acquire was sent returns ErrIndeterminate and closes the shared connection; see
 // Safety in the package documentation.

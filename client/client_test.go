@@ -221,7 +221,6 @@ func TestInvalidArguments(t *testing.T) {
 		require.EqualError(t, err, `client: acquire "key": AcquireOptions.`+text)
 		require.False(t, ok)
 	}
-	const longest = 65535 * time.Second
 	_, _, err := c.Acquire(canceled, "key", client.AcquireOptions{Wait: longest, Lease: longest})
 	require.ErrorIs(t, err, client.ErrNotSent)
 	_, _, err = c.Acquire(context.Background(), "a key", minute)

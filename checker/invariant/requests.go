@@ -247,7 +247,8 @@ func (c *client) exemptLateReport(excess trace.Time) bool {
 //
 // Test trace: "passes by cut-by-deadline" in testdata/requests.txt.
 func (c *client) exemptCutByDeadline(call *call, wait trace.Time) bool {
-	oneMoreSecond := wait + trace.Second + orOneSecond(c.traits.ReplyTimeout) + driftDuring(ceilSeconds(call.wait))
+	longer := wait + trace.Second
+	oneMoreSecond := longer + driftDuring(longer) + orOneSecond(c.traits.ReplyTimeout)
 
 	// The negative span asks whether the deadline is less than that time away.
 	return c.exempt("cut-by-deadline", c.mayHavePassed(call.deadline, -oneMoreSecond))

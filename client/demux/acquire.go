@@ -5,7 +5,13 @@ import (
 	"time"
 )
 
-const second = Time(time.Second)
+const (
+	second = Time(time.Second)
+
+	// serverSecond is the time that the client allows for each second of the wait in a frame. The server times that
+	// wait, and its clock may run a little slow.
+	serverSecond = second + second/1000
+)
 
 // acquire handles InputAcquire. It queues a caller's request for a lock under a new owner, or rejects it immediately if
 // the client is shutting down or full (rule own-capacity).
@@ -32,7 +38,6 @@ func (m *Machine) acquire(in *Input) {
 	r := m.pending.reqs.at(slot)
 	r.op = in.Op
 	r.lease = m.roundUpToSeconds(in.Lease)
-	r.grace = Time(m.opts.Grace) + wait/1000 // The server times the wait, and its clock may run a little slow.
 	r.waitEnd = after(m.now, wait)
 	r.sendBy = after(m.now, max(wait, Time(m.opts.ConnectTimeout)))
 	r.deadline = cmp.Or(in.Deadline, Never)
@@ -57,7 +62,7 @@ func (m *Machine) wireWait(r *request) uint16 {
 	wait := (r.waitEnd - m.now + second - 1) / second
 	// The server should give up one grace period before the caller's deadline. Its T then arrives in time, and the
 	// caller gets TimedOut instead of Indeterminate (rule deadline).
-	if limit := (r.deadline - m.now - r.grace) / second; limit < wait {
+	if limit := (r.deadline - m.now - Time(m.opts.Grace)) / serverSecond; limit < wait {
 		m.count(probeDeadlineCapped)
 		wait = limit
 	}

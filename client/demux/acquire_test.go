@@ -27,8 +27,11 @@ func TestWireWait(t *testing.T) {
 		{wait: 2001, delay: time.Second - 1, want: 3},
 		{wait: 2001, delay: time.Second, want: 2},
 		{wait: 1000, delay: 1500 * ms, want: 1},
-		{wait: 9000, deadline: 4509 * ms, want: 3},
-		{wait: 9000, deadline: 4509 * ms, delay: 1, want: 2},
+		{wait: 9000, deadline: 4503 * ms, want: 3},
+		{wait: 9000, deadline: 4503 * ms, delay: 1, want: 2},
+		{wait: maxMillis, deadline: 4503 * ms, want: 3},
+		{wait: maxMillis, deadline: 1002*time.Second + 500*ms, want: 1000},
+		{wait: maxMillis, deadline: 1002*time.Second + 499*ms, want: 999},
 		{wait: 9000, deadline: 400 * ms, want: 1},
 	} {
 		h := newHarness(t, Options{})
@@ -100,7 +103,7 @@ func TestShortDeadline(t *testing.T) {
 	})
 	t.Run("reply overdue", func(t *testing.T) {
 		h := leave(t)
-		h.advance(2105*time.Millisecond - 1)
+		h.advance(2101*time.Millisecond - 1)
 		h.wantIdle()
 		h.advance(1)
 		h.want("write 1 leader check")

@@ -86,9 +86,10 @@
 //
 // # Deadlines
 //
-//   - Wait and lease are rounded up to whole seconds at the call, and a wait of 0 becomes one second. An acquire's
-//     grace is Options.Grace plus a thousandth of that rounded wait.
-//   - The wait in a frame, in seconds, is max(1, min(ceil(call + wait - now), floor(Input.Deadline - grace - now))).
+//   - Wait and lease are rounded up to whole seconds at the call, and a wait of 0 becomes one second. The grace of
+//     a request is Options.Grace plus a thousandth of the wait in its frame.
+//   - The wait in a frame is what is left of the call's wait, rounded up to whole seconds. It is at most the whole
+//     seconds that, together with their grace, end by Input.Deadline, and at least one.
 //   - A request has one timer. While the request is queued, even after a failed try, the timer is set to call +
 //     max(wait, ConnectTimeout). From its EffectWrite on, it is set to the time when the reply is overdue: write time +
 //     wait in the frame + grace. Once the reply is overdue, it is set to the time when the reply is missing, ReplyStall

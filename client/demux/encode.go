@@ -146,9 +146,8 @@ func (p *pending) encodeRequest(e *encoder, slot int32) {
 	e.time(r.deadline)
 	e.uint(uint64(r.lease))
 	if r.stage != sent {
-		// These fields matter only while the acquire may still be sent.
+		// The end of the wait matters only while the acquire may still be sent.
 		e.time(r.waitEnd)
-		e.uint(uint64(r.grace))
 	}
 }
 

@@ -62,7 +62,6 @@ var perturbations = map[string]func(m *Machine) bool{
 	"start":     onRequest(acquires, func(r *request) bool { r.start++; return r.stage == writing }),
 	"end cause": onRequest(acquires, func(r *request) bool { r.endCause++; return r.stage == writing }),
 	"wait end":  onRequest(acquires, func(r *request) bool { r.waitEnd += 1 << 40; return unsent(r) }),
-	"grace":     onRequest(acquires, func(r *request) bool { r.grace++; return unsent(r) }),
 	"lease":     onRequest(acquires, func(r *request) bool { r.lease++; return awaited(r) }),
 	"tries":     onRequest(releases, func(r *request) bool { r.tries++; return r.tries <= maxTries }),
 	"held slot": func(m *Machine) bool {

@@ -56,7 +56,6 @@ type request struct {
 
 	deadline  Time   // the caller's deadline; Never if there is none, and for releases and kept waiters
 	waitEnd   Time   // call time + wait (acquires only)
-	grace     Time   // time allowed for the reply after the wait (acquires only)
 	start     int32  // offset of the frame in the outstanding write
 	timer     int32  // 1 + index in pending.timers, or 0
 	firstCall int32  // head of the list of calls (releases only)

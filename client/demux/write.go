@@ -102,7 +102,7 @@ func (m *Machine) appendQueuedAcquires(c *conn) bool {
 		if !m.keepIfFits(c, start) {
 			return false
 		}
-		m.pending.take(slot, c.gen, start, after(m.now, Time(wait)*second+r.grace))
+		m.pending.take(slot, c.gen, start, after(m.now, Time(wait)*serverSecond+Time(m.opts.Grace)))
 		c.frames = append(c.frames, frameRef{slot: slot, seq: r.seq})
 	}
 	return true
