@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -25,7 +26,7 @@ type AcquireOptions struct {
 //
 //   - A grant: ok is true and err is nil. The caller must release it. A grant can be returned even if ctx is done, so
 //     check ok first.
-//   - No grant: ok is false and err is nil. The lock was still held when the wait expired.
+//   - No grant: g is nil, ok is false, and err is nil too. The lock was still held when the wait expired.
 //   - An error: ok is false. The error is an [*Error] (ErrBusy, ErrNotSent or ErrIndeterminate), or it names an invalid
 //     argument, in which case nothing was sent.
 //
@@ -47,7 +48,13 @@ type AcquireOptions struct {
 // In contrast, cancelling ctx after the acquire was sent returns ErrIndeterminate and closes the shared connection; see
 // Safety in the package documentation.
 func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *Grant, ok bool, err error) {
-	if err := o.check(key); err != nil {
+	return c.acquire(ctx, key, o, false)
+}
+
+// acquire implements Acquire. If promised is set, the caller is sure to release the grant, and Close waits for that.
+func (c *Client) acquire(ctx context.Context, key string, o AcquireOptions,
+	promised bool) (g *Grant, ok bool, err error) {
+	if err := cmp.Or(c.check(), o.check(key)); err != nil {
 		return nil, false, err
 	}
 
@@ -60,6 +67,7 @@ func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *
 			Wait:     ceilMillis(o.Wait),
 			Lease:    ceilMillis(o.Lease),
 			Deadline: c.loop.deadline(ctx),
+			Promised: promised,
 		}, nil)
 	}
 
@@ -67,7 +75,8 @@ func (c *Client) Acquire(ctx context.Context, key string, o AcquireOptions) (g *
 	switch r.Outcome {
 	case demux.Granted:
 		outcome = "granted"
-		g = &Grant{client: c, key: key, token: r.Token, lease: time.Duration(r.Lease) * time.Millisecond}
+		lease := time.Duration(r.Lease) * time.Millisecond
+		g = &Grant{client: c, key: key, token: r.Token, lease: lease, promised: promised}
 	case demux.TimedOut:
 	default:
 		outcome = r.Outcome.String()

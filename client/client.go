@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -10,13 +11,15 @@ import (
 )
 
 // A Client acquires and releases the locks of one Ticketing service. It is safe for concurrent use. Create one with
-// [New], share it across the process, and shut it down with [Client.Close].
+// [New], share it across the process, and shut it down with [Client.Close]. The calls of a nil or zero Client fail with
+// an error that says so.
 type Client struct {
-	loop   *loop
-	trace  Trace       // may be nil
-	closed atomic.Bool // Close was called
-	calls  sync.Pool   // recycles *call values
-	lastOp atomic.Uint64
+	loop    *loop
+	trace   Trace         // may be nil
+	closed  atomic.Bool   // Close was called
+	closing chan struct{} // closed once Close has told the I/O loop, which then refuses every acquire
+	calls   sync.Pool     // recycles *call values
+	lastOp  atomic.Uint64
 }
 
 // New returns a Client, or an error that names the invalid option. The client connects lazily, on the first request. It
@@ -35,44 +38,70 @@ func New(o Options) (*Client, error) {
 	}
 
 	core.Secret = "" // only the machine keeps it, so nothing else can leak it
-	c := &Client{loop: newLoop(&o, core, machine), trace: o.Trace}
+	c := &Client{loop: newLoop(&o, core, machine), trace: o.Trace, closing: make(chan struct{})}
 	c.calls.New = func() any { return newCall() }
 	go c.loop.run()
 	return c, nil
 }
 
+// check returns an error unless c comes from New.
+func (c *Client) check() error {
+	if c == nil || c.loop == nil {
+		return errors.New("client: the Client is nil or zero: create one with New, and check the error")
+	}
+	return nil
+}
+
 // String returns a constant. It keeps package fmt from reading the client's state, which would be a data race.
 func (c *Client) String() string { return "client.Client" }
 
-// Close shuts the client down. Pending acquires fail with ErrNotSent or ErrIndeterminate, and later requests with
+// Close shuts the client down. Pending acquires fail with ErrNotSent or ErrIndeterminate, and later ones with
 // ErrNotSent. All of these errors also match ErrClosed. An acquire fails immediately unless it is being written: only
 // the end of that write tells whether it was sent, and if the write stalls, that can take up to Options.CloseGrace.
 //
 // Close then finishes the releases that the client owes, and connects for them if it must: those that are under way,
-// and those of grants that arrive for acquires which have returned. It waits for no longer than Options.CloseGrace,
-// and not at all if every request has its reply. If a release is waiting, it leaves a silent node after a third of that
-// time, and tries the next. An acquire that is still queued at the service may yet be granted, so Close waits for it
-// too. It does not release the grants that callers hold: release them first, or they remain held until their leases
-// expire.
+// those of calls of [Client.Do] whose functions are still running, and those of grants that arrive for acquires which
+// have returned. It waits for no longer than Options.CloseGrace, and not at all if nothing is owed. If a release is
+// waiting, it leaves a silent node after a third of that time, and tries the next. An acquire that is still queued at
+// the service may yet be granted, so Close waits for it too. A function of Do that calls Close makes it wait in vain.
+//
+// Close neither releases nor waits for the grants that callers have got from Acquire: release them first. A release
+// that comes while Close is still waiting goes through. A later one fails with ErrNotSent and ErrClosed, and its lock
+// remains held until its lease expires.
 //
 // Close returns once all connections and goroutines of the client are gone. That takes at most Options.CloseGrace,
-// provided that Options.Dial keeps its contract. The error matches [ErrUnreleased] if a release has stayed without a
-// reply, and is otherwise nil. An acquire without a reply is no error of Close: its caller has got ErrIndeterminate.
+// provided that Options.Dial keeps its contract. The error matches [ErrUnreleased] if a release that the client owes
+// has not finished, and is otherwise nil. An acquire without a reply is no error of Close: its caller has got
+// ErrIndeterminate.
 //
-// If ctx is done first, Close returns an error that wraps ctx.Err(), and the shutdown continues in the background. So a
-// process that is about to exit should not pass a context whose deadline it has missed. Further calls wait for the same
-// shutdown, and return its result.
+// If ctx is done before the shutdown has finished, Close returns an error that wraps ctx.Err(), and the shutdown
+// continues in the background. So a process that is about to exit should not pass a context whose deadline it has
+// missed. Further calls wait for the same shutdown. Once that has finished, they return its result whatever ctx says.
 func (c *Client) Close(ctx context.Context) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+
 	if !c.closed.Swap(true) {
 		pending := newCall()
 		pending.in = demux.Input{Kind: demux.InputClose, Op: c.newOp()}
 		c.loop.post(event{kind: callStarted, call: pending})
+		close(c.closing)
 	}
+	// A concurrent Close may be about to tell the loop. If this one returned before that because its context is done,
+	// its caller could still acquire a lock.
+	<-c.closing
 
 	select {
 	case <-c.loop.done:
-		return c.loop.closeErr
 	case <-ctx.Done():
+	}
+
+	// If both were ready, the select has chosen at random.
+	select {
+	case <-c.loop.done:
+		return c.loop.closeErr
+	default:
 		return fmt.Errorf("client: close: the wait for connections to end was cut short: %w", contextError(ctx))
 	}
 }

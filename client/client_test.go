@@ -315,7 +315,7 @@ func TestDo(t *testing.T) {
 		require.Equal(t, client.Released, ending)
 
 		g := acquire(t, c, "key")
-		ending, err = c.Do(context.Background(), "key", client.AcquireOptions{Lease: time.Second}, nil)
+		ending, err = c.Do(context.Background(), "key", client.AcquireOptions{Lease: time.Second}, nothing)
 		require.ErrorIs(t, err, client.ErrHeld, "fn is not called")
 		require.Equal(t, client.NotEnded, ending)
 		release(t, g, client.Released)
@@ -433,11 +433,11 @@ func TestTrace(t *testing.T) {
 	inBubble(t, traced, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		held := acquire(t, c, "held")
 		ctx := context.WithValue(context.Background(), &log, true)
-		c.Do(ctx, "held", within(0), nil)
+		c.Do(ctx, "held", within(0), nothing)
 		c.Do(ctx, "key", within(0), func(context.Context, *client.Grant) error { return io.EOF })
 		c.Do(ctx, "key", within(0), func(context.Context, *client.Grant) error { time.Sleep(time.Hour); return nil })
 		s.Close()
-		c.Do(ctx, "key", within(0), nil)
+		c.Do(ctx, "key", within(0), nothing)
 		held.Release(ctx)
 	})
 	require.Equal(t, []string{"acquire held: held false", "acquire key: granted false", "release key: released false",

@@ -1,6 +1,9 @@
 package client
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Do acquires the lock named key, calls fn, and releases the lock when fn returns or panics.
 //
@@ -17,11 +20,24 @@ import "context"
 // zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do
 // can return as long after fn as Release may take: 13.5s by default.
 //
-// fn receives ctx unchanged. The context is not cancelled when the lease expires, because the client cannot know when
-// that happens.
+// If the client is closed while fn runs, [Client.Close] waits for fn and the release for up to Options.CloseGrace. If
+// that is not enough, the lock is left to its lease: the Ending is NotEnded, and Close returns ErrUnreleased.
+//
+// fn receives ctx unchanged, and is called even if ctx was done by the time of the grant. The context is not cancelled
+// by Close, nor when the lease expires, because the client cannot know when that happens. A nil fn is an error.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,
 	fn func(ctx context.Context, g *Grant) error) (Ending, error) {
-	g, ok, err := c.Acquire(ctx, key, o)
+	return Retry{Tries: 1}.Do(ctx, c, key, o, fn)
+}
+
+// Do is like [Client.Do], but acquires with [Retry.Acquire]. It calls fn at most once.
+func (r Retry) Do(ctx context.Context, c *Client, key string, o AcquireOptions,
+	fn func(ctx context.Context, g *Grant) error) (Ending, error) {
+	if fn == nil {
+		return NotEnded, errors.New("client: the function of Do is nil")
+	}
+
+	g, ok, err := r.acquire(ctx, c, key, o, true)
 	return runLocked(ctx, key, g, ok, err, fn)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ticketing/client/demux"
@@ -45,8 +44,9 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
-// ErrUnreleased is what the error of [Client.Close] matches if the client has given up a release.
-var ErrUnreleased = errors.New("a release got no reply, so its lock may be held until its lease ends")
+// ErrUnreleased is what the error of [Client.Close] matches if the client has given up a release: it got no reply, or
+// the function of a [Client.Do] did not return in time.
+var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
 // caller's context was done, it also matches that context's error and cause. If the request could not be sent in
@@ -103,7 +103,7 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 
 // Error returns a one-line message. It includes nothing that a node sent, except for a leader's address.
 func (e *Error) Error() string {
-	s := "client: " + e.Op + " " + strconv.Quote(e.Key) + ": " + e.Outcome.Error()
+	s := fmt.Sprintf("client: %s %q: %v", e.Op, e.Key, e.Outcome)
 	if e.Op == "release" && e.Outcome == ErrNotSent {
 		s += ", the lock is held until its lease ends"
 	}

@@ -244,7 +244,10 @@ var failures = []struct {
 		[]error{client.ErrBusy},
 		func(h *held) error { h.server.SetFull(true); return try(h.client, time.Minute) }},
 	{`client: acquire "ledger": the lock was held for the whole wait`, []error{client.ErrHeld},
-		func(h *held) error { _, err := h.client.Do(background, "ledger", within(time.Second), nil); return err }},
+		func(h *held) error {
+			_, err := h.client.Do(background, "ledger", within(time.Second), nothing)
+			return err
+		}},
 	{notReleased + "the client is closed", []error{client.ErrNotSent, client.ErrClosed},
 		func(h *held) error { h.client.Close(background); return h.release(background) }},
 	{notReleased + "timed out: cannot connect to node-0:1: connection refused",

@@ -196,9 +196,12 @@ func (l *loop) unreleased(n int) error {
 		return nil
 	}
 	details := ""
-	if f := l.explain(); f != nil && f.reason != ErrClosed {
+	switch f := l.explain(); {
+	case l.core.Sizes().Promised > 0:
+		details = ": the function of a Do did not return within Options.CloseGrace"
+	case f != nil && f.reason != ErrClosed:
 		details = ": " + f.text
-	} else if l.search.last != nil {
+	case l.search.last != nil:
 		details = ": " + l.search.last.text
 	}
 	return fmt.Errorf("client: close: %w (%d in all)%s", ErrUnreleased, n, details)

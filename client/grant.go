@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,11 +12,15 @@ import (
 
 // A Grant represents an acquired lock. The client cannot know whether the lock is still held; see Safety in the package
 // documentation. A Grant is safe for concurrent use.
+//
+// A nil Grant, as Acquire returns if ok is false, stands for no lock. Like the zero Grant it has an empty key, no lease
+// and the token 0, which the service never grants, and its Release is an error.
 type Grant struct {
-	client *Client
-	key    string
-	token  uint64
-	lease  time.Duration
+	client   *Client
+	key      string
+	token    uint64
+	lease    time.Duration
+	promised bool // the grant is that of a Do, so Close waits for its release
 
 	mu       sync.Mutex
 	ending   Ending
@@ -23,18 +28,41 @@ type Grant struct {
 }
 
 // String returns the key and the token.
-func (g *Grant) String() string { return fmt.Sprintf("grant of %q, token %d", g.key, g.token) }
+func (g *Grant) String() string {
+	if g.isEmpty() {
+		return "no grant"
+	}
+	return fmt.Sprintf("grant of %q, token %d", g.key, g.token)
+}
+
+// isEmpty reports whether g is nil or the zero Grant.
+func (g *Grant) isEmpty() bool { return g == nil || g.client == nil }
 
 // Key returns the name of the lock.
-func (g *Grant) Key() string { return g.key }
+func (g *Grant) Key() string {
+	if g.isEmpty() {
+		return ""
+	}
+	return g.key
+}
 
 // Token returns the fencing token, which increases with every grant, across all keys. Pass it to the protected
 // resource, which must reject any token lower than the highest it has seen.
-func (g *Grant) Token() uint64 { return g.token }
+func (g *Grant) Token() uint64 {
+	if g.isEmpty() {
+		return 0
+	}
+	return g.token
+}
 
 // Lease returns AcquireOptions.Lease, rounded up to whole seconds. The lease started at an unknown time during the call
 // to Acquire.
-func (g *Grant) Lease() time.Duration { return g.lease }
+func (g *Grant) Lease() time.Duration {
+	if g.isEmpty() {
+		return 0
+	}
+	return g.lease
+}
 
 // An Ending describes how a grant ended.
 type Ending uint8
@@ -66,9 +94,9 @@ func (e Ending) String() string {
 // Release frees the lock and waits for the reply. The caller must stop relying on the lock before the call, whatever
 // the result.
 //
-// Any error is an [*Error]. After ErrNotSent nothing has changed; after ErrIndeterminate the lock may be free. In both
-// cases, either call Release again or let the lease expire. Once a reply has arrived, further calls return the same
-// Ending. Concurrent calls share one result.
+// Any error is an [*Error], unless g is nil or zero. After ErrNotSent nothing has changed; after ErrIndeterminate the
+// lock may be free. In both cases, either call Release again or let the lease expire. Once a reply has arrived, further
+// calls return the same Ending. Concurrent calls share one result.
 //
 // If the connection fails, or no reply arrives within Options.Grace plus Options.ReplyStall, the client sends the
 // release again on a new connection, up to three times in all. Release returns within those two plus
@@ -79,8 +107,13 @@ func (e Ending) String() string {
 // done during the call, Release returns ErrIndeterminate and the request continues in the background; a later call
 // returns its result. If ctx is already done, as is common in deferred calls, Release ignores it.
 func (g *Grant) Release(ctx context.Context) (Ending, error) {
+	if g.isEmpty() {
+		return NotEnded, errors.New("client: release: there is no grant: check ok and the error of Acquire first")
+	}
+
 	g.mu.Lock()
 	ending := g.ending
+	promised := g.promised && g.releases == 0
 	g.releases++
 	g.mu.Unlock()
 	if ending != NotEnded {
@@ -91,7 +124,7 @@ func (g *Grant) Release(ctx context.Context) (Ending, error) {
 		ctx = context.WithoutCancel(ctx)
 	}
 	done := g.client.startTrace(ctx, "release", g.key)
-	r := g.client.do(ctx, demux.Input{Kind: demux.InputRelease, Key: g.key, Token: g.token}, g)
+	r := g.client.do(ctx, demux.Input{Kind: demux.InputRelease, Key: g.key, Token: g.token, Promised: promised}, g)
 	if r.ending == NotEnded {
 		err := g.client.newError(ctx, "release", g.key, &r)
 		done(r.Outcome.String(), err)

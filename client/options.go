@@ -81,8 +81,8 @@ type Options struct {
 	DialTimeoutMax time.Duration
 	// WriteStall limits a single write; default 5s.
 	WriteStall time.Duration
-	// CloseGrace limits how long Close tries to finish releases; default 1s. It spends at most a third of that on a
-	// node that is silent, so allow for several round trips in that third.
+	// CloseGrace limits how long Close tries to finish releases, including its wait for the functions of Do; default
+	// 1s. It spends at most a third of that on a node that is silent, so allow for several round trips in that third.
 	CloseGrace time.Duration
 
 	hooks   testhook.Hooks // set through clienttest.Hooks

@@ -21,8 +21,12 @@ type Stats struct {
 	Indeterminate uint64 // requests that may have been sent and got no reply
 }
 
-// Stats returns a consistent snapshot. After Close it returns the final values.
+// Stats returns a consistent snapshot. After Close it returns the final values, and for a nil or zero Client zeros.
 func (c *Client) Stats() Stats {
+	if c.check() != nil {
+		return Stats{}
+	}
+
 	snapshot := make(chan Stats, 1)
 	if c.loop.post(event{kind: statsRequested, stats: snapshot}) {
 		return <-snapshot

@@ -37,6 +37,7 @@ func (m *Machine) acquire(in *Input) {
 	wait := Time(m.roundUpToSeconds(in.Wait)) * second
 	r := m.pending.reqs.at(slot)
 	r.op = in.Op
+	r.promised = in.Promised
 	r.lease = m.roundUpToSeconds(in.Lease)
 	r.waitEnd = after(m.now, wait)
 	r.sendBy = after(m.now, max(wait, Time(m.opts.ConnectTimeout)))

@@ -28,8 +28,8 @@ type InputKind uint8
 // client, whereas InputClosed reports the end of one connection.
 const (
 	InputNone     InputKind = iota
-	InputAcquire            // Op, Key, Wait, Lease, Deadline: a caller requests a lock
-	InputRelease            // Op, Key, Token: a caller releases a grant
+	InputAcquire            // Op, Key, Wait, Lease, Deadline, Promised: a caller requests a lock
+	InputRelease            // Op, Key, Token, Promised: a caller releases a grant
 	InputCancel             // Op: a caller cancels an acquire or a release; ignored once settled
 	InputClose              // Op: shut down; Op completes as Closed when nothing is left (rule shut-down)
 	InputOpened             // Gen: the dial succeeded
@@ -52,6 +52,10 @@ type Input struct {
 	Deadline Time   // the caller's deadline, at which the core ends the acquire (rule deadline); zero means none
 	Data     []byte // the bytes that arrived
 	N        int    // the number of bytes of the write that the transport accepted
+
+	// Promised says of an acquire that its caller will release the grant, so that a shutdown should wait for that (rule
+	// shut-down). The first release of such a grant must have it too, and no other release.
+	Promised bool
 }
 
 // EffectKind is the type of an Effect.
@@ -74,7 +78,7 @@ type Effect struct {
 	Reason  Reason // why the connection is closed
 	Resent  bool   // the outcome is NotFound, but an earlier try may have released the grant (rule resent-n)
 	Tries   uint8  // number of times that a release was sent, 0 to 3
-	Undone  int    // if Closed, the number of releases that the shutdown has given up without a reply
+	Undone  int    // if Closed, the number of releases that the shutdown has given up, promised ones included
 	Addr    int    // the address to dial, as an index into Options.Addrs
 	Op      OpID
 	Gen     Generation

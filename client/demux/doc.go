@@ -161,10 +161,13 @@
 //   - While a release or a lane entry is left, a connection is closed once it has been silent for [Options.CloseStall].
 //     The end of its dial, its challenge, and the reply to a check or a request each end a silence. After any timeout,
 //     the cursor moves on if it points at that connection's address.
-//   - Everything else goes on until no request or lane entry is left, or for CloseGrace. Then the connection is closed
-//     with ReasonShut, and the remaining releases are settled as if they had been cancelled, but with CauseClosed.
+//   - Everything else goes on until no request, lane entry or promised release (see Input.Promised) is left, or for
+//     CloseGrace. Then the connection is closed with ReasonShut, and the remaining releases are settled as if they had
+//     been cancelled, but with CauseClosed.
+//   - A release that is called during that time is served like any other. If it is the only one, the silence of the
+//     connection counts from the call. Later releases, and all acquires after InputClose, are NotSent with CauseClosed.
 //   - InputClose completes as Closed when every request is settled and every connection has had its InputClosed. A
-//     second InputClose is ignored. Later requests are NotSent with CauseClosed.
-//   - Effect.Undone counts the releases and orphans that were given up without a reply from InputClose on. Calls that
-//     came later and were refused do not count.
+//     second InputClose is ignored.
+//   - Effect.Undone counts the releases and orphans that were given up without a reply from InputClose on, and the
+//     promised releases that were not called in time. Other calls that are refused with CauseClosed do not count.
 package demux

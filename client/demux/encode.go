@@ -56,7 +56,7 @@ func flags(bits ...bool) (v byte) {
 // AppendState implements [Core].
 func (m *Machine) AppendState(now Time, dst []byte) []byte {
 	e := encoder{dst: dst, now: max(now, m.now), gen: m.gen}
-	stopped := m.shuttingDown && !m.draining
+	stopped := m.stopped()
 	e.dst = append(e.dst, flags(m.shuttingDown, stopped, m.opts.Jitter != 0, m.held.len() > 0, len(m.lane.entries) > 0))
 	m.encodeRequests(&e)
 	m.encodeConns(&e)
@@ -85,6 +85,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 			e.time(c.leaveAt)
 		}
 	}
+	e.uint(uint64(m.promised))
 	e.uint(m.refusals)
 	e.uint(m.ownerCounter)
 	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.dialDoublings, m.hintDoublings)
@@ -145,6 +146,7 @@ func (p *pending) encodeRequest(e *encoder, slot int32) {
 	}
 	e.time(r.deadline)
 	e.uint(uint64(r.lease))
+	e.dst = append(e.dst, flags(r.promised))
 	if r.stage != sent {
 		// The end of the wait matters only while the acquire may still be sent.
 		e.time(r.waitEnd)

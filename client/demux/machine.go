@@ -49,6 +49,9 @@ type scalars struct {
 	// refusals has one bit for each address that has refused the secret (rule wrong-secret).
 	refusals uint64
 
+	// promised is the number of grants for which a caller has promised a release, and has not called it yet.
+	promised int
+
 	shuttingDown bool // InputClose has arrived; never cleared
 	draining     bool // the shutdown is still finishing releases
 	closeOp      OpID // the InputClose that is still to be completed, or 0

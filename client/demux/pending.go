@@ -65,6 +65,7 @@ type request struct {
 	stage     stage
 	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
 	overdue   bool  // the reply is overdue on the connection that carries the request (rule overdue)
+	promised  bool  // the caller will release the grant (acquires only); see Input.Promised
 
 	// endCause is set if the request was given up while it was being written: by the cancel or the deadline of an
 	// acquire, or by the shutdown. The request is then never queued again. If it ends as NotSent, this is the cause

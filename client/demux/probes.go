@@ -122,6 +122,7 @@ var (
 	probeShutDownDial                 = probe.New("shut-down/dial")
 	probeShutDownNextNode             = probe.New("shut-down/next-node")
 	probeShutDownGrace                = probe.New("shut-down/grace")
+	probeShutDownLateRelease          = probe.New("shut-down/late-release")
 	probeShutDownLateRequest          = probe.New("shut-down/late-request")
 )
 

@@ -110,7 +110,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 
 	r := m.pending.reqs.at(slot)
 	if m.shuttingDown {
-		// The shutdown rejects new release calls, so a caller that got the lock now could not give it back.
+		// The shutdown may end at any moment, so a caller that got the lock now might be unable to give it back.
 		m.keep(slot)
 	}
 	if r.kept() {
@@ -130,6 +130,9 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	case wire.OpGranted:
 		res = result{outcome: Granted, token: reply.Token, lease: uint32(r.lease) * 1000}
 		m.hold(r.key, reply.Token, r.lease)
+		if r.promised {
+			m.promised++
+		}
 	case wire.OpTimedOut:
 		res.outcome = TimedOut
 	case wire.OpBusy:

@@ -5,24 +5,36 @@ const maxTries = 3
 
 // release handles InputRelease. It queues a caller's release, or rejects it immediately. Either way the grant no longer
 // counts as held. If the same grant is already being released, the call joins that release and shares its outcome (rule
-// one-release).
+// one-release). A shutdown takes releases for as long as it drains (rule shut-down).
 func (m *Machine) release(in *Input) {
 	mustBeValid(checkRelease(in.Key, in.Token))
 	m.mustBeNew(in.Op)
 
-	held := m.held.remove(in.Key, in.Token)
-	switch {
-	case m.shuttingDown:
+	if m.stopped() {
 		m.count(probeShutDownLateRequest)
 		m.reject(in.Op, CauseClosed)
 		return
+	}
+	if in.Promised {
+		m.promised--
+	}
+
+	held := m.held.remove(in.Key, in.Token)
+	switch {
 	case held:
 		// The call takes the grant's place under MaxHeld, so there is always room for it (rule own-capacity).
 		m.count(probeOwnCapacityHeldSlot)
 	case m.pending.calls.len()-m.pending.heldCalls >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
 		m.reject(in.Op, CauseFull)
+		m.noteUndone()
 		return
+	}
+
+	if c := m.current(); c != nil && m.draining && !m.mayLeave() {
+		// The node has had no release to answer during the shutdown, so its silence until now is not held against it.
+		m.count(probeShutDownLateRelease)
+		m.postponeLeaving(c)
 	}
 
 	slot := m.pending.findRelease(in.Key, in.Token)

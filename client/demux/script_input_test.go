@@ -77,10 +77,12 @@ func (s *script) input(name string, a *arguments) *demux.Input {
 		in.Wait = uint32(a.duration("wait", "1s").Milliseconds())
 		in.Lease = uint32(a.duration("lease", "5s").Milliseconds())
 		in.Deadline = demux.Time(a.duration("deadline", "0"))
+		in.Promised = a.has("promised")
 	case "release":
 		in.Kind = demux.InputRelease
 		in.Key = a.value("key", "k")
 		in.Token = a.number("token")
+		in.Promised = a.has("promised")
 	case "cancel":
 		in.Kind = demux.InputCancel
 	case "close":

@@ -24,8 +24,8 @@ import (
 //	timer           advances the clock to the client's Deadline, prints it, and ticks
 //
 //	new [addrs=a:1,b:1] [<option>=<value>]...     must be first; option names are in kebab-case
-//	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>]
-//	release <op> [key=k] token=<token>
+//	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>] [promised]
+//	release <op> [key=k] token=<token> [promised]
 //	cancel <op>
 //	close <op>
 //	opened <gen>

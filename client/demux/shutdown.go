@@ -55,9 +55,14 @@ func (m *Machine) advanceShutdown() {
 	m.closeOp = 0
 }
 
-// hasWorkLeft reports whether any request or lane entry is left. A kept waiter counts, because it may still get a grant
-// that has to be released.
-func (m *Machine) hasWorkLeft() bool { return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 }
+// stopped reports whether the shutdown has finished draining. The client then never dials or writes again.
+func (m *Machine) stopped() bool { return m.shuttingDown && !m.draining }
+
+// hasWorkLeft reports whether any request, lane entry or promised release is left. A kept waiter counts, because it may
+// still get a grant that has to be released.
+func (m *Machine) hasWorkLeft() bool {
+	return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 || m.promised > 0
+}
 
 // mayLeave reports whether the shutdown should close a connection that falls silent, because it has a release that
 // another node could take. An acquire in flight is no reason to leave: it may be waiting for its lock, and only this
@@ -82,7 +87,7 @@ func (m *Machine) noteUndone() {
 	}
 }
 
-// endDraining closes the current connection, and gives up all remaining requests and lane entries.
+// endDraining closes the current connection, and gives up all remaining requests, lane entries and promised releases.
 func (m *Machine) endDraining() {
 	if m.hasWorkLeft() {
 		m.count(probeShutDownGrace)
@@ -95,6 +100,7 @@ func (m *Machine) endDraining() {
 		m.abandon(slot, CauseClosed)
 	}
 	m.undone += len(m.lane.entries)
+	m.undone += m.promised
 	m.lane.reset()
 	m.held.reset()
 }

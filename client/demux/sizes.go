@@ -6,6 +6,7 @@ type Sizes struct {
 	Releases int // release calls that are not settled, joined ones included
 	Lane     int // orphan releases; at most Options.MaxLane
 	Held     int // grants that the client tracks because callers hold them; at most Options.MaxHeld
+	Promised int // grants whose promised release has not been called, or came too late for the shutdown
 }
 
 // Sizes returns the current sizes of m's tables.
@@ -15,6 +16,7 @@ func (m *Machine) Sizes() Sizes {
 		Releases: m.pending.calls.len(),
 		Lane:     len(m.lane.entries),
 		Held:     m.held.len(),
+		Promised: m.promised,
 	}
 }
 

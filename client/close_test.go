@@ -1,0 +1,227 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+)
+
+// closeGrace is the default of Options.CloseGrace.
+const closeGrace = time.Second
+
+// closeSoon calls Close in the background, and returns when it has begun. The channel gets its result.
+func closeSoon(c *client.Client) <-chan error {
+	closed := make(chan error, 1)
+	go func() { closed <- c.Close(background) }()
+	synctest.Wait()
+	return closed
+}
+
+func TestFinishedCloseIgnoresContext(t *testing.T) {
+	for _, unreleased := range []bool{false, true} {
+		inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			if unreleased {
+				g := acquire(t, c, "key")
+				s.SetLeader(-1)
+				go g.Release(background)
+				synctest.Wait()
+			}
+			result := c.Close(background)
+			require.Equal(t, unreleased, errors.Is(result, client.ErrUnreleased))
+
+			for range 100 { // A select between two ready cases would fail every second time.
+				require.Equal(t, result, c.Close(canceled))
+			}
+		})
+	}
+}
+
+// waysToDo has the two methods that run a function under a lock.
+var waysToDo = map[string]func(*client.Client, context.Context, string, client.AcquireOptions,
+	func(context.Context, *client.Grant) error) (client.Ending, error){
+	"Do": (*client.Client).Do,
+	"Retry.Do": func(c *client.Client, ctx context.Context, key string, o client.AcquireOptions,
+		fn func(context.Context, *client.Grant) error) (client.Ending, error) {
+		return client.Retry{}.Do(ctx, c, key, o, fn)
+	},
+}
+
+// Close lets the release through, and returns as soon as that is done (rule shut-down).
+func TestCloseWaitsForDo(t *testing.T) {
+	for way, do := range waysToDo {
+		for _, work := range []time.Duration{0, 10 * time.Millisecond, closeGrace / 2, closeGrace - time.Millisecond} {
+			withDefaults(t, 3, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+				began := time.Now()
+				var closed <-chan error
+				ending, err := do(c, background, "key", minute, func(context.Context, *client.Grant) error {
+					closed = closeSoon(c)
+					require.ErrorIs(t, try(c, time.Second), client.ErrClosed, "acquires do not get that time")
+					time.Sleep(work)
+					return nil
+				})
+
+				name := fmt.Sprint(way, " of ", work)
+				require.NoError(t, err, name)
+				require.Equal(t, client.Released, ending, name)
+				require.NoError(t, <-closed, name)
+				require.Equal(t, work, time.Since(began), name)
+				require.Zero(t, s.Status().Locks, name)
+				require.EqualValues(t, 1, c.Stats().Dials, name)
+			})
+		}
+	}
+}
+
+func TestCloseConnectsForDo(t *testing.T) {
+	withDefaults(t, 3, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		var closed <-chan error
+		ending, _ := c.Do(background, "key", minute, func(context.Context, *client.Grant) error {
+			closed = closeSoon(c)
+			s.SetLeader(2)
+			time.Sleep(closeGrace / 2)
+			return nil
+		})
+		require.Equal(t, client.Released, ending)
+		require.NoError(t, <-closed)
+	})
+}
+
+func TestCloseReportsDoThatTakesTooLong(t *testing.T) {
+	for _, do := range waysToDo {
+		withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			ending, err := do(c, background, "key", minute, func(context.Context, *client.Grant) error {
+				began := time.Now()
+				err := c.Close(background)
+				require.ErrorIs(t, err, client.ErrUnreleased)
+				require.EqualError(t, err, "client: close: a release did not finish, so its lock may be held until "+
+					"its lease ends (1 in all): the function of a Do did not return within Options.CloseGrace")
+				require.Equal(t, closeGrace, time.Since(began))
+				return nil
+			})
+			require.NoError(t, err)
+			require.Equal(t, client.NotEnded, ending)
+			require.Equal(t, 1, s.Status().Locks)
+		})
+	}
+}
+
+// Close waits only for a Do whose lock is still to be released.
+func TestCloseDoesNotWaitInVain(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		acquire(t, c, "held")
+		c.Do(background, "key", minute, nothing)
+		c.Do(background, "held", within(0), nothing)
+		require.Panics(t, func() {
+			c.Do(background, "key", minute, func(context.Context, *client.Grant) error { panic("boom") })
+		})
+
+		ending, _ := c.Do(background, "key", minute, func(_ context.Context, g *client.Grant) error {
+			release(t, g, client.Released)
+			began := time.Now()
+			require.NoError(t, c.Close(background))
+			require.Zero(t, time.Since(began))
+			return nil
+		})
+		require.Equal(t, client.Released, ending)
+	})
+}
+
+// However often the grant of one Do is released, Close still waits for another Do.
+func TestRepeatedReleaseLeavesOtherDoAlone(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		c.Do(background, "outer", minute, func(context.Context, *client.Grant) error {
+			c.Do(background, "inner", minute, func(_ context.Context, g *client.Grant) error {
+				s.Network.HoldReplies(true)
+				time.AfterFunc(time.Second, func() { s.Network.HoldReplies(false) })
+				_, err := g.Release(timeout(t, time.Millisecond))
+				require.ErrorIs(t, err, client.ErrIndeterminate)
+				return nil
+			})
+			require.ErrorIs(t, c.Close(background), client.ErrUnreleased)
+			return nil
+		})
+	})
+}
+
+// Wherever Close falls among calls of Do, each returns, and no lock is left behind without an error that says so.
+func TestCloseRacesWithDo(t *testing.T) {
+	slow := func(o *client.Options) {
+		clienttest.Hooks{Pause: func() { time.Sleep(time.Millisecond) }}.Set(o)
+	}
+	for delay := range time.Duration(60) {
+		inBubble(t, slow, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			var callers sync.WaitGroup
+			for i := range 8 {
+				callers.Go(func() {
+					time.Sleep(time.Duration(i) * 3 * time.Millisecond)
+					ending, err := c.Do(background, strconv.Itoa(i%4), minute, nothing)
+					if err == nil {
+						assert.Equal(t, client.Released, ending)
+					} else {
+						assert.ErrorIs(t, err, client.ErrClosed)
+					}
+				})
+			}
+			time.Sleep(delay * time.Millisecond / 2)
+			require.NoError(t, c.Close(background))
+			callers.Wait()
+			require.Zero(t, s.Status().Locks)
+		})
+	}
+}
+
+// The acquire that is queued at the service keeps Close waiting.
+func TestReleaseDuringClose(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "ledger")
+		go try(c, time.Minute)
+		synctest.Wait()
+		closed := closeSoon(c)
+
+		release(t, g, client.Released)
+		require.NoError(t, <-closed)
+		require.Zero(t, s.Status().Locks)
+	})
+}
+
+func TestCloseEndsPauseOfRetry(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetFull(true)
+		time.AfterFunc(time.Millisecond, func() { c.Close(background) }) // The first pause takes at least 10 ms.
+
+		began := time.Now()
+		_, _, err := client.Retry{}.Acquire(background, c, "ledger", minute)
+		requireOnly(t, client.ErrNotSent, err)
+		require.ErrorIs(t, err, client.ErrClosed)
+		require.Equal(t, time.Millisecond, time.Since(began))
+	})
+}
+
+// A Close with a done context must not return while a concurrent one has yet to stop the client.
+func TestNoAcquireAfterConcurrentClose(t *testing.T) {
+	var preempt atomic.Bool
+	hooks := clienttest.Hooks{Pause: func() {
+		if preempt.Swap(false) {
+			time.Sleep(time.Second)
+		}
+	}}
+	inBubble(t, hooks.Set, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		preempt.Store(true)
+		closeSoon(c)
+
+		c.Close(canceled)
+		require.ErrorIs(t, try(c, time.Second), client.ErrClosed)
+	})
+}
