@@ -526,6 +526,11 @@ func (c *client) noteDrained() {
 	if hasOtherCalls || len(c.orphans) > 0 || c.requestToDrain() != nil {
 		return
 	}
+	// A client with threads may offer to run a function under a lock, and then owes the release when that returns. The
+	// trace shows only that a caller holds the grant, and not how it has asked for it.
+	if c.hasSlack() && first(c.grants, func(g *entry[grant]) bool { return g.value.isInUse() }) != nil {
+		return
+	}
 	// The client may also be busy with work that the trace no longer shows, such as a cancelled release.
 	if first(c.leftovers, func(l *leftover) bool { return c.exemptLeftover(*l) }) == nil {
 		c.closeBy = c.now()

@@ -547,8 +547,7 @@ func (c *client) checkGrantNotReleased(what name) {
 // checkReleaseNotHeld forbids writing req, a release, while a caller holds its grant and the server still honors it.
 func (c *client) checkReleaseNotHeld(req *request) {
 	g := c.grants.find(req.name)
-	inUse := g != nil && g.held && !g.releaseCalled
-	if inUse && c.server.holds(req.name) && !c.exemptOrphaned(g) {
+	if g != nil && g.isInUse() && c.server.holds(req.name) && !c.exemptOrphaned(g) {
 		c.failHolder(req.name)
 	}
 }

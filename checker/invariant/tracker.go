@@ -244,6 +244,9 @@ type grant struct {
 	reservedUntil moment `state:"unused: MaxHeld"` // the step of its delivery, and the end of its lease
 }
 
+// isInUse reports whether a caller has got g, and has not begun to release it.
+func (g *grant) isInUse() bool { return g.held && !g.releaseCalled }
+
 // An input summarizes what the client is reacting to in the current step. If the client then does something wrong, the
 // input tells which frame and which rule to blame.
 type input struct {

@@ -91,8 +91,9 @@ type Traits struct {
 	// KeepsWaiters says that a sent request stays pending after its caller's deadline, and its connection open.
 	KeepsWaiters bool
 	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
-	// included, and does not wait if there are none. All guarantees hold for them meanwhile. Close ends the calls of
-	// acquires at once, or at the end of their write, but awaits their replies.
+	// included, and does not wait if there are none. With Slack, it may also wait for callers to release their locks.
+	// All guarantees hold for those releases meanwhile. Close ends the calls of acquires at once, or at the end of their
+	// write, but awaits their replies.
 	Drains bool
 	// JoinsReleases says that concurrent releases of one grant share one request, and so agree on whether it was sent.
 	JoinsReleases bool
