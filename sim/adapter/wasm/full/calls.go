@@ -61,7 +61,7 @@ type cancelKey struct{}
 // untilBusy returns a context that [process.traceRequest] cancels. To the simulator, all tries are one call,
 // which the rule busy ends at the first B.
 func untilBusy(ctx context.Context) context.Context {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	return context.WithValue(ctx, cancelKey{}, cancel)
 }
 
@@ -71,8 +71,8 @@ func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, e
 		p.releases++
 	}
 	return func(_ string, err error) {
-		if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok && errors.Is(err, client.ErrBusy) {
-			cancel()
+		if cancel, ok := ctx.Value(cancelKey{}).(context.CancelCauseFunc); ok && errors.Is(err, client.ErrBusy) {
+			cancel(client.ErrNotSent) // Under an errgroup, the cause may be the error of another call.
 		}
 	}
 }
@@ -95,6 +95,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 	ended := make(chan client.Ending, 1)
 	unreleased := false
 	g.leave = func() client.Ending {
+		g.bodies--
 		letGo()
 		ending := <-ended
 		if unreleased {
@@ -123,6 +124,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		}()
 		ending, err := do(func(_ context.Context, lock *client.Grant) error {
 			g.Grant = lock
+			g.bodies++
 			entered <- nil
 			<-held.Done()
 			releases = g.releases

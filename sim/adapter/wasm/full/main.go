@@ -9,7 +9,9 @@
 //
 //   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
+//   - An error matches one outcome, whatever the cause of its context matches.
 //   - Do ends as its function does, and releases the lock first.
+//   - Close waits for the function of a Do, and says so if that takes too long.
 //   - A release ignores a context that is done before the call.
 //   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
 //   - Nothing piles up during a run, and nothing is left after Close.
@@ -71,6 +73,10 @@ type process struct {
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 	releases     int  // how many releases the client has begun
+	bodies       int  // how many functions of Do have begun, and have not been told by the workload to return
+
+	closeGrace  time.Duration // of the client
+	closeCalled time.Time     // when Close was first called
 }
 
 func start(env *guest.Env) (*guest.Client, error) {
@@ -78,14 +84,14 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if err := json.Unmarshal(env.Tuning, &tuning); err != nil {
 		return nil, fmt.Errorf("this guest runs only as the client named full: %w", err)
 	}
-	tuning.Secret = env.Secret
 	m := newMonitor(env)
 
 	p := &process{env: env, monitor: m}
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
-	o := client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: t.dial, Trace: p.traceRequest}
+	o := publicOptions(&tuning)
+	o.Addrs, o.Secret, o.Dial, o.Trace = env.Addrs, env.Secret, t.dial, p.traceRequest
 	if env.Choose("tls", tlsOutOf) >= tlsOutOf-tlsShare {
 		t.tls, o.TLS = newTLSNodes(env)
 	}
@@ -94,7 +100,11 @@ func start(env *guest.Env) (*guest.Client, error) {
 		log = io.MultiWriter(p, log)
 	}
 	o.Logger = slog.New(&logHandler{out: log})
-	clienttest.Hooks{Tune: func(core *demux.Options) { *core = tuning }, Step: m.step, Pause: env.Yield}.Set(&o)
+	tune := func(core *demux.Options) {
+		setPrivateOptions(core, &tuning)
+		p.closeGrace = core.CloseGrace
+	}
+	clienttest.Hooks{Tune: tune, Step: m.step, Pause: env.Yield}.Set(&o)
 
 	var err error
 	p.client, err = client.New(o)
@@ -106,6 +116,9 @@ func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) 
 // close closes the client while another goroutine uses it, and checks that it is empty afterwards.
 func (p *process) close() {
 	defer p.closed()
+	if p.closeCalled.IsZero() {
+		p.closeCalled = time.Now()
+	}
 	ctx := context.Background()
 	var others sync.WaitGroup
 	defer others.Wait()
@@ -125,6 +138,8 @@ func (p *process) close() {
 		fail(p.env, adapter.PropertyCloseLeak, "Close fails", err)
 	case (err != nil) != p.monitor.unreleased:
 		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", err)
+	case p.bodies > 0 && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
+		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", err)
 	}
 	p.monitor.closed()
 	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
@@ -138,20 +153,33 @@ func (p *process) close() {
 
 // outcomeOf returns the outcome of a call that was neither granted nor released.
 func (p *process) outcomeOf(err error) trace.Outcome {
-	if err == nil || errors.Is(err, client.ErrHeld) {
+	if err == nil {
 		return trace.TimedOut
 	}
-
 	p.Write([]byte(err.Error()))
-	switch {
-	case errors.Is(err, client.ErrBusy):
-		return trace.Busy
-	case errors.Is(err, client.ErrNotSent):
-		return trace.NotSent
-	case !errors.Is(err, client.ErrIndeterminate):
-		fail(p.env, adapter.PropertyReports, "an error has no outcome", err)
+
+	outcome, matches := trace.Indeterminate, 0
+	for _, o := range errorOutcomes {
+		if errors.Is(err, o.err) {
+			outcome = o.outcome
+			matches++
+		}
 	}
-	return trace.Indeterminate
+	if matches != 1 {
+		fail(p.env, adapter.PropertyReports, "an error does not match exactly one outcome", err)
+	}
+	return outcome
+}
+
+// errorOutcomes has the outcome for which each error of package client stands.
+var errorOutcomes = [...]struct {
+	err     error
+	outcome trace.Outcome
+}{
+	{client.ErrHeld, trace.TimedOut},
+	{client.ErrBusy, trace.Busy},
+	{client.ErrNotSent, trace.NotSent},
+	{client.ErrIndeterminate, trace.Indeterminate},
 }
 
 // Write checks a log record or an error message for the secret.
