@@ -73,8 +73,8 @@ type Options struct {
 	// default is enough for two, which take 2s and 4s.
 	ConnectTimeout time.Duration
 	// DialTimeout limits an attempt to connect to one node, including the lookup, TLS and authentication; default 2s.
-	// With less, a silent node is left sooner. The limit doubles after each attempt that has timed out, until one gets
-	// to the leader.
+	// With less, a silent node is left sooner. The limit doubles after each attempt that has timed out, until the
+	// leader answers a request.
 	DialTimeout time.Duration
 	// DialTimeoutMax is how far that limit grows; default 30s, and at least DialTimeout. With more, a slower start gets
 	// through, but an attempt that is lost just before the end of a long outage prolongs that.

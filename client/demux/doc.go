@@ -66,9 +66,9 @@
 //     Requests in flight are unaffected. An L on a connection that is not ready causes no new check. No L restores
 //     readiness.
 //   - The first check must be answered within the limit of the dial, or the connection is closed with ReasonDial. That
-//     limit starts at DialTimeout, and doubles after each such close up to DialTimeoutMax. It starts over when a check
-//     is answered. It also starts over at E no_leader, unless a dial to a leader hint has timed out since the last
-//     answer: then it returns to its value just after the latest such timeout, which a slow leader may need.
+//     limit starts at DialTimeout, and doubles after each such close up to DialTimeoutMax. It starts over when a
+//     request is answered. It also starts over at E no_leader, unless a dial to a leader hint has timed out since the
+//     last answer: then it returns to its value just after the latest such timeout, which a slow leader may need.
 //   - The answer to a later check can be overdue and missing like the reply to a release. WriteStall also applies to
 //     the write of every check. If both limits are reached at the same instant, the close has the reason of the check.
 //   - While a later check is in flight, releases are written all the same if the connection works (see Deadlines),

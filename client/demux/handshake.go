@@ -35,9 +35,9 @@ func (c *conn) appendCheck() {
 	c.phase = checking
 }
 
-// handleCheckAnswer makes c ready after its leader check has been answered. The answer shows that the node can be
-// reached in time and accepts the secret, so refusals and the grown dial limit are forgotten. The backoffs are not: a
-// broken node can answer every check and still fail every request (rule proven).
+// handleCheckAnswer makes c ready after its leader check has been answered. The answer shows that the node accepts
+// the secret, so refusals are forgotten. The backoffs and the grown limit of a dial are not: a broken node can answer
+// every check and still fail every request (rule proven).
 func (m *Machine) handleCheckAnswer(c *conn) {
 	if c.handshakeDone {
 		m.count(probeHeartbeatAnswered)
@@ -52,13 +52,13 @@ func (m *Machine) handleCheckAnswer(c *conn) {
 	c.checkOverdue = false
 	c.superseded = false
 	m.refusals = 0
-	m.dialDoublings, m.hintDoublings = 0, 0
 	m.postponeHeartbeat(c)
 	m.postponeLeaving(c)
 }
 
 // prove records that c has delivered the reply to a request, which is the only evidence that its node serves clients
-// (rule proven). The backoffs start over, and the next dial without a leader hint returns to this node.
+// (rule proven). The backoffs and the limit of a dial start over, and the next dial without a leader hint returns to
+// this node.
 func (m *Machine) prove(c *conn) {
 	if !c.proven {
 		m.count(probeProvenAnswered)
@@ -66,6 +66,7 @@ func (m *Machine) prove(c *conn) {
 	c.proven = true
 	m.cursor = c.addr
 	m.failures = [numClasses]uint8{}
+	m.dialDoublings, m.hintDoublings = 0, 0
 	m.postponeHeartbeat(c)
 	m.postponeLeaving(c)
 

@@ -67,7 +67,7 @@ type Options struct {
 	// sooner. The default of 2s lets TCP retransmit a lost SYN once.
 	DialTimeout time.Duration
 	// DialTimeoutMax is how far the limit of a dial can grow. The limit starts at DialTimeout, and doubles after each
-	// dial that has timed out, until a leader check is answered. With more, the client gets through to nodes that are
+	// dial that has timed out, until a request is answered. With more, the client gets through to nodes that are
 	// slower to admit it. But it may recover later from a long outage, because a dial that is lost just before the
 	// outage ends takes the whole limit to fail. It must not be less than DialTimeout. The default is 30s, or
 	// DialTimeout if that is more.
