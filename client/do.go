@@ -13,8 +13,8 @@ import (
 // held the lock while fn ran.
 //
 // Do returns the error of fn unchanged, so that error says nothing about the lock of Do. If fn itself uses a Client and
-// passes on its error, the result matches ErrNotSent, for example, although fn has run. A caller that repeats Do on such
-// an error must therefore note in fn that it was called. [Retry.Do] never looks at the error of fn.
+// passes on its error, the result matches ErrNotSent, for example, although fn has run. A caller that repeats Do on
+// such an error must therefore note in fn that it was called. [Retry.Do] never looks at the error of fn.
 //
 // Do takes as long as [Client.Acquire], fn and [Grant.Release] together. There is no try-lock: even with a wait of
 // zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do

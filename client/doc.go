@@ -21,6 +21,9 @@
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //
+// An error matches its own outcome and no other, whatever the cause of its context matches. The exception is the error
+// of the function in Do, which is the caller's own and is returned unchanged.
+//
 // # Time
 //
 // Waits and leases are rounded up to whole seconds. The protocol has no try-lock: the minimum wait is one second. Every
@@ -30,7 +33,7 @@
 //	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or the deadline of ctx if earlier
 //	Release                   ConnectTimeout + Grace + ReplyStall, or ReplyStallMax at a node that answers others
 //	Do                        Acquire + the function + Release
-//	Close                     CloseGrace
+//	Close                     CloseGrace, within which it also waits for the functions of Do
 //
 // A transport that is slow to abort a write adds up to 50ms.
 //
