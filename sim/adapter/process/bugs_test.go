@@ -68,6 +68,18 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 	}
 }
 
+func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
+	config := sim.Config{FailFast: true, Spec: sim.Spec{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 3, Keys: 1, Ops: 16, Faults: "caller.late-cancel=1,others=0",
+	}}
+	require.NoError(t, config.Checks.UnmarshalText([]byte("justified-close")))
+	for bug, want := range map[string]string{"none": "", "keeps-listener": "justified-close"} {
+		result, err := runnerWithBug(t, bug+" cancel").Run(0, config)
+		require.NoError(t, err)
+		require.Equal(t, want, result.Property, result.Evidence)
+	}
+}
+
 // The test driver reads on a thread of its own, which sees a reply while the sender is preempted.
 func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 	result, err := runnerWithBug(t, "none").Run(0, sim.Config{Spec: sim.Spec{

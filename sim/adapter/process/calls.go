@@ -14,6 +14,7 @@ type calls struct {
 	last    uint64
 	open    []call
 	openMax int                   // the most that were open at once
+	latest  map[trace.OpID]uint64 // the latest call with this ID, which may have returned
 	granted map[trace.OpID]uint64 // the latest acquire with this ID that was granted
 }
 
@@ -23,24 +24,17 @@ type call struct {
 	kind   adapter.InputKind
 }
 
-func newCalls() calls { return calls{granted: map[trace.OpID]uint64{}} }
+func newCalls() calls {
+	return calls{latest: map[trace.OpID]uint64{}, granted: map[trace.OpID]uint64{}}
+}
 
 // begin opens an acquire or a release, and returns its number.
 func (cs *calls) begin(in *adapter.Input) uint64 {
 	cs.last++
+	cs.latest[in.Op] = cs.last
 	cs.open = append(cs.open, call{number: cs.last, op: in.Op, kind: in.Kind})
 	cs.openMax = max(cs.openMax, len(cs.open))
 	return cs.last
-}
-
-// numberOf returns the number of op, if that is open.
-func (cs *calls) numberOf(op trace.OpID) (uint64, bool) {
-	for _, c := range cs.open {
-		if c.op == op {
-			return c.number, true
-		}
-	}
-	return 0, false
 }
 
 // end closes a call. It returns an error if no open call can return r. That is a [*trace.Failure] if r reports a reply

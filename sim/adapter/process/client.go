@@ -104,10 +104,7 @@ func (c *client) deliver(now trace.Time, in *adapter.Input) (child.Output, error
 	case adapter.Release:
 		return c.child.Send(now, lines.Release(c.calls.begin(in), c.calls.granted[in.Grant]))
 	case adapter.Cancel:
-		if number, ok := c.calls.numberOf(in.Op); ok {
-			return c.child.Send(now, lines.Cancel(number))
-		}
-		return c.child.Step(now, &adapter.Input{Kind: adapter.Tick})
+		return c.child.Send(now, lines.Cancel(c.calls.latest[in.Op]))
 	}
 	return c.child.Step(now, in)
 }

@@ -88,8 +88,7 @@ func TestCalls(t *testing.T) {
 	require.ErrorAs(t, end(first, trace.Released), &failure)
 	require.NoError(t, end(first, trace.Granted))
 	require.ErrorContains(t, end(first, trace.Granted), "no such call")
-	_, open := cs.numberOf(acquire.Op)
-	require.False(t, open)
+	require.Equal(t, first, cs.latest[acquire.Op], "a late cancel still names the call")
 
 	second := cs.begin(acquire)
 	require.NotEqual(t, first, second)

@@ -1,4 +1,7 @@
-"""A driver with one connection and one reading thread for each call. Its argument names a bug, if it has one."""
+"""A driver with one connection and one reading thread for each call.
+
+Its first argument names a bug, or is "none". Further arguments are traits.
+"""
 
 import _socket as socket
 import _thread
@@ -13,6 +16,8 @@ BUG = sys.argv[1]
 now = time.time if BUG == "wall-clock" else time.monotonic
 held = {}
 kept = []
+listeners = {}  # what a cancel runs, by the OP of its call
+busy = set()  # the connections on which a call waits for its reply
 
 
 def read_line(conn, header):
@@ -39,7 +44,12 @@ def read_reply(conn, waiters):
         waiter(reply)
 
 
-def request(frame, wait):
+def hang_up():
+    for conn in sorted(busy, key=socket.socket.fileno):
+        conn.shutdown(socket.SHUT_RDWR)
+
+
+def request(op, frame, wait):
     replies, waiters = [], []
     done = _thread.allocate_lock()
     done.acquire()
@@ -61,9 +71,13 @@ def request(frame, wait):
             conn.shutdown(socket.SHUT_WR)
         if BUG == "registers-late":
             register()
+        busy.add(conn)
         done.acquire(timeout=wait + 2)
     except OSError:
         pass
+    busy.discard(conn)
+    if BUG == "keeps-listener":
+        listeners[op] = hang_up
     if BUG == "keeps-sockets":
         kept.append(conn)
         try:
@@ -77,7 +91,7 @@ def request(frame, wait):
 
 def acquire(op, key, wait, lease):
     began = now()
-    reply = request(struct.pack(">cHH8s", b"A", int(wait), int(lease), os.urandom(8)) + key.encode(), int(wait))
+    reply = request(op, struct.pack(">cHH8s", b"A", int(wait), int(lease), os.urandom(8)) + key.encode(), int(wait))
     if reply[:1] != b"A":
         return {b"T": "timed-out", b"B": "busy"}.get(reply[:1], "failed")
     held[op] = reply[1:9] + key.encode()
@@ -86,7 +100,7 @@ def acquire(op, key, wait, lease):
 
 
 def release(op, grant):
-    return {b"R": "released", b"N": "not-found"}.get(request(b"R" + held.pop(grant), 0)[:1], "failed")
+    return {b"R": "released", b"N": "not-found"}.get(request(op, b"R" + held.pop(grant), 0)[:1], "failed")
 
 
 def call(verb, op, *args):
@@ -94,12 +108,14 @@ def call(verb, op, *args):
     os.write(1, f"ret {op} {outcome}\n".encode())
 
 
-os.write(1, b"ready wire=0.3\n")
+os.write(1, " ".join(["ready wire=0.3", *sys.argv[2:]]).encode() + b"\n")
 for line in sys.stdin:
     words = line.split()
     if words[0] == "new":
         secret = b"" if words[1] == "-" else words[1].encode()
         host, port = words[2].split(":")
         address = host.encode(), int(port)
+    elif words[0] == "cancel":  # With the trait cancel, this driver is good only for calls that have returned.
+        listeners.get(words[1], lambda: None)()
     else:
         _thread.start_new_thread(call, tuple(words))
