@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,6 +19,9 @@ type coreAsGuest struct {
 	*core.Client
 	setup *adapter.Setup
 }
+
+// guestPause is how long a coreAsGuest says that each of its preemptions lasts.
+const guestPause = 100 * time.Nanosecond
 
 func guestAdapter() *adapter.Adapter {
 	a := *core.Default
@@ -36,6 +40,9 @@ func (c *coreAsGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect,
 		for f := fault.EmptyRead; f <= fault.TLSFailure; f++ {
 			c.setup.Strikes(f, in.Conn)
 		}
+	}
+	if c.setup.Preempter.Distance().Points > 0 { // It has no goroutine that would really sleep.
+		c.setup.Preempter.Preempted("a step", guestPause)
 	}
 	if in.Kind != adapter.Acquire || !in.Cancelled {
 		return c.Client.Step(now, in)
@@ -70,4 +77,64 @@ func TestRests(t *testing.T) {
 		require.False(t, res.Fails(), res.Evidence)
 	}
 	require.Greater(t, rests, 20)
+}
+
+// By chance, hardly a call would come within so short a pause.
+func TestCallersActDuringPreemptions(t *testing.T) {
+	r := sim.NewRunner(guestAdapter())
+	during := map[trace.Kind]bool{}
+	acquiresDuringClose := 0
+	for seed := range uint64(20) {
+		var resumes trace.Time
+		closing := false
+		faults := "client.switch=0.2,caller.in-preemption=1,caller.cancel=0.5,caller.close=0.1,others=0"
+		spec := sim.Spec{Scenario: "calm", Clients: 1, Faults: faults}
+		res, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
+			switch {
+			case e.Fault == fault.Switch:
+				resumes = e.At + e.Pause
+			case e.Kind == trace.AcquireCalled && closing:
+				acquiresDuringClose++
+			case e.At < resumes:
+				during[e.Kind] = true
+			}
+			closing = closing || e.Kind == trace.CloseCalled
+		}})
+		require.NoError(t, err)
+		require.False(t, res.Fails(), res.Evidence)
+	}
+
+	for _, k := range []trace.Kind{trace.AcquireCalled, trace.ReleaseCalled, trace.CancelCalled, trace.CloseCalled} {
+		require.True(t, during[k], "kind %d", k)
+	}
+	require.Positive(t, acquiresDuringClose)
+}
+
+// A caller cancels acquires that have failed and releases, and not only the acquires that were granted.
+func TestLateCancelFollowsEveryKindOfCall(t *testing.T) {
+	r := sim.NewRunner(nil)
+	cancelled := map[trace.Outcome]bool{}
+	for seed := range uint64(20) {
+		type call struct {
+			client int16
+			op     trace.OpID
+		}
+		outcomes := map[call]trace.Outcome{}
+		spec := sim.Spec{Scenario: "calm", Faults: "caller.late-cancel=1,net.reset=0.1,others=0"}
+		_, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
+			switch c := (call{e.Client, e.Op}); e.Kind {
+			case trace.AcquireCalled, trace.ReleaseCalled:
+				delete(outcomes, c)
+			case trace.OutcomeReached:
+				outcomes[c] = e.Outcome
+			case trace.CancelCalled:
+				require.Contains(t, outcomes, c, "the call has not returned")
+				cancelled[outcomes[c]] = true
+			}
+		}})
+		require.NoError(t, err)
+	}
+	for _, o := range []trace.Outcome{trace.Granted, trace.TimedOut, trace.Indeterminate, trace.Released} {
+		require.True(t, cancelled[o], o)
+	}
 }

@@ -63,8 +63,6 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 		switch {
 		case row.Needs == fault.Process, row.Needs == fault.WallClock:
 			continue // TestFindsTheBugsOfADriver needs these
-		case f == fault.Switch:
-			continue // package wasm tests it
 		case row.Needs == fault.Guest, row.Needs == fault.Contexts, row.Needs == fault.TLS:
 			client = guestAdapter()
 		case row.Needs == fault.Wire04:

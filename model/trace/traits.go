@@ -92,8 +92,8 @@ type Traits struct {
 	KeepsWaiters bool
 	// Drains says that Close uses CloseTimeout to finish the releases that the client owes, those of late grants
 	// included, and does not wait if there are none. With Slack, it may also wait for callers to release their locks.
-	// All guarantees hold for those releases meanwhile. Close ends the calls of acquires at once, or at the end of their
-	// write, but awaits their replies.
+	// All guarantees hold for those releases meanwhile. Close ends the calls of acquires at once, or at the end of
+	// their write, but awaits their replies.
 	Drains bool
 	// JoinsReleases says that concurrent releases of one grant share one request, and so agree on whether it was sent.
 	JoinsReleases bool

@@ -1,6 +1,8 @@
 package wasm
 
 import (
+	"time"
+
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
@@ -23,8 +25,14 @@ var pauses = [...]trace.Time{0, -1, -2, -8, trace.Millisecond, 8 * trace.Millise
 // switchPauses lists what can happen to a preempted goroutine, in the manner of pauses. A step has only one input, so
 // only a sleep lets the goroutine race with the handling of another. The longer it is, the more it can miss.
 var switchPauses = [...]trace.Time{
-	-1, -8, trace.Millisecond, 8 * trace.Millisecond, stallLength, stallLength, stallLength, stallLength,
+	-1, -8, briefPause, briefPause, briefPause, briefPause,
+	trace.Millisecond, 8 * trace.Millisecond, stallLength, stallLength, stallLength, stallLength,
 }
+
+// briefPause is a sleep that is just long enough for the simulator to bring a caller's turn forward into it (fault
+// caller.in-preemption). It delays no reaction noticeably, and so needs no stall. Without it, a shutdown, which is over
+// within one stall, could be interrupted at only one or two of its points.
+const briefPause = 100 * time.Nanosecond
 
 // switchesMax limits the preemptions in one step, which burn the client's fuel.
 const switchesMax = 16
@@ -80,9 +88,10 @@ func (s *scheduler) preempt(now trace.Time, where string) trace.Time {
 	return pause
 }
 
-// withinStall turns a drawn sleep into one that ends within the current stall, or else into a yield.
+// withinStall turns a drawn sleep, unless it is brief, into one that ends within the current stall, or else into a
+// yield.
 func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
-	if pause <= 0 {
+	if pause <= briefPause {
 		return pause
 	}
 

@@ -29,9 +29,13 @@ const (
 	hangingUp  // the node closes the connection
 
 	down // the process has ended, so dials are refused
+
+	// A detached node has left the cluster and says so, even to a leader check. The two kinds differ in their error.
+	inactive   // not_active
+	leaderless // no_leader
 )
 
-// breakages has, for each breakage, the fault under which it is reported. For a node that poses as the leader, it also
+// breakages has, for each breakage, the fault under which it is reported. For a node that still answers, it also
 // has the defect with which package server carries that out.
 var breakages = [...]struct {
 	fault  fault.Fault
@@ -45,6 +49,8 @@ var breakages = [...]struct {
 	misleading:           {fault.MisleadingNode, server.Misleading},
 	hangingUp:            {fault.HangingUpNode, server.HangingUp},
 	down:                 {fault: fault.DownNode},
+	inactive:             {fault.DetachedNode, server.Inactive},
+	leaderless:           {fault.DetachedNode, server.Leaderless},
 }
 
 // frozen reports whether b is one of the three kinds of frozen node.

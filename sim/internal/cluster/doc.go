@@ -20,10 +20,14 @@
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
 //     keys, so that they take less than a millisecond and counterexamples are short. One in 22 has up to 16,384
-//     operations, 256 callers per client and 256 keys. Occasionally up to 1,024 callers start at once.
+//     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start at once, and
+//     faults strike the write that carries all their requests.
+//   - Options: this module's client has its default options in three runs of ten, whose faults last long enough to
+//     reach the default timeouts. In the others it has small tables and short timeouts.
 //   - Order: the leader may commit requests in any order, and a node may hold back a reply while later ones pass.
 //   - Times: most delays are milliseconds. In some runs waits and leases last up to 65,535 s, back-offs an hour, and
-//     partitions days. Some servers reject a client throughout a burst, so that its back-off reaches the cap.
+//     partitions days. Some servers reject a client throughout a burst, so that its back-off reaches the cap. Some
+//     callers ask for a wait of hours, with a deadline in seconds.
 //   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
 //     use only a few distinct delays, so that many events coincide.
 //   - Counters: in some runs clocks, owners, dial counters, tokens and operation IDs start near a boundary of 31, 32,
@@ -32,8 +36,9 @@
 //     in a single byte, and each node has many addresses.
 //   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
-//   - Broken nodes: a minority may freeze or stay down for good, or pass the leader check and then fail every request.
-//     A node may also be slow throughout a burst.
+//   - Broken nodes: a minority may freeze or stay down for good, answer everything with an error, or pass the leader
+//     check and then fail every request. A node may also be slow throughout a burst. For this module's client, the
+//     leader may take longer to send its challenge than the first limit of a dial, throughout the run.
 //   - Faults: each is disabled, rare or frequent in a given run (swarm testing). Package fault has their table.
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
@@ -57,7 +62,7 @@
 //     client sees the same events when they come in sequence.
 //   - Invalid arguments, or releases with the key or token of another grant. Unit tests cover the former, and package
 //     client makes the latter impossible.
-//   - More than 1,024 callers per client, or a full table of held grants at its default size of 4,096.
+//   - More than 1,536 callers per client, or a full table of held grants at its default size of 4,096.
 //   - Overflow of a token or dial counter, which would take 584 years at one per nanosecond. Owners do wrap around.
 //   - Real sockets, and threads that run in parallel.
 //

@@ -24,8 +24,8 @@ func TestEveryKindHappens(t *testing.T) {
 	textsMax := long.N(1000, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
 	c := cluster.New(core.Default)
 	for i := range scenario.All {
-		for seed := range uint64(12) {
-			play(c, &scenario.All[i], 12+seed, func(e *trace.Event) {
+		for seed := range uint64(24) {
+			play(c, &scenario.All[i], seed, func(e *trace.Event) {
 				kinds[e.Kind]++
 				if e.Frame == wire.OpDigest || e.Kind == trace.WriteStarted {
 					require.Empty(t, string(e.Word)+string(e.Data))

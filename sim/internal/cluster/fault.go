@@ -51,7 +51,11 @@ func (e *env) rate(f fault.Fault) uint16 {
 // write stops. It returns 0 if f does not strike, and otherwise a number in [1, outcomes]. A fault that cannot strike
 // makes no draw, so that replay files survive the addition of a fault.
 func (c component) drawOutcome(src choice.Source, f fault.Fault, outcomes int) int {
-	rate := c.rate(f)
+	return c.drawOutcomeAt(c.rate(f), src, f, outcomes)
+}
+
+// drawOutcomeAt is like drawOutcome, with the given rate in place of that of f.
+func (c component) drawOutcomeAt(rate uint16, src choice.Source, f fault.Fault, outcomes int) int {
 	if rate == 0 {
 		return 0
 	}

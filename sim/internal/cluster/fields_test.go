@@ -67,6 +67,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	sampleLostOrphan(c, audit)
 	sampleCloseGrace(c, audit)
 	sampleOverdueOrphan(c, audit)
+	sampleOverdueCheck(c, audit)
 
 	for _, problem := range audit.Problems() {
 		t.Error(problem)
@@ -117,6 +118,39 @@ func sampleOverdueOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 		var src choice.Seeded
 		src.Reset(seed)
 		released, overdue = false, false
+		for c.Reset(&p, &src); !overdue && c.Step(); {
+		}
+		if overdue {
+			audit.Sample()
+			samples++
+		}
+	}
+}
+
+// sampleOverdueCheck samples a rare state: the answer to a leader check after the handshake is overdue.
+func sampleOverdueCheck(c *cluster.Cluster, audit *statetest.Audit) {
+	scope, _ := scenario.Find("orphan")
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+	p.Rates[fault.HoldReply] = choice.ProbOne / 2
+	p.Server.HoldReply = cluster.Window{Min: 60 * clock.Second, Max: 60 * clock.Second}
+
+	// A timer that fires after such a check, with no reply in between, is that of its answer.
+	var requested, checking, overdue bool
+	c.SetTrace(func(e *trace.Event) {
+		switch e.Kind {
+		case trace.DialStarted, trace.ReplyRead:
+			requested, checking = false, false
+		case trace.FrameWritten:
+			checking = requested && e.LeaderCheck
+			requested = e.Frame == wire.OpAcquire
+		case trace.TimerFired:
+			overdue = checking
+		}
+	})
+	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
+		var src choice.Seeded
+		src.Reset(seed)
+		overdue = false
 		for c.Reset(&p, &src); !overdue && c.Step(); {
 		}
 		if overdue {

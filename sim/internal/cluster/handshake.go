@@ -37,6 +37,8 @@ func (s *servers) accepted(c int32) {
 	case s.strikes(fault.BadChallenge, at):
 		bad := s.dialect.badChallenges
 		s.writeBytes(c, bad[s.choose("server.challenge", len(bad))])
+	case node == s.server.Leader && s.strikes(fault.SlowAdmission, at):
+		s.arm(s.firstSlot[lateChallenge]+int(c), Window{Min: s.p.Server.Admission, Max: s.p.Server.Admission})
 	case s.strikes(fault.LateChallenge, at):
 		s.arm(s.firstSlot[lateChallenge]+int(c), s.p.Server.ChallengeDelay)
 	default:
@@ -48,7 +50,7 @@ func (s *servers) accepted(c int32) {
 // lateChallengeSlots returns how many slots of the event queue a run needs for late challenges: one per connection if a
 // fault can delay a challenge. Other runs get none, because every slot slows the queue down.
 func (s *servers) lateChallengeSlots() int {
-	if s.enabled(fault.LateChallenge) || s.enabled(fault.PauseNode) {
+	if s.enabled(fault.LateChallenge) || s.enabled(fault.SlowAdmission) || s.enabled(fault.PauseNode) {
 		return s.p.Net.Conns
 	}
 	return 0

@@ -42,8 +42,7 @@ func (n *nemesisState) encode(e *encoder) {
 	n.pause.encode(e)
 }
 
-// start decides how a run begins: one time in five with a burst, and otherwise with a healthy period. A scope is a
-// single burst that never ends.
+// start decides whether a run begins with a burst or with a healthy period. A scope is a single burst that never ends.
 func (n *nemesis) start() {
 	p := &n.p.Nemesis
 	if n.p.IsScope() {
@@ -60,7 +59,7 @@ func (n *nemesis) start() {
 		// The run has no bursts.
 	case p.OnceAt > 0:
 		n.arm(n.firstSlot[nemesisTurn], Window{Min: p.OnceAt, Max: p.OnceAt})
-	case n.choose("nemesis.first-burst", 5) == 0:
+	case p.BurstFirst || n.choose("nemesis.first-burst", 5) == 0:
 		n.beginBurst()
 	default:
 		// The first healthy period is limited to a small part of the run, or a short run could end before any fault.

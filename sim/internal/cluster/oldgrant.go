@@ -19,15 +19,20 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	}
 	dialer := s.clients.dialers[c]
 	client := int(dialer.client)
-	holder := s.oldestHolder(client)
-	if holder < 0 || !s.draws(fault.ByzantineOldGrant) {
+	oldest, newest := s.extremeHolders(client)
+	if oldest < 0 || !s.draws(fault.ByzantineOldGrant) {
 		return
 	}
 
-	// A client that runs out of room usually forgets its oldest grant, but other bugs lose track of any.
-	if b.choose("byzantine.any-old-grant", 2) == 1 {
+	// A client that runs out of room usually forgets its oldest grant. If it keeps a bound on the tokens that it has
+	// forgotten, the newest grant is the first that a wrong bound leaves out. Other bugs lose track of any grant.
+	holder := oldest
+	switch b.choose("byzantine.any-old-grant", 3) {
+	case 1:
 		holds := func(k int) bool { return s.callerHoldsLock(client, k) }
 		holder = b.chooseWhere("byzantine.which-grant", b.p.Callers, holds)
+	case 2:
+		holder = newest
 	}
 	key := s.clients.workload.of(client, holder).key
 	lock := &s.server.Locks[key]
@@ -54,19 +59,23 @@ func (s *servers) callerHoldsLock(client, k int) bool {
 	return v.state == holding && l.Held && l.Token == v.token
 }
 
-// oldestHolder returns the caller of a client that holds the lock with the lowest token, or -1.
-func (s *servers) oldestHolder(client int) int {
-	w := s.clients.workload
-	oldest := -1
+// extremeHolders returns the callers of a client that hold the locks with the lowest and the highest token. Both are -1
+// if no caller holds a lock.
+func (s *servers) extremeHolders(client int) (oldest, newest int) {
+	token := func(k int) uint64 { return s.clients.workload.of(client, k).token }
+	oldest, newest = -1, -1
 	for k := range s.p.Callers {
 		if !s.callerHoldsLock(client, k) {
 			continue
 		}
-		if oldest < 0 || w.of(client, k).token < w.of(client, oldest).token {
+		if oldest < 0 || token(k) < token(oldest) {
 			oldest = k
 		}
+		if newest < 0 || token(k) > token(newest) {
+			newest = k
+		}
 	}
-	return oldest
+	return oldest, newest
 }
 
 // idOfAcquire returns the ID of the acquire with an owner on a connection of wire 0.4. It returns 0 if there is none,

@@ -80,6 +80,10 @@ type WorkloadParams struct {
 	// deadline has passed before the call. It must not be 0, which in a trace means that there is no deadline.
 	Deadline clock.Time
 
+	// WaitWithDeadline is the shortest wait of an acquire that gets a deadline. A caller who wants to wait until its
+	// deadline asks for far more than that, and leaves it to the client to shorten the wait.
+	WaitWithDeadline uint32 `unit:"ms"`
+
 	// JoinsMax is the most releases that a caller starts while an earlier release of the same grant is open. It is from
 	// 1 to trace.JoinsMax.
 	JoinsMax int
@@ -101,6 +105,7 @@ type ServerParams struct {
 
 	HoldReply      Window     // how long a node holds back a reply
 	ChallengeDelay Window     // how late a late challenge is
+	Admission      clock.Time // how long the leader takes to send its challenge, if it is slow to admit clients
 	SlowWork       clock.Time // how long a slow node takes over a commit; if 0, it is drawn each time one slows down
 	BrokenNodes    int        // number of followers that are broken from the start; they must be a minority
 
@@ -113,6 +118,9 @@ type ServerParams struct {
 type NemesisParams struct {
 	Burst   Window // duration of a burst; if it is zero, there are none
 	CalmMax int    // the longest healthy period between two bursts, counted in grants rather than in time
+
+	// BurstFirst makes the run begin with a burst. Otherwise only one run in five does.
+	BurstFirst bool
 
 	// OnceAt, if positive, is when the only burst begins, whatever the client has done by then. No fault strikes
 	// outside that burst, and CalmMax is ignored.

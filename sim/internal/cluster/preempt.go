@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -34,13 +36,27 @@ type preempter struct {
 	client int
 }
 
+// isShuttingDown reports whether Close has been called on the client, and has not returned.
+func (p preempter) isShuttingDown() bool { return p.all[p.client].closing && !p.all[p.client].closed }
+
+// raceRate returns the rate of f, which is a fault that provokes races. The code of a shutdown runs only once for each
+// client, and that of a call many times. So during a shutdown, f takes every opportunity, provided that it is on.
+func (p preempter) raceRate(f fault.Fault) uint16 {
+	rate := p.rate(f)
+	if rate > 0 && p.isShuttingDown() {
+		return choice.ProbOne
+	}
+	return rate
+}
+
 // Distance draws whether the client is preempted, and if so at which of its next points. The zero Distance means that
 // it is not. The client asks when a step begins, and again after each switch. The fault is not injected yet, because
 // the step may end before it reaches that point.
 func (p preempter) Distance() (d adapter.Distance) {
 	p.leave()
 	scheduler := p.withStream(choice.Schedule)
-	if outcome := scheduler.drawOutcome(p.src, fault.Switch, len(distanceBounds)); outcome > 0 {
+	rate := p.raceRate(fault.Switch)
+	if outcome := scheduler.drawOutcomeAt(rate, p.src, fault.Switch, len(distanceBounds)); outcome > 0 {
 		bound := distanceBounds[outcome-1]
 		d.Sync = bound.Sync
 		d.Points = 1 + scheduler.choose("client.switch-distance", bound.Points)
@@ -57,5 +73,46 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 	e.Word = []byte(where)
 	e.Pause = pause
 	p.inject(fault.Switch)
+	if pause > 0 {
+		p.maybeHurryCaller(pause)
+	}
 	p.enter()
+}
+
+// maybeHurryCaller may bring the next turn of a caller forward, so that it comes while a goroutine of the client sleeps
+// for the given pause. A caller's turns are far apart, so by chance a call, a cancel or Close would hardly ever fall
+// between the two statements that a preemption has separated.
+func (p preempter) maybeHurryCaller(pause trace.Time) {
+	w := p.workload
+	if w.rest.begun || w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {
+		return
+	}
+
+	// By the time of Close most callers have finished, so one of those can make one more acquire. Only one at a time
+	// does, or the preemptions of each such acquire would set off several more.
+	callers := w.all[p.client*p.p.Callers:][:p.p.Callers]
+	acquires := func(v caller) bool { return v.state == acquiring || v.state == acquiringLate }
+	mayAcquireLate := p.isShuttingDown() && !slices.ContainsFunc(callers, acquires)
+
+	k := w.chooseWhere("caller.hurried", len(callers), func(k int) bool {
+		switch v := &callers[k]; v.state {
+		case finished:
+			return mayAcquireLate
+		case recovering: // Its pause is there to let the timers of the client run out.
+			return false
+		default:
+			return w.queue.Armed(w.slotOf(v))
+		}
+	})
+	if k < 0 {
+		return
+	}
+
+	p.begin(trace.FaultInjected, p.client)
+	p.inject(fault.CallInPreemption)
+	v := &callers[k]
+	if v.state == finished {
+		v.state = acquiringLate
+	}
+	w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"math/bits"
 
 	"ticketing/sim/clock"
 )
@@ -23,7 +24,15 @@ func (p *Params) recoveryAttempts() int {
 	if !p.Recovery {
 		return 0
 	}
-	return 4 + 2*p.Nodes
+	attempts := 4 + 2*p.Nodes
+	if p.Server.Admission == 0 {
+		return attempts
+	}
+
+	// That is enough to reach the leader once. One that is slow to admit clients has to be reached again for each time
+	// that the client doubles its limit for a dial.
+	doublings := bits.Len64(uint64(p.Traits.LongestDial() / p.Traits.DialTimeout))
+	return attempts * (1 + doublings)
 }
 
 // recoveryPause returns the time between a failed attempt and the next. It lets any back-off, dial or other timer of

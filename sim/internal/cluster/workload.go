@@ -58,6 +58,9 @@ type caller struct {
 	index  int        `state:"config"`       // position among the callers of the client
 	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
 	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
+
+	// returned is like open, for the calls of the latest round that have returned.
+	returned uint8 `state:"unused: no scope cancels late"`
 }
 
 // openReleases returns the bits of v.open that stand for releases.
@@ -130,14 +133,12 @@ func (w *workload) act(v *caller) {
 
 	switch v.state {
 	case thinking:
+		w.maybeCancelLate(v)
 		w.startRound(v)
 	case acquiring:
 		w.cancel(v, trace.PartAcquire, fault.Cancel)
 	case holding:
-		if w.draws(fault.LateCancel) {
-			// The acquire has been granted, so the client must ignore this (rule grant-wins).
-			w.cancel(v, trace.PartAcquire, fault.LateCancel)
-		}
+		w.maybeCancelLate(v)
 		w.endHold(v)
 	case releasing:
 		w.joinOrCancel(v)
@@ -193,10 +194,14 @@ func (w *workload) acquire(v *caller) {
 	w.expectWorkUntil(w.queue.Now())
 	v.key = int16(w.choose("caller.key", w.p.numSharedKeys()))
 	wait, lease := w.drawWaitAndLease()
+	hasDeadline := w.draws(fault.Deadline)
+	if hasDeadline {
+		wait = max(wait, p.WaitWithDeadline)
+	}
 
 	e := w.beginAcquire(v, wait, lease)
 	injected := fault.None
-	if w.draws(fault.Deadline) {
+	if hasDeadline {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
 		w.setDeadline(v, p.Deadline)
@@ -251,6 +256,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
+	v.returned = 0
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -294,6 +300,17 @@ func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 
 	w.clients.newInput(adapter.Cancel).Op = op
 	w.clients.step(v.client)
+}
+
+// maybeCancelLate may make v, which has no open call, cancel one that has returned. A real caller does that whenever
+// its context or abort signal covers more than the call. The client must ignore it: a listener that has outlived its
+// call would close a connection that other callers need.
+func (w *workload) maybeCancelLate(v *caller) {
+	if v.returned == 0 || !w.draws(fault.LateCancel) {
+		return
+	}
+	hasReturned := func(part int) bool { return v.returned&(1<<part) != 0 }
+	w.cancel(v, w.chooseWhere("caller.which-returned", trace.NumParts, hasReturned), fault.LateCancel)
 }
 
 // endHold makes v release its lock, or abandon it to expire. Before a release it draws what else v will do: start more
@@ -417,6 +434,7 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	}
 
 	v.open &^= 1 << part
+	v.returned |= 1 << part
 	if part == trace.PartAcquire {
 		w.acquireReturned(v, result)
 	} else {
@@ -556,7 +574,9 @@ func (w *workload) finish(v *caller) {
 // round.
 func (w *workload) crashed(c int) {
 	for k := range w.p.Callers {
-		if v := w.of(c, k); v.isInRound() {
+		v := w.of(c, k)
+		v.returned = 0 // The new incarnation knows nothing of these calls.
+		if v.isInRound() {
 			v.open = 0
 			v.willRepeat = false
 			w.endRound(v, w.p.Workload.Think)

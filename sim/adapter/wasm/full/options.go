@@ -8,7 +8,7 @@ import (
 )
 
 // The scenario draws the options of the core. As far as users can set them, they take the same way here, through
-// client.Options. So a run whose scenario has left them all zero gets exactly what client.New makes of the zero Options.
+// client.Options. So a run whose scenario has left them all zero gets what client.New makes of the zero Options.
 
 // publicOptions returns those options of the scenario that client.Options has.
 func publicOptions(drawn *demux.Options) client.Options {

@@ -24,7 +24,8 @@ import (
 
 // A Client maps the calls of the simulated workload to the API of the client under test. Each call runs on its own
 // goroutine. Map an error that does not tell whether the request was sent to [trace.Failed]. With
-// [trace.Traits.Cancel], the context of an acquire or a release may be done before the call.
+// [trace.Traits.Cancel], the context of an acquire or a release may be done before the call, or be cancelled long after
+// it has returned.
 type Client struct {
 	// Acquire requests a lock, and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant matters only
 	// with Granted. ctx is cancelled or has a deadline only if the client's traits allow that.
