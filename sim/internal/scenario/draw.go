@@ -36,6 +36,7 @@ type builder struct {
 	density uint16      // the probability that a run enables a fault
 	extreme bool        // the run has boundary values
 	long    bool        // the run is one of the few that take most of a sweep's time
+	shipped bool        // the client gets its default options, whatever has been drawn; see useDefaultOptions
 	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
 
 	exactKeys bool // every client can take the keys as they are

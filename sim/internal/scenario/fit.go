@@ -38,12 +38,13 @@ func fit(p *builder) {
 		p.Aliases = false
 		p.Net.Conns += p.Clients * 2 * p.Nodes
 	}
-	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.Core.MaxClosing+1), network.MaxConns)
+	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.options().MaxClosing+1), network.MaxConns)
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 		mayRecover := !p.FirstCall && !p.isOutage() && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
-		p.Recovery = mayRecover && p.rarely("scenario.recovery", 8)
+		// No other check notices a client that keeps dialing a slow leader and never gets in.
+		p.Recovery = mayRecover && (p.rarely("scenario.recovery", 8) || p.Rates[fault.SlowAdmission] > 0)
 	}
 	for i := range p.keys {
 		p.Keys = append(p.Keys, p.keyName(i))
@@ -54,6 +55,10 @@ func fit(p *builder) {
 
 	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
+	if p.Rates[fault.Deadline] > 0 {
+		// A client need not shorten a wait to its deadline, and the server may go on waiting after the caller has left.
+		p.QuiescentIn += time.Duration(p.Workload.WaitWithDeadline) * ms
+	}
 	p.StepsMax = 200_000 + 1000*int64(p.Ops)
 	if a.Cost > 1 && p.given.Ops == 0 && !p.isOutage() {
 		// An operation takes about six steps. A client that redials without a pause can take a thousand.
@@ -100,6 +105,7 @@ func fitProcess(p *builder) {
 func fitWire04(p *builder) {
 	limitWork(p)
 	p.Callers = min(p.Callers, 128) // each acquire has a lease of its own, which must fit in a byte
+	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, math.MaxUint8*1000)
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
@@ -135,7 +141,11 @@ func limitIdleTime(p *builder) {
 		*millis = min(*millis, uint32(limit/ms))
 	}
 	w.Hold.Max = min(w.Hold.Max, limit/4)
-	limitBurst(p, limit)
+	// Some default timeouts of this module's client are longer than the limit. It can afford bursts that reach them,
+	// because its back-off soon grows to seconds.
+	if !p.shipped {
+		limitBurst(p, limit)
+	}
 	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)
 	p.QuiescentIn = usualQuiescentIn
 }

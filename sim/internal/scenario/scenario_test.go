@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -77,7 +78,7 @@ func TestParamsAreConsistent(t *testing.T) {
 		}
 		require.False(t, p.IsScope())
 		require.Positive(t, p.Nemesis.Burst.Max)
-		require.True(t, p.FirstCall || p.Tuning.(*demux.Options).DialTimeout > 5*p.Net.DelayMax)
+		require.Greater(t, p.Traits.DialTimeout, 5*p.Net.DelayMax)
 		require.Less(t, 2*p.Server.BrokenNodes, p.Nodes)
 		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
 		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)
@@ -176,6 +177,32 @@ func TestScenariosFitAProcess(t *testing.T) {
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
 			require.Regexp(t, `^[^\pZ\pC]+$`, strings.Join(p.Keys, ""))
 			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))
+		}
+	}
+}
+
+// At least a quarter of the runs, and of the long ones, test the client with the options that users get.
+func TestMixHasDefaultOptions(t *testing.T) {
+	full := *core.Default
+	full.Cost, full.Guest = 100, true
+	for _, a := range []*adapter.Adapter{core.Default, &full} {
+		runs, withDefaults := map[bool]int{}, map[bool]int{} // by whether the run is long
+		for seed := range uint64(20_000) {
+			var src choice.Seeded
+			src.Reset(seed)
+			s, _ := Find(Mixed(seed))
+			p := s.Draw(&src, a, spec.Spec{})
+
+			o := *p.Tuning.(*demux.Options)
+			o.OwnerBase, o.First, o.Jitter = 0, 0, 0 // the identity of the client
+			isLong := p.Ops >= 1024
+			runs[isLong]++
+			if reflect.ValueOf(o).IsZero() {
+				withDefaults[isLong]++
+			}
+		}
+		for isLong, n := range runs {
+			require.GreaterOrEqual(t, 4*withDefaults[isLong], n, "long: %t", isLong)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func defaults(p *builder) {
 	p.Core = demux.Options{
 		MaxAcquires: 1024, MaxReleases: 1024, MaxLane: 64, MaxHeld: 4096, MaxClosing: 4, MaxWrite: 1 << 16,
 		Grace: 500 * ms, ConnectTimeout: 3 * time.Second, DialTimeout: 2 * time.Second, WriteStall: 2 * time.Second,
-		CloseGrace: time.Second, LaneTimeout: 3 * time.Second, DialSpacing: 5 * ms,
+		CloseGrace: time.Second, LaneTimeout: 3 * time.Second,
 		ReplyStall: time.Second, Heartbeat: 10 * time.Second,
 	}
 	p.Workload = cluster.WorkloadParams{LeaseMin: 64, JoinsMax: 1, Deadline: 1}
@@ -107,6 +107,9 @@ func base(p *builder) {
 
 	// A run with few kinds of faults gets further than one with many.
 	p.density = oneOf[uint16](p, "scenario.density", choice.ProbOne/2, choice.ProbOne/2, choice.ProbOne/8)
+
+	// Other clients always have the options that their users get.
+	p.shipped = p.adapter.Tuned && p.rarely("scenario.default-options", 3)
 }
 
 // swarm enables a random subset of all faults.
@@ -174,4 +177,10 @@ func deadlineLength(p *builder) {
 	wait := time.Duration(w.WaitsMax) * ms
 	trips := p.Net.DelayMax / 2 * logUniform[time.Duration](p, "scenario.deadline-in", 2, 16)
 	w.Deadline = oneOf(p, "scenario.deadline-at", trips, trips, trips, wait/2, wait/2, 1000*wait, 1, -time.Second)
+
+	// Some callers want to wait until their deadline, and so ask for a wait of a minute up to the maximum.
+	if p.rarely("scenario.until-deadline", 4) {
+		w.Deadline = logUniform(p, "scenario.until-deadline-in", 125*ms, 32*time.Second)
+		w.WaitWithDeadline = logUniform[uint32](p, "scenario.until-deadline-wait", millisMax>>10, millisMax)
+	}
 }

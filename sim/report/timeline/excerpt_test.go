@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -77,7 +76,7 @@ func excerptOf(s *Timeline) string {
 func TestExcerptShowsOddNonce(t *testing.T) {
 	refuse := func(in *demux.Input) {
 		var m wire.Message
-		if n, _ := wire.ParseChallenge(in.Data, &m); n > 0 && m.Op == wire.OpChallenge && !utf8.Valid(m.Text) {
+		if n, _ := wire.ParseChallenge(in.Data, &m); n > 0 && string(m.Text) == "\x00\xff" {
 			in.Data = []byte("\n")
 		}
 	}
