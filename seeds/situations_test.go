@@ -39,6 +39,10 @@ var situations = map[string]situation{
 	"node-hangs-up.replay":       {probes: []string{"server.hanging-up", "proven/answered"}},
 	"orphan-release-lost.replay": {probes: []string{"net.black-hole", "overdue/lane"}},
 
+	"slow-leader-and-poser.replay": {
+		probes: []string{"server.slow-admission", "server.hanging-up", "deadline/dial-grows", "proven/answered"},
+	},
+
 	"server-buffer-overflow-with-grant.replay": {probes: []string{"net.overflow"}, shows: overflows(wire.OpGranted)},
 	"server-buffer-overflow.replay":            {probes: []string{"net.overflow"}, shows: overflows(wire.OpNotFound)},
 	"three-callers-one-token.replay":           {shows: threeCallsShareRelease},
