@@ -37,7 +37,7 @@ type AcquireOptions struct {
 // the first case and 14.5s in any. The client adds 0.1% of the wait that it sends to Options.Grace.
 //
 // If the reply is late, Acquire returns ErrIndeterminate, and the client releases a grant that still arrives. During a
-// long wait, the client notices within 15s that the node has frozen, and returns ErrIndeterminate too.
+// long wait, the client notices that the node has frozen, by default within 15s, and returns ErrIndeterminate too.
 //
 // If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first, but no more
 // than that: a longer o.Wait never makes it give up sooner. If there is no time for even one second plus Options.Grace,
@@ -75,8 +75,7 @@ func (c *Client) acquire(ctx context.Context, key string, o AcquireOptions,
 	switch r.Outcome {
 	case demux.Granted:
 		outcome = "granted"
-		lease := time.Duration(r.Lease) * time.Millisecond
-		g = &Grant{client: c, key: key, token: r.Token, lease: lease, promised: promised}
+		g = &Grant{client: c, key: key, token: r.Token, lease: time.Duration(r.Lease) * time.Millisecond}
 	case demux.TimedOut:
 	default:
 		outcome = r.Outcome.String()

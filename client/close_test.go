@@ -225,3 +225,52 @@ func TestNoAcquireAfterConcurrentClose(t *testing.T) {
 		require.ErrorIs(t, try(c, time.Second), client.ErrClosed)
 	})
 }
+
+// A release of the function's own that has failed is not the end: Do tries again, and Close waits for that.
+func TestCloseWaitsForDoAfterFailedRelease(t *testing.T) {
+	patient := func(o *client.Options) { o.ConnectTimeout, o.CloseGrace = time.Second, time.Minute }
+	for _, closeFirst := range []bool{false, true} {
+		inBubble(t, patient, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			var closed <-chan error
+			ending, _ := c.Do(background, "key", minute, func(_ context.Context, g *client.Grant) error {
+				if closeFirst {
+					closed = closeSoon(c)
+				}
+				s.SetLeader(-1)
+				_, err := g.Release(background)
+				require.Error(t, err)
+
+				s.SetLeader(0)
+				time.Sleep(5 * time.Second) // The back-off runs out.
+				if !closeFirst {
+					closed = closeSoon(c)
+				}
+				return nil
+			})
+			require.Contains(t, []client.Ending{client.Released, client.Gone}, ending)
+			require.NoError(t, <-closed)
+			require.Zero(t, s.Status().Locks)
+		})
+	}
+}
+
+// One release is held up until another has freed the lock and Close has finished. It gets the same result.
+func TestReleaseThatLosesRaceWithClose(t *testing.T) {
+	var preempt atomic.Bool
+	hooks := clienttest.Hooks{Pause: func() {
+		if preempt.Swap(false) {
+			time.Sleep(time.Second)
+		}
+	}}
+	inBubble(t, hooks.Set, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		synctest.Wait()
+		time.AfterFunc(time.Millisecond, func() {
+			g.Release(background)
+			c.Close(background)
+		})
+
+		preempt.Store(true)
+		release(t, g, client.Released)
+	})
+}

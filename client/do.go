@@ -10,7 +10,8 @@ import (
 // If the lock is not granted, Do does not call fn. It returns ErrHeld if the wait expired, and otherwise the error from
 // [Client.Acquire]. Once fn has been called, Do returns only fn's error, so that a failed release cannot trick the
 // caller into running fn again. The Ending reports the result of the release. After Lost or Gone, someone else may have
-// held the lock while fn ran.
+// held the lock while fn ran. After NotEnded the lock may be left to its lease, because the release got no reply or the
+// client had no room for it (see Options.MaxReleases).
 //
 // Do returns the error of fn unchanged, so that error says nothing about the lock of Do. If fn itself uses a Client and
 // passes on its error, the result matches ErrNotSent, for example, although fn has run. A caller that repeats Do on
@@ -51,6 +52,6 @@ func runLocked(ctx context.Context, key string, g *Grant, ok bool, err error,
 		return NotEnded, &Error{Op: "acquire", Key: key, Outcome: ErrHeld}
 	}
 
-	defer func() { ending, _ = g.Release(context.WithoutCancel(ctx)) }()
+	defer func() { ending, _ = g.release(context.WithoutCancel(ctx), true) }()
 	return NotEnded, fn(ctx, g)
 }

@@ -49,8 +49,9 @@ var (
 var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
-// caller's context was done, it also matches that context's error and cause. If the request could not be sent in
-// time, or its reply was overdue, it matches context.DeadlineExceeded.
+// caller's context was done and no reply came, or if that context has ended the pause of a [Retry], it also matches the
+// context's error and cause. If the request could not be sent in time, or its reply was overdue, it matches
+// context.DeadlineExceeded.
 //
 // It matches no other error variable of this package, even if the cause of the context or the error of Options.Dial
 // does. So an acquire that was sent never matches ErrNotSent, although errgroup.WithContext may have cancelled it with

@@ -16,11 +16,10 @@ import (
 // A nil Grant, as Acquire returns if ok is false, stands for no lock. Like the zero Grant it has an empty key, no lease
 // and the token 0, which the service never grants, and its Release is an error.
 type Grant struct {
-	client   *Client
-	key      string
-	token    uint64
-	lease    time.Duration
-	promised bool // the grant is that of a Do, so Close waits for its release
+	client *Client
+	key    string
+	token  uint64
+	lease  time.Duration
 
 	mu       sync.Mutex
 	ending   Ending
@@ -110,10 +109,13 @@ func (g *Grant) Release(ctx context.Context) (Ending, error) {
 	if g.isEmpty() {
 		return NotEnded, errors.New("client: release: there is no grant: check ok and the error of Acquire first")
 	}
+	return g.release(ctx, false)
+}
 
+// release implements Release. promised marks the release that a Do makes after its function, for which Close waits.
+func (g *Grant) release(ctx context.Context, promised bool) (Ending, error) {
 	g.mu.Lock()
 	ending := g.ending
-	promised := g.promised && g.releases == 0
 	g.releases++
 	g.mu.Unlock()
 	if ending != NotEnded {
@@ -125,13 +127,21 @@ func (g *Grant) Release(ctx context.Context) (Ending, error) {
 	}
 	done := g.client.startTrace(ctx, "release", g.key)
 	r := g.client.do(ctx, demux.Input{Kind: demux.InputRelease, Key: g.key, Token: g.token, Promised: promised}, g)
-	if r.ending == NotEnded {
+	ending = r.ending
+	if ending == NotEnded {
+		// A concurrent call may have got a reply since this one began. An error would say that the lock is still held.
+		g.mu.Lock()
+		ending = g.ending
+		g.mu.Unlock()
+	}
+
+	if ending == NotEnded {
 		err := g.client.newError(ctx, "release", g.key, &r)
 		done(r.Outcome.String(), err)
 		return NotEnded, err
 	}
-	done(r.ending.String(), nil)
-	return r.ending, nil
+	done(ending.String(), nil)
+	return ending, nil
 }
 
 // settle records the reply to a release and returns the grant's ending, or NotEnded if there was no reply. It runs on

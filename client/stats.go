@@ -10,7 +10,8 @@ type Stats struct {
 	Orphans     int // grants without a caller that the client is releasing; almost always 0
 	Connections int // connections that are dialling, open or closing
 
-	// The remaining fields are totals since New.
+	// The remaining fields are totals since New. They leave out an acquire whose context was done before the call, and
+	// every call that came after the shutdown had finished.
 	Dials         uint64 // connection attempts
 	Granted       uint64 // acquires that were granted
 	TimedOut      uint64 // acquires whose wait expired while the lock was held

@@ -146,3 +146,16 @@ func TestLongWaitWithDeadlineGetsFreedLock(t *testing.T) {
 		}
 	}
 }
+
+// While it has tries left, a Retry uses all of its wait, wherever the jitter puts its pauses.
+func TestRetryUsesWholeWait(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetFull(true)
+		for wait := time.Millisecond; wait < time.Minute; wait += wait / 2 {
+			began := time.Now()
+			_, _, err := client.Retry{Tries: 1000}.Acquire(background, c, "key", within(wait))
+			require.ErrorIs(t, err, client.ErrBusy)
+			require.Equal(t, wait, time.Since(began))
+		}
+	})
+}

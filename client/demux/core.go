@@ -54,7 +54,8 @@ type Input struct {
 	N        int    // the number of bytes of the write that the transport accepted
 
 	// Promised says of an acquire that its caller will release the grant, so that a shutdown should wait for that (rule
-	// shut-down). The first release of such a grant must have it too, and no other release.
+	// shut-down). Of a release, it says that this is the promised one, after which the caller will not try again. The
+	// reply to any release of the grant ends the promise too.
 	Promised bool
 }
 

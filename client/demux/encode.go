@@ -85,7 +85,7 @@ func (m *Machine) AppendState(now Time, dst []byte) []byte {
 			e.time(c.leaveAt)
 		}
 	}
-	e.uint(uint64(m.promised))
+	m.promised.encode(&e)
 	e.uint(m.refusals)
 	e.uint(m.ownerCounter)
 	e.dst = append(e.dst, byte(m.hint), byte(m.cursor), m.dialDoublings, m.hintDoublings)

@@ -19,6 +19,10 @@ type Machine struct {
 	held    held
 	conns   []conn // MaxClosing slots
 
+	// promised has the grants whose release is promised, and has been neither called nor made needless by a reply; see
+	// Input.Promised. It evicts nothing, and needs no limit of its own: each entry has a caller that is still at work.
+	promised held `state:"unused: only Do promises a release"`
+
 	effects []Effect      `state:"scratch"` // output of the current step
 	probes  *probe.Counts `state:"own"`
 }
@@ -48,9 +52,6 @@ type scalars struct {
 	hintDoublings uint8
 	// refusals has one bit for each address that has refused the secret (rule wrong-secret).
 	refusals uint64
-
-	// promised is the number of grants for which a caller has promised a release, and has not called it yet.
-	promised int
 
 	shuttingDown bool // InputClose has arrived; never cleared
 	draining     bool // the shutdown is still finishing releases
@@ -86,6 +87,7 @@ func (m *Machine) Reset(o Options) {
 	m.pending.seq = o.First
 	m.lane.reset()
 	m.held.reset()
+	m.promised.reset()
 
 	m.sizeConns(o.MaxClosing)
 	for i := range m.conns {

@@ -131,7 +131,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 		res = result{outcome: Granted, token: reply.Token, lease: uint32(r.lease) * 1000}
 		m.hold(r.key, reply.Token, r.lease)
 		if r.promised {
-			m.promised++
+			m.promised.add(r.key, reply.Token, Never)
 		}
 	case wire.OpTimedOut:
 		res.outcome = TimedOut
@@ -164,6 +164,7 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.prove(c)
 
 	r := m.pending.reqs.at(slot)
+	m.promised.remove(r.key, r.id)
 	if r.stage == writing {
 		// The reply came before the result of the write, which would have counted this try (rule sent-per-frame).
 		r.tries++

@@ -16,7 +16,7 @@ func (m *Machine) release(in *Input) {
 		return
 	}
 	if in.Promised {
-		m.promised--
+		m.promised.remove(in.Key, in.Token)
 	}
 
 	held := m.held.remove(in.Key, in.Token)
@@ -27,7 +27,7 @@ func (m *Machine) release(in *Input) {
 	case m.pending.calls.len()-m.pending.heldCalls >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
 		m.reject(in.Op, CauseFull)
-		m.noteUndone()
+		m.noteReleaseUndone(in.Key, in.Token)
 		return
 	}
 

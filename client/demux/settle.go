@@ -23,7 +23,7 @@ func (m *Machine) reject(op OpID, cause Cause) {
 func (m *Machine) settle(slot int32, res result) {
 	r := m.pending.reqs.at(slot)
 	if r.side == releases && res.outcome != Released && res.outcome != NotFound {
-		m.noteUndone()
+		m.noteReleaseUndone(r.key, r.id)
 	}
 	for r.firstCall != 0 {
 		m.settleCall(r.firstCall, res)
@@ -96,7 +96,7 @@ func (m *Machine) settleCancelled(slot int32) (dropped bool) {
 	if r.firstCall != 0 {
 		return false
 	}
-	m.noteUndone()
+	m.noteReleaseUndone(r.key, r.id)
 	m.pending.drop(slot)
 	return true
 }

@@ -61,7 +61,7 @@ func (m *Machine) stopped() bool { return m.shuttingDown && !m.draining }
 // hasWorkLeft reports whether any request, lane entry or promised release is left. A kept waiter counts, because it may
 // still get a grant that has to be released.
 func (m *Machine) hasWorkLeft() bool {
-	return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 || m.promised > 0
+	return m.pending.reqs.len() > 0 || len(m.lane.entries) > 0 || m.promised.len() > 0
 }
 
 // mayLeave reports whether the shutdown should close a connection that falls silent, because it has a release that
@@ -87,6 +87,14 @@ func (m *Machine) noteUndone() {
 	}
 }
 
+// noteReleaseUndone is like noteUndone, for a caller's release. That does not count if another one of the same grant is
+// promised, which may yet succeed.
+func (m *Machine) noteReleaseUndone(key string, token uint64) {
+	if m.promised.find(key, token) == 0 {
+		m.noteUndone()
+	}
+}
+
 // endDraining closes the current connection, and gives up all remaining requests, lane entries and promised releases.
 func (m *Machine) endDraining() {
 	if m.hasWorkLeft() {
@@ -100,7 +108,7 @@ func (m *Machine) endDraining() {
 		m.abandon(slot, CauseClosed)
 	}
 	m.undone += len(m.lane.entries)
-	m.undone += m.promised
+	m.undone += m.promised.len()
 	m.lane.reset()
 	m.held.reset()
 }

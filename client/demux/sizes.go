@@ -16,7 +16,7 @@ func (m *Machine) Sizes() Sizes {
 		Releases: m.pending.calls.len(),
 		Lane:     len(m.lane.entries),
 		Held:     m.held.len(),
-		Promised: m.promised,
+		Promised: m.promised.len(),
 	}
 }
 

@@ -19,6 +19,7 @@ func (m *Machine) CopyFrom(src Core) {
 	m.scalars = s.scalars
 	m.pending.copyFrom(&s.pending)
 	m.lane.copyFrom(&s.lane)
+	m.promised.copyFrom(&s.promised)
 	m.held.copyFrom(&s.held)
 
 	m.sizeConns(len(s.conns))

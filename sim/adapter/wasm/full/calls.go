@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,7 +96,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 	ended := make(chan client.Ending, 1)
 	unreleased := false
 	g.leave = func() client.Ending {
-		g.bodies--
+		g.bodies = slices.DeleteFunc(g.bodies, func(other *grant) bool { return other == g })
 		letGo()
 		ending := <-ended
 		if unreleased {
@@ -124,7 +125,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		}()
 		ending, err := do(func(_ context.Context, lock *client.Grant) error {
 			g.Grant = lock
-			g.bodies++
+			g.bodies = append(g.bodies, g)
 			entered <- nil
 			<-held.Done()
 			releases = g.releases

@@ -28,6 +28,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -73,7 +74,9 @@ type process struct {
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 	releases     int  // how many releases the client has begun
-	bodies       int  // how many functions of Do have begun, and have not been told by the workload to return
+
+	// bodies has the grants whose function of Do has begun, and has not been told by the workload to return.
+	bodies []*grant
 
 	closeGrace  time.Duration // of the client
 	closeCalled time.Time     // when Close was first called
@@ -138,7 +141,7 @@ func (p *process) close() {
 		fail(p.env, adapter.PropertyCloseLeak, "Close fails", err)
 	case (err != nil) != p.monitor.unreleased:
 		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", err)
-	case p.bodies > 0 && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
+	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
 		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", err)
 	}
 	p.monitor.closed()
@@ -149,6 +152,12 @@ func (p *process) close() {
 	if !errors.Is(err, client.ErrClosed) {
 		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", err)
 	}
+}
+
+// isBodyRunning reports whether the function of a Do is running with a lock that is still to be released. That is not
+// so if a faulty node has given the same grant to another caller, who has released it.
+func (p *process) isBodyRunning() bool {
+	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.Token()] })
 }
 
 // outcomeOf returns the outcome of a call that was neither granted nor released.

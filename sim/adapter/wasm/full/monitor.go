@@ -30,6 +30,7 @@ type monitor struct {
 	decisions []decision            // results that the core has produced and no caller has returned
 	watched   []*watch              // one for each release of the workload in progress
 	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
+	granted   map[uint64]bool       // the tokens that callers have got, and of which no release has been answered
 
 	closing    bool // the core has got InputClose
 	unreleased bool // it has given up a release since then
@@ -66,6 +67,7 @@ func newMonitor(env *guest.Env) *monitor {
 		writes:   make([]uint32, 0, writesMax),
 		acquires: map[demux.OpID]string{},
 		releases: map[demux.OpID]uint64{},
+		granted:  map[uint64]bool{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
 		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
@@ -148,8 +150,14 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			lease := time.Duration(e.Lease) * time.Millisecond
 			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
 		}
+		if e.Outcome == demux.Granted {
+			m.granted[e.Token] = true
+		}
 		m.unreleased = m.unreleased || e.Undone > 0 // The core alone knows of the releases of orphans.
 		if token, ok := m.releases[e.Op]; ok {
+			if e.Outcome == demux.Released || e.Outcome == demux.NotFound {
+				delete(m.granted, token)
+			}
 			m.unreleased = m.unreleased || m.closing && e.Outcome == demux.Indeterminate
 			for _, w := range m.watched {
 				if w.token == token {
