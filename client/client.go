@@ -66,8 +66,8 @@ func (c *Client) String() string { return "client.Client" }
 // the service may yet be granted, so Close waits for it too. A function of Do that calls Close makes it wait in vain.
 //
 // Close neither releases nor waits for the grants that callers have got from Acquire: release them first. A release
-// that comes while Close is still waiting goes through. A later one fails with ErrNotSent and ErrClosed, and its lock
-// remains held until its lease expires.
+// that comes while Close is still waiting for something else that it owes goes through. A later one fails with
+// ErrNotSent and ErrClosed, and its lock remains held until its lease expires.
 //
 // Close returns once all connections and goroutines of the client are gone. That takes at most Options.CloseGrace,
 // provided that Options.Dial keeps its contract. The error matches [ErrUnreleased] if a release that the client owes

@@ -29,6 +29,15 @@ func closeSoon(c *client.Client) <-chan error {
 	return closed
 }
 
+// preemptOnce changes the options so that, once due is set, the next goroutine at a preemption point sleeps.
+func preemptOnce(due *atomic.Bool) func(*client.Options) {
+	return clienttest.Hooks{Pause: func() {
+		if due.Swap(false) {
+			time.Sleep(time.Second)
+		}
+	}}.Set
+}
+
 func TestFinishedCloseIgnoresContext(t *testing.T) {
 	for _, unreleased := range []bool{false, true} {
 		inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
@@ -212,12 +221,7 @@ func TestCloseEndsPauseOfRetry(t *testing.T) {
 // A Close with a done context must not return while a concurrent one has yet to stop the client.
 func TestNoAcquireAfterConcurrentClose(t *testing.T) {
 	var preempt atomic.Bool
-	hooks := clienttest.Hooks{Pause: func() {
-		if preempt.Swap(false) {
-			time.Sleep(time.Second)
-		}
-	}}
-	inBubble(t, hooks.Set, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+	inBubble(t, preemptOnce(&preempt), func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		preempt.Store(true)
 		closeSoon(c)
 
@@ -257,12 +261,7 @@ func TestCloseWaitsForDoAfterFailedRelease(t *testing.T) {
 // One release is held up until another has freed the lock and Close has finished. It gets the same result.
 func TestReleaseThatLosesRaceWithClose(t *testing.T) {
 	var preempt atomic.Bool
-	hooks := clienttest.Hooks{Pause: func() {
-		if preempt.Swap(false) {
-			time.Sleep(time.Second)
-		}
-	}}
-	inBubble(t, hooks.Set, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+	inBubble(t, preemptOnce(&preempt), func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		synctest.Wait()
 		time.AfterFunc(time.Millisecond, func() {

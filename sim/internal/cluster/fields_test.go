@@ -74,6 +74,21 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	}
 }
 
+// sampleWhen runs p until reached is set, and samples that state, five times over. It calls reset before each run.
+func sampleWhen(c *cluster.Cluster, p *cluster.Params, audit *statetest.Audit, reached *bool, reset func()) {
+	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
+		var src choice.Seeded
+		src.Reset(seed)
+		reset()
+		for c.Reset(p, &src); !*reached && c.Step(); {
+		}
+		if *reached {
+			audit.Sample()
+			samples++
+		}
+	}
+}
+
 // sampleLostOrphan samples a rare state: a connection has ended while the client has an orphan to release.
 func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 	scope, _ := scenario.Find("orphan")
@@ -85,17 +100,7 @@ func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 		orphaned = orphaned || e.Kind == trace.GrantOrphaned
 		lost = orphaned && (lost || e.Kind == trace.ConnEnded && e.Failed)
 	})
-	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
-		var src choice.Seeded
-		src.Reset(seed)
-		orphaned, lost = false, false
-		for c.Reset(&p, &src); !lost && c.Step(); {
-		}
-		if lost {
-			audit.Sample()
-			samples++
-		}
-	}
+	sampleWhen(c, &p, audit, &lost, func() { orphaned, lost = false, false })
 }
 
 // sampleOverdueOrphan samples a rare state: the reply to the release of an orphan is overdue.
@@ -114,17 +119,7 @@ func sampleOverdueOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 			released = !e.LeaderCheck && e.Op == 0
 		}
 	})
-	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
-		var src choice.Seeded
-		src.Reset(seed)
-		released, overdue = false, false
-		for c.Reset(&p, &src); !overdue && c.Step(); {
-		}
-		if overdue {
-			audit.Sample()
-			samples++
-		}
-	}
+	sampleWhen(c, &p, audit, &overdue, func() { released, overdue = false, false })
 }
 
 // sampleOverdueCheck samples a rare state: the answer to a leader check after the handshake is overdue.
@@ -147,17 +142,7 @@ func sampleOverdueCheck(c *cluster.Cluster, audit *statetest.Audit) {
 			overdue = checking
 		}
 	})
-	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
-		var src choice.Seeded
-		src.Reset(seed)
-		overdue = false
-		for c.Reset(&p, &src); !overdue && c.Step(); {
-		}
-		if overdue {
-			audit.Sample()
-			samples++
-		}
-	}
+	sampleWhen(c, &p, audit, &overdue, func() { overdue = false })
 }
 
 // sampleCloseGrace samples a rare state: Close has been called, and a connection stays open for the release lane.

@@ -31,7 +31,7 @@ func (p *Params) recoveryAttempts() int {
 
 	// That is enough to reach the leader once. One that is slow to admit clients has to be reached again for each time
 	// that the client doubles its limit for a dial.
-	doublings := bits.Len64(uint64(p.Traits.LongestDial() / p.Traits.DialTimeout))
+	doublings := bits.Len64(uint64(p.Traits.LongestDial() / cmp.Or(p.Traits.DialTimeout, clock.Second)))
 	return attempts * (1 + doublings)
 }
 
