@@ -58,7 +58,8 @@ var common = floor{spec.Mix, 10_000}
 // rare has the floors of the probes that the default mix seldom hits. Within its floor, each is hit in at least 30 runs
 // on average, so a sweep does not miss it by chance.
 var rare = map[string]floor{
-	"moved/self":           {"byzantine", 10_000},
-	"overlap.shared-token": {"byzantine", 10_000},
-	"server.overloaded":    {"capacity", 10_000},
+	"moved/self":             {"byzantine", 10_000},
+	"overlap.shared-token":   {"byzantine", 10_000},
+	"shut-down/late-release": {spec.Mix, 30_000},
+	"server.overloaded":      {"capacity", 10_000},
 }
