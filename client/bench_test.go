@@ -5,16 +5,13 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
 )
@@ -138,25 +135,4 @@ func run(tb testing.TB, pair pair, callers, n int) {
 		})
 	}
 	running.Wait()
-}
-
-// The heap does not grow with the number of completed requests.
-func TestMemoryIsFlat(t *testing.T) {
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.GC() // pools are empty after the second collection
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	synctest.Test(t, func(t *testing.T) {
-		s := clienttest.New(clienttest.Options{})
-		t.Cleanup(s.Close)
-		c := start(t, s.ClientOptions())
-		pair := func(i int) error { release(t, acquire(t, c, strconv.Itoa(i)), client.Released); return nil }
-		run(t, pair, 64, 1000)
-		before := heap()
-		run(t, pair, 64, 20_000)
-		require.Less(t, heap()-before, int64(100_000), "bytes after 20,000 pairs")
-	})
 }

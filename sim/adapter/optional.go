@@ -13,7 +13,7 @@ const (
 	PropertyHang      = "hang"
 	PropertySlotLeak  = "slot-leak"        // a slot of a table is neither in use nor free
 	PropertyCloseLeak = "close-leak"       // something is left after Shutdown
-	PropertyLeak      = "leak"             // goroutines, sockets or memory pile up during a run
+	PropertyLeak      = "leak"             // goroutines or sockets pile up during a run
 	PropertyIOLoop    = "client-io-loop"   // the I/O loop breaks its contract with the core
 	PropertyReports   = "client-reports"   // a caller does not get what the core decided
 	PropertyRedaction = "client-redaction" // the secret appears in a log or an error

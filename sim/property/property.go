@@ -133,7 +133,7 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        adapter.PropertyLeak,
-		Statement: "The client's goroutines, sockets and memory do not grow with its past connections or calls.",
+		Statement: "The client's goroutines and sockets do not grow with its past connections or calls.",
 		Rules:     []string{"own-capacity"},
 		Title:     "The client leaks while it runs.",
 	},

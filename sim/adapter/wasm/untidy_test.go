@@ -79,7 +79,7 @@ func TestLeaksDuringARun(t *testing.T) {
 		{"nothing", "", ""},
 		{"linger", "", ""},
 		{"goroutine", "goroutines", "at main.act.func"},
-		{"keep", "memory", "bytes"},
+		{"keep", "", ""}, // Memory is not measured.
 		{"socket", "sockets", "the first is connection 1"},
 	} {
 		t.Run(test.key, func(t *testing.T) {

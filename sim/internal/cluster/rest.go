@@ -9,11 +9,11 @@ import (
 	"ticketing/sim/clock"
 )
 
-// A correct client may keep a goroutine or some memory after a call or a connection has ended, until some timeout
-// passes. So a leak can be told apart only in a client that has been idle for long. A rest provides that: now and then
-// all callers finish their rounds and pause. At the end of the pause the clients are told to take stock, that is, to
-// measure their goroutines and memory (see adapter.Input.Rested), and the work goes on. A client leaks if the
-// measurements keep growing from rest to rest.
+// A correct client may keep a goroutine after a call or a connection has ended, until some timeout passes. So a leak
+// can be told apart only in a client that has been idle for long. A rest provides that: now and then all callers finish
+// their rounds and pause. At the end of the pause the clients are told to take stock, that is, to count their
+// goroutines (see adapter.Input.Rested), and the work goes on. A client leaks if the count keeps growing from rest to
+// rest.
 //
 // Rests are in the table of faults, as fault.Rest, so that a run turns them on and traces them like any fault.
 

@@ -52,7 +52,7 @@ func (s *Sockets) Check(now trace.Time, calls, addrs int) *trace.Failure {
 	return &trace.Failure{Property: adapter.PropertyLeak, Site: "sockets", Notes: []string{note}}
 }
 
-// Growth follows the amount of something that a client holds, such as goroutines or bytes, from one rest to the next.
+// Growth follows the amount of something that a client holds, such as goroutines, from one rest to the next.
 // The zero value has no measurement.
 //
 // The first measurement is only the baseline, so it does not matter how much a client needs. Nor does the largest rise

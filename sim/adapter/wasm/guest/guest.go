@@ -32,18 +32,14 @@ type Client struct {
 	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
 	// Close shuts the client down. It is required with [trace.Traits.Shutdown], and may be called more than once.
 	Close func()
-	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close, or if sockets, goroutines
-	// or memory pile up before that.
+	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close, or if sockets or
+	// goroutines pile up before that. It does not find leaks of memory.
 	//
-	// For the latter, the callers rest now and then for longer than any timeout, wait or lease, and the idle client is
-	// measured. It may need any amount, and may grow once by any amount. It may also keep 2 goroutines and 1 KiB for
-	// each concurrent call, key, address and unreleased grant, and 16 bytes for each past call. Further growth by 6
-	// goroutines or 8 KiB is a leak. So are sockets that stay open for 10 s after their connections have ended, if
-	// there are more than 8, plus one for each address and concurrent call.
+	// The callers rest now and then for longer than any timeout, wait or lease, and the goroutines of the idle client
+	// are counted. It may need any number, and may grow once by any number. It may also keep 2 for each concurrent
+	// call, key, address and unreleased grant. Further growth by 6 is a leak. So are sockets that stay open for 10 s
+	// after their connections have ended, if there are more than 8, plus one for each address and concurrent call.
 	CheckLeaks bool
-	// History is the most bytes that the client keeps on purpose about past calls and connections, as in a cache of
-	// bounded size. CheckLeaks allows that much more growth.
-	History int
 }
 
 // A Grant is an acquired lock.

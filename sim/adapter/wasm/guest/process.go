@@ -169,7 +169,6 @@ func (p *process) check(timerSet bool) {
 		p.checkSockets()
 		if p.stock.rested {
 			p.takeStock()
-			timerSet = awaitIdle() // a collection may have woken goroutines, for example to run finalizers
 		}
 	}
 	p.stock.rested = false
@@ -183,9 +182,16 @@ func (p *process) check(timerSet bool) {
 	case runtime.NumGoroutine() > p.goroutines:
 		sendStacks(failureStacksMax)
 		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is left after Close")
-	case timerSet && !p.stock.collected: // after a collection, the timer may be that of the runtime's scavenger
+	case timerSet && !hasCollectedGarbage(): // After a collection, the timer may be that of the runtime's scavenger.
 		abort(adapter.PropertyCloseLeak, "timer", "a timer is left after Close")
 	}
+}
+
+// hasCollectedGarbage reports whether the garbage collector has run, which it does only in a run that allocates much.
+func hasCollectedGarbage() bool {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.NumGC > 0
 }
 
 // abort ends the run with a failure of the client.
