@@ -115,9 +115,19 @@ type Preempter interface {
 	// A distance that the step does not cover lapses, so that shrinking can remove one preemption without moving those
 	// of later steps.
 	Distance() Distance
+	// Passes is called at the point at which the distance is covered. If it returns true, nothing happens there, and
+	// the client asks again at the next point that counts.
+	Passes(Place) bool
 	// Preempted reports a preemption. where is printable, and names what the goroutine was about to call. pause is how
 	// long it sleeps on the client's clock, which [trace.Traits.Slack] must cover, or 0 if it only yields.
 	Preempted(where string, pause trace.Time)
+}
+
+// A Place is a preemption point in the code of a client. It has no line number, so that an edit elsewhere leaves it the
+// same. Both names are printable, and have no spaces.
+type Place struct {
+	Function string // the one that is about to run
+	Caller   string
 }
 
 // A Distance says at which of a client's next preemption points the goroutine that runs then is preempted.

@@ -3,7 +3,6 @@ package process
 import (
 	"archive/zip"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"io/fs"
@@ -12,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"ticketing/sim/adapter/internal/cache"
 )
 
 const (
@@ -23,34 +24,66 @@ const (
 // those of procfs, may change from run to run.
 var codePath = regexp.MustCompile(`(?m)/.*\.(class|jar|dll|[cm]?[jt]s|json|node|wasm|rb|py|zip|so[.\d]*)$`)
 
-// buildHash identifies the code of a running driver by content, so that its location does not matter. used has the
-// paths that it has reported so far. What cannot be read is left out. The hash is never 0.
-func buildHash(ready string, pid int, used []string) uint64 {
+// A codeFile is a file with code of a driver, as it was when the build was identified.
+type codeFile struct {
+	path string
+	info fs.FileInfo
+	sum  string
+}
+
+// hasChanged reports whether the file has other contents by now.
+func (f *codeFile) hasChanged() bool {
+	info, err := os.Stat(f.path)
+	if err == nil && info.Size() == f.info.Size() && info.ModTime().Equal(f.info.ModTime()) {
+		return false
+	}
+	return hashFile(f.path) != f.sum
+}
+
+// identify returns a hash of the code of a running driver, which is never 0, and the files that must stay as they are
+// for that to hold. It goes by content, so that their location does not matter. used has the paths that the driver has
+// reported so far. What cannot be read is left out.
+func identify(command, ready string, pid int, used []string) (build uint64, code []codeFile) {
 	proc := fmt.Sprintf("/proc/%d/", pid)
+	workDir, _ := os.Readlink(proc + "cwd")
 	resolve := func(path string) string {
 		if filepath.IsAbs(path) {
 			return path
 		}
-		return proc + "cwd/" + path
+		return workDir + "/" + path
 	}
 
+	executable, _ := os.Readlink(proc + "exe")
 	mapped, _ := os.ReadFile(proc + "maps") // It names the shared libraries.
-	files := append(codePath.FindAllString(string(mapped), -1), proc+"exe")
-	cmdline, _ := os.ReadFile(proc + "cmdline")
-	for _, arg := range strings.Split(string(cmdline), "\x00")[1:] {
-		files = append(files, resolve(arg))
-	}
+	files := append(codePath.FindAllString(string(mapped), -1), executable)
 	for _, path := range asSet(used) {
 		files = append(files, codeAt(resolve(path))...)
 	}
-
-	// Neither the order of the files matters, nor how often and by which name they were used.
-	var sums []string
-	for _, file := range asSet(files) {
-		sums = append(sums, hashFile(file))
+	for _, word := range strings.Fields(command) {
+		if slices.Contains(used, word) { // such as a script that starts the driver
+			files = append(files, word)
+		}
 	}
-	total := sha256.Sum256(fmt.Append(nil, ready, asSet(sums)))
-	return binary.BigEndian.Uint64(total[:]) | 1
+
+	// An argument that the driver has not read is no code yet. It may be a log, which changes all the time.
+	var sums []string
+	cmdline, _ := os.ReadFile(proc + "cmdline")
+	for _, arg := range strings.Split(string(cmdline), "\x00")[1:] {
+		if slices.Contains(used, arg) || slices.Contains(used, resolve(arg)) {
+			files = append(files, resolve(arg))
+		} else {
+			sums = append(sums, hashFile(resolve(arg)))
+		}
+	}
+
+	for _, path := range asSet(files) {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			f := codeFile{path: path, info: info, sum: hashFile(path)}
+			code, sums = append(code, f), append(sums, f.sum)
+		}
+	}
+	// Neither the order of the files matters, nor how often and by which name they were used.
+	return cache.Key(fmt.Append(nil, ready, asSet(sums))) | 1, code
 }
 
 func asSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

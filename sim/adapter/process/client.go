@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -34,7 +35,7 @@ type client struct {
 // Start implements [adapter.Client].
 func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 	ready, err := c.launch(now, s)
-	if err != nil {
+	if err := cmp.Or(c.driver.checkUnchanged(), err); err != nil { // A change may also be why it does not start.
 		return err
 	}
 	if ready != c.driver.ready {

@@ -28,6 +28,7 @@ var remedies = []struct {
 	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
 		"(for Go, use --client)" + orLive},
 	{child.ErrExited, "check that the command exists, is built, and reads stdin to its end"},
+	{child.ErrKilled, "if memory is short, lower --jobs"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},
 	{child.ErrFlood, `print less before "ready"`},
 }

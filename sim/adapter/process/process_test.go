@@ -58,6 +58,34 @@ func TestBuildCoversModules(t *testing.T) {
 	}
 }
 
+// Every run starts the driver anew, so an edit would otherwise be tested under the build from before it.
+func TestDriverMustNotChange(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files := map[string]string{
+		"run":    "#!/bin/sh\nexec sh driver log\n",
+		"driver": ". ./lib.rb; echo ready wire=0.3; read new; echo started >>$1; read line\n",
+		"lib.rb": "", "log": "",
+	}
+	write := func(name, more string) { require.NoError(t, os.WriteFile(name, []byte(files[name]+more), 0o777)) }
+	for name := range files {
+		write(name, "")
+	}
+	a, err := Open(t.Context(), "./run")
+	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	c := a.New().(*client)
+	defer c.Close()
+
+	for _, name := range []string{"run", "driver", "lib.rb"} {
+		write(name, "# edited\n")
+		require.ErrorContains(t, c.Start(0, &adapter.Setup{}), name+" has changed while the driver was tested")
+		write(name, "")
+		require.NoError(t, c.Start(0, &adapter.Setup{}), "only the time of the file, and the log, have changed")
+	}
+}
+
 func TestCodeInClassFolder(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, fstest.MapFS{"A.class": {}, "b/c/D.class": {}, "findings/plan.json": {}}))

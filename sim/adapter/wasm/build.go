@@ -2,19 +2,20 @@ package wasm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"time"
-
-	"github.com/gofrs/flock"
+	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/internal/cache"
 )
 
 // Build compiles a guest and returns its adapter. pkg is [Full], or names a main package as the go command would in the
@@ -39,52 +40,84 @@ func compileCached(ctx context.Context, pkg string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := cacheEntry("linked", hash([]byte(workDir+"\x00"+pkg)))
-	if err != nil {
-		if dir, err = os.MkdirTemp("", "ticketing-wasm"); err != nil {
-			return nil, err
-		}
-		defer os.RemoveAll(dir)
-	}
-
-	lock := flock.New(filepath.Join(dir, "lock"))
-	if _, err := lock.TryLockContext(ctx, 50*time.Millisecond); err != nil {
-		return nil, err
-	}
-	defer lock.Unlock()
-
-	file := filepath.Join(dir, "guest.wasm")
-	if err := Compile(ctx, pkg, file); err != nil {
-		return nil, err
-	}
-	return os.ReadFile(file)
+	key := cache.Key([]byte(workDir + "\x00" + pkg))
+	return cache.File(ctx, "wasm/linked", key, func(file string) error { return Compile(ctx, pkg, file) })
 }
 
 // Compile is the first half of [Build]: it writes the guest pkg to file as WebAssembly. goFlags are passed to go build.
 func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
-	path := pkg
-	if pkg == Full {
-		path = fullPackage
-	}
-
 	// Package guest links to functions of the runtime. The other flags make the code depend on the sources alone.
-	build := []string{"build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", "-trimpath", "-buildvcs=false",
-		"-race=false", "-cover=false", "-o", file}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(build, inliningFlags(), goFlags, []string{"--", path})...)
-	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
-	out, err := cmd.CombinedOutput()
+	build := []string{"build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", "-trimpath", "-race=false",
+		"-cover=false", "-o", file}
+	_, err := runGo(ctx, pkg, slices.Concat(build, inliningFlags(), goFlags)...)
 	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case len(out) > 0:
-		err = errors.New(string(bytes.TrimSpace(out)))
-	}
-	if pkg == Full {
-		return fmt.Errorf("client %s needs Go and a working directory in a module that has %s: %w", pkg, path, err)
+	case err == nil || ctx.Err() != nil:
+		return cmp.Or(ctx.Err(), err)
+	case pkg == Full:
+		return fmt.Errorf("client %s needs Go and a working directory in a module that has %s: %w", pkg, fullPackage, err)
 	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
+}
+
+// Sources returns the paths from which [Build] compiles pkg, apart from the standard library: the directory of each
+// package, the files that it embeds and their directories, and the go.mod of its module.
+func Sources(ctx context.Context, pkg string) ([]string, error) {
+	out, err := runGo(ctx, pkg, "list", "-deps", "-json=Dir,EmbedFiles,Module")
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the sources of %s: %w", pkg, err)
+	}
+
+	var paths []string
+	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); {
+		var p struct {
+			Dir        string
+			EmbedFiles []string
+			Module     *struct{ GoMod string } // nil in the standard library
+		}
+		if err := packages.Decode(&p); err != nil {
+			return nil, err
+		}
+		if p.Module == nil {
+			continue
+		}
+		paths = append(paths, p.Dir)
+		if p.Module.GoMod != "" { // A vendored module has none.
+			paths = append(paths, p.Module.GoMod)
+		}
+		for _, name := range p.EmbedFiles {
+			file := filepath.Join(p.Dir, name)
+			paths = append(paths, file, filepath.Dir(file))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(paths))), nil
+}
+
+// runGo runs the go command with args on the guest pkg, and returns its output. The error is what it has printed.
+func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
+	if pkg == Full {
+		pkg = fullPackage
+	}
+	run := func(env ...string) ([]byte, error) {
+		cmd := exec.CommandContext(ctx, "go", slices.Concat(args, []string{"-buildvcs=false", "--", pkg})...)
+		cmd.Env = slices.Concat(os.Environ(), []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}, env)
+		out, err := cmd.Output()
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
+			err = errors.New(string(bytes.TrimSpace(exit.Stderr)))
+		}
+		return out, err
+	}
+
+	out, err := run()
+	if err == nil || !strings.Contains(err.Error(), "build cache") {
+		return out, err
+	}
+	// The go command refuses to work without a cache of its own, which is usually in the user's home.
+	dir, tempErr := os.MkdirTemp("", "ticketing-go-build")
+	if tempErr != nil {
+		return nil, fmt.Errorf("%w; set GOCACHE to a writable directory", err)
+	}
+	defer os.RemoveAll(dir)
+	return run("GOCACHE=" + dir)
 }
 
 // Load is the second half of [Build]: it returns the adapter for a file that [Compile] wrote for pkg. The guest sees

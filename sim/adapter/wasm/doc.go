@@ -14,7 +14,6 @@
 // A panic, an exit, a deadlock, an endless loop, or growing by more than 128 MiB is a failure of the client. So is
 // printing more than 16 MiB in one step. What a guest prints is its log, and a failure quotes the end of that.
 //
-// A seed gives the same run only for the same compiled guest, which the Build field of the adapter identifies. Even
-// an edit that changes no behaviour, such as renaming a function, can change the runs. That is so without preemption
-// too, once the check for leaks has measured the heap, for which it runs the garbage collector.
+// A seed gives the same run only for the same compiled guest, which the Build field of the adapter identifies. Even an
+// edit that changes no behaviour can change the runs, for example by adding a point at which it can be preempted.
 package wasm

@@ -52,14 +52,14 @@ func cutSections(module []byte) (sections []section, ok bool) {
 	return sections, ok
 }
 
-// instrument returns a copy of module whose functions burn fuel and have preemption points.
-func instrument(module []byte) ([]byte, error) {
+// instrument returns a copy of module whose functions burn fuel and, unless points is nil, have preemption points.
+func instrument(module []byte, points *pointInserter) ([]byte, error) {
 	const codeSection = 10
 	sections, ok := cutSections(module)
 	out := []byte(moduleHeader)
 	for _, s := range sections {
 		if ok && s.id == codeSection {
-			s.data, ok = instrumentFunctions(s.data, newPointInserter(module))
+			s.data, ok = instrumentFunctions(s.data, points)
 		}
 		out = appendSized(append(out, s.id), s.data)
 	}

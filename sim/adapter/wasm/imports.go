@@ -44,6 +44,7 @@ var guestImports = []imported{
 	{"receive", types{i32}, nil, (*machine).receive},
 	{"send", types{i32, i32, i32}, nil, (*machine).send},
 	{"pause", nil, types{i64}, (*machine).pause},
+	{passesImport, types{i32, i32}, types{i32}, (*machine).passes},
 	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
 	{"strikes", types{i32, i32, i64}, types{i32}, (*machine).strikes},
@@ -130,8 +131,19 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 // pause() decides what happens in guest.Env.Yield; see [scheduler.pause].
 func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
 
-// preempt(address, size) decides what happens at the preemption point with the given description, where the countdown
-// has ended. Its result is like that of pause.
+// passes(function, stack pointer) returns 1 if the goroutine goes on, although the countdown has ended at the point
+// before the function with the given index. No Go code of the guest runs for this, so it does not disturb a run.
+func (m *machine) passes(args []uint64) uint64 {
+	returnAddress := binary.LittleEndian.Uint64(m.at(args[1], 8))
+	if !m.scheduler.preempter.Passes(m.points.place(uint64(uint32(args[0])), returnAddress)) {
+		return 0
+	}
+	m.setCountdown(adapter.Distance{Points: 1, Sync: m.countsSync})
+	return 1
+}
+
+// preempt(address, size) decides what happens at the preemption point with the given description, which the goroutine
+// has not passed. Its result is like that of pause.
 func (m *machine) preempt(args []uint64) uint64 {
 	const descriptionMax = 200
 	where := clientlog.Printable(string(m.at(args[0], uint64(min(uint32(args[1]), descriptionMax)))))
@@ -142,6 +154,7 @@ func (m *machine) preempt(args []uint64) uint64 {
 
 // setCountdown starts the countdown for the points that d counts, and stops the other.
 func (m *machine) setCountdown(d adapter.Distance) {
+	m.countsSync = d.Sync
 	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(d.Sync):], uint32(d.Points))
 	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(!d.Sync):], 0)
 }

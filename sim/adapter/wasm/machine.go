@@ -30,6 +30,7 @@ type machine struct {
 	module     api.Module
 	stepFn     api.Function
 	memory     memory
+	points     *pointInserter // knows the places of the preemption points
 	hello      abi.Hello
 	bootOutput string // what the guest printed before the snapshot; the log of every process starts with it
 	crashed    bool   // a call did not return normally, so the instance cannot be used again
@@ -46,11 +47,12 @@ type machine struct {
 	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.Strikes
 
 	// The state of the step.
-	message []byte
-	effects []adapter.Effect
-	output  console
-	stacks  string // the dump that the guest sent, if any
-	err     error  // the first that the guest reported
+	countsSync bool // which of the two countdowns runs
+	message    []byte
+	effects    []adapter.Effect
+	output     console
+	stacks     string // the dump that the guest sent, if any
+	err        error  // the first that the guest reported
 }
 
 type machineKey struct{}
@@ -61,7 +63,7 @@ func newMachine(p *program) (*machine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("allocate the memory of a guest: %w", err)
 	}
-	m := &machine{memory: memory{region: region}}
+	m := &machine{memory: memory{region: region}, points: p.points}
 	m.ctx = context.WithValue(context.Background(), machineKey{}, m)
 	m.random.Seed([32]byte{})
 

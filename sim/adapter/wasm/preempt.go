@@ -2,15 +2,18 @@ package wasm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	"ticketing/sim/adapter"
 )
 
-// The code of a guest is rewritten to count down at each preemption point, and to call a hook in package guest when the
-// count reaches zero. The points are:
+// The code of a guest is rewritten to count down at each preemption point. When the count reaches zero, it asks the
+// host whether to pass the point, and otherwise calls a hook in package guest. The points are:
 //
 //   - the entry of each function of the guest's own packages, which are all but the standard library and [unpreempted];
 //   - the entry of the methods of sync.Mutex and sync.RWMutex;
@@ -72,6 +75,15 @@ func mangle(symbol string) string { return unusual.ReplaceAllString(symbol, "_")
 // argument that makes the callee start at its entry.
 var directCall = []byte{0x37, 3, 0, 0x41, 0, 0x10} // i64.store, i32.const, call
 
+// An address in a guest's code has the linker's number for its function in the upper bits.
+const (
+	addressShift = 16
+	firstAddress = 0x1000 // the number of the first function that is not imported
+)
+
+// passesImport is the name of the function with which a preemption point asks the host; see [machine.passes].
+const passesImport = "passes"
+
 // A pointInserter inserts the preemption points into the functions of one module. It numbers functions as calls do,
 // with the imported ones first.
 type pointInserter struct {
@@ -79,7 +91,7 @@ type pointInserter struct {
 	imports  uint64   // the number of imported functions
 	own, not []string // a function is the guest's own if its name starts with one of own, and with none of not
 
-	hook                          uint64
+	passes, hook                  uint64
 	checksClosure, checksFunction []byte // the calls that a failed stack check makes
 }
 
@@ -98,7 +110,8 @@ func newPointInserter(code []byte) *pointInserter {
 		}
 	}
 	info := buildInfo(code)
-	if p.hook == 0 || info == nil {
+	var imported bool
+	if p.passes, imported = importIndex(code, passesImport); !imported || p.hook == 0 || info == nil {
 		return nil
 	}
 
@@ -159,6 +172,34 @@ func functionNames(code []byte) (names map[uint64]string, first uint64) {
 	return names, first
 }
 
+// importIndex returns the index of the function that code imports under the given name.
+func importIndex(code []byte, name string) (index uint64, found bool) {
+	const importSection = 2
+	all, _ := cutSections(code)
+	for _, s := range all {
+		if s.id != importSection {
+			continue
+		}
+		count, rest, ok := cutNumber(s.data)
+		for ; ok && index < count; index++ {
+			var field []byte
+			_, rest, _ = cutSized(rest) // the name of the module
+			field, rest, _ = cutSized(rest)
+			_, rest, _ = cutNumber(rest) // the kind, which in a Go program is always a function
+			if _, rest, ok = cutNumber(rest); ok && string(field) == name {
+				return index, true
+			}
+		}
+	}
+	return 0, false
+}
+
+// place names the point before the function with the given index, in a call that will return to the given address.
+func (p *pointInserter) place(index, returnAddress uint64) adapter.Place {
+	caller := returnAddress>>addressShift - firstAddress + p.imports
+	return adapter.Place{Function: p.names[index], Caller: cmp.Or(p.names[caller], "unknown")}
+}
+
 // insert returns the code of the nth function that the module defines, with its preemption points.
 func (p *pointInserter) insert(n uint64, code []byte) []byte {
 	index := p.imports + n
@@ -208,7 +249,6 @@ func (p *pointInserter) insertAtCalls(code []byte) (out []byte) {
 // first instruction of that function did, so that a goroutine that has been switched out resumes there.
 func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	const stackPointer, closurePointer = 0, 1 // global variables
-	const firstAddress = 0x1000               // the linker's number for the first function that is not imported
 
 	name := p.names[index]
 	countdown := countdownAddress(synchronizes.MatchString(name) && !minor.MatchString(name))
@@ -220,14 +260,17 @@ func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 		0x41, countdown, 0x28, 2, 0, // i32.const, i32.load
 		0x45, 0x04, 0x40, // i32.eqz, if
 	}
-	if !isClosure { // The garbage collector must not see the pointer that an earlier call has left.
+	code = appendSigned(append(code, 0x41), index)                                // i32.const
+	code = binary.AppendUvarint(append(code, 0x23, stackPointer, 0x10), p.passes) // global.get, call
+	code = append(code, 0x0d, 0)                                                  // br_if, to the end of the if
+	if !isClosure {                                                               // The garbage collector must not see the pointer that an earlier call has left.
 		code = append(code, 0x42, 0, 0x24, closurePointer) // i64.const, global.set
 	}
 	code = append(code,
 		0x23, stackPointer, 0x41, 8, 0x6b, 0x24, stackPointer, // global.get, i32.const, i32.sub, global.set
 		0x23, stackPointer, 0x42, // global.get, i64.const
 	)
-	code = appendSigned(code, (firstAddress+index-p.imports)<<16)
+	code = appendSigned(code, (firstAddress+index-p.imports)<<addressShift)
 	code = binary.AppendUvarint(append(code, directCall...), p.hook)
 
 	// A function returns 1 to unwind the stack of WebAssembly, which is how Go switches goroutines.

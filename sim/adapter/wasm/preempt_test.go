@@ -22,6 +22,8 @@ func (o *once) Distance() (d adapter.Distance) {
 	return d
 }
 
+func (*once) Passes(adapter.Place) bool { return false }
+
 func (o *once) Preempted(where string, _ trace.Time) { o.places = append(o.places, where) }
 
 // sleepy is a source with which a preempted goroutine sleeps for as long as it can.
@@ -68,6 +70,27 @@ func TestPreemptionPoints(t *testing.T) {
 		require.Contains(t, others, function+" in main.")
 	}
 	require.NotRegexp(t, `unsplittable|doneContext|guest\.`, others)
+}
+
+// A passing preempter passes every synchronizing point, and keeps their places.
+type passing struct{ once }
+
+func (p *passing) Passes(place adapter.Place) bool {
+	p.places = append(p.places, place.Function+" in "+place.Caller)
+	return true
+}
+
+func TestPlaces(t *testing.T) {
+	c := newFaulty(t)
+	var p passing
+	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: sleepy{}, Preempter: &p}))
+	p.next = adapter.Distance{Points: 1, Sync: true}
+	effects, err := c.Step(0, &adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "points"})
+	require.NoError(t, err)
+	require.Len(t, effects, 1, "nothing is preempted")
+	require.Subset(t, p.places, []string{
+		"sync.__Mutex_.Lock in main.passPoints", "runtime.chansend1 in main.passPoints",
+	})
 }
 
 func TestPrefixes(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/internal/cache"
 )
 
 // The functions that package guest exports.
@@ -23,42 +24,55 @@ var errNotGuest = errors.New("its main function does not call guest.Main")
 type program struct {
 	hash    uint64
 	env     []string
-	traits  trace.Traits // as the guest declares them
+	points  *pointInserter // nil unless the code has package guest
+	traits  trace.Traits   // as the guest declares them
 	runtime wazero.Runtime
 	module  wazero.CompiledModule
 }
 
 func newProgram(ctx context.Context, code []byte, env []string) (*program, error) {
-	code, err := instrument(code)
+	points := newPointInserter(code)
+	code, err := instrument(code, points)
 	if err != nil {
 		return nil, err
 	}
-	p := &program{hash: hash(code), env: env}
+	p := &program{hash: cache.Key(code), env: env, points: points}
 
 	config := wazero.NewRuntimeConfig().WithMemoryLimitPages(memoryMax / pageSize)
-	if dir, err := cacheEntry("native", p.hash); err == nil { // without a cache, loading only takes longer
-		if cache, err := wazero.NewCompilationCacheWithDir(dir); err == nil {
-			config = config.WithCompilationCache(cache)
+	err = cache.Use(ctx, "wasm/native", p.hash, func(dir string) error {
+		compiled, err := wazero.NewCompilationCacheWithDir(dir)
+		if err != nil {
+			return err
 		}
+		return p.compile(ctx, code, config.WithCompilationCache(compiled))
+	})
+	if err != nil && ctx.Err() == nil { // Without a cache, it only takes longer.
+		err = p.compile(ctx, code, config)
 	}
-
-	p.runtime = wazero.NewRuntimeWithConfig(ctx, config)
-	if err := p.compile(ctx, code); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := p.learnTraits(); err != nil {
 		p.runtime.Close(ctx)
 		return nil, err
 	}
 	return p, nil
 }
 
-// compile translates code, and boots it once to learn its traits.
-func (p *program) compile(ctx context.Context, code []byte) (err error) {
-	if err := defineImports(ctx, p.runtime); err != nil {
-		return err
+// compile translates code to machine code, in a new runtime. If it fails, it leaves none open.
+func (p *program) compile(ctx context.Context, code []byte, config wazero.RuntimeConfig) (err error) {
+	p.runtime = wazero.NewRuntimeWithConfig(ctx, config)
+	if err = defineImports(ctx, p.runtime); err == nil {
+		p.module, err = p.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0)), code)
 	}
-	p.module, err = p.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0)), code)
 	if err != nil {
-		return err
+		p.runtime.Close(ctx)
 	}
+	return err
+}
+
+// learnTraits boots the program once, which is when a guest declares them.
+func (p *program) learnTraits() error {
 	if p.module.ExportedFunctions()[bootFunction] == nil {
 		return errNotGuest
 	}

@@ -3,9 +3,6 @@ package wasm
 import (
 	"context"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -207,19 +204,6 @@ func TestErrors(t *testing.T) {
 	require.ErrorIs(t, err, errNotGuest)
 	_, err = load(t.Context(), faultyPackage, code, []string{"SKIP_MAIN=1"})
 	require.ErrorIs(t, err, errNotGuest)
-}
-
-func TestEvict(t *testing.T) {
-	dir := t.TempDir()
-	for i, name := range []string{"b", "c", "a"} {
-		require.NoError(t, os.MkdirAll(filepath.Join(dir, name, "content"), 0o700))
-		require.NoError(t, os.Chtimes(filepath.Join(dir, name), time.Time{}, time.Unix(1e9+60*int64(i), 0)))
-	}
-
-	evict(dir, 2)
-	left, err := fs.Glob(os.DirFS(dir), "*")
-	require.NoError(t, err)
-	require.Equal(t, []string{"a", "c"}, left)
 }
 
 func TestStallBoundsConsecutivePauses(t *testing.T) {

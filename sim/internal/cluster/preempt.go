@@ -30,6 +30,9 @@ var distanceBounds = [...]adapter.Distance{
 	{Points: 8, Sync: true}, {Points: 32, Sync: true}, {Points: 16}, {Points: 64}, {Points: 1024},
 }
 
+// distanceLabel names the second of those draws.
+const distanceLabel = "client.switch-distance"
+
 // A preempter decides where the goroutines of one client are switched. It implements [adapter.Preempter].
 type preempter struct {
 	*clients
@@ -59,16 +62,29 @@ func (p preempter) Distance() (d adapter.Distance) {
 	if outcome := scheduler.drawOutcomeAt(rate, p.src, fault.Switch, len(distanceBounds)); outcome > 0 {
 		bound := distanceBounds[outcome-1]
 		d.Sync = bound.Sync
-		d.Points = 1 + scheduler.choose("client.switch-distance", bound.Points)
+		d.Points = 1 + scheduler.choose(distanceLabel, bound.Points)
+	}
+	if l, ok := p.src.(*Locator); ok && rate > 0 {
+		d = l.begin(d)
 	}
 	p.enter()
 	return d
+}
+
+// Passes reports whether the client goes on to the next point, although it has covered the distance. It does only in
+// the run of a [Locator].
+func (p preempter) Passes(place adapter.Place) bool {
+	l, ok := p.src.(*Locator)
+	return ok && l.passes(place)
 }
 
 // Preempted injects the fault Switch when the client has reached the point that Distance drew. where names what the
 // goroutine was about to call. pause is how long it sleeps on the client's clock, or 0 if it only yields.
 func (p preempter) Preempted(where string, pause trace.Time) {
 	p.leave()
+	if l, ok := p.src.(*Locator); ok {
+		l.preempted()
+	}
 	e := p.begin(trace.FaultInjected, p.client)
 	e.Word = []byte(where)
 	e.Pause = pause

@@ -14,13 +14,13 @@ import (
 func preemptionHook()
 
 var (
-	preemptible *Env   // the environment of the process
-	linkedHook  func() // keeps the linker from dropping the hook, which no Go code calls
+	preemptible *Env  // the environment of the process
+	linked      []any // keeps the linker from dropping the functions that only the inserted code calls
 	thisPackage = reflect.TypeFor[Env]().PkgPath() + "."
 )
 
 // allowPreemption lets preemption points strike from now on.
-func allowPreemption(e *Env) { preemptible, linkedHook = e, preemptionHook }
+func allowPreemption(e *Env) { preemptible, linked = e, []any{preemptionHook, hostPasses} }
 
 // preempt suspends the calling goroutine for as long as the host says, if that is safe. It returns its argument.
 func preempt(closure unsafe.Pointer) unsafe.Pointer {
@@ -77,6 +77,9 @@ func describe(stack []uintptr) string {
 
 // shortName leaves out the directories of a function's package.
 func shortName(function string) string { return function[strings.LastIndex(function, "/")+1:] }
+
+//go:wasmimport ticketing passes
+func hostPasses(function, stackPointer uint32) bool
 
 //go:wasmimport ticketing preempt
 func hostPreempt(where string) int64

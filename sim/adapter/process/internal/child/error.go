@@ -8,6 +8,7 @@ var (
 	ErrNoCompiler  = errors.New("no working C compiler")
 	ErrNoPreload   = errors.New("the program ignores the preload library")
 	ErrExited      = errors.New("the process exited")
+	ErrKilled      = errors.New("signals from outside keep ending the process")
 	ErrSpin        = errors.New("the process spins")
 	ErrFlood       = errors.New("the process floods")
 	ErrBlocked     = errors.New("the process waits in a call that is not simulated")
@@ -18,6 +19,8 @@ type Error struct {
 	Kind   error  // one of the variables of this package
 	Detail string // may be empty
 	Stderr string // what the compiler wrote there; that of a process is in its Output
+
+	signalled bool // a signal that any program can send has ended or stopped the process
 }
 
 // Error returns one line, without Stderr.

@@ -3,9 +3,7 @@ package child
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"embed"
-	"fmt"
 	"io/fs"
 	"math/bits"
 	"os"
@@ -14,6 +12,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"ticketing/sim/adapter/internal/cache"
 )
 
 //go:embed preload
@@ -21,43 +21,40 @@ var sources embed.FS
 
 const compilerFlags = "-std=gnu11 -O1 -shared -fPIC -fvisibility=hidden -U_FORTIFY_SOURCE -pthread -ldl"
 
-// Library returns the path of the preload library in [os.UserCacheDir]. On first use it compiles it with $CC or cc.
-// Its errors include [ErrUnsupported] and [ErrNoCompiler].
+// libraryName is what procfs calls the preload library in the memory of a process.
+const libraryName = "ticketing-preload"
+
+// Library returns a path of the preload library, which is valid until this process exits. Unless the user's cache has
+// the library, it is compiled with $CC or cc. The errors include [ErrUnsupported] and [ErrNoCompiler].
 func Library(ctx context.Context) (string, error) {
 	if runtime.GOOS != "linux" || bits.UintSize != 64 {
 		return "", &Error{Kind: ErrUnsupported, Detail: "this is " + runtime.GOOS + "/" + runtime.GOARCH}
 	}
-	cache, err := os.UserCacheDir()
+	code, err := cache.File(ctx, "preload", libraryKey(), func(file string) error {
+		if _, err := os.Stat(file); err == nil {
+			return nil
+		}
+		return compile(ctx, file)
+	})
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(cache, "ticketing", "preload", libraryName())
-	if strings.ContainsAny(path, " :") {
-		return "", fmt.Errorf("LD_PRELOAD cannot name %q: set XDG_CACHE_HOME to a path without spaces or colons", path)
-	}
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	return path, compile(ctx, path)
+	return publish(code)
 }
 
-// libraryName returns a file name that changes with the sources.
-func libraryName() string {
-	hash := sha256.New()
-	hash.Write([]byte(compilerFlags))
+// libraryKey returns a hash of all that decides the code of the library.
+func libraryKey() uint64 {
+	inputs := []byte(runtime.GOARCH + compilerFlags)
 	names, _ := fs.Glob(sources, "preload/*") // embedded files cannot fail
 	for _, name := range names {
 		text, _ := sources.ReadFile(name)
-		hash.Write(text)
+		inputs = append(inputs, text...)
 	}
-	return fmt.Sprintf("%s-%.8x.so", runtime.GOARCH, hash.Sum(nil))
+	return cache.Key(inputs)
 }
 
-// compile creates the library atomically, since other processes may be doing the same.
+// compile writes the library to path.
 func compile(ctx context.Context, path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), "build")
 	if err != nil {
 		return err

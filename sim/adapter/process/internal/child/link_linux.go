@@ -7,7 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -122,7 +124,11 @@ func (l *link) limit(cpu time.Duration) {
 func (l *link) send(m message) { unix.Write(l.fd(control), m.append(l.packet[:0])) }
 
 func (l *link) writeStdin(text string) error {
-	if n, _ := unix.Write(l.fd(stdin), []byte(text)); n < len(text) {
+	n, err := unix.Write(l.fd(stdin), []byte(text))
+	if err == unix.EPIPE { // If the process is gone, the next receive says so.
+		return nil
+	}
+	if n < len(text) {
 		return &Error{Kind: ErrBlocked, Detail: "it does not read stdin"}
 	}
 	return nil
@@ -154,12 +160,29 @@ func (l *link) receive() (message, error) {
 		}
 		if l.watch.exited || l.fd(control) < 0 && l.fd(stdout) < 0 {
 			l.close()
-			return message{}, &Error{Kind: ErrExited, Detail: l.cmd.ProcessState.String()}
+			state := l.cmd.ProcessState
+			return message{}, &Error{Kind: ErrExited, Detail: state.String(), signalled: wasSignalled(state)}
 		}
 		if err := l.watch.check(); err != nil {
 			return message{}, err
 		}
 	}
+}
+
+// faultSignals are those with which a program crashes. Any other comes from a call of kill, or from a limit of the
+// machine.
+var faultSignals = []syscall.Signal{unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP, unix.SIGABRT,
+	unix.SIGSYS, unix.SIGPIPE}
+
+// wasSignalled reports whether a signal other than a fault has ended a command.
+func wasSignalled(state *os.ProcessState) bool {
+	const base = 128 // A shell, or a runtime that handles the signal, exits with this plus the number of the signal.
+	status := state.Sys().(syscall.WaitStatus)
+	signal := syscall.Signal(status.ExitStatus() - base)
+	if status.Signaled() {
+		signal = status.Signal()
+	}
+	return unix.SignalName(signal) != "" && !slices.Contains(faultSignals, signal)
 }
 
 // drain passes the contents of a pipe to add, if the latest poll found any.

@@ -14,3 +14,5 @@ func (*link) send(message)              {}
 func (*link) receive() (message, error) { return message{}, ErrUnsupported }
 func (*link) writeStdin(string) error   { return ErrUnsupported }
 func (*link) close()                    {}
+
+func publish([]byte) (string, error) { return "", ErrUnsupported }

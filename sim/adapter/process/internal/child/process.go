@@ -49,11 +49,14 @@ type Output struct {
 
 // A Process is a program in virtual time. It runs only during a call of its methods, which are not safe for concurrent
 // use. Times count from its start; if they go back, its clock stands still. After an error, every step fails.
+//
+// If a signal from outside ends the program, it is started again and brought to the same state, unnoticed.
 type Process struct {
 	config   Config
 	pid      int
 	link     *link
 	console  console
+	journal  []exchange // all since its start; see revive.go
 	conns    map[trace.ConnID]*conn
 	sockets  leak.Sockets
 	now      trace.Time       // the highest time of any step
@@ -92,7 +95,7 @@ func (p *Process) Step(now trace.Time, in *adapter.Input) (Output, error) {
 // Send writes line and a newline to stdin, and runs the process until it is idle.
 func (p *Process) Send(now trace.Time, line string) (Output, error) {
 	if p.err == nil {
-		p.err = p.link.writeStdin(line + "\n")
+		p.err = p.writeStdin(line + "\n")
 	}
 	p.resume(now, message{kind: kindTick})
 	return p.endStep()
@@ -126,7 +129,7 @@ func (p *Process) resume(now trace.Time, event message) {
 	}
 	p.now = max(p.now, now)
 	event.value = int64(now)
-	p.link.send(event)
+	p.send(event)
 	p.err = p.serve(cmp.Or(p.config.cpuMax, stepCPUMax))
 }
 
@@ -134,7 +137,7 @@ func (p *Process) resume(now trace.Time, event message) {
 func (p *Process) serve(cpuMax time.Duration) error {
 	p.link.limit(cpuMax)
 	for range messagesMax {
-		m, err := p.link.receive()
+		m, err := p.receive(cpuMax)
 		if err != nil {
 			return err
 		}
@@ -174,7 +177,7 @@ func (p *Process) serve(cpuMax time.Duration) error {
 }
 
 func (p *Process) answer(n int, pause trace.Time) {
-	p.link.send(message{kind: kindAnswer, value: int64(n), span: pause})
+	p.send(message{kind: kindAnswer, value: int64(n), span: pause})
 }
 
 func (p *Process) chooseThread(n int) int {

@@ -70,8 +70,11 @@ func (w *watch) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)
 	for _, dir := range threads {
+		if readStat(dir + "/stat").stopped {
+			return &Error{Kind: ErrBlocked, Detail: "a signal has stopped it", signalled: true}
+		}
 		name, wait, maps := readText(dir+"/comm"), readText(dir+"/wchan"), readText(dir+"/maps")
-		if maps != "" && !strings.Contains(maps, libraryName()) { // A zombie has no maps.
+		if maps != "" && !strings.Contains(maps, libraryName) { // A zombie has no maps.
 			return &Error{Kind: ErrNoPreload, Detail: name + " has not loaded it"}
 		}
 		if !strings.Contains(wait, "futex") { // That is where threads wait for their turn.
@@ -103,10 +106,11 @@ func readText(path string) string {
 
 // A stat describes a process or thread.
 type stat struct {
-	awake  bool // running, or held up by the machine or a debugger
-	exited bool
-	group  int
-	cpu    time.Duration // includes the children that it has waited for
+	awake   bool // running, or held up by the machine or a debugger
+	stopped bool // by a signal such as SIGSTOP
+	exited  bool
+	group   int
+	cpu     time.Duration // includes the children that it has waited for
 }
 
 // readStat parses a file in the format of proc_pid_stat(5). The result is zero if the process is gone.
@@ -122,9 +126,10 @@ func readStat(path string) stat {
 		return n
 	}
 	return stat{
-		awake:  strings.Contains("RDt", fields[state]),
-		exited: fields[state] == "Z" && number(threads) <= 1,
-		group:  number(pgrp),
-		cpu:    time.Duration(number(utime)+number(stime)+number(cutime)+number(cstime)) * clockTick,
+		awake:   strings.Contains("RDt", fields[state]),
+		stopped: fields[state] == "T",
+		exited:  fields[state] == "Z" && number(threads) <= 1,
+		group:   number(pgrp),
+		cpu:     time.Duration(number(utime)+number(stime)+number(cutime)+number(cstime)) * clockTick,
 	}
 }

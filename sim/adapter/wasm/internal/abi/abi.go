@@ -11,7 +11,7 @@ import (
 )
 
 // Version changes with every incompatible change to this package, or to the functions that a guest imports and exports.
-const Version = 4
+const Version = 5
 
 // A Kind is the type of a message from the guest.
 type Kind uint32
