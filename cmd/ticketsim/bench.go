@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 
 	"ticketing/sim"
@@ -14,7 +13,8 @@ import (
 
 type benchCmd struct {
 	clientFlags
-	JSON bool `name:"json" help:"Print the result as one JSON object."`
+	Jobs jobsFlag `placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
+	JSON bool     `name:"json" help:"Print the result as one JSON object."`
 }
 
 const benchLegend = `
@@ -37,7 +37,7 @@ func (c *benchCmd) Run(t *tool) error {
 	}
 
 	p := t.begin(work{unit: "runs"})
-	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: runtime.GOMAXPROCS(0), Progress: p.track})
+	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: c.Jobs.workers(), Progress: p.track})
 	p.end()
 	if err != nil {
 		return benchError(err)

@@ -35,9 +35,9 @@ type exploreCmd struct {
 	Calls       string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
 	FaultBudget string `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
 
-	Jobs      int `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
-	MaxStates int `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
-	MaxDepth  int `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
+	Jobs      jobsFlag `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
+	MaxStates int      `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
+	MaxDepth  int      `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 
 	Stats bool `help:"Print search statistics."`
 	JSON  bool `name:"json" help:"Print one JSON object for each scope and, without --scope, one with the totals."`
@@ -84,8 +84,6 @@ func (c *exploreCmd) validate() error {
 	switch names := explore.Scopes(); {
 	case c.Scope != "" && !slices.Contains(names, c.Scope):
 		return fmt.Errorf("--scope: unknown scope %q, not one of %s", c.Scope, strings.Join(names, ", "))
-	case c.Jobs < 0 || c.Jobs > 1024:
-		return fmt.Errorf("--jobs: %d is not in 0..1024", c.Jobs)
 	case c.MaxStates < 1 || c.MaxStates > 1<<30:
 		return fmt.Errorf("--max-states: %d is not in 1..2^30", c.MaxStates)
 	case c.MaxDepth < 1 || c.MaxDepth > explore.MaxDepth:
@@ -168,7 +166,7 @@ func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*e
 	progress := t.begin(work{unit: "states of " + scope.Scenario})
 	defer progress.end()
 	result, err := session.Explore(scope, explore.Options{
-		Workers:   c.Jobs,
+		Workers:   c.Jobs.workers(),
 		StatesMax: c.MaxStates,
 		DepthMax:  c.MaxDepth,
 		Stop: func(states int) bool {
@@ -224,7 +222,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
 func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, res sim.Result, x *exploration) error {
-	r := &runReport{File: "counterexample", build: session.Build, Command: c.command(x.Scope)}
+	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
 	r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: res, File: file}
 	if shrunk, minimal, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
 		r.originalSteps, r.minimal = file.Step, minimal
@@ -235,7 +233,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 
 	var err error
 	if run.Record != "" {
-		err = r.record(run.Record)
+		err = r.record(session, run.Record)
 	}
 	err = errors.Join(err, run.writePage(session, file, file, r.Command))
 

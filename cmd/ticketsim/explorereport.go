@@ -72,7 +72,7 @@ func (x *exploration) print(w io.Writer) {
 		number := report.FormatNumber[uint64]
 		printRow(w, "search", "%s steps, %s pruned by symmetry, depth %d, %s states/s, digest %016x",
 			number(x.Steps), number(x.Symmetric), x.Depth,
-			number(rate(x.States, time.Duration(x.Seconds*1e9))), x.Digest)
+			formatRate(x.States, time.Duration(x.Seconds*1e9)), x.Digest)
 	}
 	fmt.Fprint(w, x.Counterexample)
 }

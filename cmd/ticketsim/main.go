@@ -69,8 +69,6 @@ type tool struct {
 	quiet  bool                          // suppresses progress
 	guests map[sim.Spec]*adapter.Adapter // the other clients that have been opened
 	core   *adapter.Adapter              // the client core under test; tests substitute faulty ones
-
-	program sim.Hash // tests add it to the program hash, so that a faulty core counts as another program
 }
 
 func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -41,3 +43,17 @@ func decodeNumber(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 	return fmt.Errorf("%s is out of range", text)
 }
+
+// A jobsFlag is the value of --jobs: how much runs in parallel, or 0 for the default.
+type jobsFlag int
+
+// Validate is the kong hook that checks the value.
+func (n jobsFlag) Validate() error {
+	if n < 0 || n > 1024 {
+		return fmt.Errorf("%d is not in 0..1024", n)
+	}
+	return nil
+}
+
+// workers returns the value of the flag, which by default is the number of CPUs.
+func (n jobsFlag) workers() int { return cmp.Or(int(n), runtime.GOMAXPROCS(0)) }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -108,8 +109,7 @@ func (p *progress) text(took time.Duration) string {
 	if p.done+p.total == 0 {
 		return line + p.unit
 	}
-	line += fmt.Sprintf("%s %s, %s/s",
-		report.FormatNumber(p.done), p.unit, report.FormatNumber(rate(p.done, took)))
+	line += fmt.Sprintf("%s %s, %s/s", report.FormatNumber(p.done), p.unit, formatRate(p.done, took))
 	if p.note != "" {
 		line += ", " + p.note
 	}
@@ -131,7 +131,12 @@ func (p *progress) text(took time.Duration) string {
 	return fmt.Sprintf("%s, %s %v left", line, qualifier, time.Duration(seconds+0.5)*time.Second)
 }
 
-// rate returns n per second.
-func rate(n uint64, took time.Duration) uint64 {
-	return uint64(float64(n) / max(took.Seconds(), 1e-9))
+// formatRate returns n per second, as in "1,076". A rate below 10 has decimals, as in "2.5" and "0.042".
+func formatRate(n uint64, took time.Duration) string {
+	rate := float64(n) / max(took.Seconds(), 1e-9)
+	if rate == 0 || rate >= 10 {
+		return report.FormatNumber(uint64(rate))
+	}
+	decimals := 1 - int(math.Floor(math.Log10(rate))) // for two significant digits
+	return fmt.Sprintf("%.*f", decimals, rate)
 }

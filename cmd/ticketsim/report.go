@@ -15,9 +15,9 @@ import (
 	"ticketing/sim/sweep"
 )
 
-// reportCmd merges the results of sweeps. If a directory has results from several builds, only the latest counts.
+// reportCmd merges the results of sweeps. Each directory counts with the build of its latest sweep.
 type reportCmd struct {
-	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out. The latest build counts."`
+	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
@@ -29,9 +29,12 @@ type reportCmd struct {
 
 // Run implements "ticketsim report".
 func (c *reportCmd) Run(t *tool) error {
+	// Whatever keeps this report from being written, an earlier one must not stay in its place.
+	c.Out = cmp.Or(c.Out, c.Dirs[0])
+	removeErr := report.Remove(c.Out)
 	r, err := c.read(t)
 	if err != nil {
-		return err
+		return errors.Join(err, removeErr)
 	}
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
@@ -75,7 +78,7 @@ func (c *reportCmd) Run(t *tool) error {
 			printProbes(t.out, total.Probes)
 		}
 	}
-	return errors.Join(err, c.write(t, r))
+	return errors.Join(err, removeErr, c.write(t, r))
 }
 
 // checkReport returns every reason why r does not pass, or nil if it does.
@@ -91,6 +94,9 @@ func checkReport(ctx context.Context, r *report.Report) (err error) {
 	}
 	for _, dir := range r.Unfinished {
 		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
+	}
+	for _, dir := range r.Lagging {
+		err = errors.Join(err, exitWith(statusUnknown, "%s lags behind: sweep into it again, or remove it", dir))
 	}
 	return errors.Join(err, checkFindings(r.Findings, ran))
 }
@@ -151,20 +157,16 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 
 	p := t.begin(work{unit: "reading the results"})
 	defer p.end()
-	groups, err := sweep.SplitByClient(dirs)
+	all, err := sweep.ReadResults(dirs...)
 	if err != nil {
 		return nil, err
 	}
-	clients := make([]*sweep.Results, len(groups))
-	for i, group := range groups {
-		if clients[i], err = sweep.ReadResults(group...); err != nil {
-			return nil, err
-		}
-		if c.Known.given {
-			clients[i].SetKnown(c.Known.list)
+	if c.Known.given {
+		for _, results := range all {
+			results.SetKnown(c.Known.list)
 		}
 	}
-	r := report.New(clients...)
+	r := report.New(all...)
 	r.Steps = steps
 	return r, nil
 }
@@ -174,21 +176,15 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 	p := t.begin(work{unit: "writing the report"})
 	defer p.end()
 
-	dir := cmp.Or(c.Out, c.Dirs[0])
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	if err := os.MkdirAll(c.Out, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	err := cmp.Or(
-		report.WriteFile(filepath.Join(dir, "summary.md"), r.WriteSummary),
-		report.WriteFile(filepath.Join(dir, "junit.xml"), r.WriteJUnit),
-		report.WriteFile(filepath.Join(dir, "findings.json"), r.WriteJSON),
-		report.WriteFile(filepath.Join(dir, "report.html"), r.WriteHTML))
-	if err != nil {
+	if err := r.Save(c.Out); err != nil {
 		return fmt.Errorf("cannot write the report: %w; choose another directory with --out", err)
 	}
 
 	if !c.JSON {
-		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(dir, "report.html"))
+		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(c.Out, report.HTMLFile))
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 	defer s.Close()
-	r.build = s.Build
+	r.Build = s.Build()
 	if c.Stacks && r.Replayed.File.Client == "" {
 		return errNoStacks
 	}
@@ -81,7 +81,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	err = errors.Join(replayError(&r.Replayed), context.Cause(t.ctx))
 
 	if c.Record != "" {
-		err = errors.Join(err, r.record(c.Record))
+		err = errors.Join(err, r.record(s, c.Record))
 		if r.Replayed.File.Seeded {
 			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.TooLong)
 		}
@@ -163,6 +163,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 			return nil, fmt.Errorf("--driver: %w", err)
 		}
 	}
+	r.seeded = file.Seeded
 	r.Command = report.ReplayCommand(c.Target, file.Spec)
 	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {

@@ -56,7 +56,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 	}
 
-	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d not reproduced, %d unreadable",
+	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
 		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
 		states[sweep.Passes], states[sweep.NotReproduced], states[sweep.Unreadable])
 	if failed == nil {
@@ -81,8 +81,6 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 
 	r.Command = report.ReplayCommand(r.File, file.Spec)
 	r.Replayed = s.Replay(file, false)
-	if c.JSON {
-		r.Build = s.Build()
-	}
+	r.Build = s.Build()
 	return replayError(&r.Replayed)
 }

@@ -22,10 +22,10 @@ import (
 type runReport struct {
 	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
 	sweep.Replayed
-	Build   sim.Hash `json:"build,omitempty"` // set only for the JSON of a directory
+	Build   sim.Hash `json:"build,omitempty"` // the build that has run it
 	Command string   `json:"command"`         // command line that reproduces the run
 
-	build         func() sim.Hash // called only where its result is shown or saved, because that takes time
+	seeded        bool // the replay file holds only a seed
 	timeline      *timeline.Timeline
 	history       *model.History
 	shown         []*timeline.Event               // events to print
@@ -50,7 +50,7 @@ func replayError(r *sweep.Replayed) error {
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
 	switch {
-	case s == statusPassed && r.State == sweep.NotReproduced:
+	case s == statusPassed && r.State == sweep.NotReproduced && r.seeded:
 		return exitWith(statusSkip, "%s", r.Why)
 	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == sweep.StillFails:
 		return err
@@ -59,8 +59,9 @@ func bisectError(r *runReport, err error) error {
 }
 
 // record saves the run as a new replay file.
-func (r *runReport) record(file string) error {
-	r.Replayed.File.Build = r.build()
+func (r *runReport) record(s *sweep.Session, file string) error {
+	r.Replayed.File.Locate(s)
+	r.Replayed.File.Build = r.Build
 	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
 		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)
 	} else if r.Replayed.File.Comment == "" && r.timeline.Run.Excerpt == nil {
@@ -77,14 +78,14 @@ func (r *runReport) record(file string) error {
 func (r *runReport) print(w io.Writer) {
 	verdict := r.verdict()
 	if r.State.Fails() {
-		verdict += report.AtCommit(report.Commit())
+		verdict += report.AtCommit(report.Commit(r.Result.Spec))
 	}
 	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
 	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
 	if r.File == "" && r.State.Fails() { // Whoever gets this seed needs the same build to see the failure.
-		fmt.Fprintf(w, ", build %v", r.build())
+		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)
 	r.printDetails(w)
@@ -164,7 +165,7 @@ func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
 
 func (r *runReport) writeJSON(w io.Writer) error {
 	run := &r.timeline.Run
-	run.Build = r.build().String()
+	run.Build = r.Build.String()
 	run.Command = r.Command
 	run.Shrunk = r.originalSteps
 	if r.File != "" {

@@ -23,12 +23,11 @@ import (
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
 // outcome; and ticketcrash, whose core is crashingStep.
 func TestMain(m *testing.M) {
-	sweep.BuildSeeds = 1 // Every command that saves a result computes the build, and no script cares what it covers.
 	testscript.Main(m, map[string]func(){
 		"ticketsim": scripted(main),
 		"ticketbad": scripted(func() {
 			t := newTool(core.New(newBadCore))
-			t.program = 1
+			t.core.Build = 1 // The faulty core is no part of the source of the simulator.
 			switch {
 			case os.Getenv(slowCore) != "":
 				t.core.Cost = 64 // for small chunks and little shrinking

@@ -151,7 +151,6 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", flag, s.ClientName(), err)
 	}
-	a.Worker = t.core.Worker // Its build hash comes from runs of the core.
 	t.guests[s.OnlyClient()] = a
 	return a, nil
 }

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -24,7 +22,7 @@ type sweepCmd struct {
 	Rules bool           `help:"Print the scorecard: the status of every rule."`
 	specFlags
 
-	Jobs        int          `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
+	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
 	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
 	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
 	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
@@ -41,12 +39,9 @@ func (c *sweepCmd) Run(t *tool) error {
 		return err
 	case c.For != nil && *c.For <= 0:
 		return fmt.Errorf("--for: %v is not positive", *c.For)
-	case c.Jobs < 0 || c.Jobs > 1024:
-		return fmt.Errorf("--jobs: %d is not in 0..1024", c.Jobs)
 	case c.MaxFindings < 1:
 		return fmt.Errorf("--max-findings: %d is not positive", c.MaxFindings)
 	}
-	c.Jobs = cmp.Or(c.Jobs, runtime.GOMAXPROCS(0))
 
 	plan, err := c.plan(spec)
 	if err != nil {
@@ -56,9 +51,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	if c.Out != "" || c.JSON { // The text does not show the build, which takes time to compute.
-		plan.Build = sweep.NewSession(client).Build()
-	}
+	plan.Build = sweep.NewSession(client).Build()
 
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
@@ -92,7 +85,7 @@ func (c *sweepCmd) Run(t *tool) error {
 // plan selects the seeds to run, according to the flags and the environment.
 func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}}
-	p.Commit = report.Commit()
+	p.Commit = report.Commit(spec)
 	p.Timed = c.For != nil
 	if p.Timed {
 		p.Seeds.To = math.MaxUint64
@@ -121,7 +114,7 @@ func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sweepReport, error) {
 	o := sweep.Options{
 		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard,
-		Workers: c.Jobs, FindingsMax: c.MaxFindings, Adapter: client,
+		Workers: c.Jobs.workers(), FindingsMax: c.MaxFindings, Adapter: client,
 	}
 
 	var store *sweep.Store
@@ -130,8 +123,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		var err error
 		if store, err = sweep.OpenStore(c.Out, client, report.Comment); err == nil {
 			defer store.Close()
-			plan.Program, err = sweep.ProgramHash()
-			plan.Program += t.program
+			err = report.Remove(c.Out)
 		}
 		if err == nil {
 			o.Skip, err = store.Begin(plan, plan.Timed && c.Seeds == nil)
@@ -177,7 +169,6 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		err = nil
 	}
 
-	total.Build = plan.Build
 	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
 	for i := range total.Findings {
 		total.Findings[i].Commit = plan.Commit
@@ -189,7 +180,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		}
 		if err == nil {
 			p := t.begin(work{unit: "shrinking the findings"})
-			err = store.End(t.ctx, c.Jobs)
+			err = store.End(t.ctx, c.Jobs.workers())
 			p.end()
 		}
 		// Report everything in the directory, including the results of earlier sweeps.

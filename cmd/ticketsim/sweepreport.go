@@ -119,7 +119,7 @@ func (r *sweepReport) print(w io.Writer, rules bool) {
 
 	speed := ""
 	if r.took > 0 {
-		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), report.FormatNumber(rate(r.ran, r.took)))
+		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), formatRate(r.ran, r.took))
 	}
 	if r.took > 0 && r.ran < r.Seeds {
 		speed = report.FormatNumber(r.ran) + " new, " + speed

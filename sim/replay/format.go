@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
@@ -106,6 +108,8 @@ func (f *File) parseField(line string) (err error) {
 		f.Step, err = strconv.ParseInt(value, 10, 64)
 	case "seeded":
 		f.Seeded = true
+	case "preemption":
+		err = f.parsePreemption(value)
 	case "shrunk": // Older files have this line, which means nothing any more.
 	default:
 		err = f.Set(name, value)
@@ -125,6 +129,25 @@ func (f *File) parseVerdict(value string) error {
 		return errors.New("invalid ID")
 	}
 	return f.Verdict.UnmarshalText([]byte(verdict))
+}
+
+// preemptionLine matches the value of a line "preemption". Its groups are the fields of a Preemption, in order.
+var preemptionLine = regexp.MustCompile(`^(\d{1,9}) (sync|other) ([[:graph:]]+) in ([[:graph:]]+) (\d{1,9}) (\d{1,9})$`)
+
+func (f *File) parsePreemption(value string) error {
+	m := preemptionLine.FindStringSubmatch(value)
+	if m == nil {
+		return errors.New(`not "preemption NUMBER sync|other FUNCTION in CALLER PASSED PASSED"`)
+	}
+	p := Preemption{Sync: m[2] == "sync", Place: adapter.Place{Function: m[3], Caller: m[4]}}
+	p.Number, _ = strconv.Atoi(m[1]) // preemptionLine has checked the digits.
+	p.Passed, _ = strconv.Atoi(m[5])
+	p.PassedAnyCaller, _ = strconv.Atoi(m[6])
+	if n := len(f.Preemptions); n > 0 && p.Number <= f.Preemptions[n-1].Number {
+		return errors.New("the numbers of the preemptions must rise")
+	}
+	f.Preemptions = append(f.Preemptions, p)
+	return nil
 }
 
 // Text returns f in the format that [Parse] reads.
@@ -150,6 +173,14 @@ func (f *File) Text() []byte {
 	}
 	if f.Seeded {
 		b.WriteString("seeded\n")
+	}
+	for _, p := range f.Preemptions {
+		counts := "other"
+		if p.Sync {
+			counts = "sync"
+		}
+		fmt.Fprintf(&b, "preemption %d %s %s in %s %d %d\n",
+			p.Number, counts, p.Function, p.Caller, p.Passed, p.PassedAnyCaller)
 	}
 
 	b.WriteString("draws\n")

@@ -19,6 +19,9 @@
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has
 // the form "verdict VERDICT [ID]". A run that is too long to record has the line "seeded" and no draws.
+// The run of a guest has a line with the fields of each [Preemption], such as
+//
+//	preemption 3 sync sync.__Mutex_.Lock in main.abort 1 2
 package replay
 
 import (
@@ -28,6 +31,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
 )
 
@@ -44,10 +48,16 @@ type File struct {
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
 	Draws []choice.Draw
+	// Preemptions say where in its code the draws preempt a guest. A replay does not need them. They serve to find a race
+	// again after an edit has moved the points that the draws count; see [File.Locate].
+	Preemptions []Preemption
 
 	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.
 	Seeded bool
 }
+
+// A Preemption is a place in the code of a guest at which a run has preempted it.
+type Preemption = cluster.Preemption
 
 // ID returns the [sim.Result.ID] of the recorded failure, or "" if the run passed.
 func (f *File) ID() string { return trace.JoinID(f.Property, f.Symptom) }
@@ -131,6 +141,20 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 		err = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
 	}
 	return recorded, res, err
+}
+
+// Locate sets the Preemptions of f, for which it runs f on r if that has any. r must be the build that has recorded f.
+func (f *File) Locate(r Runner) {
+	f.Preemptions = nil
+	if cluster.Distances(f.Draws) == 0 {
+		return
+	}
+	var src choice.Replay
+	src.Reset(f.Draws)
+	locator := &cluster.Locator{Recorder: choice.Recorder{Source: &src}}
+	if _, err := r.Run(f.Seed, sim.Config{Spec: f.Spec, Source: locator, FailFast: true}); err == nil {
+		f.Preemptions = locator.Found
+	}
 }
 
 // Fails reports whether the recorded run was a failure; see [sim.Result.Fails].

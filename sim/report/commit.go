@@ -1,30 +1,32 @@
 package report
 
 import (
-	"os/exec"
 	"runtime/debug"
-	"strings"
+
+	"ticketing/sim"
 )
 
-// Commit returns the abbreviated commit of the running program, followed by "-dirty" if files have been changed since.
-// Programs started by go run or go test are not stamped with one, so Commit then asks git about the working directory.
-// It returns "" if that fails too.
-func Commit() string {
+// Commit returns the abbreviated commit of the code that the runs of s test, followed by "-dirty" if files had been
+// changed since. That is the commit with which go build has stamped this program.
+//
+// It returns "" if the commit is not known: go run and go test stamp none, and a guest or a driver is no part of the
+// program, so it may come from any commit of any repository.
+func Commit(s sim.Spec) string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok || s.OnlyClient() != (sim.Spec{}) {
+		return ""
+	}
 	stamp := map[string]string{}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			stamp[s.Key] = s.Value
-		}
+	for _, setting := range info.Settings {
+		stamp[setting.Key] = setting.Value
 	}
-	if commit := stamp["vcs.revision"]; commit != "" {
-		commit = commit[:min(len(commit), 10)]
-		if stamp["vcs.modified"] == "true" {
-			commit += "-dirty"
-		}
-		return commit
+
+	commit := stamp["vcs.revision"]
+	commit = commit[:min(len(commit), 10)]
+	if commit != "" && stamp["vcs.modified"] == "true" {
+		commit += "-dirty"
 	}
-	out, _ := exec.Command("git", "describe", "--always", "--dirty", "--abbrev=10", "--exclude=*").Output()
-	return strings.TrimSpace(string(out))
+	return commit
 }
 
 // AtCommit returns the words that follow a seed, as in " at commit 0123456789", or "" if commit is empty.

@@ -22,6 +22,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
+	total.Build = 0 // It changes with every edit of the source.
 	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
 	var markdown strings.Builder
 	if err := r.WriteSummary(&markdown); err != nil {

@@ -69,18 +69,18 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}{Suites: suites})
 }
 
-// findingsSuite has a test case for each ID. That of a fixed finding passes, and that of a finding that is not
-// reproduced is skipped.
+// findingsSuite has a test case for each ID. That of a finding that no longer reproduces passes, and that of an
+// unreadable file is skipped.
 func findingsSuite(findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "findings"}
 	for _, f := range findings {
 		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
-		switch c := s.testCase(f.ID + " of " + f.Example.ClientName()); {
-		case f.Replay == sweep.Passes:
-			c.Output = problem.Text
-		case !f.Fails():
+		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onEarlierBuild(&f)); {
+		case f.Replay == sweep.Unreadable:
 			c.Skipped = problem
 			s.Skipped++
+		case !f.Fails():
+			c.Output = problem.Text
 		case f.Example.Verdict == sim.Violation:
 			c.Failure = problem
 			s.Failures++

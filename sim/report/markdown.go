@@ -30,6 +30,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n",
 			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
 	}
+	if began := r.beganText(); began != "" {
+		fmt.Fprintf(&b, "\n%s\n", began)
+	}
 	b.WriteString(stepsMarkdown(r.Steps))
 
 	if len(r.Findings) > 0 && r.Findings[0].Fails() {
@@ -78,7 +81,7 @@ func commandBlock(f *sweep.Finding) (text string) {
 	if f.ReplayFile != "" {
 		text = "Its replay file is " + escapeMarkdown(f.ReplayFile) + ". "
 	}
-	return text + "To reproduce it at that commit:\n\n```sh\n" + f.Command + "\n```\n"
+	return text + "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
 }
 
 // escapeMarkdown returns text as one line without markup.

@@ -59,7 +59,7 @@ function drawHeadline() {
   const headline = n === 1 ? 'One distinct failure.' : `${n} distinct failures. Start with the first.`;
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
-      html('span', 'build ', html('b', night.build))),
+      night.builds?.map(build => html('span', 'build ', html('b', build))), html('span', night.began)),
     html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
       reasons ? 'Not passed.' : 'No failures.'),
     reasons && html('p.rule', html('b.bad', reasons)),

@@ -15,8 +15,9 @@ import (
 
 // nightData is the input of night.js.
 type nightData struct {
-	Build      sim.Hash      `json:"build"`
-	Total      sweep.Sum     `json:"total"` // of all sweeps, without its findings
+	Builds     []sim.Hash    `json:"builds"` // the latest of each client
+	Began      string        `json:"began"`  // when the latest sweep began, in a sentence
+	Total      sweep.Sum     `json:"total"`  // of all sweeps of those builds, without its findings
 	Failed     uint64        `json:"failed"`
 	Summary    []row         `json:"summary"`
 	Scorecards []scorecard   `json:"scorecards"`
@@ -37,8 +38,8 @@ type findingRow struct {
 	*sweep.Finding
 	Title string `json:"title"`
 	Fails bool   `json:"fails"`
-	State string `json:"state"` // what its replay file has done; empty if seeds have hit it
-	File  string `json:"file"`  // the same in a sentence
+	State string `json:"state"` // its headline, unless seeds of the latest build have hit it
+	File  string `json:"file"`  // what its replay file has done, unless seeds have hit it
 	Rule  string `json:"rule"`  // text of the violated rule or property
 	Steps int64  `json:"steps"` // length of the shortest failing run
 }
@@ -56,18 +57,23 @@ const runPagesMax = 20
 // page for each of the first 20 findings.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed}
+	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.beganText()}
 
 	sum := &data.Total
 	var clients []string
 	for _, t := range r.Totals {
-		data.Build = t.Build
 		data.Core = data.Core || t.OnlyClient() == sim.Spec{}
 		data.Missing = append(data.Missing, t.NotCovered()...)
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
 		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
+		if t.Earlier {
+			continue
+		}
 		sum.Add(&t.Sum)
+		if !slices.Contains(data.Builds, t.Build) {
+			data.Builds = append(data.Builds, t.Build)
+		}
 		if !slices.Contains(clients, t.ClientName()) {
 			clients = append(clients, t.ClientName())
 		}
@@ -86,14 +92,16 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			Fails:   f.Fails(),
 			File:    fileText(&f),
 		}
-		if f.Runs == 0 {
+		if f.Runs == 0 || f.EarlierBuild != 0 {
 			row.State = headline(&f)
 		}
 		file, err := replay.Load(f.ReplayFile)
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			failing := r.Session.Replay(file, false).File // It may be a further run that fails.
-			if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, failing), &row); err != nil {
-				return err
+			// It may be a further run that fails. If this program is not the build that was swept, it may be none.
+			if again := r.Session.Replay(file, false); again.State.Fails() {
+				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
+					return err
+				}
 			}
 		}
 		data.Findings = append(data.Findings, row)
@@ -119,7 +127,7 @@ func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 // scenarioRows breaks a total down by scenario.
 func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
 	for _, name := range slices.Sorted(maps.Keys(t.Scenarios)) {
-		s := t.Spec
+		s := t.Chunk
 		s.Scenario = name
 		row := scenarioRow{Name: s.Label(), Runs: t.Scenarios[name]}
 		for _, f := range t.Findings {

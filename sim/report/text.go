@@ -84,19 +84,26 @@ func WriteFindings(w io.Writer, findings []sweep.Finding) {
 
 const noCommand = "no seed or replay file reproduces this by itself"
 
-// headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "fixed".
+// headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "no longer reproduces".
 func headline(f *sweep.Finding) string {
+	code := AtCommit(f.Commit) + onEarlierBuild(f)
 	switch {
 	case f.Runs == 1:
-		return fmt.Sprintf("1 run fails like seed %d%s", f.Example.Seed, AtCommit(f.Commit))
+		return fmt.Sprintf("1 run fails like seed %d%s", f.Example.Seed, code)
 	case f.Runs > 1:
-		return fmt.Sprintf("%s runs fail like seed %d%s", FormatNumber(f.Runs), f.Example.Seed, AtCommit(f.Commit))
+		return fmt.Sprintf("%s runs fail like seed %d%s", FormatNumber(f.Runs), f.Example.Seed, code)
 	case f.Fails(), f.Replay == sweep.Unreadable:
-		return "the file of an earlier finding: " + string(f.Replay) + AtCommit(f.Commit)
-	case f.Replay == sweep.Passes:
-		return "fixed"
+		return "the file of an earlier finding: " + string(f.Replay) + code
 	}
-	return string(f.Replay)
+	return string(f.Replay) + onEarlierBuild(f)
+}
+
+// onEarlierBuild returns the words that tell f from the findings of the latest build, or "" if it is one of those.
+func onEarlierBuild(f *sweep.Finding) string {
+	if f.EarlierBuild == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" on the earlier build %v", f.EarlierBuild)
 }
 
 // details returns the lines that explain a finding.

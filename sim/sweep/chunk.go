@@ -23,7 +23,18 @@ type Chunk struct {
 	// overlap in part, or that disagree about a seed.
 	Repeats uint64 `json:"repeats,omitempty"`
 
+	// Earlier says that this is a [Total] of merged directories, and that others have a later build of its client.
+	Earlier bool `json:"earlier_build,omitempty"`
+
 	dirSums []Sum // if [ReadResults] made this chunk, the sum of each directory; see TooFrequent
+}
+
+// Label returns the label of the Spec, followed by the build if that is an earlier one.
+func (c *Chunk) Label() string {
+	if c.Earlier {
+		return fmt.Sprintf("%s on the earlier build %v", c.Spec.Label(), c.Build)
+	}
+	return c.Spec.Label()
 }
 
 // A Sum aggregates the results of runs. The zero value is the empty sum.

@@ -138,6 +138,7 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 		return nil
 	}
 
+	file.Locate(session)
 	file.Build = s.current.Build
 	file.Comment = s.comment(session, file, &res)
 	return file.Save(f.ReplayFile)

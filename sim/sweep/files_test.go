@@ -18,10 +18,10 @@ import (
 	"ticketing/sim/replay"
 )
 
-// A version is a client with the hash of the program that contains it.
+// A version is a client with a number that stands for its source.
 type version struct {
-	program sim.Hash
-	client  *adapter.Adapter
+	source uint64
+	client *adapter.Adapter
 }
 
 var (
@@ -47,20 +47,20 @@ func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapt
 
 // night sweeps into dir, and returns the findings that a report reads from there.
 func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Range) []Finding {
-	s, err := OpenStore(dir, v.client, noComment)
+	client := *v.client
+	client.Build = v.source
+	s, err := OpenStore(dir, &client, noComment)
 	require.NoError(t, err)
 	defer s.Close()
-	p := Plan{Program: v.program, Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: seeds}
-	p.Build = NewSession(nil).Build()
+	p := Plan{Build: NewSession(&client).Build(), Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: seeds}
 	skip, err := s.Begin(p, false)
 	require.NoError(t, err)
-	o := Options{Spec: p.Spec, Seeds: seeds, Skip: skip, Workers: 1, Adapter: v.client, Chunk: s.AddChunk}
+	o := Options{Spec: p.Spec, Seeds: seeds, Skip: skip, Workers: 1, Adapter: &client, Chunk: s.AddChunk}
 	_, err = Run(t.Context(), o)
 	require.NoError(t, err)
 	require.NoError(t, s.End(ctx, 1))
 
-	r, err := ReadResults(dir)
-	require.NoError(t, err)
+	r := merged(t, dir)
 	require.Equal(t, s.Findings(), r.Findings())
 	return r.Findings()
 }
@@ -88,7 +88,7 @@ func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 	for _, night := range []struct {
 		version
 		want ReplayState
-	}{{version{4, busy.client}, StillFails}, {correct, Passes}, {version{5, busy.client}, StillFails}} {
+	}{{version{4, busy.client}, StillFails}, {correct, NotReproduced}, {version{5, busy.client}, StillFails}} {
 		findings := night.night(t, t.Context(), dir, Range{})
 		require.Len(t, findings, 1)
 		require.Equal(t, night.want, findings[0].Replay)
@@ -108,8 +108,8 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 	old.Ops, old.Callers, old.Clients = 2, 1, 1 // No acquire of a single caller times out.
 	require.NoError(t, old.Save(found.ReplayFile))
 
-	for program := range sim.Hash(2) {
-		findings := version{4 + program, busy.client}.night(t, t.Context(), dir, Range{To: 20})
+	for source := range uint64(2) {
+		findings := version{4 + source, busy.client}.night(t, t.Context(), dir, Range{To: 20})
 		require.Len(t, findings, 1)
 		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
 		require.Equal(t, StillFails, NewSession(busy.client).Replay(load(t, findings[0].ReplayFile), false).State)
@@ -182,8 +182,8 @@ func TestRanking(t *testing.T) {
 		{ID: "earlier", Replay: StillFails, Example: violation},
 		{ID: "leak", Runs: 999, Example: sim.Result{Verdict: sim.Violation, Property: adapter.PropertyDeterminism}},
 		{ID: "limit", Runs: 99, Example: sim.Result{Verdict: sim.Unknown}},
-		{ID: "seed", Replay: NotReproduced, Example: violation},
-		{ID: "fixed", Replay: Passes, Example: violation},
+		{ID: "damaged", Replay: Unreadable, Example: sim.Result{Verdict: sim.Unknown}},
+		{ID: "gone", Replay: NotReproduced, Example: violation},
 	}
 	reversed := slices.Clone(want)
 	slices.Reverse(reversed)

@@ -23,10 +23,13 @@ type Finding struct {
 	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
 	ReplayFile   string            `json:"replay_file,omitempty"`   // the path of its file, if there is one
 
+	// EarlierBuild is the build that has the failure if that is not the latest one in merged directories, or else 0.
+	EarlierBuild sim.Hash `json:"earlier_build,omitzero"`
+
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
 	Incomplete uint64   `json:"incomplete,omitempty"` // the runs whose checks a limit has cut short
 
-	// These are set only if Runs is 0. A finding is fixed if its file [Passes].
+	// These are set only if Runs is 0.
 	Replay ReplayState `json:"replay,omitempty"` // the outcome of ReplayFile on the current build
 	Note   string      `json:"note,omitempty"`   // see [Replayed.Why]
 
@@ -113,7 +116,7 @@ func (s *Sum) numFindings() (n int) {
 }
 
 // Ranked returns findings in the order in which to read them. The first is the most frequent violation that needs no
-// faulty server. Fixed findings come last.
+// faulty server. Findings that no longer reproduce come last.
 //
 // A violation of client-determinism comes after the other violations, even if it is more frequent. A bug that leaves
 // state behind spoils many later runs, which all count as nondeterminism, and only the run that fails by itself shows
@@ -124,7 +127,7 @@ func Ranked(findings []Finding) []Finding {
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
 		return cmp.Or(
 			trueFirst(a.Fails(), b.Fails()),
-			trueFirst(a.Replay != Passes, b.Replay != Passes),
+			trueFirst(a.Replay == Unreadable, b.Replay == Unreadable),
 			slices.Index(verdicts, a.Example.Verdict)-slices.Index(verdicts, b.Example.Verdict),
 			trueFirst(!isDeterminism(a), !isDeterminism(b)),
 			trueFirst(a.Runs > 0, b.Runs > 0),

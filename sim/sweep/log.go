@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"time"
 
 	"github.com/google/renameio/v2/maybe"
 )
@@ -30,6 +31,8 @@ type entry struct {
 	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file
 
 	Complete bool `json:"complete,omitempty"` // see [Store.MarkComplete]
+
+	At time.Time `json:"at,omitzero"` // with Plan and Complete, when the sweep began or ended
 }
 
 // seeds returns the seeds in e.Chunk.

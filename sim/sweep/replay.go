@@ -8,6 +8,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/choice"
+	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
 	"ticketing/sim/replay"
 )
@@ -22,11 +23,11 @@ const (
 	// FailsDifferently means that the run fails with another ID, or that it fails although it passed when it
 	// was recorded.
 	FailsDifferently ReplayState = "fails differently"
-	// Passes means that the run passes, and that no further run violates the property of the file.
+	// Passes means that the run passes, as it did when it was recorded, and that no further run fails.
 	Passes ReplayState = "passes"
-	// NotReproduced takes the place of Passes for a failure whose file holds only a seed. On this build the seed may
-	// name another run altogether, so nothing shows that the bug is fixed.
-	NotReproduced ReplayState = "not reproduced"
+	// NotReproduced means that the run of a recorded failure passes, and that no further run violates its property.
+	// Either the bug is fixed, or a change has put it out of the reach of these runs.
+	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
 )
@@ -61,9 +62,10 @@ type Replayed struct {
 //
 // It means little if the run of a failure now passes, because any change to the client may have moved the run away from
 // a bug that is still there. So Replay then makes a bounded number of further runs, which are the same every time. A
-// further run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. The
-// file fails if one of them violates its property. A file of a run that passed gets further runs only if it diverges,
-// and fails if one of them violates any property.
+// further run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. If f
+// has preemptions, every other run looks for their places in the code. The file fails if a further run violates its
+// property. A file of a run that passed gets further runs only if it diverges, and fails if one of them violates any
+// property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	if !s.CanRun(f.Spec) {
 		why := fmt.Sprintf("recorded with the client %.200q", f.ClientName())
@@ -89,8 +91,10 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	}
 
 	r.Why = search.note()
-	if f.Seeded {
+	if f.Fails() {
 		r.State = NotReproduced
+	}
+	if f.Seeded {
 		r.Why = "the file holds only a seed, which may name another run on this build; " + r.Why
 	}
 	if lost := f.LostDraws(recorded); len(lost) > 0 {
@@ -164,7 +168,9 @@ func (x *search) run() *Replayed {
 		case !res.Fails():
 		case res.Verdict == sim.Unknown: // The run has reached stepsMax, which shows no bug.
 		case x.failsFile(&res):
-			return x.failure(res)
+			if failure := x.failure(res, c.Source); failure != nil {
+				return failure
+			}
 		default:
 			x.others++
 			x.firstOther = cmp.Or(x.firstOther, res.Property)
@@ -212,6 +218,13 @@ func (x *search) furtherRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
+	var branch choice.Branch
+	c.Source = &branch
+	if places := x.file.Preemptions; len(places) > 0 && !c.Repeat && number%2 == 1 {
+		c.Source = x.byPlaces(&branch, number/2)
+		return x.file.Seed, c
+	}
+
 	all, scenarioOnly := len(x.kept), choice.ScenarioDraws(x.kept)
 	var keep int
 	switch number % 3 {
@@ -222,28 +235,57 @@ func (x *search) furtherRun(number int) (seed uint64, c sim.Config) {
 	case 0:
 		if x.file.Seeded {
 			// On this build the seed may not even draw the scenario that failed, so try another seed altogether.
+			c.Source = nil
 			return x.file.Seed + uint64(number), c
 		}
 		keep = scenarioOnly
 	}
 
-	var branch choice.Branch
 	branch.Reset(x.kept[:keep], uint64(number))
-	c.Source = &branch
 	return x.file.Seed, c
 }
 
-// failure returns the outcome of a file whose latest further run has failed with res.
-func (x *search) failure(res sim.Result) *Replayed {
-	r := &Replayed{State: StillFails, Result: res}
+// aimsMax is how many of the last preemptions of a file further runs aim at. The one that provokes a race usually comes
+// shortly before the failure.
+const aimsMax = 4
+
+// byPlaces returns the source of a further run that preempts a guest where the file's run did, by the places in the
+// code. It resets branch for that. The runs with the numbers 0 and 1 keep all draws of the file. The others keep a
+// part, and from there on preempt every step at one of the file's last places. Every other run ignores the callers.
+func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
+	draws, places := x.file.Draws, x.file.Preemptions
+	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: places, AnyCaller: number%2 == 1}
+	if round := number / 2; round > 0 {
+		scenarioOnly := choice.ScenarioDraws(draws)
+		draws = draws[:scenarioOnly+int(choice.Mix(uint64(number))%uint64(len(draws)-scenarioOnly+1))]
+		l.Aim = &places[len(places)-1-(round-1)%min(len(places), aimsMax)]
+	}
+	l.Followed = cluster.Distances(draws)
+	branch.Reset(draws, uint64(number))
+	return l
+}
+
+// failure returns the outcome of a file whose latest further run has failed, with draws from the given source. It
+// returns nil if that run went by places, and the draws that it has come to do not fail.
+func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
+	// The search does not record its runs, so make this one again.
+	seed, c := x.furtherRun(x.runs)
+	locator, byPlaces := source.(*cluster.Locator)
+	if byPlaces {
+		var found choice.Replay
+		found.Reset(locator.Draws)
+		c.Source = &found
+	}
+	file, again, _ := replay.Record(x.session, seed, c)
+	if byPlaces && again.ID() != res.ID() {
+		return nil
+	}
+
+	r := &Replayed{State: StillFails, Result: res, File: file}
 	r.Why = fmt.Sprintf("its own run passes, but further run %d does not", x.runs)
 	if res.Property != x.file.Property {
 		r.State = FailsDifferently
 	}
-
-	// The search does not record its runs, so make this one again.
-	seed, c := x.furtherRun(x.runs)
-	r.File, _, _ = replay.Record(x.session, seed, c)
 	return r
 }
 

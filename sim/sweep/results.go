@@ -2,12 +2,10 @@ package sweep
 
 import (
 	"cmp"
-	"fmt"
-	"hash/crc32"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"ticketing/sim"
 	"ticketing/sim/spec"
@@ -21,34 +19,13 @@ type Plan struct {
 	Shard Shard `json:"shard,omitzero"`
 	Timed bool  `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
 
-	// Program is the [ProgramHash]. Unlike Build, it also changes with an edit that affects only rare seeds.
-	Program sim.Hash `json:"program,omitzero"`
-	// Commit is the commit of the program, if known.
-	Commit string `json:"commit,omitempty"`
+	Commit string `json:"commit,omitempty"` // the commit of the build, if known
 }
-
-// A buildID identifies the executable that ran a sweep. It is the Build and the Program of a Plan together. Results of
-// different builds are never added up.
-type buildID struct{ fingerprint, program sim.Hash }
-
-func (b buildID) String() string { return fmt.Sprintf("%v of program %v", b.fingerprint, b.program) }
-
-func (p *Plan) buildID() buildID { return buildID{fingerprint: p.Build, program: p.Program} }
 
 // resumes reports whether p asks for the same runs as an earlier plan.
 func (p *Plan) resumes(earlier *Plan) bool {
-	sameRuns := p.buildID() == earlier.buildID() && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
+	sameRuns := p.Build == earlier.Build && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
 	return sameRuns && p.Seeds == earlier.Seeds && p.Shard == earlier.Shard
-}
-
-// ProgramHash returns a checksum of the running executable, or an error if its file cannot be read.
-func ProgramHash() (sim.Hash, error) {
-	name, err := os.Executable()
-	if err != nil {
-		return 0, err
-	}
-	program, err := os.ReadFile(name)
-	return sim.Hash(crc32.Checksum(program, castagnoli)), err
 }
 
 // A Total is the sum of all stored chunks of one Spec on one build. Its seeds need not be consecutive.
@@ -58,9 +35,8 @@ type Total struct {
 	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
 	Absent   []Shard `json:"absent,omitempty"`   // shards that never started, of a plan with seeds that have no result
 
-	buildID buildID
-	done    Ranges // the seeds in the sum
-	plans   []Plan // the distinct plans of the sweeps
+	done  Ranges // the seeds in the sum
+	plans []Plan // the distinct plans of the sweeps
 }
 
 // merge adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
@@ -82,7 +58,7 @@ func (t *Total) merge(sum *Sum, seeds Ranges) {
 	t.Repeats = t.Seeds - t.done.Seeds()
 }
 
-// Results is the content of one or more [Store] directories.
+// Results is the content of a [Store] directory, or of several whose latest sweeps ran the same build.
 type Results struct {
 	totals []*Total // one for each Spec and build; for a Store, the one of the latest sweep is last
 
@@ -90,86 +66,87 @@ type Results struct {
 	// Known has only the entries that the latest plans of all directories have.
 	current Plan
 
-	replayed   []Finding   // the outcomes of the replay files in the latest sweep of each directory
-	known      *spec.Known // the list that SetKnown has set, or nil
-	unfinished []attempt   // timed sweeps that are not marked complete, and logs without a plan
-}
-
-// An attempt is a sweep into a directory. Its plan is zero if the sweep ended before it had logged one.
-type attempt struct {
-	dir  string
-	plan Plan
+	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
+	known    *spec.Known // the list that SetKnown has set, or nil
+	attempts []attempt   // all sweeps, directory by directory and in the order of the log
+	later    *Results    // those of the client's latest build, if this is an earlier one
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
-// damaged, or if the latest sweeps in the directories ran on different builds.
+// damaged.
+//
+// A directory counts with the build of its latest sweep. Results of different builds are never added up, so there is
+// one Results for each client and build. The core comes first, and of each client the build that was swept last.
 //
 // The seeds of the directories may overlap in any way. The totals have every seed, finding and violation of every
 // directory, and do not depend on the order of dirs.
-func ReadResults(dirs ...string) (*Results, error) {
-	var r Results
-	var firstDir string    // the first directory with a plan
-	var dirTotals []*Total // the totals of all directories, not yet merged
+func ReadResults(dirs ...string) (all []*Results, err error) {
+	type clientBuild struct {
+		client sim.Spec
+		build  sim.Hash
+	}
+	groups := map[clientBuild][]*Results{}
 	for _, dir := range slices.Sorted(slices.Values(dirs)) {
-		var one Results
+		one := &Results{}
 		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.apply(dir, e) }); err != nil {
 			return nil, err
 		}
-		if one.current == (Plan{}) {
-			r.unfinished = append(r.unfinished, attempt{dir: dir})
-			continue
+		if len(one.attempts) == 0 {
+			one.attempts = []attempt{{dir: dir}}
 		}
+		key := clientBuild{one.current.OnlyClient(), one.current.Build}
+		groups[key] = append(groups[key], one)
+	}
 
-		if firstDir == "" {
-			firstDir, r.current = dir, one.current
+	for _, group := range groups {
+		all = append(all, mergeResults(group))
+	}
+	slices.SortFunc(all, func(a, b *Results) int {
+		return cmp.Or(
+			// The label of the core is a prefix of all others.
+			cmp.Compare(a.current.OnlyClient().Label(), b.current.OnlyClient().Label()),
+			b.Began().Compare(a.Began()),
+			cmp.Compare(b.current.Build, a.current.Build))
+	})
+	for i := 1; i < len(all); i++ {
+		if previous := all[i-1]; previous.current.OnlyClient() == all[i].current.OnlyClient() {
+			all[i].later = cmp.Or(previous.later, previous)
 		}
-		if first, this := r.current.buildID(), one.current.buildID(); this != first {
-			return nil, fmt.Errorf("different builds: %v in %s, %v in %s", first, firstDir, this, dir)
-		}
+	}
+	return all, nil
+}
+
+// mergeResults merges the results of directories that have the same client and build.
+func mergeResults(dirs []*Results) *Results {
+	r := &Results{current: dirs[0].current}
+	var dirTotals []*Total
+	for _, one := range dirs {
 		// What a sweep has accepted in one directory must not excuse a finding in another.
 		r.current.Known = commonKnown(r.current.Known, one.current.Known)
 		r.replayed = append(r.replayed, one.replayed...)
-		r.unfinished = append(r.unfinished, one.unfinished...)
+		r.attempts = append(r.attempts, one.attempts...)
 		dirTotals = append(dirTotals, one.totals...)
 	}
 
 	// The largest totals go first, so that a short sweep within a long one is left out and does not count twice.
 	slices.SortStableFunc(dirTotals, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
 	for _, part := range dirTotals {
-		t := r.Total(&Plan{Build: part.Build, Spec: part.Spec, Program: part.buildID.program})
+		t := r.totalOf(&part.Chunk)
 		t.merge(&part.Sum, part.done)
 		t.Repeated.add(part.Repeated...)
 		t.plans = append(t.plans, part.plans...)
 		t.dirSums = append(t.dirSums, part.Sum)
 	}
-	return &r, nil
-}
-
-// SplitByClient groups directories by the client whose results they hold, so that each group suits [ReadResults]. The
-// core comes first. It returns an error if a log is missing or damaged.
-func SplitByClient(dirs []string) (groups [][]string, err error) {
-	byClient := map[string][]string{}
-	for _, dir := range dirs {
-		r, err := ReadResults(dir)
-		if err != nil {
-			return nil, err
-		}
-		client := r.current.OnlyClient().Label() // The label of the core is a prefix of all others.
-		byClient[client] = append(byClient[client], dir)
-	}
-	for _, client := range slices.Sorted(maps.Keys(byClient)) {
-		groups = append(groups, byClient[client])
-	}
-	return groups, nil
+	return r
 }
 
 // apply updates r with the next entry of the log in dir.
 func (r *Results) apply(dir string, e entry) {
 	switch {
 	case e.Plan != nil:
-		r.addPlan(dir, e.Plan)
+		r.addPlan(dir, e.Plan, e.At)
 	case e.Complete:
-		r.completeSweep()
+		r.completeSweep(e.At)
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replayed != nil:
@@ -178,8 +155,9 @@ func (r *Results) apply(dir string, e entry) {
 }
 
 // addPlan notes that a sweep with the plan p has begun in dir. The entries that follow belong to it.
-func (r *Results) addPlan(dir string, p *Plan) {
+func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 	r.current = *p
+	r.attempts = append(r.attempts, attempt{dir: dir, plan: *p, began: at})
 	t := r.Total(p)
 	if !slices.Contains(t.plans, *p) {
 		t.plans = append(t.plans, *p)
@@ -191,20 +169,16 @@ func (r *Results) addPlan(dir string, p *Plan) {
 	// The sweep replays all files again, so forget the old outcomes, except for the failures. The sweep may be killed
 	// before it has logged the new outcome of a file, and a finding must not disappear because of that.
 	r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
-
-	// A timed sweep need not run all its seeds, so only an entry at its end shows that it was not stopped early.
-	if p.Timed {
-		r.unfinished = append(r.unfinished, attempt{dir: dir, plan: *p})
-	}
 }
 
-// completeSweep notes that the current sweep has run out of seeds or time. That also makes up for the earlier sweeps
-// that it has resumed.
-func (r *Results) completeSweep() {
-	if r.Total(&r.current).Seeds == 0 { // A sweep whose time was up before its first seed has tested nothing.
-		return
+// completeSweep notes that the current sweep has run out of seeds or time.
+func (r *Results) completeSweep(at time.Time) {
+	// A sweep whose time was up before its first seed has tested nothing. There is no attempt if the line with its plan
+	// has been deleted.
+	if len(r.attempts) > 0 && r.Total(&r.current).Seeds > 0 {
+		a := &r.attempts[len(r.attempts)-1]
+		a.complete, a.ended = true, at
 	}
-	r.unfinished = slices.DeleteFunc(r.unfinished, func(a attempt) bool { return r.current.resumes(&a.plan) })
 }
 
 // addReplayed records f as the outcome of its replay file in dir, in place of any earlier one.
@@ -232,29 +206,31 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 // [Results.Totals] fills in Missing and Absent.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
-		if t.buildID == p.buildID() && t.Spec == p.Spec {
+		if t.Build == p.Build && t.Spec == p.Spec {
 			return t
 		}
 	}
-	t := &Total{Chunk: Chunk{Build: p.Build, Spec: p.Spec}, buildID: p.buildID()}
+	t := &Total{Chunk: Chunk{Build: p.Build, Spec: p.Spec}}
 	r.totals = append(r.totals, t)
 	return t
 }
 
-// totalOf returns the total to which a chunk of the current sweep belongs.
-func (r *Results) totalOf(c *Chunk) *Total {
-	return r.Total(&Plan{Build: c.Build, Spec: c.Spec, Program: r.current.Program})
-}
+// totalOf returns the total to which c belongs.
+func (r *Results) totalOf(c *Chunk) *Total { return r.Total(&Plan{Build: c.Build, Spec: c.Spec}) }
 
-// Totals returns a total for each Spec that the latest build ran, sorted by the label of the Spec. It leaves out the
+// Totals returns a total for each Spec that the build of r ran, sorted by the label of the Spec. It leaves out the
 // findings that are now accepted as known.
+//
+// Nobody is going to complete the sweeps of an earlier build, so nothing counts as missing from those.
 func (r *Results) Totals() (totals []*Total) {
 	for _, stored := range r.totals {
-		if stored.buildID != r.current.buildID() {
+		if stored.Build != r.current.Build || r.later != nil && stored.Seeds == 0 {
 			continue
 		}
-		stored.findMissing()
 		t := r.withoutAccepted(*stored)
+		if t.Earlier = r.later != nil; !t.Earlier {
+			t.findMissing()
+		}
 		for i, f := range t.Findings {
 			if !r.fileStillFails(f.ReplayFile) {
 				t.Findings[i].ReplayFile = ""
@@ -274,7 +250,7 @@ func (r *Results) fileStillFails(path string) bool {
 	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)
 }
 
-// Findings returns what the seeds of the latest build have hit, and the other findings whose files its sweeps have
+// Findings returns what the seeds of the build of r have hit, and the other findings whose files its sweeps have
 // replayed, in the order of [Ranked]. Known violations are no findings.
 func (r *Results) Findings() []Finding {
 	var sum Sum
@@ -302,22 +278,13 @@ func (r *Results) Findings() []Finding {
 		}
 		findings = append(findings, f)
 	}
-	return Ranked(findings)
-}
 
-// Unfinished returns the sorted directories whose results are incomplete although no total lists their seeds as
-// missing. Either the log has no plan, or a timed sweep of the latest build has stopped early, is still running or ran
-// no seed. A later sweep with the same plan makes up for such a sweep, and so do results for all of its seeds.
-func (r *Results) Unfinished() (dirs []string) {
-	for _, a := range r.unfinished {
-		switch {
-		case a.plan == Plan{}:
-			dirs = append(dirs, a.dir)
-		case a.plan.buildID() == r.current.buildID() && len(r.Total(&a.plan).notRun(&a.plan)) > 0:
-			dirs = append(dirs, a.dir)
+	if r.later != nil {
+		for i := range findings {
+			findings[i].EarlierBuild = r.current.Build
 		}
 	}
-	return slices.Compact(dirs) // ReadResults has read the directories in sorted order.
+	return Ranked(findings)
 }
 
 func exists(name string) bool {

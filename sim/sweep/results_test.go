@@ -42,10 +42,11 @@ func sweepOf(known spec.Known, seeds, bad Range) []entry {
 	return entries
 }
 
+// merged returns the results of the latest build in dirs.
 func merged(t *testing.T, dirs ...string) *Results {
-	r, err := ReadResults(dirs...)
+	all, err := ReadResults(dirs...)
 	require.NoError(t, err)
-	return r
+	return all[0]
 }
 
 func TestOverlappingSweeps(t *testing.T) {
@@ -100,7 +101,11 @@ func TestFailingFileStaysInResults(t *testing.T) {
 func TestLogWithoutPlanIsUnfinished(t *testing.T) {
 	log := sweepOf("", Range{To: 1}, Range{})
 	dirs := []string{logOf(t), logOf(t, log[1:]...)}
-	require.Equal(t, dirs, merged(t, append(slices.Clone(dirs), logOf(t, log...))...).Unfinished())
+	all, err := ReadResults(append(slices.Clone(dirs), logOf(t, log...))...)
+	require.NoError(t, err)
+	require.Len(t, all, 2)
+	require.Empty(t, all[0].Unfinished())
+	require.Equal(t, dirs, all[1].Unfinished())
 }
 
 func TestShardOfOtherSeedsIsNoSubstitute(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -38,7 +39,7 @@ var StepCPU = 500 * time.Millisecond
 
 // Isolate returns a copy of a for which sweeps and sessions run no code of a client in this process, but only in worker
 // processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
-// report it as a violation. If a is Sandboxed, its runs stay here, and a worker only computes [Session.Build].
+// report it as a violation. If a is Sandboxed, its runs stay here.
 //
 // A worker process is this executable, started with args. There, the first call of Isolate does not return, but runs
 // the parent's jobs with the client of that call. So make that call early in main, and make it for the client whose
@@ -93,13 +94,7 @@ func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, er
 	return s.runner.Explore(scope, o)
 }
 
-// BuildSeeds is the number of seeds per scenario that [Session.Build] covers. Fingerprints that cover different numbers
-// cannot be compared, so only a test should lower it, to at least 1, and before the first call.
-var BuildSeeds uint64 = 8
-
-// Build returns a fingerprint of the simulator and the session's client. A seed is valid only for one fingerprint.
-//
-// The first call in a process takes a tenth of a second, whatever the client, so ask only if the answer is needed.
-func (s *Session) Build() sim.Hash {
-	return s.runner.Fingerprint(BuildSeeds) ^ sim.Hash(s.runner.Adapter.Build)
-}
+// Build identifies the code of the simulator and of the session's client. A seed is valid only for one build. The same
+// source is the same build, wherever and however it was compiled; see [ticketing.SourceHash]. The build of a guest or a
+// driver also covers its runtime, because that takes part in its runs.
+func (s *Session) Build() sim.Hash { return sim.Hash(ticketing.SourceHash() ^ s.runner.Adapter.Build) }

@@ -70,7 +70,7 @@ func TestReplayStates(t *testing.T) {
 	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Spec: sim.Spec{Scenario: bad.Scenario}})
 	require.NoError(t, err)
 	require.Equal(t, sweep.StillFails, buggy.Replay(bad, false).State)
-	require.Equal(t, sweep.Passes, correct.Replay(bad, false).State)
+	require.Equal(t, sweep.NotReproduced, correct.Replay(bad, false).State)
 	require.Equal(t, sweep.Passes, correct.Replay(good, false).State)
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, false).State)
 
@@ -108,7 +108,7 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 	other := *file
 	other.Property = "match"
 	r = buggy.Replay(&other, false)
-	require.Equal(t, sweep.Passes, r.State, "a further run counts only under the property of the file")
+	require.Equal(t, sweep.NotReproduced, r.State, "a further run counts only under the property of the file")
 	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ failed in another way`, r.Why)
 	require.Contains(t, r.Why, "the first under "+file.Property)
 
@@ -117,7 +117,7 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 
 	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
 	r = correct.Replay(file, false)
-	require.Equal(t, sweep.Passes, r.State)
+	require.Equal(t, sweep.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ further runs fails; the simulator no longer draws scenario.gone$`, r.Why)
 }
 

@@ -28,8 +28,8 @@ const (
 // A sweep that is killed loses only its unfinished chunks, and the next sweep resumes from there. The exception is
 // Windows, where the occasional rewrite that compacts the log is not atomic.
 //
-// A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails while its
-// file does, and is fixed once that passes; see [Session.Replay]. A Store never removes a file, and never changes one
+// A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails for as
+// long as its file does; see [Session.Replay]. A Store never removes a file, and never changes one
 // that has draws. A file that holds only a seed is provisional: the Store replaces it with the seed of a better
 // example, and in the end with the shrunk run.
 //
@@ -154,7 +154,7 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 
 	// Logging the plan discards outcomes of the previous sweep, and replaying the files can take long. So replay them
 	// all first, and only then log the plan together with the new outcomes.
-	entries := []entry{{Plan: &p}}
+	entries := []entry{{Plan: &p, At: time.Now().UTC()}}
 	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
 	for _, name := range names {
 		entries = append(entries, entry{Replayed: s.runFile(name, p.Commit)})
@@ -166,7 +166,7 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	}
 
 	for _, t := range s.totals {
-		onThisBuild := t.Spec == p.Spec && t.buildID == p.buildID()
+		onThisBuild := t.Spec == p.Spec && t.Build == p.Build
 		onAnyBuild := ignoreKnown(t.Spec) == ignoreKnown(p.Spec)
 		if onThisBuild || newSeeds && onAnyBuild {
 			skip.add(t.done...)
@@ -213,7 +213,7 @@ func (s *Store) MarkComplete() error {
 	if !s.current.Timed {
 		return nil
 	}
-	return s.append(entry{Complete: true})
+	return s.append(entry{Complete: true, At: time.Now().UTC()})
 }
 
 // End is the last step of a sweep. It shrinks the example of each finding whose file holds only a seed, on up to

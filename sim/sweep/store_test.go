@@ -42,9 +42,7 @@ func requireComplete(t *testing.T, dir string) {
 	s := open(t, dir)
 	require.NoError(t, resume(s))
 	require.NoError(t, s.Close())
-	results, err := ReadResults(dir)
-	require.NoError(t, err)
-	totals := results.Totals()
+	totals := merged(t, dir).Totals()
 	require.Len(t, totals, 1)
 	require.Equal(t, Ranges{{From: 0, To: 40}}, totals[0].done)
 	require.EqualValues(t, 40, totals[0].Seeds)
@@ -145,9 +143,7 @@ func TestCompactionPreservesResults(t *testing.T) {
 	}
 	require.NoError(t, s.Close())
 	read := func() *Results {
-		r, err := ReadResults(dir)
-		require.NoError(t, err)
-		return r
+		return merged(t, dir)
 	}
 	whole := read()
 	sum := func(build sim.Hash) Sum {
@@ -187,8 +183,7 @@ func TestMerge(t *testing.T) {
 		return dir
 	}
 	read := func(dirs ...string) *Total {
-		r, err := ReadResults(dirs...)
-		require.NoError(t, err)
+		r := merged(t, dirs...)
 		require.Len(t, r.Totals(), 1)
 		return r.Totals()[0]
 	}
@@ -208,21 +203,11 @@ func TestMerge(t *testing.T) {
 	require.Empty(t, timed.Missing)
 	require.Equal(t, []Shard{{Number: 1, Count: 2}}, timed.Absent)
 
-	two.Build = 8
-	other := store(two, 30)
-	_, err := ReadResults(a, b, other)
-	const of = " of program 0000000000000000 in "
-	require.EqualError(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000008"+of+other)
-
-	two.Build = 7
-	two.Program = 1
-	_, err = ReadResults(a, store(two, 30))
-	require.ErrorContains(t, err, "different builds: 0000000000000007"+of+a+", 0000000000000007 of program ")
-	_, err = ReadResults(a, t.TempDir())
+	_, err := ReadResults(a, t.TempDir())
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestAnotherProgramRunsAllSeeds(t *testing.T) {
+func TestAnotherBuildRunsAllSeeds(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	require.NoError(t, resume(s))
@@ -230,17 +215,15 @@ func TestAnotherProgramRunsAllSeeds(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Ranges{{From: 0, To: 40}}, skip)
 	next := testPlan
-	next.Program = 1
+	next.Build = 8
 	for _, next.Scenario = range []string{spec.Mix, testPlan.Scenario} {
 		skip, err = s.Begin(next, false)
 		require.NoError(t, err)
 		require.Empty(t, skip)
 	}
 	require.NoError(t, s.Close())
-	results, err := ReadResults(dir)
-	require.NoError(t, err)
-	for _, total := range results.Totals() {
-		require.Zero(t, total.Seeds, "the results of the other program do not count")
+	for _, total := range merged(t, dir).Totals() {
+		require.Zero(t, total.Seeds, "the results of the other build do not count")
 	}
 }
 

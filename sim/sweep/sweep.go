@@ -98,8 +98,6 @@ var (
 //
 // Run returns an error if the Spec is invalid or a call of o.Chunk fails. It returns [ErrWorker], [ErrDriver],
 // [ErrCrashesMax] or [ErrFindingsMax] if it has left seeds out for that reason. The sum is valid even with an error.
-//
-// The chunks have their Build only if o.Chunk is set, because computing it takes longer than a short sweep.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	session := NewSession(o.Adapter)
 	var err error
@@ -110,11 +108,7 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 		Options:    o,
 		batchSeeds: seedsPerBatch(session.slowdown(), o.Ops),
 		remaining:  o.Seeds,
-		total:      Chunk{Spec: o.Spec, First: o.Seeds.From},
-	}
-
-	if o.Chunk != nil {
-		s.total.Build = session.Build()
+		total:      Chunk{Build: session.Build(), Spec: o.Spec, First: o.Seeds.From},
 	}
 
 	var workers sync.WaitGroup

@@ -18,11 +18,10 @@ import (
 
 // A job is a request to a worker process. At most one field is set. The empty job only interrupts a search.
 type job struct {
-	Batch       Batch
-	Run         *runJob
-	Shrink      *shrinkJob
-	Explore     *exploreJob
-	Fingerprint uint64 // the seeds per scenario
+	Batch   Batch
+	Run     *runJob
+	Shrink  *shrinkJob
+	Explore *exploreJob
 }
 
 // A runJob is a call of Runner.Run. The source of draws and the callbacks of its Config stay in the parent, so the
@@ -53,7 +52,7 @@ type message struct {
 	// others. If the run starts again after a crash, the parent skips the numbers that it has already passed on.
 	Index int
 
-	Reply *reply // ends a job; a new process sends an empty one to say that it is ready
+	Reply *reply // ends a job; a new process sends one to say that it is ready
 
 	Header   *trace.Header // the argument of Config.Start
 	Event    *trace.Event  // the argument of Config.Event
@@ -66,11 +65,11 @@ type message struct {
 
 // A reply is the result of a job.
 type reply struct {
-	Sum         any // what Batch.Run has returned
-	Result      sim.Result
-	Report      explore.Report
-	Fingerprint sim.Hash
-	Err         string // why an exploreJob is invalid
+	Sum    any // what Batch.Run has returned
+	Result sim.Result
+	Report explore.Report
+	Source uint64 // in the first reply of a process, its [ticketing.SourceHash]
+	Err    string // why an exploreJob is invalid
 }
 
 type (

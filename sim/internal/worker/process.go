@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"time"
 
+	"ticketing"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/tail"
 )
@@ -58,7 +59,11 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 			if err := p.start(); err != nil {
 				return outcome{}, fmt.Errorf("%w: %w", ErrProcess, err)
 			}
-			_, ready = p.receive(nil) // A new process sends an empty reply once it is ready.
+			var first reply // A new process sends a reply once it is ready.
+			if first, ready = p.receive(nil); ready && first.Source != ticketing.SourceHash() {
+				p.stop()
+				return outcome{}, fmt.Errorf("%w to start: the program has been rebuilt; run it again", ErrProcess)
+			}
 		}
 		if ready {
 			if r, ok := p.request(j, handle); ok {

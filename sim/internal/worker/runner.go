@@ -5,8 +5,8 @@
 // worker process:
 //
 //  1. The parent starts its own executable again, which calls [ServeIfWorker] early in main.
-//  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink, a search or a fingerprint. The
-//     worker answers with messages on its stdout, the last of which is the reply. message.go has this protocol.
+//  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink or a search. The worker
+//     answers with messages on its stdout, the last of which is the reply. message.go has this protocol.
 //  3. A watchdog in the worker ends the process if a step exceeds its limits of CPU time or memory.
 //  4. If the process ends without a reply, the parent runs the job again in a new one, traced. A traced job reports
 //     each step at once, and each crossing: each time that control passes from the simulator to the client or back. So

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -32,7 +33,8 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 		return
 	}
 
-	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // The parent decides when to stop.
+	// The parent decides when to stop. After the last two signals the runtime would also exit as if after a crash.
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT)
 
 	// The process runs one simulation at a time. Porcupine starts a goroutine for each history, and with a higher
 	// GOMAXPROCS the runtime would wake a second thread for it each time. The watchdog gets its turns on a single
@@ -52,7 +54,7 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 
 	go readJobs(s.jobs)
 	s.watchdog.start()
-	var r reply // The first reply is empty, and tells the parent that the process is ready.
+	r := reply{Source: ticketing.SourceHash()} // The first reply tells the parent that the process is ready.
 	for {
 		s.watchdog.begin(idle)
 		s.sendNow(message{Reply: &r})
@@ -100,10 +102,6 @@ func (s *server) handle(j job) (r reply) {
 		s.shrink(j.Shrink)
 	case j.Explore != nil:
 		r = s.explore(j.Explore)
-	case j.Fingerprint > 0:
-		runner := sim.NewRunner(nil)
-		runner.Watch = s.reportCrossing
-		r.Fingerprint = fingerprint(runner, j.Fingerprint)
 	}
 	runOtherGoroutines()
 	return r
