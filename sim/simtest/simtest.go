@@ -41,8 +41,8 @@ import (
 type Options struct {
 	// Spec says what to run. Its Client is a main package that connects a Go client to the simulator, as an import path
 	// or relative to the directory of the test; see [wasm.Build]. Its Driver is the command that connects a client in
-	// any language, run in that directory; see [process.Open]. go test does not know that the test depends on either,
-	// so pass -count=1 unless the test imports the code that you have changed.
+	// any language, run in that directory; see [process.Open]. go test runs the test again when a source of the guest
+	// has changed, and every time for a driver.
 	sim.Spec
 	// Adapter is the client under test if the Spec names none. For a changed core, see package sim/adapter/core.
 	Adapter *adapter.Adapter
@@ -80,6 +80,9 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 		o.Adapter, err = process.Open(ctx, o.Driver)
 	default:
 		o.Adapter, err = wasm.Build(ctx, o.Client)
+	}
+	if err == nil {
+		err = declareInputs(ctx, o.Adapter)
 	}
 	if err != nil {
 		return o, fmt.Errorf("simtest: %w", err)
@@ -207,7 +210,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 		files = []*replay.File{shrunk, original}
 		_, res, _ = shrunk.Replay(s, sim.Config{})
 	}
-	description := report.Describe(&res) + fmt.Sprintf("    of seed %d%s\n", res.Seed, report.AtCommit(report.Commit()))
+	description := report.Describe(&res) + fmt.Sprintf("    of seed %d\n", res.Seed)
 
 	command := fmt.Sprintf("go test -artifacts -run '%s'", pattern(t))
 	page := report.Explain(s, files...)
