@@ -4,7 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -55,8 +54,6 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 	switch r, problem := regression(name, file, open(t, file.OnlyClient())); {
 	case problem != "":
 		t.Fatal(problem)
-	case r.State == sweep.NotReproduced:
-		t.Skip(r.Why)
 	case r.Why != "":
 		t.Log(r.Why)
 	}
@@ -86,7 +83,7 @@ func requireSituation(t *testing.T, name string, file *replay.File, want situati
 		found := search(again, want, updateRuns)
 		require.NotNil(t, found, "none of %d runs shows the situation", updateRuns)
 		require.NoError(t, found.Save(name))
-	case len(file.LostDraws(again)) > 0 || simulatorEdited():
+	case len(file.LostDraws(again)) > 0:
 		t.Fatalf("%v\nthe simulator has changed, so search for the situation again: go test ./seeds -update", lost)
 	case search(again, want, nearbyRuns) != nil:
 		t.Logf("%v, but a similar run shows the situation, and passes", lost)
@@ -94,14 +91,6 @@ func requireSituation(t *testing.T, name string, file *replay.File, want situati
 		t.Fatalf("%v, nor does any of %d similar runs\nthe file passes, but no longer tests what it did: "+
 			"see go doc ./seeds", lost, nearbyRuns)
 	}
-}
-
-// simulatorEdited reports whether git knows of uncommitted changes to the code that makes the draws. A run looks the
-// same whether the client or the simulator has led it away from its recording, so it cannot tell which it was.
-func simulatorEdited() bool {
-	changes, _ := exec.Command("git", "status", "--porcelain", "--", "network", "model/fault", "sim/choice",
-		"sim/clock", "sim/server", "sim/internal/cluster", "sim/internal/scenario", ":!*_test.go").Output()
-	return len(changes) > 0
 }
 
 // open returns the client that a file names.
