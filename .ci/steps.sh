@@ -1,9 +1,9 @@
 # Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
 #
-# A step is a function step_NAME. Its status and output are saved in OUT/steps/NAME, and the report shows them until
-# the step runs again. The step can leave further files in that directory, $keep. The report also includes every sweep
-# whose --out is under OUT. The exit status is the most severe of all steps; that of a skipped step is 3. A signal stops
-# the current step, which keeps its results.
+# A step is a function step_NAME. Its status and output are saved in OUT/steps/NAME. The report shows a step that has
+# passed in this night, and any other until it runs again. The step can leave further files in that directory, $keep.
+# The report also includes every sweep whose --out is under OUT. The exit status is the most severe of all steps; that
+# of a skipped step is 3. A signal stops the current step, which keeps its results.
 set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
@@ -70,6 +70,19 @@ record() {
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 
+# retire_report removes what the report in $out has said, so that it cannot pass for the next one, whatever keeps that
+# from being written. Call it before anything can fail, with the steps that are to run.
+retire_report() {
+  local status
+  # A report ends a night. Unless it is only written again, a new night begins, in which no step has passed yet.
+  if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
+    for status in "$out"/steps/*/exit-status; do
+      ! grep -qsx 0 "$status" || rm -rf "${status%/*}"
+    done
+  fi
+  rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || exit 2
+}
+
 # main runs the given steps, with their results in $out.
 main() {
   local step dir
@@ -85,7 +98,9 @@ main() {
     rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || exit 2
   done
 
-  go build -C "$root" -o "$work/ticketsim" ./cmd/ticketsim || exit 2
+  # With a stamp, a finding names its commit. git refuses to give one if the clone belongs to another user, for example.
+  go build -C "$root" -buildvcs=auto -o "$work/ticketsim" ./cmd/ticketsim 2>/dev/null ||
+    go build -C "$root" -o "$work/ticketsim" ./cmd/ticketsim || exit 2
   if [ "$ticketsim" != "$work/ticketsim" ]; then
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
   fi

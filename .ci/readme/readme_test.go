@@ -24,41 +24,47 @@ var guides = []string{"../../client/README.md", "../../cmd/ticketsim/README.md"}
 var update = flag.Bool("update", false, "rewrite the output shown in README.md")
 
 var (
-	codeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```\n")
-	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,]+/s| at commit [0-9a-f]+(-dirty)?`)
+	// example matches a code block, whose groups are its language and its text, or else code within a line.
+	example = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```\n|`([^`\n]+)`")
+	// inlineCommand matches the code within a line that is a whole command. A night without a limit takes eight hours.
+	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|go test \./seeds|SWEEP_FOR=)`)
+
+	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,.]+/s|, build [0-9a-f]{16}`)
 	reproduce = regexp.MustCompile(`(?m)^(?:\$ )?go run ./cmd/ticketsim run (\d+)`)
 )
 
-// TestExamples follows the README in a copy of the repository. Console blocks must print what they show, the commands
-// in sh blocks must parse, and Go blocks must compile in a module that depends on this one.
+// shorten makes the long commands of the README take seconds, and fills in its placeholder.
+var shorten = strings.NewReplacer(
+	"0..1000000", "0..100",
+	"--for 10m", "--for 1s",
+	"full --seeds 0..200", "full --seeds 0..4",
+	"--nodes 3", "--seeds 0..100 --nodes 3",
+	"SWEEP_FOR=10s", "SWEEP_FOR=2s",
+	"ticketsim explore", "ticketsim explore --scope redirect --calls 1",
+	"run FILE", "run seeds/frozen-leader.replay",
+	"go test ./seeds", "go test -vet=off -run Corpus/calm ./seeds",
+	"go test ./...", "go list -deps -test ./...",
+)
+
+// TestExamples runs the commands of the README in the order in which they stand, in one copy of the repository. Console
+// blocks must print what they show, and all other commands must succeed.
 func TestExamples(t *testing.T) {
-	data, err := os.ReadFile(readmeFile)
-	require.NoError(t, err)
-	readme := string(data)
+	readme := readFile(t, readmeFile)
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
-	app := filepath.Join(repo, "../app")
-	require.NoError(t, os.Mkdir(app, 0o755))
+	// A history of its own makes the copy the same whatever has been committed in the original.
+	mustRun(t, repo, "rm -rf .git findings && git init -q && git config user.name test && "+
+		"git config user.email test@example.com && git add . && git commit -qm start")
 
-	got, all := readme, readme
-	for _, guide := range guides {
-		data, err := os.ReadFile(guide)
-		require.NoError(t, err)
-		all += string(data)
-	}
-	for i, block := range codeBlock.FindAllStringSubmatch(all, -1) {
-		switch language, code := block[1], block[2]; language {
-		case "console":
+	got := readme
+	for _, m := range example.FindAllStringSubmatch(readme, -1) {
+		switch language, code, inline := m[1], m[2], m[3]; {
+		case language == "console":
 			got = strings.Replace(got, "```console\n"+code, "```console\n"+transcript(repo, code), 1)
-		case "sh":
-			for line := range strings.Lines(code) {
-				if command, _, _ := strings.Cut(strings.TrimSpace(line), "#"); strings.HasPrefix(command, "go run") {
-					mustRun(t, repo, command+" --help")
-				}
-			}
-		case "go":
-			file := filepath.Join(app, fmt.Sprintf("block%d_test.go", i))
-			require.NoError(t, os.WriteFile(file, []byte("package app\n"+code), 0o644))
+		case language == "sh":
+			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
+		case inlineCommand.MatchString(inline):
+			mustRun(t, repo, shorten.Replace(inline))
 		}
 	}
 	if *update {
@@ -70,7 +76,43 @@ func TestExamples(t *testing.T) {
 	seeds := reproduce.FindAllStringSubmatch(got, 2)
 	require.Equal(t, seeds[0][1], seeds[1][1], "the README must reproduce the seed that its sweep reports")
 
-	mustRun(t, app, "go mod init app && "+regexp.MustCompile(`go mod edit .*`).FindString(all)+" && go test -short")
+	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
+	require.Contains(t, summary, "step sweep passed", "the report must be that of the night")
+	require.NotContains(t, summary, "earlier build", "go run and the night have compiled the same source")
+}
+
+// TestGuides checks that the commands in the sh blocks of the guides parse, and that their Go blocks work in a module
+// that depends on this one.
+func TestGuides(t *testing.T) {
+	repo, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	app := t.TempDir()
+
+	var all string
+	for _, guide := range guides {
+		all += readFile(t, guide)
+	}
+	for i, m := range example.FindAllStringSubmatch(all, -1) {
+		switch language, code := m[1], m[2]; language {
+		case "sh":
+			for line := range strings.Lines(code) {
+				if command, _, _ := strings.Cut(strings.TrimSpace(line), "#"); strings.HasPrefix(command, "go run") {
+					mustRun(t, repo, command+" --help")
+				}
+			}
+		case "go":
+			file := filepath.Join(app, fmt.Sprintf("block%d_test.go", i))
+			require.NoError(t, os.WriteFile(file, []byte("package app\n"+code), 0o644))
+		}
+	}
+	depend := strings.Replace(regexp.MustCompile(`go mod edit .*`).FindString(all), "../ticketing", "'"+repo+"'", 1)
+	mustRun(t, app, "go mod init app && "+depend+" && go test -short")
+}
+
+func readFile(t *testing.T, name string) string {
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	return string(text)
 }
 
 var (
