@@ -18,7 +18,8 @@ const (
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, host clients, or
 	// call a real service.
 	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest/... sim/replay sim/adapter/wasm/... " +
-		"sim/adapter/process/... sim/example/... sim/explore sim/internal/worker sim/live sim/bench"
+		"sim/adapter/process/... sim/adapter/internal/cache sim/example/... sim/explore sim/internal/worker " +
+		"sim/live sim/bench"
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

@@ -47,6 +47,11 @@ func (c *sweepCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
+	if c.Out != "" { // A report there is out of date from now on, even if the client turns out not to compile.
+		if err := report.Remove(c.Out); err != nil {
+			return fmt.Errorf("--out: %w", err)
+		}
+	}
 	client, err := t.client(spec, c.clientFlags)
 	if err != nil {
 		return err
@@ -123,9 +128,6 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		var err error
 		if store, err = sweep.OpenStore(c.Out, client, report.Comment); err == nil {
 			defer store.Close()
-			err = report.Remove(c.Out)
-		}
-		if err == nil {
 			o.Skip, err = store.Begin(plan, plan.Timed && c.Seeds == nil)
 		}
 		p.end()

@@ -48,8 +48,8 @@ type File struct {
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
 	Draws []choice.Draw
-	// Preemptions say where in its code the draws preempt a guest. A replay does not need them. They serve to find a race
-	// again after an edit has moved the points that the draws count; see [File.Locate].
+	// Preemptions say where in its code the draws preempt a guest. A replay does not need them. They serve to find a
+	// race again after an edit has moved the points that the draws count; see [File.Locate].
 	Preemptions []Preemption
 
 	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.

@@ -33,8 +33,8 @@ func declareInputs(ctx context.Context, a *adapter.Adapter) error {
 // declare makes the result of the test depend on the file at the absolute path, or on all files of that directory.
 func declare(path string) {
 	// The go command ignores files outside the module of the test, such as those of a module that replaces another. It
-	// goes by how a path starts, so spell this one from the working directory, with as many ".." as it takes. Those lead
-	// upwards from the true directory, not from a symbolic link to it.
+	// goes by how a path starts, so spell this one from the working directory, with as many ".." as it takes. Those
+	// lead upwards from the true directory, not from a symbolic link to it.
 	workDir, _ := os.Getwd()
 	trueDir, _ := filepath.EvalSymlinks(workDir)
 	if relative, err := filepath.Rel(trueDir, path); err == nil {

@@ -16,7 +16,8 @@ func hour(n float64) time.Time { return time.Unix(1e9, 0).Add(time.Duration(n * 
 // timedSweeps returns the log of sweeps with a time limit. hours has the start and the end of each. If the last has no
 // end, it is unfinished.
 func timedSweeps(build sim.Hash, shard Shard, hours ...float64) (log []entry) {
-	p := &Plan{Build: build, Spec: sim.Spec{Scenario: "calm"}, Seeds: Range{To: math.MaxUint64}, Shard: shard, Timed: true}
+	p := &Plan{Build: build, Spec: sim.Spec{Scenario: "calm"}, Shard: shard, Timed: true}
+	p.Seeds.To = math.MaxUint64
 	for i, n := range hours {
 		if i%2 == 1 {
 			log = append(log, entry{Complete: true, At: hour(n)})

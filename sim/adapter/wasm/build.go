@@ -54,7 +54,7 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	case err == nil || ctx.Err() != nil:
 		return cmp.Or(ctx.Err(), err)
 	case pkg == Full:
-		return fmt.Errorf("client %s needs Go and a working directory in a module that has %s: %w", pkg, fullPackage, err)
+		return fmt.Errorf("client full needs Go and a working directory in a module that has %s: %w", fullPackage, err)
 	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }

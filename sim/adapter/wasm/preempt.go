@@ -260,10 +260,14 @@ func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 		0x41, countdown, 0x28, 2, 0, // i32.const, i32.load
 		0x45, 0x04, 0x40, // i32.eqz, if
 	}
-	code = appendSigned(append(code, 0x41), index)                                // i32.const
-	code = binary.AppendUvarint(append(code, 0x23, stackPointer, 0x10), p.passes) // global.get, call
-	code = append(code, 0x0d, 0)                                                  // br_if, to the end of the if
-	if !isClosure {                                                               // The garbage collector must not see the pointer that an earlier call has left.
+
+	// If the host says that the goroutine passes this point, skip the rest.
+	code = appendSigned(append(code, 0x41), index) // i32.const
+	code = append(code, 0x23, stackPointer, 0x10)  // global.get, call
+	code = binary.AppendUvarint(code, p.passes)
+	code = append(code, 0x0d, 0) // br_if
+
+	if !isClosure { // The garbage collector must not see the pointer that an earlier call has left.
 		code = append(code, 0x42, 0, 0x24, closurePointer) // i64.const, global.set
 	}
 	code = append(code,

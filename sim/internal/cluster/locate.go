@@ -27,7 +27,7 @@ type Preemption struct {
 // A Locator is a source of draws that also sees the preemption points of its run. It must be the run's own source, and
 // not be wrapped in another. It serves for one run.
 type Locator struct {
-	// Recorder has the source to draw from. Its Draws repeat the run, with the distances at which the places were found.
+	// Recorder has the source to draw from. Its Draws repeat the run by distances alone.
 	choice.Recorder
 
 	// Follow has the preemptions of an earlier run, in order. They take the place of the first Followed distances. A
@@ -75,21 +75,22 @@ func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 	l.passed, l.total = map[adapter.Place]int{}, 0
 
 	follows := number < l.Followed
-	l.aimed = follows || l.Aim != nil
+	l.aimed = false
 	switch {
-	case l.Overflow || drawn.Points == 0 && (follows || l.Aim == nil):
-		l.aimed = false
+	case l.Overflow: // The draws are no longer recorded, so none can be changed.
+		return drawn
+	case !follows && l.Aim != nil:
+		l.dropDraws()
+		l.next, l.aimed = *l.Aim, true
+	case drawn.Points == 0:
 		return drawn
 	case follows:
-		i, listed := slices.BinarySearchFunc(l.Follow, number, func(p Preemption, n int) int { return p.Number - n })
 		l.dropDraws()
+		i, listed := slices.BinarySearchFunc(l.Follow, number, func(p Preemption, n int) int { return p.Number - n })
 		if !listed {
 			return adapter.Distance{}
 		}
-		l.next = l.Follow[i]
-	case l.Aim != nil:
-		l.dropDraws()
-		l.next = *l.Aim
+		l.next, l.aimed = l.Follow[i], true
 	}
 	return adapter.Distance{Points: 1, Sync: l.next.Sync} // The client then asks at every point.
 }
