@@ -53,6 +53,7 @@ func TestGoTestSeesChangesOfTheClient(t *testing.T) {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
 		changed = changed.Add(time.Minute)
 		require.NoError(t, os.Chtimes(name, changed, changed))
+		require.NoError(t, os.Chtimes(filepath.Dir(name), changed, changed))
 	}
 	write("lib/go.mod", "module lib\n")
 	write("lib/lib.go", "package lib\n")

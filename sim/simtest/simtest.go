@@ -52,7 +52,8 @@ type Options struct {
 	// Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 
-	hasProbes bool // the client is this module's core, for which the floors of the coverage probes were measured
+	began     time.Time // before the client was compiled
+	hasProbes bool      // the client is this module's core, for which the floors of the coverage probes were measured
 }
 
 const (
@@ -64,6 +65,7 @@ const (
 
 // resolve returns o with an Adapter, and with the default number of seeds if it has none.
 func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
+	o.began = time.Now()
 	if o.Known, err = spec.ParseKnown(string(o.Known)); err != nil { // A malformed share would be ignored or misread.
 		return o, fmt.Errorf("simtest: Known: %w", err)
 	}
@@ -80,9 +82,6 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 		o.Adapter, err = process.Open(ctx, o.Driver)
 	default:
 		o.Adapter, err = wasm.Build(ctx, o.Client)
-	}
-	if err == nil {
-		err = declareInputs(ctx, o.Adapter)
 	}
 	if err != nil {
 		return o, fmt.Errorf("simtest: %w", err)
@@ -156,6 +155,7 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 	for _, f := range sweep.Ranked(total.Findings) {
 		failures = append(failures, f.Example)
 	}
+	declareInputs(ctx, o.Adapter, o.began)
 	if err != nil && !errors.Is(err, sweep.ErrFindingsMax) && !errors.Is(err, sweep.ErrCrashesMax) {
 		return total, failures, err
 	}

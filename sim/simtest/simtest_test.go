@@ -3,8 +3,10 @@ package simtest
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -165,4 +167,17 @@ func TestFailure(t *testing.T) {
 	require.NotNil(t, page, out)
 	require.Contains(t, page[1], dir)
 	require.FileExists(t, page[1])
+}
+
+func TestChangedSince(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "a.go")
+	require.NoError(t, os.WriteFile(file, nil, 0o666))
+	began := time.Unix(1e9, 0)
+	require.NoError(t, os.Chtimes(dir, time.Time{}, began.Add(-time.Hour)))
+	for saved, want := range map[time.Duration]bool{-time.Minute: false, time.Minute: true} {
+		require.NoError(t, os.Chtimes(file, time.Time{}, began.Add(saved)))
+		require.Equal(t, want, changedSince(dir, began))
+		require.Equal(t, want, changedSince(file, began))
+	}
 }
