@@ -67,6 +67,8 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		}
 	case "announce":
 		announce()
+	case "signalled":
+		getSignalled()
 	}
 	return core.Step(now, in)
 }
@@ -79,6 +81,11 @@ var announce = sync.OnceFunc(func() {
 		for rounds := 0; ; rounds++ {
 		}
 	}
+})
+
+// getSignalled has another process send signals to this one.
+var getSignalled = sync.OnceFunc(func() {
+	_ = exec.Command("sh", "-c", "for signal in QUIT ABRT STOP; do kill -s $signal $PPID; done").Run()
 })
 
 var shortSweep = []string{"sweep", "--scenario=cancel-storm", "--seeds=0..20", "--ops=16", "--jobs=1", "--json"}
@@ -130,4 +137,11 @@ func TestKilledWorkerBlamesNoSeed(t *testing.T) {
 	direct.core = core.New(demuxtest.New(demux.Core.Step))
 	require.Equal(t, statusPassed, direct.run(shortSweep))
 	require.JSONEq(t, want.String(), got.String())
+}
+
+func TestSignalsLeaveAWorkerRunning(t *testing.T) {
+	sweep := exec.Command("ticketcrash", shortSweep...)
+	sweep.Env = append(os.Environ(), "CRASH=signalled")
+	out, err := sweep.CombinedOutput()
+	require.NoError(t, err, "%s", out)
 }

@@ -112,6 +112,7 @@ func (p *process) start() error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	go keepRunning(cmd.Process)
 	p.cmd = cmd
 	p.jobs = gob.NewEncoder(stdin)
 	p.messages = gob.NewDecoder(&lineReader{in: bufio.NewReader(stdout)})

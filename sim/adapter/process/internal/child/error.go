@@ -20,7 +20,7 @@ type Error struct {
 	Detail string // may be empty
 	Stderr string // what the compiler wrote there; that of a process is in its Output
 
-	signalled bool // a signal that any program can send has ended or stopped the process
+	signalled bool // a signal that any program can send has ended the process
 }
 
 // Error returns one line, without Stderr.

@@ -16,7 +16,7 @@ func TestSignalFromOutsideGoesUnnoticed(t *testing.T) {
 			t.Parallel()
 			p, _ := start(t, configFor(t, counting))
 			for i, want := range []string{"1", "sum 2", "sum 3", "sum 4", "sum 5"} {
-				if i > 0 && (i == 2 || signal != syscall.SIGSTOP) { // It takes seconds to notice a stop.
+				if i > 0 {
 					require.NoError(t, syscall.Kill(p.Pid(), signal))
 				}
 				out, err := p.Send(0, "1")

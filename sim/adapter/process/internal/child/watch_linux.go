@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -46,6 +47,9 @@ func (w *watch) check() error {
 
 	cpu, threads := sampleGroup(w.group)
 	awake := slices.ContainsFunc(threads, func(dir string) bool { return readStat(dir + "/stat").awake })
+	if slices.ContainsFunc(threads, func(dir string) bool { return readStat(dir + "/stat").stopped }) {
+		_ = syscall.Kill(-w.group, syscall.SIGCONT) // A signal from outside is no reason to give up on a step.
+	}
 	if !w.sampled {
 		w.sampled, w.first = true, cpu
 	}
@@ -70,9 +74,6 @@ func (w *watch) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)
 	for _, dir := range threads {
-		if readStat(dir + "/stat").stopped {
-			return &Error{Kind: ErrBlocked, Detail: "a signal has stopped it", signalled: true}
-		}
 		name, wait, maps := readText(dir+"/comm"), readText(dir+"/wchan"), readText(dir+"/maps")
 		if maps != "" && !strings.Contains(maps, libraryName) { // A zombie has no maps.
 			return &Error{Kind: ErrNoPreload, Detail: name + " has not loaded it"}
