@@ -46,10 +46,14 @@ func compileCached(ctx context.Context, pkg string) ([]byte, error) {
 
 // Compile is the first half of [Build]: it writes the guest pkg to file as WebAssembly. goFlags are passed to go build.
 func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
+	file, err := filepath.Abs(file)
+	if err != nil {
+		return err
+	}
 	// Package guest links to functions of the runtime. The other flags make the code depend on the sources alone.
-	build := []string{"build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", "-trimpath", "-race=false",
-		"-cover=false", "-o", file}
-	_, err := runGo(ctx, pkg, slices.Concat(build, inliningFlags(), goFlags)...)
+	build := []string{"build", "-C", compileDir(ctx, pkg), "-buildmode=c-shared", "-ldflags=-checklinkname=0",
+		"-trimpath", "-race=false", "-cover=false", "-o", file}
+	_, err = runGo(ctx, pkg, slices.Concat(build, inliningFlags(), goFlags)...)
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return cmp.Or(ctx.Err(), err)
@@ -57,6 +61,16 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 		return fmt.Errorf("client full needs Go and a working directory in a module that has %s: %w", fullPackage, err)
 	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
+}
+
+// compileDir returns the directory in which to compile pkg. The code names the main module, so [Full] would be another
+// build in each module that depends on this one. It is compiled in its own module instead, unless that is vendored.
+func compileDir(ctx context.Context, pkg string) string {
+	if pkg != Full {
+		return "."
+	}
+	dir, _ := runGo(ctx, pkg, "list", "-find", "-f", "{{.Module.Dir}}") // Compiling reports the same error.
+	return cmp.Or(strings.TrimSpace(string(dir)), ".")
 }
 
 // Sources returns the paths from which [Build] compiles pkg, apart from the standard library: the directory of each
