@@ -112,8 +112,10 @@ func (r *Results) completeSweeps(p Plan) []attempt {
 	return sweeps
 }
 
-// turnGapMax is the longest pause between two shards that take turns in one night.
-const turnGapMax = time.Hour
+const (
+	nightMax   = 20 * time.Hour // the longest time between the starts of two shards in one night
+	turnGapMax = time.Hour      // the longest pause between two shards that take turns in one night
+)
 
 // isNightBehind reports whether the latest sweep of one shard belongs with the last but one of another, or with an even
 // earlier one. It takes the complete sweeps of both. A log does not name its nights, so the answer is false in doubt.
@@ -127,9 +129,12 @@ func isNightBehind(own, other []attempt) bool {
 		return false
 	case last.began.Before(previous.ended): // It has run during the other's previous sweep, or before that.
 		return true
+	case latest.began.Sub(last.began) > nightMax:
+		return true
 	}
-	// It has run between the two, as shards do that take turns on one machine. If it had the first turn of the latest
-	// night, it has as many sweeps as the other, unless it has lost its earlier results. If it had the last turn of the
-	// night before, it has fewer, and has begun soon after the other's previous sweep.
-	return len(own) < len(other) && last.began.Sub(previous.ended) < turnGapMax
+
+	// It has run between the two, as shards do that take turns on one machine. That was either the first turn of the
+	// latest night, or the last turn of the night before. Only the latter has all of these signs.
+	followsTheOther := other[0].began.Before(own[0].began) && last.began.Sub(previous.ended) < turnGapMax
+	return followsTheOther && len(own) < len(other)
 }

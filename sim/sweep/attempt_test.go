@@ -36,14 +36,16 @@ func TestShardThatMissesANightLags(t *testing.T) {
 		first, second []float64
 		secondLags    bool
 	}{
-		"both ran in both nights":     {[]float64{0, 6, 24, 30}, []float64{0.1, 6.1, 24.1, 30.1}, false},
-		"it missed the last night":    {[]float64{0, 6, 24, 30}, []float64{0.1, 6.1}, true},
-		"it missed an earlier night":  {[]float64{0, 6, 24, 30, 48, 54}, []float64{0, 6, 48, 54}, false},
-		"each missed a night":         {[]float64{24, 30, 48, 54}, []float64{0, 6, 24, 30}, true},
-		"they took turns once":        {[]float64{0, 1}, []float64{1, 2}, false},
-		"they took turns twice":       {[]float64{0, 1, 2.1, 3}, []float64{1.1, 2, 3.1, 4}, false},
-		"it missed its second turn":   {[]float64{0, 1, 2.1, 3}, []float64{1.1, 2}, true},
-		"it lost its earlier results": {[]float64{0, 1, 25.1, 26}, []float64{24, 25}, false},
+		"both ran in both nights":      {[]float64{0, 6, 24, 30}, []float64{0.1, 6.1, 24.1, 30.1}, false},
+		"it missed the last night":     {[]float64{0, 6, 24, 30}, []float64{0.1, 6.1}, true},
+		"it missed an earlier night":   {[]float64{0, 6, 24, 30, 48, 54}, []float64{0, 6, 48, 54}, false},
+		"each missed a night":          {[]float64{24, 30, 48, 54}, []float64{0, 6, 24, 30}, true},
+		"they took turns once":         {[]float64{0, 1}, []float64{1, 2}, false},
+		"they took turns twice":        {[]float64{0, 1, 2.1, 3}, []float64{1.1, 2, 3.1, 4}, false},
+		"it missed its second turn":    {[]float64{0, 1, 2.1, 3}, []float64{1.1, 2}, true},
+		"it was retried, then missed":  {[]float64{0, 1, 24, 25}, []float64{0, 1, 1.5, 2.5}, true},
+		"it was retried, then on time": {[]float64{0, 1, 3.1, 4}, []float64{1.1, 2, 2.1, 3, 4.1, 5}, false},
+		"it lost its earlier results":  {[]float64{0, 1, 25.1, 26}, []float64{24, 25}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			first := logOf(t, timedSweeps(7, shard0, test.first...)...)
