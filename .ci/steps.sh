@@ -98,8 +98,9 @@ main() {
     rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || exit 2
   done
 
-  # With a stamp, a finding names its commit. git refuses to give one if the clone belongs to another user, for example.
-  go build -C "$root" -buildvcs=auto -o "$work/ticketsim" ./cmd/ticketsim 2>/dev/null ||
+  # With a stamp, a finding names its commit. Without a directory .git, Go would take the stamp from a repository further
+  # up. git may also refuse to give one, for example if the clone belongs to another user.
+  { [ -d "$root/.git" ] && go build -C "$root" -buildvcs=auto -o "$work/ticketsim" ./cmd/ticketsim 2>/dev/null; } ||
     go build -C "$root" -o "$work/ticketsim" ./cmd/ticketsim || exit 2
   if [ "$ticketsim" != "$work/ticketsim" ]; then
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2

@@ -21,7 +21,7 @@ type reportCmd struct {
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
-	Known  knownFlag  `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
+	Known  string     `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
 	Rules  bool       `help:"Print the scorecard: the status of every rule."`
 	Probes bool       `help:"Print the hit count of every coverage probe."`
 	JSON   bool       `name:"json" help:"Print one JSON object per scenario."`
@@ -56,7 +56,7 @@ func (c *reportCmd) Run(t *tool) error {
 			}{total, reasons})
 			continue
 		}
-		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known.given}
+		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known != ""}
 		summary.print(t.out, c.Rules)
 		if total.Repeats > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
@@ -150,6 +150,13 @@ func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 
 // read loads the results under the given directories.
 func (c *reportCmd) read(t *tool) (*report.Report, error) {
+	// The list is read here and not with the flags, so that a bad one does not leave the earlier report in place.
+	var known knownFlag
+	if c.Known != "" {
+		if err := known.UnmarshalText([]byte(c.Known)); err != nil {
+			return nil, fmt.Errorf("--known: %w", err)
+		}
+	}
 	dirs, steps, err := c.find()
 	if err != nil {
 		return nil, err
@@ -161,9 +168,9 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.Known.given {
+	if known.given {
 		for _, results := range all {
-			results.SetKnown(c.Known.list)
+			results.SetKnown(known.list)
 		}
 	}
 	r := report.New(all...)
