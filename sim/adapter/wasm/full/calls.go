@@ -87,6 +87,8 @@ type grant struct {
 	ofDo   *watch               // watches the release that Do makes; nil until leave is called
 }
 
+func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
+
 // enter runs do in the background. It returns when the body has begun, or else with the error of the acquire. The body
 // ignores its context, and lasts until the workload releases the lock or the client has been closed.
 func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error) {
@@ -160,7 +162,7 @@ func (g *grant) endingAfterPanic() (ending client.Ending) {
 func (g *grant) release(ctx context.Context) trace.Outcome {
 	var ending client.Ending
 	var err error
-	watch, stop := g.monitor.watch(g.Token())
+	watch, stop := g.monitor.watch(g.id())
 	defer stop()
 	if leave := g.leave; leave != nil {
 		g.leave = nil

@@ -157,7 +157,7 @@ func (p *process) close() {
 // isBodyRunning reports whether the function of a Do is running with a lock that is still to be released. That is not
 // so if a faulty node has given the same grant to another caller, who has released it.
 func (p *process) isBodyRunning() bool {
-	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.Token()] })
+	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.id()] })
 }
 
 // outcomeOf returns the outcome of a call that was neither granted nor released.

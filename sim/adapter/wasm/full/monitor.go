@@ -25,12 +25,12 @@ type monitor struct {
 	writes  []uint32                        // checksums of the writes that the transport has yet to see
 	streams int                             // connections of the transport that are dialing or open
 
-	callers   int                   // calls to Acquire in progress
-	acquires  map[demux.OpID]string // the keys of the acquires that the core has not completed
-	decisions []decision            // results that the core has produced and no caller has returned
-	watched   []*watch              // one for each release of the workload in progress
-	releases  map[demux.OpID]uint64 // the tokens of the releases that the core has not completed
-	granted   map[uint64]bool       // the tokens that callers have got, and of which no release has been answered
+	callers   int                    // calls to Acquire in progress
+	acquires  map[demux.OpID]string  // the keys of the acquires that the core has not completed
+	decisions []decision             // results that the core has produced and no caller has returned
+	watched   []*watch               // one for each release of the workload in progress
+	releases  map[demux.OpID]grantID // the grants of the releases that the core has not completed
+	granted   map[grantID]bool       // those that callers have got, and of which no release has been answered
 
 	closing    bool // the core has got InputClose
 	unreleased bool // it has given up a release since then
@@ -38,13 +38,19 @@ type monitor struct {
 
 type connState struct{ opened, writing bool }
 
-// A watch records how the core has last completed a release of a token.
+// A grantID identifies a grant. The token alone does not: a node that forges replies can give one to several keys.
+type grantID struct {
+	key   string
+	token uint64
+}
+
+// A watch records how the core has last completed a release of a grant.
 type watch struct {
-	token  uint64
+	grant  grantID
 	result demux.Effect // zero if it has completed none
 }
 
-// writesMax bounds monitor.writes, so that the monitor does not look like a leak. Only a connection that ends can leave
+// writesMax bounds monitor.writes, which would otherwise grow throughout a run. Only a connection that ends can leave
 // an entry behind, and the transport sees its write soon or never.
 const writesMax = 256
 
@@ -66,8 +72,8 @@ func newMonitor(env *guest.Env) *monitor {
 		conns:    map[demux.Generation]*connState{},
 		writes:   make([]uint32, 0, writesMax),
 		acquires: map[demux.OpID]string{},
-		releases: map[demux.OpID]uint64{},
-		granted:  map[uint64]bool{},
+		releases: map[demux.OpID]grantID{},
+		granted:  map[grantID]bool{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
 		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
@@ -111,7 +117,7 @@ func (m *monitor) checkInput(in *demux.Input) string {
 	case in.Kind == demux.InputAcquire:
 		m.acquires[in.Op] = in.Key
 	case in.Kind == demux.InputRelease:
-		m.releases[in.Op] = in.Token
+		m.releases[in.Op] = grantID{in.Key, in.Token}
 	case in.Kind == demux.InputClose:
 		m.closing = true
 	case in.Gen == 0:
@@ -151,16 +157,16 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
 		}
 		if e.Outcome == demux.Granted {
-			m.granted[e.Token] = true
+			m.granted[grantID{m.acquires[e.Op], e.Token}] = true
 		}
 		m.unreleased = m.unreleased || e.Undone > 0 // The core alone knows of the releases of orphans.
-		if token, ok := m.releases[e.Op]; ok {
+		if grant, ok := m.releases[e.Op]; ok {
 			if e.Outcome == demux.Released || e.Outcome == demux.NotFound {
-				delete(m.granted, token)
+				delete(m.granted, grant)
 			}
 			m.unreleased = m.unreleased || m.closing && e.Outcome == demux.Indeterminate
 			for _, w := range m.watched {
-				if w.token == token {
+				if w.grant == grant {
 					w.result = *e
 				}
 			}
@@ -186,9 +192,9 @@ func checksum(data []byte) uint32 {
 	return h.Sum32()
 }
 
-// watch records the results of the releases of token, until stop is called.
-func (m *monitor) watch(token uint64) (w *watch, stop func()) {
-	w = &watch{token: token}
+// watch records the results of the releases of a grant, until stop is called.
+func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
+	w = &watch{grant: grant}
 	m.watched = append(m.watched, w)
 	return w, func() { m.watched = slices.DeleteFunc(m.watched, func(other *watch) bool { return other == w }) }
 }
