@@ -32,7 +32,7 @@ func TestNight(t *testing.T) {
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
-				require.Equal(t, "not reproduced",
+				require.Equal(t, "no longer reproduces",
 					eval[string](p, `document.querySelector('.findings .past em').innerText`))
 			})
 		}
@@ -63,7 +63,7 @@ func TestGreenNight(t *testing.T) {
 	}
 }
 
-// night returns the report of a failing sweep, with an earlier finding that is not reproduced.
+// night returns the report of a failing sweep, with an earlier finding that no longer reproduces.
 func night(t *testing.T) *report.Report {
 	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
