@@ -49,6 +49,7 @@ var shorten = strings.NewReplacer(
 // TestExamples runs the commands of the README in the order in which they stand, in one copy of the repository. Console
 // blocks must print what they show, and all other commands must succeed.
 func TestExamples(t *testing.T) {
+	t.Parallel()
 	readme := readFile(t, readmeFile)
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
@@ -84,6 +85,7 @@ func TestExamples(t *testing.T) {
 // TestGuides checks that the commands in the sh blocks of the guides parse, and that their Go blocks work in a module
 // that depends on this one.
 func TestGuides(t *testing.T) {
+	t.Parallel()
 	repo, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	app := t.TempDir()
