@@ -16,16 +16,22 @@ import (
 	"ticketing/sim/adapter/process/lines"
 )
 
+// openOrSkip opens a driver. It skips the test on a machine that cannot simulate one, since go test needs only Go.
+func openOrSkip(t *testing.T, command string) *adapter.Adapter {
+	a, err := Open(t.Context(), command)
+	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	return a
+}
+
 func TestBuildFollowsTheCode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	build := func(name, comment, version string) uint64 {
 		script := "echo ready wire=0.3 build=$1; read line # " + comment + "\n"
 		require.NoError(t, os.WriteFile(name, []byte(script), 0o666))
-		a, err := Open(t.Context(), "sh "+name+" "+version)
-		if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-			t.Skip(err)
-		}
-		require.NoError(t, err)
+		a := openOrSkip(t, "sh "+name+" "+version)
 		return a.Build
 	}
 	first := build("a", "old", "1")
@@ -45,11 +51,7 @@ func TestBuildCoversModules(t *testing.T) {
 			}
 			require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
 		}
-		a, err := Open(t.Context(), ". ./lib.rb; . ./main.dll; . ./log.txt; echo ready wire=0.3; read line")
-		if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-			t.Skip(err)
-		}
-		require.NoError(t, err)
+		a := openOrSkip(t, ". ./lib.rb; . ./main.dll; . ./log.txt; echo ready wire=0.3; read line")
 		return a.Build
 	}
 	first := build("")
@@ -70,11 +72,7 @@ func TestDriverMustNotChange(t *testing.T) {
 	for name := range files {
 		write(name, "")
 	}
-	a, err := Open(t.Context(), "./run")
-	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
+	a := openOrSkip(t, "./run")
 	c := a.New().(*client)
 	defer c.Close()
 
