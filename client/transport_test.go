@@ -273,6 +273,33 @@ func TestSingleBytes(t *testing.T) {
 	})
 }
 
+// endsWithGrant is a connection whose Read returns io.EOF together with the bytes of the grant of "key".
+type endsWithGrant struct{ net.Conn }
+
+func (c endsWithGrant) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if bytes.HasSuffix(b[:n], []byte("key\n")) {
+		err = io.EOF
+	}
+	return n, err
+}
+
+// An io.Reader may return its last bytes together with an error, and they still count.
+func TestBytesWithEOF(t *testing.T) {
+	change := func(o *client.Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, addr)
+			return endsWithGrant{conn}, err
+		}
+	}
+	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		_, ok, err := c.Acquire(context.Background(), "key", minute)
+		require.NoError(t, err)
+		require.True(t, ok)
+	})
+}
+
 // repeated returns a node that sends data until the client disconnects. It sleeps so that the fake clock advances.
 func repeated(data string) func(net.Conn) {
 	return func(conn net.Conn) {
