@@ -381,7 +381,7 @@ func TestLateWriteIsRefused(t *testing.T) {
 	require.Panics(t, func() { f.write(Dialer, "ask") })
 }
 
-func TestContractViolationsPanic(t *testing.T) {
+func TestInterfaceViolationsPanic(t *testing.T) {
 	f := newFixture(t, Options{Conns: 1}, script{"net.zero-window": {1}})
 	f.dial()
 	require.Panics(t, func() { f.write(Dialer, "early") })

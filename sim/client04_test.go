@@ -46,8 +46,9 @@ type call04 struct {
 
 func adapter04(bug string) *adapter.Adapter {
 	traits := trace.Traits{
-		Wire: trace.Wire04, EveryNode: true, Cancel: true,
-		DialTimeout: patience04, ReplyTimeout: patience04, BackoffMax: pause04, DialEvery: pause04,
+		Wire: trace.Wire04, Cancel: true, ShortestTimeout: patience04,
+		// It has no heartbeat, so it may stay at a frozen node for the longest wait of its wire.
+		LongestTimeout: 255 * trace.Second,
 	}
 	return &adapter.Adapter{
 		Name:   "client04",

@@ -81,7 +81,7 @@ func (r *Result) SameRun(other *Result) bool {
 // clientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
 func (r *Result) clientAtFault() bool {
 	return slices.Contains([]string{
-		adapter.PropertySlotLeak, adapter.PropertyPanic, adapter.PropertyHang, adapter.PropertyContract,
+		adapter.PropertySlotLeak, adapter.PropertyPanic, adapter.PropertyHang, adapter.PropertyInterface,
 		adapter.PropertyDeterminism,
 	}, r.Property)
 }

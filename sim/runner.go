@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
@@ -258,7 +257,7 @@ func (r *Runner) checkHistory(res *Result, tested bool) {
 // simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
 // first failure that is not known.
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
-	r.cluster.SkipInvariants(invariant.Every &^ c.Checks.Invariants())
+	r.cluster.SkipInvariants(rule.Every &^ c.Checks.Invariants())
 	r.cluster.SetWatch(r.Watch)
 	r.cluster.KeepReads(c.keepReads)
 	if c.EventsFrom == 0 {

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -128,7 +128,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 			}
 
 			for _, id := range whole.Summary.Scorecard.With(summary.Broken) {
-				alone, _ := r.Run(seed, Config{Spec: Spec{Checks: spec.Checks(invariant.SetOf(id))}})
+				alone, _ := r.Run(seed, Config{Spec: Spec{Checks: spec.Checks(rule.SetOf(id))}})
 				require.Equal(t, id, alone.Property, "seed %d", seed)
 				if alone.Steps == whole.Steps {
 					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)

@@ -65,7 +65,7 @@ func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	}
 	effects := f.Core.Step(now, in)
 	for i := range effects {
-		if f.property == adapter.PropertyContract && effects[i].Kind == demux.EffectWrite {
+		if f.property == adapter.PropertyInterface && effects[i].Kind == demux.EffectWrite {
 			effects[i].Gen++
 		}
 	}
@@ -94,7 +94,7 @@ func (f *faulty) AppendState(now demux.Time, dst []byte) []byte {
 func TestFaultyClientsAreDetected(t *testing.T) {
 	for property, verdict := range map[string]sim.Verdict{
 		"": sim.Pass, adapter.PropertySlotLeak: sim.Violation, adapter.PropertyPanic: sim.Violation,
-		adapter.PropertyContract: sim.Violation, adapter.PropertyDeterminism: sim.Violation,
+		adapter.PropertyInterface: sim.Violation, adapter.PropertyDeterminism: sim.Violation,
 	} {
 		r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
@@ -119,7 +119,7 @@ func TestRefusedOptions(t *testing.T) {
 	for range 2 {
 		res, err := r.Run(1, sim.Config{})
 		require.NoError(t, err)
-		require.Equal(t, adapter.PropertyContract, res.Property, "%q", res.Evidence)
+		require.Equal(t, adapter.PropertyInterface, res.Property, "%q", res.Evidence)
 	}
 }
 

@@ -19,7 +19,11 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: "model", mayImport: "model/..." + porcupine},
 	{packages: "model/...", mayImport: "model/... client/wire" + porcupine},
 	{packages: "checker", mayImport: "model/..." + porcupine},
-	{packages: "checker/...", mayImport: "checker/... model/... client/wire" + porcupine},
+	{packages: "checker/...", mayImport: "checker/... model/... client/wire client/demux" + porcupine},
+
+	// The contract knows no client, so that no change to ours can touch it.
+	{packages: "checker/invariant/contract checker/invariant/internal/...",
+		mayImport: "checker/invariant/internal/... model/... client/wire"},
 
 	// The plain client is a control for false alarms only while it is independent of ours.
 	{packages: "sim/example/locks", mayImport: "client/wire"},

@@ -3,6 +3,11 @@ package invariant
 import (
 	"slices"
 
+	"ticketing/checker/invariant/contract"
+	"ticketing/checker/invariant/internal/check"
+	"ticketing/checker/invariant/internal/facts"
+	"ticketing/checker/invariant/policy"
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -10,58 +15,70 @@ import (
 
 // A Checker checks all invariants and assumptions event by event. Once its tables have grown to the size of a run, it
 // allocates only to report a violation. It is not safe for concurrent use.
-type Checker struct {
-	run     run
-	clients [trace.MaxClients]client
-}
-
-// run is the state that the trackers of all clients share.
 //
 // Here and in the other types, a tag "state" says why CopyFrom or AppendState may leave out a field. Package sim/state
 // defines those tags. In particular, "unused" means only that the runs of a model checker do not need the field.
-type run struct {
-	config Config        `state:"config"`
-	traits *trace.Traits `state:"own"`     // points to config.Traits
-	event  *trace.Event  `state:"scratch"` // the event being observed
+type Checker struct {
+	config  facts.Config  `state:"config"`
+	options demux.Options `state:"config"` // those of the core, if the policy is checked
+	policy  bool          // it is checked
+	count   int           // how many clients the run has
 
-	exemptionApplied bool `state:"scratch"` // set by exempt, and read by judgeAndCount
-
-	server   serverMonitor
-	health   health           `state:"unused: healthy periods"`
-	failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
-	score    Score            `state:"report" only:"Exercised Unobservable Occasions Exempt BrokenAt"`
-
+	server    serverMonitor
 	sabotaged bool `state:"unused: the self-test"` // a fault has made the server break an assumption on purpose
-	firstCall bool // the outcome that Config.FirstCall is about is still to come
+	verdict   check.Verdict
+	clients   [trace.MaxClients]client
+}
+
+// A client has the facts about one client, and the state of the checks on it.
+type client struct {
+	view     check.View
+	contract contract.Checks
+	policy   policy.Checks
 }
 
 // New returns a Checker. Call Reset before the first event.
 func New() *Checker {
 	c := &Checker{}
 	for i := range c.clients {
-		c.clients[i] = client{run: &c.run, index: int16(i)}
+		c.clients[i].view = check.View{
+			Client: facts.Client{Config: &c.config, Server: &c.server, Index: int16(i)}, Verdict: &c.verdict,
+		}
 	}
 	return c
 }
 
 // Reset prepares the checker for a new trace.
 func (c *Checker) Reset(config Config) {
-	c.run = run{
-		config:    config,
-		traits:    &c.run.config.Traits,
-		server:    c.run.server,
-		firstCall: config.FirstCall && config.Traits.ChecksLeader,
+	c.config = facts.Config{
+		Nodes: config.Nodes, Addrs: config.Addrs, ClientPPM: config.ClientPPM, SecretSize: config.SecretSize,
+		KeyNames: config.KeyNames, Traits: config.Traits.WithDefaults(),
 	}
-	c.run.server.reset(config)
+	// Even a violation that is not reported stops the checks of what is under way, so skipping is not enough.
+	c.policy = config.Policy != nil && config.Skip&rule.OfPolicy != rule.OfPolicy
+	if c.policy {
+		c.options = *config.Policy
+	}
+	c.count = config.Clients
+	c.server.reset(config)
+	c.sabotaged = false
+
+	c.verdict = check.Verdict{Skip: config.Skip}
 	if !config.Traits.Cancel {
-		c.run.score.Unobservable |= only(rule.Cancel)
+		c.verdict.Score.Unobservable |= rule.Cancel.Set()
 	}
 	if !config.Traits.Shutdown {
-		c.run.score.Unobservable |= only(rule.Closes)
+		c.verdict.Score.Unobservable |= rule.Closes.Set()
 	}
-	for i := range config.Clients {
-		c.clients[i].copyFrom(&client{clock: newClock()})
+	for i := range c.count {
+		c.clients[i].view.Reset()
+		c.clients[i].resetChecks()
 	}
+}
+
+func (cl *client) resetChecks() {
+	cl.contract.CopyFrom(&contract.Checks{})
+	cl.policy.CopyFrom(&policy.Checks{})
 }
 
 // Wants reports whether the checker needs events of this kind. The result never changes.
@@ -72,100 +89,117 @@ func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 // The client is not to blame for the consequences of a broken assumption. So once a fault has made the server break
 // one, only the server is checked. Once a broken assumption has been reported, nothing is checked any more.
 func (c *Checker) Observe(e *trace.Event) {
-	r := &c.run
-	if r.server.failure != nil {
+	if c.server.failure != nil {
 		return
 	}
-	r.event = e
 
 	// To the server's monitor, an event of a client only tells the time, which matters once a lease is overdue.
 	ofClient := e.Kind.OfClient()
-	if !ofClient || e.At > r.server.nextExpiry {
-		r.server.observe(e)
-		if r.server.failure != nil {
-			r.failures = append(slices.Clip(r.failures), r.server.failure)
+	if !ofClient || e.At > c.server.nextExpiry {
+		c.server.observe(e)
+		if c.server.failure != nil {
+			c.verdict.Failures = append(slices.Clip(c.verdict.Failures), c.server.failure)
 			return
 		}
 	}
 
-	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
-		r.sabotaged = true
-	}
-	if r.sabotaged {
-		return
-	}
-	if ofClient {
-		c.clients[e.Client].observe(e)
-	} else {
-		c.observeEnvironment(e)
+	c.sabotaged = c.sabotaged || e.Fault != fault.None && e.Fault.Row().Breaks != ""
+	switch {
+	case c.sabotaged:
+	case ofClient || strikesClient(e):
+		c.observeClient(&c.clients[e.Client], e)
+	case e.Kind == trace.RunEnded:
+		for i := range c.count {
+			c.endRun(&c.clients[i], e)
+		}
+	default:
+		for i := range c.count {
+			c.clients[i].view.RecordEnvironment(e)
+		}
 	}
 }
 
-// observeEnvironment passes an event of the server or a fault on to the trackers of the clients that it concerns.
-func (c *Checker) observeEnvironment(e *trace.Event) {
-	c.run.health.observe(e)
+// strikesClient reports whether e, which is no input or action of a client, happens inside one all the same. Such an
+// event has the reading of the client's clock.
+func strikesClient(e *trace.Event) bool {
 	switch e.Kind {
-	case trace.FaultsBegan:
-		for i := range c.run.config.Clients {
-			c.clients[i].noteBurst()
-		}
-	case trace.LockGranted:
-		if e.Owner.Client == trace.None {
-			break
-		}
-		// The outcome of the acquire will be compared with this token (guarantee committed).
-		if owner := c.clients[e.Owner.Client].owner(e.Owner.N); owner != nil {
-			owner.token = e.Token
-		}
-	case trace.LockFreed:
-		for i := range c.run.config.Clients {
-			c.clients[i].noteFreed(e)
-		}
-	case trace.FaultInjected:
-		if e.Fault.Row().Suspends {
-			c.clients[e.Client].observe(e)
-		}
-		// These faults end a connection inside the client's transport, so no event of the network shows the cause.
-		if e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure {
-			c.clients[e.Client].recordTransportFault(e)
-		}
-	case trace.ReplyForged:
-		c.clients[e.Client].recordForgery(e)
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
-		if e.Client != trace.None {
-			c.clients[e.Client].observe(e)
-		}
-	case trace.RunEnded:
-		for i := range c.run.config.Clients {
-			c.clients[i].observeRunEnd()
-		}
+		return e.Client != trace.None
+	case trace.FaultInjected:
+		return e.Fault.Row().Suspends || e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure
 	}
+	return false
+}
+
+// observeClient checks and records an event of a client. First come the checks of what the client has had to do before
+// the event. The contract goes before the policy, so that the policy reports only what the contract allows.
+func (c *Checker) observeClient(cl *client, e *trace.Event) {
+	v := &cl.view
+	v.Event = e
+	if timePassed := v.Begin(e); timePassed {
+		if v.HasSlack() {
+			cl.contract.CheckReactions(v)
+		}
+		c.checkTimers(cl)
+	}
+
+	cl.contract.Observe(v)
+	if c.policy {
+		cl.policy.Observe(policy.View{View: v, Options: &c.options})
+	}
+	v.Record(e)
+
+	switch {
+	case e.Kind == trace.StepEnded && !v.HasSlack():
+		cl.contract.CheckReactions(v)
+		if c.policy {
+			cl.policy.CheckStep(policy.View{View: v, Options: &c.options})
+		}
+	case e.Kind == trace.ClientCrashed || e.Kind == trace.ClientStopped:
+		cl.resetChecks()
+	}
+}
+
+func (c *Checker) checkTimers(cl *client) {
+	cl.contract.CheckTimers(&cl.view)
+	if c.policy {
+		cl.policy.CheckTimers(policy.View{View: &cl.view, Options: &c.options})
+	}
+}
+
+// endRun checks a client that will never be woken again.
+func (c *Checker) endRun(cl *client, e *trace.Event) {
+	cl.view.Event = e
+	cl.view.EndRun()
+	cl.contract.CheckReactions(&cl.view)
+	c.checkTimers(cl)
 }
 
 // Failures returns the violations so far, earliest first: at most one with each ID, and one broken assumption.
 // The result stays valid after Reset. Callers must not modify it.
-func (c *Checker) Failures() []*trace.Failure { return c.run.failures }
+func (c *Checker) Failures() []*trace.Failure { return c.verdict.Failures }
 
 // Unanswered returns how many requests a client has written, and got no reply to, on connections that have not ended.
 // The time that Observe takes grows with that number, so the caller should bound it.
-func (c *Checker) Unanswered(client int) int { return len(c.clients[client].requests) }
+func (c *Checker) Unanswered(client int) int { return len(c.clients[client].view.Requests) }
 
 // Score returns what the trace has shown so far. Skipped invariants are neither exercised nor broken.
 func (c *Checker) Score() Score {
-	s := c.run.score
-	s.Exercised &^= c.run.config.Skip
+	s := c.verdict.Score
+	s.Exercised &^= c.verdict.Skip
 	return s
 }
 
 // CopyFrom makes the checker equal to src. It reuses the receiver's memory.
 func (c *Checker) CopyFrom(src *Checker) {
-	server := c.run.server
-	server.copyFrom(&src.run.server)
-	c.run = src.run
-	c.run.traits = &c.run.config.Traits
-	c.run.server = server
-	for i := range c.run.config.Clients {
-		c.clients[i].copyFrom(&src.clients[i])
+	c.config, c.options, c.policy, c.count = src.config, src.options, src.policy, src.count
+	c.server.copyFrom(&src.server)
+	c.sabotaged, c.verdict = src.sabotaged, src.verdict
+	for i := range c.count {
+		to, from := &c.clients[i], &src.clients[i]
+		to.view.CopyFrom(&from.view.Client)
+		to.contract.CopyFrom(&from.contract)
+		to.policy.CopyFrom(&from.policy)
 	}
 }
 
@@ -173,13 +207,20 @@ func (c *Checker) CopyFrom(src *Checker) {
 // present readings of the clients' clocks.
 //
 // Checkers with equal encodings give equal verdicts from then on, but only in the runs of a model checker. Those runs
-// have no healthy periods between bursts of faults. Their clients have the traits of our core (package client/demux),
-// and are never woken late. The encoding leaves out the state that only other runs need.
+// have no healthy periods between bursts of faults, and their clients have no slack and are never woken late. The
+// encoding leaves out the state that only other runs need.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
-	dst = c.run.server.appendState(now, dst)
-	dst = appendFlags(appendUints(dst, uint64(c.run.score.Broken)), c.run.firstCall)
-	for i := range c.run.config.Clients {
-		dst = c.clients[i].appendState(readings[i], dst)
+	e := facts.Encoder{Dst: dst}
+	c.server.encode(now, &e)
+	e.Uints(uint64(c.verdict.Score.Broken))
+	for i := range c.count {
+		cl := &c.clients[i]
+		e = cl.view.Encoder(readings[i], e.Dst)
+		e.Facts()
+		cl.contract.Encode(&e)
+		if c.policy {
+			cl.policy.Encode(&e, &c.options)
+		}
 	}
-	return dst
+	return e.Dst
 }

@@ -1,6 +1,11 @@
 package invariant
 
-import "ticketing/model/trace"
+import (
+	"ticketing/checker/invariant/internal/check"
+	"ticketing/client/demux"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
 
 // Config describes the cluster that a trace comes from.
 type Config struct {
@@ -16,12 +21,13 @@ type Config struct {
 	SecretSize int        // length of the right secret in bytes, which a report of a wrong digest mentions
 	KeyNames   []string   // the keys as callers spell them, for reports; it may be nil
 
-	// FirstCall promises a stable leader, a free lock, default client options, and no fault except a minority of silent
-	// nodes. The first acquire of a client that checks the leader must then be granted.
-	FirstCall bool
-
 	Traits trace.Traits // what the clients declare about themselves
-	Skip   Set          // invariants whose violations are not reported
+	Skip   rule.Set     // invariants whose violations are not reported
 
-	disabled string // the name of an exemption that does not apply; only tests set it
+	// Policy has the options of the clients, with their defaults, if they are this module's core. They are then held to
+	// its policy too, unless Skip has all of that. For any other client it is nil.
+	Policy *demux.Options
 }
+
+// A Score says what one run showed about each invariant.
+type Score = check.Score

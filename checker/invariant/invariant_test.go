@@ -42,7 +42,7 @@ var faultyServers = []struct{ property, script string }{
 func TestFaultyServersAreRejected(t *testing.T) {
 	for _, tc := range faultyServers {
 		t.Run(tc.script, func(t *testing.T) {
-			require.Equal(t, tc.property, broken(check(t, tc.script)))
+			require.Equal(t, tc.property, broken(play(t, tc.script)))
 		})
 	}
 }
@@ -65,75 +65,95 @@ func TestCorrectServersPass(t *testing.T) {
 		"T after a clock jumped":     "leader, request A wait=1008, jump, T",
 		"an owner sent twice":        "leader, request A, request A, grant, request R, free, grant token=8",
 	} {
-		t.Run(name, func(t *testing.T) { require.Empty(t, check(t, script).Failures()) })
+		t.Run(name, func(t *testing.T) { require.Empty(t, play(t, script).Failures()) })
 	}
 }
 
 func TestOneViolationHidesNoOther(t *testing.T) {
 	const script = "[sent], read B, timed-out, step, dial conn=2, read M conn=2, step, dial conn=3, read M conn=3, step"
-	require.Equal(t, "busy moved", broken(check(t, script)))
-	require.Equal(t, "moved", broken(check(t, "Skip=busy: "+script)))
+	require.Equal(t, "busy moved", broken(play(t, script)))
+	require.Equal(t, "moved", broken(play(t, "Skip=busy: "+script)))
 }
 
 func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
-	var want Set
-	for _, id := range strings.Fields("match committed holder terms prompt returns justified-failure justified-close") {
-		want |= SetOf(id)
+	var want rule.Set
+	for _, id := range strings.Fields("match committed holder terms returns justified-failure justified-close") {
+		want |= rule.SetOf(id)
 	}
-	require.Equal(t, want, check(t, "[held]").Score().Exercised)
+	require.Equal(t, want, play(t, "[held]").Score().Exercised)
 
 	c := New()
 	c.Reset(Config{})
-	require.Equal(t, Score{Unobservable: SetOf("cancel") | SetOf("closes")}, c.Score())
-}
-
-func TestScoreCountsExemptOccasions(t *testing.T) {
-	const moved = "dial, read M, hang up, step, dial conn=2 node=1"
-	for script, want := range map[string][2]uint32{
-		moved:                 {2, 0},
-		"EveryNode: " + moved: {2, 1},
-		"close, " + moved:     {1, 1},
-	} {
-		s := check(t, script).Score()
-		require.Equal(t, want, [2]uint32{s.Occasions[rule.Moved], s.Exempt[rule.Moved]}, script)
-		require.Equal(t, want[0] > want[1], s.Exercised&only(rule.Moved) != 0, script)
-	}
+	require.Equal(t, Score{Unobservable: rule.SetOf("cancel") | rule.SetOf("closes")}, c.Score())
 }
 
 // A rule is exercised only where a client that ignored it would have failed.
 func TestOccasionsNeedAChanceToFail(t *testing.T) {
 	const (
-		overtaken = "Sockets Slack=10ms: [ready], acquire, preempt, write A, block, step, sent A, unblock, step, read T at=20ms"
-		frozen    = "leader node=1, [long wait], "
-		tested    = "check at=1s, step, hang up at=3s"
+		overtaken = "Sockets Slack=10ms: [ready], acquire, preempt, write A, block, step, sent A, unblock, step, " +
+			"read T at=20ms"
+		moved = "read M, hang up, step, dial conn=3 node=1"
 	)
 	for _, test := range []struct {
-		why, script       string
-		rule              rule.Invariant
-		occasions, exempt uint32
+		why, script string
+		rule        rule.Invariant
+		occasions   uint32
 	}{
-		{"a thread reads the reply", overtaken + ", take, step, timed-out at=50ms", rule.RegisterFirst, 1, 0},
-		{"the reply stays in the socket", overtaken + ", step, timed-out at=50ms", rule.RegisterFirst, 0, 0},
+		{"a thread reads the reply", overtaken + ", take, step, timed-out at=50ms", rule.RegisterFirst, 1},
+		{"the reply stays in the socket", overtaken + ", step, timed-out at=50ms", rule.RegisterFirst, 0},
 
-		{"the client gives up a reply", "[sent], hang up at=1501ms", rule.Stall, 1, 0},
-		{"the node hangs up first", "[sent], lose at=1501ms", rule.Stall, 0, 0},
-		{"a cancel closes the connection anyway", "[sent], cancel at=1501ms, indeterminate, hang up", rule.Stall, 0, 0},
-		{"a reply without a waiter never comes", "KeepsWaiters=false: [left], end", rule.Stall, 1, 1},
-		{"it comes late", "KeepsWaiters=false: [left], read T at=1m", rule.Stall, 1, 1},
-		{"a dial has no declared timeout", "DialTimeout=0s: dial, step, crash at=1m", rule.Stall, 1, 1},
+		{"the client closes, and follows the hint", "dial, " + moved, rule.Moved, 2},
+		{"its dial may be for another connection", "dial, dial conn=2 node=2, " + moved, rule.Moved, 1},
+		{"it is being closed", "close, dial, " + moved, rule.Moved, 0},
 
-		{"the client leaves a frozen node", "Heartbeat=1s: " + frozen + tested, rule.Progress, 1, 0},
-		{"it has no bound", "Heartbeat=1s WriteTimeout=0s: " + frozen + tested, rule.Progress, 1, 1},
-		{"another call times out there", frozen + "[second], hang up at=1501ms", rule.Progress, 0, 0},
-		{"the node redirects it", frozen + "read M, hang up, indeterminate", rule.Progress, 0, 0},
-		{"a dial fails", "leader node=1, acquire, dial, lose, dial conn=2 node=1, open conn=2, write A conn=2",
-			rule.Progress, 0, 0},
+		{"the client keeps a connection after L", "[sent], read L", rule.Notice, 1},
+		{"it may have closed that for a timeout", "[sent], read L at=2s", rule.Notice, 0},
 	} {
-		c := check(t, test.script)
+		c := play(t, test.script)
 		require.Empty(t, broken(c), test.why)
-		s := c.Score()
-		require.Equal(t, [2]uint32{test.occasions, test.exempt}, [2]uint32{s.Occasions[test.rule], s.Exempt[test.rule]},
-			test.why)
+		require.Equal(t, test.occasions, c.Score().Occasions[test.rule], test.why)
+	}
+}
+
+// Without the policy, the core is a client like any other.
+func TestPolicyCanBeLeftOut(t *testing.T) {
+	config, all := parse(t, "Core: [ready], acquire, write A wait=2000, step")
+	c := New()
+	for skip, want := range map[rule.Set]string{0: "seconds", rule.OfContract: "seconds", rule.OfPolicy: ""} {
+		config.Skip = skip
+		c.Reset(config)
+		feed(c, all)
+		require.Equal(t, want, broken(c))
+	}
+}
+
+// The checks change no fact, unless they report a violation.
+func TestChecksOnlyReadTheFacts(t *testing.T) {
+	for _, example := range examples(t) {
+		if example.broken != "" {
+			continue
+		}
+		config, all := parse(t, example.script)
+		checked, bare := New(), New()
+		checked.Reset(config)
+		bare.Reset(config)
+		for i := range all {
+			e := &all[i]
+			checked.Observe(e)
+			switch v := &bare.clients[0].view; {
+			case e.Kind.OfClient() || strikesClient(e):
+				v.Begin(e)
+				v.Record(e)
+			case e.Kind == trace.RunEnded:
+				v.EndRun()
+			default:
+				bare.server.observe(e)
+				v.RecordEnvironment(e)
+			}
+		}
+		got, want := checked.clients[0].view.Client, bare.clients[0].view.Client
+		got.Server, want.Server = nil, nil
+		require.Equal(t, want, got, example.script)
 	}
 }
 
@@ -150,23 +170,17 @@ func TestWhatHasEndedIsForgotten(t *testing.T) {
 			"read E conn=#000, hang up conn=#000, lose conn=#000, step, step at=#9s"
 		script += ", " + strings.ReplaceAll(round, "#", strconv.Itoa(i))
 	}
-	c := check(t, script)
+	c := play(t, script)
 	require.Empty(t, c.Failures())
 
-	client := &c.clients[0]
-	require.Len(t, client.owners, rounds)
-	require.Len(t, client.grants, rounds)
-	require.LessOrEqual(t, len(client.unwritten), unwrittenMax)
-	require.LessOrEqual(t, len(client.route.backoffs), 1)
-	for _, list := range []any{
-		client.calls, client.conns, client.requests, client.obligations, client.strays, client.orphans,
-	} {
+	v := &c.clients[0].view
+	for _, list := range []any{v.Calls, v.Conns, v.Requests} {
 		require.Empty(t, list)
 	}
 }
 
 func TestOmissionNamesItsEvent(t *testing.T) {
-	f := check(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
+	f := play(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
 		`client 0 reads "moved n1:1" on connection 1`,

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/checker/invariant/internal/check"
+	"ticketing/checker/invariant/internal/facts"
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -34,7 +36,7 @@ type serverMonitor struct {
 	locks      []lock     // indexed by key
 	releases   []uint64   // tokens whose release a node has read but not yet executed
 
-	acquires [trace.MaxClients]table[acquire] // by owner
+	acquires [trace.MaxClients]facts.Table[acquire] // by owner
 }
 
 // lock is the committed state of one key.
@@ -78,13 +80,16 @@ func (s *serverMonitor) reset(c Config) {
 // fail records that e breaks an assumption, unless one has been broken before.
 func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Kind, format string, args ...any) {
 	if s.failure == nil {
-		s.failure = newFailure(e, assumption, related, fmt.Sprintf(format, args...))
+		s.failure = check.NewFailure(e, assumption, related, fmt.Sprintf(format, args...))
 	}
 }
 
-// holds reports whether a release with this name would free a lock.
-func (s *serverMonitor) holds(release name) bool {
-	return release.key >= 0 && s.locks[release.key].held && s.locks[release.key].token == release.id
+// Leader implements [facts.Server].
+func (s *serverMonitor) Leader() int16 { return s.leader }
+
+// Holds implements [facts.Server].
+func (s *serverMonitor) Holds(release facts.Name) bool {
+	return release.Key >= 0 && s.locks[release.Key].held && s.locks[release.Key].token == release.ID
 }
 
 // observe checks e against the assumptions, and updates the monitor's picture of the server.
@@ -287,14 +292,14 @@ func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 
 // acquireOf returns the record of an owner, adding one if needed.
 func (s *serverMonitor) acquireOf(owner trace.Owner) *acquire {
-	return s.acquires[owner.Client].add(name{id: owner.N})
+	return s.acquires[owner.Client].Add(facts.Name{ID: owner.N})
 }
 
 // shortenWaits lets the wait of every acquire end earlier by the given time.
 func (s *serverMonitor) shortenWaits(by trace.Time) {
 	for _, acquires := range &s.acquires {
 		for i := range acquires {
-			acquires[i].value.timeout -= by
+			acquires[i].Value.timeout -= by
 		}
 	}
 }
@@ -309,26 +314,28 @@ func (s *serverMonitor) copyFrom(src *serverMonitor) {
 	*s = clone
 }
 
-func (s *serverMonitor) appendState(now trace.Time, dst []byte) []byte {
-	dst = appendFlags(dst, s.failure != nil)
-	dst = appendFlags(dst, s.paused[:]...)
-	dst = appendUints(dst, uint64(s.leader+1), s.maxToken, uint64(len(s.releases)))
+func (s *serverMonitor) encode(now trace.Time, e *facts.Encoder) {
+	until := func(at trace.Time) uint64 { return uint64(max(0, at-now)) }
+	e.Flags(s.failure != nil)
+	e.Flags(s.paused[:]...)
+	e.Uints(uint64(s.leader+1), s.maxToken, uint64(len(s.releases)))
 	for _, l := range s.locks {
-		dst = appendFlags(dst, l.held)
+		e.Flags(l.held)
 		if l.held {
-			dst = appendUints(dst, l.token, uint64(l.lease), until(l.earliest, now), until(l.latest, now))
+			e.Uints(l.token, uint64(l.lease), until(l.earliest), until(l.latest))
 		}
 	}
 	for _, acquires := range &s.acquires {
-		dst = appendUints(dst, uint64(len(acquires)))
-		for _, e := range acquires {
-			a := &e.value
-			dst = appendFlags(dst, a.denied, a.granted)
-			dst = appendUints(e.name.append(dst), uint64(a.pending), until(a.timeout, now))
+		e.Uints(uint64(len(acquires)))
+		for _, entry := range acquires {
+			a := &entry.Value
+			e.Name(entry.Name)
+			e.Flags(a.denied, a.granted)
+			e.Uints(uint64(a.pending), until(a.timeout))
 			if a.pending > 0 {
-				dst = appendUints(dst, uint64(a.lease))
+				e.Uints(uint64(a.lease))
 			}
 		}
 	}
-	return appendUints(dst, s.releases...)
+	e.Uints(s.releases...)
 }

@@ -12,7 +12,7 @@ import (
 	"ticketing/client/wire"
 )
 
-func TestStepPanicsOnContractViolations(t *testing.T) {
+func TestStepPanicsOnInterfaceViolations(t *testing.T) {
 	for name, in := range map[string]Input{
 		"kind":                   {Kind: 99},
 		"no kind":                {},

@@ -22,7 +22,7 @@ func TestRules(t *testing.T) {
 // Each rule of the client has a script named after its ID.
 func TestEveryRuleHasAScript(t *testing.T) {
 	for _, r := range rule.All {
-		if r.Kind == rule.Basic || r.Kind == rule.Detail {
+		if r.Kind == rule.Basic || r.Kind == rule.Policy {
 			require.FileExists(t, filepath.Join(scriptDir, r.ID))
 		}
 	}

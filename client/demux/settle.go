@@ -2,7 +2,8 @@ package demux
 
 import "cmp"
 
-// result is what the callers of a settled request are told.
+// result is what the callers of a settled request are told. Without a reply, it names what has ended the call (rule
+// causes).
 type result struct {
 	outcome Outcome
 	cause   Cause

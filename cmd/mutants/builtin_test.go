@@ -40,7 +40,7 @@ func TestEveryInvariantHasAMutant(t *testing.T) {
 			explored[x.invariant] = true
 		}
 	}
-	for _, r := range rule.Invariants {
+	for _, r := range rule.Contract {
 		require.True(t, labeled[r.ID], "no label has %s", r.ID)
 		require.True(t, explored[r.ID] || r.Kind != rule.Basic, "no mutant of %s names a scope", r.ID)
 	}
@@ -57,7 +57,7 @@ func TestRuleIndex(t *testing.T) {
 		rows[m[1]] = m[2:]
 	}
 	rules := slices.DeleteFunc(slices.Clone(rule.All[:]), func(r rule.Rule) bool {
-		return r.Kind != rule.Basic && r.Kind != rule.Detail
+		return r.Kind != rule.Basic && r.Kind != rule.Policy
 	})
 	require.Len(t, rows, len(rules))
 

@@ -50,11 +50,11 @@
 //   - other (the default): the bug is not about pairing replies with requests, but in a codec, the API, the I/O loop or
 //     the tool
 //   - rule ID: it breaks that basic rule, which binds every client
-//   - guarantee ID: it breaks that invariant, or a limit that the client declares in its traits
+//   - guarantee ID: it breaks that invariant, or the exact form that our core's policy gives it
 //   - policy: it changes only details that another client may decide differently
 //
-// The label legal marks no bug, but a legal variant: a change that the protocol allows, with traits to match. It must
-// pass its sweep, which guards the checks against false alarms. They are in builtin/rules/legal.txtar.
+// The label legal marks no bug, but a legal variant: a change that the contract allows. It must pass a sweep without
+// the policy, which guards the contract against false alarms. They are in builtin/rules/legal.txtar.
 //
 // The exit status is 0 if all mutants end as they should, 1 if not, 2 for a bad argument or a mutant that cannot be
 // run, 3 if none is selected, and 130 after a signal.

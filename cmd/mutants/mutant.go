@@ -10,7 +10,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/sim/spec"
 )
@@ -175,7 +174,7 @@ func (x *mutant) setLabel(text string) error {
 	x.label, x.invariant = label(name), id
 	switch {
 	case x.label == labelRule && rule.KindOf(id) == rule.Basic:
-	case x.label == labelGuarantee && invariant.SetOf(id) != 0:
+	case x.label == labelGuarantee && rule.SetOf(id) != 0:
 	case x.label == labelOther && id == "", x.label == labelLegal && id == "":
 	case x.label == labelPolicy && id == "":
 		x.skipSweep = true

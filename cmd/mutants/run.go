@@ -17,8 +17,8 @@ import (
 	"golang.org/x/exp/stats"
 	"golang.org/x/sync/errgroup"
 
-	"ticketing/checker/invariant"
 	"ticketing/cmd/mutants/internal/job"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
@@ -236,6 +236,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	if o.Checks != nil {
 		j.Checks = *o.Checks
 		j.ChecksOnly = true
+	} else if r.label == labelLegal { // A variant of the core has another policy.
+		j.Checks = spec.CheckLinearizability | spec.CheckContract
 	}
 
 	var seeds, cpu []float64
@@ -275,7 +277,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *res
 		return notRun, errors.New("only the core can be model-checked")
 	}
 	j := job.Job{Spec: sim.Spec{Scenario: r.scope}, Explore: true}
-	labeled := spec.Checks(invariant.SetOf(r.invariant))
+	labeled := spec.Checks(rule.SetOf(r.invariant))
 	for _, j.Checks = range slices.Compact([]spec.Checks{labeled, cmp.Or(r.checks, labeled)}) {
 		kill, seconds, err := mutated.runWorker(ctx, id, j)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 )
 
@@ -25,7 +24,7 @@ func (t *table) count(o outcome) int {
 }
 
 // named reports whether the run that killed the mutant violated the invariant in its label.
-func (r result) named() bool { return r.kill.Broken&invariant.SetOf(r.invariant) != 0 }
+func (r result) named() bool { return r.kill.Broken&rule.SetOf(r.invariant) != 0 }
 
 // needsAttention reports whether a mutant did not end as it should.
 func (r result) needsAttention() bool {
@@ -95,7 +94,7 @@ func (t *table) shortfalls() (problems []string) {
 	if n := t.tally(func(r result) bool { return !r.known }); n.killed*100 < n.total*t.options.Min {
 		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
 	}
-	for _, r := range rule.Invariants {
+	for _, r := range rule.Contract {
 		if n := t.ofInvariant(r.ID); n.total > 0 && n.named == 0 {
 			add("no mutant of %s was reported under that name", r.ID)
 		}
@@ -143,7 +142,7 @@ func (t *table) printExplored(w io.Writer) {
 		len(t.rows), t.count(killedByExplore), t.count(survived), t.count(notRun))
 
 	slices.SortFunc(t.rows, func(a, b result) int {
-		byInvariant := cmp.Compare(invariant.SetOf(a.invariant), invariant.SetOf(b.invariant))
+		byInvariant := cmp.Compare(rule.SetOf(a.invariant), rule.SetOf(b.invariant))
 		return cmp.Or(byInvariant, cmp.Compare(a.name, b.name))
 	})
 	fmt.Fprintf(w, "%-20s  cpu s  mutant: killed by\n", "invariant")
@@ -164,7 +163,7 @@ func (t *table) printByLabel(w io.Writer) {
 	if slices.ContainsFunc(t.rows, func(r result) bool { return r.invariant != "" }) {
 		fmt.Fprintf(w, "\n%-20s  mutants  killed  under this name\n", "invariant")
 	}
-	for _, r := range rule.Invariants {
+	for _, r := range rule.Contract {
 		if n := t.ofInvariant(r.ID); n.total > 0 {
 			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", r.ID, n.total, n.killed, n.named)
 		}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/checker/invariant"
 	"ticketing/cmd/mutants/internal/job"
+	"ticketing/model/rule"
 	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +18,7 @@ func TestTableByLabel(t *testing.T) {
 		r := result{mutant: &mutant{label: labelRule, invariant: breaks}, outcome: survived}
 		if killedBy != "" {
 			r.outcome = killedBySweep
-			r.kill = job.Kill{Property: killedBy, Broken: invariant.SetOf(killedBy)}
+			r.kill = job.Kill{Property: killedBy, Broken: rule.SetOf(killedBy)}
 		}
 		table.rows = append(table.rows, r)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -107,11 +106,11 @@ type reach struct {
 	Others []string `json:"others"` // the invariants that no single rule implies
 }
 
-func reachOf(set invariant.Set) reach {
+func reachOf(set rule.Set) reach {
 	r := reach{Rules: []string{}, Others: []string{}}
-	for _, x := range rule.Invariants {
+	for _, x := range rule.Contract {
 		switch {
-		case set&invariant.SetOf(x.ID) == 0:
+		case set&rule.SetOf(x.ID) == 0:
 		case x.Kind == rule.Basic:
 			r.Rules = append(r.Rules, x.ID)
 		default:
@@ -122,7 +121,7 @@ func reachOf(set invariant.Set) reach {
 }
 
 func (r reach) print(w io.Writer) {
-	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), len(reachOf(invariant.Every).Rules), listOrNone(r.Rules))
+	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), len(reachOf(rule.Every).Rules), listOrNone(r.Rules))
 	printRow(w, "also reached", "%s", listOrNone(r.Others))
 }
 
@@ -137,7 +136,7 @@ type explorationTotal struct {
 	Reached   reach   `json:"reached"`
 	Missed    reach   `json:"not_reached"`
 
-	rules invariant.Set
+	rules rule.Set
 }
 
 func (t *explorationTotal) add(x *exploration) {

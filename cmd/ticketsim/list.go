@@ -9,6 +9,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/explore"
+	"ticketing/sim/property"
 )
 
 type listCmd struct {
@@ -73,7 +74,8 @@ func (c *listCmd) items(item func(name, about string)) {
 		}
 	case "rules":
 		for _, r := range rule.Invariants {
-			item(r.ID, r.Text)
+			p, _ := property.Find(r.ID)
+			item(r.ID, p.Statement)
 		}
 	case "scopes":
 		for _, name := range explore.Scopes() {

@@ -39,7 +39,7 @@ type simulationFlags struct {
 	Ops     string `placeholder:"N" help:"Make about N acquires and releases, up to 1000000 (default: drawn)."`
 }
 
-const checksFlagHelp = "Of linearizability,invariants (default both), or rule names."
+const checksFlagHelp = "Of linearizability,contract,policy (default all), or rule names."
 
 const faultsFlagHelp = "For example drop=0.2,leader-change,net.split=0. A name turns a fault or a group on, " +
 	"=RATE sets its probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and " +

@@ -132,7 +132,6 @@ const (
 	InProcess  Need = "a Go client on wire 0.3, and a short run"
 	Contexts   Need = "a Go client that runs as WebAssembly, and can cancel"
 	TLS        Need = "the client full"
-	OurClient  Need = "the client core or full"
 )
 
 // What follows from the table.

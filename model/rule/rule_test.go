@@ -22,9 +22,9 @@ func TestTable(t *testing.T) {
 		seen[r.ID] = true
 
 		require.Equal(t, r.Kind, rule.KindOf(r.ID))
-		require.Equal(t, r.Kind == rule.Basic || r.Kind == rule.Guarantee, i < rule.NumInvariants, r.ID)
+		require.Equal(t, r.Kind == rule.Basic || r.Kind == rule.Guarantee, i < rule.NumContract, r.ID)
 		require.NotEmpty(t, r.Text, r.ID)
-		require.Equal(t, r.Kind == rule.Detail, r.Title == "", r.ID)
+		require.Equal(t, r.Kind == rule.Policy && i >= rule.NumInvariants, r.Title == "", r.ID)
 		for _, id := range r.Related {
 			require.NotZero(t, rule.KindOf(id), "%s cites %s", r.ID, id)
 		}

@@ -69,6 +69,8 @@ type Adapter struct {
 	Guest bool
 	// Tuned says that the client honors [Setup.Tuning].
 	Tuned bool
+	// Core says that the client is this module's core, which is held to its policy besides the contract.
+	Core bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
 	New func() Client
 	// Traits returns what the client declares about itself for a run with the given [Setup.Tuning].

@@ -9,7 +9,7 @@ import (
 // The IDs of properties whose violations any client may report.
 const (
 	PropertyPanic     = "panic"
-	PropertyContract  = "contract" // the client breaks the contract of [Client]
+	PropertyInterface = "client-interface" // the client breaks the rules of the interface [Client]
 	PropertyHang      = "hang"
 	PropertySlotLeak  = "slot-leak"        // a slot of a table is neither in use nor free
 	PropertyCloseLeak = "close-leak"       // something is left after Shutdown
@@ -21,9 +21,9 @@ const (
 	PropertyDeterminism = "client-determinism" // the same inputs lead to different effects
 )
 
-// ContractViolation returns a violation of [PropertyContract]. The text must not vary with the seed.
-func ContractViolation(text string) *trace.Failure {
-	return &trace.Failure{Property: PropertyContract, Site: strconv.Quote(text), Notes: []string{text}}
+// InterfaceViolation returns a violation of [PropertyInterface]. The text must not vary with the seed.
+func InterfaceViolation(text string) *trace.Failure {
+	return &trace.Failure{Property: PropertyInterface, Site: strconv.Quote(text), Notes: []string{text}}
 }
 
 // A SelfChecker is a Client that checks its own internals, for example its tables for leaks.

@@ -94,7 +94,7 @@ func (r *Row) add(m *measurement) {
 	r.Figures.add(m.Figures)
 	for i, at := range &m.Result.Score.BrokenAt {
 		if at >= scenario.OutageBegins {
-			r.Broken = append(r.Broken, rule.Invariants[i].ID)
+			r.Broken = append(r.Broken, rule.Contract[i].ID)
 		}
 	}
 	slices.Sort(r.Broken)
@@ -182,7 +182,7 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 // Run implements [worker.Batch].
 func (j job) Run(r, _ *worker.Runner) any {
 	m := newMeter()
-	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckInvariants, Known: tolerated}
+	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckContract, Known: tolerated}
 	res, err := r.Run(j.Seed, sim.Config{Spec: s, Event: m.observe})
 	if err != nil {
 		panic(err) // The Spec is valid.
@@ -193,7 +193,7 @@ func (j job) Run(r, _ *worker.Runner) any {
 // tolerated lists the violations after which a run goes on and is measured: a broken rule, and a call that hangs.
 var tolerated = func() spec.Known {
 	ids := []string{property.Quiescence}
-	for _, r := range rule.Invariants {
+	for _, r := range rule.Contract {
 		ids = append(ids, r.ID)
 	}
 	return spec.KnownOf(ids...)

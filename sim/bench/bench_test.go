@@ -182,12 +182,12 @@ func TestEveryClientGetsTheSameWorkload(t *testing.T) {
 	for _, s := range &scenario.Outages {
 		ours := s.Draw(noDraws{}, core.Default, sim.Spec{})
 		for _, traits := range []trace.Traits{
-			{}, {Sockets: true}, {Sockets: true, Wire: trace.Wire04, EveryNode: true},
+			{}, {Sockets: true}, {Sockets: true, Wire: trace.Wire04},
 		} {
 			other := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return traits }}
 			p := s.Draw(noDraws{}, other, sim.Spec{})
 			p.Net.Conns = ours.Net.Conns
-			p.Traits, p.Names, p.QuiescentIn = ours.Traits, ours.Names, ours.QuiescentIn
+			p.Traits, p.Policy, p.Names, p.QuiescentIn = ours.Traits, ours.Policy, ours.Names, ours.QuiescentIn
 			require.Equal(t, ours, p, "%s, %+v", s.Name, traits)
 		}
 	}

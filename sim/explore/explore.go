@@ -7,7 +7,7 @@ import (
 	"math"
 	"runtime"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -72,7 +72,7 @@ type Report struct {
 	Violation *Violation `json:"violation,omitempty"` // nil if none was found
 
 	// Rules holds the invariants that were reached: some step met the situation that they are about.
-	Rules invariant.Set `json:"-"`
+	Rules rule.Set `json:"-"`
 }
 
 // CollisionProbability estimates the probability that the search missed a state because it has the fingerprint of

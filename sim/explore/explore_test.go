@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/fault"
@@ -96,22 +95,22 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 // A few small scopes are enough to reach every basic rule.
 func TestScopesReachEveryBasicRule(t *testing.T) {
 	long.Only(t)
-	var reached invariant.Set
+	var reached rule.Set
 	for _, name := range []string{"queue", "handshake", "orphan", "forged-reply"} {
 		r, err := Run(nil, sim.Spec{Scenario: name}, Options{})
 		require.NoError(t, err)
 		require.Nil(t, r.Violation, name)
 		reached |= r.Rules
 	}
-	for _, r := range rule.Invariants {
-		require.True(t, r.Kind != rule.Basic || reached&invariant.SetOf(r.ID) != 0, r.ID)
+	for _, r := range rule.Contract {
+		require.True(t, r.Kind != rule.Basic || reached&rule.SetOf(r.ID) != 0, r.ID)
 	}
 }
 
 // The faulty core breaks both rules, depending on when the reply arrives.
 func TestChecksSelectTheInvariant(t *testing.T) {
 	for _, id := range []string{"match", "register-first"} {
-		s := sim.Spec{Scenario: "queue", Checks: spec.Checks(invariant.SetOf(id))}
+		s := sim.Spec{Scenario: "queue", Checks: spec.Checks(rule.SetOf(id))}
 		r, err := Run(core.New(notFoundForReleased), s, Options{StatesMax: long.N(3000, 0)})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation, id)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -110,7 +109,7 @@ func (w *worker) at(depth int) *node {
 // newNode returns a node whose cluster makes the selected checks, and reports to Options.Watch if w does.
 func (w *worker) newNode() *node {
 	n := &node{cluster: w.newCluster()}
-	n.cluster.SkipInvariants(invariant.Every &^ w.checks.Invariants())
+	n.cluster.SkipInvariants(rule.Every &^ w.checks.Invariants())
 	if w.checksHistories() {
 		n.cluster.Listen(&n.history)
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -42,7 +42,7 @@ func TestWorkersAgree(t *testing.T) {
 	want := check(newCluster, tiny(t), 0, Options{Workers: 1})
 	require.Nil(t, want.Violation)
 	require.NotZero(t, want.Rules)
-	require.NotEqual(t, invariant.Every, want.Rules)
+	require.NotEqual(t, rule.Every, want.Rules)
 	require.Equal(t, want, check(yielding(newCluster), tiny(t), 0, Options{Workers: 4}))
 }
 

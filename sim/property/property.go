@@ -33,11 +33,20 @@ const (
 func All() []checker.Property {
 	all := slices.Clone(ofSimulator)
 	for _, r := range &rule.All {
-		if r.Kind != rule.Detail {
-			all = append(all, checker.Property{ID: r.ID, Statement: r.Text, Rules: r.Related, Title: r.Title})
+		if r.Title != "" {
+			all = append(all, checker.Property{
+				ID: r.ID, Statement: r.Text + sourceOf[r.Kind], Rules: r.Related, Title: r.Title,
+			})
 		}
 	}
 	return append(all, checker.Properties...)
+}
+
+// sourceOf follows the statement of a rule, so that a finding says whether it breaks the contract or the policy.
+var sourceOf = map[rule.Kind]string{
+	rule.Basic:     " (The contract of every client.)",
+	rule.Guarantee: " (The contract of every client.)",
+	rule.Policy:    " (The policy of our core.)",
 }
 
 // Find returns the property with the given ID, and whether there is one.
@@ -95,8 +104,8 @@ var ofSimulator = []checker.Property{
 		Title:     "The client hangs.",
 	},
 	{
-		ID:        adapter.PropertyContract,
-		Statement: "The client keeps the contract of sim.Client.",
+		ID:        adapter.PropertyInterface,
+		Statement: "The client keeps to the interface sim.Client.",
 		Rules:     []string{"generations", "order", "torn-stream"},
 		Title:     "The client produced an effect that cannot be performed, or misused a buffer.",
 	},

@@ -48,16 +48,10 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 	}
 }
 
-func TestScorecardSaysWhatWasExempt(t *testing.T) {
+func TestScorecardCountsOccasions(t *testing.T) {
 	var c sweep.Chunk
-	s := &c.Summary.Scorecard
-	s[rule.Moved] = summary.Tally{Checked: 9, Exercised: 5, Occasions: 20, Exempt: 15}
-	s[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Occasions: 1000, Exempt: 1}
-	s[rule.Lane] = summary.Tally{Checked: 9, Occasions: 2, Exempt: 2}
-	require.Contains(t, ScorecardText(&c), "partly checked in 5 seeds; 75% of 20 occasions exempt")
-	require.Contains(t, ScorecardText(&c), "held in 3 seeds; 1% of 1,000 occasions exempt")
-	require.Contains(t, ScorecardText(&c), "not exercised (100% of 2 occasions exempt)")
-	require.Contains(t, SummaryText(c.Spec, &c.Summary), "partly checked: moved")
+	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Occasions: 1000}
+	require.Contains(t, ScorecardText(&c), "held in 3 seeds, on 1,000 occasions")
 }
 
 func TestReportsOmitWhatClientLacks(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/property"
@@ -28,15 +27,11 @@ func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) +
 
 func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	for i, t := range c.Summary.Scorecard {
-		id := rule.Invariants[i].ID
-		row := scoreRow{Rule: id, Statement: rule.Invariants[i].Text, Status: t.Status()}
+		id := rule.Contract[i].ID
+		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
 		switch row.Status {
-		case summary.Held, summary.PartlyChecked:
-			row.Detail = fmt.Sprintf("in %s; %s", Plural(t.Exercised, "seed"), exemptText(t))
-		case summary.NotExercised:
-			if t.Occasions > 0 {
-				row.Detail = "(" + exemptText(t) + ")"
-			}
+		case summary.Held:
+			row.Detail = fmt.Sprintf("in %s, on %s", Plural(t.Exercised, "seed"), Plural(t.Occasions, "occasion"))
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:
@@ -61,13 +56,8 @@ func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 	s := c.Spec
 	id, _, _ = strings.Cut(id, trace.IDSeparator)
 	s.Known = ""
-	s.Checks = spec.Checks(invariant.SetOf(id))
+	s.Checks = spec.Checks(rule.SetOf(id))
 	return SeedCommand(seed, s)
-}
-
-// exemptText says what share of the occasions of t was exempt. It rounds up, so that only none is 0%.
-func exemptText(t summary.Tally) string {
-	return fmt.Sprintf("%d%% of %s exempt", (100*t.Exempt+t.Occasions-1)/t.Occasions, Plural(t.Occasions, "occasion"))
 }
 
 // RuleCommands maps each invariant that a seed of c broke to the command that shows its first violation.
@@ -106,7 +96,7 @@ func ruleRows(s *summary.Scorecard) []row {
 	var broken []string
 	for i, t := range s {
 		if t.Broken > 0 {
-			broken = append(broken, rule.Invariants[i].ID+" in "+Plural(t.Broken, "seed"))
+			broken = append(broken, rule.Contract[i].ID+" in "+Plural(t.Broken, "seed"))
 		}
 		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
 			rarest = i
@@ -124,7 +114,7 @@ func ruleRows(s *summary.Scorecard) []row {
 	if broken != nil {
 		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
 	}
-	for _, status := range []summary.Status{summary.PartlyChecked, summary.NotExercised, summary.NotObservable} {
+	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
 		if ids := s.With(status); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})
 		}
@@ -149,7 +139,7 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
 }
 
-// scorecardSuite renders the scorecard with a test case per invariant. Those not fully tested are skipped, and so
+// scorecardSuite renders the scorecard with a test case per invariant. Those not tested are skipped, and so
 // are those that are known to be broken.
 func scorecardSuite(c *sweep.Chunk) junitSuite {
 	s := junitSuite{Name: "rules of " + c.Label()}

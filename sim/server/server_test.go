@@ -202,7 +202,7 @@ func TestNoAllocations(t *testing.T) {
 	require.Equal(t, string(release), string(q.last), "released")
 }
 
-func TestContractViolationsPanic(t *testing.T) {
+func TestInterfaceViolationsPanic(t *testing.T) {
 	addrs := []string{"n0:1"}
 	for _, o := range []server.Options{{}, {Addrs: addrs, Conns: -1}, {Addrs: addrs, Keys: -1},
 		{Addrs: addrs, ProposalsMax: -1}, {Addrs: addrs, QueueMax: -1}, {Addrs: addrs, WaitersMax: -1}} {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -45,7 +45,7 @@ func TestInvalidOptions(t *testing.T) {
 }
 
 func TestChecks(t *testing.T) {
-	committed := sim.Spec{Scenario: "calm", Checks: spec.Checks(invariant.SetOf("committed"))}
+	committed := sim.Spec{Scenario: "calm", Checks: spec.Checks(rule.SetOf("committed"))}
 	failures, err := Failures(Options{Spec: committed, Adapter: wrongCore, Seeds: 20})
 	require.NoError(t, err)
 	require.NotEmpty(t, failures)

@@ -6,20 +6,22 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 )
 
 // Checks is a set of checks. The zero value selects all. No selection changes the trace of a seed, and every run
 // detects a broken server assumption, and a client that panics, hangs or finds a fault in itself.
 //
-// The text form is a comma-separated list of "linearizability", "invariants" and IDs of single invariants.
-// Checks(set) selects the invariants of an [invariant.Set].
+// The text form is a comma-separated list of "linearizability", "contract", "policy", "invariants" for those two
+// together, and IDs of single invariants. The policy binds only this module's core, and is not checked for any other
+// client. Checks(set) selects the invariants of an [rule.Set].
 type Checks uint64
 
-// The two kinds of checks. Combine them with |.
+// The kinds of checks. Combine them with |.
 const (
-	CheckInvariants             = Checks(invariant.Every)
+	CheckContract               = Checks(rule.OfContract)
+	CheckPolicy                 = Checks(rule.OfPolicy)
+	CheckInvariants             = CheckContract | CheckPolicy
 	CheckLinearizability Checks = CheckInvariants + 1 // the bit after those of the invariants
 
 	allChecks = CheckLinearizability | CheckInvariants
@@ -34,9 +36,10 @@ type namedChecks struct {
 var checkNames = func() []namedChecks {
 	names := []namedChecks{
 		{"linearizability", CheckLinearizability}, {"invariants", CheckInvariants},
+		{"contract", CheckContract}, {"policy", CheckPolicy},
 	}
 	for _, r := range rule.Invariants {
-		names = append(names, namedChecks{r.ID, Checks(invariant.SetOf(r.ID))})
+		names = append(names, namedChecks{r.ID, Checks(rule.SetOf(r.ID))})
 	}
 	return names
 }()
@@ -45,8 +48,8 @@ var checkNames = func() []namedChecks {
 func (c Checks) Has(checks Checks) bool { return cmp.Or(c, allChecks)&checks == checks }
 
 // Invariants returns the invariants that c selects.
-func (c Checks) Invariants() invariant.Set {
-	return invariant.Set(cmp.Or(c, allChecks) & CheckInvariants)
+func (c Checks) Invariants() rule.Set {
+	return rule.Set(cmp.Or(c, allChecks) & CheckInvariants)
 }
 
 // String returns the text form of c.
@@ -71,7 +74,7 @@ func (c *Checks) UnmarshalText(text []byte) error {
 	for name := range strings.SplitSeq(string(text), ",") {
 		i := slices.IndexFunc(checkNames, func(n namedChecks) bool { return n.name == name })
 		if i < 0 {
-			return fmt.Errorf("%.40q is not linearizability, invariants or the name of an invariant", name)
+			return fmt.Errorf("%.40q is not linearizability, contract, policy, invariants or the name of a rule", name)
 		}
 		checks |= checkNames[i].checks
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim/adapter"
 )
 
@@ -25,7 +25,7 @@ func TestChecksText(t *testing.T) {
 
 	require.NoError(t, c.UnmarshalText([]byte("invariants,linearizability")))
 	require.Zero(t, c)
-	require.Equal(t, invariant.Every, c.Invariants())
+	require.Equal(t, rule.Every, c.Invariants())
 	require.False(t, CheckInvariants.Has(CheckLinearizability))
 }
 

@@ -8,10 +8,10 @@ import (
 	"ticketing/model/rule"
 )
 
-// A Scorecard says what runs showed about each invariant. It is indexed like [rule.Invariants].
+// A Scorecard says what runs showed about each invariant of the contract. It is indexed like [rule.Contract].
 //
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
-type Scorecard [rule.NumInvariants]Tally
+type Scorecard [rule.NumContract]Tally
 
 // A Tally counts the runs and the occasions of one invariant.
 type Tally struct {
@@ -21,18 +21,15 @@ type Tally struct {
 	Broken       uint64 `json:"broken"`                 // those in which it did
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 
-	Occasions uint64 `json:"occasions"` // how often the invariant required something
-	Exempt    uint64 `json:"exempt"`    // how often an exemption lifted that
+	Occasions uint64 `json:"occasions"` // how often it was judged
 }
 
 // A Status is the conclusion from a [Tally].
 type Status string
 
-// The statuses. Only Held is evidence that the client obeys the rule. PartlyChecked says that at least half of its
-// occasions were exempt.
+// The statuses. Only Held is evidence that the client obeys the rule.
 const (
 	Held          Status = "held"
-	PartlyChecked Status = "partly checked"
 	Broken        Status = "broken"
 	NotExercised  Status = "not exercised"
 	NotObservable Status = "not observable"
@@ -44,10 +41,8 @@ func (t Tally) Status() Status {
 	switch {
 	case t.Broken > 0:
 		return Broken
-	case t.Occasions > 2*t.Exempt:
-		return Held
 	case t.Exercised > 0:
-		return PartlyChecked
+		return Held
 	case t.Checked == 0:
 		return NotChecked
 	case t.Unobservable == t.Checked:
@@ -60,23 +55,22 @@ func (t Tally) Status() Status {
 func (s *Scorecard) With(status Status) (ids []string) {
 	for i, t := range s {
 		if t.Status() == status {
-			ids = append(ids, rule.Invariants[i].ID)
+			ids = append(ids, rule.Contract[i].ID)
 		}
 	}
 	return ids
 }
 
 // scorecardOf returns the scorecard of one run.
-func scorecardOf(seed uint64, checked invariant.Set, score invariant.Score) (s Scorecard) {
+func scorecardOf(seed uint64, checked rule.Set, score invariant.Score) (s Scorecard) {
 	for i := range s {
-		count := func(set invariant.Set) uint64 { return uint64(set&checked) >> i & 1 }
+		count := func(set rule.Set) uint64 { return uint64(set&checked) >> i & 1 }
 		s[i] = Tally{
 			Checked:      count(checked),
 			Unobservable: count(score.Unobservable),
 			Exercised:    count(score.Exercised),
 			Broken:       count(score.Broken),
 			Occasions:    count(checked) * uint64(score.Occasions[i]),
-			Exempt:       count(checked) * uint64(score.Exempt[i]),
 		}
 		if s[i].Broken > 0 {
 			s[i].FirstSeed = seed
@@ -97,7 +91,6 @@ func (s *Scorecard) add(other *Scorecard) {
 		t.Exercised += o.Exercised
 		t.Broken += o.Broken
 		t.Occasions += o.Occasions
-		t.Exempt += o.Exempt
 	}
 }
 
@@ -111,7 +104,7 @@ type tallyJSON struct {
 func (s Scorecard) MarshalJSON() ([]byte, error) {
 	rows := make([]tallyJSON, len(s))
 	for i, t := range s {
-		rows[i] = tallyJSON{Rule: rule.Invariants[i].ID, Status: t.Status(), Tally: t}
+		rows[i] = tallyJSON{Rule: rule.Contract[i].ID, Status: t.Status(), Tally: t}
 	}
 	return json.Marshal(rows)
 }
@@ -122,7 +115,7 @@ func (s *Scorecard) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, &rows)
 	*s = Scorecard{}
 	for _, row := range rows {
-		if i := slices.IndexFunc(rule.Invariants, func(r rule.Rule) bool { return r.ID == row.Rule }); i >= 0 {
+		if i := slices.IndexFunc(rule.Contract, func(r rule.Rule) bool { return r.ID == row.Rule }); i >= 0 {
 			s[i] = row.Tally
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"ticketing/model/rule"
 )
 
-type counts = [rule.NumInvariants]uint32
+type counts = [rule.NumContract]uint32
 
 func TestScorecardAddsInAnyOrder(t *testing.T) {
 	runs := []Scorecard{
@@ -33,13 +33,4 @@ func TestScorecardAddsInAnyOrder(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &decoded))
 	require.Equal(t, forward, decoded)
-}
-
-func TestMostlyExemptIsPartlyChecked(t *testing.T) {
-	sum := scorecardOf(1, 0b111, invariant.Score{Exercised: 0b011, Occasions: counts{2, 1, 1}, Exempt: counts{0, 0, 1}})
-	other := scorecardOf(2, 0b111, invariant.Score{Occasions: counts{1, 1, 1}, Exempt: counts{1, 1, 1}})
-	sum.add(&other)
-	for i, want := range []Status{Held, PartlyChecked, NotExercised} {
-		require.Equal(t, want, sum[i].Status())
-	}
 }

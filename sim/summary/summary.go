@@ -12,6 +12,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/probe"
+	"ticketing/model/rule"
 )
 
 // A Summary says what one or more runs tested. The zero value is the summary of no runs.
@@ -72,7 +73,7 @@ func namesOf[E ~uint8](first, last E) (names []string) {
 // A Run is what [Of] summarizes.
 type Run struct {
 	Seed       uint64
-	Invariants invariant.Set // those that were checked
+	Invariants rule.Set // those that were checked
 	Score      invariant.Score
 	History    *model.History
 	Effects    Effects

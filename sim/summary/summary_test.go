@@ -39,7 +39,7 @@ func TestSummaryOfMix(t *testing.T) {
 
 	histories := mix.Histories
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
-	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumInvariants)
+	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumContract)
 	for _, name := range summary.FaultNames {
 		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
 	}

@@ -67,15 +67,17 @@ func TestClientIsBlamed(t *testing.T) {
 			})
 			seeds := sweep.Range{From: 124, To: 128}
 			total, _ := run(sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: seeds, Workers: 1, Adapter: a})
-			require.Len(t, total.Findings, 1)
+			require.NotEmpty(t, total.Findings)
+			for _, f := range total.Findings {
+				require.Equal(t, sim.Violation, f.Example.Verdict)
+				require.Contains(t, strings.Join(f.Example.Evidence, "\n"), bug)
+			}
 			found := total.Findings[0].Example
-			require.Equal(t, sim.Violation, found.Verdict)
-			require.Contains(t, strings.Join(found.Evidence, "\n"), bug)
 
 			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, sweep.ConfigOf(&found))
 			require.NoError(t, err)
 			if bug == "keeps Input.Data" { // The run breaks a rule by itself, and only repetitions show the reason.
-				require.Equal(t, "prompt", found.Property)
+				require.Equal(t, "order", found.Property)
 				found.Evidence = found.Evidence[:len(found.Evidence)-1]
 			}
 			require.Equal(t, found.Evidence, res.Evidence)

@@ -123,7 +123,7 @@ func TestVerdictOfOneSeedMayChange(t *testing.T) {
 		a, b := []byte("| "+cells[0]+" | held <sub>9</sub> |\n"), []byte("| "+cells[1]+" | held <sub>8</sub> |\n")
 		require.Empty(t, compare(a, b))
 		require.Empty(t, compare(b, a))
-		require.NotEmpty(t, compare(a, bytes.Replace(b, []byte("held <sub>8"), []byte("partly checked <sub>8"), 1)))
+		require.NotEmpty(t, compare(a, bytes.Replace(b, []byte("held <sub>8"), []byte("broken <sub>8"), 1)))
 	}
 	require.NotEmpty(t, compare([]byte("| **broken** <sub>11 of 21</sub> |\n"), []byte("| held <sub>21</sub> |\n")))
 }

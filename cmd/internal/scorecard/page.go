@@ -12,7 +12,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
-	"ticketing/checker/invariant"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/spec"
@@ -28,7 +27,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 func render(drivers []*driver, clients []benchmark) ([]byte, error) {
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, map[string]any{
-		"Drivers": drivers, "Rules": rule.Invariants, "Seeds": seeds,
+		"Drivers": drivers, "Rules": rule.Contract, "Seeds": seeds,
 		"Clients": clients, "Core": clients[0], "Others": clients[1:],
 	})
 	return b.Bytes(), err
@@ -58,10 +57,10 @@ func compare(old, page []byte) string {
 	return string(diff.Diff(pageFile, smallPrint.ReplaceAll(old, nil), "now", smallPrint.ReplaceAll(page, nil)))
 }
 
-// Rule returns the table cell for rule.Invariants[i].
+// Rule returns the table cell for rule.Contract[i].
 func (d *driver) Rule(i int) string {
 	t := d.Sweep.Summary.Scorecard[i]
-	id := rule.Invariants[i].ID
+	id := rule.Contract[i].ID
 	switch {
 	case t.Broken > 0:
 		return brokenCell(t.Broken, t.Exercised)
@@ -77,7 +76,7 @@ func (d *driver) Rule(i int) string {
 func (d *driver) Others() string {
 	var cells []string
 	for _, id := range d.Sweep.ViolationIDs() {
-		if property, _, _ := strings.Cut(id, trace.IDSeparator); invariant.SetOf(property) == 0 {
+		if property, _, _ := strings.Cut(id, trace.IDSeparator); rule.SetOf(property) == 0 {
 			cells = append(cells, fmt.Sprintf("`%s` %s", id, brokenCell(d.Sweep.Violations[id].Runs, d.Sweep.Seeds)))
 		}
 	}

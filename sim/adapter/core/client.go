@@ -43,7 +43,7 @@ func (c *Client) Start(_ trace.Time, s *adapter.Setup) error {
 func (c *Client) create() error {
 	core, err := c.newCore(Options(&c.setup))
 	if err != nil {
-		return adapter.ContractViolation("the core rejects valid options: " + err.Error())
+		return adapter.InterfaceViolation("the core rejects valid options: " + err.Error())
 	}
 	c.core = core
 	c.probes.Attach(core)
@@ -85,9 +85,9 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 func checkComplete(e *adapter.Effect) *trace.Failure {
 	switch {
 	case e.Outcome == trace.Granted && e.Lease == 0:
-		return adapter.ContractViolation("the core returns a grant without its lease")
+		return adapter.InterfaceViolation("the core returns a grant without its lease")
 	case (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && e.Tries == 0:
-		return adapter.ContractViolation("the core returns the reply to a release without the number of tries")
+		return adapter.InterfaceViolation("the core returns the reply to a release without the number of tries")
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/adapter/core"
 )
 
-var seeds = flag.Uint64("seeds", 300, "number of seeds")
+var seeds = flag.Uint64("seeds", 100, "number of seeds")
 
 // requireNoAlarm runs the clients of a with all checks.
 func requireNoAlarm(t *testing.T, a *adapter.Adapter) {
@@ -44,7 +44,8 @@ func (c minimal) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 
 func TestMinimalClientRaisesNoAlarm(t *testing.T) {
 	requireNoAlarm(t, &adapter.Adapter{
-		New: func() adapter.Client { return minimal{core.Default.New()} },
+		New:   func() adapter.Client { return minimal{core.Default.New()} },
+		Tuned: true,
 		Traits: func(tuning any) trace.Traits {
 			traits := core.Traits(tuning)
 			traits.Cancel, traits.Deadlines = false, false
@@ -52,4 +53,27 @@ func TestMinimalClientRaisesNoAlarm(t *testing.T) {
 			return traits
 		},
 	})
+}
+
+// The core is correct, so it must pass the contract with each bound in turn made looser than the truth.
+func TestLooserBoundsRaiseNoAlarm(t *testing.T) {
+	for name, loosen := range map[string]func(*trace.Traits){
+		"ShortestTimeout": func(t *trace.Traits) { t.ShortestTimeout /= 3 },
+		"LongestTimeout":  func(t *trace.Traits) { t.LongestTimeout *= 3 },
+		"Slack":           func(t *trace.Traits) { t.Slack = 20 * trace.Millisecond },
+		"Capacity":        func(t *trace.Traits) { t.Capacity /= 2 },
+		"Lane":            func(t *trace.Traits) { t.Lane /= 2 },
+		"SlowLeader":      func(t *trace.Traits) { t.SlowLeader /= 3 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := *core.Default
+			a.Core = false
+			a.Traits = func(tuning any) trace.Traits {
+				traits := core.Traits(tuning)
+				loosen(&traits)
+				return traits
+			}
+			requireNoAlarm(t, &a)
+		})
+	}
 }

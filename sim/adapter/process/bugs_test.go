@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
@@ -86,7 +86,7 @@ func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "client.preemption=1",
 	}})
 	require.NoError(t, err)
-	require.NotZero(t, result.Score.Exercised&invariant.SetOf("register-first"))
+	require.NotZero(t, result.Score.Exercised&rule.SetOf("register-first"))
 }
 
 func TestFindsSocketsThatAreLeftBehind(t *testing.T) {

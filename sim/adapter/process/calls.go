@@ -48,9 +48,9 @@ func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	c := cs.open[i]
 	switch {
 	case c.kind == adapter.Acquire && !r.EndsAcquire():
-		return adapter.Effect{}, adapter.ContractViolation("an acquire returns the reply to a release")
+		return adapter.Effect{}, adapter.InterfaceViolation("an acquire returns the reply to a release")
 	case c.kind == adapter.Release && (r.Outcome == trace.Granted || r.Outcome == trace.Busy):
-		return adapter.Effect{}, adapter.ContractViolation("a release returns the reply to an acquire")
+		return adapter.Effect{}, adapter.InterfaceViolation("a release returns the reply to an acquire")
 	case c.kind == adapter.Release && !r.EndsRelease():
 		return adapter.Effect{}, errors.New("the call is a release; report its errors as failed")
 	case r.Outcome == trace.Granted:

@@ -20,7 +20,6 @@ var (
 // withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits := core.Traits(tuning)
-	limits.Slack += t.Slack
-	limits.DetachedRelease = t.DetachedRelease
+	limits.Slack = t.Slack
 	return limits
 }

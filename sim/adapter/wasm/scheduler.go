@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"cmp"
 	"time"
 
 	"ticketing/model/trace"
@@ -107,6 +108,6 @@ func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 // withPauses adds the delays that a scheduler causes to the traits of a client. One stall can delay the start of a
 // wait, and another the reaction to its end.
 func withPauses(t trace.Traits) trace.Traits {
-	t.Slack += 2 * stallLength
+	t.Slack = cmp.Or(t.Slack, trace.DefaultSlack) + 2*stallLength
 	return t
 }

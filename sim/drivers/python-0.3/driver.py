@@ -5,8 +5,8 @@ import sys
 
 from saro_ticketing import TicketBroker, TicketError
 
-# about.md explains the limits.
-READY = "ready wire=0.3 cancel every-node regrant backoff-max=3200 dial-every=100"
+# about.md says why it declares no bounds.
+READY = "ready wire=0.3 cancel regrant"
 
 held = {}  # the grants that callers hold, by the OP of their acquire
 calls = {}  # the tasks that have not returned, by their OP

@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, error::Error, io, os::fd::AsFd, sync::Mutex, ti
 use ticketing::{Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe};
 
-/// about.md explains the limits.
-const READY: &str = "ready wire=0.3 cancel every-node regrant backoff-max=3200 dial-every=100";
+/// about.md says why it declares no bounds.
+const READY: &str = "ready wire=0.3 cancel regrant";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());

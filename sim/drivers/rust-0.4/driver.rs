@@ -5,10 +5,8 @@ use ticketing::{BrokerMode, ReleaseOutcome, Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe, runtime::Builder, task::AbortHandle, task::JoinHandle};
 use tokio::time::Instant;
 
-/// The limits are the crate's HANDSHAKE_TIMEOUT, WRITE_PROGRESS_TIMEOUT, RELEASE_ATTEMPT_TIMEOUT, RELEASE_RETRY_WINDOW,
-/// BACKOFF_MAX, SHORT_SESSION (after which it redials at once) and RELEASE_QUEUE.
-const READY: &str = "ready wire=0.4 cancel every-node strict-wait dial-timeout=10000 write-timeout=3000 \
-    reply-timeout=2000 queue-timeout=5000 backoff-max=3200 dial-every=1000 lane=512 lane-timeout=5000";
+/// The bounds are the crate's RELEASE_ATTEMPT_TIMEOUT, HANDSHAKE_TIMEOUT and RELEASE_QUEUE.
+const READY: &str = "ready wire=0.4 cancel shortest-timeout=2000 longest-timeout=10000 lane=512";
 
 /// The grants that callers hold, by the OP of their acquire.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());

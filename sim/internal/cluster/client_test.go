@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -155,7 +155,7 @@ func TestRecoveryPhase(t *testing.T) {
 		for c.Reset(&p, &choice.Replay{}); c.Step(); {
 		}
 		require.Equal(t, want, attempts)
-		require.Equal(t, lockedOut, c.Score().Broken == invariant.SetOf("recovers"))
+		require.Equal(t, lockedOut, c.Score().Broken == rule.SetOf("recovers"))
 	}
 }
 

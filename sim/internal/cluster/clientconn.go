@@ -207,7 +207,7 @@ func (cs *clients) endRefused(c int) {
 	cs.ended(c, oldest, true)
 }
 
-// writable returns the connection on which client c is about to write. It ends the run if the contract of
+// writable returns the connection on which client c is about to write. It ends the run if the interface
 // adapter.Client does not allow a write on that connection now.
 func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	k := cs.connOf(c, id)

@@ -7,9 +7,9 @@ import (
 	"io"
 	"math/bits"
 
-	"ticketing/checker/invariant"
 	"ticketing/client/wire/wire04"
 	"ticketing/model/probe"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
@@ -216,7 +216,7 @@ func (c *Cluster) SetProbes(counts *probe.Counts) {
 }
 
 // SkipInvariants selects the invariants that later runs do not report.
-func (c *Cluster) SkipInvariants(skip invariant.Set) { c.env.log.skip = skip }
+func (c *Cluster) SkipInvariants(skip rule.Set) { c.env.log.skip = skip }
 
 // Client returns the instance of the client under test that runs as client i, for 0 <= i < Params.Clients.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }

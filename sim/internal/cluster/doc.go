@@ -15,7 +15,8 @@
 //
 // Package scenario draws the [Params] of each run. The faults come in bursts, and a healthy period between two lasts
 // until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In one run
-// of eight, a client must first show that it can get a free lock again. Clients that are slow to simulate, such as real
+// of eight, a client must first show that it can get a free lock again. In one of four, the clients are closed only
+// after a long time without calls. Clients that are slow to simulate, such as real
 // processes, get smaller and shorter runs than those described here.
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
@@ -37,8 +38,8 @@
 //   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
 //   - Broken nodes: a minority may freeze or stay down for good, answer everything with an error, or pass the leader
-//     check and then fail every request. A node may also be slow throughout a burst. For this module's client, the
-//     leader may take longer to send its challenge than the first limit of a dial, throughout the run.
+//     check and then fail every request. A node may also be slow throughout a burst. The leader may be slow to send its
+//     challenge throughout the run, as far as the client declares that it can cope.
 //   - Faults: each is disabled, rare or frequent in a given run (swarm testing). Package fault has their table.
 //
 // Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
@@ -73,9 +74,9 @@
 //
 // # What is assumed of a client
 //
-// Only the contract of adapter.Client; a client that breaks it, for example by writing to a closed connection, ends the
-// run. Frames are parsed from the byte stream, however the client divides it into writes. Owners are opaque: the server
-// echoes the number that a client wrote.
+// Only the rules of the interface adapter.Client; a client that breaks them, for example by writing to a closed
+// connection, ends the run. Frames are parsed from the byte stream, however the client divides it into writes. Owners
+// are opaque: the server echoes the number that a client wrote.
 //
 // The checkers need to know for which call an acquire frame was written. A client that implements adapter.Attributor
 // says so. For any other client, the workload gives each open acquire a different pair of key and lease, called its

@@ -87,8 +87,8 @@ func (e *env) stamped(f trace.Failure) *trace.Failure {
 // halt is the value of the panic that abandons a step because a client cannot go on. It never leaves this package.
 type halt struct{ err error }
 
-// breach ends the run because a client has broken the contract of adapter.Client.
-func breach(text string) { panic(halt{adapter.ContractViolation(text)}) }
+// breach ends the run because a client has broken a rule of the interface adapter.Client.
+func breach(text string) { panic(halt{adapter.InterfaceViolation(text)}) }
 
 // abandon ends the run with a violation of the property id. The site is a few words that tell this failure from others
 // of the same property, such as "busy loop". It may be empty.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -19,7 +20,7 @@ type log struct {
 	step      int64  `state:"own"`
 	hash      uint64 `state:"own"`
 	checker   *invariant.Checker
-	skip      invariant.Set        `state:"config"`
+	skip      rule.Set             `state:"config"`
 	listeners []Listener           `state:"own"`
 	trace     func(*trace.Event)   `state:"own"`
 	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"ticketing/checker/invariant"
+	"ticketing/client/demux"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/clock"
@@ -31,7 +33,7 @@ type Params struct {
 	Aliases bool     // use all of Names.Addrs, giving each node several addresses
 	OpShift int      // by how many bits a client shifts its operation IDs, to test large ones: 0 to 47
 
-	FirstCall bool // the first acquire must be granted; see invariant.Config
+	FirstCall bool // the run has only one acquire, of a free lock
 	Recovery  bool // client 0 ends with a recovery phase, for which the last key is reserved
 
 	Rates   Rates   // how likely each fault is
@@ -39,10 +41,11 @@ type Params struct {
 
 	Net network.Options // the cluster sets Hosts
 
-	Traits    trace.Traits // what the clients declare about themselves
-	Tuning    any          // the timeouts and table sizes for this module's client; see adapter.Setup
-	OwnerBase uint64       // where the clients begin to count their owners; each adds its own multiple of 100
-	Entropy   uint64       // the seeds of the clients are derived from it
+	Traits    trace.Traits   // what the clients declare about themselves, with the defaults
+	Tuning    any            // the timeouts and table sizes for this module's client; see adapter.Setup
+	Policy    *demux.Options // see invariant.Config
+	OwnerBase uint64         // where the clients begin to count their owners; each adds its own multiple of 100
+	Entropy   uint64         // the seeds of the clients are derived from it
 
 	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
 	ClientPPM int64      // maximum drift of a client's clock, in parts per million
@@ -71,6 +74,7 @@ type WorkloadParams struct {
 	Retry    Window // replaces Think after a failed acquire; it doubles with each that was not sent, up to five times
 	Hold     Window // delay between grant and release
 	CancelIn Window // delay between a call and its cancellation or repetition
+	CloseIn  Window // if it is not zero, it replaces Think before a client is closed at the end of its work
 	WaitsMax uint32 `unit:"ms"` // the longest wait of an acquire; each asks for all, an eighth or none of it
 	WaitsMin uint32 `unit:"ms"` // the shortest wait of an acquire; a shorter one is raised to it
 	LeaseMin uint32 `unit:"ms"`
@@ -133,7 +137,7 @@ type NemesisParams struct {
 }
 
 // invariantConfig returns the parameters that the invariants depend on.
-func (p *Params) invariantConfig(names *Names, skip invariant.Set) invariant.Config {
+func (p *Params) invariantConfig(names *Names, skip rule.Set) invariant.Config {
 	return invariant.Config{
 		Nodes:      p.Nodes,
 		Clients:    p.Clients,
@@ -143,7 +147,7 @@ func (p *Params) invariantConfig(names *Names, skip invariant.Set) invariant.Con
 		DriftPPM:   p.DriftPPM,
 		ClientPPM:  p.ClientPPM,
 		TimerLag:   p.Server.TimerLag,
-		FirstCall:  p.FirstCall,
+		Policy:     p.Policy,
 		Addrs:      names.Addrs,
 		SecretSize: len(names.Secret),
 		KeyNames:   p.Keys,

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"math/bits"
 
 	"ticketing/sim/clock"
@@ -31,30 +30,20 @@ func (p *Params) recoveryAttempts() int {
 
 	// That is enough to reach the leader once. One that is slow to admit clients has to be reached again for each time
 	// that the client doubles its limit for a dial.
-	doublings := bits.Len64(uint64(p.Traits.LongestDial() / cmp.Or(p.Traits.DialTimeout, clock.Second)))
+	doublings := bits.Len64(uint64(2 * p.Traits.SlowLeader / p.Traits.ShortestTimeout))
 	return attempts * (1 + doublings)
 }
 
 // recoveryPause returns the time between a failed attempt and the next. It lets any back-off, dial or other timer of
 // the client run out, even on a slow clock. Without it, a client that fails calls at once while it has no connection
 // would use up its attempts before it could connect.
-func (p *Params) recoveryPause() clock.Time {
-	t := &p.Traits
-	return 2 * max(t.BackoffMax, t.LongestDial(), t.HandshakeTimeout, t.WriteTimeout, p.Overrun(), 5*clock.Second)
-}
+func (p *Params) recoveryPause() clock.Time { return 2 * p.Overrun() }
 
-// Overrun returns how much longer than its wait a call of a correct client can take, according to the client's traits.
-// At worst, the client spends its whole QueueTimeout on finding a connection, writes the request just in time, waits
-// its ReplyTimeout beyond the wait, and then stays on the silent connection for as long as it may. A call of Close can
-// take CloseTimeout instead. In both cases the client may react as late as its Slack allows.
+// Overrun returns how much longer than its wait a call of a correct client usually takes at most, on the client's
+// clock: a timeout for finding a connection, and one for the reply. Its wait is rounded up at the call, and again in
+// the frame.
 func (p *Params) Overrun() clock.Time {
-	const (
-		undeclaredQueueTimeout = 20 * clock.Second
-		rounding               = 2 * clock.Second // A wait is rounded up at the call, and again in the frame.
-	)
-	t := &p.Traits
-	call := cmp.Or(t.QueueTimeout, undeclaredQueueTimeout) + rounding + t.ReplyTimeout + t.LongestStall()
-	return max(call, t.CloseTimeout) + t.Slack
+	return 2*p.Traits.LongestTimeout + 2*clock.Second + p.Traits.Slack
 }
 
 // numSharedKeys returns how many keys, from the start of Params.Keys, ordinary acquires use.

@@ -566,7 +566,7 @@ func (w *workload) finish(v *caller) {
 	cl.done++
 	if lastOfOpenClient {
 		v.state = closing
-		w.schedule(v, w.p.Workload.Think)
+		w.schedule(v, cmp.Or(w.p.Workload.CloseIn, w.p.Workload.Think))
 	}
 }
 

@@ -96,8 +96,6 @@ func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
 		return a.Guest && t.Cancel
 	case fault.TLS:
 		return a.Guest && a.Tuned
-	case fault.OurClient:
-		return a.Tuned
 	case fault.Process:
 		return t.Sockets
 	case fault.InProcess: // a process may redial without a pause for as long as a node rejects it

@@ -26,8 +26,8 @@ func unusualFields(p *builder, slowClient bool) {
 	p.Server.ChallengeName = oneOf(p, "scenario.challenge-name", "", "", "", "", "x", "Error", "SHA-2", "é")
 
 	// A slow client gets only short times, which fill one byte of their field. Unlike a wait, a long lease does not
-	// keep it busy, unless it has no limit for a call and retries a release for as long as the lease lasts.
-	if slowClient && p.Traits.QueueTimeout > 0 && p.rarely("scenario.long-lease", 16) {
+	// keep it busy.
+	if slowClient && p.rarely("scenario.long-lease", 16) {
 		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
 		p.QuiescentIn += 2 * time.Duration(p.Workload.LeaseMax) * ms
 	}

@@ -19,7 +19,6 @@ func TestUnusualFieldsOfSlowClients(t *testing.T) {
 		"guest": {}, "driver": {Sockets: true}, "driver on wire 0.4": {Sockets: true, Wire: trace.Wire04},
 	} {
 		t.Run(name, func(t *testing.T) {
-			traits.QueueTimeout = trace.Second // Only a client with a limit for its calls gets long leases.
 			a := &adapter.Adapter{Cost: 50, Traits: func(any) trace.Traits { return traits }}
 			swarm, _ := Find("swarm")
 			var longSecret, untidySecret, otherName, longLease bool

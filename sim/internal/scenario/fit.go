@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker/invariant"
+	"ticketing/checker/invariant/contract"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
@@ -18,7 +18,10 @@ func fit(p *builder) {
 	a := p.adapter
 	p.Tuning = &p.Core
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
-	p.Traits = a.Traits(p.Tuning)
+	p.Traits = a.Traits(p.Tuning).WithDefaults()
+	if a.Core {
+		p.Policy = new(p.options())
+	}
 	dropUnsupportedFaults(p, a)
 	p.Server.Regrant = p.Server.Regrant || p.Traits.Regrant
 	if p.patient {
@@ -33,18 +36,33 @@ func fit(p *builder) {
 	if p.Traits.Wire == trace.Wire04 {
 		fitWire04(p)
 	}
-	if p.Traits.EveryNode {
+	if !a.Tuned {
+		// Another client may stay connected to every address, keep a pool, or dial for each call.
 		limitIdleTime(p)
 		p.Aliases = false
-		p.Net.Conns += p.Clients * 2 * p.Nodes
+		p.Net.Conns += p.Clients * 2 * (p.Nodes + p.Callers)
 	}
 	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.options().MaxClosing+1), network.MaxConns)
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 		mayRecover := !p.FirstCall && !p.isOutage() && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
-		// No other check notices a client that keeps dialing a slow leader and never gets in.
-		p.Recovery = mayRecover && (p.rarely("scenario.recovery", 8) || p.Rates[fault.SlowAdmission] > 0)
+		// No other check notices a client that keeps dialing a slow leader and never gets in. And the contract allows
+		// so many tries at broken nodes that the calls of a short run are often used up first.
+		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
+		p.Recovery = mayRecover && (p.rarely("scenario.recovery", 8) || mayGetStuck)
+
+		// The bounds of the contract are generous, so a client that does nothing shows only if it lives that long.
+		if !p.isOutage() && p.rarely("scenario.late-close", 4) {
+			p.Workload.CloseIn = window(2*p.Overrun(), 2*p.Overrun())
+			p.QuiescentIn += p.Workload.CloseIn.Max
+		}
+	}
+	if p.Recovery && !a.Tuned {
+		// The timeouts of another client are not drawn to suit the network, so the network has to suit them. A dial
+		// with its handshake takes up to five messages.
+		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
+		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
 	}
 	for i := range p.keys {
 		p.Keys = append(p.Keys, p.keyName(i))
@@ -70,7 +88,7 @@ func fit(p *builder) {
 // shorter than that. The wire limits them.
 func outlastTimeouts(p *builder) {
 	w := &p.Workload
-	wait := max(time.Duration(w.WaitsMax)*ms, 2*invariant.TryLimit(&p.Traits))
+	wait := max(time.Duration(w.WaitsMax)*ms, 2*contract.FrozenLimit(&p.Traits))
 	longest := millisMax * ms
 	if p.Traits.Wire == trace.Wire04 {
 		longest = math.MaxUint8 * time.Second

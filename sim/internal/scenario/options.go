@@ -70,14 +70,11 @@ func completeOptions(p *builder) {
 	}
 }
 
-// slowAdmission draws how long the leader takes to admit a client. The client gets in only if its limit for a dial
-// keeps growing, whatever the other nodes tell it between two dials to the leader. So those are often broken.
+// slowAdmission draws how long the leader takes to admit a client, up to what that client declares. If that is
+// more than its first limit for a dial, it gets in only if the limit keeps growing, whatever the other nodes tell it
+// between two dials to the leader. So those are often broken.
 func slowAdmission(p *builder) {
-	o := p.options()
-
-	// The delays reach from about the first limit of a dial to half of the longest. The other half leaves time for the
-	// handshake, even on a clock that runs fast.
-	longest := o.DialTimeoutMax / 2
+	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
 	p.Server.Admission = longest / logUniform[time.Duration](p, "scenario.admission", 1, 8)
 	p.Server.BrokenNodes = max(p.Server.BrokenNodes, p.choose("scenario.admission-broken", 3))
 }

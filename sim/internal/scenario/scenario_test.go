@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant"
+	"ticketing/checker/invariant/contract"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
@@ -78,7 +78,7 @@ func TestParamsAreConsistent(t *testing.T) {
 		}
 		require.False(t, p.IsScope())
 		require.Positive(t, p.Nemesis.Burst.Max)
-		require.Greater(t, p.Traits.DialTimeout, 5*p.Net.DelayMax)
+		require.Greater(t, p.Policy.DialTimeout, 5*p.Net.DelayMax)
 		require.Less(t, 2*p.Server.BrokenNodes, p.Nodes)
 		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
 		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)
@@ -122,7 +122,7 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 
 // A slow client with the smallest API gets bounded runs of every scenario, and only the calls that it supports.
 func TestScenariosFitTheClient(t *testing.T) {
-	a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return trace.Traits{EveryNode: true} }}
+	a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return trace.Traits{} }}
 	var src choice.Seeded
 	for _, s := range All {
 		for seed := range uint64(300) {
@@ -150,9 +150,9 @@ func TestScenariosFitTheClient(t *testing.T) {
 func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
 	s, _ := Find("broken-nodes")
 	for _, traits := range []trace.Traits{
-		{EveryNode: true},
-		{ReplyTimeout: 10 * time.Minute},
-		{Sockets: true, Wire: trace.Wire04, DialTimeout: 10 * time.Second},
+		{},
+		{LongestTimeout: 10 * time.Minute},
+		{Sockets: true, Wire: trace.Wire04, LongestTimeout: 10 * time.Second},
 	} {
 		a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return traits }}
 		var src choice.Seeded
@@ -161,7 +161,7 @@ func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
 			src.Reset(seed)
 			longest = max(longest, time.Duration(s.Draw(&src, a, spec.Spec{}).Workload.WaitsMin)*time.Millisecond)
 		}
-		require.GreaterOrEqual(t, longest, 2*invariant.TryLimit(&traits), "%+v", traits)
+		require.GreaterOrEqual(t, longest, 2*contract.FrozenLimit(new(traits.WithDefaults())), "%+v", traits)
 	}
 }
 

@@ -2,7 +2,7 @@
 package job
 
 import (
-	"ticketing/checker/invariant"
+	"ticketing/model/rule"
 	"ticketing/sim"
 )
 
@@ -29,6 +29,6 @@ type Kill struct {
 	Seed     uint64 // valid with Failure
 	Seeds    int    // number of seeds run, including the failing one; without Failure, the size of the range
 
-	Broken invariant.Set // all invariants that the simulation violated
-	Steps  int64         // for a scope, the length of the counterexample
+	Broken rule.Set // all invariants that the simulation violated
+	Steps  int64    // for a scope, the length of the counterexample
 }

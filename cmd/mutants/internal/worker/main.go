@@ -13,8 +13,8 @@ import (
 	"log"
 	"os"
 
-	"ticketing/checker/invariant"
 	"ticketing/cmd/mutants/internal/job"
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -56,7 +56,7 @@ func exploreScope(j job.Job) (kill job.Kill, err error) {
 	}
 
 	return job.Kill{
-		Property: v.Property, Spec: j.Spec, Steps: v.Step, Broken: invariant.SetOf(v.Property),
+		Property: v.Property, Spec: j.Spec, Steps: v.Step, Broken: rule.SetOf(v.Property),
 	}, nil
 }
 
@@ -91,7 +91,7 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 }
 
 // broken repeats the run of r, and returns all invariants that report the mutant.
-func broken(client *adapter.Adapter, r *sim.Result) (none invariant.Set) {
+func broken(client *adapter.Adapter, r *sim.Result) (none rule.Set) {
 	if r.Crashed() {
 		return none
 	}

@@ -31,8 +31,8 @@ func TestParseReady(t *testing.T) {
 	require.NoError(t, err)
 	require.NotZero(t, want.Wire)
 
-	want.Cancel, want.ReplyTimeout, want.Lane = true, 1500*time.Millisecond, 8
-	got, err := lines.ParseReady("ready cancel reply-timeout=1500 wire=0.4 lane=8 build=v1\r")
+	want.Cancel, want.ShortestTimeout, want.Lane = true, 1500*time.Millisecond, 8
+	got, err := lines.ParseReady("ready cancel shortest-timeout=1500 wire=0.4 lane=8 build=v1\r")
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
@@ -45,14 +45,15 @@ func TestParseCause(t *testing.T) {
 
 func TestMalformed(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                                "expected",
-		"ready":                           "expected",
-		"hello wire=0.3":                  "expected",
-		"ready wire=0.5":                  "wire: ",
-		"ready wire=0.3 fast":             `"fast" is not one of`,
-		"ready wire=0.3 cancel=no":        "takes no value",
-		"ready wire=0.3 reply-timeout=5s": "whole number",
-		"ready wire=0.3 slack=-1":         "whole number",
+		"":                          "expected",
+		"ready":                     "expected",
+		"hello wire=0.3":            "expected",
+		"ready wire=0.5":            "wire: ",
+		"ready wire=0.3 fast":       `"fast" is not one of`,
+		"ready wire=0.3 cancel=no":  "takes no value",
+		"ready wire=0.3 slack=5s":   "whole number",
+		"ready wire=0.3 every-node": "every-node is no trait any more: leave it out",
+		"ready wire=0.3 slack=-1":   "whole number",
 	} {
 		_, err := lines.ParseReady(line)
 		require.ErrorContains(t, err, want, line)

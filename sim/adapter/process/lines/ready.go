@@ -1,6 +1,7 @@
 package lines
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,9 +17,9 @@ import (
 const numberMax = 3_600_000
 
 // ParseReady parses a driver's first line. After "ready" come words in any order, of which only wire=0.3 or wire=0.4 is
-// required. Each sets the field of [trace.Traits] with the same name: a flag such as every-node, a count such as
-// lane=8, or milliseconds such as reply-timeout=500. Slack is 100 ms by default. build=WORD names the version of the
-// library. sim/drivers/README.md lists them all.
+// required. Each sets the field of [trace.Traits] with the same name: a flag such as cancel, a count such as lane=8, or
+// milliseconds such as shortest-timeout=500. build=WORD names the version of the library. sim/drivers/README.md lists
+// them all.
 //
 // An error quotes the line and says what was expected.
 func ParseReady(line string) (trace.Traits, error) {
@@ -29,11 +30,14 @@ func ParseReady(line string) (trace.Traits, error) {
 		return trace.Traits{}, malformed(line, err)
 	}
 
-	t := trace.Traits{Slack: 100 * time.Millisecond, Sockets: true}
+	t := trace.Traits{Sockets: true}
 	fields := fieldsOf(&t)
 	for _, word := range words[1:] {
 		name, value, _ := strings.Cut(word, "=")
 		field, ok := fields[name]
+		if err := trace.RemovedTrait(name); err != nil {
+			return trace.Traits{}, malformed(line, err)
+		}
 		if !ok {
 			err := fmt.Errorf("%.40q is not one of %v", name, slices.Sorted(maps.Keys(fields)))
 			return trace.Traits{}, malformed(line, err)
@@ -42,46 +46,24 @@ func ParseReady(line string) (trace.Traits, error) {
 			return trace.Traits{}, malformed(line, fmt.Errorf("%s: %w", name, err))
 		}
 	}
+	t.Slack = cmp.Or(t.Slack, trace.DefaultSlack)
 	return t, nil
 }
 
 // fieldsOf maps the names in a "ready" line to pointers into t.
 func fieldsOf(t *trace.Traits) map[string]any {
 	return map[string]any{
-		"wire":               &t.Wire,
-		"cancel":             &t.Cancel,
-		"detached-release":   &t.DetachedRelease,
-		"repeated-release":   &t.RepeatedRelease,
-		"every-node":         &t.EveryNode,
-		"checks-leader":      &t.ChecksLeader,
-		"redials":            &t.Redials,
-		"strict-wait":        &t.StrictWait,
-		"fails-fast":         &t.FailsFast,
-		"keeps-waiters":      &t.KeepsWaiters,
-		"joins-releases":     &t.JoinsReleases,
-		"retries-auth":       &t.RetriesAuth,
-		"regrant":            &t.Regrant,
-		"slack":              &t.Slack,
-		"dial-timeout":       &t.DialTimeout,
-		"dial-timeout-max":   &t.DialTimeoutMax,
-		"handshake-timeout":  &t.HandshakeTimeout,
-		"write-timeout":      &t.WriteTimeout,
-		"reply-timeout":      &t.ReplyTimeout,
-		"reply-stall":        &t.ReplyStall,
-		"reply-stall-max":    &t.ReplyStallMax,
-		"heartbeat":          &t.Heartbeat,
-		"queue-timeout":      &t.QueueTimeout,
-		"no-leader-backoff":  &t.NoLeaderBackoff,
-		"not-active-backoff": &t.NotActiveBackoff,
-		"auth-backoff":       &t.AuthBackoff,
-		"backoff-max":        &t.BackoffMax,
-		"dial-every":         &t.DialEvery,
-		"max-acquires":       &t.MaxAcquires,
-		"max-releases":       &t.MaxReleases,
-		"max-held":           &t.MaxHeld,
-		"lane":               &t.Lane,
-		"lane-timeout":       &t.LaneTimeout,
-		"build":              nil, // it only has to change the line
+		"wire":             &t.Wire,
+		"regrant":          &t.Regrant,
+		"cancel":           &t.Cancel,
+		"repeated-release": &t.RepeatedRelease,
+		"shortest-timeout": &t.ShortestTimeout,
+		"longest-timeout":  &t.LongestTimeout,
+		"slack":            &t.Slack,
+		"capacity":         &t.Capacity,
+		"lane":             &t.Lane,
+		"slow-leader":      &t.SlowLeader,
+		"build":            nil, // it only has to change the line
 	}
 }
 

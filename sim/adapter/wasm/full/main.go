@@ -44,9 +44,8 @@ import (
 
 // traits describe the I/O loop, and package wasm adds the limits of the core.
 var traits = trace.Traits{
-	Slack:           250*time.Millisecond + retryPause, // after a failed write, the loop keeps reading for 250 ms
-	Shutdown:        true,
-	DetachedRelease: true,
+	Slack:    250*time.Millisecond + retryPause, // after a failed write, the loop keeps reading for 250 ms
+	Shutdown: true,
 }
 
 const (

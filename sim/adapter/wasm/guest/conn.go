@@ -190,7 +190,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	c.env.Yield()
 
 	if !bytes.Equal(p, before) {
-		abort(adapter.PropertyContract, "write buffer", "the client changed a buffer while Write was using it")
+		abort(adapter.PropertyInterface, "write buffer", "the client changed a buffer while Write was using it")
 	}
 	if err != nil {
 		return n, c.failure("write", err)

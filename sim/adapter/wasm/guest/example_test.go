@@ -12,7 +12,7 @@ import (
 
 // This is the main function of a guest. Package ticketing/sim/example is a complete one.
 func Example() {
-	traits := trace.Traits{Slack: 250 * time.Millisecond, QueueTimeout: 10 * time.Second, BackoffMax: time.Minute}
+	traits := trace.Traits{Slack: 250 * time.Millisecond}
 	failed := func(err error) trace.Outcome {
 		switch {
 		case err == nil:

@@ -1,0 +1,87 @@
+package facts
+
+import (
+	"fmt"
+
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
+
+// A Mark keeps what a report needs of an earlier event of a client. Unlike a trace.Event it has no slices, so it stays
+// valid when the simulator reuses its buffers.
+type Mark struct {
+	Step  int64
+	Conn  trace.ConnID
+	Token uint64
+	Size  uint32
+
+	wait, lease            uint32
+	at, deadline           trace.Time
+	op                     trace.OpID
+	id, owner, offset      uint64
+	key, node, ownerClient int16
+	leaderCheck, failed    bool
+
+	Kind  trace.Kind
+	Frame wire.Op
+}
+
+// MarkOf returns the mark of e.
+func MarkOf(e *trace.Event) Mark {
+	return Mark{
+		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
+		wait: e.Wait, lease: e.Lease, at: e.At, deadline: e.Deadline, op: e.Op,
+		id: e.ID, owner: e.Owner.N, offset: e.Offset, key: e.Key, node: e.Node, ownerClient: e.Owner.Client,
+		leaderCheck: e.LeaderCheck, failed: e.Failed,
+	}
+}
+
+// MarkOfKind returns a mark for an event of which only the kind is known.
+func MarkOfKind(kind trace.Kind) Mark { return Mark{Kind: kind} }
+
+// EventOf rebuilds the event that m was made from, as far as m has kept it.
+func (c *Client) EventOf(m *Mark) *trace.Event {
+	return &trace.Event{
+		Client: c.Index, At: m.at, Deadline: m.deadline, Step: m.Step, Conn: m.Conn, Op: m.op,
+		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.Token, Offset: m.offset,
+		Wait: m.wait, Lease: m.lease, Size: int(m.Size),
+		Key: m.key, Node: m.node, Kind: m.Kind, Frame: m.Frame, LeaderCheck: m.leaderCheck, Failed: m.failed,
+	}
+}
+
+// Carries reports whether m is a reply with the result that a call returns in e.
+func (m *Mark) Carries(e *trace.Event) bool {
+	switch e.Outcome {
+	case trace.Granted:
+		return m.Frame == wire.OpGranted && m.Token == e.Token
+	case trace.Declined: // The client hands the grant back, so the caller gets no token to compare.
+		return m.Frame == wire.OpGranted
+	case trace.TimedOut, trace.Expired:
+		return m.Frame == wire.OpTimedOut
+	case trace.Busy:
+		return m.Frame == wire.OpBusy
+	case trace.Released:
+		return m.Frame == wire.OpReleased
+	case trace.NotFound:
+		return m.Frame == wire.OpNotFound
+	}
+	return false
+}
+
+// String describes a read or a reply in a noun phrase, such as `the reply "busy a" at 1.500000 s`.
+func (m Mark) String() string {
+	var what string
+	switch {
+	case m.Kind == trace.BytesReceived:
+		// A frame replaces its read as the client's input, and so does a malformed one. This read has brought neither.
+		what = "the start of a valid frame"
+	case m.Frame == wire.OpNone:
+		what = "the malformed frame"
+	case m.key == trace.None:
+		what = fmt.Sprintf("the frame %q", m.Frame)
+	default:
+		e := trace.Event{Frame: m.Frame, Key: m.key, Token: m.Token}
+		what = fmt.Sprintf("the reply %q", e.Label())
+	}
+	return what + " at " + trace.Seconds(m.at) + " s"
+}

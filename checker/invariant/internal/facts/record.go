@@ -1,0 +1,622 @@
+package facts
+
+import (
+	"slices"
+
+	"ticketing/client/wire"
+	"ticketing/model/fault"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+	"ticketing/model/wire03"
+)
+
+// Reset forgets all facts, for a new run. Config, Server and Index must be set.
+func (c *Client) Reset() {
+	c.CopyFrom(&Client{Clock: newClock(c.Traits.Slack), Health: Health{Since: Never}})
+}
+
+// Begin prepares the facts for the checks of e, which is an event of the client or its callers, its crash, a jump of
+// its clock or a fault that strikes it. It reports whether any running time has passed since the event before.
+func (c *Client) Begin(e *trace.Event) (timePassed bool) {
+	// At a clock jump, e.Local is the reading after the jump. The clock did show the one before, and a client that was
+	// just starting up may have read it without any event.
+	slept := c.advance(e.Local - e.Jump)
+	if c.Health.Since.Step == Never.Step && !c.Health.faulty && c.Server.Leader() != trace.None {
+		c.recordHealed(e, slept)
+	}
+
+	c.BeginsStep = !c.inStep
+	c.inStep = e.Kind != trace.StepEnded && e.Kind != trace.ClockJumped // A jump happens between two steps.
+	c.Call, c.Conn, c.Request = nil, nil, nil
+	if e.Op != 0 && e.Kind != trace.AcquireCalled && e.Kind != trace.ReleaseCalled {
+		c.Call = c.FindCall(e.Op)
+	}
+	if e.Conn != 0 {
+		c.Conn = c.FindConn(e.Conn)
+	}
+
+	switch e.Kind {
+	case trace.ReplyRead:
+		if c.Conn != nil && c.Conn.Down {
+			c.Conn = nil // A connection that the client has closed delivers nothing.
+		}
+		c.Request = c.answeredBy(e)
+	case trace.FrameSent, trace.FrameUnsent:
+		name := NameOf(e)
+		c.Request = First(c.Requests, func(req *Request) bool {
+			return !req.Sent && req.Name == name && req.Conn == e.Conn
+		})
+	}
+	return slept > 0
+}
+
+// EndRun lets endless time pass, so that all that the client has left undone is overdue. It will never be woken again.
+func (c *Client) EndRun() {
+	c.Step++
+	c.Highest += forever
+	c.Running += forever
+	c.free += forever
+}
+
+// answeredBy returns the request that the frame in e answers, or nil.
+func (c *Client) answeredBy(e *trace.Event) *Request {
+	switch {
+	case c.Conn == nil:
+		return nil
+	case isByID(e):
+		return c.requestWithID(e)
+	case IsResult(e.Frame):
+		return c.FindRequest(e.Conn, NameOf(e))
+	}
+	return nil
+}
+
+// recordHealed sets the start of a healthy period, in the first event of the client after it has begun. That start is
+// known only on the simulator's clock, and the client's may be slower. slept is the running time that has just passed.
+func (c *Client) recordHealed(e *trace.Event, slept trace.Time) {
+	passed := e.At - c.Health.changedAt
+	passed -= passed / 1_000_000 * trace.Time(c.ClientPPM)
+	c.Health.Since = c.Now().Add(-min(slept, passed))
+}
+
+// RecordEnvironment records an event of the server or the nemesis. Such an event needs no Begin, and no check sees it.
+func (c *Client) RecordEnvironment(e *trace.Event) {
+	h := &c.Health
+	switch {
+	case e.Kind == trace.LockGranted && e.Owner.Client == c.Index:
+		if owner := c.owners.Find(Name{ID: e.Owner.N}); owner != nil {
+			owner.Token = e.Token
+		}
+	case e.Kind == trace.LockFreed && e.Released:
+		if g := c.grants.Find(ReleaseOf(e)); g != nil {
+			g.Freed = true
+		}
+	case e.Kind == trace.ReplyForged && e.Client == c.Index:
+		c.recordForgery(e)
+	case e.Kind == trace.FaultsBegan, e.Kind == trace.FaultsEnded:
+		h.faulty = e.Kind == trace.FaultsBegan
+		fallthrough
+	case e.Kind == trace.LeaderChanged, e.Fault == fault.NoConnection: // A refused dial may have been to the leader.
+		h.Since, h.changedAt = Never, e.At
+	case e.Fault != fault.None && e.Fault.Row().Poses:
+		h.Posing |= 1 << e.Node
+	}
+}
+
+// recordForgery records that a node has forged or replaced the reply in e.
+func (c *Client) recordForgery(e *trace.Event) {
+	if conn := c.FindConn(e.Conn); conn != nil {
+		conn.forged = true
+		if e.Frame == wire.OpGranted {
+			c.grants.Add(ReleaseOf(e)).Forged = true
+		}
+	}
+}
+
+// Record stores the event that was passed to Begin.
+func (c *Client) Record(e *trace.Event) {
+	switch e.Kind {
+	case trace.StepEnded:
+		c.Step++
+		c.wake = e.Timer
+		c.Input.Kind, c.Input.Conn, c.Input.Answered = trace.Nothing, 0, false
+		c.forgetStrays()
+	case trace.AcquireCalled, trace.ReleaseCalled:
+		c.recordCall(e)
+	case trace.CloseCalled:
+		c.Shutdown = Shutdown{Called: true, Call: MarkOf(e), CalledAt: c.Now()}
+	case trace.CancelCalled:
+		if c.Call != nil && !c.Call.Cancelled {
+			c.recordCancel(e, c.Call)
+		}
+	case trace.OutcomeReached:
+		c.recordReturn(e)
+	case trace.DialStarted:
+		c.recordDial(e)
+	case trace.ClientCrashed, trace.ClientStopped:
+		c.CopyFrom(&Client{Clock: c.Clock, Health: c.Health}) // The next incarnation inherits nothing else.
+	default:
+		if e.Kind == trace.FaultInjected && e.Fault.Row().Suspends {
+			c.resumes = c.Highest + e.Pause
+		} else if c.Conn != nil {
+			c.recordOnConn(e, c.Conn)
+		}
+	}
+}
+
+// recordOnConn records an event of one connection.
+func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
+	switch e.Kind {
+	case trace.ConnOpened:
+		conn.Open = true
+	case trace.FrameWritten:
+		if e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease {
+			c.recordRequest(e, conn)
+		}
+	case trace.WriteStarted:
+		conn.Writing = true
+		conn.WriteAt = c.timerStart()
+		conn.Write = MarkOf(e)
+		conn.MidFrame = len(e.Word) > 0 // Word has the incomplete frame at the end of the write, if there is one.
+	case trace.FrameSent, trace.FrameUnsent:
+		if c.Request != nil { // Otherwise the frame is no request, or has its reply already.
+			c.recordFrameEnd(e, conn)
+		}
+	case trace.WriteEnded:
+		c.WroteAt = c.Now()
+		conn.Torn = conn.Torn || c.Tears(e)
+		conn.Writing = false
+		conn.Greeted = conn.Greeted || c.greetsByWriting()
+	case trace.FaultInjected:
+		conn.Torn = conn.Torn || c.Tears(e)
+	case trace.BytesReceived:
+		c.Input = Input{Mark: MarkOf(e), Rule: rule.Fatal} // That rule is about telling valid bytes from invalid ones.
+		c.recordUnparsed(e)
+	case trace.ReplyRead:
+		c.recordFrame(e, conn)
+	case trace.ReadWhilePreempted:
+		for i := range c.Calls {
+			if call := &c.Calls[i]; call.Conn == conn.ID && call.Stage == Answered {
+				call.ReadEarly = true
+			}
+		}
+	case trace.ConnClosed:
+		c.recordDown(conn)
+	case trace.ConnEnded:
+		c.recordDown(conn)
+		c.recordEnd(e, conn)
+	}
+}
+
+// GoesDown reports whether e is the first event that closes or ends its connection.
+func (c *Client) GoesDown(e *trace.Event) bool {
+	return (e.Kind == trace.ConnClosed || e.Kind == trace.ConnEnded) && c.Conn != nil && !c.Conn.Down
+}
+
+// Tears reports whether e makes its connection useless although that is still up: a write fails or is short, or the
+// client's own transport gives the connection up.
+func (c *Client) Tears(e *trace.Event) bool {
+	if c.Conn == nil {
+		return false
+	}
+	if e.Kind == trace.WriteEnded {
+		return e.Failed || e.Size < int(c.Conn.Write.Size)
+	}
+	return e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure
+}
+
+// recordCall records the start of an acquire or a release.
+func (c *Client) recordCall(e *trace.Event) {
+	i := len(c.Calls)
+	for i > 0 && c.Calls[i-1].Op > e.Op {
+		i--
+	}
+	c.Calls = slices.Insert(c.Calls, i, Call{
+		Name: Name{Key: int32(e.Key)}, Op: e.Op, Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
+		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: MarkOf(e),
+	})
+
+	call := &c.Calls[i]
+	if e.Kind == trace.ReleaseCalled {
+		c.recordRelease(call, ReleaseOf(e))
+	} else if e.Deadline != 0 {
+		call.Deadline = c.at(e.Local + e.Deadline)
+	}
+	if e.Fault == fault.DoneContext {
+		call.DoneBefore = true
+		c.recordCancel(e, call)
+	}
+}
+
+// recordRelease records that call is a Release of the grant with the given name.
+func (c *Client) recordRelease(call *Call, name Name) {
+	call.Name = name
+	g := c.grants.Add(name)
+	isFirst := !g.ReleaseCalled
+	g.ReleaseCalled = true
+	if isFirst && !g.Orphaned {
+		return
+	}
+
+	call.Repeated = !isFirst
+	call.overlaps = g.detached
+	for i := range c.Calls {
+		if other := &c.Calls[i]; other.Name == name && other != call {
+			other.Repeated, other.overlaps, call.overlaps = true, true, true
+		}
+	}
+
+	// The client may let the call join a request that is under way for the same grant.
+	for i := range c.Requests {
+		if req := &c.Requests[i]; req.Name == name && !(req.Sent && c.FindConn(req.Conn).Down) {
+			call.overlaps = true
+			c.attach(call, req)
+		}
+	}
+}
+
+func (c *Client) recordCancel(e *trace.Event, call *Call) {
+	call.Cancelled = true
+	call.CancelledAt = c.Now()
+	call.Cancel = MarkOf(e)
+	if call.Release {
+		c.grants.Find(call.Name).detached = true
+	}
+}
+
+// recordReturn forgets the call that returns in e. It records what that means for its grant, and for a request that it
+// leaves behind.
+func (c *Client) recordReturn(e *trace.Event) {
+	if e.Op == trace.CloseOp {
+		c.Shutdown.Returned, c.Shutdown.ReturnedAt = true, c.Now()
+	}
+	call := c.Call
+	if call == nil {
+		return
+	}
+	if s := c.strayFor(e); s != nil {
+		c.taintConn(s.reply.Conn)
+	}
+	if o, ok := c.OrphanOf(e); ok {
+		c.grants.Add(o.Name).Orphaned = true
+	}
+	if e.Outcome == trace.Granted {
+		c.grants.Add(call.GrantName(e.Token)).Held = true
+	}
+
+	conn, name, leavesRequest := call.Conn, call.Name, call.WaitsOn(call.Conn)
+	c.Calls = Remove(c.Calls, call)
+	waitsToo := func(other *Call) bool { return other.Name == name && other.WaitsOn(conn) }
+	if !leavesRequest || First(c.Calls, waitsToo) != nil {
+		return
+	}
+	for i := range c.Requests {
+		if req := &c.Requests[i]; req.Name == name && req.Conn == conn {
+			req.Abandoned = true
+		}
+	}
+}
+
+// recordDial adds the connection that e dials.
+func (c *Client) recordDial(e *trace.Event) {
+	if First(c.Conns, (*Conn).SawFatal) == nil {
+		c.words = c.words[:0]
+	}
+	c.Conns = append(c.Conns, Conn{ID: e.Conn, Node: e.Node, DialedAt: c.timerStart(), Dial: MarkOf(e)})
+	if c.MostConns == 0 {
+		c.FirstDialAt = c.Now()
+	}
+	c.MostConns = max(c.MostConns, c.UsableConns())
+}
+
+// UsableConns returns the number of connections for which [Conn.IsUsable] holds.
+func (c *Client) UsableConns() (count int) {
+	for i := range c.Conns {
+		if c.Conns[i].IsUsable() {
+			count++
+		}
+	}
+	return count
+}
+
+// recordRequest records the acquire or release that is being written in e.
+func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
+	c.Requests = append(c.Requests, Request{
+		Name: NameOf(e), Conn: conn.ID, Wait: Millis(e.Wait), Lease: Millis(e.Lease), WrittenAt: c.timerStart(),
+		Abandoned: true, Frame: MarkOf(e), wireID: e.ID,
+	})
+	req := &c.Requests[len(c.Requests)-1]
+	c.recordStrayClaimed(req)
+
+	switch {
+	case req.IsLeaderCheck():
+		// A node has forged a grant of the check's token, whose release is the very same frame as a check. The trace
+		// cannot tell which of the two this is, nor which of them a reply answers.
+		if c.WasDelivered(wire03.LeaderCheckToken) {
+			c.taintConn(conn.ID)
+		}
+		return
+	case req.Release:
+		c.recordReleaseWritten(req)
+	default:
+		owner := c.owners.Add(Name{ID: req.ID})
+		owner.conn = conn.ID
+		if !owner.Sent {
+			// No earlier frame with this owner has reached the server, so the lease cannot have begun before now.
+			owner.LeaseEnds = c.Highest + Millis(e.Lease)
+		}
+		if c.Call != nil {
+			c.attach(c.Call, req)
+		}
+	}
+	conn.Used = true
+}
+
+// recordReleaseWritten makes req the latest request of every open release of its grant, because the frame does not say
+// whose it is.
+func (c *Client) recordReleaseWritten(req *Request) {
+	g := c.grants.Find(req.Name)
+	if g == nil {
+		return
+	}
+	g.Written = true
+	for i := range c.Calls {
+		if call := &c.Calls[i]; call.Name == req.Name {
+			// If the call has a request under way already, this one may be somebody else's.
+			call.overlaps = call.overlaps || call.Stage != Queued && !call.Lost
+			c.attach(call, req)
+		}
+	}
+}
+
+// attach makes req the latest request of call.
+func (c *Client) attach(call *Call, req *Request) {
+	call.Rejections = c.RejectionsInARow(call)
+	call.SentBefore = call.MayBeSent()
+	call.Tries++
+	call.Name = req.Name
+	call.Conn = req.Conn
+	call.WireWait = req.Wait
+	call.ReplyDue = req.WrittenAt.Add(req.Wait)
+	call.Lost, call.AfterFatal = false, false
+	call.Reply = Mark{}
+	call.Tainted = call.Tainted || c.FindConn(req.Conn).Tainted
+	req.Abandoned = false
+	if req.Sent {
+		call.Sent = true
+		c.setStage(call, Awaiting)
+	} else {
+		c.setStage(call, Writing)
+	}
+}
+
+func (c *Client) setStage(call *Call, s Stage) {
+	call.Stage = s
+	call.ChangedAt = c.Now()
+}
+
+// recordFrameEnd records the event that tells, at the end of a write, whether one of its requests was sent.
+func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
+	name, sent := c.Request.Name, e.Kind == trace.FrameSent
+	if sent {
+		c.recordSent(c.Request)
+	} else {
+		c.Requests = Remove(c.Requests, c.Request)
+	}
+
+	for i := range c.Calls {
+		switch call := &c.Calls[i]; {
+		case call.Name != name || !call.WaitsOn(conn.ID):
+		case !sent:
+			call.Tries--
+			c.setStage(call, Queued)
+		case conn.Down:
+			call.Sent, call.Lost = true, true
+			c.setStage(call, Queued)
+		default:
+			call.Sent = true
+			c.setStage(call, Awaiting)
+		}
+	}
+}
+
+// recordSent records that the transport has accepted a byte of req.
+func (c *Client) recordSent(req *Request) {
+	req.Sent = true
+	if !req.Release {
+		c.owners.Find(Name{ID: req.ID}).Sent = true
+	} else if g := c.grants.Find(req.Name); g != nil {
+		g.Sends = min(g.Sends+1, 2)
+	}
+}
+
+// recordFrame records a complete frame that conn delivers.
+func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
+	if e.Frame == wire.OpKeepAlive && c.Input.Kind == trace.ReplyRead {
+		return // A keep-alive means nothing, so the client is reacting to the frame before it.
+	}
+	c.Input = Input{Mark: MarkOf(e), Rule: ruleFor(e), Answered: c.Request != nil}
+	c.recordUnparsed(e)
+	if o, ok := c.OrphanOf(e); ok {
+		c.grants.Add(o.Name).Orphaned = true
+	}
+	if IsResult(e.Frame) && (c.Request != nil || !isByID(e)) {
+		c.recordGrantReply(e, conn)
+	}
+
+	switch {
+	case c.Request != nil:
+		c.recordAnswer(e, conn, c.Request)
+	case c.IsFatal(e):
+		c.recordFatal(e, conn)
+	case e.Frame == wire.OpChallenge:
+		conn.Challenged = true
+	case e.Frame == wire.OpAccepted:
+		conn.Greeted = true
+	}
+}
+
+// ruleFor returns the rule that says how to handle the frame in e.
+func ruleFor(e *trace.Event) rule.Invariant {
+	switch {
+	case IsResult(e.Frame):
+		return rule.Match
+	case e.Frame == wire.OpMoved:
+		return rule.Moved
+	case e.Frame == wire.OpNotice:
+		return rule.Notice
+	case e.Frame == wire.OpIndeterminate:
+		return rule.NoResend
+	case ErrorCode(e) != "":
+		return rule.Backoff
+	}
+	return rule.Fatal
+}
+
+// recordFatal records the fatal frame in e.
+func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
+	unmatched := IsResult(e.Frame) || isByID(e)
+	if unmatched {
+		c.recordStray(e)
+	}
+	if conn.SawFatal() {
+		return
+	}
+
+	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.Mark, c.Input.Rule, c.Now()
+	if unmatched {
+		conn.FatalRule = rule.Unmatched
+	}
+	conn.fatalWord = [2]int{len(c.words), len(c.words) + len(e.Word)}
+	c.words = append(c.words, e.Word...)
+}
+
+// recordGrantReply records what the reply in e says about a grant, if it is an A, R or N.
+func (c *Client) recordGrantReply(e *trace.Event, conn *Conn) {
+	g := c.grants.Find(ReleaseOf(e))
+	if e.Frame == wire.OpGranted {
+		g = c.grants.Add(ReleaseOf(e))
+		g.Delivered = true
+	}
+	if g != nil {
+		g.Released = g.Released || e.Frame == wire.OpReleased
+		g.NotFound = g.NotFound || e.Frame == wire.OpNotFound
+		g.Forged = g.Forged || conn.forged
+	}
+}
+
+// recordAnswer forgets req, which the frame in e answers, and gives the reply to the calls that wait for it.
+func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
+	rules := c.replyRules(e, req)
+	c.Input.Rule = MostSpecific(rules)
+	conn.Greeted, conn.Admitted = true, true
+	conn.Proven = conn.Proven || IsResult(e.Frame) && !req.IsLeaderCheck() && !conn.SawFatal()
+	conn.HeardAt = c.Now()
+	if !req.Sent { // The reply proves it.
+		c.recordSent(req)
+	}
+	if e.Frame == wire.OpGranted && !req.Abandoned {
+		c.grants.Find(ReleaseOf(e)).Claimed = true
+		c.HighestToken = max(c.HighestToken, e.Token)
+	}
+
+	name := req.Name
+	c.Requests = Remove(c.Requests, req)
+	for i := range c.Calls {
+		call := &c.Calls[i]
+		if call.Name != name || !call.WaitsOn(conn.ID) {
+			continue
+		}
+		call.Reply, call.ReplyRules = c.Input.Mark, rules
+		call.Sent = true
+		call.AfterFatal = conn.SawFatal()
+		call.forged = conn.forged
+		c.setStage(call, Answered)
+		if !IsResult(e.Frame) {
+			recordDismissal(call)
+		}
+	}
+}
+
+// replyRules returns the rules that require the reply in e to complete the call of req.
+func (c *Client) replyRules(e *trace.Event, req *Request) rule.Set {
+	rules := ruleFor(e).Set()
+	if !IsResult(e.Frame) {
+		return rules
+	}
+	if oldest := First(c.Requests, func(other *Request) bool { return other.Conn == req.Conn }); oldest != req {
+		rules |= rule.NoFIFO.Set()
+	}
+	if c.isSending(req) {
+		rules |= rule.RegisterFirst.Set()
+	}
+	if e.Frame == wire.OpTimedOut || e.Frame == wire.OpNotFound {
+		rules |= rule.Values.Set()
+	}
+	if e.Frame == wire.OpBusy {
+		rules |= rule.Busy.Set()
+	}
+	return rules
+}
+
+// MostSpecific returns the rule to blame if the client neglects what several rules require. For example, a B that it
+// ignores breaks both match and busy, and is reported under busy.
+func MostSpecific(rules rule.Set) rule.Invariant {
+	for _, i := range [...]rule.Invariant{rule.RegisterFirst, rule.Busy, rule.Values, rule.NoFIFO} {
+		if rules.Has(i) {
+			return i
+		}
+	}
+	for i := range rules.All {
+		return i
+	}
+	return rule.Match
+}
+
+// isSending reports whether the client may still be inside the function that writes req. If it registers its waiters
+// only after that function, it misses a reply that comes now.
+func (c *Client) isSending(req *Request) bool {
+	if c.Traits.Sockets {
+		// A real process leaves the system call as soon as its socket has the bytes, whenever the simulator ends the
+		// write. It is still inside only if a thread is preempted, and no running time has passed since the write.
+		return c.Highest < c.resumes && req.WrittenAt.Running == c.Running
+	}
+	return !req.Sent
+}
+
+// recordDown records that either side has closed conn. The connection is kept until it has ended.
+func (c *Client) recordDown(conn *Conn) {
+	if conn.Down {
+		return
+	}
+	conn.Down = true
+	for i := range c.Calls {
+		switch call := &c.Calls[i]; {
+		case call.Conn != conn.ID:
+		case call.Stage == Awaiting:
+			call.Lost = true
+			c.setStage(call, Queued)
+		case call.Stage == Answered: // The client may not have read the reply.
+			call.Lost = true
+		}
+	}
+}
+
+// recordEnd forgets a connection and its requests.
+func (c *Client) recordEnd(e *trace.Event, conn *Conn) {
+	id := conn.ID
+	for i := range c.Calls {
+		if call := &c.Calls[i]; call.Conn == id {
+			call.Ended = MarkOf(e)
+		}
+	}
+	c.EndedAt = c.Now()
+	if conn.Open {
+		c.OpenUntil = c.Now()
+	}
+	if conn.Writing {
+		c.WroteAt = c.Now()
+	}
+	c.Conns = Remove(c.Conns, conn)
+	c.Requests = slices.DeleteFunc(c.Requests, func(req Request) bool { return req.Conn == id })
+}

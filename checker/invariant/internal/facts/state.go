@@ -1,0 +1,154 @@
+package facts
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"ticketing/model/trace"
+)
+
+// CopyFrom makes c equal to src. It keeps its memory, and its Config, Server and Index.
+func (c *Client) CopyFrom(src *Client) {
+	old := *c
+	*c = *src
+	c.Config, c.Server, c.Index = old.Config, old.Server, old.Index
+	c.Call, c.Conn, c.Request = nil, nil, nil
+	c.Calls = append(old.Calls[:0], src.Calls...)
+	c.Conns = append(old.Conns[:0], src.Conns...)
+	c.Requests = append(old.Requests[:0], src.Requests...)
+	c.owners = append(old.owners[:0], src.owners...)
+	c.grants = append(old.grants[:0], src.grants...)
+	c.strays = append(old.strays[:0], src.strays...)
+	c.words = append(old.words[:0], src.words...)
+}
+
+// An Encoder builds the canonical encoding of the facts about a client, and of the checks on it, between two steps. The
+// model checker merges states whose encodings are equal. Its clients have no slack and are never woken late, so only
+// the running time is encoded.
+type Encoder struct {
+	*Client
+	Dst []byte
+
+	present trace.Time // the running time of the encoding; the clock stands at the client's latest event
+}
+
+// Encoder returns an encoder that appends to dst. reading is what the client's clock shows at present.
+func (c *Client) Encoder(reading trace.Time, dst []byte) Encoder {
+	return Encoder{Client: c, Dst: dst, present: c.Running + c.sleptUntil(reading)}
+}
+
+// Facts encodes the facts. A moment is encoded as long as what it belongs to lasts, whichever check reads it.
+func (e *Encoder) Facts() {
+	e.Uints(uint64(len(e.Calls)), uint64(len(e.Conns)), uint64(len(e.Requests)), uint64(len(e.owners)),
+		uint64(len(e.grants)), e.HighestToken, uint64(e.MostConns))
+	e.Flags(e.Shutdown.Called, e.Shutdown.Returned)
+	if e.Shutdown.Called && !e.Shutdown.Returned {
+		e.Moment(e.Shutdown.CalledAt)
+	}
+
+	for i := range e.Calls {
+		e.call(&e.Calls[i])
+	}
+	for i := range e.Conns {
+		e.conn(&e.Conns[i])
+	}
+	for i := range e.Requests {
+		req := &e.Requests[i]
+		e.Name(req.Name)
+		e.ConnID(req.Conn)
+		e.Flags(req.Sent, req.Abandoned)
+		if conn := e.FindConn(req.Conn); conn != nil && !conn.Down {
+			e.Uints(uint64(req.Wait))
+			e.Moment(req.WrittenAt)
+		}
+	}
+	for _, o := range e.owners {
+		e.Name(o.Name)
+		e.Uints(o.Value.Token)
+		e.Flags(o.Value.Sent)
+	}
+	for i := range e.grants {
+		g := &e.grants[i].Value
+		e.Name(e.grants[i].Name)
+		e.Flags(g.Delivered, g.Claimed, g.Held, g.Orphaned, g.ReleaseCalled, g.Written, g.Released, g.NotFound)
+		e.Flags(g.Forged, g.detached)
+	}
+}
+
+func (e *Encoder) call(call *Call) {
+	e.Name(call.Name)
+	e.ConnID(call.Conn)
+	e.Uints(uint64(call.Op), uint64(call.Stage), uint64(call.Wait), uint64(call.Lease), uint64(call.Recovery),
+		uint64(call.WireWait), uint64(call.Tries), uint64(call.ReplyRules), uint64(call.Reply.Frame), call.Reply.Token)
+	e.Flags(call.Sent, call.Lost, call.Cancelled, call.Repeated, call.overlaps, call.Tainted)
+	e.Flags(call.AfterFatal, call.forged, e.Shutdown.Called && e.Precedes(e.Shutdown.CalledAt, call.Start))
+	e.Moment(call.Start)
+	e.Moment(call.Deadline)
+	e.Moment(call.ReplyDue)
+}
+
+func (e *Encoder) conn(conn *Conn) {
+	e.Uints(uint64(conn.Node+1), uint64(conn.FatalRule)) // The node may be trace.None, which is -1.
+	e.Flags(conn.Open, conn.Writing, conn.Torn, conn.Down, conn.Tainted, conn.forged, conn.SawFatal())
+	if conn.Down {
+		return
+	}
+	e.Flags(conn.Challenged, conn.Greeted, conn.Admitted, conn.Proven, conn.Used)
+	if conn.Admitted {
+		e.Moment(conn.HeardAt)
+	} else {
+		e.Moment(conn.DialedAt)
+	}
+	if conn.Writing {
+		e.Moment(conn.WriteAt)
+	}
+}
+
+// Moment encodes how long ago m was, or how far it is ahead.
+func (e *Encoder) Moment(m Moment) {
+	if m.Running >= forever {
+		e.Uints(0)
+		return
+	}
+	e.Uints(1)
+	e.Dst = binary.AppendVarint(e.Dst, int64(e.present-m.Running))
+}
+
+// Timer encodes the time that remains until span has passed after m. Unlike an age, that stops changing.
+func (e *Encoder) Timer(m Moment, span trace.Time) {
+	e.Uints(uint64(max(0, m.Running+span+2*Resolution-e.present)))
+}
+
+// ConnID encodes a connection by its position, or as none or ended. Its ID would tell apart states that differ only in
+// how often the client has dialed before.
+func (e *Encoder) ConnID(id trace.ConnID) {
+	if id == 0 {
+		e.Uints(0)
+		return
+	}
+	e.Uints(uint64(2 + slices.IndexFunc(e.Conns, func(conn Conn) bool { return conn.ID == id })))
+}
+
+// Name encodes n.
+func (e *Encoder) Name(n Name) {
+	e.Flags(n.Release)
+	e.Uints(n.ID, uint64(n.Key))
+}
+
+// Uints encodes each value as a varint.
+func (e *Encoder) Uints(values ...uint64) {
+	for _, v := range values {
+		e.Dst = binary.AppendUvarint(e.Dst, v)
+	}
+}
+
+// Flags packs up to eight flags into a byte.
+func (e *Encoder) Flags(flags ...bool) {
+	b := byte(0)
+	for i, on := range flags {
+		if on {
+			b |= 1 << i
+		}
+	}
+	e.Dst = append(e.Dst, b)
+}
