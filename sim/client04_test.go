@@ -23,6 +23,8 @@ type client04 struct {
 	links   []link04 // one for each node
 	calls   []*call04
 	leader  int
+	turn    int // the node that it has last tried without a hint
+	moves   int // how many M it has read
 	dials   trace.ConnID
 	effects []adapter.Effect
 }
@@ -145,8 +147,14 @@ func (c *client04) lose(l *link04) {
 	for _, k := range slices.Clone(c.calls) {
 		if k.link == l {
 			c.finish(k, trace.Failed, 0)
+			c.tryNextNode() // This one may take requests and never answer them.
 		}
 	}
+}
+
+func (c *client04) tryNextNode() {
+	c.turn++
+	c.leader = c.turn
 }
 
 func (c *client04) write(l *link04, m *wire.Message) {
@@ -220,7 +228,11 @@ var outcomes04 = map[wire.Op]trace.Outcome{
 func (c *client04) answer(k *call04, m *wire.Message) {
 	switch code := string(m.Text); {
 	case m.Op == wire.OpMoved:
+		// Broken nodes may name each other, so every fourth redirect leads to the next node in turn instead.
 		c.leader = int(m.Slot)
+		if c.moves++; c.moves%4 == 0 {
+			c.tryNextNode()
+		}
 	case code == wire.CodeNoLeader, code == wire.CodeNotActive, m.Op == wire.OpIndeterminate && c.bug == "no-resend":
 		c.leader++
 	default:
