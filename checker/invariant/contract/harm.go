@@ -111,7 +111,9 @@ func (k *delay) check(v *check.View, d *disturbance) {
 	call := facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.NeedsRequest() && v.HasReacted(call.Start) && d.hasFoundReady(v, call) && !v.IsShared(call)
 	})
-	if call == nil || v.IsWriting() || facts.First(v.Conns, waitsForRoom) != nil {
+	// The end of a write is an input too, after which a client that batches may linger again.
+	justWrote := v.IsWriting() || v.HasSlack() && !v.HasReacted(v.WroteAt)
+	if call == nil || justWrote || facts.First(v.Conns, waitsForRoom) != nil {
 		return
 	}
 
