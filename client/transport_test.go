@@ -254,19 +254,24 @@ func TestResetBeforeWrite(t *testing.T) {
 	})
 }
 
+// wrapConns returns a change of the options that passes each dialed connection through wrap.
+func wrapConns(wrap func(net.Conn) net.Conn) func(*client.Options) {
+	return func(o *client.Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, addr)
+			return wrap(conn), err
+		}
+	}
+}
+
 // oneByte is a connection that returns one byte at a time.
 type oneByte struct{ net.Conn }
 
 func (c oneByte) Read(b []byte) (int, error) { return c.Conn.Read(b[:1]) }
 
 func TestSingleBytes(t *testing.T) {
-	change := func(o *client.Options) {
-		dial := o.Dial
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := dial(ctx, addr)
-			return oneByte{conn}, err
-		}
-	}
+	change := wrapConns(func(conn net.Conn) net.Conn { return oneByte{conn} })
 	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		release(t, acquire(t, c, "key"), client.Released)
 		require.EqualValues(t, 1, c.Stats().Dials)
@@ -286,13 +291,7 @@ func (c endsWithGrant) Read(b []byte) (int, error) {
 
 // An io.Reader may return its last bytes together with an error, and they still count.
 func TestBytesWithEOF(t *testing.T) {
-	change := func(o *client.Options) {
-		dial := o.Dial
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := dial(ctx, addr)
-			return endsWithGrant{conn}, err
-		}
-	}
+	change := wrapConns(func(conn net.Conn) net.Conn { return endsWithGrant{conn} })
 	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		_, ok, err := c.Acquire(context.Background(), "key", minute)
 		require.NoError(t, err)
