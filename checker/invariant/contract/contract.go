@@ -84,13 +84,15 @@ func (k *Checks) Observe(v *check.View) {
 		countKept(v, d)
 	}
 	k.unwritten.observe(v)
-	k.cancels.observe(v)
 	k.orphans.observe(v, d)
-	k.hint.observe(v, d)
-	k.pause.observe(v, d)
-	k.pace.observe(v)
-	k.search.observe(v)
-	k.delay.observe(v, d)
+	if d.fresh || !v.IsRoutine() {
+		k.cancels.observe(v)
+		k.hint.observe(v, d)
+		k.pause.observe(v, d)
+		k.pace.observe(v)
+		k.search.observe(v)
+		k.delay.observe(v, d)
+	}
 
 	d.record(v)
 }

@@ -70,8 +70,6 @@ func (k *refusals) count() int { return bits.OnesCount8(k.nodes) }
 
 func (k *refusals) observe(v View) {
 	switch e := v.Event; {
-	case e.Kind == trace.StepEnded:
-		k.cleared = 0
 	case mayMissInput(v):
 		k.nodes |= k.cleared
 	case e.Kind != trace.ReplyRead || v.Conn == nil:
@@ -82,6 +80,8 @@ func (k *refusals) observe(v View) {
 		k.nodes |= 1 << max(0, v.Conn.Node) // The node is trace.None after a dial to an address that is not configured.
 	}
 }
+
+func (k *refusals) endStep() { k.cleared = 0 }
 
 func (k *refusals) encode(e *facts.Encoder) { e.Uints(uint64(k.nodes)) }
 

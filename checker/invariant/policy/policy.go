@@ -48,6 +48,9 @@ type Checks struct {
 // Observe checks an event of the core.
 func (k *Checks) Observe(v View) {
 	k.closeCause.update(v, &k.lane)
+	if v.IsRoutine() {
+		return
+	}
 
 	switch v.Event.Kind {
 	case trace.OutcomeReached:
@@ -79,6 +82,8 @@ func (k *Checks) CheckStep(v View) {
 	k.cancelled.check(v)
 	k.lane.check(v)
 	k.drain.check(v, &k.lane)
+	k.refusals.endStep()
+	k.room.endStep()
 }
 
 // CheckTimers reports what the core has had to do by now, and has not done.

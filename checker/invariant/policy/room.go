@@ -34,8 +34,6 @@ func (k *room) mayBeFull(call *facts.Call) bool { return k.full == call.Op }
 func (k *room) observe(v View) {
 	r := &k.reserved
 	switch e := v.Event; e.Kind {
-	case trace.StepEnded:
-		k.full = 0
 	case trace.AcquireCalled:
 		if isOver(v, false, v.MaxAcquires) {
 			k.full = e.Op
@@ -56,6 +54,8 @@ func (k *room) observe(v View) {
 		}
 	}
 }
+
+func (k *room) endStep() { k.full = 0 }
 
 // isOver reports whether one more release, or one more acquire, may take the core beyond a limit. Its load is the open
 // calls, and the requests whose callers have left.

@@ -44,6 +44,16 @@ func (v *View) Count(i rule.Invariant) {
 	v.Verdict.Score.Exercised |= i.Set()
 }
 
+// IsRoutine reports whether the current event only says that a step or a transfer of bytes goes on or is over. Most
+// events do. A check that looks only at calls, frames and the beginning or end of a connection can skip them.
+func (v *View) IsRoutine() bool {
+	switch v.Event.Kind {
+	case trace.StepEnded, trace.TimerFired, trace.WriteStarted, trace.FrameSent, trace.WriteEnded, trace.BytesReceived:
+		return true
+	}
+	return false
+}
+
 // CallText names a call in a report, as in "acquire of caller 2 of client 0".
 func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
 

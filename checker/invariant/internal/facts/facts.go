@@ -26,6 +26,7 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
+	"sort"
 
 	"ticketing/client/wire"
 	"ticketing/model/rule"
@@ -238,7 +239,6 @@ type Conn struct {
 	FatalRule rule.Invariant
 	FatalAt   Moment `state:"unused: slack"`
 	fatalWord [2]int `state:"report"` // the bounds of the frame's Word in Client.words
-
 }
 
 // SawFatal reports whether conn has delivered a fatal frame.
@@ -302,7 +302,15 @@ type Input struct {
 
 // FindCall returns the open call with an ID, or nil.
 func (c *Client) FindCall(op trace.OpID) *Call {
-	return First(c.Calls, func(call *Call) bool { return call.Op == op })
+	if i := c.searchCall(op); i < len(c.Calls) && c.Calls[i].Op == op {
+		return &c.Calls[i]
+	}
+	return nil
+}
+
+// searchCall returns the index at which the call with an ID is in c.Calls, or would be inserted.
+func (c *Client) searchCall(op trace.OpID) int {
+	return sort.Search(len(c.Calls), func(i int) bool { return c.Calls[i].Op >= op })
 }
 
 // FindConn returns the connection with an ID, or nil if there is none or it has ended.

@@ -207,10 +207,7 @@ func (c *Client) Tears(e *trace.Event) bool {
 
 // recordCall records the start of an acquire or a release.
 func (c *Client) recordCall(e *trace.Event) {
-	i := len(c.Calls)
-	for i > 0 && c.Calls[i-1].Op > e.Op {
-		i--
-	}
+	i := c.searchCall(e.Op)
 	c.Calls = slices.Insert(c.Calls, i, Call{
 		Name: Name{Key: int32(e.Key)}, Op: e.Op, Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
 		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: MarkOf(e),
