@@ -92,6 +92,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.dialect = dialects[p.Traits.Wire]
 	e.requests = e.requests[:0]
 	e.useNames(cmp.Or(p.Names, ShortNames))
+	e.indexKeys()
 
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.layOutSlots()

@@ -15,8 +15,9 @@ import (
 // window of time. Each step of the cluster fires one slot. Package state explains the struct tags, which say why a
 // field need not be copied or encoded for the model checker.
 type env struct {
-	p            Params `state:"config"`
-	names        Names  `state:"config"` // the addresses that clients are configured with, and the right secret
+	p            Params           `state:"config"`
+	names        Names            `state:"config"` // the addresses that clients are configured with, and the right secret
+	keyIndex     map[string]int16 `state:"config"` // the index of each key in Params.Keys
 	queue        clock.Queue
 	firstSlot    slots                   `state:"config"`
 	uses         [numSlotKinds]slotUse   `state:"own"`

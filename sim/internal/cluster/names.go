@@ -47,12 +47,18 @@ func (e *env) advertisedAddrs() []string { return e.names.Addrs[len(e.names.Addr
 
 // keyOf returns the index of key in Params.Keys, or trace.None.
 func (e *env) keyOf(key []byte) int16 {
-	for i, k := range e.p.Keys {
-		if k == string(key) {
-			return int16(i)
-		}
+	if i, ok := e.keyIndex[string(key)]; ok {
+		return i
 	}
 	return trace.None
+}
+
+// indexKeys prepares keyOf for the keys of a run. It makes a new map, because copies of the cluster share the old one.
+func (e *env) indexKeys() {
+	e.keyIndex = make(map[string]int16, len(e.p.Keys))
+	for i, key := range e.p.Keys {
+		e.keyIndex[key] = int16(i)
+	}
 }
 
 // secretOf returns the secret with which client c is configured. With the fault WrongSecret, the last client has a

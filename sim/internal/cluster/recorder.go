@@ -390,6 +390,7 @@ func (r *Recorder) acquireWritten(e *trace.Event) {
 		if c := &r.calls[i]; c.client == e.Client && c.op == e.Op {
 			c.owner = e.Owner
 			r.owners[e.Owner] = ownerOp{index: c.index, lease: e.Lease}
+			return
 		}
 	}
 }

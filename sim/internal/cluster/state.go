@@ -20,6 +20,7 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	from := &src.env
 	e.p = from.p
 	e.names = from.names
+	e.keyIndex = from.keyIndex
 	e.ending = from.ending
 	e.firstSlot = from.firstSlot
 	e.src = from.src
