@@ -74,10 +74,13 @@ func mayHaveTimedOut(v View, call *facts.Call) bool {
 	if v.MayHavePassed(call.Deadline, 0) || v.MayHavePassed(call.ReplyDue, v.Grace) {
 		return true
 	}
-	// The limit of a release covers all its tries. One that has joined another has the limit of that one.
-	searches := call.Stage == facts.Queued || call.Release
-	return searches && v.MayHavePassed(call.Start, searchLimit(v, call, call.Wait)) ||
-		v.IsShared(call) && v.IsTimerDue()
+	// A release that has joined another has the limit of that one, which the trace does not show. A limit ends a call
+	// when its timer fires, or else with the write that was pending then.
+	if v.IsShared(call) && (v.IsTimerDue() || v.WroteAt.Step == v.Step) {
+		return true
+	}
+	searches := call.Stage == facts.Queued || call.Release // The limit of a release covers all its tries.
+	return searches && v.MayHavePassed(call.Start, searchLimit(v, call, call.Wait))
 }
 
 // checkWait requires an acquire frame to have the rest of its caller's wait, rounded up. If the reply to that could
