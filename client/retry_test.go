@@ -102,6 +102,16 @@ func TestRetrySharesTheWait(t *testing.T) {
 	})
 }
 
+// The first pause lasts at least 10ms, so it uses up this wait, and the attempt after it is the last.
+func TestRetryEndsWithTheWait(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetFull(true)
+		_, _, err := client.Retry{}.Acquire(background, c, "key", within(10*time.Millisecond))
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.EqualValues(t, 2, c.Stats().Busy)
+	})
+}
+
 // The backoff doubles from 20ms up to 1s, with ±50% jitter.
 func TestRetryBackoff(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
