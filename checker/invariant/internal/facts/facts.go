@@ -391,7 +391,7 @@ func (c *Client) NodeNamedBy(e *trace.Event) int16 {
 
 // ErrorCode returns the reason in e if that is one of the three errors which require a back-off, and otherwise "".
 func ErrorCode(e *trace.Event) string {
-	if e.Frame == wire.OpRefused {
+	if refusesSecret(e) {
 		return wire03.CodeAuthFailed
 	}
 	for _, code := range [...]string{wire03.CodeNoLeader, wire03.CodeNotActive, wire03.CodeAuthFailed} {
@@ -414,10 +414,10 @@ func IsResult(frame wire.Op) bool {
 // IsFatal reports whether the frame that is being read in e is fatal.
 func (c *Client) IsFatal(e *trace.Event) bool {
 	switch e.Frame {
-	case wire.OpKeepAlive, wire.OpChallenge, wire.OpAccepted, wire.OpNotice:
+	case wire.OpKeepAlive, wire.OpChallenge, wire.OpNotice:
 		return false
 	}
-	return c.Request == nil
+	return c.Request == nil && !acceptsSecret(e)
 }
 
 // FatalEvent rebuilds the event in which conn has delivered its first fatal frame.

@@ -448,7 +448,7 @@ func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
 		c.recordFatal(e, conn)
 	case e.Frame == wire.OpChallenge:
 		conn.Challenged = true
-	case e.Frame == wire.OpAccepted:
+	case acceptsSecret(e):
 		conn.Greeted = true
 	}
 }
@@ -462,7 +462,7 @@ func ruleFor(e *trace.Event) rule.Invariant {
 		return rule.Moved
 	case e.Frame == wire.OpNotice:
 		return rule.Notice
-	case e.Frame == wire.OpIndeterminate:
+	case leavesInDoubt(e):
 		return rule.NoResend
 	case ErrorCode(e) != "":
 		return rule.Backoff
