@@ -99,7 +99,8 @@ func checkNoResend(v *check.View) {
 }
 
 // unwritten follows the calls that return before it is known whether their request is sent. The request must not be
-// sent afterwards, unless the outcome has left that open: it may be in a buffer from which the client cannot take it.
+// sent afterwards, unless the outcome has left that open, or has come from a stray: the request may be in a buffer from
+// which the client cannot take it.
 type unwritten struct {
 	// acquires has those that have returned without a request. The trace shows no owner for them, so they go by their
 	// key and their lease, by which the simulator tells the calls of a client apart. The value says whether the frame
@@ -112,7 +113,7 @@ type unwritten struct {
 func (k *unwritten) observe(v *check.View) {
 	switch e := v.Event; e.Kind {
 	case trace.OutcomeReached:
-		if v.Call != nil && !hasResult(v) {
+		if v.Call != nil && (!hasResult(v) || v.MayTakeStray(e)) {
 			k.recordReturn(v)
 		}
 	case trace.FrameWritten:
@@ -131,7 +132,7 @@ func (k *unwritten) recordReturn(v *check.View) {
 	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
 		tag := facts.Name{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
 		mayAppear := k.acquires.Add(tag)
-		*mayAppear = *mayAppear || call.Tainted || v.Event.Outcome.InDoubt()
+		*mayAppear = *mayAppear || call.Tainted || v.Event.Outcome.InDoubt() || hasResult(v)
 	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
 		k.withdrawn = append(k.withdrawn, call.Name)
 	}

@@ -61,7 +61,9 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 	}
 	cl.lastOwner = m.Owner
 
-	cs.owners[m.Owner] = ownerEntry{client: c, op: cs.callOfAcquire(c, m)}
+	op := cs.callOfAcquire(c, m)
+	cs.owners[m.Owner] = ownerEntry{client: c, op: op}
+	cs.workload.noteWritten(int(c), op)
 }
 
 // callOfAcquire returns the call for which client c is writing the acquire m, or 0 if there is none. It asks the client

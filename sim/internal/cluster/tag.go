@@ -11,8 +11,8 @@ import (
 // call it belongs to, and some clients cannot tell the simulator. For those, the workload picks the leases so that no
 // two open calls have the same tag, and finds the call from the key and the lease in the request.
 //
-// A call whose outcome is in doubt, such as Indeterminate, may have its request written after it has returned. Its tag
-// is therefore retired for a while, so that the request is not taken for that of a newer call.
+// The request of some calls may be written after they have returned. The tag of such a call is retired for a while, so
+// that its request is not taken for that of a newer call.
 type tag struct {
 	client int
 	key    int16
@@ -30,6 +30,20 @@ func (w *workload) acquireOp(t tag) trace.OpID {
 		}
 	}
 	return 0
+}
+
+// noteWritten records that client c is writing the request of its acquire op, unless that is no open call.
+func (w *workload) noteWritten(c int, op trace.OpID) {
+	if v, _ := w.findOpenCall(c, op); v != nil {
+		v.written = true
+	}
+}
+
+// mayWriteAfter reports whether the request of the acquire of v may be written after that has returned an outcome. One
+// that is in doubt, such as Indeterminate, leaves that open. So does a grant that comes before the request, which a
+// faulty node can forge by guessing the owner.
+func (v *caller) mayWriteAfter(outcome trace.Outcome) bool {
+	return outcome.InDoubt() || !v.written && (outcome == trace.Granted || outcome == trace.Declined)
 }
 
 // retiredMax bounds the number of retired tags. Each can make a later lease a second longer, and on wire 0.4 the

@@ -36,7 +36,7 @@ type workload struct {
 	clients      *clients `state:"own"`
 	nemesis      *nemesis `state:"own"`
 	all          []caller
-	retired      []tag // the tags of the latest acquires that ended in doubt, if the acquires are tagged
+	retired      []tag // the tags of the latest acquires that may still be written, if the acquires are tagged
 	attemptsLeft int   // how many more acquires the recovery phase may make
 
 	rest rest `state:"unused: only a guest rests"`
@@ -58,6 +58,8 @@ type caller struct {
 	index  int        `state:"config"`       // position among the callers of the client
 	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
 	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
+
+	written bool `state:"unused: tags"` // the request of the latest acquire has been written
 
 	// returned is like open, for the calls of the latest round that have returned.
 	returned uint8 `state:"unused: no scope cancels late"`
@@ -256,7 +258,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
-	v.returned = 0
+	v.returned, v.written = 0, false
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -458,17 +460,14 @@ func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
 
 // acquireReturned lets v proceed after its acquire has returned: it holds the lock, or pauses before its next round.
 func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
-	if result.Outcome == trace.Granted {
-		w.beginHold(v, result.Token)
-		return
-	}
-
-	if result.Outcome.InDoubt() && w.tagged() {
-		// The client may still write the frame of this acquire. If a later call had the same tag by then, the frame
-		// would be attributed to that call.
+	if w.tagged() && v.mayWriteAfter(result.Outcome) {
 		w.retire(v.tag())
 	}
-	w.backOff(v, result.Outcome)
+	if result.Outcome == trace.Granted {
+		w.beginHold(v, result.Token)
+	} else {
+		w.backOff(v, result.Outcome)
+	}
 }
 
 // beginHold lets v hold the lock that it has been granted with the given token, and schedules the release.
@@ -663,6 +662,7 @@ func (w *workload) encode(e *encoder) {
 		e.Bool(v.willRepeat, v.repeating)
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))
+			e.Bool(v.written)
 		}
 		// With ByzantineOwnGrant, a node may repeat the latest grant of a caller even after its round has ended.
 		if v.state == holding || v.state == releasing || w.enabled(fault.ByzantineOwnGrant) {
