@@ -62,11 +62,18 @@ func (k *lane) observe(v View) {
 	case e.Kind == trace.FrameWritten && !e.LeaderCheck && (e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease):
 		k.checkWrite(v)
 	case mayMissInput(v):
+		k.excuseNewest(v)
 		for i := range k.orphans {
-			o := &k.orphans[i]
-			o.required = o.required && o.arrivedAt.Step < v.Step
-			o.settledIn = 0
+			k.orphans[i].settledIn = 0
 		}
+	}
+}
+
+// excuseNewest stops requiring the release of the orphans that have arrived in the current step.
+func (k *lane) excuseNewest(v View) {
+	for i := range k.orphans {
+		o := &k.orphans[i]
+		o.required = o.required && o.arrivedAt.Step < v.Step
 	}
 }
 
@@ -78,6 +85,11 @@ func (k *lane) add(v View, arrived *facts.Orphan) {
 			o.required, o.arrivedAt, o.settledIn = false, v.Now(), 0
 		}
 		return
+	}
+	// The trace shows the outcomes of a step after all its frames. So a grant that a call ignores is known as an orphan
+	// only after those that came behind it, although it may have taken the last place from one of them.
+	if len(k.orphans) >= v.MaxLane && v.Event.Kind == trace.OutcomeReached {
+		k.excuseNewest(v)
 	}
 	// The core keeps the request of a caller who has left, so it knows a late grant whatever its token.
 	required := arrived.Safe && (arrived.Late || !arrived.Old) && len(k.orphans) < v.MaxLane && mustRead(v, v.Conn)
