@@ -85,6 +85,7 @@ func (k *Checks) Observe(v *check.View) {
 	}
 	k.unwritten.observe(v)
 	k.orphans.observe(v, d)
+	// To save time, the remaining checks do not see a routine event, unless it comes with a new disturbance.
 	if d.fresh || !v.IsRoutine() {
 		k.cancels.observe(v)
 		k.hint.observe(v, d)

@@ -49,7 +49,7 @@ type Checks struct {
 func (k *Checks) Observe(v View) {
 	k.closeCause.update(v, &k.lane)
 	if v.IsRoutine() {
-		return
+		return // This saves time. A check that has to act at the end of a step does so in CheckStep.
 	}
 
 	switch v.Event.Kind {

@@ -44,8 +44,8 @@ func (v *View) Count(i rule.Invariant) {
 	v.Verdict.Score.Exercised |= i.Set()
 }
 
-// IsRoutine reports whether the current event only says that a step or a transfer of bytes goes on or is over. Most
-// events do. A check that looks only at calls, frames and the beginning or end of a connection can skip them.
+// IsRoutine reports whether the current event is a timer, the end of a step, or the progress of a read or a write. Most
+// events are. A check can skip them if it looks only at calls, at the content of frames, and at dials and closes.
 func (v *View) IsRoutine() bool {
 	switch v.Event.Kind {
 	case trace.StepEnded, trace.TimerFired, trace.WriteStarted, trace.FrameSent, trace.WriteEnded, trace.BytesReceived:

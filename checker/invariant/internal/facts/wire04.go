@@ -25,11 +25,13 @@ func (c *Client) ReusesID(e *trace.Event) bool { return isByID(e) && c.requestWi
 // waits for the node's verdict.
 func (c *Client) greetsByWriting() bool { return c.Traits.Wire == trace.Wire03 }
 
-// acceptsSecret and refusesSecret report whether the frame in e is that verdict of a node on the client's digest.
+// acceptsSecret reports whether the frame in e ends a handshake by accepting the client's digest.
 func acceptsSecret(e *trace.Event) bool { return e.Frame == wire.OpAccepted }
+
+// refusesSecret reports whether the frame in e ends a handshake by refusing the client's digest.
 func refusesSecret(e *trace.Event) bool { return e.Frame == wire.OpRefused }
 
-// leavesInDoubt reports whether the frame in e is an I.
+// leavesInDoubt reports whether the frame in e is an I: the server cannot tell if it has executed the request.
 func leavesInDoubt(e *trace.Event) bool { return e.Frame == wire.OpIndeterminate }
 
 // HasTryLock reports whether a wait of 0 in a request means not to wait at all. On wire 0.3 it means to wait forever.
