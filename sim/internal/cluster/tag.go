@@ -32,16 +32,16 @@ func (w *workload) acquireOp(t tag) trace.OpID {
 	return 0
 }
 
-// noteWritten records that client c is writing the request of its acquire op, unless that is no open call.
+// noteWritten records that client c is writing the request of its acquire op. It does nothing if op is not open.
 func (w *workload) noteWritten(c int, op trace.OpID) {
 	if v, _ := w.findOpenCall(c, op); v != nil {
 		v.written = true
 	}
 }
 
-// mayWriteAfter reports whether the request of the acquire of v may be written after that has returned an outcome. One
-// that is in doubt, such as Indeterminate, leaves that open. So does a grant that comes before the request, which a
-// faulty node can forge by guessing the owner.
+// mayWriteAfter reports whether the client may still write the request of v's acquire, which has just returned the
+// given outcome. It may if the outcome is in doubt, such as Indeterminate. It also may if the call was granted before
+// its request was written, which happens when a faulty node guesses the owner and forges a grant.
 func (v *caller) mayWriteAfter(outcome trace.Outcome) bool {
 	return outcome.InDoubt() || !v.written && (outcome == trace.Granted || outcome == trace.Declined)
 }
