@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ticketing/model/rule"
+	"ticketing/sim/spec"
 )
 
 // killedRows is the number of rows up to which killed mutants are listed without --all. They fit on one screen.
@@ -73,7 +74,8 @@ func (t *table) verdict() error {
 }
 
 // shortfalls lists what the checks have missed. Every mutant must be killed, and by the model checker under the name in
-// its label. With --checks, only --min percent must be, but each invariant must report one of its mutants.
+// its label. With --checks, only --min percent must be, but each guarantee must report one of its mutants. So
+// must each basic rule, unless the policy is checked too.
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
@@ -95,6 +97,10 @@ func (t *table) shortfalls() (problems []string) {
 		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
 	}
 	for _, r := range rule.Contract {
+		// The policy has an exact form of many basic rules. It catches their mutants first, and under its own names.
+		if r.Kind == rule.Basic && t.options.Checks.Has(spec.CheckPolicy) {
+			continue
+		}
 		if n := t.ofInvariant(r.ID); n.total > 0 && n.named == 0 {
 			add("no mutant of %s was reported under that name", r.ID)
 		}

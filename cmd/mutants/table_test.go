@@ -12,7 +12,7 @@ import (
 )
 
 func TestTableByLabel(t *testing.T) {
-	o := &options{Checks: new(spec.CheckInvariants), Min: 50}
+	o := &options{Checks: new(spec.CheckContract), Min: 50}
 	table := table{options: o}
 	add := func(breaks, killedBy string) {
 		r := result{mutant: &mutant{label: labelRule, invariant: breaks}, outcome: survived}
@@ -37,6 +37,12 @@ func TestTableByLabel(t *testing.T) {
 	for _, want := range []string{`rule +3 +2 +66.7%`, `match +2 +1 +1\n`, `busy +1 +1 +0\n`, "SURVIVED"} {
 		require.Regexp(t, want, out.String())
 	}
+
+	// With the policy, only a guarantee must report under its name.
+	o.Checks = new(spec.CheckInvariants)
+	require.NoError(t, table.verdict())
+	add("paced", "pacing")
+	require.ErrorContains(t, table.verdict(), "no mutant of paced")
 }
 
 // A mutant that nothing kills fails the run unless it is a known survivor, and so does one that could not be run.
