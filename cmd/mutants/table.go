@@ -74,8 +74,8 @@ func (t *table) verdict() error {
 }
 
 // shortfalls lists what the checks have missed. Every mutant must be killed, and by the model checker under the name in
-// its label. With --checks, only --min percent must be, but each guarantee must report one of its mutants. So
-// must each basic rule, unless the policy is checked too.
+// its label. With --checks, only --min percent must be killed, but at least one mutant of each invariant of the contract
+// must be reported under that invariant's name. Basic rules are left out of this if the policy is checked too.
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
