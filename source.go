@@ -16,7 +16,7 @@ import (
 	"sync"
 )
 
-//go:embed go.mod checker client cmd/ticketsim model network sim
+//go:embed go.mod checker client cmd/internal/live cmd/ticketsim model network sim
 var source embed.FS
 
 // SourceHash returns a hash of the code of the simulator and of this module's client, as it was when the program was

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // Take processes a slot that the caller has just taken from q. The returned event is never nil and is valid until the

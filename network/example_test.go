@@ -5,8 +5,8 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/network"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // always is an Injector that injects one fault at every opportunity.

@@ -3,7 +3,7 @@ package network
 import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // An Injector decides which faults a [Net] suffers, and learns of each. Its methods must not call the Net.

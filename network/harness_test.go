@@ -9,8 +9,8 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/model/probe"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 var labelOp = choice.Label{Stream: choice.Workload, Name: "test.op"}

@@ -2,8 +2,8 @@ package network
 
 import (
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // Dial starts connecting one host to another. It reports false if all connections are in use. The dialer later gets

@@ -9,8 +9,8 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/model/probe"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // script is a source that returns the values listed under each label's name, and then 0.

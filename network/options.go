@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/clock"
 )
 
 // Options configures a [Net]. A zero field takes its default. No field may be negative; sizes are limited to 2^24 and

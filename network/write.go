@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // Write sends a copy of data from side s of c.

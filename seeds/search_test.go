@@ -8,8 +8,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/choice"
-	"ticketing/sim/replay"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/tool/replay"
 )
 
 var update = flag.Bool("update", false, "search again for each situation that its file no longer shows")

@@ -15,9 +15,9 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // clients has the clients that are open. The core runs in a worker process, because its bug may be a crash or a hang.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
 	"ticketing/model/trace"
+	"ticketing/model/wire04"
 	"ticketing/sim/adapter"
 )
 

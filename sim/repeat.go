@@ -7,9 +7,9 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/property"
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/spec"
 )
 
 const (

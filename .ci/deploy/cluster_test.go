@@ -31,10 +31,10 @@ func TestCluster(t *testing.T) {
 	n := &node{images: buildImages(t), claims: t.TempDir(), controlPlane: startControlPlane(t)}
 	n.kubectl("label", "namespace", "default",
 		"pod-security.kubernetes.io/enforce=restricted", "pod-security.kubernetes.io/warn=restricted")
-	n.kubectl("apply", "--dry-run=server", "-f", "cmd/deploy")
+	n.kubectl("apply", "--dry-run=server", "-f", ".ci/deploy")
 	checkTicketd(n)
 
-	n.kubectl("apply", "-f", "cmd/deploy/sweep.yaml")
+	n.kubectl("apply", "-f", ".ci/deploy/sweep.yaml")
 	n.addArgument("sweep", seeds)
 	checkEviction(t, n)
 	checkReport(t, n)
@@ -43,7 +43,7 @@ func TestCluster(t *testing.T) {
 
 func checkTicketd(n *node) {
 	n.kubectl("create", "secret", "generic", "ticketd-secret", "--from-literal=secret=test")
-	n.kubectl("apply", "-f", "cmd/deploy/ticketd.yaml")
+	n.kubectl("apply", "-f", ".ci/deploy/ticketd.yaml")
 	n.runUntil("ticketd", func() bool {
 		found := n.find("ticketd-")
 		require.LessOrEqual(n.t, len(found), 1, "ticketd exited")

@@ -20,7 +20,7 @@ type image struct {
 // buildImages runs the Containerfile's commands in a copy of the repository. It returns the images by their names in
 // the manifests.
 func buildImages(t *testing.T) map[string]*image {
-	text, err := os.ReadFile(root + "/cmd/deploy/Containerfile")
+	text, err := os.ReadFile(root + "/.ci/deploy/Containerfile")
 	require.NoError(t, err)
 	src, out := t.TempDir(), t.TempDir()
 	require.NoError(t, os.CopyFS(src, os.DirFS(root)))

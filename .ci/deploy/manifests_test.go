@@ -1,4 +1,4 @@
-// Package deploy checks the manifests in cmd/deploy with kubeconform, and runs them on a Kubernetes control plane.
+// Package deploy checks the manifests in this directory with kubeconform, and runs them on a Kubernetes control plane.
 package deploy
 
 import (
@@ -70,7 +70,7 @@ func TestManifests(t *testing.T) {
 		return found
 	}
 
-	files, err := filepath.Glob("../../cmd/deploy/*.yaml")
+	files, err := filepath.Glob("*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {

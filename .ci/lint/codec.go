@@ -10,7 +10,7 @@ import (
 
 const (
 	// These packages judge a client. If they used its codec, they would share the bugs of that, and so miss them.
-	judges patterns = "checker/... model/wire03 sim/..."
+	judges patterns = "checker/... model/wire03 sim/... cmd/internal/live"
 
 	// These packages below them are clients.
 	clients patterns = "sim/example/..."

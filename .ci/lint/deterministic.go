@@ -15,11 +15,9 @@ const (
 	// Deterministic packages must behave identically on every run and every platform.
 	deterministic patterns = "client/demux/... client/wire/... network/... model/... checker/... sim/..."
 
-	// These parts of the simulator are exempt. They schedule simulations, store and render results, host clients, or
-	// call a real service.
-	nondeterministic patterns = "sim/sweep/... sim/report/... sim/simtest/... sim/replay sim/adapter/wasm/... " +
-		"sim/adapter/process/... sim/adapter/internal/cache sim/example/... sim/explore sim/internal/worker " +
-		"sim/live sim/bench"
+	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
+	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/engine/explore sim/internal/worker " +
+		"sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache sim/example/..."
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

@@ -22,8 +22,7 @@ var layers = []struct{ packages, mayImport patterns }{
 	{packages: "checker/...", mayImport: "checker/... model/... client/wire client/demux" + porcupine},
 
 	// The contract knows no client, so that no change to ours can touch it.
-	{packages: "checker/invariant/contract checker/invariant/internal/...",
-		mayImport: "checker/invariant/internal/... model/... client/wire"},
+	{packages: "checker/internal/contract " + facts, mayImport: facts + " model/... client/wire"},
 
 	// The plain client is a control for false alarms only while it is independent of ours.
 	{packages: "sim/example/locks", mayImport: "client/wire"},
@@ -34,7 +33,8 @@ var layers = []struct{ packages, mayImport patterns }{
 
 const (
 	shipped = "client client/demux client/wire client/internal/... model/probe"
-	leaves  = "sim/choice sim/clock sim/state"
+	facts   = "checker/internal/facts checker/internal/check"
+	leaves  = "sim/engine/choice sim/engine/clock sim/engine/state"
 )
 
 // checkImports reports imports that violate the layers.

@@ -3,10 +3,10 @@ package invariant
 import (
 	"slices"
 
-	"ticketing/checker/invariant/contract"
-	"ticketing/checker/invariant/internal/check"
-	"ticketing/checker/invariant/internal/facts"
-	"ticketing/checker/invariant/policy"
+	"ticketing/checker/internal/check"
+	"ticketing/checker/internal/contract"
+	"ticketing/checker/internal/facts"
+	"ticketing/checker/internal/policy"
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
@@ -16,7 +16,7 @@ import (
 // A Checker checks all invariants and assumptions event by event. Once its tables have grown to the size of a run, it
 // allocates only to report a violation. It is not safe for concurrent use.
 //
-// Here and in the other types, a tag "state" says why CopyFrom or AppendState may leave out a field. Package sim/state
+// Here and in the other types, a tag "state" says why CopyFrom or AppendState may leave out a field. Package state
 // defines those tags. In particular, "unused" means only that the runs of a model checker do not need the field.
 type Checker struct {
 	config  facts.Config  `state:"config"`

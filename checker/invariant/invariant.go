@@ -1,7 +1,7 @@
 package invariant
 
 import (
-	"ticketing/checker/invariant/internal/check"
+	"ticketing/checker/internal/check"
 	"ticketing/client/demux"
 	"ticketing/model/rule"
 	"ticketing/model/trace"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/checker/invariant/internal/check"
-	"ticketing/checker/invariant/internal/facts"
+	"ticketing/checker/internal/check"
+	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"

@@ -5,7 +5,7 @@
 //	defer srv.Close()
 //	c, err := client.New(srv.ClientOptions())
 //
-// The server runs the same state machine as the simulator, package sim/server, and keeps all state in memory.
+// The server runs the same state machine as the simulator, package sim/engine/server, and keeps all state in memory.
 // Connections are in-memory pipes by default, or TCP on loopback. With pipes, a test can run in a testing/synctest
 // bubble, which makes it independent of machine load.
 //

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/sim/clock"
-	"ticketing/sim/server"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/server"
 )
 
 // host implements server.Host without adding its methods to the API of Server. They are called with mu held.

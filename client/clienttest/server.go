@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/client/wire/wire04"
-	"ticketing/sim/clock"
-	"ticketing/sim/server"
+	"ticketing/model/wire04"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/server"
 )
 
 // Options configures a Server. The zero value is a single in-memory node.

@@ -10,7 +10,7 @@ import (
 
 // Machine is the production [Core]. Create one with [New]. It is not safe for concurrent use.
 type Machine struct {
-	// A state tag gives the reason why CopyFrom or AppendState may skip a field. Package sim/state lists the reasons.
+	// A state tag gives the reason why CopyFrom or AppendState may skip a field. Package state lists the reasons.
 
 	scalars
 	opts    Options `state:"config"`

@@ -72,7 +72,7 @@ import (
 	"syscall"
 	"time"
 
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/spec"
 
 	"github.com/alecthomas/kong"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/spec"
 
 	"github.com/stretchr/testify/require"
 )

@@ -7,8 +7,8 @@ import (
 
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
 )
 
 // guestEnv is the environment variable that holds the WebAssembly file for guestLoader.

@@ -6,7 +6,7 @@ import (
 
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/model/rule"
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/spec"
 
 	"github.com/stretchr/testify/require"
 )

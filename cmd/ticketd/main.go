@@ -45,7 +45,7 @@ import (
 
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
+	"ticketing/model/wire04"
 )
 
 type cli struct {

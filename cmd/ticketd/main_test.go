@@ -24,7 +24,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
+	"ticketing/model/wire04"
 )
 
 // TestServes exercises ticketd through a client and through its standard input.
@@ -216,7 +216,7 @@ func TestInvalidArguments(t *testing.T) {
 
 // The Kubernetes manifest uses valid flags. Kong only honours --help if the flags before it parse.
 func TestManifest(t *testing.T) {
-	manifest, err := os.ReadFile("../deploy/ticketd.yaml")
+	manifest, err := os.ReadFile("../../.ci/deploy/ticketd.yaml")
 	require.NoError(t, err)
 	flags := regexp.MustCompile(`--\S+=\S+`).FindAllString(string(manifest), -1)
 	require.Len(t, flags, 4, "one of them in a comment")

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/bench"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/bench"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 type benchCmd struct {

@@ -13,7 +13,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/trace"
-	"ticketing/sim/report"
+	"ticketing/sim/tool/report"
 )
 
 // checkCmd checks history files for linearizability.

@@ -12,7 +12,7 @@ import (
 
 // TestManifest runs the commands in sweep.yaml as a single pod would, with a temporary directory and few seeds.
 func TestManifest(t *testing.T) {
-	text, err := os.ReadFile("../deploy/sweep.yaml")
+	text, err := os.ReadFile("../../.ci/deploy/sweep.yaml")
 	require.NoError(t, err)
 	manifest := string(text)
 	pods := regexp.MustCompile(`completions: (\d+) `).FindStringSubmatch(manifest)

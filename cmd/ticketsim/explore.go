@@ -14,12 +14,12 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/explore"
-	"ticketing/sim/property"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 type exploreCmd struct {

@@ -11,9 +11,9 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/explore"
-	"ticketing/sim/report"
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/report"
 )
 
 // checksOf lists the selected checks, and those of every search.

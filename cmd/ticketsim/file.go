@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ticketing/sim/replay"
+	"ticketing/sim/tool/replay"
 )
 
 // readFile reads at most limit bytes of a file, which may be an endless device.

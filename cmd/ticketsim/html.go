@@ -3,9 +3,9 @@ package main
 import (
 	"fmt"
 
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // writePage implements --html. For a failure, the page also shows the shrunk counterexample, if that is shorter.

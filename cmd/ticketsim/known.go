@@ -3,8 +3,8 @@ package main
 import (
 	"os"
 
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/sweep"
 )
 
 const knownFlagHelp = "Accept the violations in FILE, one ID=SHARE% per line. Fail on others, and on an ID in over " +

@@ -8,8 +8,8 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/explore"
-	"ticketing/sim/property"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/property"
 )
 
 type listCmd struct {

@@ -18,10 +18,10 @@ import (
 
 	"ticketing/checker"
 	"ticketing/client"
+	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/sim/adapter/process"
-	"ticketing/sim/live"
 )
 
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.

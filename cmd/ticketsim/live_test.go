@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/clienttest"
+	"ticketing/cmd/internal/live"
 	"ticketing/model"
-	"ticketing/sim/live"
 	"ticketing/sim/simtest/long"
 )
 

@@ -30,8 +30,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock

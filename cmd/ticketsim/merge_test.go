@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
-	"ticketing/sim/report"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // madeUp is a client that a report may not run, so it does not try to reproduce the invented findings.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // numberMappers make integer flags accept the notations of sweep.ParseNumber, such as 10,000 and 1e6.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/sim/report"
+	"ticketing/sim/tool/report"
 )
 
 // On a terminal, the progress line is redrawn in place. Elsewhere, lines are printed at doubling intervals.

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // reportCmd merges the results of sweeps. Each directory counts with the build of its latest sweep.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/sim/replay"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
 )
 
 // slowCore names the environment variable with which ticketbad takes its core for a slow client.

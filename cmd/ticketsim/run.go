@@ -14,11 +14,11 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/property"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/report/timeline"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/sweep"
 )
 
 type runCmd struct {
@@ -34,7 +34,7 @@ type runCmd struct {
 	Repeat  bool   `group:"output" help:"Check that the run is deterministic, by repeating it up to 86 times."`
 	History string `group:"output" placeholder:"FILE" help:"Write the calls and returns, for 'ticketsim check'."`
 	Bisect  bool   `group:"output" help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 untestable."`
-	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/report/timeline."`
+	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/tool/report/timeline."`
 }
 
 // Run implements "ticketsim run".

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // runDirectory replays every replay file under the target directory and prints one line for each.

@@ -13,9 +13,9 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/report"
-	"ticketing/sim/report/timeline"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/sweep"
 )
 
 // A runReport is the result of "ticketsim run" for one seed or replay file.

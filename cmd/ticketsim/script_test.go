@@ -17,7 +17,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong

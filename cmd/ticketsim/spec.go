@@ -14,8 +14,8 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/sweep"
 )
 
 // specFlags are the flags that say what to run. Each string is the [spec.Setting] of the same name.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"ticketing/sim"
-	"ticketing/sim/replay"
-	"ticketing/sim/report/timeline"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/sweep"
 )
 
 var errNoStacks = errors.New("--stacks: only a Go client that runs as a guest has goroutines; " +

@@ -11,8 +11,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/replay"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
 )
 
 // dumper is a client that fails at its third input. Its stacks say how many inputs it has had.

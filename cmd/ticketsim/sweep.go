@@ -11,8 +11,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 type sweepCmd struct {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ticketing/sim"
-	"ticketing/sim/report"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // A sweepReport is the result of sweeping one scenario.

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
-	"ticketing/sim/spec"
-	"ticketing/sim/summary"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/engine/summary"
+	"ticketing/sim/tool/sweep"
 )
 
 func TestSweepStatus(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // versionFlag prints the version instead of running a command.

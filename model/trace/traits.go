@@ -10,7 +10,7 @@ import (
 // A Wire is a version of the wire format.
 type Wire uint8
 
-// The wire formats; see client/PROTOCOL.md and client/wire/wire04/README.md.
+// The wire formats; see client/PROTOCOL.md and model/wire04/README.md.
 const (
 	Wire03 Wire = iota // a reply names its key, and an owner or a token
 	Wire04             // a reply names a request ID
@@ -101,3 +101,8 @@ func RemovedTrait(name string) error {
 	}
 	return nil
 }
+
+// FrozenLimit returns for how long a client with the traits t, which have their defaults, may leave a call at a node
+// that has frozen (guarantee progress). It may wait for its next heartbeat, for the answer to that, and for a second
+// try. Only a call that would wait for longer shows whether the client leaves such a node.
+func (t Traits) FrozenLimit() Time { return 3 * t.LongestTimeout }

@@ -6,7 +6,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // A Client is one client process in a simulation. Calls, network events and time go in; dials, writes, closes and

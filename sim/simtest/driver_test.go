@@ -11,7 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/simtest"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 func TestDriver(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/sim/adapter"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // isolate gives a client worker processes that run the tests up to t, and no other subtest of its parent. In such a

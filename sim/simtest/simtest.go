@@ -30,11 +30,11 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/property"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // Options configure a sweep. The zero value tests this module's core on a mix of all scenarios.

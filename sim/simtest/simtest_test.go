@@ -17,11 +17,11 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/property"
-	"ticketing/sim/report"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 50}) }

@@ -14,7 +14,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/bench"
+	"ticketing/sim/tool/bench"
 )
 
 // A benchmark has the result of "ticketsim bench" for one client.

@@ -15,10 +15,10 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
-	"ticketing/sim/replay"
-	"ticketing/sim/report"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
 )
 
 // A driver is what the page says about one client.

@@ -13,10 +13,10 @@ import (
 	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/bench"
-	"ticketing/sim/replay"
-	"ticketing/sim/spec"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/bench"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
 )
 
 func TestDefectAndItsFix(t *testing.T) {

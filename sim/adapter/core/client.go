@@ -7,7 +7,7 @@ import (
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/state"
 )
 
 // A Client is one core in a simulation. It implements [adapter.Client] and all its optional interfaces.

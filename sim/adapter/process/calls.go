@@ -6,7 +6,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/adapter/process/internal/lines"
 )
 
 // calls numbers the calls of one process. Unlike the simulator's operation IDs, the numbers are never reused.

@@ -8,7 +8,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process/internal/child"
-	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/adapter/process/internal/lines"
 	"ticketing/sim/internal/clientlog"
 )
 

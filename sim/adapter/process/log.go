@@ -7,7 +7,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/process/internal/child"
-	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/adapter/process/internal/lines"
 	"ticketing/sim/internal/clientlog"
 )
 

@@ -13,7 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process/internal/child"
-	"ticketing/sim/adapter/process/lines"
+	"ticketing/sim/adapter/process/internal/lines"
 )
 
 // openOrSkip opens a driver. It skips the test on a machine that cannot simulate one, since go test needs only Go.

@@ -4,7 +4,7 @@ package wasm
 
 import _ "embed"
 
-// embeddedFull is the code of [Full], for machines without Go. Compile it first, as cmd/deploy/Containerfile does.
+// embeddedFull is the code of [Full], for machines without Go. Compile it first, as .ci/deploy/Containerfile does.
 //
 //go:embed full.wasm
 var embeddedFull []byte

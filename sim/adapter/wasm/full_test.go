@@ -8,7 +8,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/simtest/long"
 )
 

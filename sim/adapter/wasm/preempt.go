@@ -39,7 +39,7 @@ var module = strings.TrimSuffix(guestPackage, "/sim/adapter/wasm/guest")
 // unpreempted lists the packages that are never preempted, each with those below it: the simulator's, whose state has
 // no locks, and the client's core and codec, which share nothing between goroutines.
 var unpreempted = []string{
-	guestPackage, fullPackage, module + "/sim/adapter/wasm/internal", module + "/sim/choice", module + "/model",
+	guestPackage, fullPackage, module + "/sim/adapter/wasm/internal", module + "/sim/engine/choice", module + "/model",
 	module + "/client/demux", module + "/client/wire",
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // once is a Preempter that returns next one time, and keeps the places of the preemptions.

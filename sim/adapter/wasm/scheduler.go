@@ -6,7 +6,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // Goroutines that yield or are preempted sleep only during a stall. All their sleeps end with the stall, so that it

@@ -10,7 +10,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // logOf starts c, delivers the inputs, and returns what the acquire prints. Fault f strikes at its first opportunity.

@@ -12,7 +12,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 const faultyPackage = "./testdata/faulty"

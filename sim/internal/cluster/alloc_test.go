@@ -9,7 +9,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )

@@ -6,8 +6,8 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
-	"ticketing/sim/clock"
-	"ticketing/sim/server"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/server"
 )
 
 // This file has the faults of the self-test, with which the server breaks an assumption of client/PROTOCOL.md on

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ticketing/model/fault"
-	"ticketing/sim/server"
+	"ticketing/sim/engine/server"
 )
 
 // A minority of the nodes may break for good. Such a node is never elected and stays broken between bursts, so a client

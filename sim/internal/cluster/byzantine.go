@@ -8,7 +8,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
-	"ticketing/sim/server"
+	"ticketing/sim/engine/server"
 )
 
 // byzantine sends what no correct server sends: forged, malformed and unsolicited replies.

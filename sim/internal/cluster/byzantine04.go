@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
 	"ticketing/model/fault"
 	"ticketing/model/wire03"
+	"ticketing/model/wire04"
 )
 
 // This file has the Byzantine replies of wire 0.4. When a node tampers with a reply, b.frame has the bytes that a

@@ -6,8 +6,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
-	"ticketing/sim/clock"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/state"
 )
 
 // clients runs the client processes. It passes each its inputs, such as a call or received bytes, and carries out the

@@ -10,8 +10,8 @@ import (
 	"ticketing/model/wire03"
 	"ticketing/network"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // connsMax bounds the connections that one client has between dial and end.

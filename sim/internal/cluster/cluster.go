@@ -7,15 +7,15 @@ import (
 	"io"
 	"math/bits"
 
-	"ticketing/client/wire/wire04"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire04"
 	"ticketing/network"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/state"
 )
 
 // A Cluster is a simulated lock server with its clients, network and workload. It is not safe for concurrent use.

@@ -5,8 +5,8 @@ import (
 	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // env holds what all parts of a cluster share: parameters, virtual time, the source of draws, and the event log.

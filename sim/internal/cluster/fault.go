@@ -4,7 +4,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // A fault, whether of the network or of the cluster, takes three steps. A draw decides whether it strikes. Injecting it

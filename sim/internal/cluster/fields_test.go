@@ -9,12 +9,12 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
-	"ticketing/sim/spec"
 )
 
 // recorded is what the model checker takes for a state.

@@ -4,9 +4,9 @@ import (
 	"strconv"
 
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
 	"ticketing/model/fault"
 	"ticketing/model/wire03"
+	"ticketing/model/wire04"
 )
 
 // A node begins the handshake by sending a challenge with a nonce. The client answers with a digest of the nonce and

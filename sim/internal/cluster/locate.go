@@ -5,7 +5,7 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // A run draws the distance of a preemption, which is a number of points. If an edit of the client adds a point on the

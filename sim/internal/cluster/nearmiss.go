@@ -6,7 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/wire03"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // A near miss is a frame that is almost right. It catches a client whose comparison or decoder is careless, for example

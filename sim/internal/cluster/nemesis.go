@@ -5,8 +5,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // nemesis divides a run into bursts of faults and healthy periods. A burst lasts for a time. A healthy period lasts

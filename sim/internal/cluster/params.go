@@ -6,8 +6,8 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/clock"
-	"ticketing/sim/server"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/server"
 )
 
 // Upper bounds on Params, which Reset enforces. They keep tables small and indices within the fields of an event.

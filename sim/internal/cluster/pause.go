@@ -4,8 +4,8 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
 )
 
 // A pause suspends one process at a time, as garbage collection or a frozen virtual machine would. The timers and input

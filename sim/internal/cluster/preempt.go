@@ -6,7 +6,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // The goroutines of a guest, a Go client that runs as WebAssembly, normally run until they block, which would hide its

@@ -9,7 +9,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
 	"ticketing/network"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/clock"
 )
 
 // Coverage probes for events that overlap with unfinished earlier work. Some client bugs show only then.

@@ -10,8 +10,8 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/trace"
-	"ticketing/sim/clock"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/state"
 )
 
 // A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the

@@ -3,7 +3,7 @@ package cluster
 import (
 	"math/bits"
 
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/clock"
 )
 
 // In the recovery phase, client 0 must show that the faults did it no lasting harm. Once they have stopped and its

@@ -6,7 +6,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/clock"
 )
 
 // A correct client may keep a goroutine after a call or a connection has ended, until some timeout passes. So a leak

@@ -3,7 +3,7 @@ package cluster
 import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/clock"
 )
 
 // probeBacklog is hit when a slow node has several requests waiting.

@@ -7,9 +7,9 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/clock"
-	"ticketing/sim/property"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/state"
 )
 
 // CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same adapter, whose clients implement

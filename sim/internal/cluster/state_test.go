@@ -17,12 +17,12 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/choice"
-	"ticketing/sim/clock"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/spec"
 )
 
 // collectTrace collects the sentences of all further events of w.

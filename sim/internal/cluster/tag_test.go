@@ -7,7 +7,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/client/wire/wire04"
 	"ticketing/model/wire03"
+	"ticketing/model/wire04"
 )
 
 // On wire 0.4, a reply names only the ID of its request. The cluster gives each acquire frame an owner of its own, and

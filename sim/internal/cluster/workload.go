@@ -7,8 +7,8 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/clock"
-	"ticketing/sim/state"
+	"ticketing/sim/engine/clock"
+	"ticketing/sim/engine/state"
 )
 
 // A callerState determines what a caller does on its next turn.

@@ -7,9 +7,9 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/wire03"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
-	"ticketing/sim/spec"
 )
 
 const ms = time.Millisecond

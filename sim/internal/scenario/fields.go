@@ -7,7 +7,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 )
 

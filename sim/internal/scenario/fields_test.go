@@ -9,8 +9,8 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/spec"
 )
 
 // Slow clients get unusual fields too, as far as they can take them.

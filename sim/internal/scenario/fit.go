@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/checker/invariant/contract"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
@@ -88,7 +87,7 @@ func fit(p *builder) {
 // shorter than that. The wire limits them.
 func outlastTimeouts(p *builder) {
 	w := &p.Workload
-	wait := max(time.Duration(w.WaitsMax)*ms, 2*contract.FrozenLimit(&p.Traits))
+	wait := max(time.Duration(w.WaitsMax)*ms, 2*p.Traits.FrozenLimit())
 	longest := millisMax * ms
 	if p.Traits.Wire == trace.Wire04 {
 		longest = math.MaxUint8 * time.Second

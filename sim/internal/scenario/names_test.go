@@ -11,8 +11,8 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
-	"ticketing/sim/spec"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/spec"
 )
 
 // Even a driver, whose keys are the most restricted, gets runs with two keys that each kind of tidying would merge.

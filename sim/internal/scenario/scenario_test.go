@@ -9,17 +9,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/checker/invariant/contract"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/spec"
 )
 
 // forEachRun calls check with the parameters and the draws of the first seeds of every scenario.
@@ -161,7 +160,7 @@ func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
 			src.Reset(seed)
 			longest = max(longest, time.Duration(s.Draw(&src, a, spec.Spec{}).Workload.WaitsMin)*time.Millisecond)
 		}
-		require.GreaterOrEqual(t, longest, 2*contract.FrozenLimit(new(traits.WithDefaults())), "%+v", traits)
+		require.GreaterOrEqual(t, longest, 2*traits.WithDefaults().FrozenLimit(), "%+v", traits)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // Scopes lists the configurations that are small enough for model checking (package explore), which uses their minimal

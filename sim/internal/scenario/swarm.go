@@ -6,9 +6,9 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/network"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/server"
 	"ticketing/sim/internal/cluster"
-	"ticketing/sim/server"
 )
 
 // defaults sets the starting point of every scenario and scope: a cluster with no faults and a well-behaved workload.

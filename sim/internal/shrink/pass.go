@@ -2,7 +2,7 @@ package shrink
 
 import (
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // round runs each pass once, the most productive first. The expensive random passes run only if the others made no

@@ -13,7 +13,7 @@ import (
 	"math"
 
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // Run executes one simulation, drawing from src. It must be deterministic. It may abandon a simulation that exceeds

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/fault"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/shrink"
 )
 

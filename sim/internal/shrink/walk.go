@@ -3,7 +3,7 @@ package shrink
 import (
 	"slices"
 
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // longRun is the number of steps beyond which an edit of the recording amounts to a new random run.

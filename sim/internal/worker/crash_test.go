@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/worker"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // recurse overflows the stack.

@@ -9,9 +9,9 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/choice"
-	"ticketing/sim/explore"
-	"ticketing/sim/property"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/property"
 )
 
 // This file runs a search of the model checker in a worker process. Package explore calls the goroutines of a search

@@ -16,10 +16,10 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/explore"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/worker"
-	"ticketing/sim/property"
-	"ticketing/sim/sweep"
+	"ticketing/sim/tool/sweep"
 )
 
 // exploreIsolated searches a scope in a worker process, which is the test t.

@@ -11,9 +11,9 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/choice"
-	"ticketing/sim/explore"
-	"ticketing/sim/replay"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/replay"
 )
 
 // A job is a request to a worker process. At most one field is set. The empty job only interrupts a search.

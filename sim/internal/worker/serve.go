@@ -13,7 +13,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // A server is the inside of a worker process.

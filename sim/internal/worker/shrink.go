@@ -2,9 +2,9 @@ package worker
 
 import (
 	"ticketing/sim"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/shrink"
-	"ticketing/sim/replay"
+	"ticketing/sim/tool/replay"
 )
 
 // simulatorStartSteps is roughly how many steps take as long as setting up a simulation.

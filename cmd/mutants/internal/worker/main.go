@@ -19,8 +19,8 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/explore"
-	"ticketing/sim/sweep"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/sweep"
 )
 
 func main() {

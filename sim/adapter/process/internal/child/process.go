@@ -9,7 +9,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/internal/leak"
-	"ticketing/sim/choice"
+	"ticketing/sim/engine/choice"
 )
 
 // Limits on one step. Those on time count CPU time, so that the load of the machine does not matter.

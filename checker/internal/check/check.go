@@ -1,0 +1,121 @@
+// Package check has what the checks of the contract and of the policy have in common: the view that they get of a
+// client, and the way in which they report.
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"ticketing/checker/internal/facts"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// A Score says what one run showed about each invariant.
+type Score struct {
+	Exercised    rule.Set // those that had an occasion, so the client could have broken them
+	Broken       rule.Set // a subset of Exercised
+	Unobservable rule.Set // those for which the client's API rules out any occasion
+
+	// Occasions counts how often each invariant of the contract was judged. A situation in which the trace cannot tell
+	// who is right is no occasion.
+	Occasions [rule.NumContract]uint32
+	// BrokenAt has the time of the latest violation of each, or 0 if there was none.
+	BrokenAt [rule.NumContract]trace.Time
+}
+
+// A Verdict collects what the checks find in one run, for all its clients.
+type Verdict struct {
+	Skip     rule.Set         `state:"config"` // the invariants whose violations are not reported
+	Failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
+	Score    Score            `state:"report" only:"Exercised Unobservable Occasions BrokenAt"`
+}
+
+// A View is what a check sees of one client: an event, and the facts as they were before it.
+type View struct {
+	facts.Client
+	Event   *trace.Event `state:"scratch"`
+	Verdict *Verdict     `state:"own"`
+}
+
+// Count adds an occasion of i, an invariant of the contract, at which the client has done right.
+func (v *View) Count(i rule.Invariant) {
+	v.Verdict.Score.Occasions[i]++
+	v.Verdict.Score.Exercised |= i.Set()
+}
+
+// IsRoutine reports whether the current event is a timer, the end of a step, or the progress of a read or a write. Most
+// events are. A check can skip them if it looks only at calls, at the content of frames, and at dials and closes.
+func (v *View) IsRoutine() bool {
+	switch v.Event.Kind {
+	case trace.StepEnded, trace.TimerFired, trace.WriteStarted, trace.FrameSent, trace.WriteEnded, trace.BytesReceived:
+		return true
+	}
+	return false
+}
+
+// CallText names a call in a report, as in "acquire of caller 2 of client 0".
+func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
+
+// WhyUnwritten returns the note for a request that does not appear. That is the given one, unless the client seems to
+// have written a frame that has no end.
+func (v *View) WhyUnwritten(note string) string {
+	if conn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.MidFrame && !conn.Down }); conn != nil {
+		return "the client has written an incomplete frame on connection " + trace.NumberText(uint64(conn.ID)) +
+			", and does not finish it"
+	}
+	return note
+}
+
+// Fail reports that the current event violates invariant i. earlier is the event that the current one contradicts.
+func (v *View) Fail(i rule.Invariant, earlier facts.Mark, format string, args ...any) {
+	v.Report(i, NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...)), earlier.Step)
+}
+
+// FailFor is like Fail, for a note that names a call to which neither event belongs.
+func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.Mark, format string, args ...any) {
+	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
+	f.Call = call.Op
+	v.Report(i, f, earlier.Step)
+}
+
+// Omit reports that the client has violated invariant i by doing nothing. cause is the earlier event that required a
+// reaction. related is a second event for the report, such as the call that had to return. Its kind becomes a part of
+// the failure's ID.
+func (v *View) Omit(i rule.Invariant, cause *trace.Event, related facts.Mark, format string, args ...any) {
+	f := NewFailure(cause, i.String(), related.Kind, fmt.Sprintf(format, args...))
+	f.Omission = true
+	v.Report(i, f, related.Step)
+}
+
+// Report records f as a violation of invariant i, and taints what is under way. Of several failures with the same
+// [trace.Failure.ID] it keeps the first, but the Score counts them all.
+func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
+	v.Taint()
+	verdict := v.Verdict
+	if verdict.Skip.Has(i) {
+		return
+	}
+
+	verdict.Score.Exercised |= i.Set()
+	verdict.Score.Broken |= i.Set()
+	if rule.OfContract.Has(i) {
+		verdict.Score.Occasions[i]++
+		verdict.Score.BrokenAt[i] = v.Event.At
+	}
+	f.At = v.Event.At
+	f.Step = v.Event.Step
+	f.RelatedStep = relatedStep
+	f.Clients = []int16{v.Index}
+	if !slices.ContainsFunc(verdict.Failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
+		verdict.Failures = append(slices.Clip(verdict.Failures), f)
+	}
+}
+
+// NewFailure returns a failure which says that e violates a property. related is the kind of the earlier event that e
+// contradicts, and note explains the contradiction.
+func NewFailure(e *trace.Event, property string, related trace.Kind, note string) *trace.Failure {
+	return &trace.Failure{
+		Property: property, At: e.At, Step: e.Step, Event: e.Clone(), Related: related, Notes: []string{note},
+	}
+}

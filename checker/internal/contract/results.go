@@ -1,0 +1,133 @@
+package contract
+
+import (
+	"ticketing/checker/internal/check"
+	"ticketing/checker/internal/facts"
+	"ticketing/client/wire"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// This file checks what a call returns against its reply (match, no-fifo, register-first, values, busy), and against
+// what the server has committed (committed).
+
+// hasResult reports whether the call that returns in the current event claims to pass on a reply.
+func hasResult(v *check.View) bool {
+	switch outcome := v.Event.Outcome; outcome {
+	case trace.Expired: // It does not say whether the server or the client's own timer has ended the wait.
+		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeStray(v.Event)
+	case trace.NotSent, trace.Refused:
+		return false
+	default:
+		return !outcome.InDoubt()
+	}
+}
+
+// checkResult requires that a result is that of the reply to the call's own request.
+func checkResult(v *check.View, d *disturbance) {
+	e, call := v.Event, v.Call
+	switch {
+	case call.Tainted || !hasResult(v):
+	case call.Reply.Carries(e):
+		countReply(v, d)
+	case !v.MayTakeStray(e) && !mayReuseResult(v):
+		failMismatch(v)
+	}
+}
+
+// mayReuseResult reports whether the call that returns may have its result from another release of the same grant.
+func mayReuseResult(v *check.View) bool {
+	if !v.Call.Repeated && !v.IsShared(v.Call) {
+		return false
+	}
+	g := v.GrantOf(v.Call.Name)
+	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
+}
+
+// countReply counts the occasions of a call that returns the result of its reply. A client that breaks one of the
+// specific rules gives up the call or its connection, which shows only if the call is undisturbed.
+func countReply(v *check.View, d *disturbance) {
+	rules := v.Call.ReplyRules
+	if !d.isUndisturbed(v, v.Call) {
+		rules &= rule.Match.Set() | rule.NoFIFO.Set()
+	}
+	// A process with a single thread leaves the reply in its socket until its send has returned, and so finds the
+	// waiter even if it registers that too late.
+	if v.Traits.Sockets && !v.Call.ReadEarly {
+		rules &^= rule.RegisterFirst.Set()
+	}
+	for i := range rules.All {
+		v.Count(i)
+	}
+}
+
+// failMismatch reports that a call returns a result which no reply to it has had. It blames the rule that best explains
+// where the client has got that result from.
+func failMismatch(v *check.View) {
+	call, in := v.Call, &v.Input
+	conn := v.FindConn(call.Conn)
+	switch {
+	case call.Stage == facts.Answered:
+		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply, "that contradicts %v", call.Reply)
+	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
+		// An unmatched reply is left to the cases below, since the client may have taken that very reply for its own.
+		v.Fail(conn.FatalRule, conn.Fatal, "nothing counts as a reply from %v on", conn.Fatal)
+	case in.Answered && call.Conn == in.Conn:
+		v.Fail(rule.NoFIFO, in.Mark, "%v answers another request", in.Mark)
+	case call.Lost:
+		broken := rule.EndsSent
+		if call.Release {
+			broken = rule.CloseProvesNothing
+		}
+		v.Fail(broken, facts.MarkOfKind(trace.FrameSent), "its connection ended without a reply to it")
+	case in.Kind == trace.ReplyRead:
+		v.Fail(in.Rule, in.Mark, "%v does not answer its request", in.Mark)
+	default:
+		v.Fail(rule.Match, facts.MarkOfKind(trace.FrameWritten), "no reply to it has arrived")
+	}
+}
+
+// checkCommitted compares what an outcome says about the lock with what the server has committed. A client that has
+// believed a forged reply cannot know better.
+func checkCommitted(v *check.View, d *disturbance) {
+	e, call := v.Event, v.Call
+	claimsNothing := e.Outcome.InDoubt() || e.Outcome == trace.Declined || call.Release && e.Outcome == trace.NotSent
+	if claimsNothing || v.MayBeForged(call) || v.MayTakeStray(e) {
+		return
+	}
+	v.Count(rule.Committed)
+	if call.Release {
+		checkReleaseCommitted(v, d)
+		return
+	}
+
+	var owner facts.Owner
+	if call.Conn != 0 { // An acquire that was never written has no owner, and so no grant.
+		owner, _ = v.OwnerOf(call.ID)
+	}
+	switch granted := e.Outcome == trace.Granted; {
+	case granted && owner.Token == 0:
+		v.Fail(rule.Committed, call.Called, "the server has granted it nothing")
+	case granted && owner.Token != e.Token, !granted && owner.Token != 0:
+		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "the server has granted it token %s",
+			trace.NumberText(owner.Token))
+	}
+}
+
+// checkReleaseCommitted checks the result of a release, and the client's explanation of why it has found no grant. That
+// matters, because a caller who is told that its lease ran out has to doubt its work under the lock.
+func checkReleaseCommitted(v *check.View, d *disturbance) {
+	call := v.Call
+	switch g, cause := v.GrantOf(call.Name), v.Event.Cause; {
+	case v.Server.Holds(call.Name):
+		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "token %s still holds the lock",
+			trace.NumberText(call.ID))
+	case call.Tainted:
+	case cause == trace.CauseExpired && g.Freed && g.Sends > 1:
+		// With a single release, the client cannot know better even if another has freed the lock.
+		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockFreed),
+			"the lease did not expire: an earlier release of this client has freed the lock")
+	case cause == trace.CauseResent && d.isUndisturbed(v, call) && !call.Repeated && !g.Orphaned && g.Sends == 1:
+		v.Fail(rule.Committed, call.Called, "no earlier release can have freed the lock: this one was sent once")
+	}
+}

@@ -1,0 +1,110 @@
+package contract
+
+import (
+	"ticketing/checker/internal/check"
+	"ticketing/checker/internal/facts"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// This file says when a call has to return: at once after its reply, its cancel or the end of its connection, by its
+// caller's deadline, and in any case within a bound (returns). Which outcome it may have is checked elsewhere.
+
+// checkReturnsOnce requires the call that returns to be open.
+func checkReturnsOnce(v *check.View) {
+	e := v.Event
+	switch isClose := e.Op == trace.CloseOp && v.Shutdown.Called && !v.Shutdown.Returned; {
+	case isClose && e.Outcome != trace.Closed:
+		v.Fail(rule.Closes, v.Shutdown.Call, "Close has only one outcome, which is %v", trace.Closed)
+	case isClose:
+		v.Count(rule.Closes)
+	case v.Call == nil:
+		v.Fail(rule.Returns, facts.MarkOfKind(trace.OutcomeReached),
+			"that call has returned already, or was never made")
+	}
+}
+
+// countReturn counts the occasions of a call that returns.
+func countReturn(v *check.View) {
+	call := v.Call
+	if call.Tainted {
+		return
+	}
+	v.Count(rule.Returns)
+	if call.Cancelled && !call.Release {
+		v.Count(rule.Cancel)
+	}
+	switch {
+	case !call.Lost || call.Stage == facts.Answered:
+	case call.Release:
+		v.Count(rule.CloseProvesNothing)
+	default: // This is when a client would be tempted to send the acquire again.
+		v.Count(rule.EndsSent)
+		v.Count(rule.NoResend)
+	}
+}
+
+// checkCallsReact reports each call that does not return although an input has settled it. During Close, the client
+// need not read on, and checkShutDown takes over.
+func checkCallsReact(v *check.View) {
+	if v.Shutdown.Called {
+		return
+	}
+	for i := range v.Calls {
+		call := &v.Calls[i]
+		settled := call.Stage == facts.Answered || !call.Release && (call.Cancelled || call.Lost)
+		if settled && !call.Tainted && v.HasReacted(call.ChangedAt) {
+			checkCallReacts(v, call)
+		}
+	}
+}
+
+func checkCallReacts(v *check.View, call *facts.Call) {
+	omit := func(i rule.Invariant, cause *trace.Event) {
+		omitReaction(v, i, cause, call.Called, "the "+v.CallText(call)+" must return now, and does not")
+	}
+	switch conn := v.FindConn(call.Conn); {
+	case call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
+		// A shared release may be waiting for the reply to a request of its own.
+		if !v.IsShared(call) {
+			omit(facts.MostSpecific(call.ReplyRules), v.EventOf(&call.Reply))
+		}
+	case call.Release: // It may be sent again, and may go on after a cancel.
+	case call.Lost && conn == nil:
+		if v.HasReacted(v.EndedAt) {
+			omit(rule.EndsSent, v.EventOf(&call.Ended))
+		}
+	case call.Cancelled && (conn == nil || !conn.Writing): // Only the end of its write tells whether it was sent.
+		if v.HasReacted(call.CancelledAt) {
+			omit(rule.Cancel, v.EventOf(&call.Cancel))
+		}
+	}
+}
+
+// checkCallsEnd reports each call that has outlasted its caller's deadline, or any time that the client's timers could
+// explain. It may spend its wait on finding a connection and then again at the server, and each of the stages around
+// that may take a timeout: the search, the dial, the write and the reply.
+func checkCallsEnd(v *check.View) {
+	for i := range v.Calls {
+		call := &v.Calls[i]
+		limit := 2*(call.Wait+trace.Second) + 4*v.Traits.LongestTimeout
+		switch {
+		case call.Tainted:
+		case v.HasPassed(call.Deadline, 0) && !mayWaitForTransport(v, call) && (!v.HasSlack() || !v.IsWriting()):
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
+				"the call does not return by its caller's deadline")
+		case v.Event.Kind == trace.RunEnded:
+			v.Fail(rule.Returns, call.Called, "the %s never returns", v.CallText(call))
+		case v.HasPassed(call.Start, limit) && !mayWaitForTransport(v, call):
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call has not returned after %s, which is "+
+				"twice its wait and four times the client's longest timeout", trace.Span(limit))
+		}
+	}
+}
+
+// mayWaitForTransport reports whether call may be held up by a write that the client has given up, by closing its
+// connection. Only the end of that write tells whether the request was sent, and the transport takes its time.
+func mayWaitForTransport(v *check.View, call *facts.Call) bool {
+	closing := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down && conn.Writing })
+	return closing != nil || v.HasSlack() && !v.HasReacted(facts.Later(v.WroteAt, call.ChangedAt))
+}

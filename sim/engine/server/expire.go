@@ -1,0 +1,107 @@
+package server
+
+import (
+	"ticketing/client/wire"
+	"ticketing/sim/engine/clock"
+)
+
+// A timer is a running lease or wait.
+type timer struct {
+	key    int32
+	waiter int        // index into the key's queue, or -1 for its lease
+	ends   clock.Time // expiry on the leader's clock
+}
+
+// timers iterates over all leases and waits.
+func (s *Server) timers(yield func(timer) bool) {
+	for key := range s.Locks {
+		l := &s.Locks[key]
+		if l.Held && !yield(timer{key: int32(key), waiter: -1, ends: l.Ends}) {
+			return
+		}
+		for i := range l.Queue {
+			if !yield(timer{key: int32(key), waiter: i, ends: l.Queue[i].Ends}) {
+				return
+			}
+		}
+	}
+}
+
+// Deadline returns the global time at which the next lease or wait expires, or clock.Never. Nothing expires while there
+// is no leader.
+func (s *Server) Deadline() clock.Time {
+	first := clock.Never
+	for t := range s.timers {
+		first = min(first, t.ends)
+	}
+	if s.Leader < 0 || first == clock.Never {
+		return clock.Never
+	}
+	return s.Nodes[s.Leader].Clock.Global(first)
+}
+
+// Expired returns the number of leases and waits that are due to expire. It panics if there is no leader.
+func (s *Server) Expired(now clock.Time) (n int) {
+	local := s.local(s.Leader, now)
+	for t := range s.timers {
+		if t.ends <= local {
+			n++
+		}
+	}
+	return n
+}
+
+// Expire ends the k-th lease or wait that is due, which lets the host choose their order. It requires 0 <= k <
+// Expired(now). If it ended a wait, it returns the waiter and true.
+func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
+	n := s.Leader
+	local := s.local(n, now)
+	var t timer
+	for t = range s.timers {
+		if t.ends <= local {
+			if k--; k < 0 {
+				break
+			}
+		}
+	}
+	if k >= 0 {
+		panic("server: Expire: no such lease or wait is due")
+	}
+
+	if t.waiter < 0 {
+		s.expireLease(now, t.key)
+		return Waiter{}, false
+	}
+
+	w := s.dequeue(t.key, t.waiter)
+	s.Deny(n, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
+	return w, true
+}
+
+// ExpireAll ends all leases that are due, and then all such waits. It takes linear time, whereas a loop around Expire
+// is quadratic. It panics if there is no leader.
+func (s *Server) ExpireAll(now clock.Time) {
+	local := s.local(s.Leader, now)
+	for key := range s.Locks {
+		if l := &s.Locks[key]; l.Held && l.Ends <= local {
+			s.expireLease(now, int32(key))
+		}
+	}
+
+	// A reply may close its session and so change the queues. Therefore the waiters are collected first.
+	var due []Waiter
+	s.dequeueFunc(func(w Waiter) bool {
+		if w.Ends <= local {
+			due = append(due, w)
+		}
+		return w.Ends <= local
+	})
+	for _, w := range due {
+		s.Deny(s.Leader, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
+	}
+}
+
+func (s *Server) expireLease(now clock.Time, key int32) {
+	s.Free(s.Leader, key, false)
+	s.grantNext(now, s.Leader, key)
+}

@@ -1,0 +1,116 @@
+package summary_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker"
+	"ticketing/model"
+	"ticketing/model/fault"
+	"ticketing/model/probe"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/engine/summary"
+	"ticketing/sim/simtest/long"
+)
+
+func summaryOf(t *testing.T, seeds uint64, c sim.Config) (sum summary.Summary) {
+	r := sim.NewRunner(nil)
+	for seed := range seeds {
+		res, err := r.Run(seed, c)
+		require.NoError(t, err)
+		require.EqualValues(t, res.Ops, res.Summary.Operations.Total())
+		sum.Add(&res.Summary)
+	}
+	return sum
+}
+
+func TestSummaryOfMix(t *testing.T) {
+	const seeds = 1000
+	injected := summary.Counts{}
+	mix := summaryOf(t, seeds, sim.Config{Event: func(e *trace.Event) {
+		if e.Fault != fault.None {
+			injected[e.Fault.String()]++
+		}
+	}})
+
+	histories := mix.Histories
+	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
+	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumContract)
+	for _, name := range summary.FaultNames {
+		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
+	}
+	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} { // Replies overtake without them, too.
+		require.Greater(t, injected[f.String()], uint64(100), f)
+	}
+	require.Equal(t, injected["server.reorder"]+injected["server.hold-reply"], mix.Faults["reordered-reply"])
+	require.Equal(t, injected["caller.forget"], mix.Faults["lease-expiry"])
+	require.Positive(t, mix.FaultyServer)
+	require.Equal(t, mix.FaultyServer, mix.Caught)
+	require.Greater(t, mix.Rejected, mix.FaultyServer/5)
+	require.Equal(t, mix.Rejected, histories["expected-violation"])
+	require.Less(t, mix.Median(), 100)
+	require.Greater(t, mix.Longest, 5000)
+
+	text, err := json.Marshal(mix)
+	require.NoError(t, err)
+	var decoded summary.Summary
+	require.NoError(t, json.Unmarshal(text, &decoded))
+	require.Equal(t, mix, decoded)
+}
+
+func TestCalmTestsLess(t *testing.T) {
+	calm := summaryOf(t, long.N[uint64](20, 200), sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	require.Contains(t, calm.Scorecard.With(summary.Held), "match")
+	require.Contains(t, calm.Scorecard.With(summary.NotExercised), "fatal")
+	require.Empty(t, calm.Faults)
+}
+
+func TestMedianAndLongest(t *testing.T) {
+	var sum summary.Summary
+	for _, ops := range []int{7, 1234, 1299, 45678, 3} {
+		h := &model.History{Ops: make([]model.Op, ops)}
+		sum.Add(new(summary.Of(&summary.Run{History: h, Probes: &probe.Counts{}})))
+	}
+	require.Equal(t, 1200, sum.Median())
+	require.Equal(t, 45678, sum.Longest)
+}
+
+// Stopping a correct run at any step leaves a linearizable history.
+func TestStoppedRunsAreLinearizable(t *testing.T) {
+	r := sim.NewRunner(nil)
+	for seed := range uint64(2000) {
+		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm"}, StepsMax: 1 + int64(seed%200)})
+		require.NoError(t, err)
+		histories := res.Summary.Histories
+		require.EqualValues(t, 1, histories["linearizable"]+histories["vacuous"], "seed %d: %v", seed, histories)
+	}
+}
+
+func TestViolationIsExpectedOnlyAfterTheServersFault(t *testing.T) {
+	pass := &checker.Result{Verdict: checker.Pass, Grants: 1}
+	violation := &checker.Result{Verdict: checker.Violation, PorcupineRejects: true}
+	acrossKeys := &checker.Result{Verdict: checker.Violation}
+	for _, c := range []struct {
+		checked, damaged *checker.Result
+		want             string
+		rejected         uint64
+	}{
+		{violation, nil, "violation", 0},
+		{violation, violation, "violation", 1},
+		{pass, violation, "expected-violation", 1},
+		{pass, acrossKeys, "expected-violation", 0},
+		{pass, &checker.Result{Verdict: checker.Invalid}, "expected-violation", 0},
+		{pass, pass, "linearizable", 0},
+	} {
+		s := summary.Of(&summary.Run{
+			History: &model.History{}, Probes: &probe.Counts{},
+			Checked: c.checked, Damaged: c.damaged, SelfTest: c.damaged != nil,
+		})
+		require.Equal(t, summary.Counts{c.want: 1}, s.Histories)
+		require.Equal(t, c.rejected, s.Rejected)
+	}
+}

@@ -1,0 +1,33 @@
+package replay_test
+
+import (
+	"fmt"
+	"log"
+
+	"ticketing/sim"
+	"ticketing/sim/tool/replay"
+)
+
+// This example records a run, converts it to text and back, and replays it.
+func Example() {
+	runner := sim.NewRunner(nil)
+	recorded, original, err := replay.Record(runner, 7, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	file, err := replay.Parse(recorded.Text())
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	_, res, err := file.Replay(runner, sim.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("verdict:", res.Verdict)
+	fmt.Println("same trace:", res.Hash == original.Hash)
+	// Output:
+	// verdict: pass
+	// same trace: true
+}

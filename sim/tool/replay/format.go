@@ -1,0 +1,188 @@
+package replay
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/google/renameio/v2/maybe"
+
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/internal/scenario"
+)
+
+// maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes. It has room for
+// [choice.MaxDraws].
+const maxSize = 64 << 20
+
+// Load reads and parses the named replay file. Its errors include the name.
+func Load(name string) (*File, error) {
+	r, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	text, err := io.ReadAll(io.LimitReader(r, maxSize+1))
+	if err != nil {
+		return nil, err
+	}
+
+	f, err := Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return f, nil
+}
+
+// Save creates or replaces the named file. The replacement is atomic, except on Windows.
+func (f *File) Save(name string) error { return maybe.WriteFile(name, f.Text(), 0o666) }
+
+// Parse parses the text of a replay file, whose lines may end in LF or CRLF. Syntax errors include the line number.
+func Parse(text []byte) (*File, error) {
+	if len(text) > maxSize {
+		return nil, fmt.Errorf("more than %d bytes", maxSize)
+	}
+	if !bytes.HasSuffix(text, []byte("\n")) {
+		return nil, errors.New("truncated: no final newline")
+	}
+
+	var f File
+	var comment strings.Builder
+	rest := strings.TrimPrefix(string(text), "\ufeff") // Some editors start a file with a byte order mark.
+	rest = strings.ReplaceAll(rest, "\r\n", "\n")
+	number := 1
+	for ; ; number++ {
+		line, after, ok := strings.Cut(rest, "\n")
+		if !ok {
+			return nil, fmt.Errorf("line %d: truncated: no draws", number)
+		}
+		rest = after
+		if line == "draws" {
+			break
+		}
+
+		if body, ok := strings.CutPrefix(line, "#"); ok {
+			comment.WriteString(strings.TrimPrefix(body, " ") + "\n")
+		} else if err := f.parseField(line); err != nil {
+			return nil, fmt.Errorf("line %d: %.40q: %w", number, line, err)
+		}
+	}
+	f.Comment = comment.String()
+
+	if _, ok := scenario.Find(f.Scenario); !ok {
+		return nil, fmt.Errorf("unknown scenario %.40q", f.Scenario)
+	}
+	if f.Verdict == 0 {
+		return nil, errors.New("no verdict")
+	}
+	// No further run could fail a file whose property is misspelled. Only a Go client can have properties of its own.
+	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
+		return nil, fmt.Errorf("unknown property %.40q", f.Property)
+	}
+
+	// Blank lines stand in for the header, so that errors have the line numbers of the file.
+	var err error
+	f.Draws, err = choice.ParseText([]byte(strings.Repeat("\n", number) + rest))
+	return &f, err
+}
+
+func (f *File) parseField(line string) (err error) {
+	name, value, _ := strings.Cut(line, " ")
+	switch name {
+	case "seed":
+		f.Seed, err = strconv.ParseUint(value, 10, 64)
+	case "build":
+		err = f.Build.UnmarshalText([]byte(value))
+	case "verdict":
+		err = f.parseVerdict(value)
+	case "step":
+		f.Step, err = strconv.ParseInt(value, 10, 64)
+	case "seeded":
+		f.Seeded = true
+	case "preemption":
+		err = f.parsePreemption(value)
+	case "shrunk": // Older files have this line, which means nothing any more.
+	default:
+		err = f.Set(name, value)
+	}
+
+	if e, ok := errors.AsType[*strconv.NumError](err); ok {
+		return e.Err // A NumError quotes the whole input, which may be huge.
+	}
+	return err
+}
+
+// parseVerdict parses the value of the verdict line. It rejects control characters, which could reach a terminal.
+func (f *File) parseVerdict(value string) error {
+	verdict, id, _ := strings.Cut(value, " ")
+	f.Property, f.Symptom, _ = strings.Cut(id, trace.IDSeparator)
+	if strings.Trim(id, "abcdefghijklmnopqrstuvwxyz0123456789-.:") != "" || f.Property == "" && id != "" {
+		return errors.New("invalid ID")
+	}
+	return f.Verdict.UnmarshalText([]byte(verdict))
+}
+
+// preemptionLine matches the value of a line "preemption". Its groups are the fields of a Preemption, in order.
+var preemptionLine = regexp.MustCompile(`^(\d{1,9}) (sync|other) ([[:graph:]]+) in ([[:graph:]]+) (\d{1,9}) (\d{1,9})$`)
+
+func (f *File) parsePreemption(value string) error {
+	m := preemptionLine.FindStringSubmatch(value)
+	if m == nil {
+		return errors.New(`not "preemption NUMBER sync|other FUNCTION in CALLER PASSED PASSED"`)
+	}
+	p := Preemption{Sync: m[2] == "sync", Place: adapter.Place{Function: m[3], Caller: m[4]}}
+	p.Number, _ = strconv.Atoi(m[1]) // preemptionLine has checked the digits.
+	p.Passed, _ = strconv.Atoi(m[5])
+	p.PassedAnyCaller, _ = strconv.Atoi(m[6])
+	if n := len(f.Preemptions); n > 0 && p.Number <= f.Preemptions[n-1].Number {
+		return errors.New("the numbers of the preemptions must rise")
+	}
+	f.Preemptions = append(f.Preemptions, p)
+	return nil
+}
+
+// Text returns f in the format that [Parse] reads.
+func (f *File) Text() []byte {
+	var b bytes.Buffer
+	for line := range strings.Lines(f.Comment) {
+		fmt.Fprintf(&b, "# %s\n", strings.TrimSuffix(line, "\n"))
+	}
+
+	for _, s := range f.Settings() {
+		fmt.Fprintf(&b, "%s %s\n", s.Name, s.Value)
+	}
+	if f.Seeded || !scenario.IsScope(f.Scenario) {
+		fmt.Fprintf(&b, "seed %d\n", f.Seed)
+	}
+	if f.Build != 0 {
+		fmt.Fprintf(&b, "build %v\n", f.Build)
+	}
+
+	fmt.Fprintln(&b, strings.TrimSpace(fmt.Sprint("verdict ", f.Verdict, " ", f.ID())))
+	if f.Step != 0 {
+		fmt.Fprintf(&b, "step %d\n", f.Step)
+	}
+	if f.Seeded {
+		b.WriteString("seeded\n")
+	}
+	for _, p := range f.Preemptions {
+		counts := "other"
+		if p.Sync {
+			counts = "sync"
+		}
+		fmt.Fprintf(&b, "preemption %d %s %s in %s %d %d\n",
+			p.Number, counts, p.Function, p.Caller, p.Passed, p.PassedAnyCaller)
+	}
+
+	b.WriteString("draws\n")
+	return choice.AppendText(b.Bytes(), f.Draws)
+}

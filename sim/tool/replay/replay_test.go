@@ -1,0 +1,123 @@
+package replay_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/tool/replay"
+)
+
+func TestRecordedSeedReplays(t *testing.T) {
+	r := sim.NewRunner(nil)
+	for seed := range long.N[uint64](5, 20) {
+		f, want, err := replay.Record(r, seed, sim.Config{})
+		require.NoError(t, err)
+		f.Comment = "a comment\nof two lines\n"
+		f.Build = 0xfeed
+
+		read, err := replay.Parse(f.Text())
+		require.NoError(t, err)
+		require.Equal(t, f.Text(), read.Text())
+		again, got, diverged := read.Replay(r, sim.Config{})
+		require.NoError(t, diverged)
+		require.Equal(t, want, got)
+		require.Equal(t, f.Draws, again.Draws)
+	}
+}
+
+func TestReplayDiverges(t *testing.T) {
+	r := sim.NewRunner(nil)
+	f, _, err := replay.Record(r, 1, sim.Config{})
+	require.NoError(t, err)
+	short, long := *f, *f
+	short.Draws = f.Draws[:len(f.Draws)-1]
+	_, _, diverged := short.Replay(r, sim.Config{})
+	require.ErrorContains(t, diverged, "the recording ends")
+
+	long.Draws = append(f.Draws[:len(f.Draws):len(f.Draws)], f.Draws[0])
+	_, _, diverged = long.Replay(r, sim.Config{})
+	require.ErrorContains(t, diverged, "1 of")
+}
+
+const good = `# comment
+scenario swarm
+seed 7
+build 0123456789abcdef
+verdict violation match
+step 3
+draws
+scenario.nodes 1/4
+`
+
+func TestParseAcceptsCRLF(t *testing.T) {
+	f, err := replay.Parse([]byte("\ufeff" + strings.ReplaceAll(good, "\n", "\r\n")))
+	require.NoError(t, err)
+	require.Equal(t, good, string(f.Text()))
+}
+
+func TestParseErrorsNameTheLine(t *testing.T) {
+	for _, c := range []struct{ from, to, want string }{
+		{"scenario swarm", "scenery", `line 2: "scenery": unknown field`},
+		{"swarm", "storm", `unknown scenario "storm"`},
+		{"seed 7", "seed -7", `line 3: "seed -7": invalid syntax`},
+		{"0123456789abcdef", "12", `line 4: "build 12": "12" is not 16`},
+		{"violation", "fine", `line 5: "verdict fine match": "fine" is not a verdict`},
+		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
+		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
+		{"match", "mutch", `unknown property "mutch"`},
+		{"1/4", "4/4", "line 8: invalid draw 4/4"},
+		{"1/4\n", "1/", "truncated"},
+		{"draws\nscenario.nodes 1/4\n", "", "line 7: truncated: no draws"},
+		{"# comment\nscenario", "\x00\xff\xfe", "line 1"},
+		{"seed 7", "seed " + strings.Repeat("9", 1<<20), "line 3"},
+	} {
+		require.Contains(t, good, c.from)
+		_, err := replay.Parse([]byte(strings.Replace(good, c.from, c.to, 1)))
+		require.ErrorContains(t, err, c.want)
+		require.Less(t, len(err.Error()), 200)
+	}
+}
+
+// FuzzParse checks that every file that parses survives a round trip through Text.
+func FuzzParse(f *testing.F) {
+	f.Add([]byte(good))
+	f.Add([]byte("scenario swarm\ndraws\n"))
+	f.Add([]byte("scenario swarm\nverdict violation match: a caller _ gets: _ \ndraws\n"))
+	f.Add([]byte("scenario swarm\nverdict pass\nshrunk\ndraws\n"))
+	f.Add([]byte("#\n#  more\nscenario calm\nseed 18446744073709551615\nverdict pass\ndraws\n"))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		c, err := replay.Parse(in)
+		if err != nil {
+			require.Less(t, len(err.Error()), 400)
+			return
+		}
+		again, err := replay.Parse(c.Text())
+		require.NoError(t, err)
+		require.Equal(t, c.Text(), again.Text())
+	})
+}
+
+func TestSaveAndLoad(t *testing.T) {
+	f, err := replay.Parse([]byte(good))
+	require.NoError(t, err)
+	dir := t.TempDir()
+	name := filepath.Join(dir, "a.replay")
+
+	for f.Seed = range 2 { // The second Save replaces the file.
+		require.NoError(t, f.Save(name))
+		loaded, err := replay.Load(name)
+		require.NoError(t, err)
+		require.Equal(t, f, loaded)
+	}
+
+	require.ErrorIs(t, f.Save(filepath.Join(dir, "missing", "a.replay")), os.ErrNotExist)
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, entries, 1, "no temporary file remains")
+}

@@ -1,0 +1,84 @@
+package browser
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
+)
+
+// unknownFaults is a script that lists the rows of the heat map that have no hits, as happens if a probe is renamed.
+const unknownFaults = `[...document.querySelectorAll('.heat tbody tr')]
+	.filter(row => !row.querySelector('td:not([title="0"])')).map(row => row.firstChild.title)`
+
+func TestNight(t *testing.T) {
+	var b bytes.Buffer
+	require.NoError(t, night(t).WriteHTML(&b))
+	for _, scheme := range []string{"light", "dark"} {
+		for _, width := range []int64{1440, 390} {
+			name := fmt.Sprintf("night-%s-%d", scheme, width)
+			t.Run(name, func(t *testing.T) {
+				p := open(t, b.Bytes(), width, 900, scheme)
+				p.screenshot(name)
+				p.requireReadable()
+				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
+				require.Empty(t, eval[[]string](p, unknownFaults))
+				require.Equal(t, "no longer reproduces",
+					eval[string](p, `document.querySelector('.findings .past em').innerText`))
+			})
+		}
+	}
+}
+
+// redOrCut is a script that lists the elements that are drawn in red or whose text is cut off.
+const redOrCut = `(() => {
+	document.head.style.color = 'var(--red)';
+	const red = getComputedStyle(document.head).color;
+	return [...document.querySelectorAll('#night-page *')].filter(e => {
+		const {color, backgroundColor, overflowX} = getComputedStyle(e);
+		return e.innerText && color === red || backgroundColor === red ||
+			overflowX === 'hidden' && e.scrollWidth > e.clientWidth;
+	}).map(e => e.outerHTML);
+})()`
+
+func TestGreenNight(t *testing.T) {
+	chunk, err := sweep.Run(t.Context(), sweep.Options{Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: core.Default})
+	require.NoError(t, err)
+	r := &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}}
+	var b bytes.Buffer
+	require.NoError(t, r.WriteHTML(&b))
+	for _, width := range []int64{1440, 390} {
+		p := open(t, b.Bytes(), width, 900, "light")
+		p.screenshot(fmt.Sprint("green-", width))
+		require.Empty(t, eval[[]string](p, redOrCut))
+	}
+}
+
+// night returns the report of a failing sweep, with an earlier finding that no longer reproduces.
+func night(t *testing.T) *report.Report {
+	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
+		Workers: 1, Adapter: faulty})
+	require.NoError(t, err)
+	s := sweep.NewSession(faulty)
+	for i := range chunk.Findings {
+		f := &chunk.Findings[i]
+		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
+		require.NoError(t, err)
+		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
+		require.NoError(t, file.Save(f.ReplayFile))
+	}
+	earlier := sweep.Finding{ID: "busy", Replay: sweep.NotReproduced, ReplayFile: "a.replay"}
+	earlier.Example = chunk.Findings[0].Example
+	return &report.Report{
+		Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Ranked(append(chunk.Findings, earlier)), Session: s,
+	}
+}

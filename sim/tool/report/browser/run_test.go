@@ -1,0 +1,266 @@
+package browser
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/cdproto/target"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/sweep"
+)
+
+// buggy is a client that reports NotSent instead of Indeterminate.
+type buggy struct{ demux.Core }
+
+func (b *buggy) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := b.Core.Step(now, in)
+	for i := range effects {
+		if effects[i].Outcome == demux.Indeterminate {
+			effects[i].Outcome = demux.NotSent
+			effects[i].Cause = demux.CauseDeadline
+		}
+	}
+	return effects
+}
+
+func (b *buggy) CopyFrom(from demux.Core) { b.Core.CopyFrom(from.(*buggy).Core) }
+
+var faulty = core.New(func(o demux.Options) (demux.Core, error) {
+	core, err := demux.New(o)
+	return &buggy{core}, err
+})
+
+// failure returns the page of a failing run of a scenario, with the shrunk and the original timeline.
+func failure(t testing.TB, scenario string) *report.Run {
+	s := sweep.NewSession(faulty)
+	for seed := range uint64(1000) {
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}})
+		require.NoError(t, err)
+		if res.Verdict != sim.Violation || res.Steps < 100 {
+			continue
+		}
+		short, _, err := s.Shrink(context.Background(), file)
+		require.NoError(t, err)
+		r := report.Explain(s, short, file)
+		for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
+			r.Timelines[i].Run.Command = command
+		}
+		return r
+	}
+	t.Fatal("no seed fails")
+	return nil
+}
+
+func render(t testing.TB, r *report.Run) []byte {
+	var b bytes.Buffer
+	require.NoError(t, r.Write(&b))
+	return b.Bytes()
+}
+
+// countEventsJS is a script that counts the visible events.
+const countEventsJS = `document.querySelectorAll('li.line').length`
+
+// labelsOnLanes is a script that lists the labels of the diagram that cover a lane. It leaves out the texts that are
+// written along a band or on a badge.
+const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .dials) text')].filter(text => {
+	const {left, right} = text.getBoundingClientRect();
+	return [...document.querySelectorAll('.diagram .lane')].map(lane => lane.getBoundingClientRect().left)
+		.some(x => left < x && x < right);
+}).map(text => text.textContent)`
+
+// Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
+func TestLabelsCoverNoLane(t *testing.T) {
+	s := sweep.NewSession(nil)
+	file, _, err := replay.Record(s, 298, sim.Config{Spec: sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12}})
+	require.NoError(t, err)
+	r := report.Explain(s, file)
+	for i := range r.Timelines[0].Connections {
+		r.Timelines[0].Connections[i].Number = "900…741033"
+	}
+	for i := range r.Timelines[0].Messages {
+		r.Timelines[0].Messages[i].Brief = "not-found key999 #900…741033"
+	}
+
+	for _, view := range []string{"client 2", "everything"} {
+		p := open(t, render(t, r), 1440, 900, "light")
+		p.click(view)
+		p.screenshot("labels-" + view)
+		require.NotZero(t, eval[int](p, `document.querySelectorAll('.message text').length`))
+		require.Empty(t, eval[[]string](p, labelsOnLanes))
+	}
+}
+
+func TestRun(t *testing.T) {
+	text := render(t, failure(t, "byzantine"))
+	for _, scheme := range []string{"light", "dark"} {
+		for _, width := range []int64{1440, 1024, 390} {
+			name := fmt.Sprintf("run-%s-%d", scheme, width)
+			t.Run(name, func(t *testing.T) {
+				p := open(t, text, width, 900, scheme)
+				p.requireReadable()
+				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
+				require.Equal(t, "ticketsim run 1 --shrink",
+					eval[string](p, `document.querySelector('header code').innerText`))
+				p.screenshot(name + "-short")
+				p.click("the original run")
+				p.requireReadable()
+				p.screenshot(name + "-full")
+			})
+		}
+	}
+}
+
+// late is a buggy client whose bug needs 3,000 calls.
+type late struct {
+	buggy
+	calls int
+}
+
+func (l *late) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	if in.Kind == demux.InputAcquire {
+		l.calls++
+	}
+	if l.calls < 3000 {
+		return l.Core.Step(now, in)
+	}
+	return l.buggy.Step(now, in)
+}
+
+func (l *late) Reset(o demux.Options) {
+	l.Core.Reset(o)
+	l.calls = 0
+}
+
+// The page of a long run opens on what led to the failure, below a plot of all operations.
+func TestLongRun(t *testing.T) {
+	s := sweep.NewSession(core.New(func(o demux.Options) (demux.Core, error) {
+		core, err := demux.New(o)
+		return &late{buggy: buggy{core}}, err
+	}))
+	spec := sim.Spec{Scenario: "leader-storm", Ops: 20_000, Clients: 1, Callers: 16, Keys: 16}
+	res, err := s.Run(1, sim.Config{Spec: spec, FailFast: true})
+	require.NoError(t, err)
+	require.Equal(t, sim.Violation, res.Verdict)
+	text := render(t, report.Explain(s, replay.OfSeed(&res)))
+	require.Less(t, len(text), 1<<20)
+
+	for _, scheme := range []string{"light", "dark"} {
+		p := open(t, text, 1440, 900, scheme)
+		p.requireReadable()
+		p.screenshot("long-" + scheme)
+		require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
+		require.Less(t, eval[int](p, countEventsJS), 100)
+		require.Regexp(t, `(?s)of the [\d,]{5,} operations.*granted.*burst of faults.*leader change.*failure`,
+			eval[string](p, `document.querySelector('.plot figcaption').innerText`))
+		const span = `: steps \d+ to \d+, [\d.]+ s to [\d.]+ s`
+		require.Regexp(t, `(?s)Latency .* of the run`+span+`.*Overview of the run`+span+`.*Diagram of the run`+span,
+			eval[string](p, `document.body.innerText`))
+		require.Empty(t, eval[[]string](p, labelsOnLanes))
+		p.click("steps ")
+		require.Greater(t, eval[int](p, countEventsJS), 1000)
+	}
+}
+
+func TestFilterStepAndLink(t *testing.T) {
+	r := failure(t, "swarm")
+	p := open(t, render(t, r), 1440, 900, "light")
+	p.click("the original run")
+	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
+	causal := eval[int](p, countEventsJS)
+	require.Less(t, causal, 100)
+	p.click("client 0")
+	require.Greater(t, eval[int](p, countEventsJS), causal)
+	p.click("lock a")
+	require.NotZero(t, eval[int](p, countEventsJS))
+	p.click("everything")
+	all := eval[int](p, countEventsJS)
+	require.Greater(t, all, 100)
+
+	p.press(kb.ArrowUp, kb.ArrowUp, kb.ArrowDown)
+	at := eval[string](p, `document.activeElement.id`)
+	require.Regexp(t, `^full-\d+$`, at)
+	_, err := chromedp.Run(p, chromedp.Poll[bool](fmt.Sprintf(`location.hash === '#%s'`, at)))
+	require.NoError(t, err, "the URL names the current event")
+
+	p.click("what led to it")
+	require.Equal(t, causal, eval[int](p, countEventsJS))
+	folds := `document.querySelectorAll('.fold').length`
+	require.NotZero(t, eval[int](p, folds))
+	eval[bool](p, `document.querySelector('.fold button').click() ?? true`)
+	require.Greater(t, eval[int](p, countEventsJS), causal, "a fold shows its events")
+
+	// Follow a link to an event of the other timeline.
+	eval[bool](p, `location.hash = '#short-1', true`)
+	_, err = chromedp.Run(p, chromedp.Poll[bool](`document.activeElement.id === 'short-1'`))
+	require.NoError(t, err)
+}
+
+// TestHistory opens Porcupine's visualization, which is embedded in the page.
+func TestHistory(t *testing.T) {
+	s := sweep.NewSession(nil)
+	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	require.NoError(t, err)
+	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
+	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
+	p.click("the history")
+	ctx, end := chromedp.NewContext(p, chromedp.WithTargetID(<-opened))
+	defer end()
+	const hasChart = `document.querySelector('iframe')?.srcdoc.includes('granted #')`
+	_, err = chromedp.Run(ctx, chromedp.Poll[bool](hasChart))
+	require.NoError(t, err)
+}
+
+// TestKeyboardOnly switches timelines and moves between events without a mouse.
+func TestKeyboardOnly(t *testing.T) {
+	p := open(t, render(t, failure(t, "swarm")), 1440, 900, "light")
+	for range 20 {
+		p.press(kb.Tab)
+		if eval[bool](p, `document.activeElement.textContent.startsWith('the original run')`) {
+			break
+		}
+	}
+	p.press(kb.Enter)
+	require.True(t, eval[bool](p, `document.activeElement.id.startsWith('full-')`))
+	before := eval[string](p, `document.activeElement.id`)
+	p.press(kb.ArrowLeft)
+	require.NotEqual(t, before, eval[string](p, `document.activeElement.id`), "the left key goes to the cause")
+	require.NotEqual(t, "none", eval[string](p, `getComputedStyle(document.activeElement).outlineStyle`))
+}
+
+func TestHostileStringsStayText(t *testing.T) {
+	r := failure(t, "byzantine")
+	const hostile = `</script><script>document.title=1</script><img src=x onerror="document.title=1">"'&amp;`
+	for _, s := range r.Timelines {
+		s.Run.Title = hostile
+		s.Run.Command = hostile
+		s.Run.Seed = hostile
+		s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
+		for i := range s.Events {
+			s.Events[i].Text += hostile
+			s.Events[i].Brief += hostile
+		}
+		for i := range s.Messages {
+			s.Messages[i].Brief += hostile
+		}
+		for i := range s.Evidence {
+			s.Evidence[i].Text += hostile
+		}
+	}
+	r.History = hostile
+	p := open(t, render(t, r), 390, 900, "light")
+	require.Equal(t, hostile, eval[string](p, `document.querySelector('h1').textContent`))
+	p.click("the original run")
+	require.Equal(t, "seed "+hostile+": "+hostile, eval[string](p, `document.title`))
+	require.Zero(t, eval[int](p, `document.querySelectorAll('img').length`))
+}

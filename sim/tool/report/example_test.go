@@ -1,0 +1,39 @@
+package report_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
+)
+
+// This example sweeps 20 seeds and writes the summary for a CI job.
+func Example() {
+	total, err := sweep.Run(context.Background(), sweep.Options{
+		Spec:    sim.Spec{Scenario: "calm"},
+		Seeds:   sweep.Range{To: 20},
+		Workers: 1,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	total.Build = 0 // It changes with every edit of the source.
+	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
+	var markdown strings.Builder
+	if err := r.WriteSummary(&markdown); err != nil {
+		log.Fatal(err)
+	}
+	firstSection, _, _ := strings.Cut(markdown.String(), "###")
+	fmt.Print(firstSection)
+	// Output:
+	// ## Passed
+	//
+	// | scenario | runs | failed | build |
+	// |---|--:|--:|---|
+	// | calm | 20 | 0 | 0000000000000000 |
+}

@@ -1,0 +1,104 @@
+package report
+
+import (
+	"cmp"
+	"encoding/xml"
+	"io"
+	"slices"
+
+	"ticketing/sim"
+	"ticketing/sim/tool/sweep"
+)
+
+// A junitSuite is a group of test cases.
+type junitSuite struct {
+	Name     string      `xml:"name,attr"`
+	Tests    int         `xml:"tests,attr"`
+	Failures int         `xml:"failures,attr"`
+	Errors   int         `xml:"errors,attr"`
+	Skipped  int         `xml:"skipped,attr"`
+	Cases    []junitCase `xml:"testcase"`
+	Output   string      `xml:"system-out,omitempty"`
+}
+
+// A junitCase holds the result of one finding, step or rule.
+type junitCase struct {
+	Suite   string        `xml:"classname,attr"`
+	Name    string        `xml:"name,attr"`
+	Failure *junitProblem `xml:"failure"` // violations by the client
+	Error   *junitProblem `xml:"error"`   // findings with any other verdict
+	Skipped *junitProblem `xml:"skipped"` // why it has neither passed nor failed
+	Output  string        `xml:"system-out,omitempty"`
+}
+
+// A junitProblem explains a test case. Some viewers show only its message, so that is a command if there is one.
+type junitProblem struct {
+	Message string `xml:"message,attr"`
+	Text    string `xml:",chardata"`
+}
+
+// WriteJUnit writes the report as JUnit XML. The suite "sweep" holds the overall verdict and, as its output, what was
+// tested. Further suites have a test case for each finding, for each step, and for each rule in each scorecard.
+func (r *Report) WriteJUnit(w io.Writer) error {
+	overall := junitSuite{Name: "sweep"}
+	verdict := overall.testCase("verdict")
+	if r.Failed != "" {
+		verdict.Error = &junitProblem{Message: r.Failed}
+		overall.Errors = 1
+	}
+	for _, t := range r.Totals {
+		overall.Output += t.Label() + ":\n" + SummaryText(t.Spec, &t.Summary) + rowsText(knownRows(&t.Chunk))
+	}
+
+	suites := []junitSuite{overall, findingsSuite(r.Findings)}
+	if len(r.Steps) > 0 {
+		suites = append(suites, stepsSuite(r.Steps))
+	}
+	for _, t := range r.Totals {
+		suites = append(suites, scorecardSuite(&t.Chunk))
+	}
+
+	if _, err := io.WriteString(w, xml.Header); err != nil {
+		return err
+	}
+	enc := xml.NewEncoder(w)
+	enc.Indent("", "\t")
+	return enc.Encode(struct {
+		XMLName xml.Name     `xml:"testsuites"`
+		Suites  []junitSuite `xml:"testsuite"`
+	}{Suites: suites})
+}
+
+// findingsSuite has a test case for each ID. That of a finding that no longer reproduces passes, and that of an
+// unreadable file is skipped.
+func findingsSuite(findings []sweep.Finding) junitSuite {
+	s := junitSuite{Name: "findings"}
+	for _, f := range findings {
+		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
+		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onEarlierBuild(&f)); {
+		case f.Replay == sweep.Unreadable:
+			c.Skipped = problem
+			s.Skipped++
+		case !f.Fails():
+			c.Output = problem.Text
+		case f.Example.Verdict == sim.Violation:
+			c.Failure = problem
+			s.Failures++
+		default:
+			c.Error = problem
+			s.Errors++
+		}
+	}
+	return s
+}
+
+// testCase returns the named test case, adding it if necessary.
+func (s *junitSuite) testCase(name string) *junitCase {
+	i := slices.IndexFunc(s.Cases, func(c junitCase) bool { return c.Name == name })
+	if i < 0 {
+		i = len(s.Cases)
+		s.Cases = append(s.Cases, junitCase{Suite: s.Name, Name: name})
+		s.Tests++
+	}
+	return &s.Cases[i]
+}

@@ -1,0 +1,53 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/sweep"
+)
+
+// KnownText returns an indented line for each violation in c, known or new, and for each entry of c.Known that did not
+// occur. The lines have the IDs and shares that a [spec.Known] list takes.
+func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
+
+// knownRows is like violationRows, but returns nothing for a sweep without known violations.
+func knownRows(c *sweep.Chunk) []row {
+	if c.Known == "" {
+		return nil
+	}
+	return violationRows(c)
+}
+
+func violationRows(c *sweep.Chunk) []row {
+	var known, unseen, fresh []row
+	for _, id := range c.ViolationIDs() {
+		o := c.Violations[id]
+		text := fmt.Sprintf("%s=%v in %s, first in seed %d", id, c.Share(id), Plural(o.Runs, "seed"), o.FirstSeed)
+		switch {
+		case c.TooFrequent(id):
+			share, _ := c.Known.Share(id)
+			why := "over three times the known " + share.String()
+			if c.Share(id) <= 3*share {
+				why += " in one directory"
+			}
+			command := ruleCommand(c, id, o.FirstSeed)
+			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
+		case c.Known.Accepts(id):
+			known = append(known, row{Label: "known", Items: []string{text}})
+		default:
+			fresh = append(fresh, row{Label: "new", Items: []string{text}})
+		}
+	}
+	for _, entry := range c.UnseenKnown() {
+		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed, or needs more seeds"}})
+	}
+	return slices.Concat(known, unseen, fresh)
+}
+
+// onlyKnown reports whether c violates a property, but only in known ways.
+func onlyKnown(c *sweep.Chunk, property string) bool {
+	of := spec.KnownOf(property).Accepts
+	return slices.ContainsFunc(c.ViolationIDs(), of) && !slices.ContainsFunc(c.NewViolations(), of)
+}

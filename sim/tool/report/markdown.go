@@ -1,0 +1,98 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
+)
+
+const (
+	summaryBytesMax = 900_000 // GitHub's limit of 1 MiB, less room for the summaries of other steps
+	blockRunesMax   = 20_000  // longer code blocks are truncated
+)
+
+// WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the leading finding,
+// what was tested, the scorecard, and as many findings as fit into 900 kB.
+func (r *Report) WriteSummary(w io.Writer) error {
+	var b strings.Builder
+	if r.Failed == "" {
+		b.WriteString("## Passed\n\n")
+	} else {
+		fmt.Fprintf(&b, "## Not passed: %s\n\n", escapeMarkdown(r.Failed))
+	}
+
+	b.WriteString("| scenario | runs | failed | build |\n|---|--:|--:|---|\n")
+	for _, t := range r.Totals {
+		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n",
+			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
+	}
+	if began := r.beganText(); began != "" {
+		fmt.Fprintf(&b, "\n%s\n", began)
+	}
+	b.WriteString(stepsMarkdown(r.Steps))
+
+	if len(r.Findings) > 0 && r.Findings[0].Fails() {
+		f := &r.Findings[0]
+		text := details(f)
+		// The comment of the file tells its shrunk run, which is of no use if it is another run that fails now.
+		if file, err := replay.Load(f.ReplayFile); err == nil && f.Replay != sweep.FailsDifferently && f.Note == "" {
+			text = cmp.Or(file.Comment, text)
+		}
+		b.WriteString("\n### The leading finding\n\n" + codeBlock(text) + commandBlock(f))
+	}
+
+	for _, t := range r.Totals {
+		rows := summaryRows(&t.Summary, escapeMarkdown(t.ClientName()))
+		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(rows))
+		b.WriteString(rowsMarkdown(knownRows(&t.Chunk)))
+		b.WriteString(scorecardMarkdown(&t.Chunk))
+	}
+
+	if len(r.Findings) > 0 {
+		b.WriteString("\n### All findings\n")
+	}
+	for i, f := range r.Findings {
+		section := fmt.Sprintf("\n<details><summary>%s: %s</summary>\n\n%s%s\n</details>\n",
+			headline(&f), escapeMarkdown(f.ID), codeBlock(details(&f)), commandBlock(&f))
+		if b.Len()+len(section) > summaryBytesMax {
+			fmt.Fprintf(&b, "\n%d more findings are in findings.json.\n", len(r.Findings)-i)
+			break
+		}
+		b.WriteString(section)
+	}
+
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// codeBlock returns text as an indented code block, which, unlike a fenced one, the text cannot close.
+func codeBlock(text string) string {
+	return fmt.Sprintf("    %.*s\n\n", blockRunesMax, strings.ReplaceAll(strings.Trim(text, "\n"), "\n", "\n    "))
+}
+
+func commandBlock(f *sweep.Finding) (text string) {
+	if f.Command == "" {
+		return ""
+	}
+	if f.ReplayFile != "" {
+		text = "Its replay file is " + escapeMarkdown(f.ReplayFile) + ". "
+	}
+	return text + "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
+}
+
+// escapeMarkdown returns text as one line without markup.
+func escapeMarkdown(text string) string {
+	var b strings.Builder
+	for _, c := range strings.ReplaceAll(text, "\n", " ") {
+		if strings.ContainsRune("\\`*_[]<>|&~$", c) {
+			fmt.Fprintf(&b, "&#%d;", c)
+		} else {
+			b.WriteRune(c)
+		}
+	}
+	return b.String()
+}

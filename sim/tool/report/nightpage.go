@@ -1,0 +1,139 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"ticketing/sim"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
+)
+
+// nightData is the input of night.js.
+type nightData struct {
+	Builds     []sim.Hash    `json:"builds"` // the latest of each client
+	Began      string        `json:"began"`  // when the latest sweep began, in a sentence
+	Total      sweep.Sum     `json:"total"`  // of all sweeps of those builds, without its findings
+	Failed     uint64        `json:"failed"`
+	Summary    []row         `json:"summary"`
+	Scorecards []scorecard   `json:"scorecards"`
+	Findings   []findingRow  `json:"findings"`
+	Scenarios  []scenarioRow `json:"scenarios"`
+	Core       bool          `json:"core"`    // the client is the core, whose probes are worth showing
+	Missing    []string      `json:"missing"` // coverage probes that should have been hit and were not
+	JobSteps   []Step        `json:"job_steps"`
+	Reasons    string        `json:"reasons"` // see [Report.Failed]
+}
+
+type scorecard struct {
+	Label string     `json:"label"`
+	Rows  []scoreRow `json:"rows"`
+}
+
+type findingRow struct {
+	*sweep.Finding
+	Title string `json:"title"`
+	Fails bool   `json:"fails"`
+	State string `json:"state"` // its headline, unless seeds of the latest build have hit it
+	File  string `json:"file"`  // what its replay file has done, unless seeds have hit it
+	Rule  string `json:"rule"`  // text of the violated rule or property
+	Steps int64  `json:"steps"` // length of the shortest failing run
+}
+
+type scenarioRow struct {
+	Name   string `json:"name"`
+	Runs   uint64 `json:"runs"`
+	Failed uint64 `json:"failed"`
+}
+
+// runPagesMax is the number of findings whose run pages are embedded in a report.
+const runPagesMax = 20
+
+// WriteHTML writes the report as a self-contained HTML file. It shows findings and coverage, and embeds a run
+// page for each of the first 20 findings.
+func (r *Report) WriteHTML(w io.Writer) error {
+	p := page{Title: "ticketsim: sweep report"}
+	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.beganText()}
+
+	sum := &data.Total
+	var clients []string
+	for _, t := range r.Totals {
+		data.Core = data.Core || t.OnlyClient() == sim.Spec{}
+		data.Missing = append(data.Missing, t.NotCovered()...)
+		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
+		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
+		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
+		if t.Earlier {
+			continue
+		}
+		sum.Add(&t.Sum)
+		if !slices.Contains(data.Builds, t.Build) {
+			data.Builds = append(data.Builds, t.Build)
+		}
+		if !slices.Contains(clients, t.ClientName()) {
+			clients = append(clients, t.ClientName())
+		}
+	}
+	data.Failed = sum.Failed()
+	data.Summary = append(summaryRows(&sum.Summary, clients...), data.Summary...)
+	sum.Findings = nil
+
+	for i, f := range r.Findings {
+		violated, _ := property.Find(f.Example.Property)
+		row := findingRow{
+			Finding: &f,
+			Title:   cmp.Or(violated.Title, f.ID),
+			Rule:    violated.Statement,
+			Steps:   f.Example.Step,
+			Fails:   f.Fails(),
+			File:    fileText(&f),
+		}
+		if f.Runs == 0 || f.EarlierBuild != 0 {
+			row.State = headline(&f)
+		}
+		file, err := replay.Load(f.ReplayFile)
+		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
+			// It may be a further run that fails. If this program is not the build that was swept, it may be none.
+			if again := r.Session.Replay(file, false); again.State.Fails() {
+				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
+					return err
+				}
+			}
+		}
+		data.Findings = append(data.Findings, row)
+	}
+
+	if err := p.addJSON("night", data); err != nil {
+		return err
+	}
+	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
+}
+
+// addRunPage embeds the run page of a finding, and updates the finding's row to match the shrunk run.
+func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
+	run := &r.Timelines[0].Run
+	row.Title = cmp.Or(run.Title, row.Title)
+	row.Steps = run.Steps
+
+	run.Command = findingCommand(row.Finding, true)
+	r.History = "" // Twenty visualizations would make the report slow to load.
+	return p.add(id, r.Write)
+}
+
+// scenarioRows breaks a total down by scenario.
+func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
+	for _, name := range slices.Sorted(maps.Keys(t.Scenarios)) {
+		s := t.Chunk
+		s.Scenario = name
+		row := scenarioRow{Name: s.Label(), Runs: t.Scenarios[name]}
+		for _, f := range t.Findings {
+			row.Failed += f.Scenarios[name]
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}

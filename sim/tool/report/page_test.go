@@ -1,0 +1,87 @@
+package report_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/base64"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client/demux"
+	"ticketing/sim"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/sweep"
+)
+
+// leakyCore is a core that never closes a connection.
+type leakyCore struct{ demux.Core }
+
+func (s *leakyCore) Step(now demux.Time, in *demux.Input) (effects []demux.Effect) {
+	for _, e := range s.Core.Step(now, in) {
+		if e.Kind != demux.EffectClose {
+			effects = append(effects, e)
+		}
+	}
+	return effects
+}
+
+func (s *leakyCore) CopyFrom(from demux.Core) { s.Core.CopyFrom(from.(*leakyCore).Core) }
+
+var leaky = core.New(func(o demux.Options) (demux.Core, error) {
+	core, err := demux.New(o)
+	return &leakyCore{Core: core}, err
+})
+
+// The page of a failing run is small, self-contained and free of the secret. Package browser tests its behavior.
+func TestRunPage(t *testing.T) {
+	slow := *leaky
+	slow.Cost = 100 // a small budget for shrinking suffices
+	s := sweep.NewSession(&slow)
+	var whole *replay.File
+	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
+		var err error
+		whole, _, err = replay.Record(s, seed, sim.Config{})
+		require.NoError(t, err)
+	}
+	short, _, err := s.Shrink(context.Background(), whole)
+	require.NoError(t, err)
+
+	var text bytes.Buffer
+	require.NoError(t, report.Explain(s, short, whole).Write(&text))
+	require.Less(t, text.Len(), 300_000)
+	for _, address := range []string{"http://", "https://", "src="} {
+		require.NotContains(t, strings.ReplaceAll(text.String(), "http://www.w3.org/2000/svg", ""), address)
+	}
+
+	data := unpack(t, text.String())
+	require.Len(t, data, 5)
+	require.Contains(t, data["summaries"], "1 history checked")
+	require.Contains(t, data["short"], `"verdict":"violation"`)
+	for _, block := range data {
+		require.NotContains(t, block, cluster.Secret)
+	}
+}
+
+// block matches a data block in a page.
+var block = regexp.MustCompile(`<script type="text/plain" id="([a-z]+)">([^<]*)</script>`)
+
+// unpack returns the decoded data blocks of a page by ID.
+func unpack(t *testing.T, text string) map[string]string {
+	data := map[string]string{}
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
+		z, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(m[2])))
+		require.NoError(t, err)
+		content, err := io.ReadAll(z)
+		require.NoError(t, err)
+		data[m[1]] = string(content)
+	}
+	return data
+}

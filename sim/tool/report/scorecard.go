@@ -1,0 +1,159 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/engine/summary"
+	"ticketing/sim/tool/sweep"
+)
+
+// A scoreRow is one line of a scorecard. Every format renders the same rows.
+type scoreRow struct {
+	Rule      string         `json:"rule"`
+	Statement string         `json:"statement"`
+	Status    summary.Status `json:"status"`
+	Detail    string         `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
+	Command   string         `json:"command"` // shows the first violation; empty unless the rule is broken
+	Known     bool           `json:"known"`   // the rule is broken, but only in known ways
+}
+
+func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
+
+func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
+	for i, t := range c.Summary.Scorecard {
+		id := rule.Contract[i].ID
+		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
+		switch row.Status {
+		case summary.Held:
+			row.Detail = fmt.Sprintf("in %s, on %s", Plural(t.Exercised, "seed"), Plural(t.Occasions, "occasion"))
+		case summary.NotObservable:
+			row.Detail = "for this kind of client"
+		case summary.Broken:
+			row.Detail = fmt.Sprintf("in %s of %s, first in seed %d",
+				FormatNumber(t.Broken), Plural(t.Exercised, "seed"), t.FirstSeed)
+			if row.Known = onlyKnown(c, id); row.Known {
+				row.Detail += " (known)"
+			}
+			row.Command = ruleCommand(c, id, t.FirstSeed)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// ruleCommand returns the command that shows a violation in a seed, even if it is known. If id belongs to an invariant,
+// only that is checked, because another may fail earlier. It returns "" if the seeds of c may not fail by themselves.
+func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
+	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
+		return ""
+	}
+	s := c.Spec
+	id, _, _ = strings.Cut(id, trace.IDSeparator)
+	s.Known = ""
+	s.Checks = spec.Checks(rule.SetOf(id))
+	return SeedCommand(seed, s)
+}
+
+// RuleCommands maps each invariant that a seed of c broke to the command that shows its first violation.
+func RuleCommands(c *sweep.Chunk) map[string]string {
+	commands := map[string]string{}
+	for _, row := range scoreRows(c) {
+		if row.Command != "" {
+			commands[row.Rule] = row.Command
+		}
+	}
+	return commands
+}
+
+// ScorecardText returns a table with the status of every invariant in c, and a command for each broken one.
+func ScorecardText(c *sweep.Chunk) string {
+	const format = "  %-20s  %s\n"
+	var b strings.Builder
+	b.WriteString("rules, with the seeds in which the client could have broken them:\n")
+	for _, row := range scoreRows(c) {
+		fmt.Fprintf(&b, format, row.Rule, row.result())
+		if row.Command != "" {
+			fmt.Fprintf(&b, format, "", row.Command)
+		}
+	}
+	return b.String()
+}
+
+// ruleRows condenses a scorecard for a summary. It names the invariants that did not hold, and the rarest that did.
+func ruleRows(s *summary.Scorecard) []row {
+	if len(s.With(summary.NotChecked)) == len(s) {
+		return []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
+	}
+
+	held := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
+	rarest := -1
+	var broken []string
+	for i, t := range s {
+		if t.Broken > 0 {
+			broken = append(broken, rule.Contract[i].ID+" in "+Plural(t.Broken, "seed"))
+		}
+		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
+			rarest = i
+		}
+	}
+	if rarest >= 0 {
+		seeds := Plural(s[rarest].Exercised, "seed")
+		held = append(held, fmt.Sprintf("the rarest (%s) in %s", rule.Invariant(rarest), seeds))
+	}
+	if n := len(s.With(summary.NotChecked)); n > 0 {
+		held = append(held, fmt.Sprintf("%d %s", n, summary.NotChecked))
+	}
+
+	rows := []row{{Label: "rules", Items: held}}
+	if broken != nil {
+		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
+	}
+	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
+		if ids := s.With(status); ids != nil {
+			rows = append(rows, row{Items: withHeading(string(status), ids)})
+		}
+	}
+	return rows
+}
+
+// scorecardMarkdown renders the scorecard as a table, which is folded unless a rule is broken.
+func scorecardMarkdown(c *sweep.Chunk) string {
+	var b strings.Builder
+	b.WriteString("| rule | result | to see it |\n|---|---|---|\n")
+	for _, row := range scoreRows(c) {
+		if row.Status == summary.Broken {
+			fmt.Fprintf(&b, "| **%s** | %s | <code>%s</code> |\n", row.Rule, row.result(), escapeMarkdown(row.Command))
+		} else {
+			fmt.Fprintf(&b, "| %s | %s | |\n", row.Rule, row.result())
+		}
+	}
+	if c.Summary.Scorecard.With(summary.Broken) != nil {
+		return "\n" + b.String()
+	}
+	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
+}
+
+// scorecardSuite renders the scorecard with a test case per invariant. Those not tested are skipped, and so
+// are those that are known to be broken.
+func scorecardSuite(c *sweep.Chunk) junitSuite {
+	s := junitSuite{Name: "rules of " + c.Label()}
+	for _, row := range scoreRows(c) {
+		switch test := s.testCase(row.Rule); {
+		case row.Status == summary.Held:
+			test.Output = row.result()
+		case row.Status == summary.Broken && !row.Known:
+			test.Failure = &junitProblem{Message: row.Command, Text: row.Statement + "\n" + row.result()}
+			s.Failures++
+		default:
+			test.Skipped = &junitProblem{Message: row.result()}
+			s.Skipped++
+		}
+	}
+	return s
+}

@@ -1,0 +1,438 @@
+package timeline
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"ticketing/client/wire"
+	"ticketing/model"
+	"ticketing/model/fault"
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/tool/replay"
+)
+
+// Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
+func Of(runner replay.Runner, f *replay.File) *Timeline {
+	r := NewRecorder(f)
+	_, res, _ := f.Replay(runner, r.Config(sim.Config{}))
+	return r.Timeline(&res)
+}
+
+// A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
+// once.
+type Recorder struct {
+	window
+	lastStep int64 // later events are left out
+	log      logWindow
+
+	timeline  Timeline
+	header    trace.Header
+	now       trace.Time // time of the latest event
+	positions []int      // positions[n-1] is the index of event n in timeline.Events
+	index     causeIndex
+	lives     lifeIndex
+	result    sim.Result
+
+	conns   map[connKey]int // indices into timeline.Connections
+	keys    map[int16]bool  // the keys that occur in events
+	named   map[Name]bool   // the entries of the legend
+	replied map[int]bool    // commits and Byzantine faults whose reply has been written
+
+	history *cluster.Recorder
+	stamps  map[int]int // the number of the event that has a sequence number in the history
+}
+
+// connKey identifies a connection in the trace.
+type connKey struct {
+	client      int16
+	incarnation uint8
+	conn        trace.ConnID
+}
+
+func connKeyOf(e *trace.Event) connKey { return connKey{e.Client, e.Incarnation, e.Conn} }
+
+// NewRecorder returns an empty Recorder for a replay of f, which says where to expect the failure. f may be nil.
+func NewRecorder(f *replay.File) *Recorder {
+	var w window
+	if f != nil {
+		w.failureStep = f.Step
+	}
+	lastStep := int64(math.MaxInt64)
+	if f != nil && OfHistory(f.Property) {
+		lastStep = max(StepsMax, f.Step+StepsMax/8)
+	}
+	return &Recorder{
+		window:   w,
+		lastStep: lastStep,
+		stamps:   map[int]int{},
+		history:  &cluster.Recorder{},
+		index:    newCauseIndex(),
+		lives:    newLifeIndex(),
+		named:    map[Name]bool{},
+		conns:    map[connKey]int{},
+		keys:     map[int16]bool{},
+		replied:  map[int]bool{},
+	}
+}
+
+// Config returns base with callbacks that record the run. The callbacks of base are still called. The run ends at
+// its first failure, which is the one that the timeline explains.
+func (r *Recorder) Config(base sim.Config) sim.Config {
+	config := base
+	config.FailFast = true
+	config.Start = func(h *trace.Header) {
+		r.header = *h
+		r.history.Start(h)
+		if base.Start != nil {
+			base.Start(h)
+		}
+	}
+	config.Event = func(e *trace.Event) {
+		r.now = e.At
+		from := r.history.Stamps()
+		r.history.Observe(e)
+		if e.Step <= r.lastStep {
+			r.add(stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
+			r.limitLog(e)
+		}
+		if base.Event != nil {
+			base.Event(e)
+		}
+	}
+	return config
+}
+
+// Timeline returns the timeline of the recorded run, which has the given result.
+func (r *Recorder) Timeline(res *sim.Result) *Timeline {
+	r.slide(StepsMax)
+	r.forgetLog()
+	r.result = *res
+	for i, needed := range r.neededEarlier() {
+		e := &r.earlier[i]
+		_, known := r.conns[connKeyOf(&e.Event)]
+		switch {
+		case needed:
+			r.observeStamped(e)
+		case known && e.isArrival():
+			r.trackArrival(&e.Event, r.connection(&e.Event))
+		default: // It may reuse the ID of a call that is needed.
+			r.lives.add(&e.Event)
+		}
+	}
+	for i := range r.recent {
+		r.observeStamped(&r.recent[i])
+	}
+
+	t := &r.timeline
+	violated, _ := property.Find(res.Property)
+	t.Run = Run{
+		Version:   formatVersion,
+		Spec:      res.Spec,
+		Verdict:   res.Verdict.String(),
+		Property:  res.Property,
+		Title:     violated.Title,
+		Statement: violated.Statement,
+		Rules:     violated.Rules,
+		Step:      res.Step,
+		At:        int64(res.At),
+		Steps:     res.Steps,
+		Hash:      res.Hash.String(),
+		Nodes:     r.header.Nodes,
+		Clients:   r.header.Clients,
+		Callers:   r.header.Callers,
+		Locks:     []Name{},
+		Legend:    t.Run.Legend,
+
+		Summary:    res.Summary,
+		Parameters: r.header.Parameters,
+	}
+	if !scenario.IsScope(res.Scenario) {
+		t.Run.Seed = strconv.FormatUint(res.Seed, 10)
+	}
+	if res.Steps > StepsMax && len(r.recent) > 0 {
+		t.Run.Excerpt = &Excerpt{First: r.recent[0].Step, Last: r.recent[len(r.recent)-1].Step}
+	}
+	for i, key := range r.header.Keys {
+		if r.keys[int16(i)] {
+			t.Run.Locks = append(t.Run.Locks, lockName(int16(i), key))
+		}
+	}
+
+	t.keys = r.header.Keys
+	if res.Verdict != sim.Pass {
+		r.explain(res)
+	}
+	for n := 1; n <= r.index.count; n++ {
+		e := r.event(n)
+		e.Brief = e.raw.Brief(r.header.Clients)
+	}
+	r.finishMessages(res.Crashed())
+	r.markLog(res)
+	return t
+}
+
+// neededEarlier reports for each of the earlier events whether the verdict rests on it. To find out, it explains the
+// failure with all of them, on a Recorder of its own.
+func (r *Recorder) neededEarlier() []bool {
+	if r.result.Verdict == sim.Pass || len(r.earlier) == 0 {
+		return nil
+	}
+	whole := NewRecorder(nil)
+	whole.header, whole.history, whole.now, whole.result = r.header, r.history, r.now, r.result
+	whole.timeline.Events = make([]Event, 0, len(r.earlier)+len(r.recent)+1)
+	for _, events := range [][]stamped{r.earlier, r.recent} {
+		for i := range events {
+			whole.observeStamped(&events[i])
+		}
+	}
+	whole.explain(&r.result)
+
+	needed := make([]bool, len(r.earlier))
+	for i := range needed {
+		e := &whole.timeline.Events[i]
+		needed[i] = needed[i] || e.Causal
+		// Without its read, a message would seem to have been ignored.
+		if e.Causal && e.Message > 0 {
+			if read := whole.timeline.Messages[e.Message-1].Read; read > 0 && whole.positions[read-1] < len(needed) {
+				needed[whole.positions[read-1]] = true
+			}
+		}
+	}
+	return needed
+}
+
+func (r *Recorder) observeStamped(e *stamped) {
+	r.observe(e.Event)
+	for seq := e.from + 1; seq <= e.to; seq++ {
+		r.stamps[seq] = r.index.count
+	}
+}
+
+// lockName returns the entry of Run.Locks for a key.
+func lockName(index int16, key string) Name {
+	name := Name{Name: trace.KeyText(index), Full: key}
+	if name.Name != key {
+		name.Quoted = trace.Quote([]byte(key))
+	}
+	return name
+}
+
+// History returns the calls and returns of the recorded run, which must be over. It is complete only if
+// the Config had no EventsFrom.
+func (r *Recorder) History() *model.History {
+	r.history.Stop(r.now)
+	return r.history.History()
+}
+
+// Detail renders an event by itself, without a number or causes.
+func Detail(e *trace.Event) Event {
+	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: *e}
+}
+
+// observe appends an event of the trace to the timeline.
+func (r *Recorder) observe(raw trace.Event) {
+	e := &raw
+	x := &r.index
+	x.advance(e.Step)
+	r.advanceRecent(e.At)
+	c := r.connection(e)
+	switch {
+	case e.Kind == trace.ClientLogged:
+		r.append(logLine(e))
+		return
+	case e.Kind == trace.BytesInFlight:
+		c.stream(e.ToNode).inFlight = uint64(e.Size)
+		return
+	case e.Kind == trace.BytesArrived, e.Kind == trace.BytesReceived:
+		r.trackArrival(e, c)
+	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
+		// If both the client and a caller release a token on one connection, the client goes first (rule order).
+		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
+			c.orphans = append(c.orphans, e.Token)
+			e.Op = 0
+		}
+	}
+
+	v := Detail(e)
+	if e.IsDetail() && !r.matters(e, c) {
+		if e.Kind == trace.ReplyRead {
+			x.set(partialFrame, e.Client, uint64(e.Conn), 0)
+		}
+		r.append(v)
+		return
+	}
+
+	x.count++
+	v.N = x.count
+	v.Connection = c.ID
+	v.lives = r.lives.add(e)
+	v.setFields(e)
+	c.record(e.Kind, v.N)
+	sent := 0
+	if m := r.trackMessage(e, c, v.N); m != nil {
+		v.Message = m.ID
+		sent = m.Sent
+	}
+	v.Causes = normalize(x.causes(e, c, sent))
+	x.record(e, c)
+	r.append(v)
+
+	r.keys[e.Key] = true
+	if !e.LeaderCheck {
+		r.addToLegend(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
+	}
+	r.addToLegend(trace.NumberText(e.Owner.N), strconv.FormatUint(e.Owner.N, 10))
+	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
+}
+
+// matters reports whether the detail e, on connection c, gets a number in this run.
+func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
+	res := &r.result
+	switch {
+	case r.index.startsPartialFrame(e):
+		return true
+	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // its write was no detail
+		return true
+	case (e.Kind == trace.RequestRead || e.Kind == trace.FrameUnsent) && c.requests.messageAt[e.Offset] > 0: // likewise
+		return true
+	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // it may be all that happens
+		return true
+	case !res.Fails() || res.Step == 0:
+		return false
+	}
+
+	// A client can go wrong over a timer, a keep-alive, or the way in which bytes are split into reads.
+	canMislead := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
+	f := res.Failure
+	if f == nil || f.Event.Kind == trace.Nothing {
+		if OfHistory(res.Property) {
+			return canMislead && e.Step == res.Step
+		}
+		return isDiffering(e, f) || e.Step == res.Step && (canMislead || isInput(e) || e.Kind == trace.FrameSent)
+	}
+	if e.Client != f.Event.Client {
+		return false
+	}
+	related := e.Step == f.RelatedStep && e.Kind == f.Related
+	return related || sameEvent(e, &f.Event) || canMislead && (e.Step == res.Step || e.Step == f.Event.Step)
+}
+
+// advanceRecent moves the start of the recent events past those that are older than the client's slack.
+func (r *Recorder) advanceRecent(now trace.Time) {
+	x := &r.index
+	for x.recentStart < x.stepStart && r.event(x.recentStart).At <= int64(now-r.header.Traits.Slack) {
+		x.recentStart++
+	}
+}
+
+func (r *Recorder) append(v Event) {
+	if v.N > 0 {
+		r.positions = append(r.positions, len(r.timeline.Events))
+	}
+	r.timeline.Events = append(r.timeline.Events, v)
+}
+
+// event returns the event with number n.
+func (r *Recorder) event(n int) *Event { return &r.timeline.Events[r.positions[n-1]] }
+
+func (r *Recorder) addToLegend(short, full string) {
+	if name := (Name{Name: short, Full: full}); short != full && !r.named[name] {
+		r.named[name] = true
+		r.timeline.Run.Legend = append(r.timeline.Run.Legend, name)
+	}
+}
+
+// connection returns the connection of e, adding it if it is new. If e has none, it returns a placeholder with ID 0.
+func (r *Recorder) connection(e *trace.Event) *Connection {
+	if e.Conn == 0 {
+		return &Connection{}
+	}
+	t := &r.timeline
+	key := connKeyOf(e)
+	if _, ok := r.conns[key]; !ok {
+		r.conns[key] = len(t.Connections)
+		t.Connections = append(t.Connections, Connection{
+			ID:          len(t.Connections) + 1,
+			Client:      hostName(e.Client),
+			Incarnation: int(e.Incarnation),
+			Number:      trace.NumberText(uint64(e.Conn)),
+		})
+	}
+	c := &t.Connections[r.conns[key]]
+	if e.Kind == trace.DialStarted || e.Kind == trace.RequestRead || e.Kind == trace.ReplyWritten {
+		c.Node = hostName(e.Node) // an excerpt may lack the dial
+	}
+	return c
+}
+
+// record notes that event n, of the given kind, happened on c.
+func (c *Connection) record(kind trace.Kind, n int) {
+	switch kind {
+	case trace.DialStarted:
+		c.Dialled = n
+	case trace.ConnOpened:
+		c.Opened = n
+	case trace.ConnClosed:
+		c.Closed = n
+	case trace.ConnEnded:
+		c.Ended = n
+	}
+}
+
+// setFields copies the fields that e has into their JSON form.
+func (v *Event) setFields(e *trace.Event) {
+	v.Client = hostName(clientOf(e))
+	v.Node = hostName(e.Node)
+	v.Lease = e.Lease
+	v.Wait = e.Wait
+	if e.Op != 0 && e.Op != trace.CloseOp {
+		caller, _ := trace.CallerOf(e.Op)
+		v.Caller = strconv.Itoa(caller)
+		v.Operation = trace.PartText(e.Op)
+	}
+	if e.Key != trace.None {
+		v.Lock = trace.KeyText(e.Key)
+	}
+	if e.Owner.Client != trace.None {
+		v.Owner = e.OwnerText()
+	}
+	if e.Token != 0 {
+		v.Token = strconv.FormatUint(e.Token, 10)
+	}
+
+	switch e.Kind {
+	case trace.OutcomeReached:
+		v.Outcome = e.Outcome.String()
+		if e.Outcome == trace.NotSent {
+			v.Reason = e.Cause.String()
+		}
+	case trace.ConnClosed:
+		v.Reason = e.Reason.String()
+	case trace.ProcessResumed, trace.BytesLost: // they follow from a fault
+		v.Fault = v.Kind
+	}
+	if e.Fault != fault.None {
+		v.Fault = e.Fault.String()
+	}
+}
+
+// clientOf returns the client that e concerns. A commit names it only through the owner.
+func clientOf(e *trace.Event) int16 {
+	if e.Client == trace.None {
+		return e.Owner.Client
+	}
+	return e.Client
+}
+
+// hostName returns the index of a client or node as a string, or "" for trace.None.
+func hostName(n int16) string {
+	if n == trace.None {
+		return ""
+	}
+	return strconv.Itoa(int(n))
+}

@@ -1,0 +1,188 @@
+// Package timeline annotates the trace of a run for people: it numbers the events, follows each message to its fate,
+// links every event to its causes, and marks the evidence of a failure. The printed counterexample, the JSON output and
+// the run page are all rendered from a [Timeline].
+//
+// # JSON format
+//
+// Each line is an object with a single field, which names the type of the line:
+//
+//	{"run":{"version":3,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
+//	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
+//	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
+//	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
+//	{"message":{"id":1,"connection":1,"from":"client","label":"acquire a","sent":5,"fate":"in flight",…}}
+//	{"evidence":{"text":"…","event":9}}
+//
+// The lines come in this order, except that events and details are interleaved chronologically. The types of this
+// package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
+//
+// A line of a client's log is a detail of the kind "client-logged". With "ticketsim run --stacks", lines of the type
+// "stacks" follow the evidence.
+//
+// A long run has only an [Excerpt], and the earlier events that its verdict rests on. With "ticketsim run --trace", all
+// its events follow at the end, as details.
+//
+// Clients, callers, nodes, locks, owners and tokens are strings even where they look like numbers, since a token can
+// exceed 2^53. Events, connections and messages are numbered from 1. Those numbers only link the lines of one timeline:
+// people see the step of an event, in texts as on the page. Texts abbreviate long names, and the run's legend has the
+// full ones.
+package timeline
+
+import (
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/engine/summary"
+)
+
+// formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
+const formatVersion = 3
+
+// A Timeline is the annotated trace of one run.
+type Timeline struct {
+	Run         Run
+	Connections []Connection
+	Events      []Event // numbered events and details, in chronological order
+	Messages    []Message
+	Evidence    []Evidence
+	Stacks      []Stacks // empty unless the caller adds them
+
+	keys []string // see trace.Header.Keys
+}
+
+// Run identifies a run and gives its verdict.
+type Run struct {
+	Version int    `json:"version"`
+	Seed    string `json:"seed,omitempty"` // a run of a scope has none
+	sim.Spec
+	Verdict   string   `json:"verdict"`             // see sim.Verdict
+	Property  string   `json:"property,omitempty"`  // ID of the violated property
+	Title     string   `json:"title,omitempty"`     // headline that says what went wrong
+	Statement string   `json:"statement,omitempty"` // what the property requires
+	Rules     []string `json:"rules,omitempty"`     // IDs of the protocol rules behind the property
+	Step      int64    `json:"step"`                // step in which the failure was detected
+	At        int64    `json:"at_ns"`               // simulated time at which the failure was detected
+	Steps     int64    `json:"steps"`               // length of the run
+	Hash      string   `json:"hash"`                // hash of the trace
+	Build     string   `json:"build,omitempty"`
+	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
+	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
+	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
+	Why       string   `json:"why,omitempty"`         // for a replay file, what its further runs have shown
+	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
+
+	LogDropped int `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax
+
+	Nodes   int    `json:"nodes"`
+	Clients int    `json:"clients"`
+	Callers int    `json:"callers"`          // callers per client
+	Locks   []Name `json:"locks"`            // the keys that occur in the run
+	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
+
+	Summary    summary.Summary   `json:"summary"`    // what the run tested
+	Parameters []trace.Parameter `json:"parameters"` // what the seed drew
+}
+
+// Excerpt is the range of steps that the timeline of a long run has in full; see [StepsMax].
+type Excerpt struct {
+	First int64 `json:"first_step"`
+	Last  int64 `json:"last_step"`
+}
+
+// Name pairs an abbreviation with the full name.
+type Name struct {
+	Name string `json:"name"`
+	Full string `json:"full"`
+	// Quoted shows the bytes of a key that differs from the name of its lock; see [trace.Quote].
+	Quoted string `json:"quoted,omitempty"`
+}
+
+// Connection is a connection between a client and a node.
+type Connection struct {
+	ID          int    `json:"id"`
+	Client      string `json:"client"`
+	Incarnation int    `json:"incarnation,omitempty"` // how many times the client had crashed before
+	Number      string `json:"number"`                // the 2 in "connection 2"; each incarnation counts anew
+	Node        string `json:"node"`                  // empty if the dialled address is not configured
+
+	// These are event numbers, or 0 if the timeline has no such event.
+	Dialled int `json:"dialled"`
+	Opened  int `json:"opened,omitempty"`
+	Closed  int `json:"closed,omitempty"` // the client closed the connection
+	Ended   int `json:"ended,omitempty"`  // the client learned that the connection is gone
+
+	requests, replies stream
+	lastFault         int      // number of the latest fault event
+	lastReply         int      // number of the latest reply that the client read
+	orphans           []uint64 // tokens whose orphan release was written
+}
+
+// kindWant is the kind of the event that a timeline adds to the trace of a failed run, for what an invariant required.
+const kindWant = "want"
+
+// Event is an event of the trace, rendered and linked to its causes.
+type Event struct {
+	N    int    `json:"n,omitempty"` // the event's number, or 0 for a detail that only full traces show
+	Step int64  `json:"step"`
+	At   int64  `json:"at_ns"`
+	Kind string `json:"kind"` // the name of a trace.Kind, or "want"
+	Text string `json:"text"` // a self-contained sentence
+
+	// Brief is a shorter Text for use beside a diagram. It is empty for details and for the kind "want".
+	Brief string `json:"brief,omitempty"`
+
+	Client     string `json:"client,omitempty"`
+	Caller     string `json:"caller,omitempty"`
+	Node       string `json:"node,omitempty"`
+	Connection int    `json:"connection,omitempty"` // ID of the connection
+	Message    int    `json:"message,omitempty"`    // ID of the message that is sent or read
+	Lock       string `json:"lock,omitempty"`
+	Owner      string `json:"owner,omitempty"`
+	Token      string `json:"token,omitempty"`
+	Lease      uint32 `json:"lease_ms,omitempty"`
+	Wait       uint32 `json:"wait_ms,omitempty"`
+	Operation  string `json:"operation,omitempty"` // acquire, release, second release, …
+	Outcome    string `json:"outcome,omitempty"`
+	Reason     string `json:"reason,omitempty"` // why a connection was closed, or why a request was not sent
+	Fault      string `json:"fault,omitempty"`  // the name of the fault, if the event is one
+
+	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
+	Causal bool  `json:"causal,omitempty"` // whether the verdict rests on the event, or it is a line logged nearby
+
+	isEvidence bool
+	lives      lives
+	raw        trace.Event // the event as it was emitted; zero for kindWant
+}
+
+// Message is one request or reply.
+type Message struct {
+	ID         int    `json:"id"`
+	Connection int    `json:"connection"`
+	From       string `json:"from"`           // "client" or "node"
+	Label      string `json:"label"`          // the frame in a few words
+	Brief      string `json:"brief"`          // a shorter Label that fits on an arrow
+	Sent       int    `json:"sent"`           // number of the event that wrote it
+	Read       int    `json:"read,omitempty"` // number of the event that read it
+	Fate       Fate   `json:"fate"`
+	Origin     string `json:"origin,omitempty"` // "forged" or "sent twice" for a Byzantine reply
+	For        string `json:"for,omitempty"`    // on whose behalf a request is sent, such as "caller 0 of client 0"
+}
+
+// Fate is what happened to a message.
+type Fate string
+
+// The fates of a message.
+const (
+	Read     Fate = "read"
+	Ignored  Fate = "ignored"   // it arrived, but the receiver did not read it
+	Late     Fate = "late"      // it arrived after the client had closed the connection
+	Lost     Fate = "lost"      // it never arrived
+	Cut      Fate = "cut"       // only a prefix of it arrived
+	Unsent   Fate = "unsent"    // no byte of it was sent
+	InFlight Fate = "in flight" // it was still in flight when the run ended
+)
+
+// Evidence is one of the observations that together show a failure.
+type Evidence struct {
+	Text  string `json:"text"`
+	Event int    `json:"event,omitempty"` // number of the event that shows the observation, if any
+}

@@ -1,0 +1,98 @@
+package sweep_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/sweep"
+)
+
+// A racyGuest is the core with synchronizing points in each step. It panics if, in the step of a release, it is
+// preempted at the second point before the function "lock".
+type racyGuest struct {
+	sim.Client
+	functions []string
+	caller    string
+	preempter adapter.Preempter
+}
+
+func (c *racyGuest) Start(now trace.Time, s *adapter.Setup) error {
+	c.preempter = s.Preempter
+	return c.Client.Start(now, s)
+}
+
+func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	locks := 0
+	d := c.preempter.Distance()
+	for _, function := range c.functions {
+		if function == "lock" {
+			locks++
+		}
+		if d.Points--; d.Points != 0 || !d.Sync {
+			continue
+		}
+		if c.preempter.Passes(adapter.Place{Function: function, Caller: c.caller}) {
+			d.Points = 1
+			continue
+		}
+		c.preempter.Preempted(function, 0)
+		if function == "lock" && locks == 2 && in.Kind == adapter.Release {
+			return nil, &trace.Failure{Property: adapter.PropertyPanic}
+		}
+		d = c.preempter.Distance()
+	}
+	return c.Client.Step(now, in)
+}
+
+func racySession(caller string, functions ...string) *sweep.Session {
+	a := *core.Default
+	a.Name, a.Guest = "./racy", true
+	a.New = func() sim.Client { return &racyGuest{Client: core.Default.New(), functions: functions, caller: caller} }
+	return sweep.NewSession(&a)
+}
+
+func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
+	before := racySession("step", "send", "lock", "lock")
+	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 40, Faults: "client.switch=0.7,others=0"}}
+	var file *replay.File
+	for seed := uint64(0); file == nil || !file.Fails(); seed++ {
+		require.Less(t, seed, uint64(100), "no seed shows the race")
+		file, _, _ = replay.Record(before, seed, config)
+	}
+	file.Locate(before)
+	require.Regexp(t, `\npreemption \d+ sync lock in step 1 1\ndraws\n`, string(file.Text()))
+	file, err := replay.Parse(file.Text())
+	require.NoError(t, err)
+
+	// An edit adds so many points that few distances reach the race at all.
+	var added []string
+	for i := range 20 {
+		added = append(added, fmt.Sprint("counter", i))
+	}
+	added = append(added, "send", "lock", "counter", "lock")
+	after := racySession("step", added...)
+	r := after.Replay(file, false)
+	require.Equal(t, sweep.StillFails, r.State)
+	require.Equal(t, "its own run passes, but further run 1 does not", r.Why)
+	require.Equal(t, file.Step, r.Result.Step)
+	_, again, diverged := r.File.Replay(after, sim.Config{})
+	require.NoError(t, diverged, "the run that was found is an ordinary recording")
+	require.True(t, file.Expects(again))
+
+	r = racySession("renamed", added...).Replay(file, false)
+	require.Equal(t, sweep.StillFails, r.State)
+	require.Equal(t, file.Step, r.Result.Step)
+
+	defer func(steps int) { sweep.ShrinkSteps = steps }(sweep.ShrinkSteps)
+	sweep.ShrinkSteps = 100_000 // for few further runs
+	r = racySession("step", "send", "lock").Replay(file, false)
+	require.Equal(t, sweep.NotReproduced, r.State)
+	require.Regexp(t, `^none of \d+ further runs fails$`, r.Why)
+}

@@ -1,0 +1,116 @@
+package sweep
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/engine/spec"
+)
+
+// logOf returns a new directory whose log has the given entries.
+func logOf(t *testing.T, entries ...entry) string {
+	var text []byte
+	for _, e := range entries {
+		text = append(text, e.encode()...)
+	}
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), text, 0o666))
+	return dir
+}
+
+// sweepOf returns the log of a sweep with a chunk for each seed. The seeds in bad violate the rule "match".
+func sweepOf(known spec.Known, seeds, bad Range) []entry {
+	p := &Plan{Build: 7, Spec: sim.Spec{Scenario: "calm", Known: known}, Seeds: seeds}
+	entries := []entry{{Plan: p}}
+	for seed := seeds.From; seed < seeds.To; seed++ {
+		r := sim.Result{Seed: seed, Spec: p.Spec, Verdict: sim.Pass}
+		if bad.From <= seed && seed < bad.To {
+			r.Violations = []string{"match"}
+			if !known.Accepts("match") {
+				r.Verdict, r.Property = sim.Violation, "match"
+			}
+		}
+		c := &Chunk{Build: p.Build, Spec: p.Spec, First: seed}
+		c.addResult(&r)
+		entries = append(entries, entry{Chunk: c})
+	}
+	return entries
+}
+
+// merged returns the results of the latest build in dirs.
+func merged(t *testing.T, dirs ...string) *Results {
+	all, err := ReadResults(dirs...)
+	require.NoError(t, err)
+	return all[0]
+}
+
+func TestOverlappingSweeps(t *testing.T) {
+	bad := Range{From: 5, To: 6}
+	inner := logOf(t, sweepOf("", Range{From: 4, To: 6}, bad)...)
+	outer := logOf(t, sweepOf("", Range{To: 8}, bad)...)
+	total := merged(t, inner, outer).Totals()[0]
+	require.Equal(t, merged(t, outer).Totals()[0].Sum, total.Sum, "a sweep within another adds nothing")
+	require.Equal(t, Ranges{{From: 4, To: 6}}, total.Repeated)
+
+	later := logOf(t, sweepOf("", Range{From: 5, To: 10}, bad)...)
+	r := merged(t, inner, outer, later)
+	total = r.Totals()[0]
+	require.EqualValues(t, 13, total.Seeds)
+	require.EqualValues(t, 3, total.Repeats)
+	require.EqualValues(t, 2, total.Failed())
+
+	require.NoError(t, compact(filepath.Join(later, ChunkFile)))
+	require.Equal(t, total, merged(t, inner, outer, later).Totals()[0])
+
+	r.SetKnown("match")
+	require.Equal(t, map[sim.Verdict]uint64{sim.Pass: 13}, r.Totals()[0].Verdicts)
+}
+
+func TestOtherDirectoriesExcuseNoViolation(t *testing.T) {
+	red := logOf(t, sweepOf("", Range{To: 2}, Range{To: 1})...)
+	lenient := logOf(t, sweepOf("match", Range{From: 2, To: 4}, Range{})...)
+	require.Len(t, merged(t, red, lenient).Findings(), 1)
+
+	often := logOf(t, sweepOf("match=10%", Range{To: 20}, Range{To: 10})...)
+	clean := logOf(t, sweepOf("match=10%", Range{From: 10, To: 50}, Range{})...)
+	require.Equal(t, []string{"match"}, merged(t, often, clean).Totals()[0].NewViolations())
+}
+
+func TestFailingFileStaysInResults(t *testing.T) {
+	run := sim.Result{Verdict: sim.Violation, Property: "match", Violations: []string{"match", "cancel"}}
+	replayed := entry{Replayed: &Finding{ID: "match", Example: run, ReplayFile: "a.replay", Replay: StillFails}}
+	log := sweepOf("", Range{To: 1}, Range{})
+
+	// The second sweep is killed between its plan and the new outcome of the file.
+	dir := logOf(t, append(log, replayed, log[0])...)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.replay"), nil, 0o666))
+	r := merged(t, dir)
+	require.Len(t, r.Findings(), 1)
+
+	r.SetKnown("match")
+	require.Len(t, r.Findings(), 1, "the run has another violation")
+	r.SetKnown("cancel,match")
+	require.Empty(t, r.Findings())
+}
+
+func TestLogWithoutPlanIsUnfinished(t *testing.T) {
+	log := sweepOf("", Range{To: 1}, Range{})
+	dirs := []string{logOf(t), logOf(t, log[1:]...)}
+	all, err := ReadResults(append(slices.Clone(dirs), logOf(t, log...))...)
+	require.NoError(t, err)
+	require.Len(t, all, 2)
+	require.Empty(t, all[0].Unfinished())
+	require.Equal(t, dirs, all[1].Unfinished())
+}
+
+func TestShardOfOtherSeedsIsNoSubstitute(t *testing.T) {
+	first := Plan{Build: 7, Seeds: Range{To: 100}, Shard: Shard{Number: 0, Count: 2}, Timed: true}
+	second := Plan{Build: 7, Seeds: Range{From: 100, To: 200}, Shard: Shard{Number: 1, Count: 2}, Timed: true}
+	r := merged(t, logOf(t, entry{Plan: &first}), logOf(t, entry{Plan: &second}))
+	require.ElementsMatch(t, []Shard{first.Shard, second.Shard}, r.Totals()[0].Absent)
+}

@@ -1,0 +1,100 @@
+package sweep
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"ticketing"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/explore"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/internal/worker"
+)
+
+// ErrDriver means that a driver could not be tested, for example because it broke the protocol in which it talks
+// to the simulator.
+var ErrDriver = errors.New("the driver cannot be tested")
+
+// Untestable returns the reason why the driver in the run r could not be tested, as an error that wraps [ErrDriver]. It
+// returns nil for any other result.
+func Untestable(r *sim.Result) error {
+	if r.Property != property.AdapterError || r.Driver == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: seed %d: %s", ErrDriver, r.Seed, strings.Join(r.Evidence, "\n"))
+}
+
+// ErrWorker means that a worker process could not be started, or ended for a reason that no seed reproduces.
+var ErrWorker = worker.ErrProcess
+
+// StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
+// wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
+var StepCPU = 500 * time.Millisecond
+
+// Isolate returns a copy of a for which sweeps and sessions run no code of a client in this process, but only in worker
+// processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
+// report it as a violation. If a is Sandboxed, its runs stay here.
+//
+// A worker process is this executable, started with args. There, the first call of Isolate does not return, but runs
+// the parent's jobs with the client of that call. So make that call early in main, and make it for the client whose
+// runs the parent sends. It does not matter which Sandboxed clients the parent isolates later, because their runs are
+// never sent. A worker process ends when its parent does.
+func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
+	worker.ServeIfWorker(a, StepCPU)
+	isolated := *a
+	isolated.Worker = append([]string{os.Args[0]}, args...)
+	return &isolated
+}
+
+// A Session runs, replays and shrinks single simulations. Unlike a [sim.Runner], it turns panics and crashes into
+// results, so that their seeds are not lost. A Session is not safe for concurrent use.
+type Session struct {
+	// Progress, if not nil, is called periodically by Shrink, with the steps that it has spent and its budget.
+	Progress func(done, total uint64)
+
+	runner *worker.Runner
+}
+
+// NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
+func NewSession(a *adapter.Adapter) *Session {
+	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
+}
+
+// Close ends the worker process and releases the resources of the clients. A later run starts new ones.
+func (s *Session) Close() error { return s.runner.Close() }
+
+// slowdown returns how many times slower the session's client is than the core.
+func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
+
+// budget scales a budget of steps that suits the core down to the session's client, so that a search takes about as
+// long. It divides by only a quarter of the slowdown, because with the core most of a search's time goes to preparing
+// the runs.
+func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
+
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only for an invalid c. A panic, a crash or a
+// client that cannot be tested is a result that fails.
+//
+// If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it
+// with some delay. If it crashes or hangs, they see it up to that point, and the result is [sim.Result.Crashed].
+// c.Source must then be nil or supported by choice.TakeSnapshot.
+func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
+
+// Explore model-checks the session's client on a scope, which is a configuration small enough to visit all its states.
+// It takes the arguments of [explore.Run], but ignores Options.Watch.
+//
+// If the client comes from [Isolate], the search takes place in a worker process. A crash or a hang is then a
+// violation, and the number of states is the only count in its report. An error may wrap [ErrWorker].
+func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
+	return s.runner.Explore(scope, o)
+}
+
+// Build identifies the code of the simulator and of the session's client. A seed is valid only for one build. The same
+// source is the same build, wherever and however it was compiled; see [ticketing.SourceHash]. The build of a guest or a
+// driver also covers its runtime, because that takes part in its runs.
+func (s *Session) Build() sim.Hash { return sim.Hash(ticketing.SourceHash() ^ s.runner.Adapter.Build) }

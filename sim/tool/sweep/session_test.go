@@ -1,0 +1,189 @@
+package sweep_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/engine/spec"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/sweep"
+)
+
+// failing records a run of more than 20 steps that fails on s.
+func failing(t *testing.T, s *sweep.Session) *replay.File {
+	for seed := range uint64(100) {
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "capacity"}})
+		require.NoError(t, err)
+		if res.Verdict == sim.Violation && res.Step > 20 {
+			return file
+		}
+	}
+	t.Fatal("no seed fails")
+	return nil
+}
+
+// frugal returns a session that spends few steps on shrinking and on further runs.
+func frugal(a *adapter.Adapter) *sweep.Session {
+	slow := *a
+	slow.Cost = 100
+	return sweep.NewSession(&slow)
+}
+
+func TestFailureIsShrunkAndExplained(t *testing.T) {
+	s := frugal(buggy)
+	long := failing(t, s)
+	short, _, err := s.Shrink(context.Background(), long)
+	require.NoError(t, err)
+	require.Less(t, short.Step, long.Step)
+	require.Equal(t, long.Property, short.Property)
+	require.Equal(t, long.Symptom, short.Symptom)
+	require.Contains(t, timeline.Of(s, short).Text(), "0.000000  ")
+
+	canceled, cancel := context.WithCancel(context.Background())
+	cancel()
+	same, minimal, err := s.Shrink(canceled, long)
+	require.NoError(t, err)
+	require.False(t, minimal)
+	require.Equal(t, long.Step, same.Step)
+}
+
+func TestShrinkRejectsPassingRun(t *testing.T) {
+	s := sweep.NewSession(nil)
+	file, _, err := replay.Record(s, 1, sim.Config{})
+	require.NoError(t, err)
+	_, _, err = s.Shrink(context.Background(), file)
+	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
+}
+
+func TestReplayStates(t *testing.T) {
+	correct, buggy := frugal(core.Default), frugal(buggy)
+	bad := failing(t, buggy)
+	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Spec: sim.Spec{Scenario: bad.Scenario}})
+	require.NoError(t, err)
+	require.Equal(t, sweep.StillFails, buggy.Replay(bad, false).State)
+	require.Equal(t, sweep.NotReproduced, correct.Replay(bad, false).State)
+	require.Equal(t, sweep.Passes, correct.Replay(good, false).State)
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, false).State)
+
+	for seed := uint64(0); ; seed++ {
+		file, res, err := replay.Record(correct, seed, sim.Config{Spec: sim.Spec{Scenario: "token-from-backup"}})
+		require.NoError(t, err)
+		if res.Verdict == sim.Assumption {
+			state := correct.Replay(file, false).State
+			require.Equal(t, sweep.Passes, state, "the scenario breaks this assumption on purpose")
+			break
+		}
+	}
+
+	other := *bad
+	other.Symptom = "another one"
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State)
+}
+
+func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
+	correct, buggy := frugal(core.Default), frugal(buggy)
+	file := failing(t, buggy)
+	// The run leaves this recording after one draw. With zeros for the rest, the callers stop after their first calls.
+	file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
+	_, own, _ := file.Replay(buggy, sim.Config{})
+	require.Equal(t, sim.Pass, own.Verdict)
+
+	r := buggy.Replay(file, false)
+	require.Equal(t, sweep.StillFails, r.State)
+	require.Equal(t, file.Property, r.Result.Property)
+	require.Equal(t, r, buggy.Replay(file, false), "the further runs are the same every time")
+	_, again, diverged := r.File.Replay(buggy, sim.Config{})
+	require.NoError(t, diverged)
+	require.Equal(t, r.Result, again)
+
+	other := *file
+	other.Property = "match"
+	r = buggy.Replay(&other, false)
+	require.Equal(t, sweep.NotReproduced, r.State, "a further run counts only under the property of the file")
+	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ failed in another way`, r.Why)
+	require.Contains(t, r.Why, "the first under "+file.Property)
+
+	other.Verdict, other.Property = sim.Pass, ""
+	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")
+
+	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
+	r = correct.Replay(file, false)
+	require.Equal(t, sweep.NotReproduced, r.State)
+	require.Regexp(t, `^none of \d+ further runs fails; the simulator no longer draws scenario.gone$`, r.Why)
+}
+
+func TestSeedThatPassesIsNotFixed(t *testing.T) {
+	correct, buggy := frugal(core.Default), frugal(buggy)
+	file := failing(t, buggy)
+	file.Seeded, file.Draws = true, nil
+	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
+	require.Equal(t, sweep.NotReproduced, correct.Replay(file, false).State)
+
+	// On another build the seed names another run. Here that is imitated with another seed, which passes.
+	for res := (sim.Result{}); res.Verdict != sim.Pass; _, res, _ = file.Replay(buggy, sim.Config{}) {
+		file.Seed++
+	}
+	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
+}
+
+// buggySimulator returns an adapter that panics while the parameters of a run are drawn, outside any client.
+func buggySimulator() *adapter.Adapter {
+	a := *core.Default
+	a.Traits = func(any) trace.Traits { panic("simulator bug") }
+	return &a
+}
+
+func TestSimulatorPanicIsInternalError(t *testing.T) {
+	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
+	o.Adapter = buggySimulator()
+	total, _ := run(o)
+	require.Len(t, total.Findings, 1)
+	require.Equal(t, "simulator-panic", total.Findings[0].Example.Property)
+	require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
+}
+
+// A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
+func TestSimulatorPanicIsReplayable(t *testing.T) {
+	s := sweep.NewSession(buggySimulator())
+	for _, scenario := range []string{"", spec.Mix, "calm"} {
+		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
+		require.NoError(t, err)
+		require.Equal(t, "simulator-panic", res.Property)
+		require.Equal(t, "session-test-go", res.Symptom)
+
+		again, err := replay.Parse(file.Text())
+		require.NoError(t, err)
+		require.Equal(t, sweep.StillFails, s.Replay(again, false).State)
+	}
+}
+
+func TestSessionsOfOtherClients(t *testing.T) {
+	guest := *core.Default
+	guest.Name, guest.Build = "./guest", 1
+	ours, theirs := sweep.NewSession(nil), sweep.NewSession(&guest)
+	require.NotEqual(t, ours.Build(), theirs.Build())
+
+	file, _, err := replay.Record(theirs, 1, sim.Config{})
+	require.NoError(t, err)
+	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
+	require.Equal(t, sweep.Passes, theirs.Replay(file, false).State)
+	require.Equal(t, sweep.Unreadable, ours.Replay(file, false).State)
+}
+
+func TestInvalidConfigIsAnError(t *testing.T) {
+	for _, s := range []sim.Spec{{Scenario: "nonsense"}, {Nodes: 6}, {Client: "full"}} {
+		_, err := sweep.NewSession(nil).Run(1, sim.Config{Spec: s})
+		require.Error(t, err, "%+v", s)
+	}
+	_, err := sweep.NewSession(&adapter.Adapter{New: core.Default.New}).Run(1, sim.Config{})
+	require.ErrorContains(t, err, "Traits")
+}

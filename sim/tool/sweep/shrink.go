@@ -1,0 +1,79 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"ticketing/sim"
+	"ticketing/sim/engine/property"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/internal/worker"
+	"ticketing/sim/tool/replay"
+)
+
+// ShrinkSteps is the budget of one Shrink, about 10 seconds of CPU time. It counts simulation steps so that every
+// machine gets the same result. A slow client gets fewer. The further runs of [Session.Replay] get a tenth. Change it
+// only before the first call of Shrink or Replay.
+var ShrinkSteps = 3_000_000
+
+// Shrink searches for a simpler run with the failure of f. It prefers the fewest kinds of faults, and then the fewest
+// steps. The result never has more steps than f, or a kind of fault that f lacks. If ctx is done or the budget of steps
+// runs out, Shrink returns the best run so far. The result is minimal if no single change to its draws shortens it.
+//
+// Shrink returns f and an error if f is not a reproducible violation, of a property by the client or of an assumption
+// by the server. It does the same if f is a crash or a hang, or holds only a seed.
+func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, minimal bool, err error) {
+	if err := checkShrinkable(f); err != nil {
+		return f, false, err
+	}
+
+	best := worker.Shrinking{Draws: f.Draws}
+	budget := s.budget(ShrinkSteps)
+	if scenario.IsScope(f.Scenario) {
+		// A run of a scope is a counterexample of package explore, which has already searched for the shortest one.
+		budget /= 10
+	}
+	err = s.runner.Shrink(f, budget, func(p worker.Shrinking) bool {
+		if p.Draws != nil { // A report without draws only tells of the steps that are spent.
+			best.Draws = p.Draws
+		}
+		best.Minimal = p.Minimal
+		if s.Progress != nil {
+			s.Progress(uint64(p.Steps), uint64(budget))
+		}
+		return ctx.Err() == nil
+	})
+	if err != nil {
+		return f, false, err
+	}
+
+	// Confirm on a new runner: a client that keeps state in a package variable may fail only after other runs.
+	candidate := *f
+	candidate.Draws = best.Draws
+	fresh := NewSession(s.runner.Adapter)
+	defer fresh.Close()
+	short, res, diverged := candidate.Replay(fresh, sim.Config{})
+	if diverged != nil || !f.Expects(res) {
+		return f, false, errors.New("the failure does not recur by itself, so it cannot be shrunk")
+	}
+	return short, best.Minimal, nil
+}
+
+// checkShrinkable returns an error that says why f cannot be shrunk, or nil if it is worth trying.
+func checkShrinkable(f *replay.File) error {
+	switch {
+	case f.Verdict == sim.Pass:
+		return errors.New("the run passes, so there is nothing to shrink")
+	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:
+		return fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
+	case property.NeedsRepeat(f.Property):
+		return errors.New("a difference between two runs cannot be shrunk")
+	case property.IsCrash(f.Property):
+		return errors.New("a run that crashes or hangs cannot be shrunk")
+	case f.Seeded:
+		// Callers record a run before they shrink it, and a recording holds only the seed if it has too many draws.
+		return errors.New("the run is too long to shrink; look for the failure with fewer --ops")
+	}
+	return nil
+}
