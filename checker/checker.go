@@ -71,7 +71,7 @@ type Checker struct {
 // New returns a Checker with the default budget.
 func New() *Checker {
 	c := &Checker{Budget: defaultBudget}
-	c.search = newSearch(&c.analysis)
+	c.search = &search{analysis: &c.analysis, newLock: model.Lock, segmentOps: segmentOps}
 	return c
 }
 
@@ -114,6 +114,7 @@ func (c *Checker) start(h *model.History) error {
 	if err := c.validator.Validate(h); err != nil {
 		return err
 	}
+	c.search.lock = c.search.newLock(h.Header)
 	c.search.budget = c.Budget
 	c.analysis.whole = h
 	return c.analysis.load(h)

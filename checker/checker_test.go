@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
@@ -151,7 +152,11 @@ func TestInternalError(t *testing.T) {
 	s := testCase{text: overlapText}
 	for h, allowed := range map[*model.History]bool{s.history(t): true, longHistory(9, 1): false} {
 		c := New()
-		c.search.model.Step = func(state, _, _ any) (bool, any) { return allowed, state }
+		c.search.newLock = func(header model.Header) porcupine.Model {
+			lock := model.Lock(header)
+			lock.Step = func(state, _, _ any) (bool, any) { return allowed, state }
+			return lock
+		}
 		r := c.Check(h)
 		require.Equal(t, InternalError, r.Verdict)
 		require.Contains(t, fmt.Sprint(r.Evidence), "the linear pass ")
@@ -191,8 +196,9 @@ func TestCutKeepsLeaseEarly(t *testing.T) {
 	for _, entries := range c.search.keys() {
 		c.analysis.sortBySchedule(entries)
 		grantFollowsBusy := func() bool {
-			_, state := c.search.step(&searchState{lock: model.InitialState()}, &entries[1], model.Busy)
-			ok, _ := c.search.step(state, &entries[0], model.Granted)
+			m := c.search.modelFrom(searchState{lock: model.InitialState()})
+			_, state := m.Step(m.Init(), &entries[1], model.Busy)
+			ok, _ := m.Step(state, &entries[0], model.Granted)
 			return ok
 		}
 		require.True(t, grantFollowsBusy())

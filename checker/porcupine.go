@@ -12,58 +12,23 @@ import (
 // that number. Nearly all simulated histories fit into one segment per key.
 const segmentOps = 64
 
-// A search runs Porcupine on the lock model, restricted by the reductions.
+// A search runs Porcupine on [model.Lock], restricted by the reductions.
 type search struct {
 	*analysis
-	model      porcupine.Model
+	newLock    func(model.Header) porcupine.Model // model.Lock; tests substitute a wrong one
+	lock       porcupine.Model                    // its result for the current history
 	segmentOps int
-	budget     int64        // steps remaining for the current history; negative once a step was denied
-	last       *searchState // the result of the latest successful step
+	budget     int64 // steps remaining for the current history; negative once a step was denied
 
 	// These buffers are reused.
 	entries    []entry
 	operations []porcupine.Operation
-	states     []searchState
 }
 
-// searchState is the state of the lock model, plus the number of updates that led to it.
+// searchState is a state of model.Lock, plus the number of updates that led to it.
 type searchState struct {
-	lock model.State
+	lock any
 	turn int32
-}
-
-func newSearch(a *analysis) *search {
-	s := &search{analysis: a, segmentOps: segmentOps}
-	s.model = porcupine.Model{
-		Init:  func() any { return s.last },
-		Step:  s.step,
-		Equal: func(x, y any) bool { return *x.(*searchState) == *y.(*searchState) },
-	}
-	return s
-}
-
-// step is the lock model's step, except that it also rejects the orders that the reductions exclude. Once the budget is
-// exhausted it rejects everything, which ends the search.
-func (s *search) step(state, input, output any) (bool, any) {
-	next, e := *state.(*searchState), input.(*entry)
-	if e.isUpdate() {
-		if e.turn != next.turn {
-			return false, nil
-		}
-		next.turn++
-	}
-	if s.budget--; s.budget < 0 {
-		return false, nil
-	}
-
-	var ok bool
-	ok, next.lock = next.lock.Step(&s.h.Header, e.op, output.(model.Outcome))
-	if !ok || e.deadline.Before(next.lock.Now) {
-		return false, nil
-	}
-	s.states = append(s.states, next)
-	s.last = &s.states[len(s.states)-1]
-	return true, s.last
 }
 
 // checkKey decides whether the operations of one key are linearizable. Each segment starts from the state in which
@@ -73,26 +38,57 @@ func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 		s.sortBySchedule(entries)
 	}
 
-	state := searchState{lock: model.InitialState()}
+	state := searchState{lock: s.lock.Init()}
 	remaining := len(entries)
 	for segment := range slices.Chunk(entries, s.segmentOps) {
 		if remaining -= len(segment); remaining > 0 {
 			pinEnd(segment)
 		}
-		s.states = append(s.states[:0], state)
-		s.last = &s.states[0]
 
-		switch {
-		case porcupine.CheckOperations(s.model, s.operationsOf(segment)):
-			// Porcupine stops as soon as all operations are placed, so its latest step ends the linearization.
-			state = *s.last
-		case s.budget < 0:
+		result, info := porcupine.CheckOperationsVerbose(s.modelFrom(state), s.operationsOf(segment), 0)
+		if s.budget < 0 {
 			return porcupine.Unknown
-		default:
-			return porcupine.Illegal
+		}
+		if result != porcupine.Ok {
+			return result
+		}
+
+		// A linearizable history of one partition has one linearization, which is complete. It lists the operations by
+		// their index.
+		for _, i := range info.PartialLinearizations()[0][0] {
+			_, state = s.apply(state, &segment[i])
 		}
 	}
 	return porcupine.Ok
+}
+
+// modelFrom returns the model for a segment that starts in the given state. It is model.Lock, except that it also
+// rejects the orders that the reductions exclude. Once the budget is exhausted it rejects everything, which ends the
+// search.
+func (s *search) modelFrom(start searchState) porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return start },
+		Step: func(state, input, _ any) (bool, any) {
+			before, e := state.(searchState), input.(*entry)
+			if e.isUpdate() && e.turn != before.turn {
+				return false, nil
+			}
+			if s.budget--; s.budget < 0 {
+				return false, nil
+			}
+			ok, after := s.apply(before, e)
+			return ok && !e.deadline.Before(after.lock.(model.State).Now), after
+		},
+	}
+}
+
+// apply reports whether model.Lock lets e take effect in the given state, and returns the state after that.
+func (s *search) apply(state searchState, e *entry) (ok bool, next searchState) {
+	ok, state.lock = s.lock.Step(state.lock, e.op, e.outcome)
+	if e.isUpdate() {
+		state.turn++
+	}
+	return ok, state
 }
 
 // operationsOf returns Porcupine's input for a segment. It is valid until the next call.
