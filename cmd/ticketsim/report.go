@@ -22,9 +22,9 @@ type reportCmd struct {
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
 	Known  string     `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
-	Rules  bool       `help:"Print the scorecard: the status of every rule."`
-	Probes bool       `help:"Print the hit count of every coverage probe."`
-	JSON   bool       `name:"json" help:"Print one JSON object per scenario."`
+	summaryFlags
+	Probes bool `help:"Print the hit count of every coverage probe."`
+	JSON   bool `name:"json" help:"Print one JSON object per scenario."`
 }
 
 // Run implements "ticketsim report".
@@ -57,7 +57,7 @@ func (c *reportCmd) Run(t *tool) error {
 			continue
 		}
 		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known != ""}
-		summary.print(t.out, c.Rules)
+		summary.print(t.out, c.summaryFlags)
 		if total.Repeats > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
 				report.Plural(total.Repeats, "run"), formatList(total.Repeated))

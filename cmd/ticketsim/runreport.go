@@ -158,7 +158,7 @@ func (r *runReport) verdict() string {
 // printTested writes what the run of a seed tested, and the parameters that the seed drew.
 func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
 	if res.Summary.Runs() > 0 { // a run that hangs has none
-		fmt.Fprint(w, report.SummaryText(res.Spec, &res.Summary))
+		fmt.Fprint(w, report.DetailsText(res.Spec, &res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
 }

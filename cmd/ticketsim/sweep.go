@@ -19,7 +19,7 @@ type sweepCmd struct {
 	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
 	For   *time.Duration `placeholder:"DURATION" help:"Start no seeds after this time, for example 10m."`
 	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
-	Rules bool           `help:"Print the scorecard: the status of every rule."`
+	summaryFlags
 	specFlags
 
 	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
@@ -79,7 +79,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	}
 	r.status = overall
 	r.listIDs = c.Known.given
-	r.print(t.out, c.Rules)
+	r.print(t.out, c.summaryFlags)
 	report.WriteFindings(t.out, r.found)
 	if c.Probes {
 		printProbes(t.out, r.Probes)

@@ -110,8 +110,14 @@ func (r *sweepReport) verdict() string {
 	return "passed"
 }
 
-// print writes the verdict of the sweep and what it tested, with the whole scorecard if rules is set.
-func (r *sweepReport) print(w io.Writer, rules bool) {
+// summaryFlags select how much is printed about a sweep.
+type summaryFlags struct {
+	Verbose bool `help:"Print every count of the summary."`
+	Rules   bool `help:"Print the status of every rule."`
+}
+
+// print writes the verdict of the sweep and what it tested.
+func (r *sweepReport) print(w io.Writer, flags summaryFlags) {
 	name := r.Label()
 	if r.shard.Count > 0 {
 		name += fmt.Sprintf(", shard %v", r.shard)
@@ -131,10 +137,14 @@ func (r *sweepReport) print(w io.Writer, rules bool) {
 	}
 
 	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", seeds, name, r.verdict(), speed, r.Hash)
-	if r.Seeds > 0 {
-		fmt.Fprint(w, report.SummaryText(r.Spec, &r.Summary))
+	switch {
+	case r.Seeds == 0: // There is nothing to count.
+	case flags.Verbose:
+		fmt.Fprint(w, report.DetailsText(r.Spec, &r.Summary))
+	default:
+		fmt.Fprint(w, report.SummaryText(&r.Summary))
 	}
-	if rules {
+	if flags.Rules {
 		fmt.Fprint(w, report.ScorecardText(r.Chunk))
 	}
 	if r.listIDs || r.Known != "" {

@@ -64,8 +64,9 @@ func subjectOf(op wire.Op, e *trace.Event) subject {
 	switch op {
 	case wire.OpAcquire, wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
 		return subject{acquire: true, key: e.Key, number: e.Owner.N}
+	default:
+		return subject{key: e.Key, number: e.Token}
 	}
-	return subject{key: e.Key, number: e.Token}
 }
 
 // Start prepares c for a new run, reusing its memory.

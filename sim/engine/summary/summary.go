@@ -45,11 +45,11 @@ type Summary struct {
 // Counts maps names to counts.
 type Counts map[string]uint64
 
-// The names in Summary.Histories that are no verdicts.
+// The names in Summary.Histories that are no verdicts of package checker. The first two stand for its Pass.
 const (
-	linearizable = "linearizable"
-	vacuous      = "vacuous"            // it passes, but has no grant that could have exposed a violation
-	expected     = "expected-violation" // its server has broken an assumption on purpose
+	Linearizable = "linearizable"
+	Vacuous      = "vacuous"   // it has no grant that could have exposed a violation
+	SelfTest     = "self-test" // it is linearizable up to a fault of the server, whatever callers saw afterwards
 )
 
 // The names of the counts of a [Summary], in the order of presentation. Callers must not modify them.
@@ -57,7 +57,7 @@ var (
 	OperationNames = namesOf(model.Granted, model.NotFound)
 	FaultNames     = append(namesOf(fault.Reordering, fault.Cancellations), fault.NoGroup.String())
 	HistoryNames   = []string{
-		linearizable, vacuous, expected,
+		Linearizable, Vacuous, SelfTest,
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
 	}
 )
@@ -100,8 +100,8 @@ func Of(r *Run) Summary {
 	for i := range ops {
 		outcomes[ops[i].Outcome]++
 	}
-	for i, name := range OperationNames {
-		s.Operations.add(name, outcomes[model.Granted+model.Outcome(i)])
+	for o := model.Granted; o <= model.NotFound; o++ {
+		s.Operations.add(o.String(), outcomes[o])
 	}
 	for f := range fault.All {
 		if !f.IsFamily() && f.Row().Breaks == "" { // The self-test has counts of its own.
@@ -128,10 +128,11 @@ func Of(r *Run) Summary {
 func (r *Run) historyName() string {
 	checked := r.Checked
 	if r.Damaged != nil && checked.Verdict == checker.Pass {
+		// Any verdict on a damaged history is to be expected, even Invalid: a server may grant one token twice. Only
+		// the failure to reach a verdict is news.
 		checked = r.Damaged
-		// A server that grants one token twice can also make a history malformed.
-		if checked.Verdict == checker.Violation || checked.Verdict == checker.Invalid {
-			return expected
+		if checked.Verdict != checker.Unknown && checked.Verdict != checker.InternalError {
+			return SelfTest
 		}
 	}
 
@@ -139,9 +140,9 @@ func (r *Run) historyName() string {
 	case checked.Verdict != checker.Pass:
 		return string(checked.Verdict)
 	case checked.Grants == 0:
-		return vacuous
+		return Vacuous
 	}
-	return linearizable
+	return Linearizable
 }
 
 // twoDigits rounds n down to two significant digits.

@@ -38,7 +38,7 @@ func TestSummaryOfMix(t *testing.T) {
 	}})
 
 	histories := mix.Histories
-	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["expected-violation"])
+	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["self-test"])
 	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumContract)
 	for _, name := range summary.FaultNames {
 		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
@@ -51,7 +51,7 @@ func TestSummaryOfMix(t *testing.T) {
 	require.Positive(t, mix.FaultyServer)
 	require.Equal(t, mix.FaultyServer, mix.Caught)
 	require.Greater(t, mix.Rejected, mix.FaultyServer/5)
-	require.Equal(t, mix.Rejected, histories["expected-violation"])
+	require.GreaterOrEqual(t, histories["self-test"], mix.FaultyServer)
 	require.Less(t, mix.Median(), 100)
 	require.Greater(t, mix.Longest, 5000)
 
@@ -101,10 +101,12 @@ func TestViolationIsExpectedOnlyAfterTheServersFault(t *testing.T) {
 	}{
 		{violation, nil, "violation", 0},
 		{violation, violation, "violation", 1},
-		{pass, violation, "expected-violation", 1},
-		{pass, acrossKeys, "expected-violation", 0},
-		{pass, &checker.Result{Verdict: checker.Invalid}, "expected-violation", 0},
-		{pass, pass, "linearizable", 0},
+		{pass, violation, "self-test", 1},
+		{pass, acrossKeys, "self-test", 0},
+		{pass, &checker.Result{Verdict: checker.Invalid}, "self-test", 0},
+		{pass, pass, "self-test", 0},
+		{pass, &checker.Result{Verdict: checker.Unknown}, "unknown", 0},
+		{pass, nil, "linearizable", 0},
 	} {
 		s := summary.Of(&summary.Run{
 			History: &model.History{}, Probes: &probe.Counts{},

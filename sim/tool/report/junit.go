@@ -47,7 +47,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {
-		overall.Output += t.Label() + ":\n" + SummaryText(t.Spec, &t.Summary) + rowsText(knownRows(&t.Chunk))
+		overall.Output += t.Label() + ":\n" + DetailsText(t.Spec, &t.Summary) + rowsText(knownRows(&t.Chunk))
 	}
 
 	suites := []junitSuite{overall, findingsSuite(r.Findings)}

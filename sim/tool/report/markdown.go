@@ -46,7 +46,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	}
 
 	for _, t := range r.Totals {
-		rows := summaryRows(&t.Summary, escapeMarkdown(t.ClientName()))
+		rows := detailRows(&t.Summary, escapeMarkdown(t.ClientName()))
 		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(rows))
 		b.WriteString(rowsMarkdown(knownRows(&t.Chunk)))
 		b.WriteString(scorecardMarkdown(&t.Chunk))

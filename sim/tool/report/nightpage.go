@@ -79,7 +79,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		}
 	}
 	data.Failed = sum.Failed()
-	data.Summary = append(summaryRows(&sum.Summary, clients...), data.Summary...)
+	data.Summary = append(detailRows(&sum.Summary, clients...), data.Summary...)
 	sum.Findings = nil
 
 	for i, f := range r.Findings {

@@ -63,7 +63,7 @@ func TestRunPage(t *testing.T) {
 
 	data := unpack(t, text.String())
 	require.Len(t, data, 5)
-	require.Contains(t, data["summaries"], "1 history checked")
+	require.Contains(t, data["summaries"], "1 history: ")
 	require.Contains(t, data["short"], `"verdict":"violation"`)
 	for _, block := range data {
 		require.NotContains(t, block, cluster.Secret)

@@ -51,7 +51,7 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 func TestScorecardCountsOccasions(t *testing.T) {
 	var c sweep.Chunk
 	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Occasions: 1000}
-	require.Contains(t, ScorecardText(&c), "held in 3 seeds, on 1,000 occasions")
+	require.Contains(t, ScorecardText(&c), "held in 3 seeds, 1,000 times")
 }
 
 func TestReportsOmitWhatClientLacks(t *testing.T) {

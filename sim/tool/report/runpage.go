@@ -69,7 +69,7 @@ func (r *Run) Write(w io.Writer) error {
 
 	var summaries [][]row
 	for _, t := range r.Timelines {
-		rows := summaryRows(&t.Run.Summary, t.Run.ClientName())
+		rows := detailRows(&t.Run.Summary, t.Run.ClientName())
 		summaries = append(summaries, append(rows, parameterRows(t.Run.Parameters)...))
 	}
 

@@ -31,7 +31,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = fmt.Sprintf("in %s, on %s", Plural(t.Exercised, "seed"), Plural(t.Occasions, "occasion"))
+			row.Detail = fmt.Sprintf("in %s, %s", Plural(t.Exercised, "seed"), Plural(t.Occasions, "time"))
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:
@@ -85,35 +85,47 @@ func ScorecardText(c *sweep.Chunk) string {
 	return b.String()
 }
 
-// ruleRows condenses a scorecard for a summary. It names the invariants that did not hold, and the rarest that did.
-func ruleRows(s *summary.Scorecard) []row {
+// briefRuleRows counts the invariants by their status, and names those that are broken.
+func briefRuleRows(s *summary.Scorecard) []row {
 	if len(s.With(summary.NotChecked)) == len(s) {
 		return []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
 	}
 
-	held := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
-	rarest := -1
+	counts := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
+	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable, summary.NotChecked} {
+		if n := len(s.With(status)); n > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", n, status))
+		}
+	}
+	rows := []row{{Label: "rules", Items: counts}}
+
 	var broken []string
 	for i, t := range s {
 		if t.Broken > 0 {
 			broken = append(broken, rule.Contract[i].ID+" in "+Plural(t.Broken, "seed"))
 		}
+	}
+	if broken != nil {
+		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
+	}
+	return rows
+}
+
+// ruleRows is like briefRuleRows, but also names the invariants that were not tested, and the rarest that held.
+func ruleRows(s *summary.Scorecard) []row {
+	rows := briefRuleRows(s)
+
+	rarest := -1
+	for i, t := range s {
 		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
 			rarest = i
 		}
 	}
 	if rarest >= 0 {
 		seeds := Plural(s[rarest].Exercised, "seed")
-		held = append(held, fmt.Sprintf("the rarest (%s) in %s", rule.Invariant(rarest), seeds))
-	}
-	if n := len(s.With(summary.NotChecked)); n > 0 {
-		held = append(held, fmt.Sprintf("%d %s", n, summary.NotChecked))
+		rows[0].Items = append(rows[0].Items, fmt.Sprintf("the rarest (%s) in %s", rule.Contract[rarest].ID, seeds))
 	}
 
-	rows := []row{{Label: "rules", Items: held}}
-	if broken != nil {
-		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
-	}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
 		if ids := s.With(status); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})

@@ -3,10 +3,11 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"ticketing/checker"
+	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -20,15 +21,39 @@ type row struct {
 	Items []string `json:"items"`
 }
 
-// SummaryText returns about ten indented lines that say what the runs of s tested, with the client of spec.
-func SummaryText(spec sim.Spec, s *summary.Summary) string {
-	return rowsText(summaryRows(s, spec.ClientName()))
+// SummaryText returns about five indented lines that say what the runs of s tested: the operations, the effects of the
+// four main faults, and what each check found.
+func SummaryText(s *summary.Summary) string { return rowsText(briefRows(s)) }
+
+// DetailsText is like [SummaryText], with every count of s and the client of spec.
+func DetailsText(spec sim.Spec, s *summary.Summary) string {
+	return rowsText(detailRows(s, spec.ClientName()))
 }
 
 // ParametersText returns indented lines with the parameters of a run, group by group.
 func ParametersText(params []trace.Parameter) string { return rowsText(parameterRows(params)) }
 
-func summaryRows(s *summary.Summary, clients ...string) []row {
+func briefRows(s *summary.Summary) []row {
+	rows := []row{
+		{Label: "operations", Items: []string{
+			FormatNumber(s.Operations.Total()) + " acquires and releases",
+			FormatNumber(s.Operations[model.Indeterminate.String()]) + " of them indeterminate",
+		}},
+		faultsRow(s.Effects),
+	}
+
+	// A history without a grant is linearizable too. That is worth a mention only if no other history was.
+	histories := maps.Clone(s.Histories)
+	if histories[summary.Linearizable] > 0 {
+		histories[summary.Linearizable] += histories[summary.Vacuous]
+		delete(histories, summary.Vacuous)
+	}
+	rows = append(rows, historyRows(histories)...)
+	rows = append(rows, briefRuleRows(&s.Scorecard)...)
+	return append(rows, selfTestRows(s)...)
+}
+
+func detailRows(s *summary.Summary, clients ...string) []row {
 	operations := countItems(s.Operations, summary.OperationNames, adjective)
 	rows := []row{
 		{Label: "client", Items: clients},
@@ -39,18 +64,20 @@ func summaryRows(s *summary.Summary, clients ...string) []row {
 			FormatNumber(s.Median()) + " in the median run", FormatNumber(s.Longest) + " in the longest",
 		}})
 	}
-	rows = append(rows, row{Label: "effects", Items: []string{
-		Plural(s.Effects.Reordered, "reordered reply"), Plural(s.Effects.Lost, "lost message"),
-		Plural(s.Effects.LeaderChanges, "leader change"), Plural(s.Effects.ExpiredLeases, "expired lease"),
-	}})
+	rows = append(rows, faultsRow(s.Effects))
 	if slices.ContainsFunc(otherFaults, func(name string) bool { return s.Faults[name] > 0 }) {
 		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, Plural[uint64])})
 	}
-	rows = append(rows, row{Label: "Porcupine", Items: historyItems(s.Histories)})
-	if s.FaultyServer > 0 {
-		rows = append(rows, row{Label: "self-test", Items: selfTestItems(s)})
-	}
-	return append(rows, ruleRows(&s.Scorecard)...)
+	rows = append(rows, historyRows(s.Histories)...)
+	rows = append(rows, ruleRows(&s.Scorecard)...)
+	return append(rows, selfTestRows(s)...)
+}
+
+func faultsRow(e summary.Effects) row {
+	return row{Label: "faults", Items: []string{
+		Plural(e.Reordered, "reordered reply"), Plural(e.Lost, "lost message"),
+		Plural(e.LeaderChanges, "leader change"), Plural(e.ExpiredLeases, "expired lease"),
+	}}
 }
 
 // otherFaults has the groups whose injections a summary shows. Of the first four it shows the effects instead, because
@@ -61,16 +88,17 @@ var otherFaults = slices.DeleteFunc(slices.Clone(summary.FaultNames), func(name 
 	}, name)
 })
 
-// selfTestItems says what each check made of the runs with a faulty server.
-func selfTestItems(s *summary.Summary) []string {
-	items := []string{
-		"a faulty server broke an assumption in " + Plural(s.FaultyServer, "seed"),
-		"the invariants caught " + FormatNumber(s.Caught),
+// selfTestRows says what the checks made of the runs with a faulty server, if there were any.
+func selfTestRows(s *summary.Summary) []row {
+	if s.FaultyServer == 0 {
+		return nil
 	}
+	items := []string{FormatNumber(s.Caught) + " caught"}
 	if len(s.Histories) > 0 {
-		items = append(items, "Porcupine rejected "+Plural(s.Rejected, "history"))
+		items = append(items, FormatNumber(s.Rejected)+" of them by Porcupine")
 	}
-	return items
+	heading := Plural(s.FaultyServer, "seed") + " broke the server on purpose"
+	return []row{{Label: "self-test", Items: withHeading(heading, items)}}
 }
 
 // countItems formats the counts that are not zero, in the order of their names.
@@ -88,23 +116,27 @@ func countItems(counts summary.Counts, names []string, format func(uint64, strin
 
 // historyPhrases explains the names in summary.HistoryNames that do not speak for themselves.
 var historyPhrases = map[string]string{
-	"vacuous":            "without a grant to check",
-	"expected-violation": "not linearizable after a fault of the self-test",
-	"violation":          "not linearizable",
-	"internal-error":     "with an internal error",
+	summary.Vacuous:  "without a grant to check",
+	"violation":      "not linearizable",
+	"internal-error": "with an internal error",
 }
 
-// historyItems always includes the number of unknown verdicts, because a zero there is good news.
-func historyItems(counts summary.Counts) (items []string) {
+// historyRows gives the verdicts on the histories, except for those that belong to the self-test.
+func historyRows(counts summary.Counts) []row {
 	if len(counts) == 0 {
-		return []string{string(summary.NotChecked)}
+		return []row{{Label: "Porcupine", Items: []string{string(summary.NotChecked)}}}
 	}
+	var items []string
 	for _, name := range summary.HistoryNames {
-		if counts[name] > 0 || name == checker.Unknown.String() {
+		if counts[name] > 0 && name != summary.SelfTest {
 			items = append(items, adjective(counts[name], cmp.Or(historyPhrases[name], name)))
 		}
 	}
-	return withHeading(Plural(counts.Total(), "history")+" checked", items)
+	if items == nil {
+		return nil
+	}
+	heading := Plural(counts.Total()-counts[summary.SelfTest], "history")
+	return []row{{Label: "Porcupine", Items: withHeading(heading, items)}}
 }
 
 func withHeading(heading string, items []string) []string {
