@@ -126,7 +126,7 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	}
 	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", problem(faulty))
 
-	defer func(steps int) { sweep.ShrinkSteps = steps }(sweep.ShrinkSteps)
-	sweep.ShrinkSteps = 10_000 // for few further runs
-	require.Empty(t, problem(core.Default))
+	fixed := *core.Default
+	fixed.ShrinkSteps = 10_000 // for few further runs
+	require.Empty(t, problem(&fixed))
 }

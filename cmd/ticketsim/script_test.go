@@ -15,42 +15,43 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/tool/sweep"
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
 // outcome; and ticketcrash, whose core is crashingStep.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"ticketsim": scripted(main),
-		"ticketbad": scripted(func() {
-			t := newTool(core.New(newBadCore))
-			t.core.Build = 1 // The faulty core is no part of the source of the simulator.
+		"ticketsim": scripted(func() *adapter.Adapter { return core.Default }),
+		"ticketbad": scripted(func() *adapter.Adapter {
+			a := core.New(newBadCore)
+			a.Build = 1 // The faulty core is no part of the source of the simulator.
 			switch {
 			case os.Getenv(slowCore) != "":
-				t.core.Cost = 64 // for small chunks and little shrinking
+				a.Cost = 64 // for small chunks and little shrinking
 			case os.Getenv("TEST_WEAR") == "":
-				t.core.Cost = 8 // This core is deterministic, so a sweep need not repeat each finding 86 times.
+				a.Cost = 8 // This core is deterministic, so a sweep need not repeat each finding 86 times.
 			}
-			os.Exit(int(t.run(os.Args[1:])))
+			return a
 		}),
-		"ticketcrash": scripted(func() {
-			sweep.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
-			os.Exit(int(newTool(core.New(demuxtest.New(crashingStep))).run(os.Args[1:])))
+		"ticketcrash": scripted(func() *adapter.Adapter {
+			a := core.New(demuxtest.New(crashingStep))
+			a.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
+			return a
 		}),
 	})
 }
 
-// scripted adapts a program to tests.
+// scripted returns ticketsim with the given core, adapted to tests.
 //
 // Whether a command lasts long enough to print progress depends on the load of the machine. So it is quiet, unless it
 // is meant to last: it has --for, or $PROGRESS is set. With $PROGRESS, the first line comes at once.
 //
 // Shrinking uses up its budget for every failure, so the budget is small. A script that cares how far shrinking gets
 // sets a larger one in $SHRINK_STEPS.
-func scripted(program func()) func() {
+func scripted(newCore func() *adapter.Adapter) func() {
 	return func() {
 		if len(os.Args) > 1 && !slices.Contains(os.Args, "--for") && os.Getenv("PROGRESS") == "" {
 			os.Args = slices.Insert(os.Args, 1, "--quiet")
@@ -58,8 +59,9 @@ func scripted(program func()) func() {
 		if os.Getenv("PROGRESS") != "" {
 			progressDelay = 50 * time.Millisecond
 		}
-		sweep.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
-		program()
+		a := *newCore()
+		a.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
+		os.Exit(int(newTool(&a).run(os.Args[1:])))
 	}
 }
 

@@ -151,6 +151,7 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", flag, s.ClientName(), err)
 	}
+	a.ShrinkSteps = t.core.ShrinkSteps // One budget holds for all clients, so that a test can lower it.
 	t.guests[s.OnlyClient()] = a
 	return a, nil
 }

@@ -3,6 +3,8 @@
 package adapter
 
 import (
+	"time"
+
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
@@ -60,6 +62,12 @@ type Adapter struct {
 	// Cost is roughly how many times longer a run takes than with this module's core; 0 means 1. Batches and search
 	// budgets are divided by it. It is declared rather than measured, so that every machine gets the same results.
 	Cost int
+	// ShrinkSteps is the budget of one shrink in simulation steps, before Cost scales it. Unlike a time, it gives every
+	// machine the same result. 0 means 3,000,000, about 10 s of CPU time. The search that follows a replay gets a tenth.
+	ShrinkSteps int
+	// StepCPU is the CPU time after which a step in a worker process counts as a hang; 0 means 500 ms. A step normally
+	// takes microseconds. Unlike wall-clock time, CPU time does not pass while a process is starved or suspended.
+	StepCPU time.Duration
 	// StartSteps is roughly how many of its steps take as long as starting the client, if that is slow.
 	StartSteps int64
 	// WallClock says that the client has a wall clock besides its monotonic one, and honors [Input.Jump].

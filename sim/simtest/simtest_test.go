@@ -145,7 +145,7 @@ func TestWrongCore(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
 		t.Skip("TestFailure runs this test, which fails")
 	}
-	sweep.ShrinkSteps = 20_000 // any short run will do, and this process runs no other test
+	wrongCore.ShrinkSteps = 20_000 // any short run will do, and this process runs no other test
 	Run(t, Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: 20, Adapter: wrongCore})
 }
 

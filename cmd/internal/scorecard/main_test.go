@@ -48,8 +48,9 @@ func TestDefectAndItsFix(t *testing.T) {
 	d.Sweep.Violations["panic:exit"] = sweep.Occurrences{Runs: 1}
 	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
 
-	sweep.ShrinkSteps = 10_000 // for few further runs
-	d.replayDefects(core.Default)
+	fixed := *core.Default
+	fixed.ShrinkSteps = 10_000 // for few further runs
+	d.replayDefects(&fixed)
 	require.Len(t, d.problems, 1, "the defect is gone")
 }
 

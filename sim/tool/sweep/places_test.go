@@ -54,6 +54,7 @@ func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, e
 func racySession(caller string, functions ...string) *sweep.Session {
 	a := *core.Default
 	a.Name, a.Guest = "./racy", true
+	a.ShrinkSteps = 100_000 // for few further runs
 	a.New = func() sim.Client { return &racyGuest{Client: core.Default.New(), functions: functions, caller: caller} }
 	return sweep.NewSession(&a)
 }
@@ -90,8 +91,6 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, file.Step, r.Result.Step)
 
-	defer func(steps int) { sweep.ShrinkSteps = steps }(sweep.ShrinkSteps)
-	sweep.ShrinkSteps = 100_000 // for few further runs
 	r = racySession("step", "send", "lock").Replay(file, false)
 	require.Equal(t, sweep.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ further runs fails$`, r.Why)

@@ -107,7 +107,7 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 const (
 	furtherRunsMax   = 1000
 	furtherRunsMin   = 30      // even a slow client gets so many runs, unless they are long
-	furtherDivisor   = 10      // all runs together get ShrinkSteps divided by this: about a second with the core
+	furtherDivisor   = 10      // all runs together get a shrink's budget divided by this: a second with the core
 	furtherStepsMax  = 100_000 // the steps of one run, which must be short enough to record
 	furtherStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
 	repetitionsCost  = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
@@ -201,7 +201,7 @@ func (x *search) hasBudget() bool {
 
 	// A slow client gets a smaller budget than the core. That of a driver would pay for only about five runs, so the
 	// first runs of every client are held to the budget of the core instead.
-	coreBudget := ShrinkSteps / furtherDivisor
+	coreBudget := x.session.shrinkSteps() / furtherDivisor
 	if x.runs < furtherRunsMin {
 		return x.steps < int64(coreBudget)
 	}

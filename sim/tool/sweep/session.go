@@ -33,9 +33,11 @@ func Untestable(r *sim.Result) error {
 // ErrWorker means that a worker process could not be started, or ended for a reason that no seed reproduces.
 var ErrWorker = worker.ErrProcess
 
-// StepCPU is the CPU time after which a step of the client counts as a hang. A step normally takes microseconds. Unlike
-// wall-clock time, CPU time does not pass while a process is starved or suspended. Change it only before [Isolate].
-var StepCPU = 500 * time.Millisecond
+// The defaults of [adapter.Adapter.StepCPU] and [adapter.Adapter.ShrinkSteps].
+const (
+	defaultStepCPU     = 500 * time.Millisecond
+	defaultShrinkSteps = 3_000_000
+)
 
 // Isolate returns a copy of a for which sweeps and sessions run no code of a client in this process, but only in worker
 // processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
@@ -46,7 +48,7 @@ var StepCPU = 500 * time.Millisecond
 // runs the parent sends. It does not matter which Sandboxed clients the parent isolates later, because their runs are
 // never sent. A worker process ends when its parent does.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
-	worker.ServeIfWorker(a, StepCPU)
+	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
 	isolated := *a
 	isolated.Worker = append([]string{os.Args[0]}, args...)
 	return &isolated
@@ -71,6 +73,9 @@ func (s *Session) Close() error { return s.runner.Close() }
 
 // slowdown returns how many times slower the session's client is than the core.
 func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
+
+// shrinkSteps returns the budget of one Shrink, before it is scaled to the session's client.
+func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
 // budget scales a budget of steps that suits the core down to the session's client, so that a search takes about as
 // long. It divides by only a quarter of the slowdown, because with the core most of a search's time goes to preparing

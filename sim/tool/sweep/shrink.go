@@ -12,11 +12,6 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// ShrinkSteps is the budget of one Shrink, about 10 seconds of CPU time. It counts simulation steps so that every
-// machine gets the same result. A slow client gets fewer. The further runs of [Session.Replay] get a tenth. Change it
-// only before the first call of Shrink or Replay.
-var ShrinkSteps = 3_000_000
-
 // Shrink searches for a simpler run with the failure of f. It prefers the fewest kinds of faults, and then the fewest
 // steps. The result never has more steps than f, or a kind of fault that f lacks. If ctx is done or the budget of steps
 // runs out, Shrink returns the best run so far. The result is minimal if no single change to its draws shortens it.
@@ -29,7 +24,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	}
 
 	best := worker.Shrinking{Draws: f.Draws}
-	budget := s.budget(ShrinkSteps)
+	budget := s.budget(s.shrinkSteps())
 	if scenario.IsScope(f.Scenario) {
 		// A run of a scope is a counterexample of package explore, which has already searched for the shortest one.
 		budget /= 10

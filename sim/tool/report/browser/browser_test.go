@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/sim/tool/sweep"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
@@ -27,7 +26,7 @@ import (
 var browser context.Context
 
 func TestMain(m *testing.M) {
-	sweep.ShrinkSteps = 200_000 // any short run will do
+	faulty.ShrinkSteps = 200_000 // any short run will do
 	if !slices.ContainsFunc([]string{"chromium", "google-chrome"}, installed) {
 		fmt.Println("no browser is installed: the tests of the pages are skipped (Debian's package is chromium)")
 		os.Exit(m.Run())
