@@ -33,8 +33,9 @@ func (e *entry) phase() int {
 		return 0
 	case model.Released:
 		return 1
+	default:
+		return 2
 	}
-	return 2
 }
 
 // window returns the interval in which Porcupine may linearize e. It implements "call point" and "return point".
@@ -45,6 +46,7 @@ func (e *entry) window() (from, to model.Stamp) {
 		return called, called
 	case model.TimedOut, model.NotFound:
 		return returned, returned
+	case model.Granted, model.Released: // These keep their whole interval.
 	}
 	return called, returned
 }

@@ -203,6 +203,7 @@ func (c *client04) handle(l *link04, m *wire.Message) bool {
 		return m.Op == wire.OpAccepted
 	case wire.OpNotice:
 		return c.bug != "notice" && wire04.CheckReply(m, wire.OpNone, len(c.links)) == nil
+	default: // It is the reply to a request.
 	}
 
 	if c.bug == "match" {

@@ -32,8 +32,9 @@ func answers(reply, request *trace.Event) bool {
 		return request.Frame == wire.OpAcquire && reply.Key == request.Key && reply.Owner.N == request.Owner.N
 	case wire.OpReleased, wire.OpNotFound:
 		return request.Frame == wire.OpRelease && reply.Key == request.Key && reply.Token == request.Token
+	default:
+		return false
 	}
-	return false
 }
 
 // countReordered replays each connection by itself, as a queue of the requests that wait for a reply.

@@ -34,6 +34,14 @@ func TestFirstCallFindsLeader(t *testing.T) {
 	}
 }
 
+// The parser returns no such frame today. If it learns one, the core must not ignore it (rule fatal).
+func TestFrameWithoutHandlerIsFatal(t *testing.T) {
+	h := newHarness(t, Options{})
+	h.connect()
+	h.m.handleFrame(h.m.current(), &wire.Message{Op: wire.OpIndeterminate})
+	require.Equal(t, "close 1 fatal", describe(&h.m.effects[len(h.m.effects)-1]))
+}
+
 // findLeader plays a cluster until the Machine has reached the leader or given up. The nodes in the bit set silent
 // never answer the leader check, and the other followers answer it with refusal.
 func (h *harness) findLeader(leader int, silent uint, refusal string) {

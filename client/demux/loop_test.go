@@ -160,6 +160,7 @@ func (d *randomLoop) complete(in *Input, e *Effect) {
 	case Released, NotFound:
 		require.False(d.t, op.acquire)
 		require.True(d.t, 0 < e.Tries && e.Tries <= maxTries && e.Resent == (e.Outcome == NotFound && e.Tries > 1))
+	case OutcomeNone, Closed:
 	}
 }
 

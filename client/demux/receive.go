@@ -66,6 +66,11 @@ func (m *Machine) handleFrame(c *conn, msg *wire.Message) {
 		m.handleNotice(c, msg.Text)
 	case wire.OpError:
 		m.handleError(c, msg.Text)
+	case wire.OpNone, wire.OpDigest, wire.OpAcquire, wire.OpRelease,
+		wire.OpIndeterminate, wire.OpAccepted, wire.OpRefused, wire.OpKeySet:
+		// No server of wire 0.3 sends these, and the parser returns none (rule fatal). They are listed, and not left to
+		// a default, so that the linter asks what a new type of frame means.
+		m.closeCurrent(ReasonFatal)
 	}
 }
 
@@ -137,6 +142,8 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 		res.outcome = TimedOut
 	case wire.OpBusy:
 		res.outcome = Busy
+	default:
+		panic("demux: not a reply to an acquire")
 	}
 	m.settle(slot, res)
 }

@@ -6,20 +6,27 @@ import (
 )
 
 // OutcomeOf returns what the outcome of a call proves about the service, for a history. It returns 0 for Close.
-func OutcomeOf(o trace.Outcome) model.Outcome { return outcomes[o] }
-
-var outcomes = [...]model.Outcome{
-	trace.Granted:       model.Granted,
-	trace.TimedOut:      model.TimedOut,
-	trace.Busy:          model.Busy,
-	trace.NotSent:       model.NotSent,
-	trace.Indeterminate: model.Indeterminate,
-	trace.Released:      model.Released,
-	trace.NotFound:      model.NotFound,
-	trace.Closed:        0,
-	trace.Expired:       model.NotSent, // without a T, there is no proof that the lock was held
-	trace.Refused:       model.NotSent,
-	trace.Declined:      model.Indeterminate, // the caller learns no token
-	trace.Failed:        model.Indeterminate,
-	trace.Cancelled:     model.Indeterminate,
+func OutcomeOf(o trace.Outcome) model.Outcome {
+	switch o {
+	case trace.Granted:
+		return model.Granted
+	case trace.TimedOut:
+		return model.TimedOut
+	case trace.Busy:
+		return model.Busy
+	case trace.Released:
+		return model.Released
+	case trace.NotFound:
+		return model.NotFound
+	case trace.NotSent, trace.Refused:
+		return model.NotSent
+	case trace.Expired: // Without a reply T, there is no proof that the lock was held.
+		return model.NotSent
+	case trace.Indeterminate, trace.Failed, trace.Cancelled:
+		return model.Indeterminate
+	case trace.Declined: // The caller learns no token.
+		return model.Indeterminate
+	case trace.OutcomeNone, trace.Closed:
+	}
+	return 0
 }

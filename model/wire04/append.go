@@ -23,6 +23,7 @@ func Append(dst []byte, m *wire.Message) []byte {
 		return append(dst, accepted)
 	case wire.OpRefused:
 		return append(dst, refused)
+	default: // The other messages are frames with an op byte and a length.
 	}
 
 	start := len(dst)

@@ -407,8 +407,9 @@ func IsResult(frame wire.Op) bool {
 	switch frame {
 	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy, wire.OpReleased, wire.OpNotFound:
 		return true
+	default:
+		return false
 	}
-	return false
 }
 
 // IsFatal reports whether the frame that is being read in e is fatal.
@@ -416,8 +417,9 @@ func (c *Client) IsFatal(e *trace.Event) bool {
 	switch e.Frame {
 	case wire.OpKeepAlive, wire.OpChallenge, wire.OpNotice:
 		return false
+	default:
+		return c.Request == nil && !acceptsSecret(e)
 	}
-	return c.Request == nil && !acceptsSecret(e)
 }
 
 // FatalEvent rebuilds the event in which conn has delivered its first fatal frame.

@@ -64,8 +64,9 @@ func (m *Mark) Carries(e *trace.Event) bool {
 		return m.Frame == wire.OpReleased
 	case trace.NotFound:
 		return m.Frame == wire.OpNotFound
+	default:
+		return false
 	}
-	return false
 }
 
 // String describes a read or a reply in a noun phrase, such as `the reply "busy a" at 1.500000 s`.

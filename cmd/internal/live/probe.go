@@ -104,6 +104,7 @@ func isReply(o model.Outcome) bool {
 	switch o {
 	case model.Granted, model.TimedOut, model.Busy, model.Released, model.NotFound:
 		return true
+	case model.NotSent, model.Indeterminate:
 	}
 	return false
 }

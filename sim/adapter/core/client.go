@@ -50,13 +50,12 @@ func (c *Client) create() error {
 	return nil
 }
 
-// Step implements [adapter.Client]. The enumerations of package demux have the same values as those of packages adapter
-// and trace, which a test verifies.
+// Step implements [adapter.Client].
 func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
 	c.steps++
 
 	to := &c.input
-	to.Kind = demux.InputKind(in.Kind)
+	to.Kind = inputKindOf(in.Kind)
 	to.Failed = in.Failed
 	to.Op = demux.OpID(in.Op << c.setup.OpShift)
 	to.Gen = demux.Generation(in.Conn)
@@ -118,14 +117,14 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 	buf = state.Resize(buf, len(effects))
 	for i := range effects {
 		from, to := &effects[i], &buf[i]
-		to.Kind = adapter.EffectKind(from.Kind)
-		to.Outcome = trace.Outcome(from.Outcome)
+		to.Kind = effectKindOf(from.Kind)
+		to.Outcome = OutcomeOf(from.Outcome)
 		to.Op = c.traceOp(from.Op)
 		to.Conn = trace.ConnID(from.Gen)
 		to.Token = from.Token
 		to.Data = from.Data
-		to.Reason = trace.Reason(from.Reason)
-		to.Cause = trace.Cause(from.Cause)
+		to.Reason = reasonOf(from.Reason)
+		to.Cause = causeOf(from.Cause)
 		if from.Resent {
 			to.Cause = trace.CauseResent
 		}

@@ -283,6 +283,7 @@ func (b *byzantine) otherOp() {
 		b.forged.Op = wire.OpNotFound
 	case wire.OpNotFound:
 		b.forged.Op = wire.OpReleased
+	default: // The other replies have no result to change.
 	}
 	b.writeForged()
 }

@@ -171,6 +171,7 @@ func (e *env) describeFrame(event *trace.Event, m *wire.Message) {
 	case wire.OpChallenge:
 		event.Word = m.Text // The Key of a challenge names no lock, so only the nonce is copied.
 		return
+	default: // All fields of the other frames are copied below.
 	}
 
 	event.ID = m.ID
@@ -264,6 +265,7 @@ func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte)
 			k.final = true
 		case wire.OpMoved, wire.OpError, wire.OpRefused:
 			k.final = !hasRequestID(m) // With an ID, the frame ends only the request that it names.
+		default: // The stream goes on.
 		}
 		cs.hitReplyProbes(m, n)
 		cs.emit()

@@ -422,6 +422,7 @@ func (r *Recorder) replyRead(e *trace.Event) {
 		r.timedOutRead(e)
 	case wire.OpGranted:
 		r.grantRead(e)
+	default: // The other frames add nothing to what the calls return.
 	}
 }
 

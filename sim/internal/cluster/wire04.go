@@ -109,6 +109,7 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 		if m.Slot != wire04.NoSlot {
 			m.Text = []byte(e.advertisedAddrs()[m.Slot])
 		}
+	default: // The other frames need no translation.
 	}
 	return n, nil
 }

@@ -9,6 +9,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm/guest"
 )
 
@@ -154,7 +155,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 	case demux.EffectComplete:
 		if key, ok := m.acquires[e.Op]; ok && e.Outcome != demux.NotSent {
 			lease := time.Duration(e.Lease) * time.Millisecond
-			m.decisions = append(m.decisions, decision{key, trace.Outcome(e.Outcome), e.Token, lease})
+			m.decisions = append(m.decisions, decision{key, core.OutcomeOf(e.Outcome), e.Token, lease})
 		}
 		if e.Outcome == demux.Granted {
 			m.granted[grantID{m.acquires[e.Op], e.Token}] = true

@@ -219,8 +219,9 @@ func (x *causeIndex) commit(e *trace.Event) int {
 		return x.get(ownerCommit, e.Owner.Client, e.Owner.N)
 	case wire.OpReleased, wire.OpNotFound:
 		return x.get(tokenCommit, trace.None, e.Token)
+	default:
+		return 0
 	}
-	return 0
 }
 
 // record indexes e, the latest numbered event. c is its connection.
@@ -305,6 +306,7 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 		x.set(lastOrphan, e.Client, e.Token, 0)
 	case wire.OpMoved, wire.OpNotice:
 		x.set(unusedHint, e.Client, 0, n)
+	default: // The other frames neither end an orphan nor give a hint.
 	}
 }
 

@@ -1,0 +1,128 @@
+package core
+
+import (
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+)
+
+// This file translates between the enumerations of the core and those of the simulator. No switch has a default, so
+// that the linter reports a constant without a translation. Any other number, which only a faulty core can produce,
+// becomes the zero value.
+
+// inputKindOf returns the core's name for a kind of input.
+func inputKindOf(k adapter.InputKind) demux.InputKind {
+	switch k {
+	case adapter.Acquire:
+		return demux.InputAcquire
+	case adapter.Release:
+		return demux.InputRelease
+	case adapter.Cancel:
+		return demux.InputCancel
+	case adapter.Shutdown:
+		return demux.InputClose
+	case adapter.Opened:
+		return demux.InputOpened
+	case adapter.Received:
+		return demux.InputReceived
+	case adapter.Wrote:
+		return demux.InputWrote
+	case adapter.Ended:
+		return demux.InputClosed
+	case adapter.Tick:
+		return demux.InputTick
+	}
+	return demux.InputNone
+}
+
+// effectKindOf returns the simulator's name for a kind of effect.
+func effectKindOf(k demux.EffectKind) adapter.EffectKind {
+	switch k {
+	case demux.EffectDial:
+		return adapter.Dial
+	case demux.EffectWrite:
+		return adapter.Write
+	case demux.EffectClose:
+		return adapter.Close
+	case demux.EffectComplete:
+		return adapter.Return
+	case demux.EffectNone:
+	}
+	return 0
+}
+
+// OutcomeOf returns the outcome with which a trace records an outcome of the core.
+func OutcomeOf(o demux.Outcome) trace.Outcome {
+	switch o {
+	case demux.Granted:
+		return trace.Granted
+	case demux.TimedOut:
+		return trace.TimedOut
+	case demux.Busy:
+		return trace.Busy
+	case demux.NotSent:
+		return trace.NotSent
+	case demux.Indeterminate:
+		return trace.Indeterminate
+	case demux.Released:
+		return trace.Released
+	case demux.NotFound:
+		return trace.NotFound
+	case demux.Closed:
+		return trace.Closed
+	case demux.OutcomeNone:
+	}
+	return trace.OutcomeNone
+}
+
+// causeOf returns the cause with which a trace records why a request was not sent.
+func causeOf(c demux.Cause) trace.Cause {
+	switch c {
+	case demux.CauseFull:
+		return trace.CauseFull
+	case demux.CauseCancelled:
+		return trace.CauseCancelled
+	case demux.CauseDeadline:
+		return trace.CauseDeadline
+	case demux.CauseClosed:
+		return trace.CauseClosed
+	case demux.CauseRefused:
+		return trace.CauseRefused
+	case demux.CauseNone:
+	}
+	return trace.CauseNone
+}
+
+// reasonOf returns the reason with which a trace records why a connection was closed.
+func reasonOf(r demux.Reason) trace.Reason {
+	switch r {
+	case demux.ReasonMoved:
+		return trace.ReasonMoved
+	case demux.ReasonNoLeader:
+		return trace.ReasonNoLeader
+	case demux.ReasonNotActive:
+		return trace.ReasonNotActive
+	case demux.ReasonAuth:
+		return trace.ReasonAuth
+	case demux.ReasonFatal:
+		return trace.ReasonFatal
+	case demux.ReasonUnmatched:
+		return trace.ReasonUnmatched
+	case demux.ReasonCancel:
+		return trace.ReasonCancel
+	case demux.ReasonDeadline:
+		return trace.ReasonDeadline
+	case demux.ReasonTorn:
+		return trace.ReasonTorn
+	case demux.ReasonStall:
+		return trace.ReasonStall
+	case demux.ReasonDial:
+		return trace.ReasonDial
+	case demux.ReasonShut:
+		return trace.ReasonShut
+	case demux.ReasonLost:
+		return trace.ReasonLost
+	case demux.ReasonNone:
+	}
+	return trace.ReasonNone
+}
