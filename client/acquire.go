@@ -31,13 +31,10 @@ type AcquireOptions struct {
 //     argument, in which case nothing was sent.
 //
 // There is no try-lock: an acquire of a held lock queues for o.Wait rounded up to whole seconds, and for at least one.
-// If it can be sent at once, Acquire returns within that wait plus Options.Grace. Otherwise it first waits for a
-// connection to the leader, and the bound is max(wait, Options.ConnectTimeout) + 1s + Options.Grace. A write that
-// stalls adds up to Options.ReplyStall. With the default options and a wait of zero, Acquire thus takes up to 2.5s in
-// the first case and 14.5s in any. The client adds 0.1% of the wait that it sends to Options.Grace.
+// The package documentation has the bounds on how long Acquire takes, under Time.
 //
 // If the reply is late, Acquire returns ErrIndeterminate, and the client releases a grant that still arrives. During a
-// long wait, the client notices that the node has frozen, by default within 15s, and returns ErrIndeterminate too.
+// long wait, the client notices that the node has frozen, and returns ErrIndeterminate too.
 //
 // If ctx has a deadline, Acquire returns by then. It shortens the wait so that the reply can arrive first, but no more
 // than that: a longer o.Wait never makes it give up sooner. If there is no time for even one second plus Options.Grace,

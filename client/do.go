@@ -19,7 +19,7 @@ import (
 //
 // Do takes as long as [Client.Acquire], fn and [Grant.Release] together. There is no try-lock: even with a wait of
 // zero, it queues for a held lock for one second. ctx does not limit the release, so if the service is unreachable, Do
-// can return as long after fn as Release may take: 13.5s by default.
+// can return as long after fn as Release may take.
 //
 // If the client is closed while fn runs, [Client.Close] waits for fn and the release for up to Options.CloseGrace. If
 // that is not enough, the lock is left to its lease: the Ending is NotEnded, and Close returns ErrUnreleased.

@@ -35,7 +35,7 @@
 //	Do                        Acquire + the function + Release
 //	Close                     CloseGrace, within which it also waits for the functions of Do
 //
-// A transport that is slow to abort a write adds up to 50ms.
+// An acquire adds 0.1% of its wait to Grace. A transport that is slow to abort a write adds up to 50ms.
 //
 // # Safety
 //

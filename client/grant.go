@@ -98,9 +98,8 @@ func (e Ending) String() string {
 // calls return the same Ending. Concurrent calls share one result.
 //
 // If the connection fails, or no reply arrives within Options.Grace plus Options.ReplyStall, the client sends the
-// release again on a new connection, up to three times in all. Release returns within those two plus
-// Options.ConnectTimeout, which is 13.5s by default. But as long as the node keeps answering other requests, the client
-// waits for the reply for up to Options.ReplyStallMax instead of Options.ReplyStall, which makes that 41.5s.
+// release again on a new connection, up to three times in all. The package documentation has the bound on how long
+// that takes, under Time.
 //
 // ctx never cancels the request, since that would leave the lock held and close the shared connection. If ctx becomes
 // done during the call, Release returns ErrIndeterminate and the request continues in the background; a later call

@@ -111,7 +111,8 @@ func TestLongerWaitNeverGivesUpSooner(t *testing.T) {
 // requireWaitUsed requires a call to have lasted for its wait, or for as much of its deadline as the protocol can use.
 // That leaves out the default Grace, a thousandth for drift, and a fraction of a second.
 func requireWaitUsed(t *testing.T, took, wait, deadline time.Duration, name string) {
-	usable := deadline - 1500*time.Millisecond - deadline/1000 - time.Second
+	defaults, _ := demux.Options{}.WithDefaults() // The only error is that it has no address.
+	usable := deadline - defaults.Grace - deadline/1000 - time.Second
 	require.GreaterOrEqual(t, took, min(wait, usable), name)
 }
 
@@ -135,7 +136,7 @@ func TestLongWaitOutlastsBusyTries(t *testing.T) {
 // The lock becomes free after 2 s, long before the deadline.
 func TestLongWaitWithDeadlineGetsFreedLock(t *testing.T) {
 	for wait, deadline := range map[time.Duration]time.Duration{
-		time.Minute: 5 * time.Second, time.Hour: 5 * time.Second, 18 * time.Hour: time.Minute,
+		time.Minute: 8 * time.Second, time.Hour: 8 * time.Second, 18 * time.Hour: time.Minute,
 	} {
 		for way, call := range waysToAcquire {
 			withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {

@@ -34,7 +34,7 @@ func TestWireWait(t *testing.T) {
 		{wait: maxMillis, deadline: 1002*time.Second + 499*ms, want: 999},
 		{wait: 9000, deadline: 400 * ms, want: 1},
 	} {
-		h := newHarness(t, Options{})
+		h := newHarness(t, Options{Grace: 1500 * ms})
 		h.acquireWithin(1, "k", c.wait, cmp.Or(c.deadline, 24*time.Hour))
 		h.advance(c.delay)
 		h.handshake(1)
@@ -57,7 +57,7 @@ func TestLeaseIsRoundedUp(t *testing.T) {
 // A caller with a short deadline queues for the lock, and costs other callers nothing when it leaves (rule deadline).
 func TestShortDeadline(t *testing.T) {
 	start := func(t *testing.T) *harness {
-		h := newHarness(t, Options{})
+		h := newHarness(t, Options{Grace: 1500 * time.Millisecond})
 		h.connect()
 		h.acquire(9, "other", 60000)
 		h.wroteAll(1)

@@ -103,7 +103,7 @@ func TestBadFirstRead(t *testing.T) {
 
 // After an L that names another node, the next request waits for a new check, which has a timeout (rule one-hint).
 func TestLeaderCheckAfterNotice(t *testing.T) {
-	h := newHarness(t, Options{})
+	h := newHarness(t, Options{Grace: 1500 * time.Millisecond, ReplyStall: 2 * time.Second})
 	h.connect()
 	h.recv(1, "notice n2:1")
 	h.advance(time.Minute)

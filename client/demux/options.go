@@ -11,6 +11,8 @@ import (
 
 // Options configures a core. Addrs is required; any other zero field takes its default. Tables
 // grow on demand up to their limits (rules own-capacity, lane, held-grant). Durations range from 1ns to 1h.
+//
+// For the fields that client.Options has too, that documents the default and how to choose another value.
 type Options struct {
 	// Addrs lists the servers in dialing order, and is also the allowlist for leader hints (rule one-hint). It holds 1
 	// to MaxAddrs distinct addresses that satisfy wire.CheckAddr.
@@ -27,15 +29,15 @@ type Options struct {
 	// Simulations set it to test a client that has been running for a very long time.
 	First uint64
 
-	// MaxAcquires limits pending acquires, kept waiters included: 1 to 2^20, default 1024.
+	// MaxAcquires limits pending acquires, kept waiters included: 1 to 2^20.
 	MaxAcquires int
-	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20, default 1024.
+	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20.
 	MaxReleases int
 	// MaxLane limits pending orphan releases: 1 to 2^21. Every acquire in flight can cause one, so the default is
 	// MaxAcquires, plus 4096 for the orphans of earlier acquires.
 	MaxLane int
-	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. The default of 4096 covers
-	// several lease periods of a busy client.
+	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. It should cover several
+	// lease periods of a busy client.
 	MaxHeld int
 	// MaxClosing limits the connections between dial and InputClosed: 1 to 64. The current connection counts too; all
 	// others are closing. The default of 4 allows for slow closes.
@@ -43,39 +45,30 @@ type Options struct {
 	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
 
-	// Grace is the time allowed for a reply on top of the wait (rule deadline). With more, fewer acquires fail because
-	// of a hiccup of the network, but each takes longer to fail at a dead node, and a caller's deadline leaves less
-	// time for its wait. The default is 1.5s.
+	// Grace is the time allowed for a reply on top of the wait (rule deadline).
 	Grace time.Duration
 	// ReplyStall is how long an overdue reply is still awaited on a connection that delivers no other (rule overdue).
-	// With more, the connection survives longer stalls, but a broken leader holds the client for longer. The default is
-	// 2s. With the other defaults, a release that twice gets no reply then still has time for its third try.
+	// The defaults are such that a release which twice gets no reply still has time for its third try.
 	ReplyStall time.Duration
-	// ReplyStallMax is how long an overdue reply is awaited while other requests get theirs (rule overdue). With more,
-	// an overloaded node may fall further behind, but a release that it has lost blocks its caller for longer. It must
-	// not be less than ReplyStall. The default is 30s, or ReplyStall if that is more.
+	// ReplyStallMax is how long an overdue reply is awaited while other requests get theirs (rule overdue). It must not
+	// be less than ReplyStall.
 	ReplyStallMax time.Duration
 	// Heartbeat sets when a silent connection is tested: it gets a leader check once it has owed a reply and been
 	// silent for Heartbeat plus Grace (rule heartbeat). So an acquire that waits no longer than Heartbeat normally
 	// causes no check. The default is 10s.
 	Heartbeat time.Duration
 	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
-	// release is retried (rules deadline, release-again). The default of 10s finds the leader among five nodes of which
-	// two are silent.
+	// release is retried (rules deadline, release-again).
 	ConnectTimeout time.Duration
-	// DialTimeout limits a single dial, including its handshake (rule deadline). With less, a silent node is left
-	// sooner. The default of 2s lets TCP retransmit a lost SYN once.
+	// DialTimeout limits a single dial, including its handshake (rule deadline). Its default lets TCP retransmit a lost
+	// SYN once.
 	DialTimeout time.Duration
 	// DialTimeoutMax is how far the limit of a dial can grow. The limit starts at DialTimeout, and doubles after each
-	// dial that has timed out, until a request is answered. With more, the client gets through to nodes that are
-	// slower to admit it. But it may recover later from a long outage, because a dial that is lost just before the
-	// outage ends takes the whole limit to fail. It must not be less than DialTimeout. The default is 30s, or
-	// DialTimeout if that is more.
+	// dial that has timed out, until a request is answered. It must not be less than DialTimeout.
 	DialTimeoutMax time.Duration
-	// WriteStall limits a write (rule deadline). After the default of 5s, the peer is probably dead.
+	// WriteStall limits a write (rule deadline).
 	WriteStall time.Duration
-	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). The default is 1s. See also
-	// [Options.CloseStall].
+	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). See also [Options.CloseStall].
 	CloseGrace time.Duration
 	// LaneTimeout is how long the release of an orphan is retried (rule lane-end). The default is 30s.
 	LaneTimeout time.Duration

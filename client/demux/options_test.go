@@ -57,8 +57,10 @@ func TestDefaults(t *testing.T) {
 // options at their defaults. An invalid one must cause an error that names the option.
 func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, invalid []T) {
 	t.Helper()
+	defaults, err := requiredOptions().WithDefaults()
+	require.NoError(t, err)
 	for _, v := range valid {
-		*o = documentedDefaults()
+		*o = defaults
 		*field = v
 		want := *o
 		if name == "MaxAcquires" { // The defaults of three options follow others.
