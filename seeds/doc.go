@@ -3,13 +3,13 @@
 //
 // To add one, see "When a seed fails" in .github/CONTRIBUTING.md.
 //
-// A file can also have an entry in situations_test.go, with the coverage probes or the pattern of events that its run
-// must keep reaching. When the simulator comes to draw differently, this command searches for each lost situation
-// again. It replaces no file that fails, and none without such an entry:
+// A file can also have an entry in goals_test.go with its coverage goal: the probes or the pattern of events that its
+// run must keep reaching. When the simulator comes to draw differently, this command searches for each lost goal again.
+// It replaces no file that fails, and none without such an entry:
 //
 //	go test ./seeds -update
 //
-// A change to the client can also lead a run away from its situation. The test then looks for it in similar runs, and
-// fails only if none has it. In that case compare ticketsim run FILE --trace before and after the change: the client
-// may have a bug that no check sees. If the new behavior is right, rewrite the situation or delete it.
+// A change to the client can also lead a run away from its goal. The test then looks for it in similar runs, and fails
+// only if none has it. In that case compare ticketsim run FILE --trace before and after the change: the client may have
+// a bug that no check sees. If the new behavior is right, rewrite the goal or delete it.
 package seeds

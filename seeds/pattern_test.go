@@ -8,7 +8,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// An event holds the fields of a [trace.Event] that situations refer to. It also serves as a pattern, in which a zero
+// An event holds the fields of a [trace.Event] that goals refer to. It also serves as a pattern, in which a zero
 // field matches any value.
 type event struct {
 	kind    trace.Kind

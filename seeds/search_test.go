@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-var update = flag.Bool("update", false, "search again for each situation that its file no longer shows")
+var update = flag.Bool("update", false, "search again for each goal that its file no longer reaches")
 
 // Limits of a search.
 const (
@@ -21,7 +21,7 @@ const (
 	searchSteps = 400
 )
 
-// An observer runs simulations and checks them for a situation.
+// An observer runs simulations and checks them for a goal.
 type observer struct {
 	run
 	runner *sim.Runner
@@ -34,7 +34,7 @@ func newObserver() *observer {
 }
 
 // check returns an error unless the latest run has shown want.
-func (o *observer) check(want situation) error {
+func (o *observer) check(want goal) error {
 	hits := o.runner.TakeProbes()
 	for _, probe := range want.probes {
 		if hits[probe] == 0 {
@@ -42,13 +42,13 @@ func (o *observer) check(want situation) error {
 		}
 	}
 	if want.shows != nil && !want.shows(&o.run) {
-		return errors.New("the run no longer shows what its comment says")
+		return errors.New("the run no longer reaches what its comment says")
 	}
 	return nil
 }
 
 // show replays f and records it again. lost is nil if the run passes and shows want, even if it has diverged from f.
-func show(f *replay.File, want situation) (again *replay.File, diverged bool, lost error) {
+func show(f *replay.File, want goal) (again *replay.File, diverged bool, lost error) {
 	o := newObserver()
 	again, res, err := f.Replay(o.runner, o.config())
 	if res.Verdict != sim.Pass {
@@ -58,8 +58,8 @@ func show(f *replay.File, want situation) (again *replay.File, diverged bool, lo
 }
 
 // search returns a short run that shows want and passes, or nil if so many runs have none. Most runs keep most of the
-// scenario draws of old, which have made the situation likely before, and some keep a part of its other draws too.
-func search(old *replay.File, want situation, runs uint64) *replay.File {
+// scenario draws of old, which have made the goal likely before, and some keep a part of its other draws too.
+func search(old *replay.File, want goal, runs uint64) *replay.File {
 	o := newObserver()
 	var random choice.Generator
 	scenarioLen := choice.ScenarioDraws(old.Draws)

@@ -32,16 +32,16 @@ func TestCorpus(t *testing.T) {
 	t.Chdir("..")
 	names, err := filepath.Glob("seeds/*.replay")
 	require.NoError(t, err)
-	for name := range situations {
-		require.Contains(t, names, filepath.Join("seeds", name), "a situation has lost its file")
+	for name := range goals {
+		require.Contains(t, names, filepath.Join("seeds", name), "a goal has lost its file")
 	}
 
 	for _, name := range names {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			file, err := replay.Load(name)
 			require.NoError(t, err)
-			if want, ok := situations[filepath.Base(name)]; ok {
-				requireSituation(t, name, file, want)
+			if want, ok := goals[filepath.Base(name)]; ok {
+				requireGoal(t, name, file, want)
 			} else {
 				requirePass(t, name, file)
 			}
@@ -69,8 +69,8 @@ func regression(name string, file *replay.File, client *adapter.Adapter) (r swee
 	return r, problem
 }
 
-// requireSituation checks that a file passes, and that it still leads to the situation that it is there for.
-func requireSituation(t *testing.T, name string, file *replay.File, want situation) {
+// requireGoal checks that a file passes, and that it still leads to the goal that it is there for.
+func requireGoal(t *testing.T, name string, file *replay.File, want goal) {
 	require.NotEmpty(t, file.Comment, "the file must say what it shows")
 	again, diverged, lost := show(file, want)
 	if lost != nil || diverged { // Otherwise the run has passed as it was recorded, which needs no worker process.
@@ -81,12 +81,12 @@ func requireSituation(t *testing.T, name string, file *replay.File, want situati
 	case lost == nil:
 	case *update:
 		found := search(again, want, updateRuns)
-		require.NotNil(t, found, "none of %d runs shows the situation", updateRuns)
+		require.NotNil(t, found, "none of %d runs reaches the goal", updateRuns)
 		require.NoError(t, found.Save(name))
 	case len(file.LostDraws(again)) > 0:
-		t.Fatalf("%v\nthe simulator has changed, so search for the situation again: go test ./seeds -update", lost)
+		t.Fatalf("%v\nthe simulator has changed, so search for the goal again: go test ./seeds -update", lost)
 	case search(again, want, nearbyRuns) != nil:
-		t.Logf("%v, but a similar run shows the situation, and passes", lost)
+		t.Logf("%v, but a similar run reaches the goal, and passes", lost)
 	default:
 		t.Fatalf("%v, nor does any of %d similar runs\nthe file passes, but no longer tests what it did: "+
 			"see go doc ./seeds", lost, nearbyRuns)
@@ -127,6 +127,6 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", problem(faulty))
 
 	fixed := *core.Default
-	fixed.ShrinkSteps = 10_000 // for few further runs
+	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
 	require.Empty(t, problem(&fixed))
 }

@@ -88,7 +88,7 @@ func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
 }
 
 // A rule is exercised only where a client that ignored it would have failed.
-func TestOccasionsNeedAChanceToFail(t *testing.T) {
+func TestEvaluationsNeedAChanceToFail(t *testing.T) {
 	const (
 		overtaken = "Sockets Slack=10ms: [ready], acquire, preempt, write A, block, step, sent A, unblock, step, " +
 			"read T at=20ms"
@@ -97,7 +97,7 @@ func TestOccasionsNeedAChanceToFail(t *testing.T) {
 	for _, test := range []struct {
 		why, script string
 		rule        rule.Invariant
-		occasions   uint32
+		evaluations uint32
 	}{
 		{"a thread reads the reply", overtaken + ", take, step, timed-out at=50ms", rule.RegisterFirst, 1},
 		{"the reply stays in the socket", overtaken + ", step, timed-out at=50ms", rule.RegisterFirst, 0},
@@ -111,7 +111,7 @@ func TestOccasionsNeedAChanceToFail(t *testing.T) {
 	} {
 		c := play(t, test.script)
 		require.Empty(t, broken(c), test.why)
-		require.Equal(t, test.occasions, c.Score().Occasions[test.rule], test.why)
+		require.Equal(t, test.evaluations, c.Score().Evaluations[test.rule], test.why)
 	}
 }
 

@@ -56,7 +56,7 @@ type Row struct {
 	Suspends bool
 }
 
-// An Opportunity is an occasion for a fault. It completes "Per ...".
+// An Opportunity is a point at which a fault can strike. It completes "Per ...".
 type Opportunity string
 
 // The opportunities that several faults share.

@@ -28,7 +28,7 @@ func (w Wire) String() string {
 // the calls that the API offers.
 //
 // Every bound is optional, and one that is looser than the truth never fails a client. A tighter one lets the contract
-// judge more occasions. Times are on the client's clock.
+// judge more cases. Times are on the client's clock.
 type Traits struct {
 	// Wire is the format that the client speaks.
 	Wire Wire

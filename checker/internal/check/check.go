@@ -13,13 +13,13 @@ import (
 
 // A Score says what one run showed about each invariant.
 type Score struct {
-	Exercised    rule.Set // those that had an occasion, so the client could have broken them
+	Exercised    rule.Set // those that were evaluated, so the client could have broken them
 	Broken       rule.Set // a subset of Exercised
-	Unobservable rule.Set // those for which the client's API rules out any occasion
+	Unobservable rule.Set // those that the client's API leaves no way to break
 
-	// Occasions counts how often each invariant of the contract was judged. A situation in which the trace cannot tell
-	// who is right is no occasion.
-	Occasions [rule.NumContract]uint32
+	// Evaluations counts how often each invariant of the contract was judged. It leaves out the cases in which the
+	// trace cannot tell who is right.
+	Evaluations [rule.NumContract]uint32
 	// BrokenAt has the time of the latest violation of each, or 0 if there was none.
 	BrokenAt [rule.NumContract]trace.Time
 }
@@ -28,7 +28,7 @@ type Score struct {
 type Verdict struct {
 	Skip     rule.Set         `state:"config"` // the invariants whose violations are not reported
 	Failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
-	Score    Score            `state:"report" only:"Exercised Unobservable Occasions BrokenAt"`
+	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations BrokenAt"`
 }
 
 // A View is what a check sees of one client: an event, and the facts as they were before it.
@@ -38,9 +38,9 @@ type View struct {
 	Verdict *Verdict     `state:"own"`
 }
 
-// Count adds an occasion of i, an invariant of the contract, at which the client has done right.
+// Count adds an evaluation of i, an invariant of the contract, in which the client has done right.
 func (v *View) Count(i rule.Invariant) {
-	v.Verdict.Score.Occasions[i]++
+	v.Verdict.Score.Evaluations[i]++
 	v.Verdict.Score.Exercised |= i.Set()
 }
 
@@ -100,7 +100,7 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	verdict.Score.Exercised |= i.Set()
 	verdict.Score.Broken |= i.Set()
 	if rule.OfContract.Has(i) {
-		verdict.Score.Occasions[i]++
+		verdict.Score.Evaluations[i]++
 		verdict.Score.BrokenAt[i] = v.Event.At
 	}
 	f.At = v.Event.At

@@ -33,7 +33,7 @@ func mustCloseForFrame(v *check.View, conn *facts.Conn) bool {
 	return conn.SawFatal() && !conn.Down && !conn.Torn && !conn.Tainted && !v.Shutdown.Called
 }
 
-// countClose counts the occasions of a connection that the client closes.
+// countClose counts the invariants that the client keeps by closing a connection.
 func countClose(v *check.View) {
 	switch conn := v.Conn; {
 	case conn == nil:

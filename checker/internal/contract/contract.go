@@ -22,9 +22,9 @@
 //	disturbance.go  what that means
 //	harm.go         no needless failure, close or delay
 //
-// Where two inputs race, or the trace cannot tell which request is whose, the contract does not judge. Such a situation
-// is no occasion, and a sweep has thousands of others. So a false alarm is never repaired by a special case: either an
-// assumption was wrong and the check has to demand less, or a disturbance is missing.
+// Where two inputs race, or the trace cannot tell which request is whose, the contract does not judge. A sweep has
+// thousands of other cases in which it can. So a false alarm is never repaired by a special case: either an assumption
+// was wrong and the check has to demand less, or a disturbance is missing.
 //
 // Package facts defines the terms, and records all that more than one check needs. Each check has its own state, if it
 // has any, and copies and encodes that itself.

@@ -175,7 +175,7 @@ func (k *pace) observe(v *check.View) {
 	}
 }
 
-// checkRetry holds a client that keeps its connections after a dismissal to a pace, too. It may get around all nodes
+// checkRetry holds a client that keeps its connections after an error reply to a pace, too. It may get around all nodes
 // once without a pause.
 func checkRetry(v *check.View) {
 	call := v.Call

@@ -10,7 +10,7 @@ import (
 
 // A disturbance is anything that some correct client answers by giving up work:
 //
-//   - a connection fails: its dial, a write, a fatal frame, a dismissal, or its end
+//   - a connection fails: its dial, a write, a fatal frame, an error reply, or its end
 //   - a caller gives up: by a cancel, a deadline or Close
 //   - a call ends without a result, or a reply comes for a caller who has left
 //   - something has waited for so long that a timer may fire, or the client has been held up for that long

@@ -133,8 +133,8 @@ func (k *orphans) observeWrite(v *check.View) {
 	for i := range k.owed {
 		switch o := &k.owed[i]; {
 		case e.Frame == wire.OpAcquire && v.Call != nil:
-			// A client may pause before it repeats a release that was dismissed on a connection which it keeps.
-			pauses := o.tried && v.HasDismissals()
+			// A client may pause before it repeats a release after an error reply on a connection which it keeps.
+			pauses := o.tried && v.HasErrorReplies()
 			isDue := v.Precedes(o.dueAt, v.Call.Start) && !v.MayHavePassed(o.arrivedAt, patience(v))
 			if o.overtakenOn == 0 && isDue && !v.IsInFlight(o.Name) && !pauses {
 				o.overtakenOn, o.overtakenAt, o.overtakenIn = e.Conn, v.Now(), e.Step

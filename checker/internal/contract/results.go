@@ -15,7 +15,7 @@ import (
 func hasResult(v *check.View) bool {
 	switch outcome := v.Event.Outcome; outcome {
 	case trace.Expired: // It does not say whether the server or the client's own timer has ended the wait.
-		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeStray(v.Event)
+		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeUnmatched(v.Event)
 	case trace.NotSent, trace.Refused:
 		return false
 	default:
@@ -30,7 +30,7 @@ func checkResult(v *check.View, d *disturbance) {
 	case call.Tainted || !hasResult(v):
 	case call.Reply.Carries(e):
 		countReply(v, d)
-	case !v.MayTakeStray(e) && !mayReuseResult(v):
+	case !v.MayTakeUnmatched(e) && !mayReuseResult(v):
 		failMismatch(v)
 	}
 }
@@ -44,7 +44,7 @@ func mayReuseResult(v *check.View) bool {
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
-// countReply counts the occasions of a call that returns the result of its reply. A client that breaks one of the
+// countReply counts the invariants that a call keeps by returning its reply. A client that breaks one of the
 // specific rules gives up the call or its connection, which shows only if the call is undisturbed.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
@@ -92,7 +92,7 @@ func failMismatch(v *check.View) {
 func checkCommitted(v *check.View, d *disturbance) {
 	e, call := v.Event, v.Call
 	claimsNothing := e.Outcome.InDoubt() || e.Outcome == trace.Declined || call.Release && e.Outcome == trace.NotSent
-	if claimsNothing || v.MayBeForged(call) || v.MayTakeStray(e) {
+	if claimsNothing || v.MayBeForged(call) || v.MayTakeUnmatched(e) {
 		return
 	}
 	v.Count(rule.Committed)

@@ -24,7 +24,7 @@ func checkReturnsOnce(v *check.View) {
 	}
 }
 
-// countReturn counts the occasions of a call that returns.
+// countReturn counts the invariants that a call keeps by returning.
 func countReturn(v *check.View) {
 	call := v.Call
 	if call.Tainted {

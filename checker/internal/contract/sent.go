@@ -99,8 +99,8 @@ func checkNoResend(v *check.View) {
 }
 
 // unwritten follows the calls that return before it is known whether their request is sent. The request must not be
-// sent afterwards, unless the outcome has left that open, or has come from a stray: the request may be in a buffer from
-// which the client cannot take it.
+// sent afterwards, unless the outcome has left that open, or has come from an unmatched reply: the request may be in a
+// buffer from which the client cannot take it.
 type unwritten struct {
 	// acquires has those that have returned without a request. The trace shows no owner for them, so they go by their
 	// key and their lease, by which the simulator tells the calls of a client apart. The value says whether the frame
@@ -113,7 +113,7 @@ type unwritten struct {
 func (k *unwritten) observe(v *check.View) {
 	switch e := v.Event; e.Kind {
 	case trace.OutcomeReached:
-		if v.Call != nil && (!hasResult(v) || v.MayTakeStray(e)) {
+		if v.Call != nil && (!hasResult(v) || v.MayTakeUnmatched(e)) {
 			k.recordReturn(v)
 		}
 	case trace.FrameWritten:

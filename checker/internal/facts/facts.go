@@ -5,7 +5,7 @@
 // [Client.Record] stores the event. The checks run in between, so they see each event with the facts as they were
 // before it. They only read the facts. The one exception is [Client.Taint], which a report of a violation calls.
 //
-// # Terms
+// # Facts
 //
 //	step      the client handles one input: a call, a read, the end of a write, or its timer
 //	call      an Acquire or a Release that has not returned
@@ -15,11 +15,10 @@
 //	sent      it is sent once the transport has accepted a byte, which shows at the end of that write or by the reply
 //	fatal     a frame after which the client must close the connection, and need not read on
 //	down      a connection is down once either side has closed it, and has ended once the client is told so
-//	stray     a reply that matched no request when it was delivered
 //	forged    a reply that a faulty node has made up; the client cannot tell it from a real one
 //	tainted   no longer checked, because the client and the trace may disagree about it
 //
-// A tag "state" says why a field need not be copied or encoded; package sim/engine/state defines those tags.
+// A tag "state" says why a field need not be copied or encoded; package state defines those tags.
 package facts
 
 import (
@@ -74,10 +73,10 @@ type Client struct {
 	WroteAt      Moment `state:"unused: slack"` // when a write last ended
 	TaintedAt    Moment `state:"unused: runs that go on after a violation"`
 
-	owners Table[Owner] // every owner that the client has written
-	grants Table[Grant] // every grant that the client may know, by the name of its release
-	strays []stray      `state:"unused: slack"`
-	words  []byte       `state:"report"` // the Words of the fatal frames of Conns
+	owners    Table[Owner]     // every owner that the client has written
+	grants    Table[Grant]     // every grant that the client may know, by the name of its release
+	unmatched []unmatchedReply `state:"unused: slack"`
+	words     []byte           `state:"report"` // the Words of the fatal frames of Conns
 
 	// Input is the latest frame that was read in this step, or else the read itself. It is zero for other inputs.
 	Input Input `state:"scratch"`
@@ -376,8 +375,9 @@ func (c *Client) MayBeForged(call *Call) bool {
 	if call.forged || call.Release && c.GrantOf(call.Name).Forged {
 		return true
 	}
-	// The trace does not tell which reply a tainted call has used, so any stray or forging connection counts.
-	return call.Tainted && (len(c.strays) > 0 || First(c.Conns, func(conn *Conn) bool { return conn.forged }) != nil)
+	// The trace does not tell which reply a tainted call has used, so any unmatched reply counts, and any connection
+	// with a forged one.
+	return call.Tainted && (len(c.unmatched) > 0 || First(c.Conns, func(conn *Conn) bool { return conn.forged }) != nil)
 }
 
 // NodeNamedBy returns the node whose configured address is in the M or L in e, or trace.None.

@@ -120,7 +120,7 @@ func (c *Client) Record(e *trace.Event) {
 		c.Step++
 		c.wake = e.Timer
 		c.Input.Kind, c.Input.Conn, c.Input.Answered = trace.Nothing, 0, false
-		c.forgetStrays()
+		c.forgetUnmatched()
 	case trace.AcquireCalled, trace.ReleaseCalled:
 		c.recordCall(e)
 	case trace.CloseCalled:
@@ -271,7 +271,7 @@ func (c *Client) recordReturn(e *trace.Event) {
 	if call == nil {
 		return
 	}
-	if s := c.strayFor(e); s != nil {
+	if s := c.unmatchedFor(e); s != nil {
 		c.taintConn(s.reply.Conn)
 	}
 	if o, ok := c.OrphanOf(e); ok {
@@ -323,7 +323,7 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 		Abandoned: true, Frame: MarkOf(e), wireID: e.ID,
 	})
 	req := &c.Requests[len(c.Requests)-1]
-	c.recordStrayClaimed(req)
+	c.recordUnmatchedClaimed(req)
 
 	switch {
 	case req.IsLeaderCheck():
@@ -474,7 +474,7 @@ func ruleFor(e *trace.Event) rule.Invariant {
 func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
 	unmatched := IsResult(e.Frame) || isByID(e)
 	if unmatched {
-		c.recordStray(e)
+		c.recordUnmatched(e)
 	}
 	if conn.SawFatal() {
 		return
@@ -530,7 +530,7 @@ func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 		call.forged = conn.forged
 		c.setStage(call, Answered)
 		if !IsResult(e.Frame) {
-			recordDismissal(call)
+			recordErrorReply(call)
 		}
 	}
 }

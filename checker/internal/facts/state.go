@@ -18,7 +18,7 @@ func (c *Client) CopyFrom(src *Client) {
 	c.Requests = append(old.Requests[:0], src.Requests...)
 	c.owners = append(old.owners[:0], src.owners...)
 	c.grants = append(old.grants[:0], src.grants...)
-	c.strays = append(old.strays[:0], src.strays...)
+	c.unmatched = append(old.unmatched[:0], src.unmatched...)
 	c.words = append(old.words[:0], src.words...)
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 // This file has all that differs on wire 0.4. There, a request and its reply have an ID, and a reply names no key.
-// Three further frames answer a single request without a result, and leave the connection open. They are called
-// dismissals: M and E, the rejections, say that the request was not executed, and I says that the server cannot tell.
+// Three further frames answer a single request without a result, and leave the connection open. Of these
+// error replies, M and E say that the request was not executed, and I says that the server cannot tell.
 
 // isByID reports whether the reply in e finds its request by an ID, and not by its name.
 func isByID(e *trace.Event) bool { return e.ID != 0 }
@@ -40,8 +40,8 @@ func (c *Client) HasTryLock() bool { return c.Traits.Wire == trace.Wire04 }
 // HasTextFrames reports whether the digest and the requests have the format that package wire03 parses.
 func (c *Client) HasTextFrames() bool { return c.Traits.Wire == trace.Wire03 }
 
-// recordDismissal corrects the facts about call, whose reply has just been recorded, if that is a dismissal.
-func recordDismissal(call *Call) {
+// recordErrorReply corrects the facts about call, whose reply has just been recorded, if that is an error reply.
+func recordErrorReply(call *Call) {
 	if call.wasRejected() {
 		call.Sent = call.SentBefore
 	}
@@ -64,5 +64,5 @@ func (c *Client) RejectionsInARow(call *Call) uint8 {
 	return call.Rejections + 1
 }
 
-// HasDismissals reports whether a node can end a request without a result, and keep the connection.
-func (c *Client) HasDismissals() bool { return c.Traits.Wire == trace.Wire04 }
+// HasErrorReplies reports whether a node can end a request without a result, and keep the connection.
+func (c *Client) HasErrorReplies() bool { return c.Traits.Wire == trace.Wire04 }

@@ -49,7 +49,7 @@ func TestDefectAndItsFix(t *testing.T) {
 	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
 
 	fixed := *core.Default
-	fixed.ShrinkSteps = 10_000 // for few further runs
+	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
 	d.replayDefects(&fixed)
 	require.Len(t, d.problems, 1, "the defect is gone")
 }

@@ -13,7 +13,7 @@ import (
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
 type Scorecard [rule.NumContract]Tally
 
-// A Tally counts the runs and the occasions of one invariant.
+// A Tally counts the runs and the evaluations of one invariant.
 type Tally struct {
 	Checked      uint64 `json:"checked,omitempty"`      // runs whose checks included the invariant
 	Unobservable uint64 `json:"unobservable,omitempty"` // those whose client cannot exercise it
@@ -21,7 +21,7 @@ type Tally struct {
 	Broken       uint64 `json:"broken"`                 // those in which it did
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 
-	Occasions uint64 `json:"occasions"` // how often it was judged
+	Evaluations uint64 `json:"evaluations"` // how often it was judged
 }
 
 // A Status is the conclusion from a [Tally].
@@ -70,7 +70,7 @@ func scorecardOf(seed uint64, checked rule.Set, score invariant.Score) (s Scorec
 			Unobservable: count(score.Unobservable),
 			Exercised:    count(score.Exercised),
 			Broken:       count(score.Broken),
-			Occasions:    count(checked) * uint64(score.Occasions[i]),
+			Evaluations:  count(checked) * uint64(score.Evaluations[i]),
 		}
 		if s[i].Broken > 0 {
 			s[i].FirstSeed = seed
@@ -90,7 +90,7 @@ func (s *Scorecard) add(other *Scorecard) {
 		t.Unobservable += o.Unobservable
 		t.Exercised += o.Exercised
 		t.Broken += o.Broken
-		t.Occasions += o.Occasions
+		t.Evaluations += o.Evaluations
 	}
 }
 

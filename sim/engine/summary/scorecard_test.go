@@ -14,7 +14,7 @@ type counts = [rule.NumContract]uint32
 
 func TestScorecardAddsInAnyOrder(t *testing.T) {
 	runs := []Scorecard{
-		scorecardOf(3, 0b1111, invariant.Score{Exercised: 0b10011, Unobservable: 0b1000, Occasions: counts{1: 1}}),
+		scorecardOf(3, 0b1111, invariant.Score{Exercised: 0b10011, Unobservable: 0b1000, Evaluations: counts{1: 1}}),
 		scorecardOf(5, 0b1111, invariant.Score{Exercised: 1, Broken: 1, Unobservable: 0b1100}),
 		scorecardOf(9, 0b1111, invariant.Score{Exercised: 1, Broken: 1, Unobservable: 0b1000}),
 	}

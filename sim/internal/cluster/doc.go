@@ -9,7 +9,7 @@
 //   - the nodes of the lock server (package server), with leader election and optional Byzantine replies;
 //   - the nemesis, which pauses and crashes processes, resets and partitions connections, and makes clocks jump.
 //
-// The terms that the package uses are defined at the end.
+// .github/CONTRIBUTING.md has the glossary. The last section says how this package names its own parts.
 //
 // # What varies
 //
@@ -82,32 +82,15 @@
 // says so. For any other client, the workload gives each open acquire a different pair of key and lease, called its
 // tag, by which the frame is recognized.
 //
-// # Terms of the protocol
+// # Names in this package
 //
-// client/PROTOCOL.md has the details. A name such as "rule redact" or "assumption a-lease" refers to that document, or
-// to client/POLICY.md.
+// Frames are named by their letters, and "rule redact" or "assumption a-lease" by their IDs, as in client/PROTOCOL.md
+// and client/POLICY.md.
 //
-//   - Frames are named by their first letter. A client sends A (acquire) and R (release). A node answers an acquire
-//     with A (a grant), T (timed out) or B (busy), and a release with R (released) or N (not found). It can also send M
-//     (moved, which redirects the client), L (a notice that names the leader), E (an error), and on wire 0.4 I (it
-//     cannot tell whether the request took effect).
-//   - An owner is the number that a client puts in an acquire, and by which it recognizes the reply. A token is the
-//     fencing token of a grant, by which it is released.
-//   - A leader check is a release that frees nothing. A client sends it to find out whether a node leads. The leader
-//     hint is the address that a node has reported to a client as the leader's.
-//   - An orphan is a grant that no caller will use, for example because the caller has cancelled. The lane is the queue
-//     in which a client keeps its orphans until it has released them.
 //   - A session is a node's end of a connection. A proposal is a request that a node has accepted and not yet
 //     committed. A deposed leader has been replaced, and does not know it yet.
-//
-// # Terms of the simulation
-//
-//   - A draw is one random choice. A seed determines all draws of a run, and a sweep runs many seeds. A replay file has
-//     the recorded draws of a run. The shrinker removes and lowers draws to find a shorter run that still fails. Draws
-//     come from several streams, so that an extra draw in one does not change what the others get from a seed.
-//   - A scope is a configuration that is small enough for the model checker to try every outcome of every draw. The
-//     model checker clones the cluster, and recognizes a state that it has seen by its encoding. Struct tags such as
-//     state:"own" say why a field need not be copied or encoded; package state explains them.
+//   - The model checker clones the cluster, and recognizes a state that it has seen by its encoding. Struct tags such
+//     as state:"own" say why a field need not be copied or encoded; package state explains them.
 //   - The event queue has a slot for each thing that can be scheduled. To arm a slot is to give it a window of time in
 //     which it will fire. A step of the cluster fires one slot. A step of a client passes it one input, and performs
 //     the effects that it returns. A turn is a step in which a caller or the nemesis acts.
@@ -117,21 +100,13 @@
 //     A call is open until it returns. A release joins another if it starts while that is open.
 //   - In the recovery phase, at the end of some runs, client 0 must get a free lock. In a rest, all callers pause for
 //     so long that whatever a client still keeps can be examined for leaks.
-//   - An incarnation of a client lasts from its start to its crash. A guest is a Go client that runs as WebAssembly, so
-//     that the simulator controls its goroutines. The cluster calls enter before it runs code of a client and leave
-//     afterwards, so that it knows whom to blame for a panic.
-//
-// # Terms for faults
-//
-//   - A burst is a period in which faults are injected. Outside the bursts the cluster is healthy, and only a few mild
-//     faults can occur.
+//   - An incarnation of a client lasts from its start to its crash. The cluster calls enter before it runs code of a
+//     client and leave afterwards, so that it knows whom to blame for a panic.
 //   - At each opportunity for a fault, the code draws whether it strikes. To inject a fault is to count it and report
 //     it in the trace; the code that asked carries it out. The method "draws" only makes the draw, "inject" only
 //     injects, and "strikes" does both. A method whose name starts with "maybe" acts only if a fault calls for it.
 //   - A family is a fault that comes in several variants, such as the ways to tamper with a reply. When the family
 //     strikes, one of its variants is chosen, and the trace names that.
-//   - A Byzantine node sends what no correct server would. To taint a token or an owner is to tell the checkers that a
-//     forged reply has affected it, so that they do not blame a client that believes the reply.
-//   - In the self-test, the server breaks an assumption of the protocol on purpose, to show that the checkers notice.
-//     Each of its faults has a scenario of its own, and is off in all others.
+//   - To taint a token or an owner is to tell the checkers that a forged reply has affected it, so that they do not
+//     blame a client that believes the reply.
 package cluster

@@ -155,10 +155,10 @@ func tinyWithProcessFault() *cluster.Params {
 	return p
 }
 
-// decisions lists the occasions of one step. They show what the checks know even while nothing fails.
+// decisions lists the evaluations of one step. They show what the checks know even while nothing fails.
 func decisions(before, after invariant.Score) (all []string) {
 	for i, r := range rule.Contract {
-		if n := after.Occasions[i] - before.Occasions[i]; n > 0 {
+		if n := after.Evaluations[i] - before.Evaluations[i]; n > 0 {
 			all = append(all, fmt.Sprint(r.ID, " ", n))
 		}
 	}

@@ -84,7 +84,7 @@ func Parse(text []byte) (*File, error) {
 	if f.Verdict == 0 {
 		return nil, errors.New("no verdict")
 	}
-	// No further run could fail a file whose property is misspelled. Only a Go client can have properties of its own.
+	// No fuzzed run could fail a file whose property is misspelled. Only a Go client can have properties of its own.
 	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
 		return nil, fmt.Errorf("unknown property %.40q", f.Property)
 	}

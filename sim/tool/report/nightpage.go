@@ -97,7 +97,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		}
 		file, err := replay.Load(f.ReplayFile)
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			// It may be a further run that fails. If this program is not the build that was swept, it may be none.
+			// It may be a fuzzed run that fails. If this program is not the build that was swept, it may be none.
 			if again := r.Session.Replay(file, false); again.State.Fails() {
 				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
 					return err

@@ -48,9 +48,9 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 	}
 }
 
-func TestScorecardCountsOccasions(t *testing.T) {
+func TestScorecardCountsEvaluations(t *testing.T) {
 	var c sweep.Chunk
-	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Occasions: 1000}
+	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Evaluations: 1000}
 	require.Contains(t, ScorecardText(&c), "held in 3 seeds, 1,000 times")
 }
 

@@ -31,7 +31,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = fmt.Sprintf("in %s, %s", Plural(t.Exercised, "seed"), Plural(t.Occasions, "time"))
+			row.Detail = fmt.Sprintf("in %s, %s", Plural(t.Exercised, "seed"), Plural(t.Evaluations, "time"))
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:

@@ -54,7 +54,7 @@ func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, e
 func racySession(caller string, functions ...string) *sweep.Session {
 	a := *core.Default
 	a.Name, a.Guest = "./racy", true
-	a.ShrinkSteps = 100_000 // for few further runs
+	a.ShrinkSteps = 100_000 // for few fuzzed runs
 	a.New = func() sim.Client { return &racyGuest{Client: core.Default.New(), functions: functions, caller: caller} }
 	return sweep.NewSession(&a)
 }
@@ -81,7 +81,7 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 	after := racySession("step", added...)
 	r := after.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
-	require.Equal(t, "its own run passes, but further run 1 does not", r.Why)
+	require.Equal(t, "its own run passes, but fuzzed run 1 does not", r.Why)
 	require.Equal(t, file.Step, r.Result.Step)
 	_, again, diverged := r.File.Replay(after, sim.Config{})
 	require.NoError(t, diverged, "the run that was found is an ordinary recording")
@@ -93,5 +93,5 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 
 	r = racySession("step", "send", "lock").Replay(file, false)
 	require.Equal(t, sweep.NotReproduced, r.State)
-	require.Regexp(t, `^none of \d+ further runs fails$`, r.Why)
+	require.Regexp(t, `^none of \d+ fuzzed runs fails$`, r.Why)
 }

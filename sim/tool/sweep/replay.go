@@ -18,14 +18,14 @@ type ReplayState string
 
 // The outcomes of a replay.
 const (
-	// StillFails means that the run has the recorded failure, or that a further run violates the same property.
+	// StillFails means that the run has the recorded failure, or that a fuzzed run violates the same property.
 	StillFails ReplayState = "still fails"
 	// FailsDifferently means that the run fails with another ID, or that it fails although it passed when it
 	// was recorded.
 	FailsDifferently ReplayState = "fails differently"
-	// Passes means that the run passes, as it did when it was recorded, and that no further run fails.
+	// Passes means that the run passes, as it did when it was recorded, and that no fuzzed run fails.
 	Passes ReplayState = "passes"
-	// NotReproduced means that the run of a recorded failure passes, and that no further run violates its property.
+	// NotReproduced means that the run of a recorded failure passes, and that no fuzzed run violates its property.
 	// Either the bug is fixed, or a change has put it out of the reach of these runs.
 	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
@@ -49,7 +49,7 @@ type Replayed struct {
 	State ReplayState `json:"state"`
 	Why   string      `json:"why,omitempty"` // explains State where Result does not
 
-	// Result is that of the run that decides: a further run if one fails, and otherwise the run of the file itself.
+	// Result is that of the run that decides: a fuzzed run if one fails, and otherwise the run of the file itself.
 	Result sim.Result `json:"result"`
 	// File is a recording of that run, for callers that want to see its events or to shrink it.
 	File *replay.File `json:"-"`
@@ -61,10 +61,10 @@ type Replayed struct {
 // then diverged, or left its recording, and goes on with the recorded draws that fit best (see [choice.Replay]).
 //
 // It means little if the run of a failure now passes, because any change to the client may have moved the run away from
-// a bug that is still there. So Replay then makes a bounded number of further runs, which are the same every time. A
-// further run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. If f
-// has preemptions, every other run looks for their places in the code. The file fails if a further run violates its
-// property. A file of a run that passed gets further runs only if it diverges, and fails if one of them violates any
+// a bug that is still there. So Replay then makes a bounded number of fuzzed runs, which are the same every time. A
+// fuzzed run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. If f
+// has preemptions, every other run looks for their places in the code. The file fails if a fuzzed run violates its
+// property. A file of a run that passed gets fuzzed runs only if it diverges, and fails if one of them violates any
 // property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	if !s.CanRun(f.Spec) {
@@ -103,23 +103,23 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	return r
 }
 
-// The bounds of the further runs of one file. They count steps and not time, so that all machines make the same runs.
+// The bounds of the fuzzed runs of one file. They count steps and not time, so that all machines make the same runs.
 const (
-	furtherRunsMax   = 1000
-	furtherRunsMin   = 30      // even a slow client gets so many runs, unless they are long
-	furtherDivisor   = 10      // all runs together get a shrink's budget divided by this: a second with the core
-	furtherStepsMax  = 100_000 // the steps of one run, which must be short enough to record
-	furtherStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
-	repetitionsCost  = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
+	fuzzedRunsMax   = 1000
+	fuzzedRunsMin   = 30      // even a slow client gets so many runs, unless they are long
+	fuzzedDivisor   = 10      // all runs together get a shrink's budget divided by this: a second with the core
+	fuzzedStepsMax  = 100_000 // the steps of one run, which must be short enough to record
+	fuzzedStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
+	repetitionsCost = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
 )
 
-// A search makes the further runs of a replay file whose own run has passed.
+// A search makes the fuzzed runs of a replay file whose own run has passed.
 type search struct {
 	session  *Session
 	file     *replay.File
 	stepsMax int64 // the limit of each run
 
-	// kept is the draws with which a further run may start: those of the file's own run until it left the recording. A
+	// kept is the draws with which a fuzzed run may start: those of the file's own run until it left the recording. A
 	// run first draws its scenario, which is its configuration and its fault rates, and kept always has all of that.
 	kept []choice.Draw
 
@@ -148,14 +148,14 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	if !f.Fails() { // The file has no step of a failure, so take the length of the run.
 		steps = own.Result.Steps
 	}
-	return &search{session: s, file: f, kept: kept, stepsMax: min(2*steps+furtherStepsMore, furtherStepsMax)}
+	return &search{session: s, file: f, kept: kept, stepsMax: min(2*steps+fuzzedStepsMore, fuzzedStepsMax)}
 }
 
-// run makes further runs until one fails the file or the budget is spent. It returns nil in the second case.
+// run makes fuzzed runs until one fails the file or the budget is spent. It returns nil in the second case.
 func (x *search) run() *Replayed {
 	for x.hasBudget() {
 		x.runs++
-		seed, c := x.furtherRun(x.runs)
+		seed, c := x.fuzzedRun(x.runs)
 		res, _ := x.session.Run(seed, c) // There is no error, because the Spec has run before.
 
 		steps := x.session.runner.StartSteps() + res.Steps // Setting a run up takes time too.
@@ -182,7 +182,7 @@ func (x *search) run() *Replayed {
 	return nil
 }
 
-// failsFile reports whether the failure of a further run counts against the file.
+// failsFile reports whether the failure of a fuzzed run counts against the file.
 func (x *search) failsFile(res *sim.Result) bool {
 	switch {
 	case !x.file.Fails(): // The file is of a run that passed, so it is about no property in particular.
@@ -201,20 +201,20 @@ func (x *search) hasBudget() bool {
 
 	// A slow client gets a smaller budget than the core. That of a driver would pay for only about five runs, so the
 	// first runs of every client are held to the budget of the core instead.
-	coreBudget := x.session.shrinkSteps() / furtherDivisor
-	if x.runs < furtherRunsMin {
+	coreBudget := x.session.shrinkSteps() / fuzzedDivisor
+	if x.runs < fuzzedRunsMin {
 		return x.steps < int64(coreBudget)
 	}
-	return x.runs < furtherRunsMax && x.steps < x.session.budget(coreBudget)
+	return x.runs < fuzzedRunsMax && x.steps < x.session.budget(coreBudget)
 }
 
-// furtherRun returns the seed and the Config of the further run with the given number, which counts from 1.
+// fuzzedRun returns the seed and the Config of the fuzzed run with the given number, which counts from 1.
 //
 // A replay notices a divergence only when the run asks for a draw with another label than the recorded one. Many draws
 // have the same label, so a run can follow its recording for a while after the client has begun to do something else,
 // and the bug may be out of reach by then. So the runs take turns in keeping all of x.kept, a part of it, and only the
 // scenario.
-func (x *search) furtherRun(number int) (seed uint64, c sim.Config) {
+func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
@@ -245,11 +245,11 @@ func (x *search) furtherRun(number int) (seed uint64, c sim.Config) {
 	return x.file.Seed, c
 }
 
-// aimsMax is how many of the last preemptions of a file further runs aim at. The one that provokes a race usually comes
+// aimsMax is how many of the last preemptions of a file fuzzed runs aim at. The one that provokes a race usually comes
 // shortly before the failure.
 const aimsMax = 4
 
-// byPlaces returns the source of a further run that preempts a guest where the file's run did, by the places in the
+// byPlaces returns the source of a fuzzed run that preempts a guest where the file's run did, by the places in the
 // code. It resets branch for that. The runs with the numbers 0 and 1 keep all draws of the file. The others keep a
 // part, and from there on preempt every step at one of the file's last places. Every other run ignores the callers.
 func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
@@ -265,11 +265,11 @@ func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
 	return l
 }
 
-// failure returns the outcome of a file whose latest further run has failed, with draws from the given source. It
+// failure returns the outcome of a file whose latest fuzzed run has failed, with draws from the given source. It
 // returns nil if that run went by places, and the draws that it has come to do not fail.
 func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
 	// The search does not record its runs, so make this one again.
-	seed, c := x.furtherRun(x.runs)
+	seed, c := x.fuzzedRun(x.runs)
 	locator, byPlaces := source.(*cluster.Locator)
 	if byPlaces {
 		var found choice.Replay
@@ -282,7 +282,7 @@ func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
 	}
 
 	r := &Replayed{State: StillFails, Result: res, File: file}
-	r.Why = fmt.Sprintf("its own run passes, but further run %d does not", x.runs)
+	r.Why = fmt.Sprintf("its own run passes, but fuzzed run %d does not", x.runs)
 	if res.Property != x.file.Property {
 		r.State = FailsDifferently
 	}
@@ -293,12 +293,12 @@ func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
 func (x *search) note() string {
 	switch {
 	case x.others > 0:
-		return fmt.Sprintf("none of %d further runs violates %s, but %d failed in another way, the first under %s",
+		return fmt.Sprintf("none of %d fuzzed runs violates %s, but %d failed in another way, the first under %s",
 			x.runs, x.file.Property, x.others, x.firstOther)
 	case !x.file.Fails():
-		return fmt.Sprintf("the run leaves its recording, and none of %d further runs fails", x.runs)
+		return fmt.Sprintf("the run leaves its recording, and none of %d fuzzed runs fails", x.runs)
 	}
-	return fmt.Sprintf("none of %d further runs fails", x.runs)
+	return fmt.Sprintf("none of %d fuzzed runs fails", x.runs)
 }
 
 // ConfigOf returns the Config with which the seed of r shows the same failure again, and ends there.

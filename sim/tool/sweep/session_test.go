@@ -31,7 +31,7 @@ func failing(t *testing.T, s *sweep.Session) *replay.File {
 	return nil
 }
 
-// frugal returns a session that spends few steps on shrinking and on further runs.
+// frugal returns a session that spends few steps on shrinking and on fuzzed runs.
 func frugal(a *adapter.Adapter) *sweep.Session {
 	slow := *a
 	slow.Cost = 100
@@ -89,7 +89,7 @@ func TestReplayStates(t *testing.T) {
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State)
 }
 
-func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
+func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	file := failing(t, buggy)
 	// The run leaves this recording after one draw. With zeros for the rest, the callers stop after their first calls.
@@ -100,7 +100,7 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 	r := buggy.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, file.Property, r.Result.Property)
-	require.Equal(t, r, buggy.Replay(file, false), "the further runs are the same every time")
+	require.Equal(t, r, buggy.Replay(file, false), "the fuzzed runs are the same every time")
 	_, again, diverged := r.File.Replay(buggy, sim.Config{})
 	require.NoError(t, diverged)
 	require.Equal(t, r.Result, again)
@@ -108,8 +108,8 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 	other := *file
 	other.Property = "match"
 	r = buggy.Replay(&other, false)
-	require.Equal(t, sweep.NotReproduced, r.State, "a further run counts only under the property of the file")
-	require.Regexp(t, `^none of \d+ further runs violates match, but \d+ failed in another way`, r.Why)
+	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only under the property of the file")
+	require.Regexp(t, `^none of \d+ fuzzed runs violates match, but \d+ failed in another way`, r.Why)
 	require.Contains(t, r.Why, "the first under "+file.Property)
 
 	other.Verdict, other.Property = sim.Pass, ""
@@ -118,7 +118,7 @@ func TestFurtherRunsFindBugThatHasMoved(t *testing.T) {
 	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
 	r = correct.Replay(file, false)
 	require.Equal(t, sweep.NotReproduced, r.State)
-	require.Regexp(t, `^none of \d+ further runs fails; the simulator no longer draws scenario.gone$`, r.Why)
+	require.Regexp(t, `^none of \d+ fuzzed runs fails; the simulator no longer draws scenario.gone$`, r.Why)
 }
 
 func TestSeedThatPassesIsNotFixed(t *testing.T) {

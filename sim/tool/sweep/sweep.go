@@ -11,26 +11,9 @@
 //
 // Package [ticketing/sim/tool/report] renders the results.
 //
-// # Terms
-//
-// A Spec says what to run: the scenario, the client, the checks, the sizes and the faults. A build is one version of
-// the simulator and the client. A seed determines a run only for a given Spec and build.
-//
-// The client is usually the core, which is this module's protocol state machine and is compiled into the simulator. A
-// sandboxed client runs apart from the simulator, under limits of its own, and starts every run afresh. It is either
-// WebAssembly or a driver: a program that connects a client in a child process to the simulator.
-//
-// A draw is one random choice of a simulation, and its label names the decision, such as "net.split". A replay file
-// holds the draws of one run, so unlike a seed it outlasts the build. A file can also hold only a seed, and is then
-// called Seeded.
-//
-// A run fails if its verdict is not Pass. Besides a Violation by the client, the verdict can be Assumption if the
-// server has broken an assumption of the protocol, Unknown if a limit has ended the run or its checks early, or
-// InternalError. Some scenarios have a faulty server, which misbehaves on purpose. If the checks notice that it has
-// broken the assumption that the scenario declares, that is an expected failure, and counts as a pass.
-//
-// The ID of a failure is its property, followed by a symptom that tells different failures of the property apart. A
-// [Finding] is all failures with one ID. A known violation is one that Spec.Known accepts, and fails no run.
+// A run fails if its [sim.Verdict] is not Pass. The ID of a failure is its property, followed by a symptom that tells
+// different failures of the property apart. A [Finding] is all failures with one ID. A known violation is one that
+// Spec.Known accepts, and fails no run. .github/CONTRIBUTING.md has the glossary.
 //
 // A worker is a goroutine of a sweep, which takes a batch of seeds at a time. With [Isolate], each worker hands its
 // batches to a worker process.
@@ -60,7 +43,7 @@ const (
 const usualOps = 128
 
 // crashesMax is the number of runs that may crash or hang before a sweep gives up, because each can take seconds. The
-// same limit applies to the further runs of [Session.Replay].
+// same limit applies to the fuzzed runs of [Session.Replay].
 const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.

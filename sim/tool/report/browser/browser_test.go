@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"

@@ -67,7 +67,7 @@ type Run struct {
 	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
-	Why       string   `json:"why,omitempty"`         // for a replay file, what its further runs have shown
+	Why       string   `json:"why,omitempty"`         // for a replay file, what its fuzzed runs have shown
 	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
 
 	LogDropped int `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax

@@ -10,13 +10,13 @@ import (
 	"ticketing/sim"
 )
 
-// A situation is the executable form of the comment of a replay file.
-type situation struct {
+// A goal is the coverage goal of a replay file: the executable form of its comment.
+type goal struct {
 	probes []string          // coverage probes that the run must hit
 	shows  func(r *run) bool // a condition on the trace; nil if the probes suffice
 }
 
-var situations = map[string]situation{
+var goals = map[string]goal{
 	"byzantine-replies.replay": {
 		probes: []string{"byzantine.repeat", "nemesis.unsolicited", "fatal/malformed", "held-grant/held"},
 	},
@@ -50,7 +50,7 @@ var situations = map[string]situation{
 	"two-releases-in-one-write.replay":         {shows: earlyReplyGoesToCaller},
 }
 
-// A run is what situations can observe of a simulation.
+// A run is what goals can observe of a simulation.
 type run struct {
 	events
 	options demux.Options
