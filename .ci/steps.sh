@@ -1,9 +1,11 @@
 # Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
 #
-# A step is a function step_NAME. Its status and output are saved in OUT/steps/NAME. The report shows a step that has
-# passed in this night, and any other until it runs again. The step can leave further files in that directory, $keep.
-# The report also includes every sweep whose --out is under OUT. The exit status is the most severe of all steps; that
-# of a skipped step is 3. A signal stops the current step, which keeps its results.
+# A step is a function step_NAME, and its status is that of its first command that fails. Status and output are saved in
+# OUT/steps/NAME, where the step can leave other files too: that directory is $keep. The report shows a step that has
+# passed in this night, and any other until it runs again. It also includes every sweep whose --out is under OUT.
+#
+# The exit status is that of the report, which weighs all of this. Without the step report, it is that of the first step
+# that fails. A signal stops the current step, which keeps its results.
 set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
@@ -13,32 +15,26 @@ PATH=$work:$PATH
 ticketsim=$work/ticketsim
 report_flags=()
 
-# run executes a command and notes its status. It uses the background because bash defers traps during a foreground
-# command.
+# fail notes the status of the current step, unless that has failed before.
+fail() { status=${status:-$1}; }
+
+# run executes a command, and the step goes on even if that fails. It uses the background because bash defers traps
+# during a foreground command.
 run() {
-  [ -z "$stopped" ] || return 0
+  [ -z "$stopped" ] || { fail 143 && return; }
   echo "+ $*" >&2
   "$@" &
   wait $!
   while kill -0 $! 2>/dev/null; do wait $!; done # a signal interrupts wait
-  wait $! || statuses+=" $?"
+  wait $! || fail $?
 }
 
 # needs fails, and marks the step as skipped, unless a program is installed.
 needs() {
   command -v "$1" >/dev/null && return
   echo "$0: skipping the step $step, which needs $1" >&2
-  skipped=1
+  fail skipped
   return 1
-}
-
-# worst prints the most severe of the given statuses, in the order of cmd/ticketsim/status.go, or 0 if there are none.
-worst() {
-  local status
-  for status in 1 4 2 130 143 3 "$@"; do
-    case " $* " in *" $status "*) echo "$status" && return ;; esac
-  done
-  echo 0
 }
 
 # directory prints where the outcome of a step is saved.
@@ -52,20 +48,11 @@ save() {
 
 # record runs a step and saves its outcome in the format of report.Step.
 record() {
-  local keep earlier=$statuses skipped='' began=$SECONDS PATH=$PATH
+  local keep began=$SECONDS PATH=$PATH
   keep=$(directory "$1")
-  [ -z "$stopped" ] || { statuses+=" 143" && return; }
-  statuses=''
-  "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || statuses+=" 2"
-  [ -z "$stopped" ] || statuses+=" 143"
-  if [ -n "$skipped" ]; then
-    statuses=" 3"
-    echo skipped >"$keep/exit-status"
-  else
-    worst $statuses >"$keep/exit-status"
-  fi
-  echo "-- $1: status $(<"$keep/exit-status"), $((SECONDS - began)) s" >&2
-  statuses+=$earlier
+  "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
+  echo "${status:-0}" >"$keep/exit-status"
+  echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
@@ -73,11 +60,11 @@ step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags
 # retire_report removes what the report in $out has said, so that it cannot pass for the next one, whatever keeps that
 # from being written. Call it before anything can fail, with the steps that are to run.
 retire_report() {
-  local status
+  local file
   # A report ends a night. Unless it is only written again, a new night begins, in which no step has passed yet.
   if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
-    for status in "$out"/steps/*/exit-status; do
-      ! grep -qsx 0 "$status" || rm -rf "${status%/*}"
+    for file in "$out"/steps/*/exit-status; do
+      ! grep -qsx 0 "$file" || rm -rf "${file%/*}"
     done
   fi
   rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || exit 2
@@ -85,7 +72,7 @@ retire_report() {
 
 # main runs the given steps, with their results in $out.
 main() {
-  local step dir
+  local step dir result=''
   for step; do
     declare -F "step_$step" >/dev/null && continue
     echo "$0: unknown step $step; the steps are:" $(declare -F | sed -n 's/.* step_//p') >&2
@@ -105,10 +92,19 @@ main() {
   if [ "$ticketsim" != "$work/ticketsim" ]; then
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
   fi
-  statuses='' stopped=''
+  stopped=''
   trap 'stopped=1; kill "${!-}" 2>/dev/null' HUP INT TERM
   for step; do
-    if [ "$step" = report ]; then step_report; else record "$step"; fi
+    status=''
+    if [ -n "$stopped" ]; then
+      result=${result:-143}
+    elif [ "$step" = report ]; then
+      step_report
+      result=$status
+    else
+      record "$step"
+      result=${result:-${status/skipped/3}}
+    fi
   done
-  exit "$(worst $statuses)"
+  exit "${result:-0}"
 }

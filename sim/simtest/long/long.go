@@ -1,6 +1,4 @@
 // Package long keeps slow repetition out of a plain go test. With TICKETING_LONG=1, tests run in their long form.
-//
-// ".ci/run long" finds those tests by their calls of this package, so call it from the Test function itself.
 package long
 
 import (
