@@ -4,7 +4,11 @@
 // of calls and returns must be linearizable (package checker), and the trace must satisfy the invariants (package
 // invariant). A [Runner] does the same for any [Client].
 //
-// A seed gives the same run on every machine. To run many seeds, see packages sweep and simtest.
+// A seed gives the same run on every machine. The folders below this package are:
+//
+//	engine, internal   the parts of a simulation, such as the server and the event loop, and the model checker
+//	adapter            the ways in for a client; example and drivers have clients that use them
+//	tool               sweeps, replay files, reports and the benchmark; simtest runs a sweep inside go test
 package sim
 
 import (

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,7 +30,7 @@ var (
 	// inlineCommand matches the code within a line that is a whole command. A night without a limit takes eight hours.
 	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|go test \./seeds|SWEEP_FOR=)`)
 
-	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,.]+/s|, build [0-9a-f]{16}`)
+	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,.]+/s|histories in [\d.]+ s`)
 	reproduce = regexp.MustCompile(`(?m)^(?:\$ )?go run ./cmd/ticketsim run (\d+)`)
 )
 
@@ -41,7 +42,6 @@ var shorten = strings.NewReplacer(
 	"--nodes 3", "--seeds 0..100 --nodes 3",
 	"SWEEP_FOR=10s", "SWEEP_FOR=2s",
 	"ticketsim explore", "ticketsim explore --scope redirect --calls 1",
-	"run FILE", "run seeds/frozen-leader.replay",
 	"go test ./seeds", "go test -vet=off -run Corpus/calm ./seeds",
 	"go test ./...", "go list -deps -test ./...",
 )
@@ -80,6 +80,13 @@ func TestExamples(t *testing.T) {
 	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
 	require.Contains(t, summary, "step sweep passed", "the report must be that of the night")
 	require.NotContains(t, summary, "earlier build", "go run and the night have compiled the same source")
+
+	// The only shell block of the page for contributors renames the module, so it comes last.
+	for _, m := range example.FindAllStringSubmatch(readFile(t, "../../.github/CONTRIBUTING.md"), -1) {
+		if language, code := m[1], m[2]; language == "sh" {
+			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
+		}
+	}
 }
 
 // TestGuides checks that the commands in the sh blocks of the guides parse, and that their Go blocks work in a module
@@ -122,13 +129,15 @@ var (
 	notWord = regexp.MustCompile(`[^\w -]`)
 )
 
-// TestLinks checks that every relative link in every document leads to a file and, if it names one, a heading.
-func TestLinks(t *testing.T) {
+// TestDocuments checks that every relative link in every document leads to a file and, if it names one, a heading. It
+// also checks that prose is wrapped.
+func TestDocuments(t *testing.T) {
 	require.NoError(t, filepath.WalkDir("../..", func(name string, _ os.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".md" {
 			return err
 		}
 		text, err := os.ReadFile(name)
+		requireWrapped(t, name, string(text))
 		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
 			target := name
 			if m[1] != "" {
@@ -142,6 +151,19 @@ func TestLinks(t *testing.T) {
 		}
 		return err
 	}))
+}
+
+// requireWrapped fails if a line is longer than 120 columns. The rows of tables and blocks of code cannot be wrapped.
+func requireWrapped(t *testing.T, name, text string) {
+	inCode := false
+	for i, line := range strings.Split(text, "\n") {
+		if strings.HasPrefix(line, "```") {
+			inCode = !inCode
+		}
+		if !inCode && !strings.HasPrefix(line, "|") {
+			require.LessOrEqual(t, utf8.RuneCountInString(line), 120, "%s:%d", name, i+1)
+		}
+	}
 }
 
 func anchors(t *testing.T, name string) (anchors []string) {

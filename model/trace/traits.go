@@ -28,7 +28,7 @@ func (w Wire) String() string {
 // the calls that the API offers.
 //
 // Every bound is optional, and one that is looser than the truth never fails a client. A tighter one lets the contract
-// judge more cases. Times are on the client's clock.
+// judge more cases. Times are on the client's clock. sim/README.md has the defaults.
 type Traits struct {
 	// Wire is the format that the client speaks.
 	Wire Wire
@@ -46,23 +46,23 @@ type Traits struct {
 	RepeatedRelease bool // a grant can be released more than once, also concurrently
 
 	// ShortestTimeout is a time before which the client gives up nothing: no dial, write, reply, unsent call or orphan.
-	// The time for the reply to an acquire begins when its wait is over. Less is looser. The default is 500 ms.
+	// The time for the reply to an acquire begins when its wait is over. Less is looser.
 	ShortestTimeout Time
 	// LongestTimeout is a time that no timeout, back-off or interval between heartbeats exceeds, nor all the tries of
-	// one call together. More is looser. The default is a minute.
+	// one call together. More is looser.
 	LongestTimeout Time
 	// Slack is how long the client may take to react to an input or a timer. More is looser. A guest or a driver has
 	// [DefaultSlack] unless it declares another. For any other client, 0 says that it reacts within the same step.
 	Slack Time
 	// Capacity is how many calls the client serves at a time, without refusing one or letting it wait for another. Less
-	// is looser. The default is 1.
+	// is looser.
 	Capacity int
 	// Lane is for how many orphans the client has room at a time. It dials for them, and tries each again on a new
 	// connection, for at least its ShortestTimeout. Less is looser. With 0, it promises only one try for one orphan at
 	// a time.
 	Lane int
 	// SlowLeader is how long a leader may take to send its challenge, on every connection, without locking the client
-	// out. Less is looser. The default is a quarter of ShortestTimeout; more takes a timeout that grows.
+	// out. Less is looser. More than the default takes a timeout that grows.
 	SlowLeader Time
 }
 

@@ -31,7 +31,7 @@ import (
 //   - Waits and leases are recorded in whole seconds, as in a request.
 //
 // The recorder assumes no policy of the client, nor that the client reacts at once. The section "What decides" of
-// cmd/ticketsim/README.md lists all corrections, with their reasons.
+// cmd/ticketsim/README.md gives the reasons for these corrections.
 type Recorder struct {
 	h      model.History `state:"config" only:"Header Keys CallerName"`
 	wire   trace.Wire    `state:"config"`
