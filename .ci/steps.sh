@@ -21,7 +21,7 @@ fail() { status=${status:-$1}; }
 # run executes a command, and the step goes on even if that fails. It uses the background because bash defers traps
 # during a foreground command.
 run() {
-  [ -z "$stopped" ] || { fail 143 && return; }
+  [ -z "$stopped" ] || return 0
   echo "+ $*" >&2
   "$@" &
   wait $!
@@ -51,6 +51,7 @@ record() {
   local keep began=$SECONDS PATH=$PATH
   keep=$(directory "$1")
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
+  [ -z "$stopped" ] || fail 143
   echo "${status:-0}" >"$keep/exit-status"
   echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }

@@ -17,6 +17,7 @@ import (
 func buggyCopy(t *testing.T) string {
 	repo := t.TempDir()
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
+	require.NoError(t, os.RemoveAll(filepath.Join(repo, "findings")))
 	out, err := exec.Command("git", "-C", repo, "apply", "cmd/mutants/example.patch").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return repo
