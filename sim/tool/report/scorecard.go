@@ -31,7 +31,10 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = fmt.Sprintf("in %s, %s", Plural(t.Exercised, "seed"), Plural(t.Evaluations, "time"))
+			row.Detail = "in " + Plural(t.Exercised, "seed")
+			if t.Evaluations > 0 { // The results of earlier versions lack this count.
+				row.Detail += ", " + Plural(t.Evaluations, "time")
+			}
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:

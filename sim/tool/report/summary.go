@@ -93,9 +93,9 @@ func selfTestRows(s *summary.Summary) []row {
 	if s.FaultyServer == 0 {
 		return nil
 	}
-	items := []string{FormatNumber(s.Caught) + " caught"}
+	items := []string{"the invariants caught " + FormatNumber(s.Caught)}
 	if len(s.Histories) > 0 {
-		items = append(items, FormatNumber(s.Rejected)+" of them by Porcupine")
+		items = append(items, "Porcupine "+FormatNumber(s.Rejected))
 	}
 	heading := Plural(s.FaultyServer, "seed") + " broke the server on purpose"
 	return []row{{Label: "self-test", Items: withHeading(heading, items)}}
@@ -127,16 +127,17 @@ func historyRows(counts summary.Counts) []row {
 		return []row{{Label: "Porcupine", Items: []string{string(summary.NotChecked)}}}
 	}
 	var items []string
+	var total uint64
 	for _, name := range summary.HistoryNames {
 		if counts[name] > 0 && name != summary.SelfTest {
 			items = append(items, adjective(counts[name], cmp.Or(historyPhrases[name], name)))
+			total += counts[name]
 		}
 	}
 	if items == nil {
 		return nil
 	}
-	heading := Plural(counts.Total()-counts[summary.SelfTest], "history")
-	return []row{{Label: "Porcupine", Items: withHeading(heading, items)}}
+	return []row{{Label: "Porcupine", Items: withHeading(Plural(total, "history"), items)}}
 }
 
 func withHeading(heading string, items []string) []string {
