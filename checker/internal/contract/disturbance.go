@@ -24,13 +24,13 @@ import (
 // Before its request is written, a call may also have to wait for a connection, and some clients fail it instead. So it
 // is judged only if the client has been ready, too: see isReady.
 type disturbance struct {
-	latest facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
-	doubt  facts.Moment // the latest disturbance, L or B; after those two, a client may hold back new calls
+	latest  facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
+	warning facts.Moment // the latest disturbance, L or B; after those two, a client may hold back new calls
 
 	troubled bool         // the client is not calm
 	calmFrom facts.Moment `state:"neutral: its order is encoded"` // when it last became calm
 
-	served    bool         // a call that began after the latest doubt has got its reply
+	served    bool         // a call that began after the latest warning has got its reply
 	ready     bool         // see isReady
 	readyFrom facts.Moment `state:"neutral: its order is encoded"` // when it last became ready
 
@@ -50,7 +50,7 @@ func (d *disturbance) hasFoundReady(v *check.View, call *facts.Call) bool {
 // mayBackOff reports whether a part of the client may still be backing off from a disturbance, although another part
 // serves calls again: one place of a pool, or a circuit breaker that guards only the acquires.
 func (d *disturbance) mayBackOff(v *check.View) bool {
-	return !v.HasPassed(d.doubt, v.Traits.LongestTimeout)
+	return !v.HasPassed(d.warning, v.Traits.LongestTimeout)
 }
 
 // isQuiet reports whether the client has dealt with all earlier disturbances, so that none races with the current
@@ -73,7 +73,7 @@ func (d *disturbance) record(v *check.View) {
 	case d.fresh || isAftermath(v):
 		d.disturb(v)
 	case e.Kind == trace.ReplyRead && (e.Frame == wire.OpNotice || e.Frame == wire.OpBusy):
-		d.doubt, d.served, d.ready = v.Now(), false, false
+		d.warning, d.served, d.ready = v.Now(), false, false
 	case e.Kind == trace.ReplyRead && v.Request != nil && (d.troubled || !d.served):
 		d.recordReply(v)
 	case e.Kind == trace.DialStarted, e.Kind == trace.ConnClosed, e.Kind == trace.FrameWritten && e.LeaderCheck:
@@ -84,7 +84,7 @@ func (d *disturbance) record(v *check.View) {
 }
 
 func (d *disturbance) disturb(v *check.View) {
-	d.latest, d.doubt = v.Now(), v.Now()
+	d.latest, d.warning = v.Now(), v.Now()
 	d.troubled, d.served, d.ready = true, false, false
 }
 
@@ -98,7 +98,7 @@ func (d *disturbance) recordReply(v *check.View) {
 	if d.troubled && v.Precedes(d.latest, call.Start) {
 		d.troubled, d.calmFrom = false, v.Now()
 	}
-	d.served = v.Precedes(d.doubt, call.Start)
+	d.served = v.Precedes(d.warning, call.Start)
 }
 
 // isDoomed reports whether conn is up, but the client may close it at any time.
@@ -203,10 +203,10 @@ func isReady(v *check.View) bool {
 
 func (d *disturbance) encode(e *facts.Encoder) {
 	e.Flags(d.troubled, d.served, d.ready)
-	e.Timer(d.doubt, e.Traits.LongestTimeout)
+	e.Timer(d.warning, e.Traits.LongestTimeout)
 	for i := range e.Calls {
 		start := e.Calls[i].Start
-		e.Flags(d.troubled && e.Precedes(d.latest, start), !d.served && e.Precedes(d.doubt, start),
+		e.Flags(d.troubled && e.Precedes(d.latest, start), !d.served && e.Precedes(d.warning, start),
 			!d.troubled && e.Precedes(d.calmFrom, start), d.ready && e.Precedes(d.readyFrom, start))
 	}
 }

@@ -7,7 +7,6 @@
 //
 // # Facts
 //
-//	step      the client handles one input: a call, a read, the end of a write, or its timer
 //	call      an Acquire or a Release that has not returned
 //	request   a frame that the client has written for a call or for itself, and that has no reply yet
 //	name      what a reply has in common with its request: the side, the key, and the owner or token

@@ -22,7 +22,7 @@ func (c *Client) recordUnmatched(e *trace.Event) {
 	name := NameOf(e)
 	c.unmatched = append(c.unmatched, unmatchedReply{Name: name, reply: MarkOf(e)})
 
-	// The client may take the reply for that to a release which no caller waits for. It then never writes the release,
+	// The client may mistake it for the reply to a release that no caller waits for. It then never writes the release,
 	// and no call returns, so nothing would show.
 	g := c.GrantOf(name)
 	if name.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {

@@ -118,7 +118,8 @@ const (
 )
 
 // isNightBehind reports whether the latest sweep of one shard belongs with the last but one of another, or with an even
-// earlier one. It takes the complete sweeps of both. A log does not name its nights, so the answer is false in doubt.
+// earlier one. It takes the complete sweeps of both. A log does not name its nights, so it returns false if it cannot
+// tell.
 func isNightBehind(own, other []attempt) bool {
 	if len(own) == 0 || len(other) < 2 {
 		return false
