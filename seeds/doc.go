@@ -1,6 +1,9 @@
 // Package seeds is the regression corpus: replay files of bugs that have been fixed, and of rare interleavings. Its
 // test runs each with the client that it names, from the root of the module. Every file must pass.
 //
+// The file of a guest makes every run of the test compile that client. Once its bug is fixed, move it to the folder
+// slow, which only the long form of the tests runs (package long).
+//
 // To add one, see "When a seed fails" in .github/CONTRIBUTING.md.
 //
 // A file can also have an entry in goals_test.go with its coverage goal: the probes or the pattern of events that its

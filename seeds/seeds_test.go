@@ -15,6 +15,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
+	"ticketing/sim/simtest/long"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -45,6 +46,22 @@ func TestCorpus(t *testing.T) {
 			} else {
 				requirePass(t, name, file)
 			}
+		})
+	}
+}
+
+// The files in the folder slow need a client that takes half a minute to compile.
+func TestSlowCorpus(t *testing.T) {
+	long.Only(t)
+	t.Chdir("..")
+	names, err := filepath.Glob("seeds/slow/*.replay")
+	require.NoError(t, err)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		t.Run(filepath.Base(name), func(t *testing.T) {
+			file, err := replay.Load(name)
+			require.NoError(t, err)
+			requirePass(t, name, file)
 		})
 	}
 }
