@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"testing"
@@ -11,14 +12,15 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
 )
 
-var seeds = flag.Uint64("seeds", 100, "number of seeds")
+var seeds = flag.Uint64("seeds", 0, "number of seeds, instead of the default")
 
 // requireNoAlarm runs the clients of a with all checks.
 func requireNoAlarm(t *testing.T, a *adapter.Adapter) {
 	r := sim.NewRunner(a)
-	for seed := range *seeds {
+	for seed := range cmp.Or(*seeds, long.N[uint64](30, 100)) {
 		res, err := r.Run(seed, sim.Config{})
 		require.NoError(t, err)
 		if res.Fails() {

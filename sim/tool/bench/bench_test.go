@@ -23,6 +23,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 var update = flag.Bool("update", false, "rewrite "+coreTable)
@@ -72,6 +73,9 @@ func changes(t *testing.T, before, after string) (found []string) {
 
 // A figure that gets clearly better fails too, or a later change could lose the gain without notice.
 func TestCoreKeepsItsFigures(t *testing.T) {
+	if !*update {
+		long.Only(t) // It runs the whole benchmark.
+	}
 	rows, err := Run(t.Context(), Options{Adapter: core.Default, Workers: runtime.GOMAXPROCS(0)})
 	require.NoError(t, err)
 	var table bytes.Buffer
