@@ -54,7 +54,16 @@ func TestPython(t *testing.T) {
 
 	t.Run("detects a double grant", func(t *testing.T) {
 		callers := setup{nodes: 1}.start(t, ticketd, "--violate=double-grant")
-		require.ErrorIs(t, contend(callers), errOverlap)
+
+		// The server can violate only with every 20th grant, and only if that lock is held then. The callers can fall
+		// into a rhythm in which it never is, so they get several starts.
+		var err error
+		for range 10 {
+			if err = contend(callers); errors.Is(err, errOverlap) {
+				break
+			}
+		}
+		require.ErrorIs(t, err, errOverlap)
 	})
 }
 
