@@ -256,7 +256,7 @@ func (d *randomLoop) callAcquire() {
 	// The machine gives it the next owner, unless a table is full.
 	d.owners[d.m.owner(d.m.ownerCounter+1)] = op
 	d.live = append(d.live, d.nextOp)
-	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key()}
+	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key(), Promised: d.nextOp%4 == 0}
 	in.Wait = uint32(d.choose(3) * 1300)
 	in.Lease = uint32(1 + d.choose(2)*1999)
 	if d.choose(3) == 1 {
