@@ -23,7 +23,7 @@ const seeds = "--seeds=4000..36864"
 func TestCluster(t *testing.T) {
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kubectl", "etcd", "bwrap"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
+			t.Skip("run .ci/selftest cluster, which installs a control plane:", err)
 		}
 	}
 	output(t, exec.Command("bwrap", "--unshare-all", "--ro-bind", "/", "/", "true")) // some systems forbid namespaces
