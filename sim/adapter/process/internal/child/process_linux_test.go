@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 // configFor returns the configuration that runs a shell script, in which $0 is the test program.
 func configFor(t *testing.T, script string) Config {
 	if _, err := exec.LookPath("cc"); err != nil {
-		t.Skip(err)
+		t.Skip("needs a C compiler:", err)
 	}
 	library, err := Library(t.Context())
 	if errors.Is(err, ErrUnsupported) {
