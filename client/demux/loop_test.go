@@ -256,6 +256,7 @@ func (d *randomLoop) callAcquire() {
 	// The machine gives it the next owner, unless a table is full.
 	d.owners[d.m.owner(d.m.ownerCounter+1)] = op
 	d.live = append(d.live, d.nextOp)
+	// Some callers promise a release. That draws no choice, so the saved inputs of the fuzzer keep their meaning.
 	in := Input{Kind: InputAcquire, Op: d.nextOp, Key: d.key(), Promised: d.nextOp%4 == 0}
 	in.Wait = uint32(d.choose(3) * 1300)
 	in.Lease = uint32(1 + d.choose(2)*1999)
