@@ -126,7 +126,7 @@ func TestKilledSweepLeavesNoOrphan(t *testing.T) {
 // The result must be that of a sweep without worker processes.
 func TestKilledWorkerBlamesNoSeed(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("a killed process has an ordinary exit status")
+		t.Skip("on Windows, a killed process cannot be told from one that exited by itself")
 	}
 	var got, want bytes.Buffer
 	sweep, worker, _ := startHungSweep(t, &got)
