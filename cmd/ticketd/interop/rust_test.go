@@ -39,7 +39,7 @@ func TestRust(t *testing.T) {
 			secret := ""
 			switch {
 			case *crateWire == "0.3" && name == "cluster_chaos":
-				t.Skip("it builds the vendor's server")
+				t.Skip("in 0.3 this test builds the vendor's own server, so it would not test ours")
 			case *crateWire == "0.4" && flags != nil:
 				secret = "the-secret-of-a-cluster"
 			}
