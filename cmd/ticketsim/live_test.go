@@ -112,7 +112,7 @@ func TestLiveWrongArguments(t *testing.T) {
 
 func TestLiveBadDriver(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("the drivers are lines for sh")
+		t.Skip("the drivers of this test are shell commands, and Windows has no sh")
 	}
 	t.Setenv("TICKETSIM_SECRET", "")
 	server := clienttest.New(clienttest.Options{TCP: true})

@@ -124,7 +124,7 @@ func TestDriverOutage(t *testing.T) {
 // None of these drivers shows that the service has answered, and none may keep the run from ending.
 func TestDriverWithoutReply(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("the drivers are lines for sh")
+		t.Skip("the drivers of this test are shell commands, and Windows has no sh")
 	}
 	t.Parallel()
 	server := clienttest.New(clienttest.Options{TCP: true})
