@@ -160,7 +160,7 @@ const (
 	PartitionEnded // partition-ended
 	// Bytes reach a node: Node, the connection, Offset, Size.
 	BytesArrived // bytes-arrived
-	// A client has printed a line in this step, before its effects: Client, Incarnation, Data, which is printable.
+	// A client has printed a line in this step, before its effects: Client, Incarnation, Data. See [LogLine].
 	ClientLogged // client-logged
 	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
 	BytesInFlight // bytes-in-flight
@@ -203,6 +203,11 @@ type Event struct {
 
 	// HalfClose says that the client has only shut down its sending side, which counts as a close. It is not hashed.
 	HalfClose bool
+	// Buffered says of ReplyRead that the client has slack. The frame has then only arrived in its socket, and the
+	// trace does not show when the client takes it from there. It is not hashed.
+	Buffered bool
+	// Assumed says of FrameSent that the connection has ended without a result of the write. It is not hashed.
+	Assumed bool
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
 	ID     uint64  // the request ID of a frame on wire 0.4, otherwise 0

@@ -25,6 +25,8 @@ type Failure struct {
 	RelatedStep int64 `json:"-"`
 	// Call is an open call of the same client that the notes name and that neither event belongs to, or 0.
 	Call OpID `json:"-"`
+	// Request is the write of a further request that the notes name, or nil.
+	Request *Event `json:"-"`
 	// Differing has the events at which a run and its repetition first differ, in that order, if the notes report such
 	// a difference. A run that has ended by then has none.
 	Differing []Event `json:"-"`

@@ -157,6 +157,9 @@ func (e *Event) clientSentence() string {
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:
+		if e.Assumed {
+			return client + " must assume that " + e.frameText() + " was sent"
+		}
 		return client + " learns that a byte of " + e.frameText() + " was sent"
 	case FrameUnsent:
 		return client + " learns that no byte of " + e.frameText() + " was sent"
@@ -175,6 +178,9 @@ func (e *Event) clientSentence() string {
 		}
 		return client + " receives " + what + " on " + conn
 	case ReplyRead:
+		if e.Buffered {
+			return e.frameText() + " arrives at " + client + " on " + conn
+		}
 		return client + " reads " + e.frameText() + " on " + conn
 	case ConnEnded:
 		if e.Failed {

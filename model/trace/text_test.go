@@ -40,3 +40,11 @@ func TestSentenceShowsWord(t *testing.T) {
 	e = Event{Kind: DialStarted, Node: 1, Word: []byte("n3:1")}
 	require.Contains(t, e.String(), "dials node 1 at n3:1")
 }
+
+// A sentence must not claim more than the simulator knows.
+func TestUncertainEventsSaySo(t *testing.T) {
+	e := Event{Kind: ReplyRead, Conn: 1, Buffered: true}
+	require.Equal(t, "a malformed frame arrives at client 0 on connection 1", e.String())
+	e = Event{Kind: FrameSent, Assumed: true}
+	require.Equal(t, "client 0 must assume that a malformed frame was sent", e.String())
+}
