@@ -183,6 +183,12 @@ func (c *Checker) Failures() []*trace.Failure { return c.verdict.Failures }
 // The time that Observe takes grows with that number, so the caller should bound it.
 func (c *Checker) Unanswered(client int) int { return len(c.clients[client].view.Requests) }
 
+// DescribeDials returns lines for people that name the leader, the nodes that a client has dialed lately, and how each
+// try has ended.
+func (c *Checker) DescribeDials(client int) []string {
+	return c.clients[client].view.DescribeDials(nil)
+}
+
 // Score returns what the trace has shown so far. Skipped invariants are neither exercised nor broken.
 func (c *Checker) Score() Score {
 	s := c.verdict.Score

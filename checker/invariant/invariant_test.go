@@ -179,11 +179,18 @@ func TestWhatHasEndedIsForgotten(t *testing.T) {
 	}
 }
 
+// A counterexample shows the life of the request that a note names, and so needs its event.
+func TestNeedlessCloseNamesItsOldestRequest(t *testing.T) {
+	f := play(t, "[two], hang up").Failures()[0]
+	require.Equal(t, trace.FrameWritten, f.Request.Kind)
+	require.EqualValues(t, 1, f.Request.Owner.N)
+}
+
 func TestOmissionNamesItsEvent(t *testing.T) {
 	f := play(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
-		`client 0 reads "moved n1:1" on connection 1`,
+		`"moved n1:1" arrives at client 0 on connection 1`,
 		"the client must close connection 1 now, and does not (its slack is 10 ms)",
 	}, f.Evidence())
 }

@@ -3,6 +3,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -57,12 +58,18 @@ func (v *View) IsRoutine() bool {
 // CallText names a call in a report, as in "acquire of caller 2 of client 0".
 func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
 
+// HintText describes an M or L that has named the configured address with the given index, and the dial in the current
+// event. It has both addresses, because they may differ only in a part, such as the port.
+func (v *View) HintText(frame facts.Mark, addr int) string {
+	return fmt.Sprintf("%v named node %d as the leader, with the address %s; the dial is to %s",
+		frame, addr%v.Nodes, trace.Quote([]byte(v.Addrs[addr])), trace.Quote(v.Event.Word))
+}
+
 // WhyUnwritten returns the note for a request that does not appear. That is the given one, unless the client seems to
 // have written a frame that has no end.
 func (v *View) WhyUnwritten(note string) string {
 	if conn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.MidFrame && !conn.Down }); conn != nil {
-		return "the client has written an incomplete frame on connection " + trace.NumberText(uint64(conn.ID)) +
-			", and does not finish it"
+		return "the client has written an incomplete frame on " + facts.ConnText(conn.ID) + ", and does not finish it"
 	}
 	return note
 }
@@ -108,8 +115,42 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	f.RelatedStep = relatedStep
 	f.Clients = []int16{v.Index}
 	if !slices.ContainsFunc(verdict.Failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
+		v.addCircumstances(i, f)
 		verdict.Failures = append(slices.Clip(verdict.Failures), f)
 	}
+}
+
+// addCircumstances adds to f, a violation of i, what else the trace has shown that may bear on it. A check sees only
+// the symptom of a bug, and the events that the bug has mishandled may lie far back.
+func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
+	if f.Omission && v.Event.Kind == trace.RunEnded {
+		f.Notes = append(f.Notes, "the run ends here, and every limit counts as passed: the client has set no timer "+
+			"and no input is on its way, so it will never act again")
+	}
+	if v.isAboutDials(i, f) {
+		f.Notes = append(f.Notes, v.DescribeDials(v.Event)...)
+		return
+	}
+
+	if !f.Omission { // Only then is the failure about the current event.
+		closed, request := v.DescribeClose(v.Event)
+		f.Notes = slices.Concat(f.Notes, v.DescribeSplit(v.Event), closed)
+		f.Request = request
+	}
+	f.Notes = append(f.Notes, v.DescribeCutOff(f.Event.Conn)...)
+}
+
+// isAboutDials reports whether f, a violation of i, says that the client does not get to the leader, or that a call
+// ends too early or too late while it waits for a connection.
+func (v *View) isAboutDials(i rule.Invariant, f *trace.Failure) bool {
+	switch i {
+	case rule.Recovers, rule.Progress, rule.Paced, rule.Proven, rule.Pacing:
+		return true
+	case rule.Returns, rule.Deadline, rule.Causes:
+		call := v.FindCall(cmp.Or(f.Call, f.Event.Op))
+		return call != nil && call.NeedsRequest()
+	}
+	return false
 }
 
 // NewFailure returns a failure which says that e violates a property. related is the kind of the earlier event that e

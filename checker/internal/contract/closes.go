@@ -20,11 +20,13 @@ func checkFatalFrames(v *check.View) {
 		if !mustCloseForFrame(v, conn) || !v.HasReacted(conn.FatalAt) {
 			continue
 		}
-		note := "the client must close connection " + trace.NumberText(uint64(conn.ID)) + " now, and does not"
+		frame := v.FatalEvent(conn)
+		note := "the client must close " + facts.ConnText(conn.ID) + " now, and does not"
 		if conn.FatalRule == rule.Unmatched {
-			note = "no request waits for this reply, but the connection stays open"
+			named := facts.First(v.Calls, func(call *facts.Call) bool { return call.Name == facts.NameOf(frame) })
+			note = "no request waits for this reply, but the connection stays open" + otherConnText(named, conn.ID)
 		}
-		omitReaction(v, conn.FatalRule, v.FatalEvent(conn), facts.MarkOfKind(trace.ConnOpened), note)
+		omitReaction(v, conn.FatalRule, frame, facts.MarkOfKind(trace.ConnOpened), note)
 	}
 }
 
@@ -101,7 +103,7 @@ func checkStalls(v *check.View) {
 			continue
 		}
 		if start, since := oldestWork(v, conn); start != nil && v.HasPassed(since, limit) {
-			v.Omit(rule.Stall, v.EventOf(start), facts.MarkOfKind(trace.DialStarted), "that has stalled for %s, twice "+
+			v.Omit(rule.Stall, v.EventOf(start), facts.MarkOfKind(trace.DialStarted), "that stalls for %s, twice "+
 				"the client's longest timeout, and the client does not close the connection", trace.Span(limit))
 		}
 	}

@@ -31,6 +31,7 @@ func mayDialForOther(v *check.View) bool {
 type hint struct {
 	given bool
 	node  int16
+	addr  int        `state:"report"` // the index of the address by which the frame has named the node
 	frame facts.Mark `state:"neutral: its kind of frame is encoded"`
 	at    facts.Moment
 }
@@ -46,7 +47,7 @@ func (k *hint) observe(v *check.View, d *disturbance) {
 		node := v.NodeNamedBy(e)
 		served := !d.troubled || v.Conn.Proven && v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v)
 		given := served && v.Request == nil && node != trace.None && node != v.Conn.Node
-		*k = hint{given: given, node: node, frame: facts.MarkOf(e), at: v.Now()}
+		*k = hint{given: given, node: node, addr: v.AddrNamedBy(e), frame: facts.MarkOf(e), at: v.Now()}
 	case e.Kind == trace.DialStarted && k.given:
 		k.given = false
 		k.checkDial(v)
@@ -86,7 +87,7 @@ func (k *hint) checkDial(v *check.View) {
 	if v.Event.Node == k.node {
 		v.Count(tested)
 	} else {
-		v.Fail(tested, k.frame, "%v named node %d as the leader", k.frame, k.node)
+		v.Fail(tested, k.frame, "%s", v.HintText(k.frame, k.addr))
 	}
 }
 

@@ -197,7 +197,7 @@ func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 	case v.IsTaintedSince(o.arrivedAt):
 	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):
 		if o.tried {
-			return rule.Lane, "its release is lost with a connection"
+			return rule.Lane, "its release has had no result, and the client does not repeat it"
 		}
 		return rule.Orphan, "the client does not release it"
 	case o.owesDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout):

@@ -33,9 +33,8 @@ func checkLeavesFrozenNode(v *check.View) {
 		conn := v.FindConn(req.Conn)
 		if !conn.Down && !conn.Tainted && isAstray(v, conn) && v.Health.Posing&(1<<conn.Node) == 0 {
 			v.Omit(rule.Progress, v.EventOf(&req.Frame), facts.MarkOfKind(trace.LeaderChanged),
-				"node %d leads and is reachable, but the call has waited at node %d for %s, three times the client's "+
-					"longest timeout. A leader check would show that the node has frozen",
-				v.Server.Leader(), conn.Node, trace.Span(limit))
+				"the leader is reachable, but the call waits at node %d for %s, three times the client's "+
+					"longest timeout. That node would not pass a leader check", conn.Node, trace.Span(limit))
 		}
 	}
 }
@@ -45,10 +44,9 @@ func checkLeavesFrozenNode(v *check.View) {
 // leader for a back-off, however often it tries other nodes meanwhile, so the search must have lasted for long, too.
 type search struct {
 	tries    int
-	byNode   [trace.MaxNodes]int // how many connections went to each node, for the report
-	since    facts.Moment        // the end of the first try
-	latest   facts.Moment        // the end of the latest
-	leftFrom trace.ConnID        // the latest connection on which a caller has given up, which is no try
+	since    facts.Moment // the end of the first try
+	latest   facts.Moment // the end of the latest
+	leftFrom trace.ConnID // the latest connection on which a caller has given up, which is no try
 }
 
 func (k *search) observe(v *check.View) {
@@ -81,7 +79,6 @@ func (k *search) checkTry(v *check.View, conn *facts.Conn) {
 	if !mustProgress(v) || !k.isTry(v, conn) {
 		return
 	}
-	k.byNode[conn.Node]++
 	if conn.DialedAt.Step < k.latest.Step { // It overlaps with the latest try.
 		return
 	}
@@ -93,9 +90,8 @@ func (k *search) checkTry(v *check.View, conn *facts.Conn) {
 
 	// Each address may give a wrong hint, and a client may try a node a few times before it moves on.
 	if k.tries > 8*len(v.Addrs)+16 && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
-		byNode := k.byNode
-		v.Fail(rule.Progress, conn.Dial, "node %d leads and is reachable, but the last %d tries all went to other "+
-			"nodes; connections by node, from 0: %v", v.Server.Leader(), k.tries, byNode[:v.Nodes])
+		v.Fail(rule.Progress, conn.Dial,
+			"the leader is reachable, but the last %d tries all went to other nodes", k.tries)
 		*k = search{}
 	}
 }
@@ -120,6 +116,6 @@ func checkRecovers(v *check.View) {
 		v.Count(rule.Recovers)
 	case call.Recovery == 1:
 		v.Fail(rule.Recovers, facts.MarkOfKind(trace.FaultsEnded),
-			"the faults have stopped, yet every try to get this free lock failed")
+			"the faults have stopped, yet every acquire of this free lock has failed, and this was the last")
 	}
 }

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"fmt"
 	"strings"
 
 	"ticketing/checker/internal/check"
@@ -24,11 +25,19 @@ func checkWellFormed(v *check.View) {
 	}
 	opened := facts.MarkOfKind(trace.ConnOpened)
 	switch {
-	case e.WrongDigest && v.HasTextFrames():
-		v.Fail(rule.Fatal, opened, "the digest must be the unpadded base64url of the SHA-256 of the whole secret, "+
-			"which has %d bytes in this run, followed by the whole nonce", v.SecretSize)
+	case e.WrongDigest && !v.Conn.Challenged:
+		v.Fail(rule.Fatal, opened, "the connection has not delivered its challenge yet")
+	case e.WrongDigest:
+		note := fmt.Sprintf("that is not the digest for the challenge of this connection and a secret of %d bytes",
+			v.SecretSize)
+		if earlier := v.LastAdmitted(); earlier != 0 {
+			note += "; the node did accept the client's digest on " + facts.ConnText(earlier)
+		} else {
+			note += " (see client/PROTOCOL.md)"
+		}
+		v.Fail(rule.Fatal, opened, "%s", note)
 	case e.Offset > 0 && v.HasTextFrames(): // The digest is at offset 0, and only requests follow it.
-		v.Fail(rule.Fatal, opened, "the client has encoded a request wrongly: %s", requestFlaw(e.Word))
+		v.Fail(rule.Fatal, opened, "that is no valid request: %s", requestFlaw(e.Word))
 	default:
 		v.Fail(rule.Fatal, opened, "a client writes the digest of the challenge, then only valid requests")
 	}

@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"cmp"
+
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
@@ -66,12 +68,17 @@ func countReply(v *check.View, d *disturbance) {
 func failMismatch(v *check.View) {
 	call, in := v.Call, &v.Input
 	conn := v.FindConn(call.Conn)
+	elsewhere := ""
+	if in.Kind == trace.ReplyRead {
+		elsewhere = otherConnText(call, in.Conn)
+	}
+
 	switch {
 	case call.Stage == facts.Answered:
 		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply, "that contradicts %v", call.Reply)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
 		// An unmatched reply is left to the cases below, since the client may have taken that very reply for its own.
-		v.Fail(conn.FatalRule, conn.Fatal, "nothing counts as a reply from %v on", conn.Fatal)
+		v.Fail(conn.FatalRule, conn.Fatal, "nothing counts as a reply from %v on%s", conn.Fatal, elsewhere)
 	case in.Answered && call.Conn == in.Conn:
 		v.Fail(rule.NoFIFO, in.Mark, "%v answers another request", in.Mark)
 	case call.Lost:
@@ -79,12 +86,42 @@ func failMismatch(v *check.View) {
 		if call.Release {
 			broken = rule.CloseProvesNothing
 		}
-		v.Fail(broken, facts.MarkOfKind(trace.FrameSent), "its connection ended without a reply to it")
+		v.Fail(broken, facts.MarkOfKind(trace.FrameSent), "its connection ended without a reply to it%s", elsewhere)
 	case in.Kind == trace.ReplyRead:
-		v.Fail(in.Rule, in.Mark, "%v does not answer its request", in.Mark)
+		v.Fail(in.Rule, in.Mark, "%v does not answer its request%s", in.Mark, cmp.Or(elsewhere, differenceText(v)))
 	default:
 		v.Fail(rule.Match, facts.MarkOfKind(trace.FrameWritten), "no reply to it has arrived")
 	}
+}
+
+// differenceText returns the end of a note that says how the reply that has just been read differs from the request of
+// the call that returns. It returns "" if that frame is no reply with a result.
+func differenceText(v *check.View) string {
+	call, reply := v.Call, v.EventOf(&v.Input.Mark)
+	switch name := facts.NameOf(reply); {
+	case !facts.IsResult(reply.Frame):
+	case call.Conn == 0:
+		return ", which has not been written"
+	case name.Release != call.Release:
+		return ": it is the reply to " + requestText(name)
+	case name.Key != call.Key:
+		return ", which is for " + keyText(v, int16(call.Key))
+	case name.ID != call.ID && call.Release:
+		return ", which has token " + trace.NumberText(call.ID)
+	case name.ID != call.ID:
+		return ", which has owner " + trace.NumberText(call.ID) + ", not " + trace.NumberText(name.ID)
+	}
+	return ""
+}
+
+// otherConnText returns the end of a note about a reply on the given connection, if the request of call was written on
+// another one. Otherwise, or if call is nil, it returns "".
+func otherConnText(call *facts.Call, reply trace.ConnID) string {
+	if call == nil || call.Conn == 0 || call.Conn == reply {
+		return ""
+	}
+	return "; the request was written on " + facts.ConnText(call.Conn) + ", and the reply has come on " +
+		facts.ConnText(reply)
 }
 
 // checkCommitted compares what an outcome says about the lock with what the server has committed. A client that has

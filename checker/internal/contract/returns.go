@@ -1,6 +1,9 @@
 package contract
 
 import (
+	"fmt"
+	"strings"
+
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
@@ -67,7 +70,7 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 	case call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
 		// A shared release may be waiting for the reply to a request of its own.
 		if !v.IsShared(call) {
-			omit(facts.MostSpecific(call.ReplyRules), v.EventOf(&call.Reply))
+			failUnusedReply(v, call)
 		}
 	case call.Release: // It may be sent again, and may go on after a cancel.
 	case call.Lost && conn == nil:
@@ -79,6 +82,33 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 			omit(rule.Cancel, v.EventOf(&call.Cancel))
 		}
 	}
+}
+
+// failUnusedReply reports that call does not return although it has its reply. The trace does not show why, so the note
+// has all that was special about the reply.
+//
+// A rule such as no-fifo gets the blame only if the reply was the first frame of its read. Otherwise the client may
+// just as well have stopped reading before it, and to shrink a violation of no-fifo would keep a reordering that has
+// nothing to do with the bug.
+func failUnusedReply(v *check.View, call *facts.Call) {
+	broken := facts.MostSpecific(call.ReplyRules)
+	var special []string
+	if call.ReplyPlace > 1 {
+		broken = rule.Match
+		special = append(special, fmt.Sprintf("is frame %d of the bytes that arrived together", call.ReplyPlace))
+	}
+	if call.ReplyRules.Has(rule.NoFIFO) {
+		special = append(special, "has overtaken the reply to an earlier request")
+	}
+	if call.ReplyRules.Has(rule.RegisterFirst) {
+		special = append(special, "has come before the write of its request ended")
+	}
+
+	note := "the " + v.CallText(call) + " must return now, and does not"
+	if special != nil {
+		note += "; the reply " + strings.Join(special, ", and ")
+	}
+	omitReaction(v, broken, v.EventOf(&call.Reply), call.Called, note)
 }
 
 // checkCallsEnd reports each call that has outlasted its caller's deadline, or any time that the client's timers could
@@ -94,9 +124,9 @@ func checkCallsEnd(v *check.View) {
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
 				"the call does not return by its caller's deadline")
 		case v.Event.Kind == trace.RunEnded:
-			v.Fail(rule.Returns, call.Called, "the %s never returns", v.CallText(call))
+			v.FailFor(call, rule.Returns, call.Called, "the %s never returns", v.CallText(call))
 		case v.HasPassed(call.Start, limit) && !mayWaitForTransport(v, call):
-			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call has not returned after %s, which is "+
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call does not return within %s, which is "+
 				"twice its wait and four times the client's longest timeout", trace.Span(limit))
 		}
 	}

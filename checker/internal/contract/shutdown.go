@@ -37,7 +37,7 @@ func checkShutDown(v *check.View) {
 	}
 	for i := range v.Conns {
 		if conn := &v.Conns[i]; isShutDown(v) && !conn.Down && !conn.Tainted {
-			failShutDown(v, conn.Dial, "connection "+trace.NumberText(uint64(conn.ID))+" is not closed")
+			failShutDown(v, conn.Dial, facts.ConnText(conn.ID)+" is not closed")
 		}
 	}
 }
@@ -66,6 +66,6 @@ func checkCloseEnds(v *check.View) {
 	ending := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down }) != nil
 	if !ending && v.HasPassed(facts.Later(s.CalledAt, v.EndedAt), limit) {
 		v.Omit(rule.Closes, v.EventOf(&s.Call), s.Call,
-			"Close has not returned after %s, twice the client's longest timeout", trace.Span(limit))
+			"Close does not return within %s, twice the client's longest timeout", trace.Span(limit))
 	}
 }

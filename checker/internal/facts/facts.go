@@ -76,6 +76,7 @@ type Client struct {
 	grants    Table[Grant]     // every grant that the client may know, by the name of its release
 	unmatched []unmatchedReply `state:"unused: slack"`
 	words     []byte           `state:"report"` // the Words of the fatal frames of Conns
+	tries     []try            `state:"report"` // the latest connections that have gone down, oldest first
 
 	// Input is the latest frame that was read in this step, or else the read itself. It is zero for other inputs.
 	Input Input `state:"scratch"`
@@ -171,6 +172,7 @@ type Call struct {
 	// What was delivered for its latest request, if anything.
 	Reply      Mark     `state:"neutral: its frame and token are encoded"`
 	ReplyRules rule.Set // the rules that require the call to use that reply
+	ReplyPlace int      `state:"report"` // see Input.Place
 	AfterFatal bool     // the reply has followed a fatal frame, so the client need not have read it
 	ReadEarly  bool     `state:"unused: drivers"` // a real process has read the reply while it was still in its send
 	forged     bool     // the reply has come over a connection on which a node has forged one
@@ -231,6 +233,11 @@ type Conn struct {
 	Dial     Mark `state:"report"`
 	Write    Mark `state:"derived: the write"` // the start of its latest write
 	MidFrame bool `state:"report"`             // that write ends inside a frame
+
+	accepted   uint64 `state:"report"` // how many bytes the transport has accepted, in writes that have ended
+	acceptedIn int64  `state:"report"` // the step of the run in which the latest of those ended
+	short      bool   `state:"report"` // the transport has not accepted all of that write
+	unparsed   int    `state:"report"` // how many bytes it has delivered since the end of its latest frame
 
 	// Its first fatal frame, the rule by which that is fatal, and when it was delivered.
 	Fatal     Mark `state:"neutral: its presence is encoded"`
@@ -296,6 +303,7 @@ type Input struct {
 	Mark
 	Rule     rule.Invariant // the rule that says how to handle the frame
 	Answered bool           // the frame is a reply that matches a request
+	Place    int            // 1 for the first frame that its read completes, 2 for the second, and so on
 }
 
 // FindCall returns the open call with an ID, or nil.
@@ -379,9 +387,14 @@ func (c *Client) MayBeForged(call *Call) bool {
 	return call.Tainted && (len(c.unmatched) > 0 || First(c.Conns, func(conn *Conn) bool { return conn.forged }) != nil)
 }
 
+// AddrNamedBy returns the index of the configured address that is in the M or L in e, or -1.
+func (c *Client) AddrNamedBy(e *trace.Event) int {
+	return slices.IndexFunc(c.Addrs, func(addr string) bool { return addr == string(e.Word) })
+}
+
 // NodeNamedBy returns the node whose configured address is in the M or L in e, or trace.None.
 func (c *Client) NodeNamedBy(e *trace.Event) int16 {
-	i := slices.IndexFunc(c.Addrs, func(addr string) bool { return addr == string(e.Word) })
+	i := c.AddrNamedBy(e)
 	if i < 0 {
 		return trace.None
 	}

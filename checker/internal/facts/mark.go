@@ -46,6 +46,7 @@ func (c *Client) EventOf(m *Mark) *trace.Event {
 		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.Token, Offset: m.offset,
 		Wait: m.wait, Lease: m.lease, Size: int(m.Size),
 		Key: m.key, Node: m.node, Kind: m.Kind, Frame: m.Frame, LeaderCheck: m.leaderCheck, Failed: m.failed,
+		Buffered: m.Kind == trace.ReplyRead && c.HasSlack(),
 	}
 }
 

@@ -119,7 +119,7 @@ func (c *Client) Record(e *trace.Event) {
 	case trace.StepEnded:
 		c.Step++
 		c.wake = e.Timer
-		c.Input.Kind, c.Input.Conn, c.Input.Answered = trace.Nothing, 0, false
+		c.Input.Kind, c.Input.Conn, c.Input.Answered, c.Input.Place = trace.Nothing, 0, false, 0
 		c.forgetUnmatched()
 	case trace.AcquireCalled, trace.ReleaseCalled:
 		c.recordCall(e)
@@ -166,13 +166,18 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 		c.WroteAt = c.Now()
 		conn.Torn = conn.Torn || c.Tears(e)
 		conn.Writing = false
+		conn.accepted += uint64(e.Size)
+		conn.acceptedIn = e.Step
+		conn.short = e.Size < int(conn.Write.Size)
 		conn.Greeted = conn.Greeted || c.greetsByWriting()
 	case trace.FaultInjected:
 		conn.Torn = conn.Torn || c.Tears(e)
 	case trace.BytesReceived:
 		c.Input = Input{Mark: MarkOf(e), Rule: rule.Fatal} // That rule is about telling valid bytes from invalid ones.
 		c.recordUnparsed(e)
+		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
+		conn.unparsed -= e.Size
 		c.recordFrame(e, conn)
 	case trace.ReadWhilePreempted:
 		for i := range c.Calls {
@@ -181,9 +186,9 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 			}
 		}
 	case trace.ConnClosed:
-		c.recordDown(conn)
+		c.recordDown(e, conn)
 	case trace.ConnEnded:
-		c.recordDown(conn)
+		c.recordDown(e, conn)
 		c.recordEnd(e, conn)
 	}
 }
@@ -429,10 +434,11 @@ func (c *Client) recordSent(req *Request) {
 
 // recordFrame records a complete frame that conn delivers.
 func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
+	c.Input.Place++
 	if e.Frame == wire.OpKeepAlive && c.Input.Kind == trace.ReplyRead {
 		return // A keep-alive means nothing, so the client is reacting to the frame before it.
 	}
-	c.Input = Input{Mark: MarkOf(e), Rule: ruleFor(e), Answered: c.Request != nil}
+	c.Input = Input{Mark: MarkOf(e), Rule: ruleFor(e), Answered: c.Request != nil, Place: c.Input.Place}
 	c.recordUnparsed(e)
 	if o, ok := c.OrphanOf(e); ok {
 		c.grants.Add(o.Name).Orphaned = true
@@ -524,7 +530,7 @@ func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 		if call.Name != name || !call.WaitsOn(conn.ID) {
 			continue
 		}
-		call.Reply, call.ReplyRules = c.Input.Mark, rules
+		call.Reply, call.ReplyRules, call.ReplyPlace = c.Input.Mark, rules, c.Input.Place
 		call.Sent = true
 		call.AfterFatal = conn.SawFatal()
 		call.forged = conn.forged
@@ -581,11 +587,12 @@ func (c *Client) isSending(req *Request) bool {
 	return !req.Sent
 }
 
-// recordDown records that either side has closed conn. The connection is kept until it has ended.
-func (c *Client) recordDown(conn *Conn) {
+// recordDown records that either side has closed conn, in e. The connection is kept until it has ended.
+func (c *Client) recordDown(e *trace.Event, conn *Conn) {
 	if conn.Down {
 		return
 	}
+	c.recordTry(e, conn)
 	conn.Down = true
 	for i := range c.Calls {
 		switch call := &c.Calls[i]; {

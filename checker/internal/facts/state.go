@@ -19,6 +19,7 @@ func (c *Client) CopyFrom(src *Client) {
 	c.owners = append(old.owners[:0], src.owners...)
 	c.grants = append(old.grants[:0], src.grants...)
 	c.unmatched = append(old.unmatched[:0], src.unmatched...)
+	c.tries = append(old.tries[:0], src.tries...)
 	c.words = append(old.words[:0], src.words...)
 }
 

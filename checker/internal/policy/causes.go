@@ -29,8 +29,9 @@ func checkFailure(v View, k *Checks) {
 		v.Fail(rule.Causes, call.Reply, "that ignores %v, and nothing has gone wrong", call.Reply)
 	case call.Stage == facts.Queued:
 		v.Fail(rule.Causes, call.Called, "nobody has cancelled it, the core has room for it, only %s have passed "+
-			"of the %s for which it waits for a connection, and %d nodes have refused the secret",
-			trace.Span(v.Highest-call.Start.Reading), trace.Span(searchLimit(v, call, call.Wait)), k.refusals.count())
+			"of the %s for which it waits for a connection, and %d of the %d nodes have refused the secret",
+			trace.Span(v.Highest-call.Start.Reading), trace.Span(searchLimit(v, call, call.Wait)),
+			k.refusals.count(), v.Nodes)
 	default:
 		v.Fail(rule.Causes, facts.MarkOfKind(trace.FrameWritten),
 			"nobody has cancelled it, its connection works, and its reply is not overdue")
@@ -134,7 +135,7 @@ func checkClose(v View, k *Checks) {
 		return
 	}
 
-	const note = "nothing on it has failed, timed out or been cancelled"
+	const note = "nothing on it has failed, been cancelled, or passed a limit that closes a connection"
 	if v.Input.Conn == conn.ID {
 		v.Fail(rule.Causes, v.Input.Mark, "%v is no reason to close it, and %s", v.Input.Mark, note)
 		return

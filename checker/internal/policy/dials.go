@@ -19,6 +19,7 @@ import (
 type hint struct {
 	given, revoked bool
 	node           int16
+	addr           int        `state:"report"` // the index of the address by which that node was named
 	frame          facts.Mark `state:"report"` // the frame that has given or revoked it
 
 	named    uint8 // a bit for each node that was named, even in a frame that the core need not have read
@@ -63,6 +64,7 @@ func (k *hint) observeFrame(v View) {
 		k.given, k.revoked = false, false
 	default:
 		k.given, k.revoked, k.node, k.frame = true, false, node, facts.MarkOf(e)
+		k.addr = v.AddrNamedBy(e)
 	}
 }
 
@@ -76,9 +78,10 @@ func (k *hint) revoke(v View) {
 func (k *hint) checkDial(v View) {
 	switch node := v.Event.Node; {
 	case k.given && node != k.node:
-		v.Fail(rule.OneHint, k.frame, "%v named node %d as the leader", k.frame, k.node)
+		v.Fail(rule.OneHint, k.frame, "%s", v.HintText(k.frame, k.addr))
 	case k.revoked && node == k.node && !v.Shutdown.Called: // Close moves on from a silent node to the next address.
-		v.Fail(rule.OneHint, k.frame, "that follows a hint from before %v", k.frame)
+		v.Fail(rule.OneHint, k.frame, "the address %s was named in a hint, but %v has revoked that",
+			trace.Quote([]byte(v.View.Addrs[k.addr])), k.frame)
 	}
 }
 
@@ -215,9 +218,8 @@ func encodeDials(e *facts.Encoder, o *demux.Options) {
 // search bounds how many connections in a row may end at other nodes while the leader is reachable: one for each
 // address, one for the hint that each may give, and a few for nodes that worked before.
 type search struct {
-	tries  int
-	byNode [trace.MaxNodes]int // how many of them went to each node, for the report
-	since  facts.Moment        // the start of the healthy period
+	tries int
+	since facts.Moment // the start of the healthy period
 }
 
 func (k *search) observe(v View, cause *closeCause) {
@@ -237,11 +239,9 @@ func (k *search) observe(v View, cause *closeCause) {
 	}
 
 	k.tries++
-	k.byNode[conn.Node]++
 	if k.tries > 2*len(v.View.Addrs)+4 {
-		byNode := k.byNode
-		v.Fail(rule.Proven, conn.Dial, "node %d leads and is reachable, but the last %d connections all went to other "+
-			"nodes; by node, from 0: %v", v.Server.Leader(), k.tries, byNode[:v.Nodes])
+		v.Fail(rule.Proven, conn.Dial,
+			"the leader is reachable, but the last %d connections all went to other nodes", k.tries)
 		*k = search{}
 	}
 }

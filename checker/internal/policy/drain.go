@@ -1,6 +1,8 @@
 package policy
 
 import (
+	"fmt"
+
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -54,7 +56,9 @@ func checkDrained(v View, l *lane) {
 		v.Fail(rule.ShutDown, req.Frame, note, "a request has no reply", trace.Span(v.CloseGrace))
 	}
 	if o := l.due(v); o != nil {
-		v.Fail(rule.ShutDown, o.delivery, note, "a grant that no caller got is not released", trace.Span(v.CloseGrace))
+		what := fmt.Sprintf("the release of token %s of lock %s, which no caller got, has had no reply",
+			trace.NumberText(o.ID), trace.KeyText(int16(max(o.Key, trace.None))))
+		v.Fail(rule.ShutDown, o.delivery, note, what, trace.Span(v.CloseGrace))
 	}
 }
 
@@ -132,7 +136,7 @@ func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	open := facts.First(v.Calls, func(call *facts.Call) bool { return !call.Tainted && !awaitsWriteEnd(v, call) })
 	switch {
 	case conn != nil && !conn.Tainted:
-		fail(conn.Dial, "connection "+trace.NumberText(uint64(conn.ID))+" is not closed")
+		fail(conn.Dial, facts.ConnText(conn.ID)+" is not closed")
 	case open != nil:
 		fail(open.Called, "the "+v.CallText(open)+" does not return")
 	case len(v.Conns) == 0:

@@ -26,8 +26,11 @@ func checkRequestsWritten(v View) {
 		return call.NeedsRequest() && !call.Tainted && !awaitsWriteEnd(v, call)
 	})
 	if call != nil && isIdle(v, conn) {
-		v.Omit(rule.Order, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead),
-			"%s", v.WhyUnwritten("the connection is idle, but the core writes neither the request nor a leader check"))
+		note := "the connection is idle, but the core writes neither the request nor a leader check"
+		if call.Conn != 0 {
+			note += "; the request was written before, without a result, on " + facts.ConnText(call.Conn)
+		}
+		v.Omit(rule.Order, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead), "%s", v.WhyUnwritten(note))
 	}
 }
 
