@@ -25,7 +25,7 @@ const (
 type variation struct {
 	runs    int    // number of repetitions; fewer for a slow client or a long run
 	how     string // completes "the second run ..."
-	cause   string // what is wrong with a client that behaves differently
+	suspect string // completes "look for ...": what can make a client behave differently
 	prepare func(r *Runner, c *Config, first *Result, i int) error
 
 	exact   bool // nothing is varied, so a difference means that chance decides what the seed does
@@ -38,7 +38,7 @@ func variations(s Spec) []variation {
 		return []variation{{
 			runs:    1,
 			how:     "is an exact repetition, with new processes",
-			cause:   "the traces differ: the driver uses something that is not simulated, such as a file",
+			suspect: "an input of the driver that is not simulated, such as a file",
 			prepare: func(*Runner, *Config, *Result, int) error { return nil },
 			exact:   true,
 		}}
@@ -47,14 +47,14 @@ func variations(s Spec) []variation {
 		{
 			runs:    64, // a map of two entries changes its order only one time in eight
 			how:     "is an exact repetition, with new clients",
-			cause:   "the client depends on more than its inputs, such as map order, real time or a package variable",
+			suspect: "a dependence on map order, real time or a package variable",
 			prepare: func(r *Runner, _ *Config, _ *Result, _ int) error { return r.Close() },
 			exact:   true,
 		},
 		{
-			runs:  1,
-			how:   "does not reuse the buffer of a read",
-			cause: "the client keeps Input.Data after Step has returned; it must copy the bytes",
+			runs:    1,
+			how:     "does not reuse the buffer of a read",
+			suspect: "a client that keeps Input.Data after Step has returned, instead of a copy",
 			prepare: func(r *Runner, c *Config, _ *Result, _ int) error {
 				c.keepReads = true
 				return r.Close()
@@ -63,14 +63,14 @@ func variations(s Spec) []variation {
 		{
 			runs:    18,
 			how:     "follows other simulations",
-			cause:   "the client carries state into the next simulation: an incomplete Reset, or a package variable",
+			suspect: "state that outlasts a simulation: an incomplete Reset, or a package variable",
 			prepare: runPredecessor,
 			foreign: true,
 		},
 		{
-			runs:  3,
-			how:   "continues on copies of the cluster",
-			cause: "the client's CopyFrom omits some state, or shares memory with the original",
+			runs:    3,
+			how:     "continues on copies of the cluster",
+			suspect: "state that the client's CopyFrom omits, or shares with the original",
 			prepare: func(_ *Runner, c *Config, first *Result, i int) error {
 				c.CloneEvery = max(1, min(first.CloneInterval(), comparedSteps/copiesPerRun)>>i)
 				return nil
@@ -116,6 +116,7 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 
 	other := NewRunner(r.adapter)
 	other.Watch = r.Watch
+	other.OnStep = r.OnStep
 	defer other.Close()
 	for _, v := range variations(b.result.Spec) {
 		if v.foreign && b.result.Verdict == Violation {
@@ -231,7 +232,8 @@ func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.exact && d.results[1].ID() != res.ID()
 	if res.Verdict == Violation && f.Property == adapter.PropertyDeterminism && !byChance {
-		res.Evidence = append(res.Evidence, "the run is also not deterministic: "+v.cause)
+		res.Evidence = append(res.Evidence,
+			fmt.Sprintf("the run also differs from a second run, which %s; look for %s", v.how, v.suspect))
 	} else {
 		res.setFailure(f)
 	}
@@ -244,7 +246,6 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	f := &trace.Failure{Property: property.Nondeterminism}
 	if d.blamesClient() {
 		f.Property = adapter.PropertyDeterminism
-		f.Notes = []string{v.cause}
 	} else if second := d.results[1]; second.Property == property.Clone {
 		return second.Failure
 	}
@@ -270,6 +271,9 @@ func (d *difference) failure(v *variation) *trace.Failure {
 	f.Notes = append(f.Notes, lines...)
 	if first := &d.results[0]; first.Verdict != Pass && d.events[0] != nil {
 		f.Notes = append(f.Notes, "the first run ends with "+first.ID())
+	}
+	if d.blamesClient() {
+		f.Notes = append(f.Notes, "look for "+v.suspect)
 	}
 	return f
 }

@@ -36,6 +36,9 @@ type Runner struct {
 	// Watch, if not nil, is called with true before code of the client runs, and with false afterwards, also in the
 	// repetitions of [Config.Repeat]. It tells a supervisor whom to blame for a hang or a crash.
 	Watch func(inClient bool)
+	// OnStep, if not nil, is called with the number and the time of each step before anything happens in it, also in
+	// the repetitions. Step 0 sets the run up. It tells a supervisor in which step something was printed.
+	OnStep func(step int64, at trace.Time)
 
 	adapter   *adapter.Adapter
 	cluster   *cluster.Cluster
@@ -259,6 +262,7 @@ func (r *Runner) checkHistory(res *Result, tested bool) {
 func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.SkipInvariants(rule.Every &^ c.Checks.Invariants())
 	r.cluster.SetWatch(r.Watch)
+	r.cluster.SetOnStep(r.OnStep)
 	r.cluster.KeepReads(c.keepReads)
 	if c.EventsFrom == 0 {
 		r.cluster.SetTrace(c.Event)
@@ -321,6 +325,7 @@ func (r *Runner) continueOnCopy() *trace.Failure {
 	}
 	original, clone := r.cluster, r.spare
 	clone.SetWatch(r.Watch)
+	clone.SetOnStep(r.OnStep)
 	if !original.CopyTo(clone) {
 		return original.Failure()
 	}

@@ -106,6 +106,10 @@ func (c *Client) checkLeaks() *trace.Failure {
 		return nil
 	}
 	note := fmt.Sprintf("client %d has leaked %d slots of its tables", c.setup.Index, core.Leaks())
+	if !c.setup.Scope {
+		note += fmt.Sprintf(", in this step or an earlier one: they are counted only after every %d of its inputs",
+			leakCheckInterval)
+	}
 	return &trace.Failure{Property: adapter.PropertySlotLeak, Notes: []string{note}}
 }
 

@@ -26,6 +26,7 @@ type clientConn struct {
 	opened  bool
 	closed  bool // the client has closed the connection and ignores further replies
 	writing bool // a write is in flight
+	ending  bool `state:"scratch"` // the client is about to be told that the connection has ended
 
 	// data is the client's own buffer for the write in flight, kept to check that the client does not change it. It is
 	// nil in a clone.
@@ -396,6 +397,7 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, la
 // ended tells the client that a connection is gone, and whether it was refused or reset. A write still in flight counts
 // as fully accepted.
 func (cs *clients) ended(c int, k *clientConn, failed bool) {
+	k.ending = true
 	if k.writing {
 		cs.endWrite(c, k, len(k.outgoing)-k.carried)
 	}

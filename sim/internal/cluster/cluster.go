@@ -101,6 +101,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	slotCount := e.firstSlot[networkSlot] + e.uses[networkSlot].count()
 	e.queue.Reset(slotCount, p.Instants)
 
+	beginStep(e, 0)
 	e.log.reset(&e.p, &e.names)
 	c.nemesis.nemesisState = nemesisState{}
 	c.servers.reset()
@@ -160,7 +161,7 @@ func (c *Cluster) step() bool {
 		return false
 	}
 
-	e.log.step++
+	beginStep(e, e.log.step+1)
 	if c.nemesis.postponeIfPaused(id) {
 		return true
 	}
@@ -169,6 +170,20 @@ func (c *Cluster) step() bool {
 	use.fire(i)
 	c.clients.emitLostBytes()
 	return true
+}
+
+// beginStep starts the step with the given number, which is the one that reports and traces show. Step 0 sets the run
+// up.
+//
+// The manual tells users to stop a debugger here, with "break cluster.beginStep if step == 228". So the names of the
+// function and its parameter must stay, and it must exist in an optimized build too.
+//
+//go:noinline
+func beginStep(e *env, step int64) {
+	e.log.step = step
+	if e.onStep != nil {
+		e.onStep(step, e.queue.Now())
+	}
 }
 
 // deliver passes a network event to the end of the connection at which it occurs: the node, which has accepted the
@@ -192,6 +207,10 @@ func (c *Cluster) Listen(l Listener) {
 func (c *Cluster) SetTrace(trace func(*trace.Event)) {
 	c.env.log.trace = trace
 }
+
+// SetOnStep sets a function that is called at the start of every step. Nil turns that off. Reset and CopyFrom keep the
+// setting.
+func (c *Cluster) SetOnStep(onStep func(step int64, at clock.Time)) { c.env.onStep = onStep }
 
 // SetSource replaces the source of all further draws.
 func (c *Cluster) SetSource(src choice.Source) { c.env.src = src }
@@ -265,6 +284,9 @@ func (c *Cluster) PendingWork() []string {
 		if open > 0 || client.closing && !client.closed {
 			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v",
 				i, open, client.closed))
+		}
+		if !client.closed {
+			lines = append(lines, c.env.log.checker.DescribeDials(i)...)
 		}
 	}
 	return lines

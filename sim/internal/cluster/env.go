@@ -32,13 +32,14 @@ type env struct {
 	dialect      *dialect                `state:"config"`
 	requests     []numberedRequest       `state:"unused: wire 0.4"`
 	log          log
-	clientLogs   clientLogs          `state:"own"`
-	inClient     bool                `state:"scratch"` // code of a client is running
-	watch        func(inClient bool) `state:"own"`
-	ending       ending              `state:"report"`
-	parsed       wire.Message        `state:"scratch"` // for parsing
-	addr         []byte              `state:"scratch"` // see setAddr
-	event        trace.Event         `state:"scratch"` // the event under construction; see begin
+	clientLogs   clientLogs                      `state:"own"`
+	inClient     bool                            `state:"scratch"` // code of a client is running
+	watch        func(inClient bool)             `state:"own"`
+	onStep       func(step int64, at clock.Time) `state:"own"`
+	ending       ending                          `state:"report"`
+	parsed       wire.Message                    `state:"scratch"` // for parsing
+	addr         []byte                          `state:"scratch"` // see setAddr
+	event        trace.Event                     `state:"scratch"` // the event under construction; see begin
 }
 
 // A component is embedded in each part of a cluster. It gives access to the shared env, and makes draws on the stream

@@ -60,6 +60,7 @@ func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int
 			kind = trace.FrameSent
 		}
 		e := cs.beginRequest(kind, c, k, at)
+		e.Assumed = k.ending && !cs.p.Traits.Sockets // A real process has had the result of its send.
 		request, size := cs.parseRequest(e, k, k.outgoing[at:])
 		if size == 0 {
 			break
@@ -256,6 +257,7 @@ func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte)
 		e.Conn = k.id
 		e.Offset = r.offset - uint64(n)
 		e.Size = n
+		e.Buffered = cs.p.Traits.Slack > 0
 		cs.describeFrame(e, m)
 		switch m.Op {
 		case wire.OpChallenge:

@@ -32,7 +32,6 @@ type log struct {
 
 // reset prepares the log, the invariant checker and the listeners for a new run.
 func (l *log) reset(p *Params, names *Names) {
-	l.step = 0
 	l.alteredStep = 0
 	l.hash = 0x9e3779b97f4a7c15
 	l.checker.Reset(p.invariantConfig(names, l.skip))
