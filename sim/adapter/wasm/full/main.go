@@ -79,6 +79,7 @@ type process struct {
 
 	closeGrace  time.Duration // of the client
 	closeCalled time.Time     // when Close was first called
+	closes      closeCall     // how often Close was called
 }
 
 func start(env *guest.Env) (*guest.Client, error) {
@@ -115,6 +116,12 @@ func start(env *guest.Env) (*guest.Client, error) {
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
+// A closeCall numbers the calls of Close, from 1.
+type closeCall int
+
+// String is a note for a report.
+func (n closeCall) String() string { return fmt.Sprintf("that is call %d of Close", int(n)) }
+
 // close closes the client while another goroutine uses it, and checks that it is empty afterwards.
 func (p *process) close() {
 	defer p.closed()
@@ -131,25 +138,29 @@ func (p *process) close() {
 			}
 		})
 		impatient, cancel := context.WithTimeout(ctx, time.Millisecond)
+		p.closes++
 		p.client.Close(impatient) // may give up
 		cancel()
 	}
 
+	// The simulator may close the client twice at once, and so may the code above.
+	p.closes++
+	which := p.closes
 	switch err := p.client.Close(ctx); {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
-		fail(p.env, adapter.PropertyCloseLeak, "Close fails", err)
+		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
 	case (err != nil) != p.monitor.unreleased:
-		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", err)
+		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", which, err)
 	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
-		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", err)
+		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", which, err)
 	}
-	p.monitor.closed()
+	p.monitor.closed(which)
 	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
-		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", s)
+		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", which, s)
 	}
 	_, _, err := p.client.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Second})
 	if !errors.Is(err, client.ErrClosed) {
-		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", err)
+		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", which, err)
 	}
 }
 

@@ -216,9 +216,9 @@ func (m *monitor) acquireReturned(d decision) {
 	}
 }
 
-// closed checks the state in which Close has returned.
-func (m *monitor) closed() {
+// closed checks the state in which Close has returned. which says, for a report, which call of Close that is.
+func (m *monitor) closed(which closeCall) {
 	if len(m.conns) > 0 || m.streams > 0 {
-		fail(m.env, adapter.PropertyCloseLeak, "Close returns before all connections have ended")
+		fail(m.env, adapter.PropertyCloseLeak, "Close returns before all connections have ended", which)
 	}
 }

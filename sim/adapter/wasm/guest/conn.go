@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -37,6 +38,7 @@ type conn struct {
 	eof    bool   // a Read has said so, although the network may not have ended the connection yet
 	empty  bool   // the latest Read has returned nothing, so the next must make progress
 	dialed bool   // Dial has returned the connection
+	late   bool   // the context of the dial was done by then
 
 	writer   sync.Mutex // serializes calls to Write
 	writing  bool       // a write is in flight
@@ -66,6 +68,7 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.lastConn++
 	c.id = e.lastConn
 	e.conns[c.id] = c
+	e.unclosed = append(e.unclosed, c)
 	e.dialed[addr] = true
 	emit(&adapter.Effect{Kind: adapter.Dial, Conn: c.id, Addr: addr})
 
@@ -74,6 +77,7 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for !c.opened {
 		switch {
 		case c.ended:
+			e.forget(c)
 			return nil, c.failure("dial", syscall.ECONNREFUSED)
 		case ctx.Err() != nil && c.Strikes(fault.LateDial):
 			// A dial has to return promptly, so it cannot wait for the network. The client gets a connection that has
@@ -83,16 +87,47 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			continue
 		case ctx.Err() != nil:
 			c.close()
+			e.forget(c)
 			return nil, c.opError("dial", ctx.Err())
 		}
 		c.wait(time.Time{})
 	}
-	e.open++
 	c.dialed = true
+	c.late = ctx.Err() != nil
 	if c.ended {
 		e.sockets.Ended(c.id, e.uptime())
 	}
 	return c, nil
+}
+
+// forget removes c from the connections that the client still has to close.
+func (e *Env) forget(c *conn) {
+	e.unclosed = slices.DeleteFunc(e.unclosed, func(other *conn) bool { return other == c })
+}
+
+// hasOpenConn reports whether Dial has returned a connection that the client has not closed.
+func (e *Env) hasOpenConn() bool {
+	return slices.ContainsFunc(e.unclosed, func(c *conn) bool { return c.dialed })
+}
+
+// describedMax is how many connections a report of a leak describes.
+const describedMax = 8
+
+// describeUnclosed returns a line for each of the first connections that the client has not closed.
+func (e *Env) describeUnclosed() (lines []string) {
+	for _, c := range e.unclosed[:min(len(e.unclosed), describedMax)] {
+		state := "has not been closed"
+		switch {
+		case !c.dialed:
+			state = "is still being dialed"
+		case c.closed:
+			state = "is being closed, but that call has not returned"
+		case c.late:
+			state += "; Dial returned it when the context of the dial was already done"
+		}
+		lines = append(lines, fmt.Sprintf("connection %d, to %s, %s", c.id, c.addr, state))
+	}
+	return lines
 }
 
 // handle applies an event of the network.
@@ -251,7 +286,7 @@ func (c *conn) Close() error {
 	}
 	c.close()
 	c.env.Yield()
-	c.env.open--
+	c.env.forget(c)
 	if c.Strikes(fault.CloseError) {
 		return c.failure("close", syscall.EIO)
 	}

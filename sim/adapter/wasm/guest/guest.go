@@ -15,9 +15,11 @@ import (
 	"context"
 	"encoding/json"
 	"runtime"
+	"slices"
 	"time"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/internal/leak"
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
@@ -78,9 +80,9 @@ type Env struct {
 	// A guest has one thread, and this package is never preempted, so its state needs no locks.
 	conns    map[trace.ConnID]*conn // connections that the network has not ended
 	lastConn trace.ConnID
-	open     int // connections that Dial has returned and that have not been closed
-	blocked  int // goroutines that wait for the network
-	paused   int // goroutines that sleep in Yield, or because they were preempted
+	unclosed []*conn // those that are being dialed, and those that Dial has returned and that have not been closed
+	blocked  int     // goroutines that wait for the network
+	paused   int     // goroutines that sleep in Yield, or because they were preempted
 
 	resumed time.Time       // see Resumed
 	origin  time.Time       // the start of the process, from which the deadlines of inputs count
@@ -143,8 +145,15 @@ func (e *Env) Choose(name string, n int) int {
 }
 
 // Fail reports that a check inside the guest has failed. It uses the Property, Site and Notes of f. The run
-// continues, and only the first report counts.
-func (e *Env) Fail(f *trace.Failure) { sendJSON(abi.KindFinding, f) }
+// continues, and only the first report counts. To a violation of close-leak, Fail adds a note on each connection that
+// is left.
+func (e *Env) Fail(f *trace.Failure) {
+	report := *f
+	if f.Property == adapter.PropertyCloseLeak {
+		report.Notes = slices.Concat(f.Notes, e.describeUnclosed())
+	}
+	sendJSON(abi.KindFinding, &report)
+}
 
 // uptime returns the time since the process has started.
 func (e *Env) uptime() trace.Time { return time.Since(e.origin) }

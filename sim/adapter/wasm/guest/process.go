@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"time"
 
@@ -22,7 +23,7 @@ type process struct {
 	calls   int // calls in progress
 	cancels map[trace.OpID]context.CancelFunc
 	grants  map[trace.OpID]*heldGrant // the latest grant of each acquire
-	closing bool                      // Close was called
+	closes  int                       // how often Close was called
 	closed  bool                      // Close has returned
 	stock   stock
 }
@@ -149,15 +150,16 @@ func (p *process) release(in adapter.Input) {
 }
 
 func (p *process) shutdown(op trace.OpID) {
-	first := !p.closing
-	p.closing = true
+	p.closes++
+	number := p.closes
 	p.call(func() {
 		p.client.Close()
 		p.closed = true
-		if p.client.CheckLeaks && p.env.open > 0 {
-			abort(adapter.PropertyCloseLeak, "connection", "Close returned while a connection was open")
+		if p.client.CheckLeaks && p.env.hasOpenConn() {
+			note := fmt.Sprintf("call %d of Close returned while a connection was open", number)
+			abort(adapter.PropertyCloseLeak, "connection", append([]string{note}, p.env.describeUnclosed()...)...)
 		}
-		if first {
+		if number == 1 {
 			emit(&adapter.Effect{Kind: adapter.Return, Op: op, Outcome: trace.Closed})
 		}
 	})
@@ -165,7 +167,7 @@ func (p *process) shutdown(op trace.OpID) {
 
 // check looks for deadlocks and leaks while all goroutines wait.
 func (p *process) check(timerSet bool) {
-	if p.client != nil && p.client.CheckLeaks && !p.closing {
+	if p.client != nil && p.client.CheckLeaks && p.closes == 0 {
 		p.checkSockets()
 		if p.stock.rested {
 			p.takeStock()
@@ -195,8 +197,8 @@ func hasCollectedGarbage() bool {
 }
 
 // abort ends the run with a failure of the client.
-func abort(property, site, note string) {
-	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: []string{note}})
+func abort(property, site string, notes ...string) {
+	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: notes})
 }
 
 // The most bytes in a dump of the stacks: for a failure, which quotes only its start, and when the host asks for one.
