@@ -36,7 +36,8 @@ type target struct {
 // arguments, or copy and encode states for model checking.
 var targets = []target{
 	{dir: "client/demux", client: spec.Core, excluded: []string{
-		"core.go", "probes.go", "enum_string.go", "print.go", "sizes.go", "state.go", "encode.go", "options.go",
+		"core.go", "probes.go", "enum_string.go", "kind_string.go", "print.go", "sizes.go", "state.go",
+		"encode.go", "options.go",
 		"New", "copyFrom", "live",
 	}},
 	{dir: "client", prefix: "client/", client: wasm.Full},
