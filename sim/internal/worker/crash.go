@@ -3,6 +3,7 @@ package worker
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -14,29 +15,51 @@ import (
 // A crash is the end of a worker process that its job has caused. A hang is one kind of crash, because the watchdog
 // ends the process.
 type crash struct {
-	hang   bool          // the process exceeded a limit of time or memory
-	reason string        // one line
-	frames []stack.Frame // the top of the stack that the process printed; empty after a plain os.Exit
+	hang     bool          // the process exceeded a limit of time or memory
+	reason   string        // one line
+	panicked string        // the first line of the report of a panic, which has its value; otherwise empty
+	frames   []stack.Frame // the top of the stack that the process printed; empty after a plain os.Exit
 
 	simulatorTimeout bool // the limit of the hang was simulatorCPU
 }
 
-// fatalError matches the line in which the Go runtime says why it ends a process. Its first group is the text of a
-// fatal error, and its second the word "panic". Only one of them matches.
-var fatalError = regexp.MustCompile(`(?m)^(?:fatal error: (?:runtime: )?(.{1,100})|(panic): )`)
+// exitFatal is the status with which the Go runtime ends a process after a fatal error or a panic.
+const exitFatal = 2
 
-// newCrash works out why a worker process has ended, from its exit status and the end of its stderr.
-func newCrash(status int, stderr string) *crash {
-	c := &crash{frames: stack.Top(stderr), reason: fmt.Sprint("exit status ", status)}
+// crashHeadline matches the lines with which the Go runtime begins the report of a crash. Its first group is the text
+// of a fatal error, and its second the word "panic". Only one of them matches. A print without a newline can come
+// before it on the same line.
+var crashHeadline = regexp.MustCompile(
+	`(?:runtime: .*\n)*(?:fatal error: (?:runtime: )?(.{1,100})|(panic): ).*(?:\n\t.*)*`)
 
-	// A client could call os.Exit with the watchdog's status, but only the watchdog prints a stack first.
-	if (status == exitLimitExceeded || status == exitSimulatorTimeout) && c.frames != nil {
-		// Which limit an endless loop reaches first depends on the machine, so the reason does not name it.
+// cutCrashReport splits the output of a process that has exited with the given status into what it has printed by
+// itself, and the report of the Go runtime or the watchdog. reason is the headline of the report, in a few words. It is
+// empty if there is no report.
+func cutCrashReport(status int, output string) (printed, report, reason string) {
+	headlines := crashHeadline.FindAllStringSubmatchIndex(output, -1)
+	hasReport := status == exitFatal || status == exitLimitExceeded || status == exitSimulatorTimeout
+	if !hasReport || headlines == nil {
+		return output, "", ""
+	}
+
+	last := headlines[len(headlines)-1] // A print can have the same words.
+	return output[:last[0]], output[last[0]:], string(crashHeadline.ExpandString(nil, "$1$2", output, last))
+}
+
+// newCrash works out why a worker process has ended, from its exit status and the end of its output.
+func newCrash(status int, output string) *crash {
+	_, report, reason := cutCrashReport(status, output)
+	c := &crash{frames: stack.Top(report), reason: reason}
+	switch {
+	case report == "": // A client can call os.Exit with any status, even with that of the watchdog.
+		c.reason = fmt.Sprint("exit status ", status)
+	case reason == "panic":
+		c.panicked, _, _ = strings.Cut(report, "\n")
+	case status != exitFatal:
 		c.hang = true
 		c.simulatorTimeout = status == exitSimulatorTimeout
+		// Which limit an endless loop reaches first depends on the machine, so the reason does not name it.
 		c.reason = "the step does not return within its limits of CPU time and memory"
-	} else if m := fatalError.FindStringSubmatch(stderr); m != nil {
-		c.reason = m[1] + m[2]
 	}
 	return c
 }
@@ -73,6 +96,9 @@ func (c *crash) setFailure(res *sim.Result, b blame) {
 	} else {
 		SetFailure(res, b.verdict, b.crashProperty, "the step ends the process: "+c.reason)
 		res.Symptom = trace.Slug(c.reason) // A stack overflow and a call of os.Exit are different findings.
+	}
+	if c.panicked != "" {
+		res.Evidence = append(res.Evidence, c.panicked)
 	}
 	res.Evidence = append(res.Evidence, stack.Lines(c.frames)...)
 }

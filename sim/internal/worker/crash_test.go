@@ -102,3 +102,25 @@ func TestHangInOrphansEnds(t *testing.T) {
 	res := runIsolated(t, strangers("Orphans", func() { select {} }))
 	require.Equal(t, "hang", res.ID())
 }
+
+// A build with -cover writes its counters when it exits, which a process that is killed never does.
+func TestCloseLetsTheWorkerExit(t *testing.T) {
+	r := worker.NewRunner(sweep.Isolate(core.Default, "-test.run=^"+t.Name()+"$"))
+	_, err := r.Run(1, sim.Config{})
+	require.NoError(t, err)
+	process := r.Command()
+	require.NoError(t, r.Close())
+	require.True(t, process.ProcessState.Success(), "%v", process.ProcessState)
+}
+
+// A user needs the step of a panic in the simulator or a check to stop a debugger there.
+func TestPanicOutsideClientNamesItsStep(t *testing.T) {
+	res, err := worker.NewRunner(core.Default).Run(1, sim.Config{Event: func(e *trace.Event) {
+		if e.Step == 20 {
+			panic("simulator bug")
+		}
+	}})
+	require.NoError(t, err)
+	require.Equal(t, sim.InternalError, res.Verdict)
+	require.EqualValues(t, 20, res.Step)
+}

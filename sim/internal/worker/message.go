@@ -1,14 +1,6 @@
 package worker
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/base64"
-	"encoding/gob"
-	"fmt"
-	"io"
-	"strings"
-
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
@@ -35,9 +27,13 @@ type runJob struct {
 	SendEvents bool // the parent has a Config.Event
 	SendDraws  bool // the parent's Config.Source has to make the same draws as the copy
 
-	// Traced makes the worker send every event and every crossing, and buffer no message. That is slow, but the
-	// messages are then complete up to a crash.
+	// Traced makes the worker send the start of every step and every crossing, and buffer no message. That is slow, but
+	// the messages are then complete up to a crash.
 	Traced bool
+	// Shown is like Traced without the crossings. What the worker prints then arrives in its place among the events.
+	Shown bool
+
+	print func(line string) // if not nil, gets what the worker prints during the job; it stays in the parent
 }
 
 // A shrinkJob holds the arguments of Runner.Shrink.
@@ -58,6 +54,7 @@ type message struct {
 	Event    *trace.Event  // the argument of Config.Event
 	Draw     *draw
 	Crossing *crossing
+	Step     *stepStart
 	Progress *Shrinking
 	Poll     *poll
 	Path     []choice.Draw // the draws that have led a traced search to the call of the client that comes next
@@ -81,78 +78,14 @@ type (
 	}
 	// A crossing says that control passes from the simulator to the client, or back.
 	crossing struct{ InClient bool }
+	// A stepStart says that a step of the simulation begins.
+	stepStart struct {
+		Step int64
+		At   trace.Time
+	}
 	// A poll is the periodic report of a search.
 	poll struct {
 		States int // found so far
 		Count  int // the polls so far, including this one; see exploreJob.TraceFrom
 	}
 )
-
-// Messages form a gob stream on the worker's stdout. A client may write there too, for example through a logger, so the
-// stream is cut into lines of base64 that start with linePrefix.
-const (
-	linePrefix   = "\x00worker:"
-	lineBytesMax = 64 << 10 // a sender that has this much flushes it
-)
-
-// A sender encodes the messages of a worker process, and collects them into lines.
-type sender struct {
-	out     io.Writer
-	pending bytes.Buffer
-	encoder *gob.Encoder
-}
-
-func newSender(out io.Writer) *sender {
-	s := &sender{out: out}
-	s.encoder = gob.NewEncoder(&s.pending)
-	return s
-}
-
-// send adds m to the buffer, and writes the buffer only if it is full. A crash loses what has not been written.
-func (s *sender) send(m message) {
-	s.encode(m)
-	if s.pending.Len() >= lineBytesMax {
-		s.flush()
-	}
-}
-
-// sendNow writes m at once, after all that is buffered.
-func (s *sender) sendNow(m message) {
-	s.encode(m)
-	s.flush()
-}
-
-func (s *sender) encode(m message) {
-	if err := s.encoder.Encode(m); err != nil {
-		panic(err) // Every message has an encoding.
-	}
-}
-
-func (s *sender) flush() {
-	fmt.Fprintf(s.out, "%s%s\n", linePrefix, base64.StdEncoding.EncodeToString(s.pending.Bytes()))
-	s.pending.Reset()
-}
-
-// A lineReader reads the gob stream from the output of a sender.
-type lineReader struct {
-	in      *bufio.Reader
-	pending []byte
-}
-
-// Read implements io.Reader.
-func (r *lineReader) Read(p []byte) (n int, err error) {
-	for len(r.pending) == 0 {
-		line, err := r.in.ReadString('\n')
-		if err != nil {
-			return 0, err
-		}
-		// What comes before the prefix is output of the client. A line without a prefix leaves text empty.
-		_, text, _ := strings.Cut(line, linePrefix)
-		if r.pending, err = base64.StdEncoding.DecodeString(text); err != nil {
-			return 0, err
-		}
-	}
-	n = copy(p, r.pending)
-	r.pending = r.pending[n:]
-	return n, nil
-}

@@ -1,7 +1,7 @@
 package worker
 
 import (
-	"bufio"
+	"context"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -9,16 +9,19 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"sync"
 	"time"
 
 	"ticketing"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/tail"
 )
 
 const (
 	workerEnv   = "TICKETING_SWEEP_WORKER" // set in a worker process
 	attemptsMax = 3                        // how often a job is tried if signals keep killing its process
+
+	// exitTimeout is how long a process gets to exit by itself, after which it is killed.
+	exitTimeout = 5 * time.Second
 )
 
 // ErrProcess means that a worker process could not be started, or ended for a reason that no seed reproduces.
@@ -29,8 +32,13 @@ type process struct {
 	argv     []string
 	cmd      *exec.Cmd // nil unless the process is running
 	jobs     *gob.Encoder
-	messages *gob.Decoder
-	stderr   tail.Buffer
+	readEnd  *os.File       // of the pipe that is its stdout and stderr
+	pipe     *receiver      // reads from readEnd
+	messages *gob.Decoder   // reads from pipe
+	dismiss  func()         // asks the process to exit
+	waiter   sync.WaitGroup // the goroutine that waits for the process
+
+	hasPrinted bool // something was printed during a job, in this process or one that it has replaced
 }
 
 // newProcess returns the process for the runs of a. It returns nil if a names no worker command, or if its client is
@@ -78,14 +86,16 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 			continue
 		}
 		if !ready {
-			return outcome{}, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.stderr)
+			return outcome{}, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.pipe.recent)
 		}
-		return outcome{crash: newCrash(state.ExitCode(), string(p.stderr))}, nil
+		lastWords, _, _ := cutCrashReport(state.ExitCode(), string(p.pipe.held))
+		p.pipe.release(len(lastWords))
+		return outcome{crash: newCrash(state.ExitCode(), string(p.pipe.recent))}, nil
 	}
 	return outcome{}, fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
 }
 
-// start runs this executable as a worker process, with pipes for its jobs and its messages.
+// start runs this executable as a worker process, with one pipe for its jobs and another for all its output.
 func (p *process) start() error {
 	program, err := os.Executable()
 	if err != nil {
@@ -94,36 +104,51 @@ func (p *process) start() error {
 	if runtime.GOOS == "linux" {
 		program = "/proc/self/exe" // the same code, even if the file has been rebuilt meanwhile
 	}
-	cmd := exec.Command(program)
+	readEnd, writeEnd, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+
+	ctx, dismiss := context.WithCancel(context.Background())
+	cmd := exec.CommandContext(ctx, program)
 	cmd.Args = p.argv
 	cmd.Env = append(os.Environ(), workerEnv+"=1", "GOTRACEBACK=single")
-	p.stderr = nil
-	cmd.Stderr = &p.stderr
-	cmd.WaitDelay = 5 * time.Second // in case the client has passed stderr on to a process of its own
-
+	cmd.Stdout, cmd.Stderr = writeEnd, writeEnd
 	stdin, err := cmd.StdinPipe()
+	if err == nil {
+		// A worker exits at the end of its stdin. Unlike a kill, that lets a build with -cover write its counters.
+		cmd.Cancel = stdin.Close
+		cmd.WaitDelay = exitTimeout
+		err = cmd.Start()
+	}
 	if err != nil {
-		return err
+		dismiss()
+		return errors.Join(err, readEnd.Close(), writeEnd.Close())
 	}
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
+
 	go keepRunning(cmd.Process)
-	p.cmd = cmd
+	p.cmd, p.dismiss = cmd, dismiss
 	p.jobs = gob.NewEncoder(stdin)
-	p.messages = gob.NewDecoder(&lineReader{in: bufio.NewReader(stdout)})
+	p.readEnd, p.pipe = readEnd, newReceiver(readEnd)
+	p.messages = gob.NewDecoder(p.pipe)
+	p.waiter.Go(func() {
+		_ = cmd.Wait() // Its ProcessState says how it has ended.
+		// To close the pipe is not enough, because the client may have passed it on to a process of its own.
+		_, _ = writeEnd.WriteString(endLine)
+		writeEnd.Close()
+	})
 	return nil
 }
 
 // request sends j to the running process and receives its messages. ok is false if the process ends first.
 func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) {
-	if err := p.jobs.Encode(j); err != nil {
-		return reply{}, false
+	p.pipe.print = func(line string) {
+		p.hasPrinted = true
+		if j.Run != nil && j.Run.print != nil {
+			j.Run.print(line)
+		}
 	}
+	_ = p.jobs.Encode(j) // If the process has ended, receive notices.
 	return p.receive(handle)
 }
 
@@ -152,7 +177,11 @@ func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 
 // wait waits until the process has ended, and returns how it ended.
 func (p *process) wait() *os.ProcessState {
-	_ = p.cmd.Wait() // The state says how it ended.
+	p.pipe.drain()
+	p.waiter.Wait()
+	p.dismiss() // This only releases the context.
+	p.readEnd.Close()
+
 	state := p.cmd.ProcessState
 	p.cmd = nil
 	return state
@@ -161,7 +190,8 @@ func (p *process) wait() *os.ProcessState {
 // stop ends the process if it is running. p may be nil.
 func (p *process) stop() {
 	if p != nil && p.cmd != nil {
-		_ = p.cmd.Process.Kill() // It has nothing to save.
+		p.pipe.print = nil // The job is over.
+		p.dismiss()
 		p.wait()
 	}
 }

@@ -14,15 +14,23 @@ import (
 // This file has the parent's side of a single run in a worker process. The worker's side is server.runConfig.
 
 // runInWorker has the worker process run a seed. If the run ends the process, the result says where, and whose fault
-// that is. The Spec of c must be canonical.
-func (r *Runner) runInWorker(seed uint64, c sim.Config) (sim.Result, error) {
+// that is. The Spec of c must be canonical. onPrint, if not nil, gets each line that the run prints.
+func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (sim.Result, error) {
 	j, err := newRunJob(seed, c)
 	if err != nil {
 		return sim.Result{}, err
 	}
 
+	// Only the first attempt is shown. It gets as far as those that locate its crash, which would print it all again.
 	caller := &relay{config: &c}
-	end, err := r.process.do(job{Run: &j}, caller.handle)
+	first := j
+	if onPrint != nil {
+		first.Shown = true
+		first.print = func(line string) {
+			onPrint(trace.LogLine{Step: caller.current.Step, At: caller.current.At, Client: trace.None, Text: line})
+		}
+	}
+	end, err := r.process.do(job{Run: &first}, caller.handle)
 	res := end.Result
 	if end.crash != nil {
 		res, err = r.locateCrash(j, caller)
@@ -95,35 +103,21 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 	// first failure.
 	j.Config.FailFast = true
 
-	var last position
+	inClient := false // code of the client is running
+	caller.current = stepStart{}
 	end, err := r.process.do(job{Run: &j}, func(m *message) bool {
-		last.update(m)
+		if m.Crossing != nil {
+			inClient = m.Crossing.InClient
+		}
 		return caller.handle(m)
 	})
 	if end.crash != nil {
-		step := max(1, last.step) // Steps count from 1, but the crash can come before the first event.
+		step := max(1, caller.current.Step) // Steps count from 1, but the crash can come before the first.
 		spec := scenario.ForSeed(j.Config.Spec, j.Seed)
-		end.Result = sim.Result{Seed: j.Seed, Spec: spec, Step: step, Steps: step, At: last.at}
-		end.crash.setFailure(&end.Result, end.crash.blame(last.inClient))
+		end.Result = sim.Result{Seed: j.Seed, Spec: spec, Step: step, Steps: step, At: caller.current.At}
+		end.crash.setFailure(&end.Result, end.crash.blame(inClient))
 	}
 	return end, err
-}
-
-// A position says how far a traced run has come.
-type position struct {
-	step     int64      // the step of the latest event
-	at       trace.Time // the simulated time of the latest event
-	inClient bool       // code of the client is running
-}
-
-// update moves p to the point at which the worker has sent m.
-func (p *position) update(m *message) {
-	switch {
-	case m.Crossing != nil:
-		p.inClient = m.Crossing.InClient
-	case m.Event != nil:
-		p.step, p.at = m.Event.Step, m.Event.At
-	}
 }
 
 // A relay lets the source and the callbacks of a Config see a run that takes place in a worker process.
@@ -132,11 +126,15 @@ func (p *position) update(m *message) {
 // attempts, and passes each message on only once.
 type relay struct {
 	config    *sim.Config
-	delivered int // the highest message.Index that has been passed on
+	delivered int       // the highest message.Index that has been passed on
+	current   stepStart // the step that has begun last, if the job is Traced or Shown
 }
 
 // handle passes m on to the source or callback that it is for. It is a handler for process.do, and never ends the job.
 func (r *relay) handle(m *message) bool {
+	if m.Step != nil {
+		r.current = *m.Step
+	}
 	if m.Index <= r.delivered { // An earlier attempt has sent it, or its Index is 0 because it only serves tracing.
 		return true
 	}

@@ -6,11 +6,14 @@
 //
 //  1. The parent starts its own executable again, which calls [ServeIfWorker] early in main.
 //  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink or a search. The worker
-//     answers with messages on its stdout, the last of which is the reply. message.go has this protocol.
+//     answers with messages on its stdout, the last of which is the reply. message.go has this protocol, and pipe.go
+//     tells the messages from what the worker prints. The parent discards those prints, except in [Runner.Show].
 //  3. A watchdog in the worker ends the process if a step exceeds its limits of CPU time or memory.
 //  4. If the process ends without a reply, the parent runs the job again in a new one, traced. A traced job reports
 //     each step at once, and each crossing: each time that control passes from the simulator to the client or back. So
 //     the last messages say where it crashes, and whether the client or the simulator is to blame.
+//
+// A debugger sees only the process that it has started, so it needs the runs there; see [Debugged].
 //
 // A Sandboxed client needs no worker process. It runs as WebAssembly or as a child process, under limits of its own.
 //
@@ -35,8 +38,11 @@ type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
 
 	local   *sim.Runner
-	process *process            // nil unless the runs take place in a worker process
-	watch   func(inClient bool) // is told of every crossing; set only inside a worker process
+	process *process // nil unless the runs take place in a worker process
+
+	// These are set only inside a worker process.
+	watch  func(inClient bool) // is told of every crossing
+	onStep func(stepStart)     // is told of the start of every step
 }
 
 // NewRunner returns a Runner for the clients of a. It starts no process until one is needed.
@@ -68,15 +74,34 @@ func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 		return sim.Result{}, err
 	}
 	if r.process != nil {
-		return r.runInWorker(seed, c)
+		return r.runInWorker(seed, c, nil)
 	}
 	return r.runHere(seed, c), nil
 }
+
+// Show is like Run, for the one run that a user gets to see. If this process is [Debugged], the run takes place here.
+//
+// onPrint gets each line that the run prints in a worker process, in order with the calls of c.Event, and up to a
+// crash. A line also ends where an event or a step begins. What a run prints in this process is not intercepted.
+func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_ sim.Result, err error) {
+	if c.Spec, err = r.Spec(c.Spec); err != nil {
+		return sim.Result{}, err
+	}
+	if r.process != nil && !Debugged() {
+		return r.runInWorker(seed, c, onPrint)
+	}
+	return r.runHere(seed, c), nil
+}
+
+// HidesRuns reports whether the worker process has kept something from the user that [Runner.Show] would not: a job has
+// printed something, or a debugger is waiting for its breakpoints.
+func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
 // runHere runs a seed in this process. It turns a panic of the simulator or an error of the adapter into a result. The
 // Spec of c must be canonical, as [Runner.Spec] returns it.
 func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
+	var current stepStart
 	defer func() {
 		if v := recover(); v != nil {
 			frames := stack.OfPanic()
@@ -84,6 +109,7 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 			_ = r.local.Close() // The panic is the error to report.
 			r.local = sim.NewRunner(r.Adapter)
 			res = unfinished
+			res.Step, res.Steps, res.At = current.Step, current.Step, current.At
 			SetFailure(&res, sim.InternalError, property.SimulatorPanic, fmt.Sprint(v))
 			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
 			res.Symptom = trace.Slug(path.Base(frames[0].File)) // Unlike the line, the file name survives edits.
@@ -91,6 +117,12 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	}()
 
 	r.local.Watch = r.watch
+	r.local.OnStep = func(step int64, at trace.Time) {
+		current = stepStart{step, at}
+		if r.onStep != nil {
+			r.onStep(current)
+		}
+	}
 	res, err := r.local.Run(seed, c)
 	if err != nil {
 		res = unfinished

@@ -27,7 +27,7 @@ type server struct {
 }
 
 // ServeIfWorker returns at once unless this is a worker process. If it is, it runs the jobs that arrive on stdin with
-// the clients of a, and exits when the parent does. A step of a client that takes more than stepCPU is a hang.
+// the clients of a, and exits when stdin ends. A step of a client that takes more than stepCPU is a hang.
 func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	if os.Getenv(workerEnv) == "" {
 		return
@@ -47,7 +47,6 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	}
 
 	s := &server{sender: newSender(os.Stdout), primary: NewRunner(a), verifier: NewRunner(a), jobs: make(chan job)}
-	os.Stdout = os.Stderr // Keep what a client prints out of the stream of messages.
 	s.watchdog.stepCPU = stepCPU
 	s.primary.watch = s.reportCrossing
 	s.verifier.watch = s.reportCrossing
@@ -63,7 +62,7 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 }
 
 // readJobs passes the jobs on stdin to the channel, and exits the process when stdin ends. It goes on reading during a
-// job, so not even a hung process outlives its parent.
+// job, so the parent can abandon one, and not even a hung process outlives its parent.
 func readJobs(jobs chan<- job) {
 	stdin := gob.NewDecoder(os.Stdin)
 	for {
@@ -93,6 +92,11 @@ func (s *server) reportCrossing(entering bool) {
 func (s *server) handle(j job) (r reply) {
 	s.watchdog.begin(inSimulator)
 	s.traced = j.Run != nil && j.Run.Traced
+	s.primary.onStep = nil
+	if j.Run != nil && (j.Run.Traced || j.Run.Shown) {
+		s.primary.onStep = func(start stepStart) { s.sendNow(message{Step: &start}) }
+	}
+
 	switch {
 	case j.Batch != nil:
 		r.Sum = j.Batch.Run(s.primary, s.verifier)
@@ -117,7 +121,7 @@ func runOtherGoroutines() {
 // runConfig returns the Config of j, with a source and callbacks that send what they see to the parent.
 func (s *server) runConfig(j *runJob) sim.Config {
 	send := s.send
-	if j.Traced {
+	if j.Traced || j.Shown {
 		send = s.sendNow
 	}
 
@@ -141,17 +145,8 @@ func (s *server) runConfig(j *runJob) sim.Config {
 	if j.SendHeader {
 		c.Start = func(h *trace.Header) { sendNumbered(message{Header: h}) }
 	}
-	if j.SendEvents || j.Traced {
-		c.Event = func(e *trace.Event) {
-			if j.SendEvents && e.Step >= j.Config.EventsFrom {
-				sendNumbered(message{Event: e})
-			} else {
-				send(message{Event: e}) // It only tells the parent how far a traced run has come.
-			}
-		}
-	}
-	if j.Traced {
-		c.EventsFrom = 0 // The crash can be in any step.
+	if j.SendEvents {
+		c.Event = func(e *trace.Event) { sendNumbered(message{Event: e}) }
 	}
 	return c
 }
@@ -170,7 +165,7 @@ func (s sendingSource) Choose(label choice.Label, n int) int {
 	return s.Source.Choose(label, n)
 }
 
-// shrink runs j, and sends each report of its progress to the parent. To stop it, the parent kills the process.
+// shrink runs j, and sends each report of its progress to the parent. To stop it, the parent ends the process.
 func (s *server) shrink(j *shrinkJob) {
 	// Shrink returns an error if the file does not fail. The parent need not be told: it replays the best run that it
 	// knows of afterwards, and then finds the same.

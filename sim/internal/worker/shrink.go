@@ -19,6 +19,7 @@ func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.Sta
 type Shrinking struct {
 	Draws   []choice.Draw // the best run so far, or nil if it is the same as in the previous report
 	Steps   int64         // the part of the budget that is spent
+	Ended   bool          // this is the last report, which a search that crashes its process never makes
 	Minimal bool          // the search has ended because no single change shortens the run further
 }
 
@@ -76,7 +77,7 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking)
 		},
 	})
 	if err == nil {
-		report(Shrinking{Draws: best.Draws, Steps: reported, Minimal: best.Minimal})
+		report(Shrinking{Draws: best.Draws, Steps: reported, Ended: true, Minimal: best.Minimal})
 	}
 	return err
 }

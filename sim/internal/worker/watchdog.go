@@ -110,7 +110,9 @@ func (w *watchdog) enforceLimits() {
 			if stack == "" {
 				exitAfterGoexit()
 			}
-			if blockedState.MatchString(stack) { // A deadlock uses no CPU time, so charge it the time that has passed.
+			// A deadlock uses no CPU time, so charge it the time that has passed. But a print blocks too, for as long
+			// as the parent does not read, for example because its own output goes to a pager.
+			if blockedState.MatchString(stack) && !isStdoutFull() {
 				used = pollInterval
 			}
 			spent += used
@@ -122,9 +124,10 @@ func (w *watchdog) enforceLimits() {
 	}
 }
 
-// exit prints the stack of the goroutine that runs the jobs, and ends the process with the given status.
+// exit prints the stack of the goroutine that runs the jobs, and ends the process with the given status. The report
+// imitates a fatal error of the Go runtime, so that cutCrashReport tells it from what the client has printed.
 func (w *watchdog) exit(status int) {
-	fmt.Fprintf(os.Stderr, "\n\n%s\n", w.stack())
+	fmt.Fprintf(os.Stderr, "fatal error: limit exceeded\n\n%s\n\n", w.stack())
 	os.Exit(status)
 }
 
@@ -133,7 +136,7 @@ func (w *watchdog) exit(status int) {
 // runtime, so that newCrash takes the reason from them.
 func exitAfterGoexit() {
 	fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
-	os.Exit(2)
+	os.Exit(exitFatal)
 }
 
 // blockedState matches the stack of a goroutine that is waiting for something.
@@ -145,7 +148,7 @@ var waitsForSearchers = regexp.MustCompile(`^goroutine .*\[sync\.WaitGroup\.Wait
 
 // stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
 func (w *watchdog) stack() string {
-	dump := make([]byte, tail.Size) // The parent keeps no more than this of the process's stderr.
+	dump := make([]byte, tail.Size) // The parent keeps no more than this of what the process prints.
 	dump = dump[:runtime.Stack(dump, true)]
 	for s := range strings.SplitSeq(string(dump), "\n\n") {
 		if strings.HasPrefix(s, w.stackHeader) {
