@@ -119,7 +119,7 @@ func details(f *sweep.Finding) string {
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
 	if f.FaultyServer {
-		runs += "; all with a server that misbehaves, which does not excuse the client"
+		runs += "; each also has a faulty server, and --shrink shows whether the failure needs that"
 	}
 	return text + trace.Wrap(runs, 8)
 }

@@ -135,6 +135,11 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	if f != nil {
 		r.nameCall(first.N, f.Event.Client, f.Call)
 	}
+	if f != nil && f.Request != nil {
+		if n := r.findLast(first.N, func(e *trace.Event) bool { return sameEvent(e, f.Request) }); n > 0 {
+			r.event(n).lives.name()
+		}
+	}
 
 	// Two rounds lead from an acquire to its grant and on to another acquire that has the same token.
 	for range 2 {
@@ -204,12 +209,20 @@ func endsWait(e, from *Event) bool {
 }
 
 // markConnections marks the beginning and the end of each connection that has a marked event, and for the
-// clients of the evidence also what ended it.
+// clients of the evidence also what ended it. If the evidence is a Close, it does the same for the client's last
+// connection, which Close has to wait for.
 func (r *Recorder) markConnections(events, cited []*Event) {
 	used := map[int]bool{}
 	for _, e := range events {
 		used[e.Connection] = used[e.Connection] || e.Causal
 	}
+	if first := cited[0]; first.raw.Kind == trace.CloseCalled {
+		isDial := func(e *trace.Event) bool { return e.Kind == trace.DialStarted && e.Client == first.raw.Client }
+		if n := r.findLast(len(events), isDial); n > 0 {
+			used[r.event(n).Connection] = true
+		}
+	}
+
 	for _, c := range r.timeline.Connections {
 		if !used[c.ID] {
 			continue

@@ -342,3 +342,16 @@ func TestExcerptOfFatalStep(t *testing.T) {
 		}
 	}
 }
+
+// A Close that does not return has no event in common with any connection, but it waits for their ends.
+func TestExcerptOfStuckCloseHasTheLastConnection(t *testing.T) {
+	closing := false
+	s := firstFailure(t, editingCore{input: func(in *demux.Input) {
+		closing = in.Kind == demux.InputClose || closing && in.Kind != demux.InputAcquire
+		if closing && in.Kind == demux.InputClosed {
+			*in = demux.Input{Kind: demux.InputTick}
+		}
+	}}, sim.Spec{Scenario: "calm"})
+	require.Equal(t, "closes", s.Run.Property)
+	require.Regexp(t, `(?s)client \d dials .* has ended`, excerptOf(s))
+}

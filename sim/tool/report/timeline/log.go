@@ -27,6 +27,14 @@ type logWindow struct {
 	dropped int // because of LogLinesMax
 }
 
+// Log adds a line that was printed after the latest event of the run, and that has not come as an event itself.
+func (r *Recorder) Log(line trace.LogLine) {
+	if e := line.Event(); e.Step <= r.lastStep {
+		r.add(stamped{Event: *e})
+		r.limitLog(e)
+	}
+}
+
 // limitLog notes that e was recorded, and keeps the lines of logs in memory below twice [LogLinesMax].
 func (r *Recorder) limitLog(e *trace.Event) {
 	if e.Kind != trace.ClientLogged {

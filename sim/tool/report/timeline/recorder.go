@@ -33,6 +33,7 @@ type Recorder struct {
 	timeline  Timeline
 	header    trace.Header
 	now       trace.Time // time of the latest event
+	step      int64      // step of the latest event
 	positions []int      // positions[n-1] is the index of event n in timeline.Events
 	index     causeIndex
 	lives     lifeIndex
@@ -93,7 +94,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		}
 	}
 	config.Event = func(e *trace.Event) {
-		r.now = e.At
+		r.now, r.step = e.At, e.Step
 		from := r.history.Stamps()
 		r.history.Observe(e)
 		if e.Step <= r.lastStep {
@@ -106,6 +107,9 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 	}
 	return config
 }
+
+// Step returns the step of the latest event so far.
+func (r *Recorder) Step() int64 { return r.step }
 
 // Timeline returns the timeline of the recorded run, which has the given result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {

@@ -70,7 +70,8 @@ type Run struct {
 	Why       string   `json:"why,omitempty"`         // for a replay file, what its fuzzed runs have shown
 	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
 
-	LogDropped int `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax
+	ShrinkNote string `json:"shrink_note,omitempty"` // why there may be a shorter run than the shrunk one
+	LogDropped int    `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
