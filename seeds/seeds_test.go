@@ -25,7 +25,7 @@ import (
 var clients = map[sim.Spec]*adapter.Adapter{}
 
 func TestMain(m *testing.M) {
-	clients[sim.Spec{}] = sweep.Isolate(core.Default)
+	clients[sim.Spec{}] = sweep.Debuggable(sweep.Isolate(core.Default))
 	os.Exit(m.Run())
 }
 

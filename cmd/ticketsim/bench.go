@@ -37,6 +37,7 @@ func (c *benchCmd) Run(t *tool) error {
 	}
 
 	p := t.begin(work{unit: "runs"})
+	client = sweep.Debuggable(client)
 	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: c.Jobs.workers(), Progress: p.track})
 	p.end()
 	if err != nil {

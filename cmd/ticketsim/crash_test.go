@@ -60,6 +60,11 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		defer w.Close()
 		r.Fd() // makes the read a system call that blocks
 		r.Read(make([]byte, 1))
+	case "write":
+		r, w, _ := os.Pipe()
+		defer r.Close()
+		w.Fd() // makes the write a system call that blocks, like a print that nobody reads
+		w.Write(make([]byte, 16<<20))
 	case "block":
 		select {}
 	case "loop":

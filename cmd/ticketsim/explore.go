@@ -57,7 +57,7 @@ func (c *exploreCmd) Run(t *tool) error {
 		return err
 	}
 
-	session := sweep.NewSession(t.core)
+	session := sweep.NewSession(sweep.Debuggable(t.core))
 	defer session.Close()
 	total := explorationTotal{Scopes: len(scopes), Skipped: len(explore.Scopes()) - len(scopes)}
 	for _, scope := range scopes {
@@ -211,7 +211,8 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	inClient := property.IsCrash(v.Property) || v.Property == adapter.PropertyPanic ||
 		v.Property == adapter.PropertyDeterminism
 	if inClient && res.Verdict == sim.Pass {
-		v.Notes = slices.Insert(v.Notes, 0, "no single path shows this: the cores leak memory, or share some")
+		v.Notes = slices.Insert(v.Notes, 0,
+			"no single path shows this: the path passes by itself; look for memory that the cores leak or share")
 	} else if err != nil {
 		failure = exitWith(statusInternal, "%s: %v", x.Scope, err)
 	}
@@ -224,12 +225,12 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, res sim.Result, x *exploration) error {
 	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
 	r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: res, File: file}
-	if shrunk, minimal, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
-		r.originalSteps, r.minimal = file.Step, minimal
+	if shrunk, note, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
+		r.originalSteps, r.shrinkNote = file.Step, note
 		file = shrunk
 	}
 	run := c.runFlags(x.Scope)
-	run.replay(session, file, r)
+	run.show(t, session, file, r)
 
 	var err error
 	if run.Record != "" {

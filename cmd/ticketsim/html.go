@@ -18,7 +18,7 @@ func (c *runCmd) writePage(s *sweep.Session, original, shrunk *replay.File, comm
 	commands := []string{command}
 	if shrunk.Step < original.Step {
 		files = []*replay.File{shrunk, original}
-		commands = []string{command + " --shrink", command}
+		commands = []string{command + c.shrinkFlag(), command}
 	}
 
 	r := report.Explain(s, files...)

@@ -77,14 +77,25 @@ func newTool(client *adapter.Adapter) *tool {
 	isolated := sweep.Isolate(client) // does not return in a worker process
 	report.Program = invocation()
 	stderr := newTerminal()
+	if sweep.Debugged() {
+		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so a fatal error or a hang of the core is not caught")
+	}
 	return &tool{
 		ctx:    untilSignal(),
 		stdin:  os.Stdin,
-		out:    bufio.NewWriter(results{terminal: stderr, stdout: os.Stdout}),
+		out:    bufio.NewWriter(results{terminal: stderr, stdout: reserveStdout()}),
 		stderr: stderr,
 		core:   isolated,
 		guests: map[sim.Spec]*adapter.Adapter{},
 	}
+}
+
+// reserveStdout returns the standard output, and makes os.Stdout write to stderr. A print that somebody has added to
+// the simulator or a check then cannot spoil the results, such as JSON.
+func reserveStdout() io.Writer {
+	stdout := *os.Stdout
+	*os.Stdout = *os.Stderr // A logger may have kept the pointer, so it is not enough to assign another.
+	return &stdout
 }
 
 // invocation returns how the user can start this program again from the current directory.

@@ -24,10 +24,11 @@ import (
 type runCmd struct {
 	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
 
-	Shrink bool   `help:"Shrink the failure and print the minimal counterexample."`
-	HTML   string `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
-	Record string `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
-	Trace  bool   `help:"Print every event."`
+	Shrink       bool       `help:"Shrink the failure and print the shortest counterexample that is found."`
+	ShrinkEffort effortFlag `placeholder:"N" help:"Like --shrink, but search up to N times as long."`
+	HTML         string     `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
+	Record       string     `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
+	Trace        bool       `help:"Print every event."`
 	specFlags
 
 	Stacks  bool   `group:"output" help:"Print the stacks of a guest's goroutines at the step of the violation."`
@@ -37,8 +38,23 @@ type runCmd struct {
 	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/tool/report/timeline."`
 }
 
+// An effortFlag is the value of --shrink-effort, or 0 if that is absent.
+type effortFlag int
+
+// effortMax keeps the budget far from an overflow. It lasts for months.
+const effortMax = 1_000_000
+
+// Validate is the kong hook that checks the value.
+func (n effortFlag) Validate() error {
+	if n < 1 || n > effortMax {
+		return fmt.Errorf("%d is not in 1..%d", n, effortMax)
+	}
+	return nil
+}
+
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
+	c.Shrink = c.Shrink || c.ShrinkEffort > 0
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags}
 		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
@@ -47,7 +63,7 @@ func (c *runCmd) Run(t *tool) error {
 		return c.runDirectory(t)
 	}
 
-	r := &runReport{timeline: &timeline.Timeline{}}
+	r := &runReport{timeline: &timeline.Timeline{}, traced: c.Trace}
 	err := c.runOne(t, r)
 	if c.Bisect {
 		return bisectError(r, err)
@@ -100,7 +116,8 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 	file := r.Replayed.File
 	shrunk := file
 	if c.Shrink || c.HTML != "" {
-		shrunk, r.minimal, err = t.shrink(s, file) // The page can do without a shrunk run.
+		s.ShrinkEffort = int(c.ShrinkEffort)
+		shrunk, r.shrinkNote, err = t.shrink(s, file) // The page can do without a shrunk run.
 	}
 	if err := c.writePage(s, file, shrunk, r.Command); err != nil {
 		return err
@@ -113,15 +130,26 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 	case err != nil:
 		return fmt.Errorf("--shrink: %w", err)
 	default:
+		if shrunk.Step < file.Step {
+			shrunk.Comment = "" // That of a replay file describes the longer run.
+		}
 		r.originalSteps = file.Step
 		file = shrunk
-		r.Command += " --shrink"
+		r.Command += c.shrinkFlag()
 	}
 
-	if file.Verdict != sim.Pass || c.needsEvents() {
-		c.replay(s, file, r)
+	if file.Verdict != sim.Pass || c.needsEvents() || s.HidesRuns() {
+		c.show(t, s, file, r)
 	}
 	return nil
+}
+
+// shrinkFlag returns what has to be appended to a command to get the same shrunk run.
+func (c *runCmd) shrinkFlag() string {
+	if c.ShrinkEffort > 0 {
+		return fmt.Sprint(" --shrink-effort ", c.ShrinkEffort)
+	}
+	return " --shrink"
 }
 
 // needsEvents reports whether a flag asks for more than the summary of a run that passes.
@@ -140,12 +168,13 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	return nil
 }
 
-// shrink calls s.Shrink and shows its progress.
-func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, minimal bool, err error) {
+// shrink calls s.Shrink and shows its progress. The note says why there may be a shorter run, or is empty.
+func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, note string, err error) {
 	p := t.begin(work{unit: "shrink steps", atMost: true})
 	defer p.end()
 	s.Progress = p.track
-	return s.Shrink(t.ctx, f)
+	shrunk, end, err := s.Shrink(t.ctx, f)
+	return shrunk, end.Note(s.ShrinkEffort), err
 }
 
 // decide runs the target, and fills in the outcome of r. It returns a session for the client of the target.
@@ -231,7 +260,8 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 
 	isShort := first.Steps <= timeline.StepsMax
 	willShrink := first.Fails() && (c.Shrink || c.HTML != "")
-	if property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
+	isCutOff := first.Property == property.AdapterError // A recording would have only some of the draws.
+	if isCutOff || property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
 		return replay.OfSeed(&first), first, nil
 	}
 
@@ -245,16 +275,25 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	return file, second, err
 }
 
-// replay runs file, which is the run that has decided r or its shrunk form, and collects the events that the flags ask
-// for.
-func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
-	var config sim.Config
+// show runs file, which is the run that has decided r or its shrunk form, and collects the events that the flags ask
+// for. Of all the runs of a command, this is the one whose prints appear, and in which a debugger stops.
+func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport) {
+	// A print or a breakpoint may be in code that only the repetitions call, such as CopyFrom.
+	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
 	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A verdict can rest on any earlier event.
 		config.EventsFrom = max(0, r.Result.Steps-timeline.StepsMax)
 	}
 
 	recorder := timeline.NewRecorder(file)
-	again, res, _ := file.Replay(s, recorder.Config(config))
+	onPrint := func(line trace.LogLine) {
+		// A trace has only the first run, and the steps start again in a repetition.
+		if c.Trace && line.Step >= recorder.Step() {
+			recorder.Log(line)
+		} else {
+			t.showPrint(line)
+		}
+	}
+	again, res, _ := file.Replay(s.Showing(onPrint), recorder.Config(config))
 	// With a client that is not deterministic, this run may end in another way. No failure may get lost by that.
 	if res.ID() == r.Result.ID() || !r.State.Fails() {
 		r.Result, r.Replayed.File = res, again
@@ -270,13 +309,25 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) {
 
 	switch {
 	case c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0):
-		r.stream = func(show func(timeline.Event)) {
-			// The outcome is known by now.
-			_, _, _ = file.Replay(s, sim.Config{Event: func(e *trace.Event) { show(timeline.Detail(e)) }})
-		}
+		r.stream = func(show func(timeline.Event)) { streamTrace(s, file, show) }
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
 	case r.State.Fails():
 		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
+}
+
+// streamTrace runs file once more, and passes all its events and prints to show.
+func streamTrace(s *sweep.Session, file *replay.File, show func(timeline.Event)) {
+	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
+	runner := s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
+	if sweep.Debugged() { // The debugger has already stopped in this run, and its prints have appeared.
+		runner = s
+	}
+	_, _, _ = file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is known by now.
+}
+
+// showPrint passes on a line that a run has printed, apart from a trace.
+func (t *tool) showPrint(line trace.LogLine) {
+	fmt.Fprintf(t.stderr, "step %d: %s\n", line.Step, line.Text)
 }

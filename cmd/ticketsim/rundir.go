@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"ticketing/sim"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -82,5 +83,8 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 	r.Command = report.ReplayCommand(r.File, file.Spec)
 	r.Replayed = s.Replay(file, false)
 	r.Build = s.Build()
+	if s.HidesRuns() {
+		_, _, _ = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is known by now.
+	}
 	return replayError(&r.Replayed)
 }

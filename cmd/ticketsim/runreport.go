@@ -26,12 +26,13 @@ type runReport struct {
 	Command string   `json:"command"`         // command line that reproduces the run
 
 	seeded        bool // the replay file holds only a seed
+	traced        bool // --trace
 	timeline      *timeline.Timeline
 	history       *model.History
 	shown         []*timeline.Event               // events to print
 	stream        func(show func(timeline.Event)) // runs again, for a trace that is too long to keep; or nil
 	originalSteps int64                           // length of the run before shrinking; 0 without --shrink
-	minimal       bool                            // the shrinker finished within its budget
+	shrinkNote    string                          // why there may be a shorter run than the shrunk one; may be empty
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -109,13 +110,12 @@ func (r *runReport) printDetails(w io.Writer) {
 	}
 
 	if r.originalSteps > 0 {
-		caveat := ""
-		if !r.minimal {
-			caveat = "; there may be a shorter run"
-		}
-		heading := fmt.Sprintf("shrunk from %s to %s, with %s%s:", report.Plural(r.originalSteps, "step"),
-			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected), caveat)
-		fmt.Fprint(w, trace.Wrap(heading, 0), r.timeline.Text())
+		heading := fmt.Sprintf("shrunk from %s to %s, with %s:", report.Plural(r.originalSteps, "step"),
+			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected))
+		fmt.Fprint(w, trace.Wrap(heading, 0))
+	}
+	if r.originalSteps > 0 && !r.traced {
+		fmt.Fprint(w, r.timeline.Text())
 	} else {
 		r.timeline.WriteText(w, slices.Values(r.shown))
 	}
@@ -128,6 +128,9 @@ func (r *runReport) printDetails(w io.Writer) {
 	}
 	printStacks(w, r.timeline.Stacks)
 
+	if r.shrinkNote != "" {
+		fmt.Fprintln(w, r.shrinkNote)
+	}
 	if failed {
 		fmt.Fprintln(w, r.Command)
 	}
@@ -168,6 +171,7 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run.Build = r.Build.String()
 	run.Command = r.Command
 	run.Shrunk = r.originalSteps
+	run.ShrinkNote = r.shrinkNote
 	if r.File != "" {
 		run.State, run.Why = string(r.State), r.Why
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
-// outcome; and ticketcrash, whose core is crashingStep.
+// outcome; and ticketcrash, whose core is crashingStep, and prints what $PRINT says.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": scripted(func() *adapter.Adapter { return core.Default }),
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 			return a
 		}),
 		"ticketcrash": scripted(func() *adapter.Adapter {
-			a := core.New(demuxtest.New(crashingStep))
+			a := core.New(demuxtest.New(printingStep))
 			a.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
 			return a
 		}),

@@ -117,7 +117,8 @@ func (c *clientFlag) UnmarshalText(text []byte) error {
 
 func isBuiltIn(client string) bool { return client == spec.Core || client == wasm.Full }
 
-// client returns the client of s, which it compiles if necessary. The flags must permit it.
+// client returns the client of s, which it compiles if necessary. The flags must permit it. The core has its worker
+// processes even under a debugger; see [sweep.Debuggable].
 func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	if err := named.permit(s); err != nil {
 		return nil, err
@@ -157,6 +158,9 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 }
 
 // session is like client, but returns a session, which the caller closes.
+//
+// It has a worker process even under a debugger. To report on one seed takes several runs, and thousands to shrink it.
+// Breakpoints must be hit only in the run whose steps the report names, which is the one of Session.Showing.
 func (t *tool) session(s sim.Spec, named clientFlags) (*sweep.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {

@@ -61,7 +61,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
 	}
-	r, err := c.sweep(t, plan, client)
+	r, err := c.sweep(t, plan, sweep.Debuggable(client))
 	if r == nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // isolate gives a client worker processes that run the tests up to t, and no other subtest of its parent. In such a
-// process it does not return.
+// process it does not return. Under a debugger, the client stays in this process.
 func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
 	args := []string{"-test.run=" + pattern(t)}
 	flag.Visit(func(f *flag.Flag) {
@@ -20,7 +20,7 @@ func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
-	return sweep.Isolate(a, args...)
+	return sweep.Debuggable(sweep.Isolate(a, args...))
 }
 
 // pattern returns the value of the flag -run that selects t alone.

@@ -206,11 +206,15 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	files := []*replay.File{original}
 	ctx, cancel := context.WithTimeout(t.Context(), shrinkTimeout)
 	defer cancel()
-	if shrunk, _, err := s.Shrink(ctx, original); err == nil && shrunk.Step < original.Step {
+	shrunk, end, err := s.Shrink(ctx, original)
+	if err == nil && shrunk.Step < original.Step {
 		files = []*replay.File{shrunk, original}
 		_, res, _ = shrunk.Replay(s, sim.Config{})
 	}
 	description := report.Describe(&res) + fmt.Sprintf("    of seed %d\n", res.Seed)
+	if note := end.Note(1); note != "" {
+		description += "    " + note + "\n"
+	}
 
 	command := fmt.Sprintf("go test -artifacts -run '%s'", pattern(t))
 	page := report.Explain(s, files...)

@@ -127,7 +127,7 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	}
 
 	// It is no error if the run cannot be shrunk, as for a crash. The whole recording is then saved, if it fits.
-	short, _, err := session.Shrink(ctx, file)
+	short, end, err := session.Shrink(ctx, file)
 	switch {
 	case err == nil && isSmall(short):
 		file, res, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
@@ -141,6 +141,9 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	file.Locate(session)
 	file.Build = s.current.Build
 	file.Comment = s.comment(session, file, &res)
+	if note := end.Note(1); note != "" {
+		file.Comment += note + "\n"
+	}
 	return file.Save(f.ReplayFile)
 }
 

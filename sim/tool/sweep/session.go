@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"ticketing"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/explore"
 	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/worker"
+	"ticketing/sim/tool/replay"
 )
 
 // ErrDriver means that a driver could not be tested, for example because it broke the protocol in which it talks
@@ -54,11 +56,30 @@ func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	return &isolated
 }
 
+// Debugged reports whether this process was started by a debugger, or by another tracer such as strace. It asks the
+// operating system, unless the environment variable TICKETING_DEBUGGER is 1 or 0.
+func Debugged() bool { return worker.Debugged() }
+
+// Debuggable undoes [Isolate] if this process is [Debugged], and otherwise returns a. All runs of the result then take
+// place in this process, where breakpoints are hit. No watchdog limits them, so a pause is no hang, and a crash of the
+// client is one of this process.
+func Debuggable(a *adapter.Adapter) *adapter.Adapter {
+	if !Debugged() {
+		return a
+	}
+	here := *a
+	here.Worker = nil
+	return &here
+}
+
 // A Session runs, replays and shrinks single simulations. Unlike a [sim.Runner], it turns panics and crashes into
 // results, so that their seeds are not lost. A Session is not safe for concurrent use.
 type Session struct {
 	// Progress, if not nil, is called periodically by Shrink, with the steps that it has spent and its budget.
 	Progress func(done, total uint64)
+	// ShrinkEffort multiplies the budget of Shrink; 0 means 1. The budget counts steps, so the same effort gives the
+	// same result on every machine.
+	ShrinkEffort int
 
 	runner *worker.Runner
 }
@@ -89,6 +110,33 @@ func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdo
 // with some delay. If it crashes or hangs, they see it up to that point, and the result is [sim.Result.Crashed].
 // c.Source must then be nil or supported by choice.TakeSnapshot.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
+
+// Showing returns a runner for the one run that a user gets to see. Its runs are those of [Session.Run], but a worker
+// process hides nothing of them:
+//
+//   - onPrint gets each line that the client, the simulator or a check prints there, by whichever means. The lines
+//     come in order with the calls of Config.Event, and include the last ones before a crash.
+//   - If this process is [Debugged], the runs take place here instead, as with [Debuggable].
+//
+// What a run prints in this process is not intercepted.
+func (s *Session) Showing(onPrint func(trace.LogLine)) replay.Runner {
+	return showing{s.runner, onPrint}
+}
+
+// showing is the runner that [Session.Showing] returns.
+type showing struct {
+	runner  *worker.Runner
+	onPrint func(trace.LogLine)
+}
+
+// Run implements [replay.Runner].
+func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
+	return s.runner.Show(seed, c, s.onPrint)
+}
+
+// HidesRuns reports whether it is worth repeating a run of s with [Session.Showing]: something was printed in its
+// worker process, or it has one although this process is [Debugged].
+func (s *Session) HidesRuns() bool { return s.runner.HidesRuns() }
 
 // Explore model-checks the session's client on a scope, which is a configuration small enough to visit all its states.
 // It takes the arguments of [explore.Run], but ignores Options.Watch.

@@ -50,9 +50,9 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	same, minimal, err := s.Shrink(canceled, long)
+	same, end, err := s.Shrink(canceled, long)
 	require.NoError(t, err)
-	require.False(t, minimal)
+	require.Equal(t, sweep.Interrupted, end)
 	require.Equal(t, long.Step, same.Step)
 }
 
