@@ -20,7 +20,7 @@ import (
 const readmeFile = "../../README.md"
 
 // guides are the other documents with examples. Their output is not shown.
-var guides = []string{"../../client/README.md", "../../cmd/ticketsim/README.md"}
+var guides = []string{"../../client/README.md", manualFile}
 
 var update = flag.Bool("update", false, "rewrite the output shown in README.md")
 
