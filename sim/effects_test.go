@@ -12,8 +12,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/summary"
 )
 
 func connOf(e *trace.Event) string { return fmt.Sprint(e.Client, e.Incarnation, e.Conn) }

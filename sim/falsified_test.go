@@ -9,8 +9,8 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // change changes one outcome that a client reports.

@@ -11,9 +11,9 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // With the invariants off, the history alone exposes a client that claims to know too much.

@@ -7,8 +7,8 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 // Each violation of a run becomes its failure once those before it are known, even if it breaks the same rule.

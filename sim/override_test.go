@@ -13,8 +13,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/summary"
 )
 
 // faultsOf runs some seeds, which must pass, and counts their faults by name.

@@ -8,8 +8,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 const (

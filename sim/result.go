@@ -12,10 +12,10 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
+	"ticketing/sim/summary"
 )
 
 // Result is the verdict on one simulation, with its reasons.

@@ -15,12 +15,12 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/coverage"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 // deaf is a client that drops every tenth input from the network.

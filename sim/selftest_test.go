@@ -10,9 +10,9 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // The run goes on after the server's fault even with FailFast, so that "ticketsim run" sees what a sweep saw.

@@ -16,8 +16,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 // Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error

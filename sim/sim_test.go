@@ -12,10 +12,10 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // seedsOf returns the number of seeds to run per scenario: $SEEDS if it is set, otherwise few.

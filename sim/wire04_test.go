@@ -9,8 +9,8 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 func TestWire04PassesACorrectClient(t *testing.T) {

@@ -16,8 +16,11 @@ const (
 	deterministic patterns = "client/demux/... client/wire/... network/... model/... checker/... sim/..."
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
-	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/engine/explore sim/internal/worker " +
-		"sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache sim/example/..."
+	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/example/... " +
+		"sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache"
+
+	// This part of sim/tool is not exempt, because a seed must shrink to the same run everywhere.
+	shrinker patterns = "sim/tool/internal/shrink"
 
 	// Deterministic packages must not import these.
 	forbidden patterns = "C context crypto/rand hash/maphash log/... math/rand/... net/... os/... runtime/... " +

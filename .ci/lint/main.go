@@ -80,7 +80,7 @@ func lint(root string) ([]string, error) {
 		if judges.match(local(p)) && !clients.match(local(p)) {
 			checkCodec(r, p)
 		}
-		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) {
+		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) || shrinker.match(local(p)) {
 			checkDeterministic(r, p)
 		}
 	}

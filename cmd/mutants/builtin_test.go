@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/rule"
-	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/explore"
 )
 
 // builtIn returns the built-in mutants by name. Whether they still apply is left to "mutants --dry-run", so that go

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // operators maps each binary operator to its replacement.

@@ -72,7 +72,7 @@ import (
 	"syscall"
 	"time"
 
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 
 	"github.com/alecthomas/kong"
 )

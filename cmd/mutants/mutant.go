@@ -11,7 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"ticketing/model/rule"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // packageDir is the directory of this package, relative to the module root.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
 )

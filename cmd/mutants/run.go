@@ -20,9 +20,9 @@ import (
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/model/rule"
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // selects reports whether to run a mutant whose name matches. The others are still compiled, so that different

@@ -8,8 +8,8 @@ import (
 
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // enterMiniature changes to the module of testdata/outcomes.txtar.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ticketing/model/rule"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // killedRows is the number of rows up to which killed mutants are listed without --all. They fit on one screen.

@@ -6,7 +6,7 @@ import (
 
 	"ticketing/cmd/mutants/internal/job"
 	"ticketing/model/rule"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
 )

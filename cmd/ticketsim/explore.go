@@ -14,9 +14,9 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/explore"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"

@@ -11,8 +11,8 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/explore"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
+	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/report"
 )
 

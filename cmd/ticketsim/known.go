@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
 

@@ -8,8 +8,8 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/explore"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/explore"
 )
 
 type listCmd struct {

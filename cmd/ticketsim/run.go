@@ -14,7 +14,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"

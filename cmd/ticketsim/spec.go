@@ -14,7 +14,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
 

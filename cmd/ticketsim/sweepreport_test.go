@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/tool/sweep"
 )
 

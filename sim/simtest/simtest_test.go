@@ -17,9 +17,9 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )

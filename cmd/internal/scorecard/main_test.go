@@ -13,7 +13,7 @@ import (
 	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"

@@ -14,8 +14,8 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/model/trace"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 //go:embed page.md.tmpl

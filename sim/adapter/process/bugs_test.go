@@ -13,8 +13,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable)").Output)

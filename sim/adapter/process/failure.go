@@ -7,9 +7,9 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/internal/lines"
-	"ticketing/sim/internal/clientlog"
 )
 
 var errNotReady = errors.New(`the driver waits without being ready; ` +

@@ -11,10 +11,9 @@ import (
 	"time"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/internal/lines"
-	"ticketing/sim/internal/clientlog"
-	"ticketing/sim/internal/tail"
 )
 
 // ErrCrashed means that the client of a [Live] driver has crashed.
@@ -31,7 +30,7 @@ type Live struct {
 	Traits trace.Traits // as the driver announced them
 
 	stdin  io.Writer
-	stderr tail.Buffer
+	stderr clientlog.Tail
 	ended  context.Context // its cause is the first failure, or context.Canceled after Close
 	end    context.CancelCauseFunc
 	reap   func() // kills the driver and waits for it; may be called again
@@ -39,7 +38,7 @@ type Live struct {
 	mu     sync.Mutex
 	last   uint64
 	open   map[uint64]liveCall
-	logged tail.Buffer // the lines of stdout that are not part of the protocol
+	logged clientlog.Tail // the lines of stdout that are not part of the protocol
 }
 
 type liveCall struct {

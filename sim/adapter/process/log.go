@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/internal/lines"
-	"ticketing/sim/internal/clientlog"
 )
 
 // javaNotice matches the line with which Java confirms the settings of the preload library.

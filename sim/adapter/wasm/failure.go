@@ -8,7 +8,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/clientlog"
+	"ticketing/sim/adapter/internal/clientlog"
 )
 
 // linesMax is how many lines of stack traces a hang or a leak quotes.

@@ -17,8 +17,8 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/wasm/internal/abi"
-	"ticketing/sim/internal/clientlog"
 )
 
 const (

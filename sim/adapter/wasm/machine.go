@@ -16,8 +16,8 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/wasm/internal/abi"
-	"ticketing/sim/internal/clientlog"
 )
 
 // runtimeEnv configures the guest's runtime. Most runs end before their garbage matters. Stacks must not shrink,

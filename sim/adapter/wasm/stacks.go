@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"ticketing/sim/internal/clientlog"
+	"ticketing/sim/adapter/internal/clientlog"
 )
 
 // stackLinesMax bounds the result of Stacks.

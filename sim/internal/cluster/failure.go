@@ -10,8 +10,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/stack"
+	"ticketing/sim/property"
 )
 
 // ending is what is known about the result of a run, apart from the invariants.

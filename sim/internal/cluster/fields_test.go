@@ -11,10 +11,10 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
+	"ticketing/sim/spec"
 )
 
 // recorded is what the model checker takes for a state.

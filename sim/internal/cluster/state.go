@@ -8,8 +8,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/engine/state"
+	"ticketing/sim/property"
 )
 
 // CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same adapter, whose clients implement

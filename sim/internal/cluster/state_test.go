@@ -19,10 +19,10 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // collectTrace collects the sentences of all further events of w.

@@ -10,10 +10,10 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // The probe of a fault counts the events that name it.

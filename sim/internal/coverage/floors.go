@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"ticketing/model/fault"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 // A floor says within how many seeds of which scenario a probe must be hit.

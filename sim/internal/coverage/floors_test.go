@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/probe"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
 )
 
 func TestFloorsNameProbesAndScenarios(t *testing.T) {

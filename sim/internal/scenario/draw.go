@@ -8,8 +8,8 @@ import (
 	"ticketing/model/wire03"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 const ms = time.Millisecond

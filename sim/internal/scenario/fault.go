@@ -8,8 +8,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // This file turns the rows of package fault into the rates of one run.

@@ -10,7 +10,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // Slow clients get unusual fields too, as far as they can take them.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/model/fault"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // Mixed returns the scenario that [spec.Mix] selects for a seed. Consecutive seeds spread evenly over the scenarios.

@@ -12,7 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // Even a driver, whose keys are the most restricted, gets runs with two keys that each kind of tidying would merge.

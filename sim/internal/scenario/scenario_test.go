@@ -16,9 +16,9 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // forEachRun calls check with the parameters and the draws of the first seeds of every scenario.

@@ -9,8 +9,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // A finder searches a scope for a path that has some events in a given order, possibly with others between them.

@@ -22,10 +22,10 @@ import (
 	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/scenario"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/tool/internal/worker"
 )
 
 // The number of seeds of each outage, counting from 0.

@@ -16,8 +16,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 )
 
 // maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes. It has room for

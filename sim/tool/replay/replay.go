@@ -31,8 +31,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/property"
 )
 
 // A File is a recorded run with its expected result.

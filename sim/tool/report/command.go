@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/sweep"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
 

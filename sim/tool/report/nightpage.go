@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )

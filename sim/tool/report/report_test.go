@@ -15,9 +15,9 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/tool/sweep"
 )
 

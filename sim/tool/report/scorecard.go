@@ -7,9 +7,9 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/model/trace"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 	"ticketing/sim/tool/sweep"
 )
 

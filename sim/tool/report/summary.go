@@ -11,7 +11,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/summary"
 )
 
 // A row is a labeled list. Every format renders summaries and parameters from rows, so that all say the same. A

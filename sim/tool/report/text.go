@@ -11,7 +11,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/sweep"

@@ -6,7 +6,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/tool/internal/worker"
 )
 
 // A batch is consecutive seeds of one Spec. A worker process can run it on its own, and send back only its Sum.

@@ -7,8 +7,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/internal/coverage"
+	"ticketing/sim/summary"
 )
 
 // A Chunk is the result of consecutive seeds of one Spec on one build. The type also serves for a sum of such chunks,

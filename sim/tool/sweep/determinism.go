@@ -5,8 +5,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/internal/worker"
 )
 
 // symptomNotReproducible marks a failure that a sweep has seen, but that its seed does not show by itself.

@@ -6,7 +6,7 @@ import (
 	"log"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
 

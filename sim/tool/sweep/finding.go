@@ -9,7 +9,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/summary"
 )
 
 // A Finding is a failure with its own [sim.Result.ID]. Either seeds of the current build have hit it, or a [Store]

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // This file deals with known violations. A [spec.Known] is a list of entries. Each entry is the ID of a violation, or

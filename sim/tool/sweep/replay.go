@@ -8,8 +8,8 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // A Plan records what a sweep was asked to run, so that a report can tell which seeds are missing.

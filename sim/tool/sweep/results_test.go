@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 )
 
 // logOf returns a new directory whose log has the given entries.

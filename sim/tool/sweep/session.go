@@ -13,9 +13,9 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/explore"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/explore"
+	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 )
 

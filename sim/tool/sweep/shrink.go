@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/scenario"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
 

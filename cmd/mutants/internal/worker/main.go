@@ -19,7 +19,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/sweep"
 )
 

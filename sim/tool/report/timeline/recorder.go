@@ -10,9 +10,9 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 )
 

@@ -31,7 +31,7 @@ package timeline
 import (
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/summary"
+	"ticketing/sim/summary"
 )
 
 // formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.

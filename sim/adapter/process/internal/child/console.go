@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"ticketing/sim/internal/clientlog"
+	"ticketing/sim/adapter/internal/clientlog"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/worker"
+	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/sweep"
 )
 

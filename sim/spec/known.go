@@ -10,7 +10,7 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/model/trace"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
 )
 
 // Known is a list of accepted violations. The result of a run lists them, but the run goes on and

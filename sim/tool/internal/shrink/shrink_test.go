@@ -8,7 +8,7 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/shrink"
+	"ticketing/sim/tool/internal/shrink"
 )
 
 var (

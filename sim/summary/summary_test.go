@@ -13,8 +13,8 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/engine/summary"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/summary"
 )
 
 func summaryOf(t *testing.T, seeds uint64, c sim.Config) (sum summary.Summary) {

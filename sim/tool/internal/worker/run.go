@@ -7,8 +7,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 )
 
 // This file has the parent's side of a single run in a worker process. The worker's side is server.runConfig.

@@ -1,4 +1,4 @@
-package tail
+package clientlog
 
 import (
 	"fmt"
@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeepsTheEnd(t *testing.T) {
-	var b Buffer
-	filler := strings.Repeat("x", Size-1)
+func TestTailKeepsTheEnd(t *testing.T) {
+	var b Tail
+	filler := strings.Repeat("x", tailBytes-1)
 	fmt.Fprint(&b, "a")
 	fmt.Fprint(&b, filler)
 	require.Equal(t, "a"+filler, string(b))
 
 	n, err := fmt.Fprint(&b, "b", filler, "c")
 	require.NoError(t, err)
-	require.Equal(t, Size+1, n)
+	require.Equal(t, tailBytes+1, n)
 	require.Equal(t, filler+"c", string(b))
 }

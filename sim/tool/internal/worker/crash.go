@@ -8,8 +8,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/stack"
+	"ticketing/sim/property"
 )
 
 // A crash is the end of a worker process that its job has caused. A hang is one kind of crash, because the watchdog

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"ticketing/sim/internal/tail"
 )
 
 // Messages survive whatever is printed between them, and all that is printed arrives before the next message.
@@ -17,8 +15,8 @@ func TestPrintsAndMessagesShareThePipe(t *testing.T) {
 	texts := []string{
 		"", "a line\n", "no newline", "\n\n", "\x00\xff\n",
 		strings.Repeat("x", textBytesMax+lineBytesMax-1), // The message after it lies where the line is split.
-		strings.Repeat("y", 5*tail.Size),
-		strings.Repeat("many lines\n", tail.Size),
+		strings.Repeat("y", 5*crashReportMax),
+		strings.Repeat("many lines\n", crashReportMax),
 	}
 	long := strings.Repeat("z", 3*lineBytesMax)
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/spec"
+	"ticketing/sim/spec"
 
 	"github.com/stretchr/testify/require"
 )

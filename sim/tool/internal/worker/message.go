@@ -4,7 +4,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/replay"
 )
 

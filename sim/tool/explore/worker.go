@@ -9,9 +9,9 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/property"
+	"ticketing/sim/spec"
 )
 
 // pollSteps is the number of steps between two calls of Options.Stop.

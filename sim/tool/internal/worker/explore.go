@@ -10,8 +10,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/explore"
-	"ticketing/sim/engine/property"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/explore"
 )
 
 // This file runs a search of the model checker in a worker process. Package explore calls the goroutines of a search

@@ -5,7 +5,7 @@ import (
 	"log"
 
 	"ticketing/sim"
-	"ticketing/sim/engine/explore"
+	"ticketing/sim/tool/explore"
 )
 
 func Example() {

@@ -3,7 +3,7 @@ package worker
 import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/shrink"
+	"ticketing/sim/tool/internal/shrink"
 	"ticketing/sim/tool/replay"
 )
 

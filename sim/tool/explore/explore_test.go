@@ -16,11 +16,11 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/property"
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 func newCluster() *cluster.Cluster { return cluster.New(core.Default) }

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"ticketing/sim/internal/tail"
 )
 
 // The limits of a worker process, besides watchdog.stepCPU. They leave room for a hard linearizability check.
@@ -148,7 +146,7 @@ var waitsForSearchers = regexp.MustCompile(`^goroutine .*\[sync\.WaitGroup\.Wait
 
 // stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
 func (w *watchdog) stack() string {
-	dump := make([]byte, tail.Size) // The parent keeps no more than this of what the process prints.
+	dump := make([]byte, crashReportMax) // The parent keeps no more than this of what the process prints.
 	dump = dump[:runtime.Stack(dump, true)]
 	for s := range strings.SplitSeq(string(dump), "\n\n") {
 		if strings.HasPrefix(s, w.stackHeader) {

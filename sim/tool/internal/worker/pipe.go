@@ -8,8 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"ticketing/sim/internal/tail"
 )
 
 // The stdout and the stderr of a worker process are one pipe. It carries the worker's messages and whatever any code in
@@ -28,6 +26,10 @@ const (
 
 	bufferBytesMax = 64 << 10 // a sender that has this much flushes it
 	textBytesMax   = 64 << 10 // a printed line that is longer may be split
+
+	// crashReportMax is how much of the end of the printed text is searched for the report of a crash. It is enough for
+	// a dump of the stacks.
+	crashReportMax = 128 << 10
 )
 
 // A sender encodes the messages of a worker process, and writes them as lines.
@@ -82,7 +84,7 @@ type receiver struct {
 	// held is the text since the latest message. It may turn out to be the report of a crash, which is no print.
 	held []byte
 	// recent is the end of all text, in which the report of a crash can be found even if a message has followed it.
-	recent tail.Buffer
+	recent []byte
 }
 
 func newReceiver(pipe io.Reader) *receiver {
@@ -132,13 +134,15 @@ func (r *receiver) Read(p []byte) (n int, err error) {
 
 // hold adds text to what is held. If that gets too much, it releases what is too old to be the report of a crash.
 func (r *receiver) hold(text []byte) {
-	_, _ = r.recent.Write(text) // It never fails.
+	r.recent = append(r.recent, text...)
+	r.recent = r.recent[max(0, len(r.recent)-crashReportMax):]
+
 	r.held = append(r.held, text...)
-	if len(r.held) <= 2*tail.Size {
+	if len(r.held) <= 2*crashReportMax {
 		return
 	}
 
-	n := len(r.held) - tail.Size
+	n := len(r.held) - crashReportMax
 	if lineEnd := bytes.LastIndexByte(r.held[:n], '\n'); lineEnd >= 0 {
 		n = lineEnd + 1
 	}

@@ -27,9 +27,9 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/property"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/stack"
+	"ticketing/sim/property"
 )
 
 // A Runner runs the simulations of one client: in a worker process if Adapter.Worker is set and the client is not

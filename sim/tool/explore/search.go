@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"ticketing/sim/engine/spec"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // A task says what to search and within which limits.
