@@ -11,7 +11,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
@@ -72,7 +72,7 @@ func TestFirstFailureStands(t *testing.T) {
 		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},
 	} {
 		res := Result{Verdict: c.first}
-		res.addChecked(&cluster.Recorder{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
+		res.addChecked(&recorder.Recorder{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
 		require.Equal(t, c.want, res.Verdict)
 		require.Equal(t, c.shown, len(res.Evidence) > 0)
 	}

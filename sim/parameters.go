@@ -19,10 +19,10 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	if !a.Tuned {
 		p.Tuning = nil // The client ignores it.
 	}
-	return &trace.Header{
-		Nodes: p.Nodes, Clients: p.Clients, Callers: p.Callers, Keys: slices.Clone(p.Keys),
-		DriftPPM: p.DriftPPM, Traits: p.Traits, Parameters: listParameters(p),
-	}
+	h := p.Header()
+	h.Keys = slices.Clone(h.Keys)
+	h.Parameters = listParameters(p)
+	return &h
 }
 
 // listParameters lists the fields of params, group by group. Each struct in it is a group, and its other fields form

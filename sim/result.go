@@ -12,7 +12,7 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
@@ -130,7 +130,7 @@ func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
 
 // addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first
 // failure stands, unless it would hide that the check itself is broken, or is the server's and would hide the client's.
-func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
+func (r *Result) addChecked(h *recorder.Recorder, checked *checker.Result) {
 	broken := checked.Verdict == checker.Invalid || checked.Verdict == checker.InternalError
 	switch {
 	case r.Verdict == 0, r.Verdict == Unknown && checked.Verdict == checker.Violation:
@@ -149,7 +149,7 @@ func (r *Result) addChecked(h *cluster.Recorder, checked *checker.Result) {
 }
 
 // setChecked records the linearizability checker's verdict on history h.
-func (r *Result) setChecked(h *cluster.Recorder, checked *checker.Result) {
+func (r *Result) setChecked(h *recorder.Recorder, checked *checker.Result) {
 	switch checked.Verdict {
 	case checker.Pass:
 		r.Verdict = Pass

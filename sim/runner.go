@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/coverage"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
@@ -43,9 +44,9 @@ type Runner struct {
 	adapter   *adapter.Adapter
 	cluster   *cluster.Cluster
 	spare     *cluster.Cluster // target of the next copy; nil until Config.CloneEvery is used
-	history   cluster.Recorder
-	honest    cluster.Recorder // the history up to the step in which the server broke an assumption, if it did
-	effects   effectListener
+	history   recorder.Recorder
+	honest    recorder.Recorder // the history up to the step in which the server broke an assumption, if it did
+	effects   summary.EffectCounter
 	checker   *checker.Checker
 	source    choice.Seeded
 	probes    probe.Counts // hits of the current run
@@ -53,12 +54,6 @@ type Runner struct {
 
 	firstDeadlines deadlines // of the latest run
 }
-
-// effectListener makes an EffectCounter a [cluster.Listener].
-type effectListener struct{ summary.EffectCounter }
-
-// Reset starts the counts of a run.
-func (l *effectListener) Reset(*cluster.Params) { l.Start() }
 
 // deadlines has the deadline of each client. Those that clients start with are their only output without an event.
 type deadlines = [trace.MaxClients]trace.Time

@@ -21,6 +21,7 @@ const None = -1
 const (
 	MaxNodes        = 5
 	MaxClients      = 4
+	MaxKeys         = 2048
 	MaxIncarnations = 8 // per client
 )
 

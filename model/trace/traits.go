@@ -24,6 +24,19 @@ func (w Wire) String() string {
 	return "0.3"
 }
 
+// Wait returns the wait that goes on the wire w if a caller asks for the given one. Both are in milliseconds. It is
+// that of [RoundUpToSeconds], except that a wait of 0 stays 0 on wire 0.4, where it means a try-lock.
+func (w Wire) Wait(millis uint32) uint32 {
+	if w == Wire04 && millis == 0 {
+		return 0
+	}
+	return RoundUpToSeconds(millis)
+}
+
+// RoundUpToSeconds rounds a time up to whole seconds, and to at least one, as a client must for the wire (rule
+// seconds). Both the argument and the result are in milliseconds: 1500 becomes 2000, and 0 becomes 1000.
+func RoundUpToSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }
+
 // Traits are what a client declares about itself: what its API offers, and up to six bounds. The workload makes only
 // the calls that the API offers.
 //

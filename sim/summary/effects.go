@@ -70,7 +70,7 @@ func subjectOf(op wire.Op, e *trace.Event) subject {
 }
 
 // Start prepares c for a new run, reusing its memory.
-func (c *EffectCounter) Start() {
+func (c *EffectCounter) Start(*trace.Header) {
 	c.Effects = Effects{}
 	c.leader = trace.None
 	c.unread = 0

@@ -11,6 +11,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 )
 
@@ -18,7 +19,7 @@ import (
 // allocations are copies of the key of an unmatched grant: one to look it up, and one for the lane.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
 	c := cluster.New(core.Default)
-	var rec cluster.Recorder
+	var rec recorder.Recorder
 	c.Listen(&rec)
 	var probes probe.Counts
 	c.SetProbes(&probes)

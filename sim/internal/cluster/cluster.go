@@ -131,7 +131,7 @@ func (p *Params) check() {
 	ok := within(p.Nodes, trace.MaxNodes) &&
 		within(p.Clients, trace.MaxClients) &&
 		within(p.Callers, maxCallers) &&
-		within(len(p.Keys), maxKeys) &&
+		within(len(p.Keys), trace.MaxKeys) &&
 		p.Ops >= 0
 	if !ok {
 		panic(fmt.Sprintf("cluster: parameters out of bounds: %d nodes, %d clients, %d callers, %d keys, %d operations",

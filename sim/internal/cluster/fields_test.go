@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
 	"ticketing/sim/spec"
@@ -20,7 +21,7 @@ import (
 // recorded is what the model checker takes for a state.
 type recorded struct {
 	cluster *cluster.Cluster
-	history cluster.Recorder
+	history recorder.Recorder
 }
 
 func (r *recorded) CopyFrom(src *recorded) {

@@ -155,6 +155,17 @@ func (cs *clients) describeRequest(e *trace.Event, request *wire.Message) {
 // hasRequestID reports whether m is a request of wire 0.4 or the reply to one. No frame of wire 0.3 has an ID.
 func hasRequestID(m *wire.Message) bool { return m.ID != 0 }
 
+// A framePosition identifies a frame in one direction of a connection.
+type framePosition struct {
+	dialer
+	offset uint64
+}
+
+// positionOf returns the position of the frame that the event e describes.
+func positionOf(e *trace.Event) framePosition {
+	return framePosition{dialer{client: e.Client, incarnation: e.Incarnation, id: e.Conn}, e.Offset}
+}
+
 // fillInOwner gives a request of wire 0.4, which has no owner on the wire, the owner that the cluster made up when the
 // client wrote it at the given position. It leaves a request of wire 0.3 alone.
 func (e *env) fillInOwner(request *wire.Message, at framePosition) {
@@ -354,17 +365,4 @@ func (cs *clients) traceOrphans(c int) {
 type orphan struct {
 	key   string
 	token uint64
-}
-
-// roundUpToSeconds rounds a time up to whole seconds, and to at least one, as a client must for the wire (rule
-// seconds). Both the argument and the result are in milliseconds: 1500 becomes 2000, and 0 becomes 1000.
-func roundUpToSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }
-
-// wireWait returns the wait, in milliseconds, that goes on wire w if a caller asks for the given one. It is rounded up
-// to whole seconds, except that a wait of 0 stays 0 on wire 0.4, where it means a try-lock.
-func wireWait(w trace.Wire, millis uint32) uint32 {
-	if w == trace.Wire04 && millis == 0 {
-		return 0
-	}
-	return roundUpToSeconds(millis)
 }

@@ -9,8 +9,8 @@ import (
 // A Listener observes the events of a run. It does not get StepEnded, nor the events that are made only while a trace
 // function is set, such as BytesInFlight. Unlike the invariant checker it is not part of the cluster's state.
 type Listener interface {
-	// Reset prepares the listener for a run with parameters p.
-	Reset(p *Params)
+	// Start prepares the listener for a run. The header has no Parameters, and is valid only during the call.
+	Start(run *trace.Header)
 	// Observe receives the next event, which is valid only during the call.
 	Observe(e *trace.Event)
 }
@@ -22,6 +22,7 @@ type log struct {
 	checker   *invariant.Checker
 	skip      rule.Set             `state:"config"`
 	listeners []Listener           `state:"own"`
+	header    trace.Header         `state:"scratch"` // for the listeners; a local variable would be allocated in every run
 	trace     func(*trace.Event)   `state:"own"`
 	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
 
@@ -35,8 +36,9 @@ func (l *log) reset(p *Params, names *Names) {
 	l.alteredStep = 0
 	l.hash = 0x9e3779b97f4a7c15
 	l.checker.Reset(p.invariantConfig(names, l.skip))
+	l.header = p.Header()
 	for _, o := range l.listeners {
-		o.Reset(p)
+		o.Start(&l.header)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 )
@@ -20,8 +21,8 @@ import (
 func TestOwnersAreOpaque(t *testing.T) {
 	calm, _ := scenario.Find("calm")
 	c := cluster.New(core.New(newScrambler))
-	var recorder cluster.Recorder
-	c.Listen(&recorder)
+	var history recorder.Recorder
+	c.Listen(&history)
 
 	grants := 0
 	seeds := long.N(100, 500)
@@ -33,7 +34,7 @@ func TestOwnersAreOpaque(t *testing.T) {
 			}
 		})
 		require.Nil(t, c.Failure(), "seed %d", seed)
-		require.Equal(t, checker.Pass, checker.Check(recorder.History()).Verdict, "seed %d", seed)
+		require.Equal(t, checker.Pass, checker.Check(history.History()).Verdict, "seed %d", seed)
 	}
 	require.Greater(t, grants, 2*seeds)
 }

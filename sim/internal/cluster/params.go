@@ -10,11 +10,9 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// Upper bounds on Params, which Reset enforces. They keep tables small and indices within the fields of an event.
-const (
-	maxCallers = 2048 // per client
-	maxKeys    = 2048
-)
+// maxCallers is the most callers of one client. Reset enforces it, like the bounds in package trace. They keep tables
+// small and indices within the fields of an event.
+const maxCallers = 2048
 
 // A Window is the inclusive range from which a delay is drawn.
 type Window struct{ Min, Max clock.Time }
@@ -67,6 +65,13 @@ type Params struct {
 // that would only add states. It has no healthy periods either, so the faults are limited only by Budgets and by the
 // number of turns of the nemesis.
 func (p *Params) IsScope() bool { return p.Rounds > 0 }
+
+// Header describes the run that p configures, without its Parameters. It shares the keys of p.
+func (p *Params) Header() trace.Header {
+	return trace.Header{
+		Nodes: p.Nodes, Clients: p.Clients, Callers: p.Callers, Keys: p.Keys, DriftPPM: p.DriftPPM, Traits: p.Traits,
+	}
+}
 
 // WorkloadParams configures the callers.
 type WorkloadParams struct {

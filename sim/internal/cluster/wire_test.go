@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
-	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
@@ -110,31 +109,4 @@ func TestEveryForgeryIsTainted(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestRecorderFollowsKeptWaiter checks that a late grant goes to the acquire that outlived its caller's deadline, and
-// not to the next one with the same operation ID.
-func TestRecorderFollowsKeptWaiter(t *testing.T) {
-	var r cluster.Recorder
-	r.Start(&trace.Header{})
-	r.Reset(&cluster.Params{Keys: []string{"a"}})
-	for _, e := range []trace.Event{
-		{Kind: trace.AcquireCalled, Op: 1, Wait: 0, Lease: 1500},
-		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
-		{Kind: trace.ReplyRead, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
-		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 0}, Lease: 2000},
-		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Indeterminate},
-		{Kind: trace.AcquireCalled, Op: 1, Wait: 2001, Lease: 5000},
-		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 5000},
-		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Owner: trace.Owner{N: 0}, Token: 7},
-		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.TimedOut},
-	} {
-		r.Observe(&e)
-	}
-
-	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq} }
-	require.Equal(t, []model.Op{
-		{Kind: model.Acquire, Outcome: model.Granted, Call: at(1), Return: at(4), Wait: 1000, Lease: 2000, Token: 7},
-		{Kind: model.Acquire, Outcome: model.TimedOut, Call: at(3), Return: at(5), Wait: 3000},
-	}, r.History().Ops)
 }

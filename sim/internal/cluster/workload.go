@@ -247,13 +247,13 @@ func (w *workload) tagged() bool {
 // beginAcquire opens an acquire of v.key, with a wait and a lease in milliseconds. It prepares the input for the client
 // and returns the event AcquireCalled. Its caller may add to both, and must then emit the event and step the client.
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
-	v.lease = roundUpToSeconds(lease)
+	v.lease = trace.RoundUpToSeconds(lease)
 	if w.tagged() {
 		// The frame must carry exactly the lease of the tag, and it is unknown how this client would round a fraction
 		// of a second. So it is given times that need no rounding.
 		v.lease = w.uniqueLease(v.tag())
 		lease = v.lease
-		wait = wireWait(w.p.Traits.Wire, wait)
+		wait = w.p.Traits.Wire.Wait(wait)
 	}
 	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring

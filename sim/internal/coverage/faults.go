@@ -6,7 +6,6 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/trace"
-	"ticketing/sim/internal/cluster"
 )
 
 // A faultListener is a [cluster.Listener] that counts the stages at which faults hit requests.
@@ -57,9 +56,9 @@ var (
 	}()
 )
 
-func (l *faultListener) Reset(p *cluster.Params) {
-	n := p.Clients * p.Callers
-	l.callers = p.Callers
+func (l *faultListener) Start(run *trace.Header) {
+	n := run.Clients * run.Callers
+	l.callers = run.Callers
 	l.stages = slices.Grow(l.stages[:0], n)[:n]
 	clear(l.stages)
 }

@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
@@ -137,15 +138,15 @@ func TestSearchMissesNoHistory(t *testing.T) {
 	s := &search{task: task{newCluster: newCluster, params: p, opts: opts, stepsMax: math.MaxUint64}}
 	(&worker{search: s}).work()
 
-	var recorder cluster.Recorder
+	var history recorder.Recorder
 	c := newCluster()
-	c.Listen(&recorder)
+	c.Listen(&history)
 	for seed := range long.N[uint64](500, 5000) {
 		var src choice.Seeded
 		src.Reset(seed)
 		for c.Reset(p, &src); c.Step(); {
 		}
-		require.NotEqual(t, unseen, s.histories.visit(fingerprint(recorder.AppendHistory(nil))).status, "seed %d", seed)
+		require.NotEqual(t, unseen, s.histories.visit(fingerprint(history.AppendHistory(nil))).status, "seed %d", seed)
 	}
 }
 

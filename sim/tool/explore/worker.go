@@ -10,6 +10,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 )
@@ -39,9 +40,9 @@ type worker struct {
 // in the successors that are still open.
 type node struct {
 	cluster *cluster.Cluster
-	history cluster.Recorder // the history of the path up to here; empty unless linearizability is checked
-	choices choice.Odometer  // enumerates the transitions from this state, and starts over after the last
-	mark    mark             // what the successors so far have shown; leave publishes it
+	history recorder.Recorder // the history of the path up to here; empty unless linearizability is checked
+	choices choice.Odometer   // enumerates the transitions from this state, and starts over after the last
+	mark    mark              // what the successors so far have shown; leave publishes it
 
 	// fingerprint identifies the state in the visited set. clusterFingerprint leaves out the history, and serves to
 	// detect cycles: the history includes the time, so it can differ in each round of a cycle.

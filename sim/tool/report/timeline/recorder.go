@@ -10,7 +10,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
@@ -44,7 +44,7 @@ type Recorder struct {
 	named   map[Name]bool   // the entries of the legend
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
-	history *cluster.Recorder
+	history *recorder.Recorder
 	stamps  map[int]int // the number of the event that has a sequence number in the history
 }
 
@@ -71,7 +71,7 @@ func NewRecorder(f *replay.File) *Recorder {
 		window:   w,
 		lastStep: lastStep,
 		stamps:   map[int]int{},
-		history:  &cluster.Recorder{},
+		history:  &recorder.Recorder{},
 		index:    newCauseIndex(),
 		lives:    newLifeIndex(),
 		named:    map[Name]bool{},

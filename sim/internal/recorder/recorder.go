@@ -1,4 +1,6 @@
-package cluster
+// Package recorder turns the events of a run into its history, for the linearizability checker. It only watches: it
+// has no effect on the run, and knows nothing of the cluster.
+package recorder
 
 import (
 	"cmp"
@@ -14,9 +16,9 @@ import (
 	"ticketing/sim/engine/state"
 )
 
-// A Recorder is a [Listener] that builds the history for the linearizability checker. It uses what an observer of the
-// callers and their sockets could see, and is told which replies were forged. It never looks at what the server has
-// committed. Call Start before the first event.
+// A Recorder builds the history of one run at a time. It uses what an observer of the callers and their sockets could
+// see, and is told which replies were forged. It never looks at what the server has committed. Call Start before the
+// first event.
 //
 // The calls and returns alone would make a correct client look wrong, because a client also acts without a caller. So
 // the recorder corrects the history from the frames that the client writes and reads:
@@ -56,7 +58,7 @@ type stampOrigin struct {
 }
 
 // keyNames has the names that a trace gives to keys. Those on the wire may be long or unreadable.
-var keyNames = func() (names [maxKeys]string) {
+var keyNames = func() (names [trace.MaxKeys]string) {
 	for i := range names {
 		names[i] = trace.KeyText(int16(i))
 	}
@@ -80,19 +82,21 @@ type openOp struct {
 // An openTry is a release request whose write has not ended. It already counts as a try, because the reply to a later
 // try can arrive before the write is reported as ended. It is subtracted again if no byte of it was sent.
 type openTry struct {
-	frame framePosition
+	frame frameID
 	index int32 // position of the release in the history
 }
 
-// A framePosition identifies a frame in one direction of a connection.
-type framePosition struct {
-	dialer
-	offset uint64
+// A frameID identifies a frame that a client has written.
+type frameID struct {
+	client      int16
+	incarnation uint8 `state:"report"`
+	conn        trace.ConnID
+	offset      uint64
 }
 
-// positionOf returns the position of the frame that the event e describes.
-func positionOf(e *trace.Event) framePosition {
-	return framePosition{dialer{client: e.Client, incarnation: e.Incarnation, id: e.Conn}, e.Offset}
+// frameOf returns the ID of the frame that the event e describes.
+func frameOf(e *trace.Event) frameID {
+	return frameID{client: e.Client, incarnation: e.Incarnation, conn: e.Conn, offset: e.Offset}
 }
 
 // An openCall is a call that has not returned. Several can share one release operation.
@@ -109,11 +113,6 @@ type openCall struct {
 type ownerOp struct {
 	index int32
 	lease uint32 // the lease in the request, in milliseconds; a grant does not repeat it
-}
-
-// Reset implements [Listener].
-func (r *Recorder) Reset(p *Params) {
-	r.Start(&trace.Header{Keys: p.Keys, DriftPPM: p.DriftPPM, Traits: p.Traits})
 }
 
 // Start starts an empty history, reusing the memory of the previous one.
@@ -133,7 +132,7 @@ func (r *Recorder) Start(run *trace.Header) {
 	r.h.Header = model.Header{DriftPPM: uint32(run.DriftPPM), LaneRecorded: true, CheckTimeouts: true}
 }
 
-// History returns the history, which is complete after RunEnded or Stop. It is valid until the next Reset.
+// History returns the history, which is complete after RunEnded or Stop. It is valid until the next Start.
 func (r *Recorder) History() *model.History {
 	// A method value is bound to its receiver. If it were set only in Start, a copy of r would go on asking the
 	// original for names.
@@ -141,7 +140,7 @@ func (r *Recorder) History() *model.History {
 	return &r.h
 }
 
-// Observe implements [Listener]. It ignores the events that have no bearing on the history.
+// Observe takes the next event of the run. It ignores the events that have no bearing on the history.
 func (r *Recorder) Observe(e *trace.Event) {
 	switch e.Kind {
 	case trace.AcquireCalled:
@@ -257,7 +256,7 @@ func (r *Recorder) clientExited(e *trace.Event) {
 // acquireCalled starts the operation of an acquire call.
 func (r *Recorder) acquireCalled(e *trace.Event) {
 	o := r.addOp(e, model.Acquire)
-	r.h.Ops[o.index].Wait = wireWait(r.wire, e.Wait)
+	r.h.Ops[o.index].Wait = r.wire.Wait(e.Wait)
 	r.addCall(e, o)
 }
 
@@ -335,7 +334,7 @@ func (r *Recorder) removeOpen(o *openOp) {
 // settleTry handles the end of the write that carried a release request. The request was counted as a try when the
 // write started, and no longer counts if none of it was sent.
 func (r *Recorder) settleTry(e *trace.Event) {
-	at := slices.IndexFunc(r.tries, func(t openTry) bool { return t.frame == positionOf(e) })
+	at := slices.IndexFunc(r.tries, func(t openTry) bool { return t.frame == frameOf(e) })
 	if at < 0 {
 		return
 	}
@@ -406,7 +405,7 @@ func (r *Recorder) releaseWritten(e *trace.Event) {
 	o.conn = e.Conn
 	if op := &r.h.Ops[o.index]; op.Tries < math.MaxUint8 {
 		op.Tries++
-		r.tries = append(r.tries, openTry{frame: positionOf(e), index: o.index})
+		r.tries = append(r.tries, openTry{frame: frameOf(e), index: o.index})
 	}
 }
 
@@ -565,7 +564,7 @@ func (r *Recorder) AppendState(now clock.Time, dst []byte) []byte {
 		e.Bool(c.timedOut)
 	}
 	for _, t := range r.tries {
-		e.Uint(uint64(t.index), uint64(t.frame.client), uint64(t.frame.id), t.frame.offset)
+		e.Uint(uint64(t.index), uint64(t.frame.client), uint64(t.frame.conn), t.frame.offset)
 	}
 
 	// The two maps share one list of rows. The first column is 0 for a token, and positive for an owner.

@@ -1,4 +1,4 @@
-package cluster
+package recorder
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
+	"ticketing/model"
 	"ticketing/model/trace"
 )
 
@@ -59,4 +60,36 @@ func TestRecorderAssumesNoPolicy(t *testing.T) {
 		}
 		require.Equal(t, want, strings.Join(got, ", "), script)
 	}
+}
+
+// TestRecorderFollowsKeptWaiter checks that a late grant goes to the acquire that outlived its caller's deadline, and
+// not to the next one with the same operation ID.
+func TestRecorderFollowsKeptWaiter(t *testing.T) {
+	var r Recorder
+	r.Start(&trace.Header{Keys: []string{"a"}})
+	for _, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1, Wait: 0, Lease: 1500},
+		{Kind: trace.FrameWritten, Frame: wire.OpRelease, Key: trace.None, LeaderCheck: true},
+		{Kind: trace.ReplyRead, Frame: wire.OpNotFound, Key: trace.None, LeaderCheck: true},
+		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 0}, Lease: 2000},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Indeterminate},
+		{Kind: trace.AcquireCalled, Op: 1, Wait: 2001, Lease: 5000},
+		{Kind: trace.FrameWritten, Op: 1, Frame: wire.OpAcquire, Owner: trace.Owner{N: 1}, Lease: 5000},
+		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Owner: trace.Owner{N: 0}, Token: 7},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.TimedOut},
+	} {
+		r.Observe(&e)
+	}
+
+	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq} }
+	require.Equal(t, []model.Op{
+		{Kind: model.Acquire, Outcome: model.Granted, Call: at(1), Return: at(4), Wait: 1000, Lease: 2000, Token: 7},
+		{Kind: model.Acquire, Outcome: model.TimedOut, Call: at(3), Return: at(5), Wait: 3000},
+	}, r.History().Ops)
+}
+
+func TestHistoryNamesEveryKey(t *testing.T) {
+	var r Recorder
+	r.Start(&trace.Header{Keys: make([]string, trace.MaxKeys)})
+	require.Equal(t, "key2047", r.History().Keys[trace.MaxKeys-1])
 }
