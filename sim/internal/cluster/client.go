@@ -48,7 +48,8 @@ type process struct {
 	read       []byte              `state:"scratch"` // the buffer that is lent to the client as Input.Data
 }
 
-// client is one client process with its clock and its connections.
+// client is one client process with its clock and its connections. The other actors may read its fields, but change
+// them only through the methods of clients.
 type client struct {
 	process        process
 	clock          clock.Local
@@ -255,6 +256,9 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 		cs.close(c, e)
 	case adapter.Return:
 		cs.workload.completed(c, e)
+		if e.Op == trace.CloseOp {
+			cs.all[c].closed = true
+		}
 	case adapter.Read:
 		// One thread of the client has read from its socket while another is preempted in a send. The bytes have
 		// already been delivered, so there is nothing to do but report it.
@@ -263,6 +267,28 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 	default:
 		breach("the client returns an unknown effect")
 	}
+}
+
+// jumpClock moves the clock of client c by the given time.
+func (cs *clients) jumpClock(c int, by clock.Time) {
+	cs.all[c].clock.Jump(cs.queue.Now(), by)
+	cs.begin(trace.ClockJumped, c).Jump = by
+	cs.inject(fault.ClockJump)
+	cs.armTimer(c) // The deadline of the client is on its own clock, so it now comes sooner or later.
+}
+
+// countFinishedCaller notes that one more caller of client c will start no further round.
+func (cs *clients) countFinishedCaller(c int) { cs.all[c].done++ }
+
+// markClosing notes that the workload has begun to close client c.
+func (cs *clients) markClosing(c int) { cs.all[c].closing = true }
+
+// stop closes a client that has no Close, by ending its process.
+func (cs *clients) stop(c int) {
+	cs.all[c].closed = true
+	cs.begin(trace.ClientStopped, c)
+	cs.emit()
+	cs.exit(c)
 }
 
 // exit ends the process of client c. It drops the client's connections and timers, without telling the client.

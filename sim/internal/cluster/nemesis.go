@@ -245,10 +245,7 @@ func (n *nemesis) jumpClock() {
 		return
 	}
 
-	n.clients.all[c].clock.Jump(n.queue.Now(), by)
-	n.clients.begin(trace.ClockJumped, c).Jump = by
-	n.inject(fault.ClockJump)
-	n.clients.armTimer(c) // The deadline of the client is on its own clock, so it now comes sooner or later.
+	n.clients.jumpClock(c, by)
 }
 
 // jumpWallClock moves the time of day of client c by the given amount, and leaves its monotonic clock alone.

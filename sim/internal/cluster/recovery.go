@@ -75,7 +75,7 @@ func (w *workload) scheduleRecovery(v *caller) {
 // that the invariant checker knows when the last has failed.
 func (w *workload) attemptRecovery(v *caller) {
 	v.key = w.p.recoveryKey()
-	e := w.beginAcquire(v, recoveryWait, recoveryLease)
+	e, _ := w.beginAcquire(v, recoveryWait, recoveryLease)
 	e.Recovery = uint8(w.attemptsLeft)
 	w.attemptsLeft--
 	w.expectWorkUntil(w.queue.Now() + w.p.recoveryPause())

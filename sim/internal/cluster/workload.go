@@ -201,15 +201,15 @@ func (w *workload) acquire(v *caller) {
 		wait = max(wait, p.WaitWithDeadline)
 	}
 
-	e := w.beginAcquire(v, wait, lease)
+	e, in := w.beginAcquire(v, wait, lease)
 	injected := fault.None
 	if hasDeadline {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
-		w.setDeadline(v, p.Deadline)
+		in.Deadline = w.deadlineIn(v, p.Deadline)
 	} else if w.draws(fault.DoneContext) {
 		injected = fault.DoneContext
-		e.Deadline = w.endContext(v)
+		e.Deadline = w.endContext(v, in)
 	}
 	if w.draws(fault.Cancel) {
 		// This fault is injected only in that turn, because the acquire may return first.
@@ -219,20 +219,20 @@ func (w *workload) acquire(v *caller) {
 	w.clients.step(v.client)
 }
 
-// setDeadline gives the call of v in the current input a deadline that is the given time from now.
-func (w *workload) setDeadline(v *caller, fromNow clock.Time) {
+// deadlineIn returns the Input.Deadline for a call of v that is to end the given time from now.
+func (w *workload) deadlineIn(v *caller, fromNow clock.Time) clock.Time {
 	// In an input, 0 means that there is no deadline. So one that happens to fall on 0 is moved to just before it.
-	w.clients.input.Deadline = cmp.Or(w.clients.local(v.client)+fromNow, -1)
+	return cmp.Or(w.clients.local(v.client)+fromNow, -1)
 }
 
-// endContext makes the context of the call in the current input done already. It draws whether the context has been
-// cancelled or has timed out, as that of a deferred release often has. If it has timed out, endContext returns the time
-// to the deadline, which is negative. Otherwise it returns 0.
-func (w *workload) endContext(v *caller) (deadline clock.Time) {
-	w.clients.input.Cancelled = true
+// endContext makes the context of a call of v done already. It draws whether the context has been cancelled or has
+// timed out, as that of a deferred release often has. If it has timed out, endContext returns the time to the deadline,
+// which is negative. Otherwise it returns 0.
+func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Time) {
+	call.Cancelled = true
 	if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
 		deadline = -clock.Second
-		w.setDeadline(v, deadline)
+		call.Deadline = w.deadlineIn(v, deadline)
 	}
 	return deadline
 }
@@ -244,9 +244,9 @@ func (w *workload) tagged() bool {
 	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
 }
 
-// beginAcquire opens an acquire of v.key, with a wait and a lease in milliseconds. It prepares the input for the client
-// and returns the event AcquireCalled. Its caller may add to both, and must then emit the event and step the client.
-func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
+// beginAcquire opens an acquire of v.key, with a wait and a lease in milliseconds. It returns the event AcquireCalled
+// and the input for the client. Its caller may add to both, and must then emit the event and step the client.
+func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *adapter.Input) {
 	v.lease = trace.RoundUpToSeconds(lease)
 	if w.tagged() {
 		// The frame must carry exactly the lease of the tag, and it is unknown how this client would round a fraction
@@ -271,7 +271,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) *trace.Event {
 	e.Key = v.key
 	e.Wait = wait
 	e.Lease = lease
-	return e
+	return e, in
 }
 
 // drawWaitAndLease draws the times of an acquire, in milliseconds. The wait is all, an eighth or none of WaitsMax, but
@@ -359,7 +359,7 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	// An event names one fault at most, so only an ordinary release can get a context that is done.
 	if f == fault.None && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
-		w.endContext(v)
+		w.endContext(v, in)
 	}
 	w.inject(f)
 	w.clients.step(v.client)
@@ -427,10 +427,6 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 		e.Lease = v.lease
 	}
 	w.emit()
-
-	if result.Op == trace.CloseOp {
-		w.clients.all[c].closed = true
-	}
 	if v == nil {
 		return
 	}
@@ -562,7 +558,7 @@ func (w *workload) finish(v *caller) {
 
 	v.state = finished
 	w.queue.Clear(w.slotOf(v))
-	cl.done++
+	w.clients.countFinishedCaller(v.client)
 	if lastOfOpenClient {
 		v.state = closing
 		w.schedule(v, cmp.Or(w.p.Workload.CloseIn, w.p.Workload.Think))
@@ -586,17 +582,14 @@ func (w *workload) crashed(c int) {
 // closeClient stops the idle callers of client c and calls its Close. If the client has no Close, its process is ended
 // instead. If the callers are not done yet, f is the fault that closes the client early. Otherwise f is fault.None.
 func (w *workload) closeClient(c int, f fault.Fault) {
-	w.clients.all[c].closing = true
+	w.clients.markClosing(c)
 	for k := range w.p.Callers {
 		if v := w.of(c, k); v.isIdle() {
 			w.stopCaller(v)
 		}
 	}
 	if !w.p.Traits.Shutdown {
-		w.clients.all[c].closed = true
-		w.clients.begin(trace.ClientStopped, c)
-		w.emit()
-		w.clients.exit(c)
+		w.clients.stop(c)
 		return
 	}
 	w.callClose(c, trace.CloseCalled, f)
