@@ -4,11 +4,15 @@
 // of calls and returns must be linearizable (package checker), and the trace must satisfy the invariants (package
 // invariant). A [Runner] does the same for any [Client].
 //
-// A seed gives the same run on every machine. The folders below this package are:
+// A seed gives the same run on every machine. The folders are layers, and each imports only those listed before it:
 //
-//	engine, internal   the parts of a simulation, such as the server and the event loop, and the model checker
-//	adapter            the ways in for a client; example and drivers have clients that use them
-//	tool               sweeps, replay files, reports and the benchmark; simtest runs a sweep inside go test
+//	engine                      choices, the clock, state encoding, the lock server
+//	adapter                     the ways in for a client
+//	property, spec, summary     what describes a run and its result
+//	internal                    the event loop, the recorder of histories, scenarios
+//	(this package)              one run
+//	tool                        many runs: sweeps, the model checker, replay files, reports
+//	simtest, example, drivers   what users start from
 package sim
 
 import (

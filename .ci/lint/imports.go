@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -9,9 +10,9 @@ import (
 
 const porcupine = " github.com/anishathalye/porcupine"
 
-// layers restricts what packages may import besides the standard library. Every rule that matches a package applies.
+// rules restricts what packages may import besides the standard library. Every rule that matches a package applies.
 // Tests may import anything.
-var layers = []struct{ packages, mayImport patterns }{
+var rules = []struct{ packages, mayImport patterns }{
 	// Code that ships to users depends on neither the simulator nor another module.
 	{packages: shipped, mayImport: shipped},
 
@@ -27,6 +28,9 @@ var layers = []struct{ packages, mayImport patterns }{
 	// The plain client is a control for false alarms only while it is independent of ours.
 	{packages: "sim/example/locks", mayImport: "client/wire"},
 
+	// The recorder only watches events.
+	{packages: "sim/internal/recorder", mayImport: leaves + " model/... client/wire"},
+
 	// The simulated network, clocks and choices know nothing about locks.
 	{packages: "network " + leaves, mayImport: leaves + " model/fault model/probe"},
 }
@@ -37,8 +41,33 @@ const (
 	leaves  = "sim/engine/choice sim/engine/clock sim/engine/state"
 )
 
-// checkImports reports imports that violate the layers.
+// layers has the folders of sim, from the bottom up. A package may import those of its own folder and of lower ones.
+var layers = []patterns{
+	"sim/engine/...",
+	"sim/adapter/...",
+	"sim/property",
+	"sim/spec",
+	"sim/summary",
+	"sim/internal/...",
+	"sim",
+	"sim/tool/...",
+	"sim/simtest/...",
+	"sim/example/...",
+	"sim/drivers/...",
+}
+
+// layerOf returns the index in layers of a package, or -1 if it is in none.
+func layerOf(path string) int {
+	return slices.IndexFunc(layers, func(layer patterns) bool { return layer.match(path) })
+}
+
+// checkImports reports imports that violate the rules or the layers.
 func checkImports(r *report, p *packages.Package) {
+	layer := layerOf(local(p))
+	if layer < 0 && patterns("sim/...").match(local(p)) && len(p.Syntax) > 0 {
+		r.add(p.Syntax[0].Package, "%s is in no layer: add its folder to .ci/lint/imports.go", local(p))
+	}
+
 	for _, f := range p.Syntax {
 		for _, spec := range f.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)
@@ -47,8 +76,11 @@ func checkImports(r *report, p *packages.Package) {
 				continue // standard library
 			}
 
-			for _, l := range layers {
-				if l.packages.match(local(p)) && !l.mayImport.match(path) {
+			if layer >= 0 && layerOf(path) > layer {
+				r.add(spec.Pos(), "%s must not import %s, which is in a higher layer", local(p), path)
+			}
+			for _, rule := range rules {
+				if rule.packages.match(local(p)) && !rule.mayImport.match(path) {
 					r.add(spec.Pos(), "%s must not import %s", local(p), path)
 				}
 			}

@@ -1,5 +1,6 @@
 // Package cluster is the event loop of the simulator. It runs any adapter.Client against a simulated server and
-// network, and emits a trace. It feeds the trace to the invariant checker and to its listeners.
+// network, and emits a trace. It feeds the trace to the invariant checker and to its listeners, such as the one of
+// package recorder, which builds the history.
 //
 // A [Cluster] consists of:
 //
