@@ -1,6 +1,6 @@
 package model
 
-//go:generate go tool stringer -type=Kind,Outcome -linecomment -output=op_string.go
+//go:generate go tool -modfile=../.ci/go.mod stringer -type=Kind,Outcome -linecomment -output=op_string.go
 
 // An Op is one operation as its caller saw it. Release calls that shared one request count as one Op.
 type Op struct {

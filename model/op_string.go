@@ -17,10 +17,10 @@ const _Kind_name = "acquirerelease"
 var _Kind_index = [...]uint8{0, 7, 14}
 
 func (i Kind) String() string {
-	idx := int(i) - 1
-	if i < 1 || idx >= len(_Kind_index)-1 {
+	if i < 1 || i > 2 {
 		return "Kind(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 1
 	return _Kind_name[_Kind_index[idx]:_Kind_index[idx+1]]
 }
 func _() {
@@ -41,9 +41,9 @@ const _Outcome_name = "grantedtimed-outbusynot-sentindeterminatereleasednot-foun
 var _Outcome_index = [...]uint8{0, 7, 16, 20, 28, 41, 49, 58}
 
 func (i Outcome) String() string {
-	idx := int(i) - 1
-	if i < 1 || idx >= len(_Outcome_index)-1 {
+	if i < 1 || i > 7 {
 		return "Outcome(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 1
 	return _Outcome_name[_Outcome_index[idx]:_Outcome_index[idx+1]]
 }

@@ -178,7 +178,7 @@ func (r *Result) setChecked(h *recorder.Recorder, checked *checker.Result) {
 	r.Step = cmp.Or(last, r.Step)
 }
 
-//go:generate go tool stringer -type=Verdict -linecomment
+//go:generate go tool -modfile=../.ci/go.mod stringer -type=Verdict -linecomment
 
 // Verdict classifies the result of a run. The zero value is not a verdict.
 type Verdict uint8

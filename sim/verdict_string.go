@@ -20,9 +20,9 @@ const _Verdict_name = "passviolationassumptionunknowninternal-error"
 var _Verdict_index = [...]uint8{0, 4, 13, 23, 30, 44}
 
 func (i Verdict) String() string {
-	idx := int(i) - 1
-	if i < 1 || idx >= len(_Verdict_index)-1 {
+	if i < 1 || i > 5 {
 		return "Verdict(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 1
 	return _Verdict_name[_Verdict_index[idx]:_Verdict_index[idx+1]]
 }

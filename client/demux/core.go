@@ -2,8 +2,8 @@ package demux
 
 import "ticketing/client/wire"
 
-//go:generate go tool stringer -type=Outcome,Cause,Reason -linecomment -output=enum_string.go
-//go:generate go tool stringer -type=InputKind,EffectKind -output=kind_string.go
+//go:generate go tool -modfile=../../.ci/go.mod stringer -type=Outcome,Cause,Reason -linecomment -output=enum_string.go
+//go:generate go tool -modfile=../../.ci/go.mod stringer -type=InputKind,EffectKind -output=kind_string.go
 
 // Time is an instant on the client's monotonic clock, in nanoseconds since an origin that the I/O loop chooses before
 // the first step. Step clamps it so that it is never negative and never decreases (rule clock).

@@ -25,10 +25,10 @@ const _InputKind_name = "InputNoneInputAcquireInputReleaseInputCancelInputCloseI
 var _InputKind_index = [...]uint8{0, 9, 21, 33, 44, 54, 65, 78, 88, 99, 108}
 
 func (i InputKind) String() string {
-	idx := int(i) - 0
-	if i < 0 || idx >= len(_InputKind_index)-1 {
+	if i < 0 || i > 9 {
 		return "InputKind(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 0
 	return _InputKind_name[_InputKind_index[idx]:_InputKind_index[idx+1]]
 }
 func _() {
@@ -47,9 +47,9 @@ const _EffectKind_name = "EffectNoneEffectDialEffectWriteEffectCloseEffectComple
 var _EffectKind_index = [...]uint8{0, 10, 20, 31, 42, 56}
 
 func (i EffectKind) String() string {
-	idx := int(i) - 0
-	if i < 0 || idx >= len(_EffectKind_index)-1 {
+	if i < 0 || i > 4 {
 		return "EffectKind(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 0
 	return _EffectKind_name[_EffectKind_index[idx]:_EffectKind_index[idx+1]]
 }

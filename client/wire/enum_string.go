@@ -33,10 +33,10 @@ const _Op_name = "nonechallengedigestkeep-aliveacquirereleasegrantedtimed-outbus
 var _Op_index = [...]uint8{0, 4, 13, 19, 29, 36, 43, 50, 59, 63, 71, 80, 85, 91, 96, 109, 117, 124, 131}
 
 func (i Op) String() string {
-	idx := int(i) - 0
-	if i < 0 || idx >= len(_Op_index)-1 {
+	if i < 0 || i > 17 {
 		return "Op(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 0
 	return _Op_name[_Op_index[idx]:_Op_index[idx+1]]
 }
 func _() {
@@ -57,9 +57,9 @@ const _Error_name = "too_longbad_opbad_keybad_leasebad_tokenbad_tailbad_challeng
 var _Error_index = [...]uint8{0, 8, 14, 21, 30, 39, 47, 60}
 
 func (i Error) String() string {
-	idx := int(i) - 1
-	if i < 1 || idx >= len(_Error_index)-1 {
+	if i < 1 || i > 7 {
 		return "Error(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 1
 	return _Error_name[_Error_index[idx]:_Error_index[idx+1]]
 }

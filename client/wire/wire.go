@@ -18,7 +18,7 @@ package wire
 
 import "math"
 
-//go:generate go tool stringer -type=Op,Error -linecomment -output=enum_string.go
+//go:generate go tool -modfile=../../.ci/go.mod stringer -type=Op,Error -linecomment -output=enum_string.go
 
 // Inclusive upper bounds on frames and their fields.
 const (

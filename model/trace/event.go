@@ -12,7 +12,7 @@ import (
 	"ticketing/model/fault"
 )
 
-//go:generate go tool stringer -type=Kind -linecomment
+//go:generate go tool -modfile=../../.ci/go.mod stringer -type=Kind -linecomment
 
 // None is the index of an absent client or node, and of an absent or unknown key.
 const None = -1

@@ -67,9 +67,9 @@ const _Kind_name = "nothingacquire-calledrelease-calledcancel-calledclose-called
 var _Kind_index = [...]uint16{0, 7, 21, 35, 48, 60, 74, 89, 101, 114, 127, 138, 149, 159, 171, 182, 196, 206, 226, 236, 247, 257, 269, 283, 296, 308, 322, 334, 351, 361, 375, 390, 404, 421, 433, 447, 461, 475, 489, 504, 516, 530, 540, 552, 564, 573, 587, 600, 615, 630, 643, 656, 671}
 
 func (i Kind) String() string {
-	idx := int(i) - 0
-	if i < 0 || idx >= len(_Kind_index)-1 {
+	if i < 0 || i > 51 {
 		return "Kind(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
+	idx := uint64(i) - 0
 	return _Kind_name[_Kind_index[idx]:_Kind_index[idx+1]]
 }
