@@ -15,6 +15,7 @@ import (
 type image struct {
 	files      map[string]string // from the path in the image to the path on this machine
 	entrypoint []string
+	env        []string
 }
 
 // buildImages runs the Containerfile's commands in a copy of the repository. It returns the images by their names in
@@ -41,6 +42,8 @@ func buildImages(t *testing.T) map[string]*image {
 			if words[0] == "--from=build" {
 				stage.files[words[2]] = filepath.Clean(words[1])
 			}
+		case "ENV":
+			stage.env = append(stage.env, words...)
 		case "ENTRYPOINT":
 			require.NoError(t, json.Unmarshal([]byte(rest), &stage.entrypoint))
 		}

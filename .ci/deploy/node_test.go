@@ -122,6 +122,7 @@ func (n *node) startContainer(p *pod) {
 		"--uid", fmt.Sprint(p.Spec.SecurityContext.RunAsUser)}
 	cmd := exec.Command("bwrap", slices.Concat(sandbox, n.mounts(p), n.images[spec.Image].entrypoint)...)
 	cmd.Env = []string{"HOME=/", "GOMAXPROCS=1"} // the pods share one machine
+	cmd.Env = append(cmd.Env, n.images[spec.Image].env...)
 	var references []string
 	for _, v := range spec.Env {
 		if label, ok := strings.CutPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels"); ok {

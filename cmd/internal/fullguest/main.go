@@ -1,16 +1,21 @@
-// Command fullguest compiles the client named full to sim/adapter/wasm/full.wasm, which a build with the tag guest
-// embeds. Run it in the module root.
+// Command fullguest compiles the client named full to WebAssembly, for a machine without Go; see [wasm.Build].
+//
+//	fullguest FILE
 package main
 
 import (
 	"context"
 	"log"
+	"os"
 
 	"ticketing/sim/adapter/wasm"
 )
 
 func main() {
-	if err := wasm.Compile(context.Background(), wasm.Full, "sim/adapter/wasm/full.wasm"); err != nil {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: fullguest FILE")
+	}
+	if err := wasm.Compile(context.Background(), wasm.Full, os.Args[1]); err != nil {
 		log.Fatal(err)
 	}
 }

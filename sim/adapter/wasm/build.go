@@ -20,13 +20,14 @@ import (
 )
 
 // Build compiles a guest and returns its adapter. pkg is [Full], or names a main package as the go command would in the
-// working directory. Build needs the go command.
+// working directory. Build needs the go command, except for Full if the environment variable TICKETING_FULL_WASM names
+// the file that [Compile] has written for it.
 //
 // The first build of a guest takes many seconds. The most recently used results are kept in ticketing/wasm under
 // [os.UserCacheDir]. The compiled code stays in memory until the process exits, so reuse the adapter.
 func Build(ctx context.Context, pkg string) (*adapter.Adapter, error) {
-	if pkg == Full && embeddedFull != nil {
-		return load(ctx, pkg, embeddedFull, nil)
+	if file := os.Getenv(fullEnv); pkg == Full && file != "" {
+		return Load(ctx, pkg, file)
 	}
 	code, err := compileCached(ctx, pkg)
 	if err != nil {

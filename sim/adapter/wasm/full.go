@@ -11,6 +11,9 @@ import (
 // from the scenario.
 const Full = "full"
 
+// fullEnv names the compiled code of [Full] on a machine without Go, as in .ci/deploy/Containerfile.
+const fullEnv = "TICKETING_FULL_WASM"
+
 // The import paths of two packages below this one.
 var (
 	fullPackage  = reflect.TypeFor[client]().PkgPath() + "/full"

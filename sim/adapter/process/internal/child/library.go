@@ -16,7 +16,7 @@ import (
 	"ticketing/sim/adapter/internal/cache"
 )
 
-//go:embed preload
+//go:embed preload/*.c preload/*.h
 var sources embed.FS
 
 const compilerFlags = "-std=gnu11 -O1 -shared -fPIC -fvisibility=hidden -U_FORTIFY_SOURCE -pthread -ldl"
