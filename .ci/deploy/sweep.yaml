@@ -35,9 +35,14 @@ spec:
           containers:
             - name: ticketsim
               image: ticketing/ticketsim:dev
-              args: [sweep, --for=6h, --out=/findings/shard-$(JOB_COMPLETION_INDEX)]
+              args: [sweep, --for=6h, --night=$(JOB_NAME)-$(JOB_UID), --out=/findings/shard-$(JOB_COMPLETION_INDEX)]
               env:
                 - {name: JOB_COMPLETIONS, value: "8"}
+                # Each job is a night. Its name alone would not do, because a job that is started by hand can reuse one.
+                - name: JOB_NAME
+                  valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}}
+                - name: JOB_UID
+                  valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']"}}
               resources:
                 requests: {cpu: "2", memory: 2Gi}
                 limits: {cpu: "4", memory: 6Gi} # one worker process per CPU, each with a heap of up to 1 GiB

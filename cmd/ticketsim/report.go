@@ -19,6 +19,7 @@ import (
 type reportCmd struct {
 	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
+	Night  nightFlag  `placeholder:"NAME" help:"Demand every shard of this night (default: of the latest)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
 	Known  string     `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
@@ -67,6 +68,9 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 
 	if !c.JSON {
+		if text := r.LeftOutText(); text != "" {
+			fmt.Fprintln(t.out, text)
+		}
 		for _, step := range r.Steps {
 			fmt.Fprintln(t.out, step)
 		}
@@ -87,7 +91,10 @@ func checkReport(ctx context.Context, r *report.Report) (err error) {
 	for _, total := range r.Totals {
 		ran = append(ran, total.Findings...)
 		summary := sweepReport{Chunk: &total.Chunk}
-		err = errors.Join(err, summary.check(ctx), missingError(total))
+		err = errors.Join(err, summary.check(ctx))
+	}
+	for _, gap := range r.Gaps {
+		err = errors.Join(err, gapError(gap))
 	}
 	for _, step := range r.Steps {
 		err = errors.Join(err, stepError(step))
@@ -95,8 +102,9 @@ func checkReport(ctx context.Context, r *report.Report) (err error) {
 	for _, dir := range r.Unfinished {
 		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
 	}
-	for _, dir := range r.Lagging {
-		err = errors.Join(err, exitWith(statusUnknown, "%s lags behind: sweep into it again, or remove it", dir))
+	for _, dir := range r.Stale {
+		err = errors.Join(err, exitWith(statusUnknown,
+			"%s has a failure, and no sweep of this night: sweep into it again, or remove it", dir))
 	}
 	return errors.Join(err, checkFindings(r.Findings, ran))
 }
@@ -173,7 +181,7 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 			results.SetKnown(known.list)
 		}
 	}
-	r := report.New(all...)
+	r := report.New(string(c.Night), all...)
 	r.Steps = steps
 	return r, nil
 }
@@ -196,14 +204,21 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 	return nil
 }
 
-// missingError returns an error if shards or seeds of a sweep are missing from the results.
-func missingError(t *sweep.Total) (err error) {
-	if len(t.Absent) > 0 {
-		err = exitWith(statusUnknown, "%s: no results for shard %s", t.Label(), formatList(t.Absent))
+// gapError returns the error for the shards or seeds that are missing from the results.
+func gapError(g sweep.Gap) (err error) {
+	if len(g.Absent) == 0 && len(g.Missing) == 0 {
+		return exitWith(statusUnknown, "no sweep has results for the night %s", g.Night)
 	}
-	if len(t.Missing) > 0 {
+	name := g.Label()
+	if g.Night != "" {
+		name += fmt.Sprintf(" in the night %s, which %s has begun", g.Night, g.Dir)
+	}
+	if len(g.Absent) > 0 {
+		err = exitWith(statusUnknown, "%s: no results for shard %s", name, formatList(g.Absent))
+	}
+	if len(g.Missing) > 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "%s: %s seeds are missing: %s",
-			t.Label(), report.FormatNumber(t.Missing.Seeds()), formatList(t.Missing)))
+			name, report.FormatNumber(g.Missing.Seeds()), formatList(g.Missing)))
 	}
 	return err
 }

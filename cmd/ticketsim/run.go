@@ -222,7 +222,7 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 
 func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session, error) {
 	if c.Bisect {
-		return nil, errors.New("--bisect: a seed is valid for one build only; use a replay file from --record")
+		return nil, errors.New("--bisect: a seed is valid for one version of the code; use a replay file from --record")
 	}
 	spec, err := c.spec()
 	if err != nil {

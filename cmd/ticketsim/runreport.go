@@ -85,7 +85,7 @@ func (r *runReport) print(w io.Writer) {
 	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
-	if r.File == "" && r.State.Fails() { // Whoever gets this seed needs the same build to see the failure.
+	if r.File == "" && r.State.Fails() { // Whoever gets this seed needs the same code to see the failure.
 		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)

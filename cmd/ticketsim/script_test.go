@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		"ticketsim": scripted(func() *adapter.Adapter { return core.Default }),
 		"ticketbad": scripted(func() *adapter.Adapter {
 			a := core.New(newBadCore)
-			a.Build = 1 // The faulty core is no part of the source of the simulator.
+			a.Build = 1 // The faulty core shares its executable with the correct one.
 			switch {
 			case os.Getenv(slowCore) != "":
 				a.Cost = 64 // for small chunks and little shrinking

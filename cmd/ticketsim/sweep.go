@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"time"
 
@@ -25,11 +26,27 @@ type sweepCmd struct {
 	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
 	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
 	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
+	Night       nightFlag    `group:"output" placeholder:"NAME" help:"Name the nightly run that this shard belongs to."`
 	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
 	JSON        bool         `group:"output" name:"json" help:"Print the result as one JSON object."`
 }
 
 const shardFlagHelp = "Run shard I of N, from 0 (default: JOB_COMPLETION_INDEX)."
+
+// A nightFlag is a [sweep.Plan.Night].
+type nightFlag string
+
+// nightName matches what a report can print as it is.
+var nightName = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
+
+// UnmarshalText rejects an empty name too, because that is usually a variable that has not been set.
+func (n *nightFlag) UnmarshalText(text []byte) error {
+	if !nightName.Match(text) {
+		return fmt.Errorf("%.60q is not a name of 1 to 128 printable ASCII characters without a space", text)
+	}
+	*n = nightFlag(text)
+	return nil
+}
 
 // Run implements "ticketsim sweep".
 func (c *sweepCmd) Run(t *tool) error {
@@ -41,6 +58,8 @@ func (c *sweepCmd) Run(t *tool) error {
 		return fmt.Errorf("--for: %v is not positive", *c.For)
 	case c.MaxFindings < 1:
 		return fmt.Errorf("--max-findings: %d is not positive", c.MaxFindings)
+	case c.Night != "" && c.Out == "":
+		return errors.New("--night needs --out")
 	}
 
 	plan, err := c.plan(spec)
@@ -89,7 +108,7 @@ func (c *sweepCmd) Run(t *tool) error {
 
 // plan selects the seeds to run, according to the flags and the environment.
 func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
-	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}}
+	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}, Night: string(c.Night)}
 	p.Commit = report.Commit(spec)
 	p.Timed = c.For != nil
 	if p.Timed {

@@ -22,7 +22,7 @@ type log struct {
 	checker   *invariant.Checker
 	skip      rule.Set             `state:"config"`
 	listeners []Listener           `state:"own"`
-	header    trace.Header         `state:"scratch"` // for the listeners; a local variable would be allocated in every run
+	header    trace.Header         `state:"scratch"` // for the listeners; as a local, each run would allocate it
 	trace     func(*trace.Event)   `state:"own"`
 	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
 

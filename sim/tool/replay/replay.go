@@ -1,8 +1,8 @@
 // Package replay records simulations as text files and replays them.
 //
-// A seed is valid for one build only. A replay file stores the named draws of a run instead, so it survives most
-// changes to the simulator and can hold a shrunk run, which no seed produces. It consists of a comment, a header and
-// the draws in the format of [choice.AppendText]:
+// A seed is valid for one version of the code. A replay file stores the named draws of a run instead, so it survives
+// most changes to the simulator and can hold a shrunk run, which no seed produces. It consists of a comment, a header
+// and the draws in the format of [choice.AppendText]:
 //
 //	# Two grants arrive in one read. The request for the first was canceled.
 //	# The second must still be reported.
@@ -52,7 +52,7 @@ type File struct {
 	// race again after an edit has moved the points that the draws count; see [File.Locate].
 	Preemptions []Preemption
 
-	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one build only.
+	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one version of the code.
 	Seeded bool
 }
 

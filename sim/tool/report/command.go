@@ -29,7 +29,7 @@ func Command(args ...string) string {
 	return line
 }
 
-// SeedCommand returns the command that runs a seed. It reproduces a result only on the build that produced it.
+// SeedCommand returns the command that runs a seed. It reproduces a result only with the code that produced it.
 func SeedCommand(seed uint64, s sim.Spec) string {
 	if scenario.ForSeed(s, seed).Scenario == scenario.Mixed(seed) {
 		s.Scenario = ""

@@ -75,7 +75,7 @@ func findingsSuite(findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "findings"}
 	for _, f := range findings {
 		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
-		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onEarlierBuild(&f)); {
+		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onBuild(&f)); {
 		case f.Replay == sweep.Unreadable:
 			c.Skipped = problem
 			s.Skipped++

@@ -30,8 +30,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n",
 			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
 	}
-	if began := r.beganText(); began != "" {
-		fmt.Fprintf(&b, "\n%s\n", began)
+	if when := r.whenText(); when != "" {
+		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(when))
 	}
 	b.WriteString(stepsMarkdown(r.Steps))
 

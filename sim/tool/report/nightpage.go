@@ -57,7 +57,7 @@ const runPagesMax = 20
 // page for each of the first 20 findings.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.beganText()}
+	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.whenText()}
 
 	sum := &data.Total
 	var clients []string
@@ -67,9 +67,6 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
 		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
-		if t.Earlier {
-			continue
-		}
 		sum.Add(&t.Sum)
 		if !slices.Contains(data.Builds, t.Build) {
 			data.Builds = append(data.Builds, t.Build)
@@ -92,7 +89,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			Fails:   f.Fails(),
 			File:    fileText(&f),
 		}
-		if f.Runs == 0 || f.EarlierBuild != 0 {
+		if f.Runs == 0 || f.Build != 0 {
 			row.State = headline(&f)
 		}
 		file, err := replay.Load(f.ReplayFile)

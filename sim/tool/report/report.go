@@ -19,6 +19,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/renameio/v2/maybe"
@@ -34,22 +35,44 @@ type Report struct {
 	Steps    []Step          // the outcomes of other programs
 	Session  *sweep.Session  // replays the findings of its client for their pages; may be nil
 
-	Began      time.Time // when the latest sweep began; zero if there is none
-	Unfinished []string  // see [sweep.Results.Unfinished]
-	Lagging    []string  // see [sweep.Results.Lagging]
+	Night   string    // the night that the report was asked for, or ""
+	LeftOut []string  // the clients that have results, but no sweep in Night
+	Began   time.Time // when the latest sweep began; zero if there is none
+
+	Gaps       []sweep.Gap // see [sweep.Results.Gaps]
+	Unfinished []string    // see [sweep.Results.Unfinished]
+	Stale      []string    // see [sweep.Results.Stale]
 }
 
 // New returns a report of the results of any number of clients and builds. The caller sets Failed, Steps and Session.
-func New(all ...*sweep.Results) *Report {
-	r := &Report{}
+//
+// If night is not empty, the report is about the clients that were swept under that name, and only that night must be
+// complete. The directories of a client that the nights no longer test would otherwise count for ever. If no sweep has
+// the name, the report has all clients, and a Gap that has only the name.
+func New(night string, all ...*sweep.Results) *Report {
+	r := &Report{Night: night}
+	hasNight := func(results *sweep.Results) bool { return results.HasNight(night) }
+	anyHasNight := slices.ContainsFunc(all, hasNight)
+	if night != "" && !anyHasNight {
+		r.Gaps = []sweep.Gap{{Night: night}}
+	}
+
 	for _, results := range all {
+		if night != "" {
+			if anyHasNight && !hasNight(results) {
+				r.LeftOut = append(r.LeftOut, results.Client().ClientName())
+				continue
+			}
+			results.SetNight(night)
+		}
 		if began := results.Began(); began.After(r.Began) {
 			r.Began = began
 		}
-		r.Lagging = append(r.Lagging, results.Lagging()...)
 		r.Totals = append(r.Totals, results.Totals()...)
 		r.Findings = append(r.Findings, results.Findings()...)
+		r.Gaps = append(r.Gaps, results.Gaps()...)
 		r.Unfinished = append(r.Unfinished, results.Unfinished()...)
+		r.Stale = append(r.Stale, results.Stale()...)
 	}
 	slices.SortStableFunc(r.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
 
@@ -62,7 +85,7 @@ func New(all ...*sweep.Results) *Report {
 
 // WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (a
 // [sweep.Total] per Spec and build, with its [RuleCommands] but no findings or probes), "findings" (see
-// [sweep.Finding]) and "steps" (see [Step]).
+// [sweep.Finding]), "gaps" (see [sweep.Gap]) and "steps" (see [Step]).
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
 		*sweep.Total
@@ -72,8 +95,9 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Failed   string          `json:"failed,omitempty"`
 		Sweeps   []total         `json:"sweeps"`
 		Findings []sweep.Finding `json:"findings"`
+		Gaps     []sweep.Gap     `json:"gaps,omitempty"`
 		Steps    []Step          `json:"steps,omitempty"`
-	}{Failed: r.Failed, Steps: r.Steps, Findings: r.Findings}
+	}{Failed: r.Failed, Gaps: r.Gaps, Steps: r.Steps, Findings: r.Findings}
 
 	for _, t := range r.Totals {
 		abridged := *t
@@ -86,12 +110,25 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	return enc.Encode(doc)
 }
 
-// beganText says when the latest sweep began, so that a reader can tell an old report. It is "" if there is no sweep.
-func (r *Report) beganText() string {
+// whenText names the night and says when the latest sweep began, so that a reader can tell an old report. It is "" if
+// there is no sweep.
+func (r *Report) whenText() string {
 	if r.Began.IsZero() {
 		return ""
 	}
-	return "The latest sweep began on " + r.Began.UTC().Format("2006-01-02 at 15:04 UTC.")
+	text := "The latest sweep began on " + r.Began.UTC().Format("2006-01-02 at 15:04 UTC.")
+	if r.Night != "" {
+		text = fmt.Sprintf("This is the report of the night %s. %s", r.Night, text)
+	}
+	return strings.TrimSpace(text + " " + r.LeftOutText())
+}
+
+// LeftOutText returns a sentence that names the clients in r.LeftOut, or "" if there are none.
+func (r *Report) LeftOutText() string {
+	if len(r.LeftOut) == 0 {
+		return ""
+	}
+	return "Not swept in this night, and so left out: " + strings.Join(r.LeftOut, ", ") + "."
 }
 
 // The files of a report. .ci/steps.sh knows them too.

@@ -43,7 +43,7 @@ func logText(r *sim.Result) (text string) {
 }
 
 // TooLong explains why a replay file is Seeded.
-const TooLong = "the run is too long to record, so the file names it by its seed, which is valid for this build only"
+const TooLong = "the run is too long to record, so the file names it by its seed, which is valid for this code only"
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
@@ -86,7 +86,7 @@ const noCommand = "no seed or replay file reproduces this by itself"
 
 // headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "no longer reproduces".
 func headline(f *sweep.Finding) string {
-	code := AtCommit(f.Commit) + onEarlierBuild(f)
+	code := AtCommit(f.Commit) + onBuild(f)
 	switch {
 	case f.Runs == 1:
 		return fmt.Sprintf("1 run fails like seed %d%s", f.Example.Seed, code)
@@ -95,15 +95,15 @@ func headline(f *sweep.Finding) string {
 	case f.Fails(), f.Replay == sweep.Unreadable:
 		return "the file of an earlier finding: " + string(f.Replay) + code
 	}
-	return string(f.Replay) + onEarlierBuild(f)
+	return string(f.Replay) + onBuild(f)
 }
 
-// onEarlierBuild returns the words that tell f from the findings of the latest build, or "" if it is one of those.
-func onEarlierBuild(f *sweep.Finding) string {
-	if f.EarlierBuild == 0 {
+// onBuild returns the words that tell f from the findings of other builds, or "" if there is only one.
+func onBuild(f *sweep.Finding) string {
+	if f.Build == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" on the earlier build %v", f.EarlierBuild)
+	return fmt.Sprintf(" on build %v", f.Build)
 }
 
 // details returns the lines that explain a finding.
@@ -121,13 +121,17 @@ func details(f *sweep.Finding) string {
 	if f.FaultyServer {
 		runs += "; each also has a faulty server, and --shrink shows whether the failure needs that"
 	}
-	return text + trace.Wrap(runs, 8)
+	text += trace.Wrap(runs, 8)
+	if f.Note != "" {
+		text += trace.Wrap("    "+f.Note, 8)
+	}
+	return text
 }
 
 // fileText says what the replay file of f has done, or returns "" if seeds have hit f.
 func fileText(f *sweep.Finding) string {
 	if f.Runs > 0 {
-		return ""
+		return f.Note
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s %s; %s", f.ReplayFile, f.Replay, f.Note), "; ")
 }

@@ -23,16 +23,17 @@ type Chunk struct {
 	// overlap in part, or that disagree about a seed.
 	Repeats uint64 `json:"repeats,omitempty"`
 
-	// Earlier says that this is a [Total] of merged directories, and that others have a later build of its client.
-	Earlier bool `json:"earlier_build,omitempty"`
+	// OneOfBuilds says that this is a [Total] of merged directories, and that others have another build of its client.
+	OneOfBuilds bool `json:"-"`
 
-	dirSums []Sum // if [ReadResults] made this chunk, the sum of each directory; see TooFrequent
+	// If [ReadResults] made this chunk, these are the sums of each directory and of all builds; see TooFrequent.
+	otherSums []Sum
 }
 
-// Label returns the label of the Spec, followed by the build if that is an earlier one.
+// Label returns the label of the Spec, followed by the build if there are others.
 func (c *Chunk) Label() string {
-	if c.Earlier {
-		return fmt.Sprintf("%s on the earlier build %v", c.Spec.Label(), c.Build)
+	if c.OneOfBuilds {
+		return fmt.Sprintf("%s on build %v", c.Spec.Label(), c.Build)
 	}
 	return c.Spec.Label()
 }

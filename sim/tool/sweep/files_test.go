@@ -202,3 +202,46 @@ func TestExampleNeedsNoFaultyServerIfPossible(t *testing.T) {
 	require.EqualValues(t, 2, sum.Findings[0].Example.Seed)
 	require.EqualValues(t, 2, sum.Findings[0].Runs)
 }
+
+// A finding that only runs in sequence show has no file. It must outlive a second compilation of the same source.
+func TestFindingWithoutFileOutlivesItsBuild(t *testing.T) {
+	leaky := core.New(func(o demux.Options) (demux.Core, error) {
+		m, err := demux.New(o)
+		return &aging{Core: m}, err
+	})
+	leaky.Cost = 1000 // for small chunks
+	dir := t.TempDir()
+	findings := version{10, leaky}.night(t, t.Context(), dir, Range{To: 16})
+	require.Len(t, findings, 1)
+	require.Empty(t, findings[0].ReplayFile)
+
+	findings = version{11, leaky}.night(t, t.Context(), dir, Range{From: 16, To: 18}) // too short for the leak to show
+	require.Len(t, findings, 1)
+	require.True(t, findings[0].Fails())
+	require.Contains(t, findings[0].Note, "14 more seeds")
+
+	require.Empty(t, correct.night(t, t.Context(), dir, Range{To: 14}))
+}
+
+// An aging core returns wrong tokens once it has been used for many runs.
+type aging struct {
+	demux.Core
+	resets int
+}
+
+func (a *aging) Reset(o demux.Options) {
+	a.Core.Reset(o)
+	a.resets++
+}
+
+func (a *aging) CopyFrom(src demux.Core) { a.Core.CopyFrom(src.(*aging).Core) }
+
+func (a *aging) Step(now demux.Time, in *demux.Input) []demux.Effect {
+	effects := a.Core.Step(now, in)
+	for i := range effects {
+		if a.resets > 12 && effects[i].Outcome == demux.Granted {
+			effects[i].Token++
+		}
+	}
+	return effects
+}

@@ -23,15 +23,16 @@ type Finding struct {
 	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
 	ReplayFile   string            `json:"replay_file,omitempty"`   // the path of its file, if there is one
 
-	// EarlierBuild is the build that has the failure if that is not the latest one in merged directories, or else 0.
-	EarlierBuild sim.Hash `json:"earlier_build,omitzero"`
+	// Build is the build that has the failure, if the results have several. Otherwise it is 0.
+	Build sim.Hash `json:"build,omitzero"`
 
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
 	Incomplete uint64   `json:"incomplete,omitempty"` // the runs whose checks a limit has cut short
 
-	// These are set only if Runs is 0.
-	Replay ReplayState `json:"replay,omitempty"` // the outcome of ReplayFile on the current build
-	Note   string      `json:"note,omitempty"`   // see [Replayed.Why]
+	// If Runs is 0, Replay is the outcome of ReplayFile on the current build, and Note is its [Replayed.Why]. Otherwise
+	// Note may say why a finding of an earlier build still counts.
+	Replay ReplayState `json:"replay,omitempty"`
+	Note   string      `json:"note,omitempty"`
 
 	// Command is a shell command that reproduces the failure, or empty if there is none. Package report sets it.
 	Command string `json:"command,omitempty"`

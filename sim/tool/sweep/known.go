@@ -66,11 +66,12 @@ func (s *Sum) Share(id string) spec.Share {
 
 // TooFrequent reports whether a known violation has over three times its known share of the seeds, and occurs in at
 // least ten runs. A new bug probably has the same ID then. For merged directories it is enough that this holds in one
-// of them, so that the others cannot turn a sweep that has failed into a report that passes.
+// of them, so that the others cannot turn a sweep that has failed into a report that passes. It is also enough
+// that it holds for all builds together, because they may be compilations of one source.
 func (c *Chunk) TooFrequent(id string) bool {
 	known, stated := c.Known.Share(id)
 	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Share(id) > 3*known }
-	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.dirSums, exceeds))
+	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.otherSums, exceeds))
 }
 
 // NewViolations returns the sorted IDs of the violations in c that are not known, or too frequent.

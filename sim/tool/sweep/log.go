@@ -32,7 +32,7 @@ type entry struct {
 
 	Complete bool `json:"complete,omitempty"` // see [Store.MarkComplete]
 
-	At time.Time `json:"at,omitzero"` // with Plan and Complete, when the sweep began or ended
+	At time.Time `json:"at,omitzero"` // with Plan, when the sweep began
 }
 
 // seeds returns the seeds in e.Chunk.

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"cmp"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,23 +21,19 @@ type Plan struct {
 	Timed bool  `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
 
 	Commit string `json:"commit,omitempty"` // the commit of the build, if known
-}
 
-// resumes reports whether p asks for the same runs as an earlier plan.
-func (p *Plan) resumes(earlier *Plan) bool {
-	sameRuns := p.Build == earlier.Build && ignoreKnown(p.Spec) == ignoreKnown(earlier.Spec)
-	return sameRuns && p.Seeds == earlier.Seeds && p.Shard == earlier.Shard
+	// Night is a name that all shards of one nightly run have in common, and that no other run has. It may be empty.
+	// With a name, a report can tell that a shard has only the results of earlier nights.
+	Night string `json:"night,omitempty"`
 }
 
 // A Total is the sum of all stored chunks of one Spec on one build. Its seeds need not be consecutive.
 type Total struct {
 	Chunk
-	Repeated Ranges  `json:"repeated,omitempty"` // seeds that ran more than once; see [Chunk.Repeats]
-	Missing  Ranges  `json:"missing,omitempty"`  // seeds that an untimed plan asked for and that have no result
-	Absent   []Shard `json:"absent,omitempty"`   // shards that never started, of a plan with seeds that have no result
+	Repeated Ranges `json:"repeated,omitempty"` // seeds that ran more than once; see [Chunk.Repeats]
 
-	done  Ranges // the seeds in the sum
-	plans []Plan // the distinct plans of the sweeps
+	done       Ranges // the seeds in the sum
+	superseded bool   // the latest sweep into its directory has another build
 }
 
 // merge adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
@@ -58,9 +55,9 @@ func (t *Total) merge(sum *Sum, seeds Ranges) {
 	t.Repeats = t.Seeds - t.done.Seeds()
 }
 
-// Results is the content of a [Store] directory, or of several whose latest sweeps ran the same build.
+// Results is the content of a [Store] directory, or of several that have the same client.
 type Results struct {
-	totals []*Total // one for each Spec and build; for a Store, the one of the latest sweep is last
+	totals []*Total // one for each Spec and build
 
 	// current is the plan of the latest sweep. With several directories it is the latest plan of the first one, and its
 	// Known has only the entries that the latest plans of all directories have.
@@ -69,23 +66,25 @@ type Results struct {
 	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
 	known    *spec.Known // the list that SetKnown has set, or nil
 	attempts []attempt   // all sweeps, directory by directory and in the order of the log
-	later    *Results    // those of the client's latest build, if this is an earlier one
+
+	lingering  []lingering // the findings without a replay file
+	sweptSeeds uint64      // how many seeds the latest sweep of a single directory has run
+
+	// ReadResults sets these.
+	nights        []string            // the nights that must be complete; see SetNight
+	ranOnAnyBuild map[sim.Spec]Ranges // the seeds in all logs, by their Spec without its known violations
 }
 
-// ReadResults reads and merges the logs in dirs, without locking them. It returns an error if a log is missing or
-// damaged.
+// ReadResults reads and merges the logs in dirs, without locking them. It returns one Results for each client, with the
+// core first, or an error if a log is missing or damaged.
 //
-// A directory counts with the build of its latest sweep. Results of different builds are never added up, so there is
-// one Results for each client and build. The core comes first, and of each client the build that was swept last.
+// A directory counts with the build of its latest sweep. Results of different builds are never added up: they stand
+// side by side, and the findings of each count.
 //
 // The seeds of the directories may overlap in any way. The totals have every seed, finding and violation of every
 // directory, and do not depend on the order of dirs.
 func ReadResults(dirs ...string) (all []*Results, err error) {
-	type clientBuild struct {
-		client sim.Spec
-		build  sim.Hash
-	}
-	groups := map[clientBuild][]*Results{}
+	byClient := map[sim.Spec][]*Results{}
 	for _, dir := range slices.Sorted(slices.Values(dirs)) {
 		one := &Results{}
 		if _, err := readLog(filepath.Join(dir, ChunkFile), func(e entry) { one.apply(dir, e) }); err != nil {
@@ -94,48 +93,54 @@ func ReadResults(dirs ...string) (all []*Results, err error) {
 		if len(one.attempts) == 0 {
 			one.attempts = []attempt{{dir: dir}}
 		}
-		key := clientBuild{one.current.OnlyClient(), one.current.Build}
-		groups[key] = append(groups[key], one)
+		byClient[one.Client()] = append(byClient[one.Client()], one)
 	}
 
-	for _, group := range groups {
+	for _, group := range byClient {
 		all = append(all, mergeResults(group))
 	}
-	slices.SortFunc(all, func(a, b *Results) int {
-		return cmp.Or(
-			// The label of the core is a prefix of all others.
-			cmp.Compare(a.current.OnlyClient().Label(), b.current.OnlyClient().Label()),
-			b.Began().Compare(a.Began()),
-			cmp.Compare(b.current.Build, a.current.Build))
-	})
-	for i := 1; i < len(all); i++ {
-		if previous := all[i-1]; previous.current.OnlyClient() == all[i].current.OnlyClient() {
-			all[i].later = cmp.Or(previous.later, previous)
-		}
-	}
+	// The label of the core is a prefix of all others.
+	slices.SortFunc(all, func(a, b *Results) int { return cmp.Compare(a.Client().Label(), b.Client().Label()) })
 	return all, nil
 }
 
-// mergeResults merges the results of directories that have the same client and build.
+// Client returns a Spec that has only the client of r.
+func (r *Results) Client() sim.Spec { return r.current.OnlyClient() }
+
+// mergeResults merges the results of directories that have the same client.
 func mergeResults(dirs []*Results) *Results {
-	r := &Results{current: dirs[0].current}
+	r := &Results{current: dirs[0].current, nights: latestNights(dirs), ranOnAnyBuild: map[sim.Spec]Ranges{}}
 	var dirTotals []*Total
 	for _, one := range dirs {
 		// What a sweep has accepted in one directory must not excuse a finding in another.
 		r.current.Known = commonKnown(r.current.Known, one.current.Known)
 		r.replayed = append(r.replayed, one.replayed...)
 		r.attempts = append(r.attempts, one.attempts...)
+		r.lingering = append(r.lingering, one.lingering...)
 		dirTotals = append(dirTotals, one.totals...)
 	}
 
 	// The largest totals go first, so that a short sweep within a long one is left out and does not count twice.
 	slices.SortStableFunc(dirTotals, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
+	allBuilds := map[sim.Spec]*Total{}
 	for _, part := range dirTotals {
+		ran := r.ranOnAnyBuild[ignoreKnown(part.Spec)]
+		ran.add(part.done...)
+		r.ranOnAnyBuild[ignoreKnown(part.Spec)] = ran
+		if part.superseded {
+			continue
+		}
+
 		t := r.totalOf(&part.Chunk)
 		t.merge(&part.Sum, part.done)
 		t.Repeated.add(part.Repeated...)
-		t.plans = append(t.plans, part.plans...)
-		t.dirSums = append(t.dirSums, part.Sum)
+		t.otherSums = append(t.otherSums, part.Sum)
+
+		allBuilds[part.Spec] = cmp.Or(allBuilds[part.Spec], &Total{})
+		allBuilds[part.Spec].merge(&part.Sum, part.done)
+	}
+	for _, t := range r.totals {
+		t.otherSums = append(t.otherSums, allBuilds[t.Spec].Sum)
 	}
 	return r
 }
@@ -146,7 +151,7 @@ func (r *Results) apply(dir string, e entry) {
 	case e.Plan != nil:
 		r.addPlan(dir, e.Plan, e.At)
 	case e.Complete:
-		r.completeSweep(e.At)
+		r.completeSweep()
 	case e.Chunk != nil:
 		r.addChunk(dir, e.Chunk, e.seeds())
 	case e.Replayed != nil:
@@ -157,14 +162,17 @@ func (r *Results) apply(dir string, e entry) {
 // addPlan notes that a sweep with the plan p has begun in dir. The entries that follow belong to it.
 func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 	r.current = *p
-	r.attempts = append(r.attempts, attempt{dir: dir, plan: *p, began: at})
-	t := r.Total(p)
-	if !slices.Contains(t.plans, *p) {
-		t.plans = append(t.plans, *p)
+	r.sweptSeeds = 0
+	for i := range r.attempts {
+		earlier := &r.attempts[i]
+		earlier.replaced = earlier.replaced || p.replaces(&earlier.plan)
 	}
-	// Keep the totals in the order of their latest sweeps.
-	r.totals = slices.DeleteFunc(r.totals, func(other *Total) bool { return other == t })
-	r.totals = append(r.totals, t)
+	r.attempts = append(r.attempts, attempt{dir: dir, plan: *p, began: at})
+
+	r.Total(p) // A sweep has a total even if it runs no seed.
+	for _, t := range r.totals {
+		t.superseded = t.Build != p.Build
+	}
 
 	// The sweep replays all files again, so forget the old outcomes, except for the failures. The sweep may be killed
 	// before it has logged the new outcome of a file, and a finding must not disappear because of that.
@@ -172,18 +180,18 @@ func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 }
 
 // completeSweep notes that the current sweep has run out of seeds or time.
-func (r *Results) completeSweep(at time.Time) {
+func (r *Results) completeSweep() {
 	// A sweep whose time was up before its first seed has tested nothing. There is no attempt if the line with its plan
 	// has been deleted.
 	if len(r.attempts) > 0 && r.Total(&r.current).Seeds > 0 {
-		a := &r.attempts[len(r.attempts)-1]
-		a.complete, a.ended = true, at
+		r.attempts[len(r.attempts)-1].complete = true
 	}
 }
 
 // addReplayed records f as the outcome of its replay file in dir, in place of any earlier one.
 func (r *Results) addReplayed(dir string, f Finding) {
 	f.ReplayFile = filepath.Join(dir, f.ReplayFile)
+	f.Build = r.current.Build
 	r.replayed = slices.DeleteFunc(r.replayed, func(old Finding) bool { return old.ReplayFile == f.ReplayFile })
 	r.replayed = append(r.replayed, f)
 }
@@ -200,10 +208,11 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 		sum.Findings = append(sum.Findings, f)
 	}
 	r.totalOf(c).merge(&sum, seeds)
+	r.sweptSeeds += c.Seeds
+	r.updateLingering(c, sum.Findings)
 }
 
-// Total returns the total for the Spec and build of p. If r has none yet, Total adds an empty one. Only
-// [Results.Totals] fills in Missing and Absent.
+// Total returns the total for the Spec and build of p. If r has none yet, Total adds an empty one.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
 		if t.Build == p.Build && t.Spec == p.Spec {
@@ -218,28 +227,40 @@ func (r *Results) Total(p *Plan) *Total {
 // totalOf returns the total to which c belongs.
 func (r *Results) totalOf(c *Chunk) *Total { return r.Total(&Plan{Build: c.Build, Spec: c.Spec}) }
 
-// Totals returns a total for each Spec that the build of r ran, sorted by the label of the Spec. It leaves out the
-// findings that are now accepted as known.
-//
-// Nobody is going to complete the sweeps of an earlier build, so nothing counts as missing from those.
+// Totals returns a total for each Spec and each build that is the latest of a directory, sorted by their labels. It
+// leaves out the findings that are now accepted as known.
 func (r *Results) Totals() (totals []*Total) {
 	for _, stored := range r.totals {
-		if stored.Build != r.current.Build || r.later != nil && stored.Seeds == 0 {
+		if stored.superseded || stored.Seeds == 0 && !r.showsEmpty(stored) {
 			continue
 		}
 		t := r.withoutAccepted(*stored)
-		if t.Earlier = r.later != nil; !t.Earlier {
-			t.findMissing()
-		}
+		t.OneOfBuilds = r.hasSeveralBuilds()
 		for i, f := range t.Findings {
 			if !r.fileStillFails(f.ReplayFile) {
 				t.Findings[i].ReplayFile = ""
+			}
+			if t.OneOfBuilds {
+				t.Findings[i].Build = t.Build
 			}
 		}
 		totals = append(totals, t)
 	}
 	slices.SortFunc(totals, func(a, b *Total) int { return cmp.Compare(a.Label(), b.Label()) })
 	return totals
+}
+
+// showsEmpty reports whether a total without seeds is worth showing, which fails a report because nothing ran. It is
+// not if no sweep owes those seeds any more, or if another build has some, as when a shard has no share of them.
+func (r *Results) showsEmpty(t *Total) bool {
+	owesSeeds := func(a attempt) bool { return r.isOwed(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
+	hasSeeds := func(other *Total) bool { return other.Spec == t.Spec && other.Seeds > 0 }
+	return slices.ContainsFunc(r.attempts, owesSeeds) && !slices.ContainsFunc(r.totals, hasSeeds)
+}
+
+// hasSeveralBuilds reports whether the directories differ in the builds of their latest sweeps.
+func (r *Results) hasSeveralBuilds() bool {
+	return slices.ContainsFunc(r.totals, func(t *Total) bool { return !t.superseded && t.Build != r.current.Build })
 }
 
 // fileStillFails reports whether the replay file of a finding can still be offered as a way to reproduce it. Since a
@@ -250,15 +271,18 @@ func (r *Results) fileStillFails(path string) bool {
 	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)
 }
 
-// Findings returns what the seeds of the build of r have hit, and the other findings whose files its sweeps have
-// replayed, in the order of [Ranked]. Known violations are no findings.
-func (r *Results) Findings() []Finding {
-	var sum Sum
+// Findings returns what the seeds in the totals have hit, the other findings whose files the latest sweeps have
+// replayed, and the lingering ones, which are of earlier builds and have no file. They are in the order of [Ranked].
+// Each build has findings of its own. Known violations are no findings.
+func (r *Results) Findings() (findings []Finding) {
+	byBuild := map[sim.Hash]*Sum{}
 	for _, t := range r.Totals() {
-		sum.addFindings(t.Findings...)
+		byBuild[t.Build] = cmp.Or(byBuild[t.Build], &Sum{})
+		byBuild[t.Build].addFindings(t.Findings...)
 	}
-
-	findings := sum.Findings
+	for _, build := range slices.Sorted(maps.Keys(byBuild)) {
+		findings = append(findings, byBuild[build].Findings...)
+	}
 
 	// A replay file belongs to no sweep in particular, so no sweep's own list of known violations applies to it.
 	known := r.accepted("")
@@ -266,7 +290,10 @@ func (r *Results) Findings() []Finding {
 	// Several directories can each have a file for the same ID, with different outcomes. Ranked puts the worst outcome
 	// first, so that is the one that gets listed.
 	for _, f := range Ranked(r.replayed) {
-		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID })
+		if !r.hasSeveralBuilds() {
+			f.Build = 0
+		}
+		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build })
 		if listed || !exists(f.ReplayFile) {
 			continue
 		}
@@ -278,53 +305,10 @@ func (r *Results) Findings() []Finding {
 		}
 		findings = append(findings, f)
 	}
-
-	if r.later != nil {
-		for i := range findings {
-			findings[i].EarlierBuild = r.current.Build
-		}
-	}
-	return Ranked(findings)
+	return Ranked(r.addLingering(findings))
 }
 
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
-}
-
-// notRun returns the seeds of p, in all of its shards, that are not in t.
-func (t *Total) notRun(p *Plan) Ranges { return Ranges{p.Seeds}.without(t.done) }
-
-// findMissing compares the plans of t with its results. It sets t.Missing to the seeds that should have run and have
-// not, and t.Absent to the shards that have not even logged a plan.
-func (t *Total) findMissing() {
-	// A shard is identified by the seeds of its plan as well as its number, because both decide which seeds it runs.
-	// Shard 1/4 of the seeds 0..1000 does not show that shard 1/4 of 1000..2000 has started.
-	type planShard struct {
-		seeds Range
-		shard Shard
-	}
-	seen := map[planShard]bool{}
-	for _, p := range t.plans {
-		seen[planShard{p.Seeds, p.Shard}] = true
-	}
-
-	t.Missing, t.Absent = nil, nil
-	for _, p := range t.plans {
-		notRun := t.notRun(&p)
-		if len(notRun) == 0 {
-			continue
-		}
-		if !p.Timed {
-			t.Missing.add(notRun...)
-		}
-
-		for i := range p.Shard.Count {
-			s := planShard{p.Seeds, Shard{Number: i, Count: p.Shard.Count}}
-			if !seen[s] && !slices.Contains(t.Absent, s.shard) {
-				t.Absent = append(t.Absent, s.shard)
-			}
-			seen[s] = true
-		}
-	}
 }

@@ -42,7 +42,7 @@ func sweepOf(known spec.Known, seeds, bad Range) []entry {
 	return entries
 }
 
-// merged returns the results of the latest build in dirs.
+// merged returns the results of the first client in dirs.
 func merged(t *testing.T, dirs ...string) *Results {
 	all, err := ReadResults(dirs...)
 	require.NoError(t, err)
@@ -81,6 +81,17 @@ func TestOtherDirectoriesExcuseNoViolation(t *testing.T) {
 	require.Equal(t, []string{"match"}, merged(t, often, clean).Totals()[0].NewViolations())
 }
 
+func TestSharesAreThoseOfAllBuilds(t *testing.T) {
+	first := sweepOf("match=10%", Range{To: 6}, Range{To: 6})
+	second := sweepOf("match=10%", Range{From: 6, To: 12}, Range{To: 12})
+	second[0].Plan.Build = 8
+	for _, e := range second[1:] {
+		e.Chunk.Build = 8
+	}
+	require.Empty(t, merged(t, logOf(t, first...)).Totals()[0].NewViolations(), "six runs are too few to tell")
+	require.NotEmpty(t, merged(t, logOf(t, first...), logOf(t, second...)).Totals()[0].NewViolations())
+}
+
 func TestFailingFileStaysInResults(t *testing.T) {
 	run := sim.Result{Verdict: sim.Violation, Property: "match", Violations: []string{"match", "cancel"}}
 	replayed := entry{Replayed: &Finding{ID: "match", Example: run, ReplayFile: "a.replay", Replay: StillFails}}
@@ -101,16 +112,5 @@ func TestFailingFileStaysInResults(t *testing.T) {
 func TestLogWithoutPlanIsUnfinished(t *testing.T) {
 	log := sweepOf("", Range{To: 1}, Range{})
 	dirs := []string{logOf(t), logOf(t, log[1:]...)}
-	all, err := ReadResults(append(slices.Clone(dirs), logOf(t, log...))...)
-	require.NoError(t, err)
-	require.Len(t, all, 2)
-	require.Empty(t, all[0].Unfinished())
-	require.Equal(t, dirs, all[1].Unfinished())
-}
-
-func TestShardOfOtherSeedsIsNoSubstitute(t *testing.T) {
-	first := Plan{Build: 7, Seeds: Range{To: 100}, Shard: Shard{Number: 0, Count: 2}, Timed: true}
-	second := Plan{Build: 7, Seeds: Range{From: 100, To: 200}, Shard: Shard{Number: 1, Count: 2}, Timed: true}
-	r := merged(t, logOf(t, entry{Plan: &first}), logOf(t, entry{Plan: &second}))
-	require.ElementsMatch(t, []Shard{first.Shard, second.Shard}, r.Totals()[0].Absent)
+	require.Equal(t, dirs, merged(t, append(slices.Clone(dirs), logOf(t, log...))...).Unfinished())
 }

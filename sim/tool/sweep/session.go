@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"time"
 
-	"ticketing"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -51,6 +51,7 @@ const (
 // never sent. A worker process ends when its parent does.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
+	go worker.ExecutableHash() // Read the executable now, before a compilation can replace it.
 	isolated := *a
 	isolated.Worker = append([]string{os.Args[0]}, args...)
 	return &isolated
@@ -147,7 +148,13 @@ func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, er
 	return s.runner.Explore(scope, o)
 }
 
-// Build identifies the code of the simulator and of the session's client. A seed is valid only for one build. The same
-// source is the same build, wherever and however it was compiled; see [ticketing.SourceHash]. The build of a guest or a
-// driver also covers its runtime, because that takes part in its runs.
-func (s *Session) Build() sim.Hash { return sim.Hash(ticketing.SourceHash() ^ s.runner.Adapter.Build) }
+// Build identifies the code of the simulator and of the session's client. It is a hash of this executable and, for a
+// guest or a driver, of its code and its runtime. Other code is always another build, and the same source may be one
+// too, if it was compiled in another way.
+func (s *Session) Build() sim.Hash {
+	return sim.Hash(cmp.Or(worker.ExecutableHash(), unknownExecutable) ^ s.runner.Adapter.Build)
+}
+
+// unknownExecutable stands for the hash of an executable that cannot be read. Each of its processes is then a build of
+// its own, and never takes the results of other code for its own.
+var unknownExecutable = rand.Uint64()

@@ -207,14 +207,9 @@ func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	return err
 }
 
-// MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, a timed sweep
-// is [Results.Unfinished]. For any other it does nothing, because the chunks show whether all seeds have run.
-func (s *Store) MarkComplete() error {
-	if !s.current.Timed {
-		return nil
-	}
-	return s.append(entry{Complete: true, At: time.Now().UTC()})
-}
+// MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, it is
+// [Results.Unfinished].
+func (s *Store) MarkComplete() error { return s.append(entry{Complete: true}) }
 
 // End is the last step of a sweep. It shrinks the example of each finding whose file holds only a seed, on up to
 // workers goroutines, and saves the result in that file. Once ctx is done, the remaining files keep only their seeds,

@@ -47,7 +47,7 @@ func requireComplete(t *testing.T, dir string) {
 	require.Equal(t, Ranges{{From: 0, To: 40}}, totals[0].done)
 	require.EqualValues(t, 40, totals[0].Seeds)
 	require.EqualValues(t, 100+400+900, totals[0].Hash)
-	require.Empty(t, totals[0].Missing)
+	require.Empty(t, merged(t, dir).Gaps())
 	require.Empty(t, totals[0].Repeated)
 }
 
@@ -143,7 +143,9 @@ func TestCompactionPreservesResults(t *testing.T) {
 	}
 	require.NoError(t, s.Close())
 	read := func() *Results {
-		return merged(t, dir)
+		s := open(t, dir)
+		require.NoError(t, s.Close())
+		return &s.Results
 	}
 	whole := read()
 	sum := func(build sim.Hash) Sum {
@@ -190,18 +192,16 @@ func TestMerge(t *testing.T) {
 	one, two := testPlan, testPlan
 	one.Shard, two.Shard = Shard{Number: 0, Count: 2}, Shard{Number: 1, Count: 2}
 	a, b := store(one, 0, 20), store(two, 10)
-	require.Equal(t, Ranges{{From: 30, To: 40}}, read(a, b).Missing)
-	require.Empty(t, read(a, b).Absent)
-	require.Equal(t, []Shard{{Number: 1, Count: 2}}, read(a).Absent)
+	require.Equal(t, []Gap{{Spec: one.Spec, Dir: a, Missing: Ranges{{From: 30, To: 40}}}}, merged(t, a, b).Gaps())
+	require.Equal(t, []Shard{two.Shard}, merged(t, a).Gaps()[0].Absent)
 	twice := read(a, b, a)
 	require.Equal(t, Ranges{{From: 0, To: 10}, {From: 20, To: 30}}, twice.Repeated)
 	require.EqualValues(t, 30, twice.Seeds)
 
 	one.Timed = true
 	one.Seeds.To = 1 << 63
-	timed := read(store(one, 0))
-	require.Empty(t, timed.Missing)
-	require.Equal(t, []Shard{{Number: 1, Count: 2}}, timed.Absent)
+	timed := store(one, 0)
+	require.Equal(t, []Gap{{Spec: one.Spec, Dir: timed, Absent: []Shard{two.Shard}}}, merged(t, timed).Gaps())
 
 	_, err := ReadResults(a, t.TempDir())
 	require.ErrorIs(t, err, os.ErrNotExist)

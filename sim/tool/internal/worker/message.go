@@ -62,11 +62,11 @@ type message struct {
 
 // A reply is the result of a job.
 type reply struct {
-	Sum    any // what Batch.Run has returned
-	Result sim.Result
-	Report explore.Report
-	Source uint64 // in the first reply of a process, its [ticketing.SourceHash]
-	Err    string // why an exploreJob is invalid
+	Sum        any // what Batch.Run has returned
+	Result     sim.Result
+	Report     explore.Report
+	Executable uint64 // in the first reply of a process, its [ExecutableHash]
+	Err        string // why an exploreJob is invalid
 }
 
 type (

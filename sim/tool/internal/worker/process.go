@@ -8,11 +8,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"sync"
 	"time"
 
-	"ticketing"
 	"ticketing/sim/adapter"
 )
 
@@ -68,7 +66,7 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 				return outcome{}, fmt.Errorf("%w: %w", ErrProcess, err)
 			}
 			var first reply // A new process sends a reply once it is ready.
-			if first, ready = p.receive(nil); ready && first.Source != ticketing.SourceHash() {
+			if first, ready = p.receive(nil); ready && first.Executable != ExecutableHash() {
 				p.stop()
 				return outcome{}, fmt.Errorf("%w to start: the program has been rebuilt; run it again", ErrProcess)
 			}
@@ -97,12 +95,9 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 
 // start runs this executable as a worker process, with one pipe for its jobs and another for all its output.
 func (p *process) start() error {
-	program, err := os.Executable()
+	program, err := executable()
 	if err != nil {
 		return err
-	}
-	if runtime.GOOS == "linux" {
-		program = "/proc/self/exe" // the same code, even if the file has been rebuilt meanwhile
 	}
 	readEnd, writeEnd, err := os.Pipe()
 	if err != nil {
