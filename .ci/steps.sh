@@ -86,10 +86,13 @@ main() {
     rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || exit 2
   done
 
-  # With a stamp, a finding names its commit. Without a directory .git, Go would take the stamp from a repository further
-  # up. git may also refuse to give one, for example if the clone belongs to another user.
-  { [ -d "$root/.git" ] && go build -C "$root" -buildvcs=auto -o "$work/ticketsim" ./cmd/ticketsim 2>/dev/null; } ||
-    go build -C "$root" -o "$work/ticketsim" ./cmd/ticketsim || exit 2
+  # The build is a hash of the executable. These flags make that the same on every machine and in every directory, so
+  # that a report can add up the shards.
+  local compile=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
+  # With a stamp, a finding names its commit. Without a directory .git, Go would take the stamp from a repository
+  # further up. git may also refuse to give one, for example if the clone belongs to another user.
+  { [ -d "$root/.git" ] && "${compile[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
+    "${compile[@]}" ./cmd/ticketsim || exit 2
   if [ "$ticketsim" != "$work/ticketsim" ]; then
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
   fi

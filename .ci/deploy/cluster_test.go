@@ -39,6 +39,16 @@ func TestCluster(t *testing.T) {
 	checkEviction(t, n)
 	checkReport(t, n)
 	checkFailedShard(t, n)
+	checkFullClient(n)
+}
+
+// checkFullClient sweeps the guest that the image has in compiled form.
+func checkFullClient(n *node) {
+	for _, argument := range []string{"--client=full", "--seeds=0..8", "--out=/findings/full-$(JOB_COMPLETION_INDEX)"} {
+		n.addArgument("sweep", argument)
+	}
+	n.kubectl("create", "job", "--from=cronjob/sweep", "full")
+	require.Equal(n.t, "0-7", n.finish("full").CompletedIndexes)
 }
 
 func checkTicketd(n *node) {
@@ -88,9 +98,10 @@ func checkReport(t *testing.T, n *node) {
 
 // checkFailedShard breaks one shard. It must not be retried or stop the others, and the report must fail.
 func checkFailedShard(t *testing.T, n *node) {
-	dir := filepath.Join(n.claims, "findings/shard-3")
-	require.NoError(t, os.RemoveAll(dir))
-	require.NoError(t, os.WriteFile(dir, nil, 0o600))
+	// The shard cannot take its lock, but keeps the results of the first job.
+	lock := filepath.Join(n.claims, "findings/shard-3/lock")
+	require.NoError(t, os.Remove(lock))
+	require.NoError(t, os.Symlink("/no/such/file", lock))
 
 	n.kubectl("create", "job", "--from=cronjob/sweep", "second")
 	require.Equal(t, "0-2,4-7", n.finish("second").CompletedIndexes)

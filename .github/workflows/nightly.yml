@@ -2,7 +2,8 @@
 # the results. The artifact "report" has report.html and the replay files: gh run download RUN -n report -D findings
 #
 # Each shard resumes from its cached results, and first replays its earlier findings. If the cache is evicted, the sweep
-# restarts at seed 0 without them.
+# restarts at seed 0 without them: copy the replay file of a failure to the repository to keep it. Do that too
+# before you remove shards from the matrix, because nothing restores their caches any more.
 name: nightly
 on:
   schedule:
@@ -17,6 +18,7 @@ env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   KNOWN: ""
   REGRESSIONS: ""
   SET_UP: "" # a command that every job runs first, such as the one that builds your driver
+  NIGHT: ${{ github.run_id }} # "Re-run failed jobs" keeps it
 jobs:
   sweep:
     runs-on: ubuntu-24.04
