@@ -1,6 +1,8 @@
 package main
 
 import (
+	"go/ast"
+	"go/parser"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +43,7 @@ const (
 	leaves  = "sim/engine/choice sim/engine/clock sim/engine/state"
 )
 
-// layers has the folders of sim, from the bottom up. A package may import those of its own folder and of lower ones.
+// layers has the folders of sim from the bottom up, and cmd. A package may import its own folder and lower ones.
 var layers = []patterns{
 	"sim/engine/...",
 	"sim/adapter/...",
@@ -54,6 +56,7 @@ var layers = []patterns{
 	"sim/simtest/...",
 	"sim/example/...",
 	"sim/drivers/...",
+	"cmd/...",
 }
 
 // layerOf returns the index in layers of a package, or -1 if it is in none.
@@ -68,7 +71,7 @@ func checkImports(r *report, p *packages.Package) {
 		r.add(p.Syntax[0].Package, "%s is in no layer: add its folder to .ci/lint/imports.go", local(p))
 	}
 
-	for _, f := range p.Syntax {
+	for _, f := range slices.Concat(p.Syntax, otherPlatforms(r, p)) {
 		for _, spec := range f.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)
 			path, inModule := strings.CutPrefix(path, modulePath)
@@ -86,4 +89,17 @@ func checkImports(r *report, p *packages.Package) {
 			}
 		}
 	}
+}
+
+// otherPlatforms returns the files of p that its build constraints exclude here, parsed up to their imports.
+func otherPlatforms(r *report, p *packages.Package) (files []*ast.File) {
+	for _, name := range p.IgnoredFiles {
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		if f, err := parser.ParseFile(r.fset, name, nil, parser.ImportsOnly); err == nil { // gofmt reports the errors.
+			files = append(files, f)
+		}
+	}
+	return files
 }
