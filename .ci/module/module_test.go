@@ -1,0 +1,128 @@
+// Package module tests that the main module behaves like any other: for those who depend on it, and for those who
+// compile it.
+package module
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// sh runs a script in dir, and returns its standard output.
+func sh(t *testing.T, dir, script string) string {
+	t.Helper()
+	var stderr strings.Builder
+	c := exec.Command("sh", "-ec", script)
+	c.Dir, c.Stderr = dir, &stderr
+	out, err := c.Output()
+	require.NoError(t, err, "%s\n%s%s", script, out, &stderr)
+	return string(out)
+}
+
+// checkOut copies the repository, without the files that git ignores, to the directory ticketing in a new directory,
+// which it returns.
+func checkOut(t *testing.T) string {
+	work := t.TempDir()
+	repo := filepath.Join(work, "ticketing")
+	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
+	sh(t, repo, "rm -rf .git && git init -q && git clean -qdfX && rm -rf .git")
+	return work
+}
+
+func write(t *testing.T, name, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o777))
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
+}
+
+func TestRootIsNoPackage(t *testing.T) {
+	names, err := filepath.Glob("../../*.go")
+	require.NoError(t, err)
+	require.Empty(t, names)
+}
+
+const usersTest = `package user
+
+import (
+	"testing"
+
+	"ticketing/sim"
+	"ticketing/sim/simtest"
+)
+
+func Test(t *testing.T) {
+	for _, client := range []string{"core", "full", "./simguest"} {
+		simtest.Run(t, simtest.Options{Spec: sim.Spec{Client: client, Ops: 16}, Seeds: 2})
+	}
+}
+`
+
+// depend makes the current directory a module that depends on its neighbor ticketing, as sim/README.md says.
+const depend = `
+	go mod init user
+	cp ../ticketing/go.sum .
+	go mod edit -require=ticketing@v0.0.0 -replace=ticketing=../ticketing
+`
+
+func TestVendoring(t *testing.T) {
+	for name, vendor := range map[string]string{
+		"module":    "go mod vendor",
+		"workspace": "go work init . && go work vendor",
+	} {
+		t.Run(name, func(t *testing.T) {
+			user := filepath.Join(checkOut(t), "user")
+			write(t, filepath.Join(user, "user_test.go"), usersTest)
+			sh(t, user, depend+`
+				mkdir simguest && cp ../ticketing/sim/example/main.go simguest/
+				go mod edit -tool=ticketing/cmd/ticketsim && go mod tidy`)
+			sh(t, user, vendor)
+
+			// With -trimpath, the build cache serves both cases.
+			printed := sh(t, user, `
+				rm -r ../ticketing
+				export GOFLAGS="$GOFLAGS -trimpath"
+				go test -vet=off .
+				go tool ticketsim sweep --client full --ops 16 --seeds 0..2`)
+			require.Contains(t, printed, "2 seeds of mix, ")
+		})
+	}
+}
+
+func TestRequiresOnlyReleases(t *testing.T) {
+	work := checkOut(t)
+	require.NotRegexp(t, `(?m)^tool\b`, sh(t, work, "cat ticketing/go.mod"), "tools belong in .ci/go.mod")
+
+	user := filepath.Join(work, "user")
+	write(t, filepath.Join(user, "user.go"), "package user\n\nimport _ \"ticketing/client\"\n")
+	for line := range strings.Lines(sh(t, user, depend+"go mod tidy && go mod graph")) {
+		required, ok := strings.CutPrefix(line, "ticketing@v0.0.0 ")
+		if ok && !strings.HasPrefix(required, "golang.org/x/exp@") { // That module has no releases.
+			require.Regexp(t, `@[^-]+$`, required)
+		}
+	}
+}
+
+func TestEmbedsNoSourceAndNoOutput(t *testing.T) {
+	repo := filepath.Join(checkOut(t), "ticketing")
+	embedded := sh(t, repo, `
+		find . -type d | while read -r dir; do echo output >"$dir/a.out"; done
+		go list -deps -f '{{if .Module}}{{if .Module.Main}}{{join .EmbedFiles "\n"}}{{end}}{{end}}' ./cmd/ticketsim`)
+	require.Contains(t, embedded, "run.js")
+	require.NotRegexp(t, `(?m)\.(go|out)$`, embedded)
+}
+
+// Two compilations of one source are two builds, which must not matter to a report.
+func TestTwoCompilationsGiveOneReport(t *testing.T) {
+	work := t.TempDir()
+	printed := sh(t, "../..", "work='"+work+"'"+`
+		go build -o "$work/a" ./cmd/ticketsim
+		go build -o "$work/b" -ldflags=-s ./cmd/ticketsim
+		cd "$work"
+		./a sweep --seeds 0..40 --shard 0/2 --out findings/shard-0 >/dev/null
+		./b sweep --seeds 0..40 --shard 1/2 --out findings/shard-1 >/dev/null
+		./a report findings`)
+	require.Equal(t, 2, strings.Count(printed, " seeds of mix on build "), printed)
+}
