@@ -24,6 +24,10 @@ import "context"
 //	}
 //
 // Here tracer is a trace.Tracer and duration is a metric.Float64Histogram. For gauges, use [Client.Stats].
+//
+// The hook runs on the caller's goroutine, and a panic in it reaches the caller. That leaves no lock behind: the client
+// first releases a grant that the caller will now not get, and makes a release that the hook has interrupted. It does
+// not trace those releases.
 type Trace func(ctx context.Context, op, key string) func(outcome string, err error)
 
 // startTrace calls the Trace hook, if any, and returns the function to call when the request ends. It never returns
