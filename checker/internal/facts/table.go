@@ -44,6 +44,13 @@ func (t *Table[V]) Add(what Name) *V {
 	return &(*t)[i].Value
 }
 
+// Delete removes a name, if the table has it.
+func (t *Table[V]) Delete(what Name) {
+	if i := t.search(what); i < len(*t) && (*t)[i].Name == what {
+		*t = slices.Delete(*t, i, i+1)
+	}
+}
+
 // Remove returns list without the element that element points to.
 func Remove[E any](list []E, element *E) []E {
 	i := 0

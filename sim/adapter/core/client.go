@@ -132,6 +132,9 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 		if from.Resent {
 			to.Cause = trace.CauseResent
 		}
+		if from.Undone > 0 {
+			to.Cause = trace.CauseUnreleased
+		}
 		to.Tries = from.Tries
 		to.Lease = from.Lease
 		to.Addr = ""
