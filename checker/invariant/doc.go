@@ -9,11 +9,13 @@
 //
 // In this run, every result was that of the call's own reply and agreed with what the server committed. NotSent was
 // true, no acquire was sent twice, and no lock in use was released. The client reacted to replies, cancels and fatal
-// frames, ended its calls, and got past broken nodes. It did no harm to a call that nothing had disturbed.
+// frames, ended its calls, and got past broken nodes. It returned each reply that nothing had raced with, and did no
+// harm to a call that nothing had disturbed. Where a grant or a write raced with a cancel, it gave one of the answers.
 //
 // A pass proves nothing about:
 //
-//   - a situation that the run did not have, or in which two inputs raced. The [Score] counts those that were judged.
+//   - a situation that the run did not have, or in which the trace could not tell who was right. The [Score] counts
+//     those that were judged.
 //   - what follows once the server has broken an assumption, or the calls and connections that were open during an
 //     earlier violation.
 //   - whether the history is linearizable, which package checker decides, or whether the client's policy is good.

@@ -48,7 +48,7 @@ func countClose(v *check.View) {
 	}
 }
 
-// cancels requires the client to close the connection of an acquire that is cancelled after it was written, because the
+// cancels requires the client to close the connection of an acquire that is both written and cancelled, because the
 // protocol has no other way to take a request back. That is not judged if something else may have ended the call first:
 // its reply, a timer or Close. The client may keep the connection after those.
 type cancels struct {
@@ -65,8 +65,13 @@ type cancel struct {
 
 func (k *cancels) observe(v *check.View) {
 	call := v.Call
-	if v.Event.Kind == trace.CancelCalled && call != nil && !call.Release && call.WaitsOn(call.Conn) {
-		k.open = append(k.open, cancel{call.Conn, call.Name, v.Now(), earliestTimeout(v, call), facts.MarkOf(v.Event)})
+	switch e := v.Event; {
+	case call == nil || call.Release:
+	case e.Kind == trace.CancelCalled && call.WaitsOn(call.Conn):
+		k.open = append(k.open, cancel{call.Conn, call.Name, v.Now(), earliestTimeout(v, call), facts.MarkOf(e)})
+	case e.Kind == trace.FrameWritten && call.Cancelled && !call.DoneBefore:
+		// The cancel has raced with the write. The client has not held the request back, so it has to take it back.
+		k.open = append(k.open, cancel{e.Conn, facts.NameOf(e), v.Now(), earliestTimeout(v, call), call.Cancel})
 	}
 }
 

@@ -14,17 +14,19 @@
 //	closes.go     a connection is closed
 //	shutdown.go   Close ends everything
 //	orphans.go    a grant that no caller gets is released
+//	races.go      also if it has raced with a cancel or a timer, unless the connection is closed
 //	dials.go      the next dial follows the hint, and comes after a pause
-//	progress.go   the client gets past broken nodes
+//	progress.go   the client keeps dialing, and gets past broken nodes
 //
-// No harm is demanded only for a call that nothing has disturbed:
+// No harm is demanded only for a call that nothing has disturbed, or that has its reply:
 //
 //	disturbance.go  what that means
 //	harm.go         no needless failure, close or delay
 //
-// Where two inputs race, or the trace cannot tell which request is whose, the contract does not judge. A sweep has
-// thousands of other cases in which it can. So a false alarm is never repaired by a special case: either an assumption
-// was wrong and the check has to demand less, or a disturbance is missing.
+// Where two inputs race, the answer to either passes, but one is owed. Where the trace cannot tell which request is
+// whose, the contract does not judge. A sweep has thousands of other cases in which it can. So a false alarm is never
+// repaired by a special case: either an assumption was wrong and the check has to demand less, or a disturbance is
+// missing.
 //
 // Package facts defines the terms, and records all that more than one check needs. Each check has its own state, if it
 // has any, and copies and encodes that itself.
@@ -42,10 +44,12 @@ type Checks struct {
 	unwritten   unwritten
 	cancels     cancels
 	orphans     orphans
+	racedGrant  racedGrant
 	hint        hint
 	pause       pause
-	pace        pace   `state:"unused: hundreds of dials"`
-	search      search `state:"unused: healthy periods"`
+	pace        pace       `state:"unused: hundreds of dials"`
+	search      search     `state:"unused: healthy periods"`
+	standstill  standstill `state:"unused: calls long after the latest dial"`
 	delay       delay
 }
 
@@ -85,6 +89,7 @@ func (k *Checks) Observe(v *check.View) {
 	}
 	k.unwritten.observe(v)
 	k.orphans.observe(v, d)
+	k.racedGrant.observe(v, &k.orphans)
 	// To save time, the remaining checks do not see a routine event, unless it comes with a new disturbance.
 	if d.fresh || !v.IsRoutine() {
 		k.cancels.observe(v)
@@ -92,6 +97,7 @@ func (k *Checks) Observe(v *check.View) {
 		k.pause.observe(v, d)
 		k.pace.observe(v)
 		k.search.observe(v)
+		k.standstill.observe(v)
 		k.delay.observe(v, d)
 	}
 
@@ -105,6 +111,7 @@ func (k *Checks) CheckReactions(v *check.View) {
 	k.cancels.check(v)
 	checkShutDown(v)
 	k.orphans.check(v)
+	k.racedGrant.check(v)
 	k.delay.check(v, &k.disturbance)
 }
 
@@ -114,6 +121,7 @@ func (k *Checks) CheckTimers(v *check.View) {
 	checkCallsEnd(v)
 	checkCloseEnds(v)
 	checkLeavesFrozenNode(v)
+	k.standstill.check(v)
 }
 
 // CopyFrom makes k equal to src. It reuses the receiver's memory.
@@ -123,7 +131,7 @@ func (k *Checks) CopyFrom(src *Checks) {
 	k.cancels.copyFrom(&src.cancels)
 	k.orphans.copyFrom(&src.orphans)
 	k.hint, k.pause, k.pace = src.hint, src.pause, src.pace
-	k.search, k.delay = src.search, src.delay
+	k.racedGrant, k.search, k.standstill, k.delay = src.racedGrant, src.search, src.standstill, src.delay
 }
 
 // Encode encodes the state of the checks.
@@ -131,6 +139,7 @@ func (k *Checks) Encode(e *facts.Encoder) {
 	k.disturbance.encode(e)
 	k.unwritten.encode(e)
 	k.orphans.encode(e)
+	k.racedGrant.encode(e)
 	k.hint.encode(e)
 	k.pause.encode(e)
 	k.delay.encode(e)

@@ -23,9 +23,13 @@ import (
 //
 // Before its request is written, a call may also have to wait for a connection, and some clients fail it instead. So it
 // is judged only if the client has been ready, too: see isReady.
+//
+// None of that excuses a client that ignores a reply. For that, a disturbance has to race with the reply, and has to
+// come from outside: a call or a connection that the client gives up by itself would let it renew its own excuse.
 type disturbance struct {
 	latest  facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
 	warning facts.Moment // the latest disturbance, L or B; after those two, a client may hold back new calls
+	outside facts.Moment `state:"unused: slack"` // the latest disturbance that is not the client's own doing
 
 	troubled bool         // the client is not calm
 	calmFrom facts.Moment `state:"neutral: its order is encoded"` // when it last became calm
@@ -47,6 +51,19 @@ func (d *disturbance) hasFoundReady(v *check.View, call *facts.Call) bool {
 	return d.isUndisturbed(v, call) && d.ready && v.Precedes(d.readyFrom, call.Start)
 }
 
+// hasUnracedReply reports whether the client has had to read the reply to call, and nothing from outside has come at
+// about the same time or since: no cancel, timer, Close or new failure. It does not matter what came earlier.
+func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
+	if call.Stage != facts.Answered || call.Tainted || call.Cancelled || v.Shutdown.Called {
+		return false
+	}
+	// A client need not read on after a fatal frame or a failed write.
+	if conn := v.FindConn(call.Conn); call.AfterFatal || conn == nil || conn.Torn {
+		return false
+	}
+	return v.Precedes(d.outside, call.ChangedAt) && !v.IsTimerDue()
+}
+
 // mayBackOff reports whether a part of the client may still be backing off from a disturbance, although another part
 // serves calls again: one place of a pool, or a circuit breaker that guards only the acquires.
 func (d *disturbance) mayBackOff(v *check.View) bool {
@@ -64,6 +81,11 @@ func (d *disturbance) update(v *check.View) {
 		d.disturb(v)
 	}
 	d.fresh = d.fresh || isDisturbance(v)
+
+	// Closing a connection is the client's own doing, unless a timer has made it do so.
+	if d.fresh && (v.Event.Kind != trace.ConnClosed || v.IsTimerDue()) {
+		d.outside = v.Now()
+	}
 }
 
 // record takes in the current event, after the checks have seen it.
@@ -183,12 +205,16 @@ func mayTimeOut(v *check.View) bool {
 	}
 	for i := range v.Requests {
 		req := &v.Requests[i]
-		inBackground := req.Release && req.Abandoned && !req.IsLeaderCheck()
-		if (inBackground || v.MayHavePassed(req.WrittenAt, req.Wait+limit)) && !v.FindConn(req.Conn).Down {
+		if (isBackgroundRelease(req) || v.MayHavePassed(req.WrittenAt, req.Wait+limit)) && !v.FindConn(req.Conn).Down {
 			return true
 		}
 	}
 	return false
+}
+
+// isBackgroundRelease reports whether req is the release of a grant, and no caller waits for it.
+func isBackgroundRelease(req *facts.Request) bool {
+	return req.Release && req.Abandoned && !req.IsLeaderCheck()
 }
 
 // isReady reports whether the client has no reason to hold back a request for want of a connection. It has as many as

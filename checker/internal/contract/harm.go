@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"fmt"
+
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
@@ -8,13 +10,14 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file keeps a client from doing harm for no reason. It judges only calls that are undisturbed.
+// This file keeps a client from doing harm for no reason. It judges only calls that are undisturbed, or have their
+// reply.
 
 // checkFailure forbids a call to end without a result (justified-failure). If its reply has come, the client has broken
 // the rule for that reply.
 func checkFailure(v *check.View, d *disturbance) {
 	call := v.Call
-	if !d.isUndisturbed(v, call) || v.IsShared(call) {
+	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) {
 		return
 	}
 	switch {
@@ -22,14 +25,15 @@ func checkFailure(v *check.View, d *disturbance) {
 		v.Count(rule.JustifiedFailure)
 	case call.Stage == facts.Answered && !v.IsTimerDue():
 		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply,
-			"that ignores %v, and nothing has gone wrong", call.Reply)
+			"that ignores %v, and no cancel, timer, Close or new failure has raced with that", call.Reply)
 	case call.Stage != facts.Queued && reactsToInputOn(v, call.Conn):
 		v.Fail(v.Input.Rule, v.Input.Mark, "%v is no reason to give it up, and %s", v.Input.Mark, nothingWrong(v))
 	case call.Stage != facts.Queued:
 		v.Fail(rule.JustifiedFailure, facts.MarkOfKind(trace.FrameWritten), "its connection works, and %s",
 			nothingWrong(v))
 	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v):
-		v.Fail(rule.JustifiedFailure, call.Called, "the client is connected and has room, and %s", nothingWrong(v))
+		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
+			subjectText(v, call), roomText(v, len(v.Calls)-1), nothingWrong(v))
 	}
 }
 
@@ -49,6 +53,20 @@ func mayBeFull(v *check.View) bool {
 	}
 	justAnswered := func(conn *facts.Conn) bool { return !v.Precedes(conn.HeardAt, v.Call.Start) }
 	return load > v.Traits.Capacity || facts.First(v.Conns, justAnswered) != nil
+}
+
+// subjectText says in a report what call is about. A client may refuse it for what an earlier call with the same lock
+// or grant has left behind.
+func subjectText(v *check.View, call *facts.Call) string {
+	if call.Repeated {
+		return "it repeats an earlier release of its grant of " + keyText(v, int16(call.Key))
+	}
+	return "it is for " + keyText(v, int16(call.Key))
+}
+
+// roomText says in a report that the client has room for a call, besides so many others.
+func roomText(v *check.View, others int) string {
+	return fmt.Sprintf("has room (%d of the %d places that it declares are taken)", others, v.Traits.Capacity)
 }
 
 // nothingWrong says in a report why a call counts as undisturbed.
@@ -139,7 +157,8 @@ func (k *delay) observe(v *check.View, d *disturbance) {
 }
 
 func reportDelay(v *check.View, call *facts.Call) {
-	note := v.WhyUnwritten("the client is connected and idle, and does not write the request")
+	note := v.WhyUnwritten("the client is connected and " + roomText(v, len(v.Requests)) +
+		", and does not write the request")
 	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead), note)
 }
 

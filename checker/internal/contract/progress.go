@@ -3,12 +3,14 @@ package contract
 import (
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
+	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
-// This file requires a client to get past broken nodes (progress), and to get a free lock once the faults have stopped
-// (recovers). Between two bursts of faults the leader is reachable, although other nodes may be broken for good.
+// This file requires a client to keep dialing and to get past broken nodes (progress), and to get a free lock once the
+// faults have stopped (recovers). Between two bursts of faults the leader is reachable, although other nodes may be
+// broken for good.
 
 // mustProgress reports whether the leader is reachable, and the client is not being closed.
 func mustProgress(v *check.View) bool { return v.Health.Since != facts.Never && !v.Shutdown.Called }
@@ -105,6 +107,62 @@ func (k *search) isTry(v *check.View, conn *facts.Conn) bool {
 	// A client that is connected to the leader may go on dialing other nodes, as long as it sends no call there.
 	toLeader := func(other *facts.Conn) bool { return !other.Down && other.Node == v.Server.Leader() }
 	return conn.Used || facts.First(v.Conns, toLeader) == nil
+}
+
+// standstill reports a client that has stopped trying: it refuses an acquire, or lets it wait in vain, although all its
+// back-offs have run out, and does not dial for it either.
+//
+// A back-off may fail calls for up to the longest timeout, and those may open a circuit breaker for as long again. The
+// calls that the client fails after that are no excuse to go on failing them.
+type standstill struct {
+	since facts.Moment // the latest attempt of the client, or the latest reason for a back-off
+	call  facts.Mark   // the first acquire that was called twice the longest timeout after that, if there is one
+	op    trace.OpID   // that acquire until it returns, and 0 afterwards
+	ended facts.Moment // when it has returned
+}
+
+func (k *standstill) observe(v *check.View) {
+	switch e := v.Event; {
+	case k.since.Step == 0 || endsStandstill(v):
+		*k = standstill{since: v.Now()}
+	case e.Kind == trace.AcquireCalled && k.call.Kind == trace.Nothing:
+		busy := func(conn *facts.Conn) bool { return conn.Down || conn.Writing || !conn.Greeted }
+		idle := len(v.Requests) == 0 && len(v.Calls) < v.Traits.Capacity && facts.First(v.Conns, busy) == nil
+		if idle && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
+			k.call, k.op = facts.MarkOf(e), e.Op
+		}
+	case e.Kind == trace.OutcomeReached && e.Op == k.op:
+		k.op, k.ended = 0, v.Now()
+	}
+}
+
+// endsStandstill reports whether the current event shows that the client is trying, or may make it back off anew.
+func endsStandstill(v *check.View) bool {
+	switch e := v.Event; e.Kind {
+	case trace.DialStarted, trace.ConnClosed, trace.ConnEnded:
+		return true
+	case trace.FrameWritten:
+		return !e.LeaderCheck
+	case trace.ReplyRead: // A heartbeat gets no call through, and may go on in a client that is stuck.
+		return e.Frame != wire.OpKeepAlive && (v.Request == nil || !v.Request.IsLeaderCheck())
+	case trace.OutcomeReached:
+		return v.Call != nil && v.MayHavePassed(v.Call.Deadline, 0)
+	}
+	return isDisturbance(v)
+}
+
+// check reports the acquire once the client has had the time to dial for it in the background.
+func (k *standstill) check(v *check.View) {
+	limit := v.Traits.LongestTimeout
+	if k.call.Kind == trace.Nothing || k.op != 0 || !v.HasPassed(k.ended, limit) {
+		return
+	}
+	if !v.Shutdown.Called && !v.IsTaintedSince(k.since) && len(v.Requests) == 0 {
+		v.Omit(rule.Progress, v.EventOf(&k.call), facts.MarkOfKind(trace.DialStarted),
+			"the call fails unsent, and the client neither dials nor writes a request for more than %s, three times "+
+				"its longest timeout", trace.Span(3*limit))
+	}
+	*k = standstill{since: v.Now()}
 }
 
 // checkRecovers requires a call to be granted if it was the client's last chance. After the faults, the workload tries

@@ -47,10 +47,10 @@ func mayReuseResult(v *check.View) bool {
 }
 
 // countReply counts the invariants that a call keeps by returning its reply. A client that breaks one of the
-// specific rules gives up the call or its connection, which shows only if the call is undisturbed.
+// specific rules gives up the call or its connection, which shows only if nothing excuses that.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
-	if !d.isUndisturbed(v, v.Call) {
+	if !d.isUndisturbed(v, v.Call) && !d.hasUnracedReply(v, v.Call) {
 		rules &= rule.Match.Set() | rule.NoFIFO.Set()
 	}
 	// A process with a single thread leaves the reply in its socket until its send has returned, and so finds the

@@ -361,13 +361,16 @@ func (c *Client) GrantOf(release Name) Grant {
 }
 
 // WasDelivered reports whether the trace has shown a grant with a token, for whichever key.
-func (c *Client) WasDelivered(token uint64) bool {
+func (c *Client) WasDelivered(token uint64) bool { return c.keysWith(token) > 0 }
+
+// keysWith returns for how many keys the trace has shown a grant with a token. Only a faulty node makes it exceed 1.
+func (c *Client) keysWith(token uint64) (count int) {
 	for i := c.grants.search(Name{ID: token, Key: math.MinInt32}); i < len(c.grants) && c.grants[i].ID == token; i++ {
 		if c.grants[i].Value.Delivered {
-			return true
+			count++
 		}
 	}
-	return false
+	return count
 }
 
 // IsShared reports whether call is a release that the client may have joined with another of the same grant: that of a

@@ -17,6 +17,9 @@ type Orphan struct {
 	// Old says that its token is no higher than one that a caller got. A client need not remember those tokens one by
 	// one, so it may leave such a grant alone, unless it still has the request.
 	Old bool
+	// Matched says that it answers a request, and that the client has to read it unless it closes the connection. No
+	// other grant has had its token.
+	Matched bool
 }
 
 // OrphanOf returns the orphan that e makes, if it makes one. That happens in three ways: a grant answers a request
@@ -44,10 +47,10 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 	owner, ownOwner := c.OwnerOf(e.Owner.N)
 	ownOwner = ownOwner && (owner.conn == e.Conn || c.MostConns == 1)
 	unheld := ownOwner && e.Key != trace.None && !c.WasDelivered(e.Token)
+	safe := unheld && !c.Conn.SawFatal() && !c.Conn.Tainted
 	return Orphan{
-		Name: ReleaseOf(e), Delivery: MarkOf(e), Late: late,
-		Safe: unheld && !c.Conn.SawFatal() && !c.Conn.Tainted,
-		Old:  e.Token <= c.HighestToken,
+		Name: ReleaseOf(e), Delivery: MarkOf(e), Late: late, Safe: safe, Old: e.Token <= c.HighestToken,
+		Matched: late && safe,
 	}, true
 }
 
@@ -73,8 +76,13 @@ func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}
 	name := call.GrantName(call.Reply.Token)
 	g := c.GrantOf(name)
-	safe := e.Outcome == trace.Declined && !call.Tainted && !g.Written && !g.Held
-	return Orphan{Name: name, Delivery: call.Reply, Safe: safe}, true
+	unheld := !call.Tainted && !g.Written && !g.Held
+	unique := !call.forged && !g.Forged && c.keysWith(name.ID) == 1
+	conn := c.FindConn(call.Conn)
+	return Orphan{
+		Name: name, Delivery: call.Reply, Safe: unheld && e.Outcome == trace.Declined,
+		Matched: unheld && unique && conn != nil && conn.IsUsable(),
+	}, true
 }
 
 // UnparsedGrants returns how many grants the read in e may have brought without the trace showing them. The trace
