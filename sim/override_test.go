@@ -63,7 +63,8 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 		switch {
 		case row.Needs == fault.Process, row.Needs == fault.WallClock:
 			continue // TestFindsTheBugsOfADriver needs these
-		case row.Needs == fault.Guest, row.Needs == fault.Contexts, row.Needs == fault.TLS:
+		case row.Needs == fault.Guest, row.Needs == fault.Contexts, row.Needs == fault.Preemptible,
+			row.Needs == fault.TLS:
 			client = guestAdapter()
 		case row.Needs == fault.Wire04:
 			client = adapter04("")
@@ -129,7 +130,7 @@ func TestOpsFixesTheLength(t *testing.T) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 3000, Callers: 8}})
 		require.NoError(t, err)
 		require.Equal(t, sim.Pass, res.Verdict)
-		require.InDelta(t, 3000, res.Ops, 300, "the releases of orphans come on top")
+		require.InDelta(t, 3000, res.Ops, 300, "the releases of orphans and the recovery phase come on top")
 	}
 }
 
@@ -141,8 +142,9 @@ func TestExtremeOverridesPass(t *testing.T) {
 		} {
 			s.Scenario = scenario
 			faultsOf(t, long.N[uint64](1, 3), sim.Config{Spec: s, Start: func(h *trace.Header) {
-				require.Equal(t, []int{s.Nodes, s.Clients, s.Callers}, []int{h.Nodes, h.Clients, h.Callers})
-				require.Contains(t, []int{s.Keys, s.Keys + 1}, len(h.Keys), "the recovery phase has a key of its own")
+				require.Equal(t, []int{s.Nodes, s.Clients}, []int{h.Nodes, h.Clients})
+				require.Contains(t, [][]int{{s.Callers, s.Keys}, {s.Callers + 3, s.Keys + s.Clients}},
+					[]int{h.Callers, len(h.Keys)}, "the recovery phase has callers and keys of its own")
 			}})
 		}
 		for g := range fault.Groups {

@@ -120,18 +120,19 @@ type Need string
 
 // The needs.
 const (
-	Cancelling Need = "a client that can cancel"
-	Deadlines  Need = "a client that takes deadlines"
-	Repeating  Need = "a client that takes repeated releases"
-	Closing    Need = "a client that can be closed"
-	Wire03     Need = "wire 0.3"
-	Wire04     Need = "wire 0.4"
-	WallClock  Need = "a client with a wall clock"
-	Guest      Need = "a Go client that runs as WebAssembly"
-	Process    Need = "a driver"
-	InProcess  Need = "a Go client on wire 0.3, and a short run"
-	Contexts   Need = "a Go client that runs as WebAssembly, and can cancel"
-	TLS        Need = "the client full"
+	Cancelling  Need = "a client that can cancel"
+	Deadlines   Need = "a client that takes deadlines"
+	Repeating   Need = "a client that takes repeated releases"
+	Closing     Need = "a client that can be closed"
+	Wire03      Need = "wire 0.3"
+	Wire04      Need = "wire 0.4"
+	WallClock   Need = "a client with a wall clock"
+	Guest       Need = "a Go client that runs as WebAssembly"
+	Process     Need = "a driver"
+	InProcess   Need = "a Go client on wire 0.3, and a short run"
+	Contexts    Need = "a Go client that runs as WebAssembly, and can cancel"
+	Preemptible Need = "a guest or a driver that can cancel"
+	TLS         Need = "the client full"
 )
 
 // What follows from the table.

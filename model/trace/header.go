@@ -3,7 +3,7 @@ package trace
 // A Header describes the run that a trace comes from. It is known before the first event.
 type Header struct {
 	Nodes, Clients int
-	Callers        int      // per client
+	Callers        int      // per client, including those that make only the calls of the recovery phase
 	Keys           []string // events name them by index
 	DriftPPM       int64    // maximum drift of a node's clock, in parts per million
 	Traits         Traits

@@ -39,12 +39,13 @@ type Spec struct {
 	Checks Checks `json:"checks,omitzero"`
 
 	// Nodes (1 to 5), Clients (1 to 4) and Keys (1 to 1,000) fix the size of the cluster. The seed draws those that
-	// are zero. A run that ends with a recovery phase uses one more key for it.
+	// are zero. A run that ends with a recovery phase uses one more key for each client.
 	Nodes   int `json:"nodes,omitempty"`
 	Clients int `json:"clients,omitempty"`
 	Keys    int `json:"keys,omitempty"`
 	// Callers (1 to 1,000) fixes the concurrent callers per client, and Ops (1 to 1,000,000) the length of the run: the
-	// callers start no further acquire after this many acquires and releases. The seed draws those that are zero.
+	// callers start no further acquire after this many acquires and releases. The calls of a recovery phase come on
+	// top. The seed draws those that are zero.
 	Callers int `json:"callers,omitempty"`
 	Ops     int `json:"ops,omitempty"`
 

@@ -59,7 +59,6 @@ type client struct {
 	spin           spin       `state:"neutral: a busy loop is a cycle"` // see checkSpin
 	closing        bool       // Close was called
 	closed         bool       // Close has completed
-	done           int        // callers that have finished
 
 	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
 	firstOwner, lastOwner uint64
@@ -277,9 +276,6 @@ func (cs *clients) jumpClock(c int, by clock.Time) {
 	cs.armTimer(c) // The deadline of the client is on its own clock, so it now comes sooner or later.
 }
 
-// countFinishedCaller notes that one more caller of client c will start no further round.
-func (cs *clients) countFinishedCaller(c int) { cs.all[c].done++ }
-
 // markClosing notes that the workload has begun to close client c.
 func (cs *clients) markClosing(c int) { cs.all[c].closing = true }
 
@@ -347,7 +343,7 @@ func (cs *clients) encode(e *encoder) {
 		// After its clock has jumped back, a client may keep to the highest reading until the clock has caught up. Its
 		// own encoding is then relative to that reading, and does not show how long its timers are delayed.
 		behind := max(0, c.highestReading-cs.local(i))
-		e.Uint(uint64(behind), uint64(cs.incarnations[i]), uint64(c.done))
+		e.Uint(uint64(behind), uint64(cs.incarnations[i]))
 		if cs.forgesOwners() {
 			e.Uint(c.firstOwner, c.lastOwner)
 			e.Bool(c.hasOwners)

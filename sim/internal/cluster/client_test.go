@@ -7,8 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/wire"
-	"ticketing/model/fault"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -128,35 +126,6 @@ func TestClientThatCannotBeTested(t *testing.T) {
 
 	require.NoError(t, c.Close())
 	require.True(t, s.closed)
-}
-
-// The recovery phase follows the faults, has a key of its own, and ends with a grant or when the attempts are used up.
-func TestRecoveryPhase(t *testing.T) {
-	calm, _ := scenario.Find("calm")
-	for lockedOut, want := range map[bool][]uint8{false: {6}, true: {6, 5, 4, 3, 2, 1}} {
-		p := calm.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-		p.Nodes = 1
-		p.Keys = []string{"a", "spare"}
-		p.Recovery = true
-		if lockedOut {
-			p.Rates[fault.WrongSecret] = choice.ProbOne
-		}
-
-		var healed bool
-		var attempts []uint8
-		c := cluster.New(core.Default)
-		c.SetTrace(func(e *trace.Event) {
-			healed = healed || e.Kind == trace.FaultsEnded
-			if e.Kind == trace.AcquireCalled && e.Key == 1 {
-				require.True(t, healed)
-				attempts = append(attempts, e.Recovery)
-			}
-		})
-		for c.Reset(&p, &choice.Replay{}); c.Step(); {
-		}
-		require.Equal(t, want, attempts)
-		require.Equal(t, lockedOut, c.Score().Broken == rule.SetOf("recovers"))
-	}
 }
 
 // Tags tie each acquire to the same call as the core does.

@@ -232,6 +232,7 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 		v.Conn = id
 		v.Pause = pause
 		cs.inject(fault.Preemption)
+		cs.maybeCancelAtGrant(c, pause)
 	}
 	cs.enter()
 	return accepted, pause

@@ -130,7 +130,7 @@ func (p *Params) check() {
 	within := func(n, limit int) bool { return 1 <= n && n <= limit }
 	ok := within(p.Nodes, trace.MaxNodes) &&
 		within(p.Clients, trace.MaxClients) &&
-		within(p.Callers, maxCallers) &&
+		within(p.Callers, maxCallers) && p.Crowd < maxCallers &&
 		within(len(p.Keys), trace.MaxKeys) &&
 		p.Ops >= 0
 	if !ok {
@@ -278,7 +278,7 @@ func (c *Cluster) PendingWork() []string {
 	for i := range c.clients.all {
 		client := &c.clients.all[i]
 		open := 0
-		for k := range p.Callers {
+		for k := range p.allCallers() {
 			open += bits.OnesCount8(c.workload.of(i, k).open)
 		}
 		if open > 0 || client.closing && !client.closed {

@@ -15,10 +15,10 @@
 // # What varies
 //
 // Package scenario draws the [Params] of each run. The faults come in bursts, and a healthy period between two lasts
-// until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In one run
-// of eight, a client must first show that it can get a free lock again. In one of four, the clients are closed only
-// after a long time without calls. Clients that are slow to simulate, such as real
-// processes, get smaller and shorter runs than those described here.
+// until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In three of
+// four runs with faults, every client must first go through a recovery phase. In one run of four, the clients are
+// closed only after a long time without calls. Clients that are slow to simulate, such as real processes, get smaller
+// and shorter runs than those described here.
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
 //     keys, so that they take less than a millisecond and counterexamples are short. One in 22 has up to 16,384
@@ -99,8 +99,9 @@
 //     starts it, and emit or inject sends it to the observers.
 //   - A round of a caller consists of an acquire and the releases of its grant. These calls are the parts of the round.
 //     A call is open until it returns. A release joins another if it starts while that is open.
-//   - In the recovery phase, at the end of some runs, client 0 must get a free lock. In a rest, all callers pause for
-//     so long that whatever a client still keeps can be examined for leaks.
+//   - In the recovery phase, at the end of most runs, every client must get a free lock and then serve ordinary calls;
+//     recovery.go has its stages. In a rest, all callers pause for so long that whatever a client still keeps can be
+//     examined for leaks.
 //   - An incarnation of a client lasts from its start to its crash. The cluster calls enter before it runs code of a
 //     client and leave afterwards, so that it knows whom to blame for a panic.
 //   - At each opportunity for a fault, the code draws whether it strikes. To inject a fault is to count it and report

@@ -129,7 +129,7 @@ const (
 // checkFlood ends the run if client c writes requests without end. The invariant checker gets slower with every
 // unanswered request, so such a run would take hours.
 func (cs *clients) checkFlood(c int) {
-	if n := cs.log.checker.Unanswered(c); n > unansweredSpare+unansweredPerCaller*cs.p.Callers {
+	if n := cs.log.checker.Unanswered(c); n > unansweredSpare+unansweredPerCaller*cs.p.allCallers() {
 		abandon(property.Quiescence, "flood", "client %d floods the server: %d of its requests are unanswered", c, n)
 	}
 }

@@ -69,6 +69,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	sampleCloseGrace(c, audit)
 	sampleOverdueOrphan(c, audit)
 	sampleOverdueCheck(c, audit)
+	sampleRacedGrant(c, audit)
 
 	for _, problem := range audit.Problems() {
 		t.Error(problem)
@@ -102,6 +103,19 @@ func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
 		lost = orphaned && (lost || e.Kind == trace.ConnEnded && e.Failed)
 	})
 	sampleWhen(c, &p, audit, &lost, func() { orphaned, lost = false, false })
+}
+
+// sampleRacedGrant samples a rare state: a grant has come too late for its caller, and its release waits for a write.
+func sampleRacedGrant(c *cluster.Cluster, audit *statetest.Audit) {
+	scenario, _ := scenario.Find("orphans")
+	p := scenario.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "net.stall-wrote=0.5"})
+
+	var writing, waits bool
+	c.SetTrace(func(e *trace.Event) {
+		writing = e.Kind == trace.WriteStarted || writing && e.Kind != trace.WriteEnded
+		waits = waits || writing && e.Kind == trace.GrantOrphaned
+	})
+	sampleWhen(c, &p, audit, &waits, func() { writing, waits = false, false })
 }
 
 // sampleOverdueOrphan samples a rare state: the reply to the release of an orphan is overdue.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
@@ -78,10 +79,27 @@ func (s *servers) tellFollower(n, leader int16) {
 	}
 }
 
-// sendNotices makes node n send each of its clients an L that names leader. A paused or frozen node sends nothing.
+// canSend reports whether node n is neither paused nor frozen.
+func (s *servers) canSend(n int16) bool { return !s.paused.hasNode(n) && !s.broken[n].frozen() }
+
+// sendNotices makes node n send each of its clients an L that names leader, if it can.
 func (s *servers) sendNotices(n, leader int16) {
-	if !s.paused.hasNode(n) && !s.broken[n].frozen() {
+	if s.canSend(n) {
 		s.server.SendNotices(n, leader)
+	}
+}
+
+// strangerAddr is an address with which no client is configured. It needs no resolver, so the trace shows the dial of a
+// real process that trusts it.
+const strangerAddr = "127.0.0.1:5224"
+
+// nameStranger is like sendNotices, with strangerAddr as the leader.
+func (s *servers) nameStranger(n int16) {
+	for c := range s.server.Sessions {
+		session := &s.server.Sessions[c]
+		if session.Open && session.Authenticated && session.Node == n && s.canSend(n) {
+			s.server.Send(int32(c), &wire.Message{Op: wire.OpNotice, Text: []byte(strangerAddr)})
+		}
 	}
 }
 

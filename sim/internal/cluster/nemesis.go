@@ -195,10 +195,15 @@ func (n *nemesis) resetConn() {
 	}
 }
 
-// sendWrongNotice makes a node send its clients an L that names an arbitrary node as the leader.
+// sendWrongNotice makes a node send its clients an L that names an arbitrary node as the leader. One time in three
+// it names a stranger instead, except in a scope, and on wire 0.4, which has no addresses in its frames.
 func (n *nemesis) sendWrongNotice() {
 	node := n.anyNode()
 	n.injectAt(fault.WrongNotice, atNode(node))
+	if !n.p.IsScope() && !n.p.Server.Wire04 && n.chance("nemesis.stranger", choice.ProbOne/3) {
+		n.servers.nameStranger(node)
+		return
+	}
 	n.servers.sendNotices(node, int16(n.choose("nemesis.named-leader", n.p.Nodes)))
 }
 

@@ -30,7 +30,7 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	switch b.choose("byzantine.any-old-grant", 3) {
 	case 1:
 		holds := func(k int) bool { return s.callerHoldsLock(client, k) }
-		holder = b.chooseWhere("byzantine.which-grant", b.p.Callers, holds)
+		holder = b.chooseWhere("byzantine.which-grant", b.p.allCallers(), holds)
 	case 2:
 		holder = newest
 	}
@@ -64,7 +64,7 @@ func (s *servers) callerHoldsLock(client, k int) bool {
 func (s *servers) extremeHolders(client int) (oldest, newest int) {
 	token := func(k int) uint64 { return s.clients.workload.of(client, k).token }
 	oldest, newest = -1, -1
-	for k := range s.p.Callers {
+	for k := range s.p.allCallers() {
 		if !s.callerHoldsLock(client, k) {
 			continue
 		}

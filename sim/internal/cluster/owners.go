@@ -43,7 +43,7 @@ func (t ownerTable) describeAcquire(e *trace.Event, owner uint64) {
 // adapter.Setup.OwnerBase. The bases are a power of ten apart, which exceeds the number of acquires in the run. So all
 // owners are distinct and easy to read: in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
 func (e *env) ownerBase(c int) uint64 {
-	maxAcquires := uint64(e.p.Ops + e.p.Callers*(e.p.Rounds+1) + e.p.recoveryAttempts())
+	maxAcquires := uint64(e.p.Ops + e.p.Callers*(e.p.Rounds+1) + e.p.recoveryAcquires())
 	stride := uint64(100)
 	for stride <= maxAcquires {
 		stride *= 10

@@ -23,7 +23,7 @@ type Params struct {
 
 	Nodes   int
 	Clients int
-	Callers int      // callers per client
+	Callers int      // callers per client; a recovery phase adds some of its own
 	Ops     int      // the callers start no further acquire once they have made this many acquires and releases
 	Rounds  int      // if positive, the run is a scope, in which each caller makes this many acquires; Ops is then 0
 	Keys    []string // the names of the locks
@@ -32,7 +32,9 @@ type Params struct {
 	OpShift int      // by how many bits a client shifts its operation IDs, to test large ones: 0 to 47
 
 	FirstCall bool // the run has only one acquire, of a free lock
-	Recovery  bool // client 0 ends with a recovery phase, for which the last key is reserved
+	Recovery  bool // the run ends with a recovery phase, for which the last keys are reserved, one for each client
+	NoExpiry  bool // that phase leaves no lock to expire, because the user has turned that fault off
+	Crowd     int  // how many calls a client gets at once in that phase; at least 1 if there is one
 
 	Rates   Rates   // how likely each fault is
 	Budgets Budgets // how often each fault may strike in the whole run
@@ -69,7 +71,8 @@ func (p *Params) IsScope() bool { return p.Rounds > 0 }
 // Header describes the run that p configures, without its Parameters. It shares the keys of p.
 func (p *Params) Header() trace.Header {
 	return trace.Header{
-		Nodes: p.Nodes, Clients: p.Clients, Callers: p.Callers, Keys: p.Keys, DriftPPM: p.DriftPPM, Traits: p.Traits,
+		Nodes: p.Nodes, Clients: p.Clients, Callers: p.allCallers(), Keys: p.Keys, DriftPPM: p.DriftPPM,
+		Traits: p.Traits,
 	}
 }
 

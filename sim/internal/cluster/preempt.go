@@ -91,6 +91,7 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 	p.inject(fault.Switch)
 	if pause > 0 {
 		p.maybeHurryCaller(pause)
+		p.maybeCancelAtGrant(p.client, pause)
 	}
 	p.enter()
 }
@@ -100,13 +101,16 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 // between the two statements that a preemption has separated.
 func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w := p.workload
-	if w.rest.begun || w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {
+	if w.rest.begun || w.recovery.isUnderWay() { // Their pauses are there to let the timers of the client run out.
+		return
+	}
+	if w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {
 		return
 	}
 
 	// By the time of Close most callers have finished, so one of those can make one more acquire. Only one at a time
 	// does, or the preemptions of each such acquire would set off several more.
-	callers := w.all[p.client*p.p.Callers:][:p.p.Callers]
+	callers := w.all[p.client*w.perClient:][:w.perClient]
 	acquires := func(v caller) bool { return v.state == acquiring || v.state == acquiringLate }
 	mayAcquireLate := p.isShuttingDown() && !slices.ContainsFunc(callers, acquires)
 
@@ -114,8 +118,6 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 		switch v := &callers[k]; v.state {
 		case finished:
 			return mayAcquireLate
-		case recovering: // Its pause is there to let the timers of the client run out.
-			return false
 		default:
 			return w.queue.Armed(w.slotOf(v))
 		}
@@ -131,4 +133,29 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 		v.state = acquiringLate
 	}
 	w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
+}
+
+// maybeCancelAtGrant may make a caller of client c cancel an acquire whose grant is near, while a goroutine or a thread
+// of that client sleeps for the given pause. Otherwise a client handles each input before the next, so only now can the
+// cancel and the grant race.
+func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
+	w := cs.workload
+	if w.rate(fault.CancelAtGrant) == 0 {
+		return
+	}
+	v := w.findCaller(c, func(v *caller) bool {
+		if v.state != acquiring {
+			return false
+		}
+		// A thread is preempted as it sends, which is before the grant. A goroutine can be preempted anywhere.
+		lock := &cs.servers.server.Locks[v.key]
+		if !lock.Held {
+			return cs.p.Traits.Sockets
+		}
+		return cs.owners[lock.Owner] == ownerEntry{client: int16(c), op: trace.OpOf(v.index, trace.PartAcquire)}
+	})
+	if v != nil && w.draws(fault.CancelAtGrant) {
+		v.cancelledBy = fault.CancelAtGrant
+		w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
+	}
 }

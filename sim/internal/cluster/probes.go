@@ -95,7 +95,7 @@ func (cs *clients) connsAfter(c int, id trace.ConnID) int {
 // client ends at this very instant, and then notes when the new lease ends.
 func (w *workload) hitGrantProbes(v *caller) {
 	now := w.clients.local(v.client)
-	for k := range w.p.Callers {
+	for k := range w.perClient {
 		if w.of(v.client, k).until == now {
 			w.probes.Hit(probeLeaseEnd)
 		}
@@ -107,7 +107,7 @@ func (w *workload) hitGrantProbes(v *caller) {
 // those callers, or nil. The node is about to send that grant yet again. So pickSharedGrant also hits probeSharedToken
 // if one of the two callers no longer holds the lock.
 func (w *workload) pickSharedGrant(c int) *caller {
-	for k := range w.p.Callers {
+	for k := range w.perClient {
 		for other := range k {
 			v := w.of(c, k)
 			peer := w.of(c, other)

@@ -47,9 +47,9 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 		clientTimer: {count: perClient, fire: c.clients.tick, host: e.clientHost},
 		refusedDial: {count: perClient, fire: c.clients.endRefused, host: e.clientHost},
 		callerTurn: {
-			count: func() int { return p.Clients * p.Callers },
+			count: func() int { return p.Clients * p.allCallers() },
 			fire:  func(i int) { c.workload.act(&c.workload.all[i]) },
-			host:  func(i int) network.Host { return e.clientHost(i / p.Callers) },
+			host:  func(i int) network.Host { return e.clientHost(i / p.allCallers()) },
 		},
 		nodeWork: {
 			count: func() int { return p.Nodes },

@@ -24,7 +24,7 @@ func (v *caller) tag() tag { return tag{client: v.client, key: v.key, lease: v.l
 
 // acquireOp returns the open acquire with tag t, or 0.
 func (w *workload) acquireOp(t tag) trace.OpID {
-	for k := range w.p.Callers {
+	for k := range w.perClient {
 		if v := w.of(t.client, k); v.open&(1<<trace.PartAcquire) != 0 && v.tag() == t {
 			return trace.OpOf(k, trace.PartAcquire)
 		}

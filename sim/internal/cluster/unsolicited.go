@@ -88,7 +88,7 @@ func (b *byzantine) forgeOwnGrant() bool {
 	v := w.pickSharedGrant(client)
 	if v == nil {
 		hadGrant := func(k int) bool { return w.of(client, k).token != 0 }
-		k := b.chooseWhere("byzantine.which-grant", b.p.Callers, hadGrant)
+		k := b.chooseWhere("byzantine.which-grant", b.p.allCallers(), hadGrant)
 		if k < 0 {
 			return false
 		}

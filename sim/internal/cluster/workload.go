@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"math/bits"
+	"slices"
 
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -19,7 +20,7 @@ const (
 	acquiring                        // the turn, if one is scheduled, cancels the acquire
 	holding                          // the turn releases or abandons the lock
 	releasing                        // the turn, if one is scheduled, cancels a release or starts another
-	recovering                       // the turn starts an acquire of the recovery phase
+	recovering                       // the turn makes a call of the recovery phase
 	closing                          // the turn closes the client, whose callers have all finished
 	closingAgain                     // the turn closes the client again, then tries to acquire
 	finished                         // there are no more turns
@@ -32,14 +33,16 @@ const (
 // event with inject, which also counts the fault that the call stands for, if that is not fault.None. Then it passes
 // the input to the client with clients.step. The outcome comes back through completed, in that step or a later one.
 type workload struct {
-	component    `state:"own"`
-	clients      *clients `state:"own"`
-	nemesis      *nemesis `state:"own"`
-	all          []caller
-	retired      []tag // the tags of the latest acquires that may still be written, if the acquires are tagged
-	attemptsLeft int   // how many more acquires the recovery phase may make
+	component `state:"own"`
+	clients   *clients `state:"own"`
+	nemesis   *nemesis `state:"own"`
+	all       []caller
+	perClient int                   `state:"config"` // see Params.allCallers
+	working   [trace.MaxClients]int // how many callers of each client have not finished; it lapses once that is closed
+	retired   []tag                 // the tags of the latest acquires that may still be written, if they are tagged
 
-	rest rest `state:"unused: only a guest rests"`
+	rest     rest     `state:"unused: only a guest rests"`
+	recovery recovery `state:"unused: no scope has a recovery phase"`
 }
 
 // A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
@@ -59,7 +62,11 @@ type caller struct {
 	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
 	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
 
-	written bool `state:"unused: tags"` // the request of the latest acquire has been written
+	keeps   bool `state:"unused: no scope has a recovery phase"` // the recovery phase is to release the latest grant
+	written bool `state:"unused: tags"`                          // the request of the latest acquire has been written
+
+	// cancelledBy is the fault that has scheduled the cancel of the open acquire, if that is not fault.Cancel.
+	cancelledBy fault.Fault `state:"unused: preemption"`
 
 	// returned is like open, for the calls of the latest round that have returned.
 	returned uint8 `state:"unused: no scope cancels late"`
@@ -86,7 +93,7 @@ func (v *caller) isIdle() bool {
 // releaseOp returns the call to which a release frame of client c belongs: the first open release of that key and
 // token. It returns 0 if no caller is releasing that grant, as when the client releases an orphan.
 func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
-	for k := range w.p.Callers {
+	for k := range w.perClient {
 		v := w.of(c, k)
 		if v.openReleases() != 0 && v.key == key && v.token == token {
 			return trace.OpOf(k, bits.TrailingZeros8(v.openReleases()))
@@ -99,26 +106,31 @@ func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 func (w *workload) reset() {
 	w.retired = w.retired[:0]
 	w.rest = rest{}
-	w.attemptsLeft = w.p.recoveryAttempts()
-	w.all = state.Resize(w.all, w.p.Clients*w.p.Callers)
+	w.recovery = recovery{}
+	w.perClient = w.p.allCallers()
+	w.all = state.Resize(w.all, w.p.Clients*w.perClient)
 	for i := range w.all {
-		w.all[i] = caller{client: i / w.p.Callers, index: i % w.p.Callers, state: thinking, left: int16(w.p.Rounds)}
+		w.all[i] = caller{client: i / w.perClient, index: i % w.perClient, state: finished, left: int16(w.p.Rounds)}
 	}
 }
 
-// start schedules the first turn of every caller.
+// start schedules the first turn of every caller, apart from those that only the recovery phase needs.
 func (w *workload) start() {
-	for i := range w.all {
-		w.schedule(&w.all[i], w.p.Workload.Think)
+	for c := range w.p.Clients {
+		w.working[c] = w.p.Callers
+		for k := range w.p.Callers {
+			w.of(c, k).state = thinking
+			w.schedule(w.of(c, k), w.p.Workload.Think)
+		}
 	}
 }
 
 // of returns caller k of client c.
-func (w *workload) of(c, k int) *caller { return &w.all[c*w.p.Callers+k] }
+func (w *workload) of(c, k int) *caller { return &w.all[c*w.perClient+k] }
 
 // slotOf returns the slot of the event queue that holds the next turn of v.
 func (w *workload) slotOf(v *caller) int {
-	return w.firstSlot[callerTurn] + v.client*w.p.Callers + v.index
+	return w.firstSlot[callerTurn] + v.client*w.perClient + v.index
 }
 
 // schedule gives v its next turn after a delay. That replaces any turn that v had.
@@ -138,14 +150,14 @@ func (w *workload) act(v *caller) {
 		w.maybeCancelLate(v)
 		w.startRound(v)
 	case acquiring:
-		w.cancel(v, trace.PartAcquire, fault.Cancel)
+		w.cancel(v, trace.PartAcquire, cmp.Or(v.cancelledBy, fault.Cancel))
 	case holding:
 		w.maybeCancelLate(v)
 		w.endHold(v)
 	case releasing:
 		w.joinOrCancel(v)
 	case recovering:
-		w.attemptRecovery(v)
+		w.callInRecovery(v)
 	case closing:
 		w.closeClient(v.client, fault.None)
 	case closingAgain:
@@ -258,7 +270,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	w.rest.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
-	v.returned, v.written = 0, false
+	v.returned, v.written, v.cancelledBy = 0, false, fault.None
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -319,8 +331,13 @@ func (w *workload) maybeCancelLate(v *caller) {
 // releases while this one is open, cancel one, or release once more after all have returned.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
+	if w.recovery.isUnderWay() { // Nothing is to disturb this release.
+		v.state = releasing
+		w.release(v, trace.PartRelease, fault.None)
+		return
+	}
 	if w.strikes(fault.Forget, nowhere) {
-		w.endRound(v, p.Think)
+		w.endRound(w.keepForRecovery(v, true), p.Think)
 		return
 	}
 
@@ -357,7 +374,7 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	in.Token = v.token
 
 	// An event names one fault at most, so only an ordinary release can get a context that is done.
-	if f == fault.None && w.draws(fault.DoneContext) {
+	if f == fault.None && !w.recovery.isUnderWay() && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
 		w.endContext(v, in)
 	}
@@ -433,17 +450,20 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 
 	v.open &^= 1 << part
 	v.returned |= 1 << part
+	if hadTrouble(result.Outcome) {
+		w.noteTrouble(v)
+	}
 	if part == trace.PartAcquire {
 		w.acquireReturned(v, result)
 	} else {
-		w.releaseReturned(v)
+		w.releaseReturned(v, result.Outcome)
 	}
 }
 
 // findOpenCall returns the caller of client c that has the acquire or release op open, and which part of its round op
 // is. It returns nil if no caller has.
 func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
-	if op == 0 || op >= trace.OpOf(w.p.Callers, 0) {
+	if op == 0 || op >= trace.OpOf(w.perClient, 0) {
 		return nil, 0
 	}
 	k, part := trace.CallerOf(op)
@@ -461,16 +481,13 @@ func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
 	}
 	if result.Outcome == trace.Granted {
 		w.beginHold(v, result.Token)
-	} else {
+	} else if scheduled := w.maybeRepeatAttempt(v); !scheduled {
 		w.backOff(v, result.Outcome)
 	}
 }
 
 // beginHold lets v hold the lock that it has been granted with the given token, and schedules the release.
 func (w *workload) beginHold(v *caller, token uint64) {
-	if w.p.isRecoveryKey(v.key) { // The client has recovered, so it needs no further attempt.
-		w.attemptsLeft = 0
-	}
 	v.unsent = 0
 	mayRelease := w.mayRelease(v.client, token) // This must be asked before v has the token too.
 	v.state = holding
@@ -478,20 +495,26 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	w.hitGrantProbes(v)
 	w.nemesis.countGrant()
 
-	if mayRelease {
+	switch {
+	case w.recovery.isUnderWay():
+		w.holdInRecovery(v, mayRelease)
+	case mayRelease:
 		w.schedule(v, w.p.Workload.Hold)
-	} else {
+	default:
 		w.endRound(v, w.p.Workload.Think)
 	}
 }
 
 // releaseReturned lets v proceed after one of its releases has returned. Once all have, v ends its round, unless it is
 // to release the lock once more.
-func (w *workload) releaseReturned(v *caller) {
+func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 	if v.open != 0 {
 		return
 	}
 	if !v.willRepeat {
+		if hadTrouble(outcome) {
+			v = w.keepForRecovery(v, false)
+		}
 		w.endRound(v, w.p.Workload.Think)
 		return
 	}
@@ -509,7 +532,7 @@ func (w *workload) mayRelease(c int, token uint64) bool {
 	if w.p.Traits.RepeatedRelease {
 		return true
 	}
-	for k := range w.p.Callers {
+	for k := range w.perClient {
 		if w.of(c, k).token == token {
 			return false
 		}
@@ -546,31 +569,39 @@ func (w *workload) endRound(v *caller, delay Window) {
 	w.schedule(v, delay)
 }
 
-// finish handles a caller that will start no further round. The last caller of a client to finish closes that client.
-// On client 0, it first goes through the recovery phase, if the run has one, and comes back here after each attempt.
+// finish handles a caller that will start no further round. The last caller of a client to finish closes that client,
+// unless the recovery phase comes first.
 func (w *workload) finish(v *caller) {
-	cl := &w.clients.all[v.client]
-	lastOfOpenClient := cl.done == w.p.Callers-1 && !cl.closing
-	if lastOfOpenClient && v.client == 0 && w.attemptsLeft > 0 {
-		w.scheduleRecovery(v)
-		return
+	w.stop(v)
+	w.working[v.client]--
+	switch {
+	case w.working[v.client] > 0 || w.clients.all[v.client].closing:
+	case w.p.Recovery:
+		w.advanceRecovery()
+	default:
+		w.scheduleClose(v)
 	}
+}
 
+// stop takes the next turn away from v, and gives it no other.
+func (w *workload) stop(v *caller) {
 	v.state = finished
 	w.queue.Clear(w.slotOf(v))
-	w.clients.countFinishedCaller(v.client)
-	if lastOfOpenClient {
-		v.state = closing
-		w.schedule(v, cmp.Or(w.p.Workload.CloseIn, w.p.Workload.Think))
-	}
+}
+
+// scheduleClose gives v a turn in which it closes its client, whose work is done.
+func (w *workload) scheduleClose(v *caller) {
+	v.state = closing
+	w.schedule(v, cmp.Or(w.p.Workload.CloseIn, w.p.Workload.Think))
 }
 
 // crashed abandons the open calls and held locks of client c, which has crashed. Its callers proceed to their next
 // round.
 func (w *workload) crashed(c int) {
-	for k := range w.p.Callers {
+	w.recovery.clients[c] = trouble{}
+	for k := range w.perClient {
 		v := w.of(c, k)
-		v.returned = 0 // The new incarnation knows nothing of these calls.
+		v.returned, v.keeps = 0, false // The new incarnation knows nothing of these calls and grants.
 		if v.isInRound() {
 			v.open = 0
 			v.willRepeat = false
@@ -583,10 +614,18 @@ func (w *workload) crashed(c int) {
 // instead. If the callers are not done yet, f is the fault that closes the client early. Otherwise f is fault.None.
 func (w *workload) closeClient(c int, f fault.Fault) {
 	w.clients.markClosing(c)
-	for k := range w.p.Callers {
+	if !slices.ContainsFunc(w.clients.all, func(cl client) bool { return !cl.closing }) {
+		// The leases may outlast the clients by hours. That time is granted only now, because until then it would have
+		// to be simulated for a client that is stuck, and keeps waking up.
+		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
+	}
+	for k := range w.perClient {
 		if v := w.of(c, k); v.isIdle() {
 			w.stopCaller(v)
 		}
+	}
+	if w.p.Recovery && w.recovery.stage != afterRecovery { // The other clients may have been waiting for this one.
+		w.advanceRecovery()
 	}
 	if !w.p.Traits.Shutdown {
 		w.clients.stop(c)
@@ -606,8 +645,7 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 // is unaware of the Close and makes one more call: the release of its lock if it has one, and otherwise an acquire.
 func (w *workload) stopCaller(v *caller) {
 	if !w.strikes(fault.CallAfterClose, nowhere) {
-		v.state = finished
-		w.queue.Clear(w.slotOf(v))
+		w.stop(v)
 		return
 	}
 	if v.state != holding {
@@ -638,14 +676,17 @@ func (w *workload) closeAgain(v *caller) {
 func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
-	w.attemptsLeft = src.attemptsLeft
-	w.rest = src.rest
+	w.perClient, w.working = src.perClient, src.working
+	w.rest, w.recovery = src.rest, src.recovery
 }
 
 // encode appends the state of the workload for the model checker. It includes the key, lease and token of a caller only
 // while they matter, so that states which differ only in what is left over from earlier rounds count as one.
 func (w *workload) encode(e *encoder) {
-	e.Uint(uint64(w.attemptsLeft), uint64(len(w.retired)))
+	for _, working := range w.working[:w.p.Clients] {
+		e.Uint(uint64(working))
+	}
+	e.Uint(uint64(len(w.retired)))
 	for _, t := range w.retired {
 		e.Uint(uint64(t.client), uint64(t.key), uint64(t.lease))
 	}

@@ -37,6 +37,7 @@ type builder struct {
 	extreme bool        // the run has boundary values
 	long    bool        // the run is one of the few that take most of a sweep's time
 	shipped bool        // the client gets its default options, whatever has been drawn; see useDefaultOptions
+	crowded bool        // the run keeps its hundreds of callers although its client is slow; see crowd
 	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
 
 	exactKeys bool // every client can take the keys as they are

@@ -36,6 +36,16 @@ var defaultRates = func() (rates cluster.Rates) {
 	return rates
 }()
 
+// hasFaults reports whether a run has a broken node, or any fault that defaultRates lacks.
+func hasFaults(p *builder) bool {
+	for f := range fault.All {
+		if p.Rates[f] != 0 && defaultRates[f] == 0 {
+			return true
+		}
+	}
+	return p.Server.BrokenNodes > 0
+}
+
 // rateDraws has the name of the draw that gives each fault its rate: "scenario.hide-leader" for server.hide-leader. A
 // fault of the network keeps its whole name, because both it and the nemesis have a reset.
 var rateDraws = func() (names [fault.Num]string) {
@@ -94,6 +104,8 @@ func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
 		return a.Guest
 	case fault.Contexts:
 		return a.Guest && t.Cancel
+	case fault.Preemptible:
+		return (a.Guest || t.Sockets) && t.Cancel
 	case fault.TLS:
 		return a.Guest && a.Tuned
 	case fault.Process:
@@ -228,6 +240,7 @@ func removeCauses(p *builder, othersOff bool, rates map[fault.Fault]spec.Rate) {
 	}
 
 	if turnedOff(fault.Forget) { // callers release well within the shortest lease, which is one second on the wire
+		p.NoExpiry = true
 		hold := &p.Workload.Hold
 		*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
 	}

@@ -3,7 +3,6 @@ package scenario
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
@@ -29,7 +28,6 @@ func unusualFields(p *builder, slowClient bool) {
 	// keep it busy.
 	if slowClient && p.rarely("scenario.long-lease", 16) {
 		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
-		p.QuiescentIn += 2 * time.Duration(p.Workload.LeaseMax) * ms
 	}
 }
 

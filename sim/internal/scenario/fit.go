@@ -3,12 +3,14 @@ package scenario
 import (
 	"cmp"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/network"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 )
 
@@ -41,15 +43,17 @@ func fit(p *builder) {
 		p.Aliases = false
 		p.Net.Conns += p.Clients * 2 * (p.Nodes + p.Callers)
 	}
-	p.Net.Conns = min(p.Net.Conns+p.Clients*(p.options().MaxClosing+1), network.MaxConns)
+	p.Net.Conns += p.Clients * (p.options().MaxClosing + 1)
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
-		mayRecover := !p.FirstCall && !p.isOutage() && p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
+		mayRecover := hasFaults(p) && !p.FirstCall && !p.isOutage() &&
+			p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
 		// No other check notices a client that keeps dialing a slow leader and never gets in. And the contract allows
 		// so many tries at broken nodes that the calls of a short run are often used up first.
 		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
-		p.Recovery = mayRecover && (p.rarely("scenario.recovery", 8) || mayGetStuck)
+		// The other runs close each client as soon as its callers are done, which may be in the middle of a burst.
+		p.Recovery = mayRecover && (p.chooseRarely("scenario.recovery", 2, 3*choice.ProbOne/4) == 1 || mayGetStuck)
 
 		// The bounds of the contract are generous, so a client that does nothing shows only if it lives that long.
 		if !p.isOutage() && p.rarely("scenario.late-close", 4) {
@@ -57,18 +61,13 @@ func fit(p *builder) {
 			p.QuiescentIn += p.Workload.CloseIn.Max
 		}
 	}
-	if p.Recovery && !a.Tuned {
-		// The timeouts of another client are not drawn to suit the network, so the network has to suit them. A dial
-		// with its handshake takes up to five messages.
-		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
-		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
-	}
 	for i := range p.keys {
 		p.Keys = append(p.Keys, p.keyName(i))
 	}
 	if p.Recovery {
-		p.Keys = append(p.Keys, "spare")
+		fitRecovery(p)
 	}
+	p.Net.Conns = min(p.Net.Conns, network.MaxConns)
 
 	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
@@ -76,10 +75,47 @@ func fit(p *builder) {
 		// A client need not shorten a wait to its deadline, and the server may go on waiting after the caller has left.
 		p.QuiescentIn += time.Duration(p.Workload.WaitWithDeadline) * ms
 	}
-	p.StepsMax = 200_000 + 1000*int64(p.Ops)
+	p.StepsMax = 200_000 + 1000*int64(p.Ops+p.Clients*p.Crowd)
 	if a.Cost > 1 && p.given.Ops == 0 && !p.isOutage() {
 		// An operation takes about six steps. A client that redials without a pause can take a thousand.
 		p.LastCallStep = 2048 + 16*int64(p.Ops)
+	}
+}
+
+// The sizes of the crowd in a recovery phase.
+const (
+	crowdMin    = 3    // Even a client that declares no capacity gets several calls at once, if only to refuse them.
+	crowdMean   = 16   // A larger crowd is so rare that it adds this many calls to the average run.
+	crowdSquare = 4096 // The time of the checks grows with the square of a crowd, so that has a mean too.
+	crowdMax    = 1024 // the default capacity of this module's client
+
+	// othersCrowdMax is for any other client, which may need a thread and a connection for each call. The simulator
+	// allows a few hundred of those. On wire 0.4, each call also needs a lease of its own that fits in a byte.
+	othersCrowdMax = 128
+)
+
+// fitRecovery adds what the recovery phase needs: a key for each client, and a crowd that fills the client's capacity.
+// Only the call that takes the last place shows whether the faults have made the client lose one.
+func fitRecovery(p *builder) {
+	for c := range p.Clients {
+		p.Keys = append(p.Keys, "spare"+strconv.Itoa(c))
+	}
+
+	p.Crowd = max(crowdMin, min(p.Traits.Capacity, crowdMax))
+	if !p.adapter.Tuned {
+		p.Crowd = min(p.Crowd, othersCrowdMax)
+	}
+	if !p.rarely("scenario.full-recovery", uint16(max(1, p.Crowd/crowdMean, p.Crowd*p.Crowd/crowdSquare))) {
+		p.Crowd = crowdMin
+	}
+	p.Crowd = min(p.Crowd, cmp.Or(p.given.Callers, p.Crowd))
+
+	if !p.adapter.Tuned {
+		// The timeouts of another client are not drawn to suit the network, so the network has to suit them. A dial
+		// with its handshake takes up to five messages.
+		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
+		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
+		p.Net.Conns += p.Clients * p.Crowd // It may dial for each call.
 	}
 }
 
@@ -139,7 +175,9 @@ func printable(r rune) rune {
 // limitWork bounds the sizes that were drawn for a slow client.
 func limitWork(p *builder) {
 	p.Clients = cmp.Or(p.given.Clients, min(p.Clients, 2))
-	p.Callers = cmp.Or(p.given.Callers, min(p.Callers, 32))
+	if !p.crowded {
+		p.Callers = cmp.Or(p.given.Callers, min(p.Callers, 32))
+	}
 	p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 4096))
 	limitIdleTime(p)
 }

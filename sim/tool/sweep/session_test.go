@@ -91,11 +91,18 @@ func TestReplayStates(t *testing.T) {
 
 func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
-	file := failing(t, buggy)
-	// The run leaves this recording after one draw. With zeros for the rest, the callers stop after their first calls.
-	file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
-	_, own, _ := file.Replay(buggy, sim.Config{})
-	require.Equal(t, sim.Pass, own.Verdict)
+	// A run leaves such a recording after one draw. With zeros for the rest, the callers stop after their first calls.
+	// Those can still meet the bug, and so can a recovery phase, so not every failing seed will do.
+	var file *replay.File
+	for seed, moved := uint64(0), false; !moved; seed++ {
+		require.Less(t, seed, uint64(100), "the bug moves in no seed")
+		recorded, res, err := replay.Record(buggy, seed, sim.Config{Spec: sim.Spec{Scenario: "capacity"}})
+		require.NoError(t, err)
+		file = recorded
+		file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
+		_, own, _ := file.Replay(buggy, sim.Config{})
+		moved = res.Verdict == sim.Violation && own.Verdict == sim.Pass
+	}
 
 	r := buggy.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
