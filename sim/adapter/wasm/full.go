@@ -3,8 +3,10 @@ package wasm
 import (
 	"reflect"
 
+	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
 // Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
@@ -23,6 +25,7 @@ var (
 // withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits := core.Traits(tuning)
-	limits.Slack = t.Slack
+	_, retryPause := abi.FullRetries(tuning.(*demux.Options))
+	limits.Slack = t.Slack + retryPause
 	return limits
 }

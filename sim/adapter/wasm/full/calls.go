@@ -14,11 +14,6 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// retry tries once more if the client is full. retryPause is the longest that it pauses before that.
-var retry = client.Retry{Tries: 2}
-
-const retryPause = 30 * time.Millisecond
-
 // A body is the function that Do runs under the lock.
 type body = func(context.Context, *client.Grant) error
 
@@ -35,16 +30,24 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	g := &grant{process: p}
 	var ok bool
 	var err error
-	switch p.env.Choose("method", 4) {
+	method := p.env.Choose("method", 4)
+	retry := client.Retry{Tries: 1}
+	if method%2 == 1 {
+		retry.Tries = p.tries
+	}
+	ctx, tries := watchTries(ctx, retry.Tries > 1)
+	switch method {
 	case 0:
 		g.Grant, ok, err = p.client.Acquire(ctx, key, o)
 	case 1:
-		g.Grant, ok, err = retry.Acquire(untilBusy(ctx), p.client, key, o)
+		g.Grant, ok, err = retry.Acquire(ctx, p.client, key, o)
 	case 2:
 		ok, err = g.enter(func(fn body) (client.Ending, error) { return p.client.Do(ctx, key, o, fn) })
 	case 3:
-		ctx = untilBusy(ctx)
 		ok, err = g.enter(func(fn body) (client.Ending, error) { return retry.Do(ctx, p.client, key, o, fn) })
+	}
+	if problem := tries.check(ctx, retry.Tries, wait, err); problem != "" {
+		fail(p.env, adapter.PropertyReports, problem, err)
 	}
 
 	if !ok {
@@ -57,33 +60,13 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	return guest.Grant{Token: g.Token(), Lease: g.Lease(), Release: g.release}, trace.Granted
 }
 
-type cancelKey struct{}
-
-// untilBusy returns a context that [process.traceRequest] cancels. To the simulator, all tries are one call,
-// which the rule busy ends at the first B.
-func untilBusy(ctx context.Context) context.Context {
-	ctx, cancel := context.WithCancelCause(ctx)
-	return context.WithValue(ctx, cancelKey{}, cancel)
-}
-
-// traceRequest is a [client.Trace]. It counts releases, and cancels the context of [untilBusy].
-func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, error) {
-	if op == "release" {
-		p.releases++
-	}
-	return func(_ string, err error) {
-		if cancel, ok := ctx.Value(cancelKey{}).(context.CancelCauseFunc); ok && errors.Is(err, client.ErrBusy) {
-			cancel(client.ErrNotSent) // Under an errgroup, the cause may be the error of another call.
-		}
-	}
-}
-
 // A grant is a lock that the workload may release several times.
 type grant struct {
 	*process
 	*client.Grant
 	leave  func() client.Ending // ends the body and waits for its Do; nil unless the body runs
 	ending client.Ending        // the result of its releases so far
+	panics bool                 // the body ends with a panic, so its Do returns no ending
 	ofDo   *watch               // watches the release that Do makes; nil until leave is called
 }
 
@@ -92,7 +75,7 @@ func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
 // enter runs do in the background. It returns when the body has begun, or else with the error of the acquire. The body
 // ignores its context, and lasts until the workload releases the lock or the client has been closed.
 func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error) {
-	panics := g.oneIn("panic", 4)
+	g.panics = g.oneIn("panic", 4)
 	held, letGo := context.WithCancel(g.open)
 	entered := make(chan error, 1)
 	ended := make(chan client.Ending, 1)
@@ -110,7 +93,8 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 
 	var releases int // how many had begun when the body ended
 	requireRelease := func(how string) {
-		if g.releases == releases {
+		// The function may have released the grant itself.
+		if g.releases == releases && g.monitor.granted[g.id()] {
 			fail(g.env, adapter.PropertyReports, "Do did not release the lock after its function "+how)
 			unreleased = true
 		}
@@ -131,7 +115,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 			entered <- nil
 			<-held.Done()
 			releases = g.releases
-			if panics {
+			if g.panics {
 				panic(errBody)
 			}
 			return errBody
@@ -140,7 +124,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		case g.Grant == nil && err != nil:
 			letGo() // or its parent would keep the context
 			entered <- err
-		case err != errBody || panics:
+		case err != errBody || g.panics:
 			fail(g.env, adapter.PropertyReports, "Do does not end as its function did", err)
 		default:
 			requireRelease("returned")
@@ -159,15 +143,22 @@ func (g *grant) endingAfterPanic() (ending client.Ending) {
 	return ending
 }
 
+// endBody makes the function of the Do return, and waits for the Do. w watches the releases of the grant.
+func (g *grant) endBody(w *watch) client.Ending {
+	leave := g.leave
+	g.leave, g.ofDo = nil, w
+	return leave()
+}
+
 func (g *grant) release(ctx context.Context) trace.Outcome {
 	var ending client.Ending
 	var err error
 	watch, stop := g.monitor.watch(g.id())
 	defer stop()
-	if leave := g.leave; leave != nil {
-		g.leave = nil
-		g.ofDo = watch
-		ending = leave()
+
+	// Usually the function of a Do returns, and leaves the release to Do. Sometimes it makes that itself.
+	if g.leave != nil && !g.oneIn("own-release", 4) {
+		ending = g.endBody(watch)
 	} else {
 		done := ctx.Err() != nil
 		ending, err = g.Release(ctx)
@@ -189,6 +180,11 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	}
 
 	g.ending = ending
+	if g.leave != nil { // The function has released its grant, so Do has nothing left to do.
+		if again := g.endBody(watch); again != ending && !g.panics {
+			fail(g.env, adapter.PropertyReports, "Do ends a grant differently than its function has", ending, again)
+		}
+	}
 	if ending == client.Released {
 		return trace.Released
 	}

@@ -20,7 +20,7 @@ func (p *process) explain(ctx context.Context, op, key string, err error) {
 	}
 
 	switch {
-	case errors.Is(err, client.ErrBusy): // it also matches the context that untilBusy has cancelled
+	case errors.Is(err, client.ErrBusy): // it also matches the context that tries.stop has cancelled
 	case errors.Is(err, client.ErrFull):
 		guest.Explain(ctx, trace.CauseFull)
 	case errors.Is(err, client.ErrClosed):

@@ -11,8 +11,9 @@ import (
 // A logHandler writes each record as one line, at every level. It omits the time, which the trace has. In
 // WebAssembly, [slog.TextHandler] is slow enough to show in the time of a sweep.
 type logHandler struct {
-	out   io.Writer
-	attrs []byte // the text of those from WithAttrs
+	out     io.Writer
+	records *int   // counts the records
+	attrs   []byte // the text of those from WithAttrs
 }
 
 // Enabled implements [slog.Handler].
@@ -20,6 +21,7 @@ func (h *logHandler) Enabled(context.Context, slog.Level) bool { return true }
 
 // Handle implements [slog.Handler].
 func (h *logHandler) Handle(_ context.Context, r slog.Record) error {
+	*h.records++
 	line := append([]byte(r.Level.String()+" "+r.Message), h.attrs...)
 	for a := range r.Attrs {
 		line = appendAttr(line, a)
@@ -34,7 +36,7 @@ func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		text = appendAttr(text, a)
 	}
-	return &logHandler{out: h.out, attrs: text}
+	return &logHandler{out: h.out, records: h.records, attrs: text}
 }
 
 // WithGroup implements [slog.Handler]. The names of groups are not shown.

@@ -7,15 +7,18 @@
 //
 // The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
 //
+//   - Each public option reaches the core, and the client calls its Logger and its Trace.
 //   - The I/O loop keeps the contract of demux.Core.
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
 //   - An error matches one outcome, whatever the cause of its context matches.
-//   - Do ends as its function does, and releases the lock first.
+//   - Do ends as its function does, and releases the lock first, unless the function has done that.
+//   - Retry uses up its tries or its wait before it gives up, and goes beyond neither.
 //   - Close waits for the function of a Do, and says so if that takes too long.
 //   - A release ignores a context that is done before the call.
 //   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
 //   - Nothing piles up during a run, and nothing is left after Close.
-//   - Close returns an error if and only if it has given up a release.
+//   - Close returns an error if and only if it has given up a release, as far as the inputs and results of the core
+//     show that.
 //   - No log or error contains the secret.
 package main
 
@@ -40,11 +43,12 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/guest"
+	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// traits describe the I/O loop, and package wasm adds the limits of the core.
+// traits describe the I/O loop, and package wasm adds the limits of the core and the pause of a Retry.
 var traits = trace.Traits{
-	Slack:    250*time.Millisecond + retryPause, // after a failed write, the loop keeps reading for 250 ms
+	Slack:    250 * time.Millisecond, // after a failed write, the loop keeps reading for 250 ms
 	Shutdown: true,
 }
 
@@ -73,6 +77,8 @@ type process struct {
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 	releases     int  // how many releases the client has begun
+	records      int  // how many it has logged
+	tries        int  // of each Retry
 
 	// bodies has the grants whose function of Do has begun, and has not been told by the workload to return.
 	bodies []*grant
@@ -92,6 +98,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	p := &process{env: env, monitor: m}
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
+	p.tries, _ = abi.FullRetries(&tuning)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
 	o := publicOptions(&tuning)
 	o.Addrs, o.Secret, o.Dial, o.Trace = env.Addrs, env.Secret, t.dial, p.traceRequest
@@ -102,9 +109,10 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if p.oneIn("log", logOneIn) {
 		log = io.MultiWriter(p, log)
 	}
-	o.Logger = slog.New(&logHandler{out: log})
+	o.Logger = slog.New(&logHandler{out: log, records: &p.records})
 	tune := func(core *demux.Options) {
 		setPrivateOptions(core, &tuning)
+		checkOptions(env, core, tuning)
 		p.closeGrace = core.CloseGrace
 	}
 	clienttest.Hooks{Tune: tune, Step: m.step, Pause: env.Yield}.Set(&o)
@@ -149,12 +157,17 @@ func (p *process) close() {
 	switch err := p.client.Close(ctx); {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
 		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
-	case (err != nil) != p.monitor.unreleased:
-		fail(p.env, adapter.PropertyReports, "Close does not say whether a release was left undone", which, err)
+	case err == nil && p.monitor.debts.unpaid():
+		fail(p.env, adapter.PropertyReports, "Close does not say that a release was left undone", which)
+	case err != nil && !p.monitor.debts.unpaid():
+		fail(p.env, adapter.PropertyReports, "Close reports a release as undone, although none is", which, err)
 	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
 		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", which, err)
 	}
 	p.monitor.closed(which)
+	if p.monitor.opened && p.records == 0 {
+		fail(p.env, adapter.PropertyReports, "Options.Logger gets no record of a connection")
+	}
 	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
 		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", which, s)
 	}

@@ -33,8 +33,8 @@ type monitor struct {
 	releases  map[demux.OpID]grantID // the grants of the releases that the core has not completed
 	granted   map[grantID]bool       // those that callers have got, and of which no release has been answered
 
-	closing    bool // the core has got InputClose
-	unreleased bool // it has given up a release since then
+	opened bool // a connection has opened
+	debts  debts
 }
 
 type connState struct{ opened, writing bool }
@@ -75,6 +75,7 @@ func newMonitor(env *guest.Env) *monitor {
 		acquires: map[demux.OpID]string{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
+		debts:    newDebts(),
 	}
 	m.alarm = time.AfterFunc(0, func() {
 		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
@@ -90,6 +91,7 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	if problem := m.checkInput(in); problem != "" {
 		fail(m.env, adapter.PropertyIOLoop, problem, in)
 	}
+	m.debts.step(core, in, effects)
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
@@ -119,15 +121,13 @@ func (m *monitor) checkInput(in *demux.Input) string {
 		m.acquires[in.Op] = in.Key
 	case in.Kind == demux.InputRelease:
 		m.releases[in.Op] = grantID{in.Key, in.Token}
-	case in.Kind == demux.InputClose:
-		m.closing = true
 	case in.Gen == 0:
 	case c == nil:
 		return "the core gets an input for a connection that has ended"
 	case in.Kind == demux.InputOpened && c.opened:
 		return "a connection opens twice"
 	case in.Kind == demux.InputOpened:
-		c.opened = true
+		c.opened, m.opened = true, true
 	case in.Kind == demux.InputReceived && !c.opened:
 		return "the core gets bytes before their connection opens"
 	case in.Kind == demux.InputWrote && !c.writing:
@@ -160,12 +160,10 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 		if e.Outcome == demux.Granted {
 			m.granted[grantID{m.acquires[e.Op], e.Token}] = true
 		}
-		m.unreleased = m.unreleased || e.Undone > 0 // The core alone knows of the releases of orphans.
 		if grant, ok := m.releases[e.Op]; ok {
 			if e.Outcome == demux.Released || e.Outcome == demux.NotFound {
 				delete(m.granted, grant)
 			}
-			m.unreleased = m.unreleased || m.closing && e.Outcome == demux.Indeterminate
 			for _, w := range m.watched {
 				if w.grant == grant {
 					w.result = *e
