@@ -81,7 +81,7 @@ func TestDelve(t *testing.T) {
 	const toCore = "break demux.(*Machine).Step\ncontinue\n"
 
 	out := session(debug, typed+"clearall\ncontinue\n")
-	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed 5759 of \S+, [^:]*: pass`, out)
+	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed 6392 of \S+, [^:]*: pass`, out)
 	require.Regexp(t, inCore, session("dlv debug ./cmd/ticketsim -- run seeds/calm.replay", toCore))
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/calm", toCore))
 
