@@ -132,9 +132,13 @@ func (k *lane) check(v View) {
 	if o := k.due(v); o != nil && idle {
 		k.omit(v, o, "the core does not release it")
 	}
+
+	// While its clock is behind, the core takes the highest reading that it has seen for the present. That need not be
+	// the highest in the trace, so an orphan may not have expired for it yet.
+	behind := v.Reading < v.Highest
 	k.orphans = slices.DeleteFunc(k.orphans, func(o orphan) bool {
 		pending := func(req *facts.Request) bool { return req.Name == o.Name }
-		hasLeft := o.settledIn != 0 || v.HasPassed(o.arrivedAt, v.LaneTimeout) || idle
+		hasLeft := o.settledIn != 0 || v.HasPassed(o.arrivedAt, v.LaneTimeout) && !behind || idle
 		return hasLeft && facts.First(v.Requests, pending) == nil
 	})
 	for i := range k.orphans {
