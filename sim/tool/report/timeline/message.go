@@ -92,7 +92,8 @@ var commitKinds = map[wire.Op]trace.Kind{
 // origin classifies reply e for Message.Origin by comparing it with what the server did in this step.
 func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	n := r.index.inStep(r.index.commit(e))
-	if n == 0 {
+	// The release of an unknown key has no commit in the trace, so the latest action on its token is the request.
+	if n == 0 || r.event(n).raw.Kind == trace.RequestRead {
 		// Without a commit, a well-formed reply is honest unless it is the first one after a Byzantine fault.
 		last := r.index.inStep(c.lastFault)
 		forged := last > 0 && r.event(last).raw.Fault.In(fault.Byzantine) && !r.replied[last]
