@@ -306,6 +306,7 @@ func (w *workload) callInRecovery(v *caller) {
 	// From the number of attempts, the invariant checker knows when the last has failed.
 	e, _ := w.beginAcquire(v, wait, lease)
 	e.Recovery = uint8(attemptsLeft)
+	w.expectWorkUntil(w.queue.Now() + 2*clock.Time(v.lease)*clock.Millisecond) // A grant that is lost has to expire.
 	w.emit()
 	w.clients.step(v.client)
 }
