@@ -67,18 +67,22 @@ func (k *clientConn) copyFrom(src *clientConn) {
 	k.data = nil // The buffer belongs to the original client, which may reuse it once its own write has ended.
 }
 
-// encode appends the state of k, for the model checker. The slice all has the connections of its client.
+// rank returns the place of k by age among all, the connections of its client. The oldest has 1.
 //
-// In place of its ID, it encodes how many of those connections are older. The IDs grow with every dial, so otherwise a
-// client that has dialed again would never be in the same state as before.
-func (k *clientConn) encode(e *encoder, all []clientConn) {
-	older := uint64(0)
+// An encoding names a connection by its rank. The IDs grow with every dial, so with those a client that has dialed
+// again would never be in the same state as before.
+func (k *clientConn) rank(all []clientConn) (n uint64) {
 	for i := range all {
-		if !all[i].isFree() && all[i].id < k.id {
-			older++
+		if !all[i].isFree() && all[i].id <= k.id {
+			n++
 		}
 	}
-	e.Uint(older, uint64(k.conn))
+	return n
+}
+
+// encode appends the state of k, for the model checker. The slice all has the connections of its client.
+func (k *clientConn) encode(e *encoder, all []clientConn) {
+	e.Uint(k.rank(all), uint64(k.conn))
 
 	// Of the offsets it only matters whether they are past the first frame, which is parsed as part of the handshake.
 	pastDigest := !k.closed && k.outgoingOffset > 0

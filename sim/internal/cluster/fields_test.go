@@ -30,7 +30,7 @@ func (r *recorded) CopyFrom(src *recorded) {
 }
 
 func (r *recorded) AppendState(dst []byte) []byte {
-	return r.history.AppendState(r.cluster.Now(), r.cluster.AppendState(dst))
+	return r.history.AppendState(r.cluster, r.cluster.AppendState(dst))
 }
 
 // Every field that is reachable from such a state is copied and encoded, or has one of the marks of package state.

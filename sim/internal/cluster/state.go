@@ -138,6 +138,17 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
+// CanonicalConn tells an observer, whose state is encoded together with that of c, how AppendState names a connection
+// of a client. number is its place by age among the client's connections, from 1. offset is where in the client's byte
+// stream the requests of its write in flight begin. Both are 0 if the connection has ended.
+func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset uint64) {
+	k := c.clients.connOf(int(client), id)
+	if k == nil {
+		return 0, 0
+	}
+	return k.rank(c.clients.all[client].conns), k.outgoingOffset
+}
+
 // StartedOutOfOrder reports whether a caller has started before the caller with the next lower index, or the first
 // caller of a client before that of the previous client. It is meant for scopes, where the model checker prunes such
 // states (symmetry reduction).

@@ -1,5 +1,5 @@
 // Package recorder turns the events of a run into its history, for the linearizability checker. It only watches: it
-// has no effect on the run, and knows nothing of the cluster.
+// has no effect on the run.
 package recorder
 
 import (
@@ -88,15 +88,14 @@ type openTry struct {
 
 // A frameID identifies a frame that a client has written.
 type frameID struct {
-	client      int16
-	incarnation uint8 `state:"report"`
-	conn        trace.ConnID
-	offset      uint64
+	client int16
+	conn   trace.ConnID
+	offset uint64
 }
 
 // frameOf returns the ID of the frame that the event e describes.
 func frameOf(e *trace.Event) frameID {
-	return frameID{client: e.Client, incarnation: e.Incarnation, conn: e.Conn, offset: e.Offset}
+	return frameID{client: e.Client, conn: e.Conn, offset: e.Offset}
 }
 
 // An openCall is a call that has not returned. Several can share one release operation.
@@ -230,9 +229,10 @@ func (r *Recorder) addOp(e *trace.Event, kind model.Kind) *openOp {
 }
 
 // clientExited ends the open operations of a client whose process has crashed or stopped. A release that was never sent
-// becomes NotSent, and everything else Indeterminate.
+// becomes NotSent, and everything else Indeterminate. A write in flight never ends, so its tries stand.
 func (r *Recorder) clientExited(e *trace.Event) {
 	r.calls = slices.DeleteFunc(r.calls, func(c openCall) bool { return c.client == e.Client })
+	r.tries = slices.DeleteFunc(r.tries, func(t openTry) bool { return t.frame.client == e.Client })
 	for i := len(r.open) - 1; i >= 0; i-- { // The loop runs backwards because removeOpen moves the last entry.
 		o := &r.open[i]
 		if o.client != e.Client {
@@ -547,24 +547,41 @@ func (r *Recorder) AppendHistory(dst []byte) []byte {
 	return e.Dst
 }
 
-// AppendState appends a canonical encoding of r. Recorders with equal encodings end with equal histories, given the
-// same further events. now is the present time. It is a part of the encoding because the history has absolute times,
-// while the encoding of the cluster says only how long after now its events will come.
-func (r *Recorder) AppendState(now clock.Time, dst []byte) []byte {
+// A Cluster is the source of the events, as far as AppendState needs it.
+type Cluster interface {
+	// Now returns the virtual time.
+	Now() clock.Time
+	// CanonicalConn returns the number by which the encoding of the cluster names a connection of a client, and the
+	// offset in the client's byte stream from which that encoding counts. Both are 0 if the connection has ended.
+	CanonicalConn(client int16, id trace.ConnID) (number, offset uint64)
+}
+
+// AppendState appends a canonical encoding of r, which completes that of c. Where both encodings are equal, the same
+// draws lead to equal encodings again, and in the end to equal histories.
+//
+// For that, connections and offsets are named as c names them. The cluster forgets how often a client has dialed and
+// how much it has written. If the recorder encoded those numbers, two equal states would differ again as soon as a
+// release is written, and the states of a search would depend on which of the two it has met first.
+//
+// The present time is encoded because the history has absolute times, while the encoding of the cluster says only how
+// long from now its events will come.
+func (r *Recorder) AppendState(c Cluster, dst []byte) []byte {
 	e := state.Encoder{Dst: r.AppendHistory(dst)}
-	e.Uint(uint64(now), uint64(len(r.open)), uint64(len(r.calls)), uint64(len(r.tries)))
+	e.Uint(uint64(c.Now()), uint64(len(r.open)), uint64(len(r.calls)), uint64(len(r.tries)))
 	for _, o := range r.open {
 		e.Uint(uint64(o.client), uint64(o.index), uint64(o.calls))
 		if r.h.Ops[o.index].Lane { // Only completeLaneRelease reads the connection.
-			e.Uint(uint64(o.conn))
+			conn, _ := c.CanonicalConn(o.client, o.conn)
+			e.Uint(conn)
 		}
 	}
-	for _, c := range r.calls {
-		e.Uint(uint64(c.client), uint64(c.index), uint64(c.op), uint64(c.owner.Client), c.owner.N)
-		e.Bool(c.timedOut)
+	for _, call := range r.calls {
+		e.Uint(uint64(call.client), uint64(call.index), uint64(call.op), uint64(call.owner.Client), call.owner.N)
+		e.Bool(call.timedOut)
 	}
 	for _, t := range r.tries {
-		e.Uint(uint64(t.index), uint64(t.frame.client), uint64(t.frame.conn), t.frame.offset)
+		conn, origin := c.CanonicalConn(t.frame.client, t.frame.conn)
+		e.Uint(uint64(t.index), uint64(t.frame.client), conn, t.frame.offset-origin)
 	}
 
 	// The two maps share one list of rows. The first column is 0 for a token, and positive for an owner.

@@ -10,6 +10,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model"
 	"ticketing/model/trace"
+	"ticketing/sim/engine/clock"
 )
 
 // A lane release may get N because of an earlier try whose write has not been reported yet (rule resent-n).
@@ -92,4 +93,36 @@ func TestHistoryNamesEveryKey(t *testing.T) {
 	var r Recorder
 	r.Start(&trace.Header{Keys: make([]string, trace.MaxKeys)})
 	require.Equal(t, "key2047", r.History().Keys[trace.MaxKeys-1])
+}
+
+// A oneConn is a Cluster whose client has a single connection.
+type oneConn struct {
+	now    clock.Time
+	id     trace.ConnID
+	offset uint64
+}
+
+func (c oneConn) Now() clock.Time { return c.now }
+
+func (c oneConn) CanonicalConn(_ int16, id trace.ConnID) (number, offset uint64) {
+	if id != c.id {
+		return 0, 0
+	}
+	return 1, c.offset
+}
+
+func TestEncodingKnowsWhatTheClusterKnows(t *testing.T) {
+	// encode returns the state of a recorder while a lane release is being written.
+	encode := func(c oneConn, conn trace.ConnID, offset uint64) []byte {
+		var r Recorder
+		r.Start(&trace.Header{})
+		r.Observe(&trace.Event{Kind: trace.FrameWritten, Conn: conn, Offset: offset, Frame: wire.OpRelease, Token: 7})
+		return r.AppendState(c, nil)
+	}
+
+	want := encode(oneConn{id: 1, offset: 40}, 1, 40)
+	require.Equal(t, want, encode(oneConn{id: 3, offset: 40}, 3, 40), "after more dials")
+	require.Equal(t, want, encode(oneConn{id: 1, offset: 90}, 1, 90), "after more writes")
+	require.NotEqual(t, want, encode(oneConn{id: 1, offset: 40}, 1, 50), "as a later frame of the write")
+	require.NotEqual(t, want, encode(oneConn{id: 1, offset: 40, now: 1}, 1, 40), "at a later time")
 }

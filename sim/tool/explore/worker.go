@@ -258,7 +258,7 @@ func (w *worker) setFingerprints(n *node) *trace.Failure {
 	n.fingerprint = n.clusterFingerprint
 	if w.checksHistories() {
 		w.encoded = binary.LittleEndian.AppendUint64(w.encoded[:0], n.clusterFingerprint)
-		w.encoded = n.history.AppendState(n.cluster.Now(), w.encoded)
+		w.encoded = n.history.AppendState(n.cluster, w.encoded)
 		n.fingerprint = fingerprint(w.encoded)
 	}
 	return nil
