@@ -57,7 +57,7 @@ func TestExamples(t *testing.T) {
 		})
 	}
 	for i := range rule.Every.All {
-		require.True(t, exercised.Has(i) || rule.OfPolicy.Has(i), "no example keeps %s", i)
+		require.True(t, exercised.Has(i), "no example keeps %s", i)
 		require.True(t, failed.Has(i), "no example breaks %s", i)
 	}
 }

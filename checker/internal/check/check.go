@@ -42,8 +42,12 @@ type View struct {
 // Count adds an evaluation of i, an invariant of the contract, in which the client has done right.
 func (v *View) Count(i rule.Invariant) {
 	v.Verdict.Score.Evaluations[i]++
-	v.Verdict.Score.Exercised |= i.Set()
+	v.Exercise(i)
 }
+
+// Exercise notes that the client has met the situation that i is about, and so has had a chance to break it. It is for
+// the invariants of the policy, whose evaluations are not counted.
+func (v *View) Exercise(i rule.Invariant) { v.Verdict.Score.Exercised |= i.Set() }
 
 // IsRoutine reports whether the current event is a timer, the end of a step, or the progress of a read or a write. Most
 // events are. A check can skip them if it looks only at calls, at the content of frames, and at dials and closes.

@@ -95,6 +95,7 @@ func checkWait(v View) {
 	if v.Reading < v.Highest {
 		return
 	}
+	v.Exercise(rule.Seconds)
 	least := waitFor(v, call, call.Wait-(v.Highest-call.Start.Reading), -facts.Resolution)
 	most := waitFor(v, call, facts.CeilSeconds(call.Wait)-(v.Running-call.Start.Running), facts.Resolution)
 	if wait := facts.Millis(e.Wait); wait < least || wait > min(most, facts.CeilSeconds(call.Wait)) {

@@ -16,6 +16,13 @@ import (
 // which the core names is true.
 func checkFailure(v View, k *Checks) {
 	e, call := v.Event, v.Call
+	v.Exercise(rule.Causes)
+	if !k.room.mayBeFull(call) {
+		v.Exercise(rule.OwnCapacity)
+	}
+	if e.Cause == trace.CauseDeadline {
+		v.Exercise(rule.Deadline)
+	}
 	if e.Outcome != trace.NotSent && e.Outcome != trace.Indeterminate {
 		return
 	}

@@ -84,7 +84,25 @@ func mayHaveStalled(v View, conn *facts.Conn) bool {
 	if !conn.Admitted {
 		return v.MayHavePassed(conn.DialedAt, v.DialTimeout)
 	}
+	return mayMissReply(v, conn)
+}
+
+// mayMissReply reports whether the limit for a reply may have passed on conn.
+func mayMissReply(v View, conn *facts.Conn) bool {
 	return facts.First(v.Requests, func(req *facts.Request) bool {
 		return req.Conn == conn.ID && v.MayHavePassed(req.WrittenAt, req.Wait+v.Grace+v.ReplyStall)
 	}) != nil
+}
+
+// noteLimitKept notes which limit of a connection the core keeps by the current event, which is a close or a frame that
+// it writes. checkConnLimits cannot tell, because it sees only the limits that the core has let pass.
+func noteLimitKept(v View) {
+	conn := v.Conn
+	switch {
+	case conn == nil || !conn.Admitted:
+	case v.Event.Kind == trace.ConnClosed && mayMissReply(v, conn):
+		v.Exercise(rule.Overdue)
+	case v.Event.LeaderCheck && v.MayHavePassed(conn.HeardAt, v.Heartbeat):
+		v.Exercise(rule.Heartbeat)
+	}
 }

@@ -76,6 +76,9 @@ func (k *hint) revoke(v View) {
 }
 
 func (k *hint) checkDial(v View) {
+	if k.given || k.revoked {
+		v.Exercise(rule.OneHint)
+	}
 	switch node := v.Event.Node; {
 	case k.given && node != k.node:
 		v.Fail(rule.OneHint, k.frame, "%s", v.HintText(k.frame, k.addr))
@@ -122,6 +125,9 @@ func (k *backoff) observe(v View) {
 	case e.Kind == trace.ReplyRead && e.Frame == wire.OpError && mustRead(v, v.Conn):
 		span := shortest(v, baseOf(v, facts.ErrorCode(e)))
 		*k = backoff{until: v.Now().Add(span), span: span, error: facts.MarkOf(e)}
+		if span > 0 {
+			v.Exercise(rule.Pacing)
+		}
 	case mayMissInput(v) && k.error.Step == e.Step:
 		*k = backoff{}
 	case e.Kind == trace.DialStarted && !v.MayHavePassed(k.until, 0):
@@ -225,6 +231,7 @@ type search struct {
 func (k *search) observe(v View, cause *closeCause) {
 	e, conn := v.Event, v.Conn
 	if e.Kind == trace.FrameWritten && k.tries > 0 && v.Call != nil && conn.Node == v.Server.Leader() {
+		v.Exercise(rule.Proven)
 		*k = search{}
 	}
 	if !v.GoesDown(e) {

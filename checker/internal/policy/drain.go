@@ -72,6 +72,7 @@ func (k *drain) observe(v View, l *lane) {
 	switch {
 	case !v.Shutdown.Called || e.Kind != trace.OutcomeReached:
 	case e.Op == trace.CloseOp:
+		v.Exercise(rule.ShutDown)
 		checkDrained(v, l)
 	case e.Outcome == trace.Granted && call != nil && !call.Tainted:
 		// The caller might not get to release the grant on a closed client.

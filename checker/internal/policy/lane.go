@@ -110,6 +110,7 @@ func (k *lane) checkWrite(v View) {
 		return
 	}
 
+	v.Exercise(rule.LaneEnd)
 	inFlight := 0
 	for i := range v.Requests {
 		req := &v.Requests[i]

@@ -19,7 +19,11 @@ func hasJoined(v View, call *facts.Call, r *room) bool {
 // contract cannot judge that, because another client may send a request for each.
 func checkJoined(v View, r *room) {
 	call := v.Call
-	if call.Repeated && hasJoined(v, call, r) && v.Event.Outcome == trace.NotSent && call.Sent {
+	if !call.Repeated || !hasJoined(v, call, r) {
+		return
+	}
+	v.Exercise(rule.OneRelease)
+	if v.Event.Outcome == trace.NotSent && call.Sent {
 		v.Fail(rule.OneRelease, facts.MarkOfKind(trace.FrameSent),
 			"the transport has accepted a byte of a release of its grant, and that request is this call's too")
 	}
@@ -32,6 +36,7 @@ func checkTries(v View) {
 	if !call.Release || e.Tries == 0 || call.Tainted || v.IsShared(call) {
 		return
 	}
+	v.Exercise(rule.ResentN)
 	sent := facts.MarkOfKind(trace.FrameSent)
 	switch resent := e.Cause == trace.CauseResent; {
 	case e.Tries != call.Tries:
@@ -55,6 +60,7 @@ func (k *cancelledRelease) observe(v View, r *room) {
 	if v.Event.Kind != trace.CancelCalled || call == nil || call.Tainted || !hasJoined(v, call, r) {
 		return
 	}
+	v.Exercise(rule.OneRelease)
 	k.cancel = facts.MarkOf(v.Event)
 	if call.Stage != facts.Writing && !awaitsWriteEnd(v, call) {
 		k.op = call.Op

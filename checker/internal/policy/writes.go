@@ -38,7 +38,12 @@ func checkRequestsWritten(v View) {
 func checkAdmitted(v View) {
 	e := v.Event
 	isRequest := e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease && !e.LeaderCheck
-	if isRequest && v.Conn != nil && !v.Conn.Admitted && !v.Conn.Tainted {
+	if !isRequest || v.Conn == nil {
+		return
+	}
+	v.Exercise(rule.Order)
+	v.Exercise(rule.Handshake)
+	if !v.Conn.Admitted && !v.Conn.Tainted {
 		v.Fail(rule.Handshake, v.Conn.Dial, "the node has not answered a leader check")
 	}
 }
