@@ -1,0 +1,47 @@
+package scenario
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
+)
+
+func TestEveryScopeHasAGoal(t *testing.T) {
+	for _, scope := range Scopes {
+		require.NotEmpty(t, scope.Goal, scope.Name)
+		require.LessOrEqual(t, len(scope.Goal), MilestonesMax, scope.Name)
+	}
+}
+
+// Random paths show that a goal can be reached, much sooner than a complete search of a large scope does.
+func TestScopesReachTheirGoals(t *testing.T) {
+	long.Only(t)
+	var missing Goal
+	c := cluster.New(core.Default)
+	c.SetTrace(func(e *trace.Event) {
+		if len(missing) > 0 && missing[0].Is(e) {
+			missing = missing[1:]
+		}
+	})
+
+	for _, scope := range Scopes {
+		p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+		reached := false
+		for seed := uint64(0); seed < 1_000_000 && !reached; seed++ {
+			var src choice.Seeded
+			src.Reset(seed)
+			missing = scope.Goal
+			for c.Reset(&p, &src); c.Step(); {
+			}
+			reached = len(missing) == 0
+		}
+		require.True(t, reached, "no path of %s has: %v", scope.Name, scope.Goal)
+	}
+}
