@@ -52,15 +52,25 @@ func (c Checks) Invariants() rule.Set {
 	return rule.Set(cmp.Or(c, allChecks) & CheckInvariants)
 }
 
+// Named yields the items of the text form of c: the name of each, and the checks that it selects.
+func (c Checks) Named(yield func(name string, checks Checks) bool) {
+	left := cmp.Or(c, allChecks)
+	for _, n := range checkNames {
+		if left&n.checks != n.checks {
+			continue
+		}
+		if !yield(n.name, n.checks) {
+			return
+		}
+		left &^= n.checks
+	}
+}
+
 // String returns the text form of c.
 func (c Checks) String() string {
 	var names []string
-	left := cmp.Or(c, allChecks)
-	for _, n := range checkNames {
-		if left&n.checks == n.checks {
-			names = append(names, n.name)
-			left &^= n.checks
-		}
+	for name := range c.Named {
+		names = append(names, name)
 	}
 	return strings.Join(names, ",")
 }

@@ -86,3 +86,12 @@ func About(scope string) string {
 	}
 	return ""
 }
+
+// Goal says what the named scope exists to reach, such as "a lease expires, then a caller gets a grant". It returns ""
+// if there is no such scope.
+func Goal(scope string) string {
+	if s, ok := scenario.Find(scope); ok {
+		return s.Goal.String()
+	}
+	return ""
+}

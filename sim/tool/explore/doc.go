@@ -6,6 +6,18 @@
 // every enabled step with every combination of draws; one such combination is a transition. After each step it checks
 // the invariants. At the end of each path Porcupine, a linearizability checker, checks the history.
 //
+// # What a complete search proves
+//
+// No path of the scope breaks a selected check. Time is one of the bounds of a scope: it only jumps to the instants at
+// which something becomes possible, such as a timeout or the earliest end of a delay. The instants in between are not
+// searched, so a bug that shows only if a lock is held for 50 to 350 ms, say, can escape. Sweeps sample those.
+//
+// The runs of a scope are short, too. So the invariants of [CannotFail] are not checked, and other rules have clauses
+// that are out of reach, such as the limits of the policy on a dial of 30 s and on dozens of dials.
+//
+// A core that does nothing breaks few rules. So each scope has a [Goal], and a search is complete only if some path
+// reaches that, and if the selected checks have had something to judge.
+//
 // # Histories
 //
 // A caller is a thread of the application that acquires and releases locks through a client, and the history is the
@@ -22,8 +34,8 @@
 // A field that is missing from the encoding would hide states too, so two tests guard it. The first changes each field
 // of the state and requires the copy and the fingerprint to follow, unless a struct tag says why the field is exempt
 // (see package state). It covers the core of this module, not another one. The second requires states with equal
-// encodings to have equal successors and verdicts, also for cores that make mistakes. No check reads anything that the
-// fingerprint omits, so all are exhaustive.
+// fingerprints to have equal successors and verdicts, also for cores that make mistakes. That also makes the report
+// independent of which of two such states the search meets first.
 //
 // # Search order
 //

@@ -13,9 +13,9 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("exhaustive:", report.Limit == explore.LimitNone)
+	fmt.Println("complete:", report.Complete())
 	fmt.Println("violation:", report.Violation != nil)
 	// Output:
-	// exhaustive: true
+	// complete: true
 	// violation: false
 }

@@ -22,6 +22,12 @@ import (
 // MaxDepth is the number of steps at which a path counts as a livelock.
 const MaxDepth = cluster.ScopeStepsMax
 
+// CannotFail has the invariants that no search checks, because they need longer runs than a scope has. Progress,
+// Recovers and Proven bind a client only once the faults have stopped or it has been idle for long. Paced binds it only
+// after dozens of dials in a row, and Stall only after twice its longest timeout, when the callers of a scope have long
+// closed it. Sweeps check them.
+const CannotFail rule.Set = 1<<rule.Stall | 1<<rule.Paced | 1<<rule.Recovers | 1<<rule.Progress | 1<<rule.Proven
+
 // Options configures a search.
 type Options struct {
 	// Workers is the number of goroutines that search. The default is GOMAXPROCS.
@@ -57,9 +63,13 @@ const (
 	LimitStates Limit = "states"      // there are more than Options.StatesMax states
 	LimitDepth  Limit = "depth"       // some path reached Options.DepthMax
 	LimitStop   Limit = "interrupted" // Options.Stop returned true
+
+	// LimitMemory says that the process of the search was killed, as an operating system does when it runs out of
+	// memory, or was refused more. Only sweep.Session.Explore reports it, and with no other figure than the States.
+	LimitMemory Limit = "memory"
 )
 
-// A Report is the result of a search. The scope is verified if Violation is nil and Limit is LimitNone.
+// A Report is the result of a search. Only [Report.Complete] says that the core has passed.
 type Report struct {
 	States    uint64     `json:"states"`              // distinct states reached
 	Histories uint64     `json:"histories"`           // distinct complete histories that Porcupine has checked
@@ -73,7 +83,22 @@ type Report struct {
 
 	// Rules holds the invariants that were reached: some step met the situation that they are about.
 	Rules rule.Set `json:"-"`
+
+	// The next two are set only if the search is [Report.Exhausted].
+
+	// GoalReached says that some path has what the scope exists to reach; see [Goal].
+	GoalReached bool `json:"goal_reached"`
+	// Unevaluated has the selected checks that had nothing to judge, by their names in the text form of [spec.Checks].
+	// A group, such as "contract", counts as evaluated if any of its invariants was reached.
+	Unevaluated []string `json:"unevaluated,omitempty"`
 }
+
+// Exhausted reports whether the search has visited every state, and has found no violation.
+func (r Report) Exhausted() bool { return r.Violation == nil && r.Limit == LimitNone }
+
+// Complete reports whether the core has passed: the search is exhausted, has reached the goal of its scope, and has
+// evaluated the selected checks. If it is not complete and has no violation, the verdict is unknown.
+func (r Report) Complete() bool { return r.Exhausted() && r.GoalReached && len(r.Unevaluated) == 0 }
 
 // CollisionProbability estimates the probability that the search missed a state because it has the fingerprint of
 // another. It is TLC's "calculated (optimistic)" estimate: distinct × (generated - distinct) / 2⁶⁴.
@@ -149,7 +174,8 @@ func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Ch
 	if o.depthBounded() {
 		o.Workers = 1
 	}
-	t := task{newCluster: newCluster, params: p, checks: checks, opts: o, stepsMax: math.MaxUint64}
+	scope, _ := scenario.Find(p.Scenario)
+	t := task{newCluster: newCluster, params: p, goal: scope.Goal, checks: checks, opts: o, stepsMax: math.MaxUint64}
 
 	report := t.run(o.Workers)
 	if report.Violation == nil {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 )
 
@@ -14,6 +15,7 @@ import (
 type task struct {
 	newCluster func() *cluster.Cluster
 	params     *cluster.Params
+	goal       scenario.Goal
 	checks     spec.Checks
 	opts       Options // with the defaults filled in
 	stepsMax   uint64  // limit on the steps of the first worker
@@ -94,5 +96,23 @@ func (s *search) summarize(workers []*worker) Report {
 	default:
 		sum.Limit = LimitNone
 	}
+	if sum.Exhausted() { // Every worker has then been through all initial states.
+		sum.GoalReached = int(workers[0].root.mark.milestones) == len(s.goal)
+		sum.Unevaluated = unevaluated(s.checks, &sum)
+	}
 	return sum
+}
+
+// unevaluated returns the value of r.Unevaluated for a search that has made the selected checks.
+func unevaluated(selected spec.Checks, r *Report) (names []string) {
+	evaluated := spec.Checks(r.Rules)
+	if r.Histories > 0 {
+		evaluated |= spec.CheckLinearizability
+	}
+	for name, checks := range selected.Named {
+		if checks&evaluated == 0 {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -25,6 +25,9 @@ const (
 type mark struct {
 	status status
 
+	// milestones says how many of the last milestones of the scope's goal some path from a finished state passes.
+	milestones uint8
+
 	// height says how many steps the search has looked ahead from the state, at most MaxDepth. For a finished state it
 	// is the length of the longest path from there, which Report.Depth needs when another path reaches the state. For a
 	// truncated state it is the steps that were left until the depth limit, so a path that has more left must search

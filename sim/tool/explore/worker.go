@@ -41,6 +41,7 @@ type worker struct {
 type node struct {
 	cluster *cluster.Cluster
 	history recorder.Recorder // the history of the path up to here; empty unless linearizability is checked
+	arrival goalListener      // the milestones of the transition that has led here
 	choices choice.Odometer   // enumerates the transitions from this state, and starts over after the last
 	mark    mark              // what the successors so far have shown; leave publishes it
 
@@ -109,8 +110,9 @@ func (w *worker) at(depth int) *node {
 
 // newNode returns a node whose cluster makes the selected checks, and reports to Options.Watch if w does.
 func (w *worker) newNode() *node {
-	n := &node{cluster: w.newCluster()}
-	n.cluster.SkipInvariants(rule.Every &^ w.checks.Invariants())
+	n := &node{cluster: w.newCluster(), arrival: goalListener{goal: w.goal}}
+	n.cluster.SkipInvariants(rule.Every&^w.checks.Invariants() | CannotFail)
+	n.cluster.Listen(&n.arrival)
 	if w.checksHistories() {
 		n.cluster.Listen(&n.history)
 	}
@@ -134,6 +136,7 @@ func (w *worker) advance(from *node) {
 	}
 
 	stepped := true
+	to.arrival.reset()
 	if from == &w.root {
 		c.Reset(w.params, &from.choices)
 	} else {
@@ -242,7 +245,7 @@ func (w *worker) arrive(from, to *node) {
 		to.countTransitions = true
 		w.enter(to)
 	default: // The state is finished, or has been searched at least as deep as this path could.
-		w.addSuccessor(before)
+		w.addSuccessor(to, before)
 	}
 }
 
@@ -299,17 +302,18 @@ func (w *worker) leave(n *node) {
 	}
 	w.visited.update(n.fingerprint, n.mark)
 	w.depth--
-	w.addSuccessor(n.mark)
+	w.addSuccessor(n, n.mark)
 }
 
-// addSuccessor updates the mark of the current node, and the depth in the report, with the mark of a successor that is
-// finished or truncated.
-func (w *worker) addSuccessor(successor mark) {
+// addSuccessor updates the mark of the current node, and the depth in the report, with the mark of its successor n,
+// which is finished or truncated.
+func (w *worker) addSuccessor(n *node, successor mark) {
 	m := &w.at(w.depth).mark
 	if successor.status == truncated {
 		m.status = truncated
 	}
 	m.height = min(max(m.height, successor.height+1), MaxDepth)
+	m.milestones = max(m.milestones, n.arrival.extend(successor.milestones))
 
 	longestPath := w.depth + 1 + int(successor.height)
 	w.report.Depth = min(max(w.report.Depth, longestPath), w.opts.DepthMax)
