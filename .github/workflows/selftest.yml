@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         steps: # every step of .ci/selftest but the report
-          - example policy oracle fuzz platforms debugger
+          - example policy oracle fingerprints fuzz platforms debugger
           - mutants
           - mutants_alone mutants_explore mutants_generic
           - interop scorecard driver_determinism driver_mutants
