@@ -64,6 +64,11 @@ func newCrash(status int, output string) *crash {
 	return c
 }
 
+// isMemoryRefused reports whether the Go runtime has ended the process because it could not get more memory.
+func (c *crash) isMemoryRefused() bool {
+	return strings.Contains(c.reason, "out of memory") || strings.Contains(c.reason, "cannot allocate memory")
+}
+
 // A blame has the verdict and the properties under which a crash is reported. They depend on whose fault it is.
 type blame struct {
 	verdict       sim.Verdict

@@ -36,7 +36,8 @@ const neverTraced = math.MaxInt
 // Explore model-checks the client of r on a scope, as [explore.Run] does. It ignores Options.Watch.
 //
 // If the search crashes or hangs its worker process, the report has that as its violation, with the path that leads to
-// it. The only other number that survives is that of the states. An error may wrap [ErrProcess].
+// it. The only other number that survives is that of the states. The same goes for a search that ends at
+// [explore.LimitMemory]. An error may wrap [ErrProcess].
 func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	o.Watch = nil
 	if r.process == nil {
@@ -74,10 +75,12 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 // reportIfUnrepeated makes c, the crash of a search with several searchers, the violation of report if a single
 // searcher has since completed the same search and found nothing. report is the result of that second search.
 func reportIfUnrepeated(report *explore.Report, c *crash) {
-	if report.Limit != explore.LimitNone || report.Violation != nil {
+	if !report.Exhausted() {
 		return
 	}
-	if c.hang { // What looked like a hang may have been the load of the other searchers. Any other crash was real.
+	// What looked like a hang may have been the load of the other searchers, and they need memory too. Any other crash
+	// was real.
+	if c.hang || c.isMemoryRefused() {
 		return
 	}
 	f := trace.Failure{Property: property.Crash, Notes: []string{"with several workers: " + c.reason}}
@@ -94,6 +97,20 @@ type searchEnd struct {
 	path     []choice.Draw // the draws that led to the latest call of the client
 }
 
+// isOutOfMemory reports whether the search has ended because its states have used up the memory. traced says whether
+// the job was to be traced.
+func (e *searchEnd) isOutOfMemory(traced bool) bool {
+	switch {
+	case e.crash == nil || !e.crash.isMemoryRefused():
+		return e.killed
+	case traced: // A client that asks for more than the machine has, all at once, gets the same error.
+		return !e.inClient
+	}
+	// A small search is repeated and traced like any other that crashes. A large one would take long to repeat, and its
+	// states are reason enough.
+	return stateBytesMax*uint64(e.lastPoll.States) > stepHeapMax
+}
+
 // crashReport returns the report of a traced search that has crashed.
 func (e *searchEnd) crashReport() explore.Report {
 	var res sim.Result
@@ -101,8 +118,8 @@ func (e *searchEnd) crashReport() explore.Report {
 		// The watchdog has ended the process between two calls of the client, for the size of the heap. That limit
 		// grows with the states of the search, so the excess is taken to be the client's: it can leak a little in each
 		// step, and the heap then passes the limit at any moment. The stack of that moment says nothing.
-		outOfMemory := crash{hang: true, reason: "the search runs out of memory"}
-		outOfMemory.setFailure(&res, blameClient)
+		leak := crash{hang: true, reason: "the search runs out of memory"}
+		leak.setFailure(&res, blameClient)
 	} else {
 		e.crash.setFailure(&res, e.crash.blame(e.inClient))
 	}
@@ -130,6 +147,11 @@ func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 		}
 		return true
 	})
+	if end.isOutOfMemory(j.TraceFrom != neverTraced) {
+		// Neither the client nor the simulator is to blame, so there is no path to look for.
+		end.outcome = outcome{}
+		end.Report = explore.Report{States: uint64(end.lastPoll.States), Limit: explore.LimitMemory}
+	}
 	return end, err
 }
 

@@ -1,6 +1,8 @@
 package worker_test
 
 import (
+	"fmt"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -53,6 +55,31 @@ func TestSearchEndsAlthoughAnotherSearcherIsBlocked(t *testing.T) {
 	report := exploreIsolated(t, core.New(demuxtest.New(step)), explore.Options{Workers: 2, StatesMax: 50})
 	require.Equal(t, explore.LimitStates, report.Limit)
 	require.Nil(t, report.Violation)
+}
+
+// refuseMemory ends the process as the Go runtime does when the operating system refuses it memory.
+func refuseMemory() {
+	fmt.Fprintln(os.Stderr, "fatal error: runtime: out of memory")
+	os.Exit(2)
+}
+
+func TestLackOfMemoryOutsideClientIsALimit(t *testing.T) {
+	a := *core.Default
+	a.Traits = func(any) trace.Traits { // The simulator calls this outside the steps of the client.
+		refuseMemory()
+		return trace.Traits{}
+	}
+	require.Equal(t, explore.Report{Limit: explore.LimitMemory}, exploreIsolated(t, &a, explore.Options{Workers: 2}))
+}
+
+func TestLackOfMemoryInClientIsACrash(t *testing.T) {
+	greedy := func(demux.Core, demux.Time, *demux.Input) []demux.Effect {
+		refuseMemory()
+		return nil
+	}
+	v := exploreIsolated(t, core.New(demuxtest.New(greedy)), explore.Options{Workers: 1}).Violation
+	require.NotNil(t, v)
+	require.Equal(t, property.Crash, v.Property)
 }
 
 func TestHangOfSimulatorInSearchIsAnInternalError(t *testing.T) {

@@ -48,15 +48,17 @@ func newProcess(a *adapter.Adapter) *process {
 	return &process{argv: a.Worker}
 }
 
-// An outcome is how a job has ended: with a reply or with a crash.
+// An outcome is how a job has ended: with a reply, with a crash or, if it is a search, with a signal.
 type outcome struct {
 	reply
-	crash *crash // nil unless the job has ended the process
+	crash  *crash // nil unless the job has ended the process
+	killed bool   // a signal has ended the process during a search
 }
 
 // do runs a job, and starts the process first if necessary. handle gets each message before the reply, and returns
 // false to abandon the job. It may be nil if the job sends only a reply. If a signal kills the process, the job starts
-// again, and so do its messages. The error wraps ErrProcess.
+// again, and so do its messages. A search does not: it has most likely used up the memory of the machine, and would do
+// so again. The error wraps ErrProcess.
 func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 	var state *os.ProcessState
 	for range attemptsMax {
@@ -81,6 +83,9 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		if !state.Exited() {
 			// A signal has ended the process. The Go runtime exits with a status even after a fatal error, so the job
 			// is not the cause. The signal came from another program, or from receive.
+			if ready && j.Explore != nil {
+				return outcome{killed: true}, nil
+			}
 			continue
 		}
 		if !ready {
