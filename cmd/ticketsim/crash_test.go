@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,12 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	}
 	if crashKind == "exit-at-once" {
 		os.Exit(0)
+	}
+	if crashKind == "refuse" && in.Kind == demux.InputAcquire {
+		return []demux.Effect{{Kind: demux.EffectComplete, Op: in.Op, Outcome: demux.NotSent}}
+	}
+	if crashKind == "killed" {
+		killAfterManySteps()
 	}
 	if crashKind == "livelock" && in.Kind == demux.InputTick { // so the timer stays due
 		return nil
@@ -76,6 +83,16 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		getSignalled()
 	}
 	return core.Step(now, in)
+}
+
+var stepsTaken atomic.Int64
+
+// killAfterManySteps ends the process as an operating system does that has run out of memory.
+func killAfterManySteps() {
+	if stepsTaken.Add(1) == 20_000 {
+		self, _ := os.FindProcess(os.Getpid())
+		_ = self.Kill()
+	}
 }
 
 // announce sends the process ID to $ADDR and hangs, unless nobody listens there.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -65,6 +66,9 @@ func (c *exploreCmd) Run(t *tool) error {
 			break
 		}
 		given.Scenario = scope
+		if pageErr := removePage(c.runFlags(scope).HTML); pageErr != nil {
+			return errors.Join(err, pageErr)
+		}
 		x, searchErr := c.search(t, session, given)
 		if searchErr != nil {
 			return errors.Join(err, searchErr)
@@ -134,6 +138,31 @@ func (c *exploreCmd) runFlags(scope string) *runCmd {
 	return &runCmd{Record: name + ".replay", HTML: name + ".html"}
 }
 
+// replacesRecord reports whether a counterexample of a scope takes the place of an earlier one in the directory of
+// --out. Any other file of that name is somebody else's, and is never overwritten.
+func (c *exploreCmd) replacesRecord(scope string) bool {
+	if c.Out == "" {
+		return false
+	}
+	earlier, err := replay.Load(c.runFlags(scope).Record)
+	return err == nil && earlier.Scenario == scope
+}
+
+// removePage deletes the page of an earlier counterexample, so that nobody takes it for a result of the next search. It
+// does nothing if name is empty, or is any other file.
+func removePage(name string) error {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // Reading a device or a pipe could block.
+		return nil
+	}
+	if head, _ := readFile(name, 4096); !bytes.Contains(head, []byte("<title>scope ")) {
+		return nil
+	}
+	if err := os.Remove(name); err != nil {
+		return fmt.Errorf("cannot remove the earlier page: %w", err)
+	}
+	return nil
+}
+
 // prepareOutputs makes sure, before a long search, that its counterexamples can be saved.
 func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 	recordFlag, htmlFlag := "--record", "--html"
@@ -146,7 +175,7 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 	for _, scope := range scopes {
 		run := c.runFlags(scope)
 		if err := t.checkOutputs(nil,
-			output{flag: recordFlag, name: run.Record, isNew: true},
+			output{flag: recordFlag, name: run.Record, isNew: !c.replacesRecord(scope)},
 			output{flag: htmlFlag, name: run.HTML},
 		); err != nil {
 			return err
@@ -178,16 +207,19 @@ func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*e
 		return nil, exitWith(statusInternal, "%s: %v", scope.Scenario, err)
 	}
 	return &exploration{
-		Scope:     scope.Scenario,
-		Complete:  result.Violation == nil && result.Limit == explore.LimitNone,
-		Seconds:   time.Since(start).Seconds(),
-		Report:    result,
-		Bounds:    size,
-		Checked:   checksOf(scope.Checks),
-		Reached:   reachOf(result.Rules),
-		Collision: result.CollisionProbability(),
-		spec:      scope,
-		stats:     c.Stats,
+		Scope:      scope.Scenario,
+		Complete:   result.Complete(),
+		Seconds:    time.Since(start).Seconds(),
+		Report:     result,
+		Bounds:     size,
+		Checked:    checksOf(scope.Checks),
+		Time:       searchedInstants,
+		Goal:       explore.Goal(scope.Scenario),
+		CannotFail: idsOf(scope.Checks.Invariants() & explore.CannotFail),
+		Reached:    reachOf(result.Rules),
+		Collision:  result.CollisionProbability(),
+		spec:       scope,
+		stats:      c.Stats,
 	}, nil
 }
 
@@ -198,7 +230,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	case x.Complete:
 		return nil
 	case v == nil:
-		return exitWith(statusUnknown, "%s: not all states were visited (%s)", x.Scope, x.reason())
+		return exitWith(statusUnknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
 	file, res, err := v.Replay(session, x.spec)
@@ -233,7 +265,10 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	run.show(t, session, file, r)
 
 	var err error
-	if run.Record != "" {
+	if c.replacesRecord(x.Scope) {
+		err = os.Remove(run.Record)
+	}
+	if run.Record != "" && err == nil {
 		err = r.record(session, run.Record)
 	}
 	err = errors.Join(err, run.writePage(session, file, file, r.Command))

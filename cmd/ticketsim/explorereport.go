@@ -16,21 +16,33 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// checksOf lists the selected checks, and those of every search.
-func checksOf(selected spec.Checks) []string {
-	return append(strings.Split(selected.String(), ","), "server assumptions", "crashes", "livelock")
+// checksOf lists the selected checks that can fail, and those of every search.
+func checksOf(selected spec.Checks) (names []string) {
+	for name, checks := range selected.Named {
+		if checks&^spec.Checks(explore.CannotFail) != 0 {
+			names = append(names, name)
+		}
+	}
+	return append(names, "server assumptions", "crashes", "livelock")
 }
+
+// searchedInstants says how time bounds every search.
+const searchedInstants = "only the instants at which something becomes possible, such as a timeout or the earliest " +
+	"end of a delay; those in between are not searched, and the sweep samples them"
 
 // An exploration is the result of one scope.
 type exploration struct {
 	Scope    string  `json:"scope"`
-	Complete bool    `json:"complete"` // every state was visited, and none is a violation
+	Complete bool    `json:"complete"` // see explore.Report.Complete
 	Seconds  float64 `json:"seconds"`
 	explore.Report
-	Bounds    explore.Size `json:"bounds"`
-	Checked   []string     `json:"checked"`
-	Reached   reach        `json:"reached"`
-	Collision float64      `json:"collision_probability"`
+	Bounds     explore.Size `json:"bounds"`
+	Checked    []string     `json:"checked"`
+	CannotFail []string     `json:"cannot_fail"` // the selected invariants that no scope can break
+	Time       string       `json:"time"`        // which instants were searched
+	Goal       string       `json:"goal"`
+	Reached    reach        `json:"reached"`
+	Collision  float64      `json:"collision_probability"`
 
 	Counterexample string `json:"counterexample,omitempty"` // as text; its last line is Command
 	Command        string `json:"command,omitempty"`        // reproduces the violation
@@ -39,11 +51,31 @@ type exploration struct {
 	stats bool // print the statistics too
 }
 
+// reason says in a few words why x, which has no violation, is not complete.
 func (x *exploration) reason() string {
-	if x.Limit == explore.LimitStop {
+	switch {
+	case x.Limit == explore.LimitStop:
 		return string(x.Limit)
+	case x.Limit != explore.LimitNone:
+		return fmt.Sprintf("limit: %v", x.Limit)
+	case !x.GoalReached:
+		return "goal not reached"
 	}
-	return fmt.Sprintf("limit: %v", x.Limit)
+	return "never evaluated: " + strings.Join(x.Unevaluated, ", ")
+}
+
+// whyUnknown says the same as reason, in a sentence that stands by itself.
+func (x *exploration) whyUnknown() string {
+	switch {
+	case x.Limit == explore.LimitMemory:
+		return fmt.Sprintf("the worker process was killed or refused memory after %s; if they have used up the "+
+			"memory, at about 20 bytes each, set --max-states to fewer", report.Plural(x.States, "state"))
+	case x.Limit != explore.LimitNone:
+		return fmt.Sprintf("not all states were visited (%s)", x.reason())
+	case !x.GoalReached:
+		return fmt.Sprintf("with this client and these bounds, no path reaches the goal (%s)", x.Goal)
+	}
+	return "no path has anything to check for " + strings.Join(x.Unevaluated, ", ")
 }
 
 // failure returns the error for the violation of x.
@@ -58,12 +90,24 @@ func (x *exploration) print(w io.Writer) {
 		fmt.Fprintf(w, "%s: violation of %s, after %.1f s\n", x.Scope, x.Violation.Property, x.Seconds)
 	case x.Complete:
 		fmt.Fprintf(w, "%s: complete, %s\n", x.Scope, done)
+	case x.Exhausted():
+		fmt.Fprintf(w, "%s: unknown (%s), %s\n", x.Scope, x.reason(), done)
+	case x.Limit == explore.LimitMemory: // The other figures are lost with the process.
+		fmt.Fprintf(w, "%s: incomplete (%s), %s in %.1f s; see --max-states\n",
+			x.Scope, x.reason(), report.Plural(x.States, "state"), x.Seconds)
+		printSize(w, x.Bounds)
+		return
 	default:
 		fmt.Fprintf(w, "%s: incomplete (%s), %s\n", x.Scope, x.reason(), done)
 	}
 	printSize(w, x.Bounds)
+	if x.Violation == nil {
+		printRow(w, "time", "%s", x.Time)
+	}
 	printRow(w, "checked", "%s", strings.Join(x.Checked, ", "))
 	if x.Violation == nil {
+		printCannotFail(w, x.CannotFail)
+		x.printGoal(w)
 		x.Reached.print(w)
 		printRow(w, "collision", "probability %.1e that equal fingerprints hid a state", x.Collision)
 	}
@@ -74,6 +118,31 @@ func (x *exploration) print(w io.Writer) {
 			formatRate(x.States, time.Duration(x.Seconds*1e9)), x.Digest)
 	}
 	fmt.Fprint(w, x.Counterexample)
+}
+
+// printGoal writes the goal of the scope, unless the search has ended before it could tell whether that is reached.
+func (x *exploration) printGoal(w io.Writer) {
+	switch {
+	case x.GoalReached:
+		printRow(w, "goal reached", "%s", x.Goal)
+	case x.Exhausted():
+		printRow(w, "goal missed", "%s", x.Goal)
+	}
+}
+
+func printCannotFail(w io.Writer, ids []string) {
+	if len(ids) > 0 {
+		printRow(w, "cannot fail", "%s: they need the longer runs of a sweep", strings.Join(ids, ", "))
+	}
+}
+
+// idsOf returns the IDs of a set of invariants. It is not nil, so that JSON shows an empty set as a list.
+func idsOf(set rule.Set) []string {
+	ids := []string{}
+	for i := range set.All {
+		ids = append(ids, i.String())
+	}
+	return ids
 }
 
 func effort(states, histories uint64, seconds float64) string {
@@ -103,12 +172,12 @@ func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", ")
 // A reach names the invariants that the client had a chance to break.
 type reach struct {
 	Rules  []string `json:"rules"`  // the basic rules of the protocol
-	Others []string `json:"others"` // the invariants that no single rule implies
+	Others []string `json:"others"` // the guarantees of the contract, and the rules of the policy
 }
 
 func reachOf(set rule.Set) reach {
 	r := reach{Rules: []string{}, Others: []string{}}
-	for _, x := range rule.Contract {
+	for _, x := range rule.Invariants {
 		switch {
 		case set&rule.SetOf(x.ID) == 0:
 		case x.Kind == rule.Basic:
@@ -134,7 +203,9 @@ type explorationTotal struct {
 	Histories uint64  `json:"histories"`
 	Seconds   float64 `json:"seconds"`
 	Reached   reach   `json:"reached"`
-	Missed    reach   `json:"not_reached"`
+	Missed    reach   `json:"not_reached"` // of the selected invariants that can fail
+
+	CannotFail []string `json:"cannot_fail"`
 
 	rules rule.Set
 }
@@ -147,7 +218,9 @@ func (t *explorationTotal) add(x *exploration) {
 	t.Histories += x.Histories
 	t.Seconds += x.Seconds
 	t.rules |= x.Rules
-	t.Reached, t.Missed = reachOf(t.rules), reachOf(^t.rules)
+	t.Reached = reachOf(t.rules)
+	t.Missed = reachOf(x.spec.Checks.Invariants() &^ explore.CannotFail &^ t.rules)
+	t.CannotFail = x.CannotFail
 }
 
 func (t *explorationTotal) print(w io.Writer) {
@@ -155,6 +228,7 @@ func (t *explorationTotal) print(w io.Writer) {
 		t.Completed, t.Scopes, effort(t.States, t.Histories, t.Seconds))
 	t.Reached.print(w)
 	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
+	printCannotFail(w, t.CannotFail)
 	if t.Skipped > 0 {
 		printRow(w, "skipped", "%s; see --all", report.Plural(t.Skipped, "large scope"))
 	}

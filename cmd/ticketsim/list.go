@@ -83,7 +83,7 @@ func (c *listCmd) items(item func(name, about string)) {
 			if explore.IsLarge(name) {
 				about += " (large)"
 			}
-			item(name, about)
+			item(name, about+" Goal: "+explore.Goal(name)+".")
 		}
 	}
 }
