@@ -104,6 +104,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	o.Addrs, o.Secret, o.Dial, o.Trace = env.Addrs, env.Secret, t.dial, p.traceRequest
 	if env.Choose("tls", tlsOutOf) >= tlsOutOf-tlsShare {
 		t.tls, o.TLS = newTLSNodes(env)
+		m.pieceMax = tlsRecordMax
 	}
 	var log io.Writer = os.Stderr
 	if p.oneIn("log", logOneIn) {

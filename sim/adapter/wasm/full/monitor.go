@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"hash/fnv"
+	"math"
 	"slices"
 	"time"
 
@@ -25,6 +26,9 @@ type monitor struct {
 	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
 	writes  []uint32                        // checksums of the writes that the transport has yet to see
 	streams int                             // connections of the transport that are dialing or open
+
+	// pieceMax is the most bytes that the transport gets at once. A longer write of the core reaches it in pieces.
+	pieceMax int
 
 	callers   int                    // calls to Acquire in progress
 	acquires  map[demux.OpID]string  // the keys of the acquires that the core has not completed
@@ -72,6 +76,7 @@ func newMonitor(env *guest.Env) *monitor {
 		env:      env,
 		conns:    map[demux.Generation]*connState{},
 		writes:   make([]uint32, 0, writesMax),
+		pieceMax: math.MaxInt,
 		acquires: map[demux.OpID]string{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
@@ -148,10 +153,12 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 		m.conns[e.Gen] = &connState{}
 	case demux.EffectWrite:
 		m.conns[e.Gen].writing = true
-		if len(m.writes) == writesMax {
-			m.writes = slices.Delete(m.writes, 0, 1)
+		for piece := range slices.Chunk(e.Data, m.pieceMax) {
+			if len(m.writes) == writesMax {
+				m.writes = slices.Delete(m.writes, 0, 1)
+			}
+			m.writes = append(m.writes, checksum(piece))
 		}
-		m.writes = append(m.writes, checksum(e.Data))
 	case demux.EffectComplete:
 		if key, ok := m.acquires[e.Op]; ok && e.Outcome != demux.NotSent {
 			lease := time.Duration(e.Lease) * time.Millisecond

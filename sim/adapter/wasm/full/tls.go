@@ -17,6 +17,10 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
+// tlsRecordMax is the most bytes of plaintext in a record (RFC 8446, section 5.1). The server forwards each record by
+// itself.
+const tlsRecordMax = 1 << 14
+
 // tlsKey is the key of every certificate.
 var tlsKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
@@ -62,7 +66,7 @@ func newTLSNodes(env *guest.Env) (*tlsNodes, *tls.Config) {
 		ServerName:                  n.sharedName,
 		CurvePreferences:            []tls.CurveID{tls.X25519},
 		ClientSessionCache:          tls.NewLRUClientSessionCache(len(env.Addrs)),
-		DynamicRecordSizingDisabled: true, // one record for each write
+		DynamicRecordSizingDisabled: true, // only a write of more than tlsRecordMax bytes is divided
 	}
 	client.RootCAs.AddCert(authority())
 	return n, client
