@@ -59,6 +59,9 @@ var (
 	orphanReleased = Milestone{"a client releases a grant that no caller got", func(e *trace.Event) bool {
 		return e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease && !e.LeaderCheck && e.Op == 0
 	}}
+	resentInVain = Milestone{"a release ends Indeterminate after several tries", func(e *trace.Event) bool {
+		return indeterminate.Is(e) && e.Tries > 1
+	}}
 )
 
 func happens(kind trace.Kind, text string) Milestone {

@@ -69,7 +69,7 @@ var Scopes = [...]Scenario{
 		Goal:  Goal{strikes(fault.Deadline), indeterminate, granted},
 		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
 	{Name: "reconnects", draw: reconnects,
-		Goal:  Goal{granted, strikes(fault.Reset), granted},
+		Goal:  Goal{strikes(fault.Reset), resentInVain, granted},
 		About: "One caller, a faulty handshake, and enough resets to use up the tries of a release."},
 	{Name: "leader-changes", Large: true, draw: leaderChanges,
 		Goal:  Goal{steppedDown, steppedDown, granted},

@@ -35,6 +35,14 @@ func TestIdleCoreCompletesNoScope(t *testing.T) {
 	}
 }
 
+// The scope exists for the last try of a release. Without the resets that lead there, it proves nothing about that.
+func TestReconnectsNeedsReleaseThatIsSentAgain(t *testing.T) {
+	r, err := Run(nil, sim.Spec{Scenario: "reconnects", FaultBudget: 1, Checks: spec.CheckInvariants}, Options{})
+	require.NoError(t, err)
+	require.True(t, r.Exhausted())
+	require.False(t, r.GoalReached)
+}
+
 // The milestones of a goal must be on one path and in their order, however the paths merge and whoever searches them.
 func TestGoalIsReachedByOnePath(t *testing.T) {
 	kind := func(k trace.Kind) scenario.Milestone {
