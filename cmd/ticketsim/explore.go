@@ -154,7 +154,10 @@ func removePage(name string) error {
 	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // Reading a device or a pipe could block.
 		return nil
 	}
-	if head, _ := readFile(name, 4096); !bytes.Contains(head, []byte("<title>scope ")) {
+	head, _ := readFile(name, 4096)
+	isOurs := bytes.Contains(head, []byte(`<meta name="generator" content="ticketsim">`))
+	isOfScope := bytes.Contains(head, []byte("<title>scope "))
+	if !isOurs || !isOfScope {
 		return nil
 	}
 	if err := os.Remove(name); err != nil {
