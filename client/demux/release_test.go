@@ -2,6 +2,8 @@ package demux
 
 import (
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // One of two calls that share a release is cancelled, at each stage of the release (rule one-release).
@@ -95,4 +97,22 @@ func TestOneTokenTwoKeys(t *testing.T) {
 	h.recv(1, "released j, token 5; not-found k, token 5")
 	h.want("2 released tries 1", "1 not-found tries 1")
 	h.wantIdle()
+}
+
+// A shutdown remembers a bounded number of the grants whose release has failed, and counts all (rule shut-down).
+func TestGivenUpGrantsAreBounded(t *testing.T) {
+	const refused = givenUpMax + 1
+	h := newHarness(t, Options{MaxReleases: 1})
+	h.connect()
+	h.release(1, "k", 5) // This one keeps the shutdown draining, and leaves no room for the others.
+	h.wroteAll(1)
+	h.shutDown(2)
+	for i := range refused {
+		h.release(OpID(3+i), "other", uint64(6+i))
+	}
+	require.Equal(t, givenUpMax, h.m.givenUp.len())
+
+	h.recv(1, "released k, token 5")
+	effects := h.m.Step(h.now, &Input{Kind: InputClosed, Gen: 1})
+	require.Equal(t, []Effect{{Kind: EffectComplete, Op: 2, Outcome: Closed, Undone: refused}}, effects)
 }

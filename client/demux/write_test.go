@@ -161,6 +161,15 @@ func TestHeldGrant(t *testing.T) {
 	}
 }
 
+// Until a grant is evicted, the high-water mark protects no token, not even the lowest (rule held-grant).
+func TestFirstTokenCanBeAnOrphan(t *testing.T) {
+	h := newHarness(t, Options{})
+	h.connect()
+	h.recv(1, "granted k, token 1, owner 1")
+	h.want("close 1 unmatched")
+	require.Len(t, h.m.lane.entries, 1)
+}
+
 // Unsent frames move to the next connection even if the last frame of their write was cancelled (rule unsent-moves).
 func TestUnsentFramesOutliveCancelledOne(t *testing.T) {
 	h, _, _ := threeFrameWrite(t)
