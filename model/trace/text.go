@@ -195,7 +195,7 @@ func (e *Event) clientSentence() string {
 		}
 		return client + " sets its timer to " + Seconds(e.Timer) + " s on its clock"
 	default: // GrantOrphaned
-		return fmt.Sprintf("%s decides to release token %s of lock %s by itself: no caller has this grant",
+		return fmt.Sprintf("%s decides to release token %s of lock %s by itself",
 			client, NumberText(e.Token), KeyText(e.Key))
 	}
 }
