@@ -44,6 +44,12 @@ type grant struct {
 	releasedAgain opIndex // a second such release, which is a violation
 	notFound      opIndex // the first release to return NotFound; the grant had ended by then
 
+	// reliedOnUntil is when a caller first asked to release the grant. It is Never if none did, and Always if no caller
+	// received the grant.
+	reliedOnUntil model.Stamp
+	// unrequested is the first lane release that was sent before that instant. It only appears in explanations.
+	unrequested opIndex
+
 	// maybeReleased is the first release with an unknown effect. It can end the grant at any time from
 	// maybeReleasedAt, which is Never if there is none. The acquire stands in for an unrecorded lane release.
 	maybeReleased   opIndex
@@ -86,9 +92,18 @@ func (a *analysis) load(h *model.History) error {
 	a.indexAcquires()
 	a.linkGrants()
 
+	// The callers' releases go first, because they determine which lane releases count.
+	if err := a.attachReleases(false); err != nil {
+		return err
+	}
+	return a.attachReleases(true)
+}
+
+// attachReleases attaches either the lane releases or the callers' releases to their grants.
+func (a *analysis) attachReleases(lane bool) error {
 	for i := range a.h.Ops {
 		op := &a.h.Ops[i]
-		if op.Kind == model.Acquire || a.isTainted(op) {
+		if op.Kind == model.Acquire || op.Lane != lane || a.isTainted(op) {
 			continue
 		}
 		if err := a.attach(opIndex(i), op); err != nil {
@@ -139,12 +154,17 @@ func (a *analysis) linkGrants() {
 			released:        none,
 			releasedAgain:   none,
 			notFound:        none,
+			reliedOnUntil:   model.Never,
+			unrequested:     none,
 			maybeReleased:   ref.acquire,
 			maybeReleasedAt: model.Never,
 		}
-		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate && !a.h.Header.LaneRecorded {
-			// The client may have released this late grant unobserved.
-			g.maybeReleasedAt = op.Return
+		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate {
+			g.reliedOnUntil = model.Always
+			if !a.h.Header.LaneRecorded {
+				// The client may have released this late grant unobserved.
+				g.maybeReleasedAt = op.Return
+			}
 		}
 
 		if g.previous != none {
@@ -158,16 +178,28 @@ func (a *analysis) linkGrants() {
 // attach adds the release op, which has index i, to the summary of its grant.
 func (a *analysis) attach(i opIndex, op *model.Op) error {
 	at, found := findToken(a.index, op)
-	if !found {
-		if op.Lane {
-			return nil // the recorder did not see the late grant
-		}
+	switch {
+	case found:
+	case op.Lane:
+		return nil // the recorder did not see the late grant
+	case a.h != a.whole:
+		return nil // the prefix ends before the grant
+	default:
 		return fmt.Errorf("a release of token %d, which no acquire of this key returned", op.Token)
 	}
+
 	g := &a.grants[at]
+	if op.Lane && op.Call.Before(g.reliedOnUntil) {
+		isFirst := g.unrequested == none || op.Call.Before(a.called(g.unrequested))
+		if isFirst && a.whole.Ops[i].Outcome != model.NotSent {
+			g.unrequested = i
+		}
+		return nil
+	}
 	if op.Call.Seq <= a.h.Ops[g.acquire].Return.Seq {
 		return errors.New("called before the acquire of its token returned")
 	}
+	g.reliedOnUntil = g.reliedOnUntil.Earlier(op.Call)
 
 	switch {
 	case op.Outcome == model.Released && g.released == none:

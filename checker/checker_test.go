@@ -15,6 +15,30 @@ const overlapText = `
 	acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 	acquire c2 k 3@1 4@9 wait 0 granted 8 lease 10`
 
+const unrequestedText = `
+	acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
+	release c1 k 3@1 4@1 token 7 tries 1 lane released
+	acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10`
+
+func TestEvidenceShowsUnrequestedRelease(t *testing.T) {
+	s := testCase{text: unrequestedText}
+	r := Check(s.history(t))
+	require.Equal(t, []int{2, 0, 1}, r.Witness)
+	require.Contains(t, r.Evidence[3], "client 1 sent an unrequested release of token 7, which does not count")
+
+	// Token 8 returns after the first lease, so only token 9 shows that the lock was freed early.
+	s.text = strings.Replace(unrequestedText, "6@2", "6@10", 1) + "\nacquire c3 k 7@12 8@12 wait 0 granted 9 lease 10"
+	require.Equal(t, []int{3, 2, 1}, Check(s.history(t)).Witness)
+
+	for why, text := range map[string]string{
+		"never sent":          strings.Replace(unrequestedText, "1 lane released", "0 lane not-sent", 1),
+		"after the violation": strings.Replace(unrequestedText, "3@1 4@1", "7@3 8@3", 1),
+	} {
+		s := testCase{text: text}
+		require.Equal(t, []int{2, 0}, Check(s.history(t)).Witness, why)
+	}
+}
+
 func TestEvidence(t *testing.T) {
 	s := testCase{text: overlapText}
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}

@@ -15,6 +15,8 @@
 //   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier try may have
 //     ended the grant.
 //   - An Indeterminate release takes effect at any time after its call, or never.
+//   - A release that a client starts on its own counts only if no caller relies on the grant; see
+//     [model.History.Outcomes].
 //
 // Fencing tokens must also increase with every grant, across all keys. [Properties] names the ways in which a history
 // can fail.

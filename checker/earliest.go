@@ -91,8 +91,6 @@ func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 			op.Outcome = model.Indeterminate
 			op.Token = 0
 		default:
-			// The prefix may lack the grant of this release, which is allowed only for a lane release.
-			op.Lane = true
 			// A later release that was never sent keeps its outcome. Otherwise an explanation might cite it as the end
 			// of its grant.
 			if op.Outcome != model.NotSent || op.Call.Before(end) {

@@ -24,7 +24,8 @@ type Finding struct {
 	// At is when the violation became evident, in nanoseconds on the recorder's clock.
 	At int64 `json:"at_ns"`
 	// Witness holds indices into History.Ops: the operation that cannot be linearized, followed by the operation
-	// that contradicts it, if a single one does.
+	// that contradicts it, if a single one does. If a client released the grant while its caller relied on it, that
+	// unrequested release comes last.
 	Witness []int `json:"-"`
 	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
 	Evidence []string `json:"evidence,omitempty"`
@@ -71,11 +72,15 @@ func (a *analysis) report(v violation) {
 	}
 
 	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At, position: op.Return.Seq}
-	for _, i := range []opIndex{blamed, other} {
+	unrequested := a.unrequestedRelease(v)
+	for _, i := range []opIndex{blamed, other, unrequested} {
 		if i != none {
 			f.Witness = append(f.Witness, int(i))
 			f.Evidence = append(f.Evidence, a.describe(i))
 		}
+	}
+	if unrequested != none {
+		f.Evidence = append(f.Evidence, a.explainUnrequested(unrequested))
 	}
 	f.Evidence = append(f.Evidence, a.explain(v)...)
 
@@ -84,6 +89,26 @@ func (a *analysis) report(v violation) {
 	}
 	all.index[id] = len(all.list)
 	all.list = append(all.list, f)
+}
+
+// unrequestedRelease returns an unrequested release that may have caused v, or none. Such a release ends a grant early:
+// either the grant in v, or one of those that delay its start.
+func (a *analysis) unrequestedRelease(v violation) opIndex {
+	if v.property != Overlap && v.property != NotFoundWhileHeld && v.property != TokenOrder {
+		return none
+	}
+	for i, n := v.holder, 0; i != none && n <= delaysMax; i, n = a.grants[i].delayedBy, n+1 {
+		if release := a.grants[i].unrequested; release != none && a.called(release).Before(a.returned(v.op)) {
+			return release
+		}
+	}
+	return none
+}
+
+func (a *analysis) explainUnrequested(release opIndex) string {
+	op := &a.h.Ops[release]
+	return fmt.Sprintf("%s sent an unrequested release of %s, which does not count because a caller relied on the lock",
+		history.Caller(a.whole, op), a.grantName(release))
 }
 
 // explain returns the reason for v. The last line is the conclusion, and any earlier lines support it.
@@ -159,9 +184,9 @@ func (a *analysis) endedBy(g *grant) opIndex {
 	return g.acquire
 }
 
-// grantName names a grant by its token.
-func (a *analysis) grantName(acquire opIndex) string {
-	return "token " + trace.NumberText(a.h.Ops[acquire].Token)
+// grantName names the grant of an acquire or a release by its token.
+func (a *analysis) grantName(op opIndex) string {
+	return "token " + trace.NumberText(a.h.Ops[op].Token)
 }
 
 func (a *analysis) describe(i opIndex) string { return history.Describe(a.whole, int(i)) }

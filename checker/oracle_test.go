@@ -86,6 +86,8 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 	p := oracleOp{key: int(op.Key), token: op.Token, lease: h.Header.LeaseFloor(op.Lease)}
 	returns := true
 	switch {
+	case op.Lane && !laneReleaseCounts(h, op):
+		return
 	case op.Kind == model.Acquire && op.Token != 0:
 		p.effect = takes
 	case op.Kind == model.Acquire && op.Outcome == model.Indeterminate:
@@ -112,6 +114,19 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 		o.addEvent(op.Return, false)
 		o.ops = append(o.ops, oracleOp{effect: frees, key: p.key, token: p.token})
 	}
+}
+
+// laneReleaseCounts reports whether h shows that no caller was relying on the grant when the lane release started.
+func laneReleaseCounts(h *model.History, release *model.Op) bool {
+	return slices.ContainsFunc(h.Ops, func(op model.Op) bool {
+		switch {
+		case op.Key != release.Key || op.Token != release.Token || op.Lane:
+			return false
+		case op.Kind == model.Acquire:
+			return op.Outcome == model.Indeterminate
+		}
+		return op.Call.Seq < release.Call.Seq
+	})
 }
 
 // addEvent adds the call or return of the next operation.

@@ -37,7 +37,7 @@ var Properties = []Property{
 	{
 		ID:        Overlap,
 		Statement: "A lock is granted only after the previous grant has ended.",
-		Rules:     []string{"a-lease", "held-grant", "match"},
+		Rules:     []string{"a-lease", "holder", "terms", "held-grant", "match"},
 		Title:     "Two callers held the same lock at the same time.",
 	},
 	{
@@ -55,7 +55,7 @@ var Properties = []Property{
 	{
 		ID:        NotFoundWhileHeld,
 		Statement: "No release returns NotFound while its token must still hold the lock.",
-		Rules:     []string{"held-grant", "resent-n", "match"},
+		Rules:     []string{"holder", "terms", "held-grant", "resent-n", "match"},
 		Title:     "The client reported a lock as gone while its caller still had it.",
 	},
 	{

@@ -125,6 +125,24 @@ var testCases = []testCase{
 		acquire c1 k 1@0 2@0 wait 0 indeterminate 7 lease 10
 		release c1 k 3@1 4@1 token 7 tries 1 lane released
 		acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10`},
+	{name: "a lock granted after an unrequested release", want: Overlap, text: unrequestedText},
+	{name: "a lock granted after an unrequested release and the lease", text: `
+		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
+		release c1 k 3@1 4@1 token 7 tries 1 lane released
+		acquire c2 k 5@2 6@10 wait 0 granted 8 lease 10`},
+	{name: "a lock granted after a resent unrequested release", want: Overlap, text: `
+		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
+		release c1 k 3@1 4@1 token 7 tries 2 lane not-found
+		acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10`},
+	{name: "a lock granted after the lane released it before delivery", want: Overlap, text: `
+		acquire c1 k 1@0 3@1 wait 0 granted 7 lease 10
+		release c1 k 2@1 4@1 token 7 tries 1 lane released
+		acquire c2 k 5@2 6@2 wait 0 granted 8 lease 10`},
+	{name: "a lock granted after the lane finished a caller's release", text: `
+		acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
+		release c1 k 5@1 6@1 token 7 tries 1 lane released
+		release c1 k 3@1 4@1 token 7 tries 0 not-sent
+		acquire c2 k 7@2 8@2 wait 0 granted 8 lease 10`},
 	{name: "a lock granted without a release, the lane being recorded", want: Overlap, text: `
 		acquire c1 k 1@0 2@1 wait 0 indeterminate 7 lease 10
 		acquire c2 k 3@2 4@2 wait 0 granted 8 lease 10`},

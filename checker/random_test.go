@@ -58,18 +58,37 @@ func TestRandomHistories(t *testing.T) {
 					kind := model.Op{Kind: op.Kind, Outcome: op.Outcome, Tries: op.Tries, Lane: op.Lane}
 					kind.Token = min(op.Token, 1)
 					seen[kind]++
+					if op.Lane {
+						seen[laneCaseOf(&r.h, &op)]++
+					}
 				}
 			}
 			if !long.On() {
 				return // too few histories for the rarest kinds
 			}
-			// Every property or none; across keys or not; 4 headers; 20 kinds of operations.
-			require.Equal(t, len(Properties)+1+2+4+20, len(seen))
+			// Every property or none; across keys or not; 4 headers; 20 kinds of operations; 4 lane cases.
+			require.Equal(t, len(Properties)+1+2+4+20+4, len(seen))
 			for what, n := range seen {
 				require.Greater(t, n, 3, what)
 			}
 		})
 	}
+}
+
+// laneCaseOf says at which stage of its grant a lane release starts.
+func laneCaseOf(h *model.History, release *model.Op) string {
+	acquire := h.Ops[slices.IndexFunc(h.Ops, func(op model.Op) bool {
+		return op.Kind == model.Acquire && op.Key == release.Key && op.Token == release.Token
+	})]
+	switch {
+	case acquire.Outcome != model.Granted:
+		return "never delivered"
+	case release.Call.Before(acquire.Return):
+		return "before delivery"
+	case laneReleaseCounts(h, release):
+		return "after the caller's release"
+	}
+	return "while held"
 }
 
 // checkTimeouts turns on the rule for TimedOut in a history that is linearizable without it, and returns the violated
@@ -235,10 +254,17 @@ func (r *randomHistory) callAcquire() {
 // callRelease releases a grant, which it names by its index until tokens are known.
 func (r *randomHistory) callRelease() {
 	grant := r.granted[r.rng.IntN(len(r.granted))]
+	isPendingGrant := func(i int) bool { return r.h.Ops[i].Outcome == model.Granted }
+	pending := slices.IndexFunc(r.open, isPendingGrant)
+	early := pending >= 0 && r.oneIn(8) // The client releases a grant before it delivers it.
+	if early {
+		grant = r.open[pending]
+	}
+
 	op := model.Op{Kind: model.Release, Outcome: model.Released, Key: r.h.Ops[grant].Key, Token: uint64(grant)}
 	op.Client = r.h.Ops[grant].Client
 	op.Tries = 1
-	op.Lane = r.h.Ops[grant].Outcome == model.Indeterminate && r.h.Header.LaneRecorded
+	op.Lane = early || r.oneIn(4) || r.h.Ops[grant].Outcome == model.Indeterminate && r.h.Header.LaneRecorded
 	if r.oneIn(2) {
 		op.Outcome = []model.Outcome{model.NotFound, model.NotFound, model.Indeterminate, model.NotSent}[r.rng.IntN(4)]
 	}

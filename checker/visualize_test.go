@@ -27,6 +27,15 @@ func TestVisualize(t *testing.T) {
 	}
 }
 
+func TestVisualizeUnrequestedRelease(t *testing.T) {
+	s := testCase{text: unrequestedText}
+	head, chart, _ := strings.Cut(visualize(t, s.history(t)), "<iframe")
+	for _, text := range []string{"line 2: ", "line 3: ", "line 4: ", "client 1 sent an unrequested release"} {
+		require.Contains(t, head, text)
+	}
+	require.Contains(t, chart, "client 1: unrequested release #7")
+}
+
 func TestVisualizeAnyHistory(t *testing.T) {
 	for _, s := range testCases {
 		require.Contains(t, visualize(t, s.history(t)), ">"+string(verdict(s.want == ""))+"<", s.name)

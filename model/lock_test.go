@@ -25,7 +25,7 @@ func linearizable(ops ...model.Op) bool {
 	for i := range ops {
 		ops[i].Call, ops[i].Return = at(2*i), at(2*i+1)
 	}
-	h := model.History{Header: model.Header{CheckTimeouts: true}, Ops: ops}
+	h := model.History{Header: model.Header{LaneRecorded: true, CheckTimeouts: true}, Ops: ops}
 	return porcupine.CheckOperations(model.Lock(h.Header), h.Operations())
 }
 
@@ -38,6 +38,21 @@ func TestMutualExclusion(t *testing.T) {
 	onOtherKey := second
 	onOtherKey.Key = 1
 	require.True(t, linearizable(first, onOtherKey))
+}
+
+func TestLaneReleaseOnlyEndsAGrantThatNobodyReliesOn(t *testing.T) {
+	late := first
+	late.Outcome = model.Indeterminate
+	for _, outcome := range []model.Outcome{model.Released, model.Indeterminate} {
+		lane := release(1, outcome)
+		lane.Lane = true
+		require.True(t, linearizable(late, lane, second))
+		require.True(t, linearizable(first, release(1, model.NotSent), lane, second))
+		require.False(t, linearizable(first, lane, second))
+		require.False(t, linearizable(first, lane, lane, second))
+		require.False(t, linearizable(first, lane, second, release(1, model.Indeterminate)))
+		require.False(t, linearizable(first, lane, release(1, model.NotFound)))
+	}
 }
 
 func TestTokensIncrease(t *testing.T) {

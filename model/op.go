@@ -7,14 +7,14 @@ type Op struct {
 	Kind    Kind
 	Outcome Outcome
 	Tries   uint8  // releases only: how many times the request was at least partly written
-	Lane    bool   // releases only: the client sent it on its own, to free a grant whose caller had given up
+	Lane    bool   // releases only: the client sent it on its own, normally to free a grant that came too late
 	Client  int32  // the client or process that called
 	Key     int32  // index into History.Keys
 	Line    int32  // line number in the history file, or 0 if there is no file
 	Call    Stamp  // when the operation was invoked
 	Return  Stamp  // when the outcome, or a late grant, arrived
 	Token   uint64 // fencing token that was granted, or is being released; 0 if unknown
-	Lease   uint32 // acquires only: granted lease in milliseconds; 0 without a token
+	Lease   uint32 // acquires only: lease in milliseconds, at least as long as requested; 0 without a token
 	Wait    uint32 // acquires only: requested wait in milliseconds
 }
 

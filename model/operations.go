@@ -35,21 +35,28 @@ func Operation(op *Op, outcome Outcome) porcupine.Operation {
 //
 //   - A reply that may be forged (see [Taint]) proves nothing, so it is Indeterminate.
 //   - So is a lane release of a grant that the recorder did not see.
+//   - A lane release that starts while a caller relies on the grant cannot end that grant, so it is NotSent. A caller
+//     relies on a grant that it receives until it asks to release it.
 //   - An Indeterminate acquire whose grant arrived late is Granted.
 //
 // It also yields an Indeterminate release for each request that the history implies but does not list: the first try
 // of a resent release that returned NotFound, and the lane release of a late grant if those are not recorded.
 func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 	return func(yield func(*Op, Outcome) bool) {
-		untrusted := h.untrusted()
+		tainted := h.tainted()
+		grants := h.laneGrants()
 		for i := range h.Ops {
 			op := &h.Ops[i]
 			outcome := op.Outcome
 			impliedRelease := Never
 
 			switch {
-			case (op.Token != 0 || outcome == TimedOut) && untrusted[Taint{Token: op.Token, Key: op.Key}]:
+			case (op.Token != 0 || outcome == TimedOut) && tainted[Taint{Token: op.Token, Key: op.Key}]:
 				outcome = Indeterminate
+			case op.Lane && !grants[grantOf(op)].recorded:
+				outcome = Indeterminate
+			case op.Lane && !grants[grantOf(op)].allowsLaneRelease(op.Call):
+				outcome = NotSent
 			case outcome == NotFound && op.Tries > 1:
 				impliedRelease = op.Call
 			case outcome == Indeterminate && op.Kind == Acquire && op.Token != 0:
@@ -69,22 +76,9 @@ func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 	}
 }
 
-// untrusted returns the set of tokens whose replies prove nothing. Token 0 stands for the timeouts of a key.
-func (h *History) untrusted() map[Taint]bool {
-	// Collect the tokens of lane releases, and keep those that no acquire returned.
+// tainted returns the set of tokens whose replies prove nothing. Token 0 stands for the timeouts of a key.
+func (h *History) tainted() map[Taint]bool {
 	set := map[Taint]bool{}
-	for i := range h.Ops {
-		if op := &h.Ops[i]; op.Lane {
-			set[Taint{Token: op.Token, Key: op.Key}] = true
-		}
-	}
-	for i := range h.Ops {
-		if op := &h.Ops[i]; op.Kind == Acquire {
-			delete(set, Taint{Token: op.Token, Key: op.Key})
-		}
-	}
-
-	// Add what was forged.
 	for _, t := range h.Taints {
 		set[t] = true
 		set[Taint{Key: t.Key}] = true
@@ -125,6 +119,8 @@ func describeOperation(input, output any) string {
 		return fmt.Sprintf("%v → %v", op.Kind, output)
 	case op.Kind == Acquire:
 		return fmt.Sprintf("%v → %v #%d", op.Kind, output, op.Token)
+	case op.Lane && output == NotSent && op.Outcome != NotSent:
+		return fmt.Sprintf("unrequested release #%d (does not count)", op.Token)
 	default:
 		return fmt.Sprintf("%v #%d → %v", op.Kind, op.Token, output)
 	}

@@ -170,12 +170,10 @@ func (r *Result) setChecked(h *recorder.Recorder, checked *checker.Result) {
 
 	r.At = cmp.Or(trace.Time(checked.At), r.At)
 	r.Evidence = checked.Evidence
-	var last int64
-	for _, index := range checked.Witness {
-		op := &h.History().Ops[index]
-		last = max(last, h.StepOf(op.Call), h.StepOf(op.Return))
+	if len(checked.Witness) > 0 {
+		blamed := &h.History().Ops[checked.Witness[0]]
+		r.Step = cmp.Or(h.StepOf(blamed.Return), r.Step)
 	}
-	r.Step = cmp.Or(last, r.Step)
 }
 
 //go:generate go tool -modfile=../.ci/go.mod stringer -type=Verdict -linecomment

@@ -32,6 +32,10 @@ func Describe(h *model.History, i int) string {
 		call, details = call+details, ""
 	}
 
+	if op.Kind == model.Acquire && op.Outcome == model.Indeterminate && op.Token != 0 {
+		return fmt.Sprintf("%s, at %s; it returns indeterminate, and at %s its grant arrives%s",
+			call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), details)
+	}
 	return fmt.Sprintf("%s, at %s; at %s it returns %v%s",
 		call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), op.Outcome, details)
 }

@@ -36,9 +36,10 @@
 //   - An operation that is still in flight at the end, or whose caller crashed, is indeterminate. Its return is the
 //     moment at which the recorder learned this.
 //   - Calls that shared one release request are one operation.
-//   - If a grant arrived after its caller had given up, the acquire may be indeterminate and yet carry the token and
-//     the lease. Its return is the moment at which the reply was read.
-//   - The client releases such a late grant on its own. That release is marked "lane". If the recorder cannot see it,
-//     the header says "lane unrecorded".
+//   - A grant's lease is the one that its caller requested, or the one that the caller was told if that is longer.
+//   - If a grant arrived after its caller had given up, the acquire stays indeterminate, and may carry the token and
+//     the lease. Its return is then the moment at which the reply was read.
+//   - A release that the client sends on its own is marked "lane". It can only end a grant that no caller relies on;
+//     see [model.History.Outcomes]. If the recorder cannot see such releases, the header says "lane unrecorded".
 //   - A reply that is known to be forged gets a taint line with its token, or with 0 if it has none.
 package history

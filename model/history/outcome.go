@@ -30,3 +30,9 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 	}
 	return 0
 }
+
+// WaitMayBeOver reports whether a client's own timer can have ended an acquire's wait after the elapsed time. The
+// guarantee terms lets a client round the wait by up to a second.
+//
+// Until then, [trace.Expired] cannot be attributed to that timer, and a recorder should enter it as TimedOut.
+func WaitMayBeOver(wait, elapsed trace.Time) bool { return elapsed >= wait-trace.Second }

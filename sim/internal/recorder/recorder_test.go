@@ -26,37 +26,19 @@ func TestRecorderCountsUnreportedTry(t *testing.T) {
 }
 
 func TestRecorderAssumesNoPolicy(t *testing.T) {
-	events := map[string]trace.Event{
-		"call":          {Kind: trace.ReleaseCalled},
-		"write":         {Kind: trace.FrameWritten, Frame: wire.OpRelease},
-		"unsent":        {Kind: trace.FrameUnsent, Frame: wire.OpRelease},
-		"A":             {Kind: trace.ReplyRead, Frame: wire.OpGranted},
-		"R":             {Kind: trace.ReplyRead, Frame: wire.OpReleased},
-		"released":      {Kind: trace.OutcomeReached, Outcome: trace.Released},
-		"not-sent":      {Kind: trace.OutcomeReached, Outcome: trace.NotSent},
-		"indeterminate": {Kind: trace.OutcomeReached, Outcome: trace.Indeterminate},
-	}
 	for script, want := range map[string]string{ // the outcome and tries of each operation
-		"call write unsent write R released":  "released 1",
-		"call write indeterminate unsent":     "indeterminate 1",
-		"call indeterminate write R":          "not-sent 0, released 1",
-		"call write R released call released": "released 1, not-sent 0",
-		"write call write R released":         "indeterminate 1, released 1",
-		"A A call write not-sent":             "indeterminate 1",
+		"release write unsent write R released":     "released 1",
+		"release write indeterminate unsent":        "indeterminate 1",
+		"release indeterminate write R":             "indeterminate 1, released 1",
+		"release write R released release released": "released 1, not-sent 0",
+		"write release write R released":            "indeterminate 1, released 1",
+		"A A release write not-sent":                "indeterminate 1",
 		// False claims stay in the history.
-		"A call write not-sent": "not-sent 0",
-		"call released":         "released 1",
+		"A release write not-sent": "not-sent 0",
+		"release released":         "released 1",
 	} {
-		var r Recorder
-		r.Start(&trace.Header{})
-		for name := range strings.FieldsSeq(script) {
-			e := events[name]
-			r.Observe(&e)
-		}
-		r.Stop(0)
-
 		var got []string
-		for _, op := range r.History().Ops {
+		for _, op := range record(t, script).Ops {
 			got = append(got, fmt.Sprint(op.Outcome, op.Tries))
 		}
 		require.Equal(t, want, strings.Join(got, ", "), script)
@@ -84,7 +66,10 @@ func TestRecorderFollowsKeptWaiter(t *testing.T) {
 
 	at := func(seq int64) model.Stamp { return model.Stamp{Seq: seq} }
 	require.Equal(t, []model.Op{
-		{Kind: model.Acquire, Outcome: model.Granted, Call: at(1), Return: at(4), Wait: 1000, Lease: 2000, Token: 7},
+		{
+			Kind: model.Acquire, Outcome: model.Indeterminate, Call: at(1), Return: at(4),
+			Wait: 1000, Lease: 2000, Token: 7,
+		},
 		{Kind: model.Acquire, Outcome: model.TimedOut, Call: at(3), Return: at(5), Wait: 3000},
 	}, r.History().Ops)
 }

@@ -1,0 +1,158 @@
+package recorder
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker"
+	"ticketing/client/wire"
+	"ticketing/model"
+	"ticketing/model/trace"
+)
+
+// words defines the vocabulary of the scripts below. Client 0 acquires and releases token 7, with a wait and a lease of
+// one minute. Capital letters are the replies that it reads.
+var words = map[string][]trace.Event{
+	"acquire": {
+		{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Lease: 60_000},
+	},
+	"acquire-with-deadline": {{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000, Deadline: trace.Second}},
+
+	"release": {{Kind: trace.ReleaseCalled, Token: 7}},
+	"write":   {{Kind: trace.FrameWritten, Frame: wire.OpRelease, Token: 7}},
+	"unsent":  {{Kind: trace.FrameUnsent, Frame: wire.OpRelease, Token: 7}},
+	"crash":   {{Kind: trace.ClientCrashed}},
+	"forge":   {{Kind: trace.ReplyForged, Token: 7}},
+
+	"A": {{Kind: trace.ReplyRead, Frame: wire.OpGranted, Token: 7}},
+	"T": {{Kind: trace.ReplyRead, Frame: wire.OpTimedOut}},
+	"R": {{Kind: trace.ReplyRead, Frame: wire.OpReleased, Token: 7}},
+	"N": {{Kind: trace.ReplyRead, Frame: wire.OpNotFound, Token: 7}},
+
+	// An outcome ends the oldest open call.
+	"granted":       {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 60_000}},
+	"granted-1s":    {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 1000}},
+	"granted-1h":    {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 3_600_000}},
+	"expired":       {{Kind: trace.OutcomeReached, Outcome: trace.Expired}},
+	"released":      {{Kind: trace.OutcomeReached, Outcome: trace.Released}},
+	"not-found":     {{Kind: trace.OutcomeReached, Outcome: trace.NotFound}},
+	"lease-expired": {{Kind: trace.OutcomeReached, Outcome: trace.NotFound, Cause: trace.CauseExpired}},
+	"not-sent":      {{Kind: trace.OutcomeReached, Outcome: trace.NotSent}},
+	"indeterminate": {{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate}},
+
+	// Another client gets the lock.
+	"rival": {
+		{Kind: trace.AcquireCalled, Client: 1, Lease: 1000},
+		{Kind: trace.OutcomeReached, Client: 1, Outcome: trace.Granted, Token: 8, Lease: 1000},
+	},
+}
+
+// record returns the history of a script. Each word takes a second, and "..." takes a minute.
+func record(t *testing.T, script string) *model.History {
+	var r Recorder
+	r.Start(&trace.Header{Keys: []string{"a"}})
+	var now trace.Time
+	for word := range strings.FieldsSeq(script) {
+		if word == "..." {
+			now += 60 * trace.Second
+			continue
+		}
+		require.Contains(t, words, word)
+		now += trace.Second
+		for _, e := range words[word] {
+			e.At, e.Local = now, now
+			r.Observe(&e)
+		}
+	}
+	r.Stop(now)
+	return r.History()
+}
+
+// Each adjustment to the history has a correct client that needs it, and faulty clients that try to hide behind it.
+func TestAdjustments(t *testing.T) {
+	const held, passes = "acquire A granted ", ""
+	for adjustment, scripts := range map[string]map[string]string{
+		"the client's own release": {
+			"acquire indeterminate A write R rival":    passes,
+			held + "release not-sent write R rival":    passes,
+			held + "write R ... rival":                 passes,
+			held + "write release R released rival":    passes,
+			held + "write R rival":                     checker.Overlap,
+			held + "write rival":                       checker.Overlap,
+			held + "write R rival release released":    checker.Overlap,
+			held + "write R release write N not-found": checker.NotFoundWhileHeld,
+			"acquire A write granted R rival":          checker.Overlap,
+		},
+		"the lease": {
+			"acquire A granted-1s ... rival": passes,
+			"acquire A granted-1s rival":     checker.Overlap,
+			"acquire A granted-1h ... rival": checker.Overlap,
+		},
+		"a late grant": {
+			"acquire indeterminate A write A R rival": passes,
+			"acquire A indeterminate write A R rival": passes,
+			"acquire indeterminate A rival":           checker.Overlap,
+		},
+		"the client's own timeout": {
+			"acquire ... expired":           passes,
+			"acquire-with-deadline expired": passes,
+			"acquire expired":               checker.TimedOutWhileFree,
+			"acquire ... T expired":         checker.TimedOutWhileFree,
+		},
+		"several attempts": {
+			held + "release write write N not-found":         passes,
+			held + "release write write ... N lease-expired": passes,
+			held + "release write write N lease-expired":     checker.NotFoundWhileHeld,
+			held + "release write unsent write N not-found":  checker.NotFoundWhileHeld,
+		},
+		"overlapping calls": {
+			held + "release release write R released released":                        passes,
+			held + "release write rival release write N not-found R released":         passes,
+			held + "release release write R released release write released released": passes,
+			held + "release release write not-found ... not-found":                    checker.NotFoundWhileHeld,
+			held + "release release write not-found write not-found":                  checker.NotFoundWhileHeld,
+			held + "release release write not-found ... crash":                        checker.NotFoundWhileHeld,
+			held + "... rival release release write N not-found released":             checker.StaleRelease,
+			held + "... release release write N not-found release not-found released": checker.NotFoundThenReleased,
+		},
+		"an answer without a request": {
+			held + "release write R released rival release released":        passes,
+			held + "release write indeterminate R rival release released":   passes,
+			held + "release write R released release not-found":             passes,
+			held + "... release write N not-found release released":         checker.NotFoundThenReleased,
+			held + "release write indeterminate ... rival release released": checker.StaleRelease,
+			held + "release write R released release write N released":      checker.DoubleRelease,
+		},
+		"not sent despite a request": {
+			held + "A release write not-sent rival":     passes,
+			held + "release write forge not-sent rival": passes,
+			held + "release write not-sent rival":       checker.Overlap,
+		},
+		"a forged reply": {
+			"acquire forge A granted rival":               passes,
+			held + "acquire forge A granted":              passes,
+			held + "acquire indeterminate forge A":        passes,
+			held + "release write forge N not-found":      passes,
+			held + "crash forge A write R rival":          passes,
+			held + "forge A write R rival":                checker.Overlap,
+			held + "rival release write forge R released": checker.Overlap,
+			held + "release write not-found forge":        checker.NotFoundWhileHeld,
+		},
+		"a crash": {
+			held + "release write crash rival": passes,
+			held + "write crash rival":         checker.Overlap,
+			held + "crash rival":               checker.Overlap,
+		},
+	} {
+		for script, want := range scripts {
+			t.Run(adjustment+"/"+script, func(t *testing.T) {
+				got := checker.Check(record(t, script))
+				require.Equal(t, want, got.Property, got.Evidence)
+				require.Equal(t, want == passes, got.Verdict == checker.Pass, got.Evidence)
+			})
+		}
+	}
+}
