@@ -204,14 +204,19 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 	return 0
 }
 
-// historyEvidence returns the returns of the operations that make the history non-linearizable, then the reason.
+// historyEvidence returns the returns of the operations that make the history non-linearizable, then the reason. For a
+// lane release, which may never be answered, it cites the request instead, unless the answer itself is the violation.
 func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
 	checked := checker.New().Check(h)
 
 	var evidence []Evidence
 	for i, op := range checked.Witness {
-		if n := r.stamps[int(h.Ops[op].Return.Seq)]; n > 0 {
+		cited := h.Ops[op].Return
+		if h.Ops[op].Lane && i > 0 {
+			cited = h.Ops[op].Call
+		}
+		if n := r.stamps[int(cited.Seq)]; n > 0 {
 			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
 		} else { // it is outside the excerpt
 			evidence = append(evidence, Evidence{Text: res.Evidence[i]})

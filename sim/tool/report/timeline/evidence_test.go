@@ -8,12 +8,14 @@ import (
 
 	"ticketing/checker"
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
 )
 
 // wrongCore gives one outcome in place of another.
@@ -207,4 +209,29 @@ func TestCausesOfHeldReply(t *testing.T) {
 	}
 	require.Equal(t, []int{1}, r.event(2).Causes)
 	require.Equal(t, []int{2, 3}, r.event(4).Causes)
+}
+
+// The evidence for two holders cites both grants, and the request with which the client released the first.
+func TestEvidenceOfUnrequestedRelease(t *testing.T) {
+	run := sim.NewRunner(core.New(demuxtest.NewReleasingGrants))
+	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 20}}
+	for seed := range uint64(1000) {
+		r := NewRecorder(nil)
+		res, err := run.Run(seed, r.Config(config))
+		require.NoError(t, err)
+		if res.Property != checker.Overlap {
+			continue
+		}
+
+		evidence := r.Timeline(&res).Evidence
+		var kinds []string
+		for _, e := range evidence[:3] {
+			kinds = append(kinds, r.event(e.Event).Kind)
+		}
+		require.ElementsMatch(t, []string{"outcome-reached", "frame-written", "outcome-reached"}, kinds)
+		require.Equal(t, res.Step, r.event(evidence[2].Event).Step)
+		require.Contains(t, evidence[3].Text, "unrequested release")
+		return
+	}
+	require.Fail(t, "no seed had two holders")
 }

@@ -1,0 +1,124 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/checker"
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/spec"
+)
+
+// A holderWatch looks for two callers that certainly held one key at the same time. It reads only calls and returns,
+// and shares no code with the recorder or the model.
+type holderWatch struct {
+	driftPPM   int64
+	acquires   map[callID]hold // what each pending acquire would get
+	holds      []hold
+	twoHolders bool
+}
+
+type callID struct {
+	client int16
+	op     trace.OpID
+}
+
+// A hold is a caller's claim to a key. It lasts until the caller asks to release it, or until the earliest time at
+// which the requested lease can expire.
+type hold struct {
+	client, key int16
+	token       uint64
+	until       trace.Time
+}
+
+func (w *holderWatch) start(run *trace.Header) {
+	*w = holderWatch{driftPPM: int64(run.DriftPPM), acquires: map[callID]hold{}}
+}
+
+func (w *holderWatch) observe(e *trace.Event) {
+	switch call := (callID{e.Client, e.Op}); {
+	case e.Kind == trace.AcquireCalled:
+		lease := trace.Time(int64(e.Lease) * (1e6 - w.driftPPM))
+		w.acquires[call] = hold{client: e.Client, key: e.Key, until: e.At + lease}
+
+	case e.Kind == trace.ReleaseCalled:
+		w.holds = slices.DeleteFunc(w.holds, func(h hold) bool {
+			return h.client == e.Client && h.key == e.Key && h.token == e.Token
+		})
+
+	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted:
+		next := w.acquires[call]
+		next.token = e.Token
+		w.holds = slices.DeleteFunc(w.holds, func(h hold) bool { return h.until <= e.At })
+		if e.At < next.until && slices.ContainsFunc(w.holds, func(h hold) bool { return h.key == next.key }) {
+			w.twoHolders = true
+		}
+		w.holds = append(w.holds, next)
+	}
+}
+
+func TestTwoHoldersAreAlwaysRejected(t *testing.T) {
+	for name, newCore := range map[string]func(demux.Options) (demux.Core, error){
+		"releases every grant": demuxtest.NewReleasingGrants,
+		"requests one second": demuxtest.New(func(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+			in.Lease = min(in.Lease, 1000)
+			return c.Step(now, in)
+		}),
+		"invents grants": demuxtest.New(func(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+			effects := c.Step(now, in)
+			for i := range effects {
+				if effects[i].Outcome == demux.TimedOut {
+					inventing(uint64(now) | 1)(&effects[i])
+				}
+			}
+			return effects
+		}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := NewRunner(core.New(newCore))
+			want := long.N(20, 300)
+			found := 0
+			for seed := uint64(0); seed < 10_000 && found < want; seed++ {
+				res, twoHolders := watchHolders(t, r, seed)
+				if twoHolders {
+					found++
+					require.Equal(t, Violation, res.Verdict, "seed %d", seed)
+					require.True(t, checker.Check(r.history.History()).PorcupineRejects, "seed %d", seed)
+				}
+			}
+			require.Equal(t, want, found, "too few runs had two holders")
+		})
+	}
+}
+
+func TestCorrectClientNeverHasTwoHolders(t *testing.T) {
+	r := NewRunner(nil)
+	for seed := range long.N[uint64](30, 500) {
+		_, twoHolders := watchHolders(t, r, seed)
+		require.False(t, twoHolders, "seed %d", seed)
+	}
+}
+
+// watchHolders runs a seed without the invariants, and reports whether two callers held one key although the server
+// was correct.
+func watchHolders(t *testing.T, r *Runner, seed uint64) (res Result, twoHolders bool) {
+	var watch holderWatch
+	forged := false
+	res, err := r.Run(seed, Config{
+		Spec:  Spec{Checks: spec.CheckLinearizability, Ops: 40},
+		Start: watch.start,
+		Event: func(e *trace.Event) {
+			forged = forged || e.Kind == trace.ReplyForged
+			watch.observe(e)
+		},
+	})
+	require.NoError(t, err)
+	return res, watch.twoHolders && !forged && !r.serverAtFault()
+}
