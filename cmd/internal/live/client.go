@@ -33,6 +33,7 @@ type lockClient interface {
 
 type grant struct {
 	token   uint64
+	lease   time.Duration // the lease that the client reports, or 0 if it reports none
 	release func() (outcome model.Outcome, tries uint8)
 }
 
@@ -46,7 +47,7 @@ func (c ownClient) acquire(
 		return clienttest.AcquireOutcome(err), nil, err
 	}
 	release := func() (model.Outcome, uint8) { return clienttest.ReleaseOutcome(g.Release(context.Background())) }
-	return model.Granted, &grant{token: g.Token(), release: release}, nil
+	return model.Granted, &grant{token: g.Token(), lease: g.Lease(), release: release}, nil
 }
 
 func (c ownClient) broken() bool { return false }
@@ -124,13 +125,27 @@ func newDriverClient(ctx context.Context, o *Options, faults clienttest.Faults) 
 func (c driverClient) acquire(
 	ctx context.Context, key string, wait, lease time.Duration,
 ) (model.Outcome, *grant, error) {
+	began := time.Now()
 	r := c.driver.Acquire(ctx, key, wait, lease)
 	if r.Outcome != trace.Granted {
-		return history.OutcomeOf(r.Outcome), nil, fmt.Errorf("%.200q", strings.TrimSpace(r.Outcome.String()+" "+r.Text))
+		outcome := history.OutcomeOf(r.Outcome)
+		if r.Outcome == trace.Expired && ctx.Err() == nil && !history.WaitMayBeOver(wait, time.Since(began)) {
+			outcome = model.TimedOut
+		}
+		return outcome, nil, fmt.Errorf("%.200q", strings.TrimSpace(r.Outcome.String()+" "+r.Text))
 	}
-	// A driver does not say how often a release was sent, so not-found may be the answer to a second try.
-	release := func() (model.Outcome, uint8) { return history.OutcomeOf(c.driver.Release(r.Op).Outcome), 2 }
+	release := func() (model.Outcome, uint8) { return c.release(r.Op) }
 	return model.Granted, &grant{token: r.Token, release: release}, nil
+}
+
+// release releases the grant of the driver's acquire op. A driver does not report how often a release was sent, so
+// not-found may be the answer to a second attempt, unless the driver claims that the lease expired.
+func (c driverClient) release(op uint64) (outcome model.Outcome, tries uint8) {
+	r := c.driver.Release(op)
+	if r.Cause == trace.CauseExpired {
+		return history.OutcomeOf(r.Outcome), 1
+	}
+	return history.OutcomeOf(r.Outcome), 2
 }
 
 func (c driverClient) broken() bool { return c.driver.Ended() }

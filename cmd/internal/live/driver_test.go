@@ -141,3 +141,30 @@ func TestDriverWithoutReply(t *testing.T) {
 		require.Error(t, r.Outage.Err, onAcquire)
 	}
 }
+
+// What a driver tells its caller is excused only as far as the client's own timer or a resend can explain it.
+func TestDriverClaimsAreRecorded(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the driver of this test is a shell command, and Windows has no sh")
+	}
+	o := Options{Driver: `echo ready wire=0.3; read new
+		for result in timed-out timed-out 'granted 1' not-found 'granted 2' 'not-found:expired'; do
+			read call op rest; echo ret $op $result
+		done; read end`}
+	c, err := newClient(t.Context(), &o, 0)
+	require.NoError(t, err)
+	defer c.close()
+
+	outcome, _, _ := c.acquire(t.Context(), "k", time.Second, time.Second)
+	require.Equal(t, model.NotSent, outcome)
+	outcome, _, _ = c.acquire(t.Context(), "k", time.Hour, time.Second)
+	require.Equal(t, model.TimedOut, outcome)
+
+	for _, want := range []uint8{2, 1} {
+		_, g, err := c.acquire(t.Context(), "k", time.Second, time.Second)
+		require.NoError(t, err)
+		outcome, tries := g.release()
+		require.Equal(t, model.NotFound, outcome)
+		require.Equal(t, want, tries)
+	}
+}

@@ -158,7 +158,7 @@ func TestFaultsAreNoOutage(t *testing.T) {
 func TestLateReply(t *testing.T) {
 	at := func(n int64) model.Stamp { return model.Stamp{Seq: n, At: n} }
 	refused := errors.New("refused")
-	w := &workload{ended: at(2), ops: []model.Op{
+	w := &workload{options: &Options{}, ended: at(2), ops: []model.Op{
 		{Outcome: model.Busy, Call: at(1), Return: at(3)},
 		{Outcome: model.NotSent, Call: at(4), Return: at(5)},
 	}}

@@ -86,7 +86,7 @@ func awaitReply(ctx context.Context, o *Options) error {
 		// An attempt without a reply may hold its key, so each has a new one. The grant is left to expire.
 		outcome, _, err := probe.acquire(context.Background(), unusedKey(), time.Second, time.Second)
 		switch {
-		case isReply(outcome):
+		case o.isReply(outcome):
 			return nil
 		case ctx.Err() != nil: // the error says only that the client was closed
 			return last
@@ -98,12 +98,13 @@ func awaitReply(ctx context.Context, o *Options) error {
 	}
 }
 
-// isReply reports whether a call can have the outcome only if the service has answered it. The timed-out of a driver
-// proves nothing, but it is recorded as NotSent.
-func isReply(o model.Outcome) bool {
-	switch o {
-	case model.Granted, model.TimedOut, model.Busy, model.Released, model.NotFound:
+// isReply reports whether a call can have the outcome only if the service has answered it.
+func (o *Options) isReply(outcome model.Outcome) bool {
+	switch outcome {
+	case model.Granted, model.Busy, model.Released, model.NotFound:
 		return true
+	case model.TimedOut:
+		return o.Driver == "" // a driver's client may time out on its own
 	case model.NotSent, model.Indeterminate:
 	}
 	return false

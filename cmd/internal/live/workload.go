@@ -65,7 +65,7 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 // unansweredSinceEnd reports whether a call has returned without a reply since the workload ended. All callers must
 // have returned.
 func (w *workload) unansweredSinceEnd() bool {
-	unanswered := func(op model.Op) bool { return w.ended.Before(op.Return) && !isReply(op.Outcome) }
+	unanswered := func(op model.Op) bool { return w.ended.Before(op.Return) && !w.options.isReply(op.Outcome) }
 	return slices.ContainsFunc(w.ops, unanswered)
 }
 
@@ -74,7 +74,7 @@ func (w *workload) unansweredSinceEnd() bool {
 func (w *workload) outage(err error) *Outage {
 	last := model.Always
 	for _, op := range w.ops {
-		if !isReply(op.Outcome) {
+		if !w.options.isReply(op.Outcome) {
 			continue
 		}
 		// It is the call that must come after the end, not the return: a client may retry after a busy, meet a dead
@@ -142,7 +142,7 @@ func (w *workload) acquire(c lockClient, process int32, random *rand.Rand) {
 	op.Outcome = outcome
 	if g != nil {
 		op.Token = g.token
-		op.Lease = uint32(lease.Milliseconds())
+		op.Lease = uint32(max(lease, g.lease).Milliseconds())
 	}
 	w.record(&op, err)
 	if g == nil {
