@@ -43,8 +43,9 @@ var targets = []target{
 	{dir: "client", prefix: "client/", client: wasm.Full},
 }
 
-// generate returns the generic mutants of the functions whose names match pattern. Some of them do not compile.
-func (m module) generate(pattern string) (all []*mutant, err error) {
+// generate returns the generic mutants of the functions whose names match one of the patterns. Some of them do
+// not compile.
+func (m module) generate(patterns []string) (all []*mutant, err error) {
 	for _, t := range targets {
 		sources, err := m.sources(t.dir)
 		if err != nil {
@@ -53,17 +54,17 @@ func (m module) generate(pattern string) (all []*mutant, err error) {
 		skipped := instrumentationOf(sources)
 		for _, s := range sources {
 			if !slices.Contains(t.excluded, path.Base(s.path)) {
-				all = append(all, t.mutate(s, pattern, skipped)...)
+				all = append(all, t.mutate(s, patterns, skipped)...)
 			}
 		}
 	}
 	return all, nil
 }
 
-// mutate returns the mutants of those functions in s whose names match pattern.
-func (t target) mutate(s *source, pattern string, skipped instrumentation) (all []*mutant) {
+// mutate returns the mutants of those functions in s whose names match one of the patterns.
+func (t target) mutate(s *source, patterns []string, skipped instrumentation) (all []*mutant) {
 	for _, f := range s.funcs {
-		ok, _ := path.Match(pattern, t.prefix+f.name())
+		ok := matchesAny(patterns, t.prefix+f.name())
 		if name := f.decl.Name.Name; ok && f.canForward() && !skipped[name] && !slices.Contains(t.excluded, name) {
 			all = append(all, s.mutate(f, skipped)...)
 		}

@@ -79,11 +79,11 @@ import (
 
 // options select the mutants and bound the effort spent on each.
 type options struct {
-	Dir     string  `xor:"source" placeholder:"DIR" help:"Read the mutants from DIR/*.patch, the output of git diff."`
-	Generic bool    `xor:"source" help:"Generate mutants of the core, or of package client with --only 'client/*'."`
-	Only    string  `default:"*" placeholder:"GLOB" help:"Select mutants by name, or functions with --generic."`
-	Client  string  `placeholder:"CLIENT" help:"Select the mutants of one client: core, full or ./package."`
-	Label   []label `enum:"rule,guarantee,policy,legal,other" help:"Select mutants by label: ${enum}."`
+	Dir     string   `xor:"source" placeholder:"DIR" help:"Read the mutants from DIR/*.patch, the output of git diff."`
+	Generic bool     `xor:"source" help:"Generate mutants of the core, or of package client with --only 'client/*'."`
+	Only    []string `default:"*" placeholder:"GLOB" help:"Select mutants by name, or functions with --generic."`
+	Client  string   `placeholder:"CLIENT" help:"Select the mutants of one client: core, full or ./package."`
+	Label   []label  `enum:"rule,guarantee,policy,legal,other" help:"Select mutants by label: ${enum}."`
 
 	Ranges int `default:"3" placeholder:"N" help:"Sweep N seed ranges per mutant (default ${default})."`
 	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 50000, and 3000 with --generic)."`
@@ -137,9 +137,12 @@ func (o *options) Validate() error {
 	}
 	o.Seeds = cmp.Or(o.Seeds, 50_000)
 
-	switch _, err := path.Match(o.Only, ""); {
-	case err != nil:
-		return fmt.Errorf("--only: %w", err)
+	for _, pattern := range o.Only {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return fmt.Errorf("--only: %w", err)
+		}
+	}
+	switch {
 	case min(o.Ranges, o.Seeds, o.Jobs) < 1:
 		return errors.New("--ranges, --seeds and --jobs must be positive")
 	case o.Min < 0 || o.Min > 100:

@@ -66,10 +66,15 @@ func (m module) load(o *options) (all []*mutant, err error) {
 	for _, x := range all {
 		x.known = slices.Contains(known, x.name)
 	}
-	return slices.DeleteFunc(all, func(x *mutant) bool {
-		matches, _ := path.Match(o.Only, x.name)
-		return !matches && !o.Generic
-	}), err
+	return slices.DeleteFunc(all, func(x *mutant) bool { return !o.Generic && !matchesAny(o.Only, x.name) }), err
+}
+
+// matchesAny reports whether name matches one of the glob patterns, which must be valid.
+func matchesAny(patterns []string, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name)
+		return matches
+	})
 }
 
 // loadBuiltIn reads the archives in the directory builtin.

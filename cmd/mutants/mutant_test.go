@@ -58,7 +58,7 @@ func TestGenericPattern(t *testing.T) {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
 	for _, pattern := range []string{"*", "client/*"} {
-		all, err := m.generate(pattern)
+		all, err := m.generate([]string{pattern})
 		require.NoError(t, err)
 		require.Greater(t, len(all), 400)
 		for _, mutant := range all {

@@ -161,7 +161,7 @@ func (m module) staleSurvivors() (stale []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range []*options{{Only: "*"}, {Only: "*", Generic: true}, {Only: "client/*", Generic: true}} {
+	for _, o := range []*options{{Only: []string{"*"}}, {Only: []string{"*", "client/*"}, Generic: true}} {
 		all, err := m.load(o)
 		if err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func runAll(t *testing.T, o *options) (map[string]result, map[string]outcome) {
 func TestOutcomes(t *testing.T) {
 	long.Only(t) // It compiles a module and its tests several times.
 	enterMiniature(t)
-	o := &options{Dir: "patches", Only: "*", Ranges: 2, Seeds: 10, Jobs: 2}
+	o := &options{Dir: "patches", Only: []string{"*"}, Ranges: 2, Seeds: 10, Jobs: 2}
 	results, outcomes := runAll(t, o)
 	require.Equal(t, map[string]outcome{
 		"swept":       killedBySweep,
@@ -66,7 +66,7 @@ func TestOutcomes(t *testing.T) {
 
 func TestDryRun(t *testing.T) {
 	enterMiniature(t)
-	err := (&options{Dir: "patches", Only: "*", DryRun: true}).run(t.Context())
+	err := (&options{Dir: "patches", Only: []string{"*"}, DryRun: true}).run(t.Context())
 	require.Error(t, err)
 	require.Regexp(t, "^out of date:\nill-typed: .*\nstale: git apply: .*\nsurvivors.txt: harmless$", err.Error())
 }

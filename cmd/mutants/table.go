@@ -74,8 +74,8 @@ func (t *table) verdict() error {
 }
 
 // shortfalls lists what the checks have missed. Every mutant must be killed, and by the model checker under the name in
-// its label. With --checks, only --min percent must be killed, but at least one mutant of each invariant of the contract
-// must be reported under that invariant's name. Basic rules are left out of this if the policy is checked too.
+// its label. With --checks, only --min percent must be killed, but at least one mutant of each selected invariant of
+// the contract must be reported under that invariant's name. Basic rules are exempt if the policy is checked too.
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
@@ -97,6 +97,9 @@ func (t *table) shortfalls() (problems []string) {
 		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
 	}
 	for _, r := range rule.Contract {
+		if t.options.Checks.Invariants()&rule.SetOf(r.ID) == 0 {
+			continue
+		}
 		// The policy has an exact form of many basic rules. It catches their mutants first, and under its own names.
 		if r.Kind == rule.Basic && t.options.Checks.Has(spec.CheckPolicy) {
 			continue

@@ -43,6 +43,10 @@ func TestTableByLabel(t *testing.T) {
 	require.NoError(t, table.verdict())
 	add("paced", "pacing")
 	require.ErrorContains(t, table.verdict(), "no mutant of paced")
+
+	// An invariant that is turned off cannot report anything.
+	o.Checks = new(spec.CheckLinearizability)
+	require.NoError(t, table.verdict())
 }
 
 // A mutant that nothing kills fails the run unless it is a known survivor, and so does one that could not be run.
