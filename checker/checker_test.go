@@ -39,6 +39,19 @@ func TestEvidenceShowsUnrequestedRelease(t *testing.T) {
 	}
 }
 
+// Only the token on another key shows that token 2 began too late to have expired before token 4.
+func TestEvidenceOfDelayAcrossKeys(t *testing.T) {
+	s := testCase{text: `
+		acquire c1 k 1@0 4@6 wait 0 granted 2 lease 10
+		acquire c2 l 2@5 3@5 wait 0 granted 1 lease 10
+		release c1 k 5@7 6@7 token 2 tries 1 lane released
+		acquire c2 m 7@8 8@8 wait 0 granted 3 lease 10
+		acquire c3 k 9@11 10@11 wait 0 granted 4 lease 10`}
+	r := Check(s.history(t))
+	require.Equal(t, []int{4, 0, 2}, r.Witness)
+	require.Contains(t, r.Evidence[len(r.Evidence)-1], "either a grant ended early or")
+}
+
 func TestEvidence(t *testing.T) {
 	s := testCase{text: overlapText}
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}

@@ -38,7 +38,7 @@ type violation struct {
 	property string     // ID of the violated property, or "" if the check passed
 	op       opIndex    // the operation that cannot be linearized
 	other    opIndex    // the operation that contradicts it, if a single one does
-	holder   grantIndex // the grant that op conflicts with, if any
+	holder   grantIndex // the grant that op conflicts with, if any, or op's own grant if that starts too late
 }
 
 func (v violation) found() bool { return v.property != "" }
@@ -129,6 +129,10 @@ func (a *analysis) explain(v violation) []string {
 	case StaleRelease:
 		return []string{name + " had lost the lock to " + a.grantName(v.other) + " when its release was called"}
 	case TokenOrder:
+		if v.op == g.acquire {
+			return append(a.explainStart(g), "that is too late for the results of "+name+
+				", so either a grant ended early or tokens were granted out of order")
+		}
 		return append(a.explainStart(g), a.grantName(v.op)+" was granted before the lower "+name)
 	default: // Overlap, NotFoundWhileHeld
 		return a.explainEnd(g, v.other)

@@ -72,8 +72,12 @@ func (a *analysis) checkTokenOrder(lower, i grantIndex) violation {
 	switch {
 	case g.token == prev.token:
 		v.property = TokenUnique
-	case !a.fits(i):
+	case a.returned(g.acquire).Before(prev.start):
 		v.property = TokenOrder
+	case !a.fits(i):
+		// These two grants are in order, but keeping the earlier ones in order delays this grant too much.
+		v.property = TokenOrder
+		v.other, v.holder = a.grants[g.delayedBy].acquire, i
 	}
 	return v
 }
