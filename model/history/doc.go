@@ -39,7 +39,9 @@
 //   - A grant's lease is the one that its caller requested, or the one that the caller was told if that is longer.
 //   - If a grant arrived after its caller had given up, the acquire stays indeterminate, and may carry the token and
 //     the lease. Its return is then the moment at which the reply was read.
+//   - A caller may hand its token on, so a release from any client counts as the holder's request, unless it is "lane".
 //   - A release that the client sends on its own is marked "lane". It can only end a grant that no caller relies on;
 //     see [model.History.Outcomes]. If the recorder cannot see such releases, the header says "lane unrecorded".
-//   - A reply that is known to be forged gets a taint line with its token, or with 0 if it has none.
+//   - A reply that is known to be forged gets a taint line with its token, or with 0 if it has none. That exempts every
+//     operation with that key and token, and all timeouts on the key.
 package history

@@ -25,7 +25,7 @@ var words = map[string][]trace.Event{
 	"write":   {{Kind: trace.FrameWritten, Frame: wire.OpRelease, Token: 7}},
 	"unsent":  {{Kind: trace.FrameUnsent, Frame: wire.OpRelease, Token: 7}},
 	"crash":   {{Kind: trace.ClientCrashed}},
-	"forge":   {{Kind: trace.ReplyForged, Token: 7}},
+	"forge":   {{Kind: trace.ReplyForged, Frame: wire.OpGranted, Token: 7}},
 
 	"A": {{Kind: trace.ReplyRead, Frame: wire.OpGranted, Token: 7}},
 	"T": {{Kind: trace.ReplyRead, Frame: wire.OpTimedOut}},
@@ -43,7 +43,9 @@ var words = map[string][]trace.Event{
 	"not-sent":      {{Kind: trace.OutcomeReached, Outcome: trace.NotSent}},
 	"indeterminate": {{Kind: trace.OutcomeReached, Outcome: trace.Indeterminate}},
 
-	// Another client gets the lock.
+	// Another client is sent a forged copy of the grant, releases it, or gets the lock.
+	"forge-to-rival": {{Kind: trace.ReplyForged, Client: 1, Frame: wire.OpGranted, Token: 7}},
+	"rival-writes":   {{Kind: trace.FrameWritten, Client: 1, Frame: wire.OpRelease, Token: 7}},
 	"rival": {
 		{Kind: trace.AcquireCalled, Client: 1, Lease: 1000},
 		{Kind: trace.OutcomeReached, Client: 1, Outcome: trace.Granted, Token: 8, Lease: 1000},
@@ -132,14 +134,20 @@ func TestAdjustments(t *testing.T) {
 			held + "release write not-sent rival":       checker.Overlap,
 		},
 		"a forged reply": {
-			"acquire forge A granted rival":               passes,
-			held + "acquire forge A granted":              passes,
-			held + "acquire indeterminate forge A":        passes,
-			held + "release write forge N not-found":      passes,
-			held + "crash forge A write R rival":          passes,
-			held + "forge A write R rival":                checker.Overlap,
-			held + "rival release write forge R released": checker.Overlap,
-			held + "release write not-found forge":        checker.NotFoundWhileHeld,
+			"acquire forge A granted rival":                    passes,
+			held + "acquire forge A granted":                   passes,
+			held + "acquire indeterminate forge A":             passes,
+			held + "acquire indeterminate forge A write rival": passes,
+			held + "release write forge N not-found":           passes,
+			held + "crash forge A write R rival":               passes,
+			held + "forge-to-rival rival-writes rival":         passes,
+			held + "rival-writes rival":                        checker.Overlap,
+			held + "write R rival forge-to-rival":              checker.Overlap,
+			held + "write R rival crash forge":                 checker.Overlap,
+			held + "forge acquire granted":                     checker.TokenUnique,
+			held + "forge A write R rival":                     checker.Overlap,
+			held + "rival release write forge R released":      checker.Overlap,
+			held + "release write not-found forge":             checker.NotFoundWhileHeld,
 		},
 		"a crash": {
 			held + "release write crash rival": passes,
