@@ -118,7 +118,9 @@ func TestAdjustments(t *testing.T) {
 			held + "release release write not-found write not-found":                  checker.NotFoundWhileHeld,
 			held + "release release write not-found ... crash":                        checker.NotFoundWhileHeld,
 			held + "... rival release release write N not-found released":             checker.StaleRelease,
-			held + "... release release write N not-found release not-found released": checker.NotFoundThenReleased,
+
+			// Three separate requests, and the reply to the first arrives last.
+			held + "release write release write N not-found release write N not-found R released": passes,
 		},
 		"an answer without a request": {
 			held + "release write R released rival release released":        passes,
