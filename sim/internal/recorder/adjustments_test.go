@@ -19,6 +19,10 @@ var words = map[string][]trace.Event{
 		{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000},
 		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Lease: 60_000},
 	},
+	"acquire-sent-as-1s": {
+		{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Lease: 1000},
+	},
 	"acquire-with-deadline": {{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000, Deadline: trace.Second}},
 
 	"release": {{Kind: trace.ReleaseCalled, Token: 7}},
@@ -26,6 +30,10 @@ var words = map[string][]trace.Event{
 	"unsent":  {{Kind: trace.FrameUnsent, Frame: wire.OpRelease, Token: 7}},
 	"crash":   {{Kind: trace.ClientCrashed}},
 	"forge":   {{Kind: trace.ReplyForged, Frame: wire.OpGranted, Token: 7}},
+
+	"forge-new-owner": {{Kind: trace.ReplyForged, Frame: wire.OpGranted, Token: 7, Owner: trace.Owner{N: 1}}},
+	"clock-forward":   {{Kind: trace.ClockJumped, Jump: 60 * trace.Second}},
+	"clock-back":      {{Kind: trace.ClockJumped, Jump: -60 * trace.Second}},
 
 	"A": {{Kind: trace.ReplyRead, Frame: wire.OpGranted, Token: 7}},
 	"T": {{Kind: trace.ReplyRead, Frame: wire.OpTimedOut}},
@@ -56,7 +64,7 @@ var words = map[string][]trace.Event{
 func record(t *testing.T, script string) *model.History {
 	var r Recorder
 	r.Start(&trace.Header{Keys: []string{"a"}})
-	var now trace.Time
+	var now, skew trace.Time
 	for word := range strings.FieldsSeq(script) {
 		if word == "..." {
 			now += 60 * trace.Second
@@ -65,7 +73,8 @@ func record(t *testing.T, script string) *model.History {
 		require.Contains(t, words, word)
 		now += trace.Second
 		for _, e := range words[word] {
-			e.At, e.Local = now, now
+			skew += e.Jump
+			e.At, e.Local = now, now+skew
 			r.Observe(&e)
 		}
 	}
@@ -94,15 +103,18 @@ func TestAdjustments(t *testing.T) {
 			"acquire A granted-1h ... rival": checker.Overlap,
 		},
 		"a late grant": {
-			"acquire indeterminate A write A R rival": passes,
-			"acquire A indeterminate write A R rival": passes,
-			"acquire indeterminate A rival":           checker.Overlap,
+			"acquire indeterminate A write A R rival":  passes,
+			"acquire A indeterminate write A R rival":  passes,
+			"acquire-sent-as-1s indeterminate A rival": checker.Overlap,
+			"acquire indeterminate A rival":            checker.Overlap,
 		},
 		"the client's own timeout": {
-			"acquire ... expired":           passes,
-			"acquire-with-deadline expired": passes,
-			"acquire expired":               checker.TimedOutWhileFree,
-			"acquire ... T expired":         checker.TimedOutWhileFree,
+			"acquire ... expired":            passes,
+			"acquire-with-deadline expired":  passes,
+			"acquire clock-forward expired":  passes,
+			"acquire ... clock-back expired": passes,
+			"acquire expired":                checker.TimedOutWhileFree,
+			"acquire ... T expired":          checker.TimedOutWhileFree,
 		},
 		"several attempts": {
 			held + "release write write N not-found":         passes,
@@ -137,6 +149,7 @@ func TestAdjustments(t *testing.T) {
 		},
 		"a forged reply": {
 			"acquire forge A granted rival":                    passes,
+			held + "forge-new-owner acquire granted":           passes,
 			held + "acquire forge A granted":                   passes,
 			held + "acquire indeterminate forge A":             passes,
 			held + "acquire indeterminate forge A write rival": passes,

@@ -33,6 +33,8 @@ func TestRecorderAssumesNoPolicy(t *testing.T) {
 		"release write R released release released": "released 1, not-sent 0",
 		"write release write R released":            "indeterminate 1, released 1",
 		"A A release write not-sent":                "indeterminate 1",
+		"write unsent write R":                      "released 1",
+		"release write indeterminate write R":       "indeterminate 1, indeterminate 1",
 		// False claims stay in the history.
 		"A release write not-sent": "not-sent 0",
 		"release released":         "released 1",
@@ -72,6 +74,16 @@ func TestRecorderFollowsKeptWaiter(t *testing.T) {
 		},
 		{Kind: model.Acquire, Outcome: model.TimedOut, Call: at(3), Return: at(5), Wait: 3000},
 	}, r.History().Ops)
+}
+
+func TestLateGrantReturnsWithItsFirstCopy(t *testing.T) {
+	require.Equal(t, record(t, "acquire indeterminate A").Ops, record(t, "acquire indeterminate A A").Ops)
+}
+
+// A call that reports an expired lease counts as one attempt, whatever becomes of its unfinished writes.
+func TestExpiredLeaseCountsOneAttempt(t *testing.T) {
+	h := record(t, "release write write write N lease-expired unsent unsent")
+	require.EqualValues(t, 1, h.Ops[0].Tries)
 }
 
 func TestHistoryNamesEveryKey(t *testing.T) {
