@@ -25,6 +25,7 @@ func TestEvidenceShowsUnrequestedRelease(t *testing.T) {
 	r := Check(s.history(t))
 	require.Equal(t, []int{2, 0, 1}, r.Witness)
 	require.Contains(t, r.Evidence[3], "client 1 sent an unrequested release of token 7, which does not count")
+	require.NotContains(t, r.Evidence[4], "nothing released it")
 
 	// Token 8 returns after the first lease, so only token 9 shows that the lock was freed early.
 	s.text = strings.Replace(unrequestedText, "6@2", "6@10", 1) + "\nacquire c3 k 7@12 8@12 wait 0 granted 9 lease 10"

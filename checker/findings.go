@@ -155,8 +155,11 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 
 	reason := ", because of its release"
 	if endedBy == g.acquire {
-		reason = fmt.Sprintf(": its lease began at %s or later, for at least %s, and nothing released it before",
+		reason = fmt.Sprintf(": its lease began at %s or later, for at least %s",
 			model.Seconds(g.start.At), model.Seconds(a.lease(g)))
+		if g.unrequested == none {
+			reason += ", and nothing released it before"
+		}
 	}
 	return append(lines,
 		fmt.Sprintf("%s held the lock until %s or later%s", a.grantName(g.acquire), model.Seconds(g.end.At), reason))
