@@ -31,8 +31,8 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 	return 0
 }
 
-// WaitMayBeOver reports whether a client's own timer can have ended an acquire's wait after the elapsed time. The
-// guarantee terms lets a client round the wait by up to a second.
+// WaitMayBeOver reports whether a client's own timer may have ended an acquire's wait after the elapsed time. It allows
+// for one second of rounding, as the "terms" guarantee in client/PROTOCOL.md does.
 //
-// Until then, [trace.Expired] cannot be attributed to that timer, and a recorder should enter it as TimedOut.
+// If it returns false, the timer cannot explain [trace.Expired], so a recorder should enter that outcome as TimedOut.
 func WaitMayBeOver(wait, elapsed trace.Time) bool { return elapsed >= wait-trace.Second }

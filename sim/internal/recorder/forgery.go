@@ -11,7 +11,7 @@ import (
 //
 // A grant that a caller already received stays in force, however, and only the client's later answers to its releases
 // become Indeterminate. Otherwise a forged copy would excuse a client that frees its own caller's lock. Such a grant is
-// tainted only if the forgery has one of the two effects that a correct client cannot prevent:
+// tainted only if the forgery may have had one of two effects that a correct client cannot prevent:
 //
 //   - It matches an unanswered acquire. The client then delivers the grant to a second caller, or releases it if that
 //     caller has given up. A client with bounded memory cannot tell such a reply from a real one.
@@ -40,7 +40,8 @@ func (r *Recorder) deliveredByAnyClient(id grantID) bool {
 	return false
 }
 
-// mayMatchAcquire reports whether the reply e may match an acquire that has no reply yet.
+// mayMatchAcquire reports whether the reply e may match an acquire that has no reply yet. It ignores connections, so it
+// also returns true for an acquire that was lost with its connection.
 func (r *Recorder) mayMatchAcquire(e *trace.Event) bool {
 	acquire, written := r.owners[e.Owner]
 	if !written {
@@ -51,7 +52,7 @@ func (r *Recorder) mayMatchAcquire(e *trace.Event) bool {
 	return !answered && op.Key == int32(e.Key)
 }
 
-// grantDelivered records that a caller received a grant.
+// grantDelivered records that a caller received a grant, and taints the grant if a forged copy may be the cause.
 func (r *Recorder) grantDelivered(id grantID) {
 	r.update(id, func(use *grantUse) {
 		use.delivered, use.protected = true, true
