@@ -9,9 +9,18 @@
 set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
-work=$(mktemp -d)
+
+# refuse reports why the steps cannot start. Use it instead of exit: main first marks the steps as unfinished, so that a
+# later report cannot pass on their earlier results, and then exits with status 2.
+refused=''
+refuse() {
+  echo "$0: $*" >&2
+  refused=1
+}
+
+work=$(mktemp -d) || refuse "cannot create a temporary directory"
 trap 'rm -rf "$work"' EXIT
-PATH=$work:$PATH
+PATH=${work:+$work:}$PATH
 ticketsim=$work/ticketsim
 report_flags=()
 
@@ -21,7 +30,7 @@ fail() { status=${status:-$1}; }
 # run executes a command, and the step goes on even if that fails. It uses the background because bash defers traps
 # during a foreground command.
 run() {
-  [ -z "$stopped" ] || return 0
+  [ -z "$stopped" ] || { fail 143 && return; }
   echo "+ $*" >&2
   "$@" &
   wait $!
@@ -68,23 +77,24 @@ retire_report() {
       ! grep -qsx 0 "$file" || rm -rf "${file%/*}"
     done
   fi
-  rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || exit 2
+  rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || refuse "cannot remove the previous report"
 }
 
 # main runs the given steps, with their results in $out.
 main() {
   local step dir result=''
-  for step; do
-    declare -F "step_$step" >/dev/null && continue
-    echo "$0: unknown step $step; the steps are:" $(declare -F | sed -n 's/.* step_//p') >&2
-    exit 2
-  done
+  [ "$*" = report ] || rm -rf "$out/steps/arguments" "$(directory arguments)"
   # A step counts as unfinished until it has a status, so a run that is killed cannot look as if it had passed.
   for step; do
     [ "$step" != report ] || continue
+    if ! declare -F "step_$step" >/dev/null; then
+      refuse "unknown step $step; the steps are:" $(declare -F | sed -n 's/.* step_//p')
+      step=arguments # stands in for the intended step until the next run
+    fi
     dir=$(directory "$step")
-    rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || exit 2
+    rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || refuse "cannot reset $dir"
   done
+  [ -z "$refused" ] || exit 2
 
   # The build is a hash of the executable. These flags make that the same on every machine and in every directory, so
   # that a report can add up the shards.

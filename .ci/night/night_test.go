@@ -127,3 +127,59 @@ func TestSignalDoesNotHideAFinding(t *testing.T) {
 	require.Error(t, <-ended)
 	require.Equal(t, 1, c.ProcessState.ExitCode())
 }
+
+// stubBuild returns a PATH setting under which the script uses program as ticketsim, which saves linking on every call.
+func stubBuild(t *testing.T, program string) string {
+	dir := t.TempDir()
+	script := fmt.Sprintf("#!/bin/sh\nwhile [ $1 != -o ]; do shift; done\nln -s '%s' \"$2\"\n", program)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte(script), 0o755))
+	return "PATH=" + dir + ":" + os.Getenv("PATH")
+}
+
+func TestReportAfterFailedStart(t *testing.T) {
+	repo, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	program, yesterday := filepath.Join(t.TempDir(), "ticketsim"), t.TempDir()
+	build := exec.Command("go", "build", "-C", repo, "-buildvcs=false", "-trimpath", "-o", program, "./cmd/ticketsim")
+	requireStatus(t, 0, build, append(os.Environ(), "CGO_ENABLED=0")...)
+	path := stubBuild(t, program)
+	requireStatus(t, 0, exec.Command(program, "sweep", "--seeds=0..2", "--night=1", "--out", yesterday+"/shard-0"))
+	require.NoError(t, os.WriteFile(filepath.Join(yesterday, "night"), []byte("1\n"), 0o644))
+	requireStatus(t, 0, nightly(repo, "1s", "report"), path, "OUT="+yesterday)
+
+	for name, c := range map[string]struct{ steps, env, unfinished string }{
+		"invalid duration":       {"sweep", "SWEEP_FOR=soon", "sweep"},
+		"steps after the sweep":  {"", "SWEEP_FOR=soon", "explore"},
+		"shard without a night":  {"sweep", "JOB_COMPLETION_INDEX=0", "sweep-0"},
+		"unknown second step":    {"sweep nothing", "NIGHT=1", "sweep"},
+		"mistyped step":          {"swep", "", "arguments"},
+		"no temporary directory": {"sweep", "NIGHT=1 TMPDIR=/dev/null", "sweep"},
+		"failed build":           {"sweep", "NIGHT=1 GOFLAGS=-invalid", "sweep"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out := t.TempDir()
+			require.NoError(t, os.CopyFS(out, os.DirFS(yesterday)))
+			env := append(strings.Fields(c.env), "OUT="+out)
+			requireStatus(t, 2, nightly(repo, "1s", strings.Fields(c.steps)...), env...)
+			printed := requireStatus(t, 3, nightly(repo, "1s", "report"), path, "OUT="+out)
+			require.Contains(t, printed, "step "+c.unfinished+" did not finish")
+		})
+	}
+}
+
+func TestSweepDuration(t *testing.T) {
+	repo, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	program := filepath.Join(t.TempDir(), "ticketsim")
+	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n"), 0o755))
+	env := []string{stubBuild(t, program), "OUT=" + t.TempDir()}
+
+	for duration, quarter := range map[string]string{
+		"1h30m": "1350.000s", "1.5h": "1350.000s", "1m08s": "17.000s", "100ms": "0.025s", "": "7200.000s",
+	} {
+		require.Contains(t, requireStatus(t, 0, nightly(repo, duration, "sweep"), env...), "--for "+quarter)
+	}
+	for _, duration := range []string{"0s", "10", "1h30", "-1h", "1d"} {
+		require.Contains(t, requireStatus(t, 2, nightly(repo, duration, "sweep"), env...), "is not a duration")
+	}
+}
