@@ -91,17 +91,22 @@ func newClient(ctx context.Context, o *Options, i int) (lockClient, error) {
 	if o.Driver != "" {
 		return newDriverClient(ctx, o, faults)
 	}
-	options := o.Client
-	if o.Proxy {
-		if options.Dial == nil {
-			options.Dial = clienttest.DialTCP
-		}
-		network := clienttest.NewNetwork(options.Dial)
-		network.SetFaults(faults)
-		options.Dial = network.Dial
+	if !o.Proxy {
+		return newOwnClient(o.Client)
 	}
-	own, err := client.New(options)
-	return ownClient{own}, err
+	options := o.Client
+	if options.Dial == nil {
+		options.Dial = clienttest.DialTCP
+	}
+	network := newFaultyNetwork(options.Dial, trace.Wire03, faults)
+	options.Dial = network.dial
+	own, err := newOwnClient(options)
+	return proxiedClient{own, network}, err
+}
+
+func newOwnClient(o client.Options) (lockClient, error) {
+	own, err := client.New(o)
+	return &ownClient{client: own}, err
 }
 
 func newDriverClient(ctx context.Context, o *Options, faults clienttest.Faults) (lockClient, error) {
@@ -110,16 +115,16 @@ func newDriverClient(ctx context.Context, o *Options, faults clienttest.Faults) 
 		return nil, err
 	}
 	d := driverClient{driver: driver}
-	addrs := o.Client.Addrs
-	if o.Proxy {
-		if d.proxy, err = newProxy(addrs, driver.Traits.Wire, faults); err != nil {
-			driver.Close()
-			return nil, fmt.Errorf("its proxy does not start: %w", err)
-		}
-		addrs = d.proxy.addrs
+	if !o.Proxy {
+		driver.Connect(o.Client.Secret, o.Client.Addrs)
+		return d, nil
 	}
-	driver.Connect(o.Client.Secret, addrs)
-	return d, nil
+	if d.proxy, err = newProxy(o.Client.Addrs, driver.Traits.Wire, faults); err != nil {
+		driver.Close()
+		return nil, fmt.Errorf("its proxy does not start: %w", err)
+	}
+	driver.Connect(o.Client.Secret, d.proxy.addrs)
+	return proxiedClient{d, d.proxy.network}, nil
 }
 
 func (c driverClient) acquire(
@@ -139,7 +144,8 @@ func (c driverClient) acquire(
 }
 
 // release releases the grant of the driver's acquire op. A driver does not report how often a release was sent, so
-// not-found may be the answer to a second attempt, unless the driver claims that the lease expired.
+// not-found may be the answer to a second attempt, unless the driver claims that the lease expired. That is
+// possible even without injected faults, because a leader change or a cancelled call also ends a connection.
 func (c driverClient) release(op uint64) (outcome model.Outcome, tries uint8) {
 	r := c.driver.Release(op)
 	if r.Cause == trace.CauseExpired {

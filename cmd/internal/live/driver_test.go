@@ -168,3 +168,21 @@ func TestDriverClaimsAreRecorded(t *testing.T) {
 		require.Equal(t, want, tries)
 	}
 }
+
+// This driver never sends its release, so the lock is still held, however it explains the not-found.
+func TestDriverThatFreesNothing(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the driver of this test is a shell command, and Windows has no sh")
+	}
+	for _, word := range []string{"not-found", "not-found:expired", "not-found:resent"} {
+		o := Options{Proxy: true, Driver: `echo ready wire=0.3; read new
+			while read call op rest; do echo ret $op granted $op; read call op rest; echo ret $op ` + word + `; done`}
+		c, err := newClient(t.Context(), &o, 0)
+		require.NoError(t, err)
+		_, g, err := c.acquire(t.Context(), "k", time.Second, time.Second)
+		require.NoError(t, err)
+		_, tries := g.release()
+		require.EqualValues(t, 1, tries, word)
+		require.NoError(t, c.close())
+	}
+}

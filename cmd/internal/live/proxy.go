@@ -24,7 +24,7 @@ type proxy struct {
 	nodes   []string
 	addrs   []string // the stand-in for each of nodes
 	wire    trace.Wire
-	network *clienttest.Network
+	network *faultyNetwork
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -32,8 +32,7 @@ type proxy struct {
 func newProxy(nodes []string, w trace.Wire, faults clienttest.Faults) (*proxy, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &proxy{nodes: nodes, wire: w, stop: stop}
-	p.network = clienttest.NewNetwork(p.dial)
-	p.network.SetFaults(faults)
+	p.network = newFaultyNetwork(p.dial, w, faults)
 
 	var listeners []net.Listener
 	for range nodes {
@@ -73,7 +72,7 @@ func (p *proxy) serve(ctx context.Context, l net.Listener, node string) {
 // relay copies in both directions until either ends.
 func (p *proxy) relay(ctx context.Context, near net.Conn, node string) {
 	defer near.Close()
-	far, err := p.network.Dial(ctx, node)
+	far, err := p.network.dial(ctx, node)
 	if err != nil {
 		return
 	}
