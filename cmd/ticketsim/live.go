@@ -78,10 +78,15 @@ func (c *liveCmd) Run(t *tool) error {
 	}
 
 	r.History.Header = model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
+	var saveErr error
 	if out != nil {
-		err = errors.Join(err, history.WriteText(out, r.History), out.Close())
+		saveErr = errors.Join(history.WriteText(out, r.History), out.Close())
 	}
-	return errors.Join(c.check(t, r), err, context.Cause(t.ctx))
+	err = errors.Join(c.check(t, r, err), saveErr)
+	if cause := context.Cause(t.ctx); !errors.Is(err, cause) {
+		err = errors.Join(err, cause)
+	}
+	return err
 }
 
 // record calls live.Run, shows its progress, and gives its error an exit status.
@@ -103,14 +108,14 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 	}
 
 	switch {
+	case errors.Is(err, process.ErrCrashed), errors.Is(err, live.ErrStuck):
+		return r, exitWith(statusViolation, "live: %v", err)
 	case err == nil, errors.Is(err, context.Cause(t.ctx)):
 		return r, err
 	case errors.Is(err, live.ErrUnreachable):
 		return r, exitWith(statusUnknown, "%v", err)
 	case errors.Is(err, live.ErrSecret):
 		return r, exitWith(statusUnknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
-	case errors.Is(err, process.ErrCrashed):
-		return r, exitWith(statusViolation, "live: %v", err)
 	case c.Driver != "":
 		return r, fmt.Errorf("--driver: %w", err)
 	}
@@ -188,14 +193,16 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-// check checks the history and prints the verdict. A run at whose end the service no longer answers does not pass.
-func (c *liveCmd) check(t *tool, r *live.Result) error {
+// check checks the history and prints the verdict, which also accounts for an outage and for runErr, the error from
+// record. It returns every reason why the run does not pass.
+func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	h := r.History
 	p := t.begin(work{unit: "checking the history"})
 	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
 	if v.Verdict == checker.Invalid {
-		return exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
+		err := exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
+		return errors.Join(err, runErr)
 	}
 
 	err := historyError("live", &v.Result)
@@ -203,18 +210,22 @@ func (c *liveCmd) check(t *tool, r *live.Result) error {
 		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
 	}
 	if r.Outage != nil {
-		why := describeOutage(r.Outage)
-		err = errors.Join(err, exitWith(statusUnknown, "live: %s", why))
-		v.Evidence = append(v.Evidence, why)
-		if v.Verdict == checker.Pass {
+		runErr = errors.Join(runErr, exitWith(statusUnknown, "live: %s", describeOutage(r.Outage)))
+	}
+	if s, why := statusOf(runErr); s != statusPassed {
+		v.Evidence = append(v.Evidence, strings.TrimPrefix(why, "live: "))
+		ofHistory := v.Verdict
+		if s == statusViolation {
+			v.Verdict = checker.Violation
+		} else if v.Verdict == checker.Pass {
 			v.Verdict = checker.Unknown
-			if !c.JSON {
-				v.File = "" // the file by itself passes, so the command that checks it would not reproduce the verdict
-			}
+		}
+		if v.Verdict != ofHistory && !c.JSON {
+			v.File = "" // checking the file would not reproduce the verdict
 		}
 	}
 	c.print(t, &v, h)
-	return err
+	return errors.Join(err, runErr)
 }
 
 // describeOutage gives the last reply both in the time of the history, and in that of the service's logs.

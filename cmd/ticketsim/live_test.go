@@ -130,6 +130,8 @@ func TestLiveBadDriver(t *testing.T) {
 		{called + "echo ret 1 released", statusUsage, "no open call"},
 		{called + "echo ret 1 fine", statusUsage, "malformed line"},
 		{called + "echo ret 1 crashed KeyError", statusViolation, "KeyError"},
+		{called + "echo ret 1 granted 1; read release; echo ret 2 crashed", statusViolation, "live: violation; "},
+		{called + "echo ret 1 granted 1; read release; echo ret 2 fine", statusUsage, "live: unknown; "},
 		{called + "echo ret 1 busy", statusViolation, "the client crashed"},
 	} {
 		s, output := runLive(server, "--driver", c.driver, "--callers", "1")
@@ -162,7 +164,7 @@ func TestLiveVerdictAfterOutage(t *testing.T) {
 		tool := testTool(&output, &output)
 		tool.quiet = true
 		h := &model.History{Keys: []string{"key"}, Ops: c.ops}
-		s, reason := statusOf(c.cmd.check(tool, &live.Result{History: h, Outage: outage}))
+		s, reason := statusOf(c.cmd.check(tool, &live.Result{History: h, Outage: outage}, nil))
 		require.NoError(t, tool.out.Flush())
 		require.Equal(t, c.status, s, reason)
 		require.Contains(t, reason, why)
@@ -183,7 +185,8 @@ func (l *dyingListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// This runs the whole command, and so waits the five seconds that it gives a service.
+// This runs the whole command, and so waits the five seconds that it gives a service. With --proxy, the
+// client has to reconnect at the end.
 func TestLiveServiceDies(t *testing.T) {
 	long.Only(t)
 	t.Setenv("TICKETSIM_SECRET", "")
@@ -194,7 +197,7 @@ func TestLiveServiceDies(t *testing.T) {
 	defer server.Close()
 
 	file := filepath.Join(t.TempDir(), "history")
-	s, output := runLive(server, "--callers", "1", "--ops", "2", "--out", file)
+	s, output := runLive(server, "--callers", "1", "--ops", "2", "--proxy", "--out", file)
 	require.Equal(t, statusUnknown, s, output)
 	require.Contains(t, output, "the service stopped answering")
 

@@ -1,10 +1,11 @@
 package live
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ticketing/client"
@@ -25,6 +26,10 @@ var proxyFaults = clienttest.Faults{DelayMax: 5 * time.Millisecond, Split: 200, 
 type lockClient interface {
 	// acquire returns a grant if the outcome is model.Granted. Otherwise, the error may explain the outcome.
 	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
+	// openCalls returns the number of calls that the client has not returned from.
+	openCalls() int
+	// longestTimeout bounds each of the client's timeouts and back-offs.
+	longestTimeout() time.Duration
 	// broken reports whether further calls are pointless. close then says why.
 	broken() bool
 	// close ends the calls that are open. It may be called again, also concurrently.
@@ -37,22 +42,36 @@ type grant struct {
 	release func() (outcome model.Outcome, tries uint8)
 }
 
-type ownClient struct{ client *client.Client }
+type ownClient struct {
+	client *client.Client
+	open   atomic.Int32
+}
 
-func (c ownClient) acquire(
+func (c *ownClient) acquire(
 	ctx context.Context, key string, wait, lease time.Duration,
 ) (model.Outcome, *grant, error) {
+	c.open.Add(1)
+	defer c.open.Add(-1)
 	g, ok, err := c.client.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease})
 	if !ok {
 		return clienttest.AcquireOutcome(err), nil, err
 	}
-	release := func() (model.Outcome, uint8) { return clienttest.ReleaseOutcome(g.Release(context.Background())) }
+	release := func() (model.Outcome, uint8) {
+		c.open.Add(1)
+		defer c.open.Add(-1)
+		return clienttest.ReleaseOutcome(g.Release(context.Background()))
+	}
 	return model.Granted, &grant{token: g.Token(), lease: g.Lease(), release: release}, nil
 }
 
-func (c ownClient) broken() bool { return false }
+func (c *ownClient) openCalls() int { return int(c.open.Load()) }
 
-func (c ownClient) close() error {
+// longestTimeout returns the default for DialTimeoutMax and ReplyStallMax.
+func (c *ownClient) longestTimeout() time.Duration { return 30 * time.Second }
+
+func (c *ownClient) broken() bool { return false }
+
+func (c *ownClient) close() error {
 	c.client.Close(context.Background()) // a grant that is left over expires
 	return nil
 }
@@ -76,10 +95,12 @@ func newClients(ctx context.Context, o *Options) ([]lockClient, error) {
 	return clients, nil
 }
 
-// closeAll closes the clients, and returns the first error.
+// closeAll closes the clients, and returns the first error. A crash takes precedence, because it is a violation.
 func closeAll(clients []lockClient) (err error) {
 	for _, c := range clients {
-		err = cmp.Or(err, c.close())
+		if e := c.close(); err == nil || errors.Is(e, process.ErrCrashed) && !errors.Is(err, process.ErrCrashed) {
+			err = e
+		}
 	}
 	return err
 }
@@ -152,6 +173,12 @@ func (c driverClient) release(op uint64) (outcome model.Outcome, tries uint8) {
 		return history.OutcomeOf(r.Outcome), 1
 	}
 	return history.OutcomeOf(r.Outcome), 2
+}
+
+func (c driverClient) openCalls() int { return c.driver.OpenCalls() }
+
+func (c driverClient) longestTimeout() time.Duration {
+	return c.driver.Traits.WithDefaults().LongestTimeout
 }
 
 func (c driverClient) broken() bool { return c.driver.Ended() }

@@ -4,27 +4,31 @@
 // Callers contend for a few keys through two clients, which are ours or those of a driver (sim/drivers/README.md). They
 // hold most grants briefly and release them, abandon a few, and now and then cancel a call. A run cannot be replayed.
 //
-// # A service that has died
+// # The end of a run
 //
-// A service that ends, freezes or loses its leader leaves a linearizable history, so a checker cannot notice that. Nor
-// does a long silence prove it, since an injected fault can silence a lone caller for seconds. So when the workload
-// ends, Run starts one more client, without faults, and lets it acquire unused keys until the service replies. Those
-// calls are not part of the history. If no call that was made after the end gets a reply, Run reports an [Outage].
-// If the service replies, but then leaves one of the workload's last calls unanswered, it is asked a second time.
+// A client or a service that stops working leaves a linearizable history, so a checker cannot notice it. When the
+// workload ends, Run therefore stops the faults and tests each client that had callers. The client must return from all
+// its calls, and acquire and release an unused key twice. If the service is full, any reply will do. These calls are
+// not part of the history.
+//
+// Until the clients succeed, Run probes the service every second with a new client. If a probe gets no reply, Run
+// reports an [Outage]. If the service keeps replying for longer than a client's timeouts and back-off can explain, Run
+// returns [ErrStuck].
 //
 // A reply is a grant, busy, released or not-found, and for our client also timed-out. That of a driver may come from
 // its client's own timer. A connection, a redirect or no_leader is not a reply.
 //
 // The service has 3 seconds, plus 2 for each node because each may be frozen, but only 2.5 seconds once the context has
 // ended. Calls that are still open then are given up. The rule has limits: an outage that is over by then is not
-// reported, however long it was, and an election that takes longer is. A driver whose client no longer works looks
-// like a service that has died.
+// reported, however long it was, and an election that takes longer is. A driver whose client never works, even when
+// new, looks like a service that has died.
 package live
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"ticketing/client"
@@ -81,14 +85,20 @@ var (
 	ErrSecret = errors.New("the service rejects the secret")
 )
 
+// ErrStuck means that a client that ran the workload did not work after the faults stopped.
+var ErrStuck = errors.New("a client did not recover")
+
+// closeTimeout limits how long closing the clients may take to end their calls.
+const closeTimeout = 30 * time.Second
+
 // closeGrace is short so that an interrupted run ends soon. A grant that is left over expires.
 const closeGrace = 100 * time.Millisecond
 
 // Run runs the workload and returns its history. If ctx ends during the workload, Run returns the history so far.
 //
 // The error matches [ErrUnreachable] or [ErrSecret] if the service cannot be used, the cause of ctx if that ends before
-// the workload starts, and [process.ErrCrashed] if the client of a driver has crashed. Any other error means that the
-// options are invalid, or that the driver does not work.
+// the workload starts or the clients recover, [ErrStuck] if a client stopped working, and [process.ErrCrashed] if a
+// driver's client crashed. Any other error means that the options are invalid, or that the driver does not work.
 //
 // The result is nil if an error has left nothing to check. A driver that fails in mid-run yields both.
 func Run(ctx context.Context, o Options) (*Result, error) {
@@ -107,10 +117,38 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 
-	w := newWorkload(&o)
-	probeErr, err := record(ctx, &o, w)
+	clients, err := newClients(ctx, &o)
+	if err != nil {
+		return nil, err
+	}
+	return record(ctx, &o, clients)
+}
+
+// record runs the workload, waits for the clients to recover, and closes them.
+func record(ctx context.Context, o *Options, clients []lockClient) (*Result, error) {
+	w := newWorkload(o)
+	returned := w.run(ctx, clients)
+	probeErr, err := awaitRecovery(ctx, o, clients[:min(len(clients), o.Callers)], returned)
+
+	closed := make(chan error, 1)
+	go func() {
+		err := closeAll(clients) // which ends the calls that are still open
+		<-returned
+		closed <- err
+	}()
+	var closeErr error
+	select {
+	case closeErr = <-closed:
+	case <-time.After(closeTimeout): // the history lacks the open calls, so it cannot be checked
+		return nil, errors.Join(err, fmt.Errorf("%w: it was still blocked %v after Close", ErrStuck, closeTimeout))
+	}
+	if errors.Is(err, process.ErrCrashed) && errors.Is(closeErr, process.ErrCrashed) {
+		err = nil // one crash log is enough
+	}
+	err = errors.Join(err, closeErr)
+
 	r := &Result{History: &model.History{Keys: w.keys, Ops: w.ops}, AcquireErr: w.acquireErr}
-	switch neverWorked := err != nil && w.grants == 0; {
+	switch neverWorked := closeErr != nil && w.grants == 0; {
 	case neverWorked && !errors.Is(err, process.ErrCrashed):
 		return nil, err
 	case neverWorked:
@@ -119,38 +157,6 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		r.Outage = w.outage(probeErr)
 	}
 	return r, err
-}
-
-// record runs the workload, and then probes the service. probeErr says why the probe got no reply. err is the error of
-// the first client that did not start or broke.
-func record(ctx context.Context, o *Options, w *workload) (probeErr, err error) {
-	clients, err := newClients(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	returned := w.run(ctx, clients)
-
-	// The probe runs while the callers finish their last calls, so that a frozen service is waited for only once.
-	ending, cancel := outlive(ctx, interruptTimeout)
-	defer cancel()
-	overdue := time.After(o.replyTimeout)
-	probeErr = awaitReply(ending, o)
-	select {
-	case <-returned:
-	case <-ending.Done():
-	case <-overdue:
-	}
-
-	err = closeAll(clients) // which ends the calls that are still open
-	<-returned
-
-	// The service may have answered the probe and then frozen, while the callers were still waiting for their locks.
-	// Their calls then got no reply, so it is asked once more. An interrupted run has no time for that.
-	if probeErr == nil && err == nil && ctx.Err() == nil && w.unansweredSinceEnd() {
-		w.ended = w.stamp()
-		probeErr = awaitReply(ending, o)
-	}
-	return probeErr, err
 }
 
 // interruptTimeout limits how long a run waits for the service after its context has ended. It covers the longest wait

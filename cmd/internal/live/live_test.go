@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"ticketing/checker"
 	"ticketing/client"
 	"ticketing/client/clienttest"
-	"ticketing/model"
 	"ticketing/sim/simtest/long"
 )
 
@@ -152,19 +150,6 @@ func TestFaultsAreNoOutage(t *testing.T) {
 			require.Nil(t, r.Outage)
 		})
 	}
-}
-
-// A reply to a caller overrules a probe that has failed, but only if the call was made after the end.
-func TestLateReply(t *testing.T) {
-	at := func(n int64) model.Stamp { return model.Stamp{Seq: n, At: n} }
-	refused := errors.New("refused")
-	w := &workload{options: &Options{}, ended: at(2), ops: []model.Op{
-		{Outcome: model.Busy, Call: at(1), Return: at(3)},
-		{Outcome: model.NotSent, Call: at(4), Return: at(5)},
-	}}
-	require.Equal(t, &Outage{LastReply: w.began.Add(3), After: 3, Err: refused}, w.outage(refused))
-	w.ops[1].Outcome = model.Released
-	require.Nil(t, w.outage(refused))
 }
 
 func TestInvalidOptions(t *testing.T) {

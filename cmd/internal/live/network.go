@@ -49,6 +49,12 @@ func (n *faultyNetwork) dial(ctx context.Context, addr string) (net.Conn, error)
 	return c, nil
 }
 
+// stopFaults also resets the connections, because a half-open one would otherwise stay silent.
+func (n *faultyNetwork) stopFaults() {
+	n.network.SetFaults(clienttest.Faults{})
+	n.network.Reset()
+}
+
 // observe calls release, and corrects its number of attempts if the network shows that it was not resent.
 func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8)) (model.Outcome, uint8) {
 	n.mu.Lock()

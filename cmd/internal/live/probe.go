@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strings"
 	"time"
@@ -63,17 +64,17 @@ func unreachable(addrs []string, err error) error {
 }
 
 // awaitReply starts a client without faults, and acquires until the service replies, for up to o.replyTimeout or until
-// ctx ends. It returns nil after a reply, and otherwise the last error.
-func awaitReply(ctx context.Context, o *Options) error {
+// ctx ends. It returns the reply, or else the last error.
+func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	plain := *o
 	plain.Proxy = false
 	plain.Client.Logger = nil
 	plain.Client.MaxAcquires = 0 // an attempt that still awaits its reply must not keep the next from being sent
 	probe, err := newClient(ctx, &plain, 0)
 	if err != nil {
-		return fmt.Errorf("no client could be started to ask it: %w", err)
+		return 0, fmt.Errorf("no client could be started to ask it: %w", err)
 	}
-	defer probe.close()
+	defer func() { err = cmp.Or(probe.close(), err) }()
 
 	// The time counts from here, because a driver may take long to start. Not every driver can cancel a call, so it is
 	// closing the client that ends the last attempt.
@@ -87,11 +88,9 @@ func awaitReply(ctx context.Context, o *Options) error {
 		outcome, _, err := probe.acquire(context.Background(), unusedKey(), time.Second, time.Second)
 		switch {
 		case o.isReply(outcome):
-			return nil
-		case ctx.Err() != nil: // the error says only that the client was closed
-			return last
-		case probe.broken():
-			return cmp.Or(probe.close(), last)
+			return outcome, nil
+		case ctx.Err() != nil, probe.broken(): // the error says only that the client is gone
+			return 0, last
 		}
 		last = err
 		time.Sleep(probePause)
@@ -110,5 +109,5 @@ func (o *Options) isReply(outcome model.Outcome) bool {
 	return false
 }
 
-// unusedKey returns a key that nobody holds.
-func unusedKey() string { return fmt.Sprintf("live-%x", time.Now().UnixNano()) }
+// unusedKey returns a key that nobody holds. It is random because concurrent probes may read the same time.
+func unusedKey() string { return fmt.Sprintf("live-%x", rand.Uint64()) }

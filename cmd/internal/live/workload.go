@@ -16,7 +16,6 @@ type workload struct {
 	options *Options
 	keys    []string
 	began   time.Time
-	ended   model.Stamp // when the callers were told to stop, or when the second probe began
 
 	mu         sync.Mutex
 	stamps     int64
@@ -58,31 +57,16 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 	}()
 
 	<-ctx.Done()
-	w.ended = w.stamp()
 	return returned
 }
 
-// unansweredSinceEnd reports whether a call has returned without a reply since the workload ended. All callers must
-// have returned.
-func (w *workload) unansweredSinceEnd() bool {
-	unanswered := func(op model.Op) bool { return w.ended.Before(op.Return) && !w.options.isReply(op.Outcome) }
-	return slices.ContainsFunc(w.ops, unanswered)
-}
-
-// outage returns the outage that a probe has met with err. It returns nil if a caller got a reply where the probe did
-// not. All callers must have returned.
+// outage describes the outage that made a probe fail with err. All callers must have returned.
 func (w *workload) outage(err error) *Outage {
 	last := model.Always
 	for _, op := range w.ops {
-		if !w.options.isReply(op.Outcome) {
-			continue
+		if w.options.isReply(op.Outcome) {
+			last = last.Later(op.Return)
 		}
-		// It is the call that must come after the end, not the return: a client may retry after a busy, meet a dead
-		// service, and report that busy only when its wait is over.
-		if w.ended.Before(op.Call) {
-			return nil
-		}
-		last = last.Later(op.Return)
 	}
 	if last == model.Always {
 		return &Outage{Err: err}

@@ -204,6 +204,13 @@ func (l *Live) await(op uint64, returned <-chan lines.Return, wait time.Duration
 	return lines.Return{Op: op, Outcome: trace.Failed, Text: "without an answer from the driver"}
 }
 
+// OpenCalls returns the number of calls that the driver has not answered, including those that are overdue.
+func (l *Live) OpenCalls() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.open)
+}
+
 // Ended reports whether the driver has failed or was closed.
 func (l *Live) Ended() bool { return l.ended.Err() != nil }
 

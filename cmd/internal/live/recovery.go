@@ -1,0 +1,143 @@
+package live
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ticketing/model"
+	"ticketing/sim/adapter/process"
+)
+
+const (
+	watchPause    = time.Second      // the pause between two checks that the service still replies
+	recoveryLease = 30 * time.Second // long enough that an expiry cannot be mistaken for a release
+)
+
+// A recovery tests that the workload's clients still work once the faults stop.
+type recovery struct {
+	options *Options
+	full    atomic.Bool // the service replied to a new client, but did not grant it a free key
+
+	mu       sync.Mutex
+	problems []error // for each client, why its latest attempt failed; nil once it works
+}
+
+// awaitRecovery waits until every client works or is broken. returned is closed when the callers have returned.
+//
+// probeErr is set if the service stops replying first. err matches ErrStuck if a client runs out of time, and the cause
+// of ctx if that ends the wait. Calls may remain open until the clients are closed.
+func awaitRecovery(
+	ctx context.Context, o *Options, clients []lockClient, returned <-chan struct{},
+) (probeErr, err error) {
+	ending, cancel := outlive(ctx, interruptTimeout)
+	defer cancel()
+	r := &recovery{options: o, problems: make([]error, len(clients))}
+	var running sync.WaitGroup
+	for i, c := range clients {
+		r.note(i, errors.New("a call did not return"))
+		running.Go(func() { r.retry(ending, i, c, returned) })
+	}
+	go func() {
+		running.Wait()
+		cancel()
+	}()
+
+	// Allow for the callers' last calls, a back-off, a timeout at each node of a frozen minority, and the reply. Only
+	// the pauses count as waiting, so a slow machine or service extends the limit.
+	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*clients[0].longestTimeout()
+	for waited := time.Duration(0); ; waited += watchPause {
+		reply, err := awaitReply(ending, o)
+		switch problem := r.problem(); {
+		case errors.Is(err, process.ErrCrashed):
+			return nil, err
+		case problem == nil:
+			return nil, nil
+		case err != nil:
+			return err, nil
+		case waited >= limit:
+			return nil, fmt.Errorf("%w within %v, although the service kept replying: %v", ErrStuck, limit, problem)
+		}
+		r.full.Store(reply != model.Granted)
+
+		select {
+		case <-ending.Done():
+		case <-time.After(watchPause):
+			if ctx.Err() == nil {
+				continue
+			}
+			<-ending.Done() // another probe could be cut short, which would look like an outage
+		}
+		if r.problem() == nil {
+			return nil, nil
+		}
+		return nil, context.Cause(ctx)
+	}
+}
+
+// retry lets the callers finish, stops the i-th client's faults, and tests it until it works or ctx ends.
+func (r *recovery) retry(ctx context.Context, i int, c lockClient, returned <-chan struct{}) {
+	select {
+	case <-returned:
+	case <-ctx.Done():
+	case <-time.After(r.options.replyTimeout):
+	}
+	if p, ok := c.(proxiedClient); ok {
+		p.stopFaults()
+	}
+	// Back off, because each failed attempt may leave a key locked, which could fill the service.
+	for pause := probePause; ctx.Err() == nil; pause = min(2*pause, watchPause) {
+		err := r.useLock(c)
+		if open := c.openCalls(); err == nil && open > 0 {
+			err = fmt.Errorf("%d of its calls did not return", open)
+		}
+		if err == nil || c.broken() { // close reports why a client is broken
+			r.note(i, nil)
+			return
+		}
+		r.note(i, err)
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// useLock acquires and releases an unused key twice. The second grant proves that the first release freed the lock.
+func (r *recovery) useLock(c lockClient) error {
+	key := unusedKey()
+	for _, what := range []string{"a free key", "a key that it had just released"} {
+		outcome, g, err := c.acquire(context.Background(), key, time.Second, recoveryLease)
+		switch {
+		case g == nil && r.full.Load() && r.options.isReply(outcome):
+			return nil
+		case g == nil && err != nil:
+			return fmt.Errorf("acquiring %s failed: %w", what, err)
+		case g == nil:
+			return fmt.Errorf("acquiring %s returned %v", what, outcome)
+		}
+		if outcome, _ := g.release(); outcome != model.Released {
+			return fmt.Errorf("releasing a new grant returned %v", outcome)
+		}
+	}
+	return nil
+}
+
+func (r *recovery) note(i int, problem error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if problem != nil {
+		problem = fmt.Errorf("client %d: %w", i, problem)
+	}
+	r.problems[i] = problem
+}
+
+// problem describes the clients that do not work yet, or returns nil if there are none.
+func (r *recovery) problem() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return errors.Join(r.problems...)
+}
