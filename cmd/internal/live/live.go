@@ -8,7 +8,7 @@
 //
 // A client or a service that stops working leaves a linearizable history, so a checker cannot notice it. When the
 // workload ends, Run therefore stops the faults and tests each client that had callers. The client must return from all
-// its calls, and acquire and release an unused key twice. If the service is full, any reply will do. These calls are
+// its calls, and acquire and release an unused key twice. If the service is full, busy will do. These calls are
 // not part of the history.
 //
 // Until the clients succeed, Run probes the service every second with a new client. If a probe gets no reply, Run

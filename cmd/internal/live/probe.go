@@ -64,7 +64,7 @@ func unreachable(addrs []string, err error) error {
 }
 
 // awaitReply starts a client without faults, and acquires until the service replies, for up to o.replyTimeout or until
-// ctx ends. It returns the reply, or else the last error.
+// ctx ends. It returns the reply, or else the last error. Timed-out does not count, because the key is unused.
 func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	plain := *o
 	plain.Proxy = false
@@ -87,12 +87,12 @@ func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 		// An attempt without a reply may hold its key, so each has a new one. The grant is left to expire.
 		outcome, _, err := probe.acquire(context.Background(), unusedKey(), time.Second, time.Second)
 		switch {
-		case o.isReply(outcome):
+		case outcome == model.Granted, outcome == model.Busy:
 			return outcome, nil
 		case ctx.Err() != nil, probe.broken(): // the error says only that the client is gone
 			return 0, last
 		}
-		last = err
+		last = cmp.Or(err, fmt.Errorf("acquiring an unused key returned %v", outcome))
 		time.Sleep(probePause)
 	}
 }

@@ -20,7 +20,7 @@ const (
 // A recovery tests that the workload's clients still work once the faults stop.
 type recovery struct {
 	options *Options
-	full    atomic.Bool // the service replied to a new client, but did not grant it a free key
+	full    atomic.Bool // the service replied busy to the latest probe
 
 	mu       sync.Mutex
 	problems []error // for each client, why its latest attempt failed; nil once it works
@@ -61,7 +61,7 @@ func awaitRecovery(
 		case waited >= limit:
 			return nil, fmt.Errorf("%w within %v, although the service kept replying: %v", ErrStuck, limit, problem)
 		}
-		r.full.Store(reply != model.Granted)
+		r.full.Store(reply == model.Busy)
 
 		select {
 		case <-ending.Done():
@@ -112,7 +112,7 @@ func (r *recovery) useLock(c lockClient) error {
 	for _, what := range []string{"a free key", "a key that it had just released"} {
 		outcome, g, err := c.acquire(context.Background(), key, time.Second, recoveryLease)
 		switch {
-		case g == nil && r.full.Load() && r.options.isReply(outcome):
+		case outcome == model.Busy && r.full.Load():
 			return nil
 		case g == nil && err != nil:
 			return fmt.Errorf("acquiring %s failed: %w", what, err)

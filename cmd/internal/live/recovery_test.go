@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -9,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/clienttest"
+	"ticketing/client/wire"
 	"ticketing/model"
+	"ticketing/model/wire03"
 )
 
 // A buggyClient is a correct client with one of several bugs, which lasts until it is fixed.
@@ -102,5 +105,31 @@ func TestClientIsNotBlamed(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.NotErrorIs(t, err, ErrStuck)
 		require.Nil(t, r.Outage)
+	})
+}
+
+// A timingOutConn turns every grant into timed-out. It relies on each read returning whole frames.
+type timingOutConn struct{ net.Conn }
+
+func (c timingOutConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	var m wire.Message
+	if size, _ := wire03.ParseReply(b[:n], &m); size == n && m.Op == wire.OpGranted {
+		const tokenSize = 8
+		n = copy(b, append([]byte{'T'}, b[1+tokenSize:n]...))
+	}
+	return n, err
+}
+
+func TestServiceMustGrantAnUnusedKey(t *testing.T) {
+	inBubble(t, "timed out", 1, func(t *testing.T, _ *clienttest.Server, o Options) {
+		dial := o.Client.Dial
+		o.Client.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, addr)
+			return timingOutConn{conn}, err
+		}
+		o.replyTimeout = 5 * time.Second
+		_, err := awaitReply(t.Context(), &o)
+		require.ErrorContains(t, err, "acquiring an unused key returned timed-out")
 	})
 }
