@@ -29,8 +29,9 @@ type analysis struct {
 	taints []tokenRef   // sorted
 	tails  []grantIndex // last grant of each key
 
-	findings findings
-	failed   []bool // for each key, whether the linear pass rejected it in isolation
+	findings      findings
+	failed        []bool // for each key, whether the linear pass rejected it in isolation
+	unschedulable []bool // by key: its grants and releases contradict each other, whatever its timeouts
 }
 
 // A grant is one period of holding a lock: an acquire, and a summary of the releases of its token.

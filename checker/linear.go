@@ -31,11 +31,12 @@ func (a *analysis) runLinearPass() {
 			g.end = g.start
 		}
 	}
+	a.unschedulable = append(a.unschedulable[:0], a.failed...)
 	a.checkTimeouts()
 }
 
 // checkAcrossKeys repeats the linear pass with one more constraint: no grant starts before a grant with a lower token
-// on any key. It skips the keys that failed in isolation, so every new violation is due to that constraint.
+// on any key. It skips the unschedulable keys, so every new violation is due to that constraint.
 func (a *analysis) checkAcrossKeys() {
 	if len(a.h.Keys) == 1 {
 		return
@@ -44,7 +45,7 @@ func (a *analysis) checkAcrossKeys() {
 	lower := grantIndex(none)
 	for i := range grantIndex(len(a.grants)) {
 		g := &a.grants[i]
-		if a.failed[g.key] {
+		if a.unschedulable[g.key] {
 			continue
 		}
 

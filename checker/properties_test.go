@@ -299,3 +299,13 @@ func TestProperties(t *testing.T) {
 		require.Positive(t, violated[p.ID], p.ID)
 	}
 }
+
+func TestTimeoutHidesNoViolationAcrossKeys(t *testing.T) {
+	c := testCase{header: timeoutsChecked, text: `
+		acquire c1 k 1@1 2@2 wait 0 timed-out
+		acquire c1 k 3@10 4@10 wait 0 granted 7 lease 10
+		acquire c2 l 5@30 6@30 wait 0 granted 7 lease 10`}
+	violations := Check(c.history(t)).Violations
+	require.Len(t, violations, 2)
+	require.Equal(t, TokenUnique, violations[1].Property)
+}
