@@ -45,7 +45,10 @@ var checkNames = func() []namedChecks {
 }()
 
 // Has reports whether c selects all the given checks.
-func (c Checks) Has(checks Checks) bool { return cmp.Or(c, allChecks)&checks == checks }
+func (c Checks) Has(checks Checks) bool { return c.Intersect(checks) == checks }
+
+// Intersect returns the checks in set that c selects. For set and for the result, zero means none.
+func (c Checks) Intersect(set Checks) Checks { return cmp.Or(c, allChecks) & set }
 
 // Invariants returns the invariants that c selects.
 func (c Checks) Invariants() rule.Set {
@@ -64,6 +67,17 @@ func (c Checks) Named(yield func(name string, checks Checks) bool) {
 		}
 		left &^= n.checks
 	}
+}
+
+// Outside returns the items in the text form of c that select none of the checks in set. A group such as "contract" is
+// thus returned only if set lacks all its members. Here, a set of zero is empty.
+func (c Checks) Outside(set Checks) (names []string) {
+	for name, checks := range c.Named {
+		if checks&set == 0 {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // String returns the text form of c.

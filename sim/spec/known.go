@@ -13,13 +13,15 @@ import (
 	"ticketing/sim/property"
 )
 
-// Known is a list of accepted violations. The result of a run lists them, but the run goes on and
-// takes its verdict from the other failures. The calls and connections that are open at a violation are exempt from
-// most invariants, so a known defect can still hide another one that never occurs without it.
+// Known is a list of accepted violations. The result of a run lists them, but the run goes on with all its checks and
+// takes its verdict from the other failures.
 //
-// An entry is a [trace.Failure.ID] or its leading parts: "cancel" accepts every violation of that rule. It may end with
-// the share of the seeds in which each such ID occurs, as in "cancel=2.5%"; only a whole sweep can check that. The
-// entries are sorted and separated by commas. The zero value accepts nothing.
+// An entry is a [trace.Failure.ID], and accepts only that ID: "quiescence" does not accept "quiescence:busy-loop". The
+// ID of an invariant's violation always has three parts, so its leading parts can serve as a wildcard: "cancel" accepts
+// every failure that is named after that rule.
+//
+// An entry may end with the share of the seeds in which each such ID occurs, as in "cancel=2.5%"; only a whole sweep
+// can check that. The entries are sorted and separated by commas. The zero value accepts nothing.
 type Known string
 
 var knownEntry = regexp.MustCompile(`^[a-z0-9-]+(:[a-z0-9.-]+){0,2}(=(100(\.0)?|\d\d?(\.\d)?)%)?$`)
@@ -43,7 +45,7 @@ func ParseKnown(text string) (Known, error) {
 		switch _, exists := property.Find(id); {
 		case !exists || !knownEntry.MatchString(entry):
 			return "", fmt.Errorf("%.80q is not the ID of a violation, with an optional share such as =2.5%%", entry)
-		case property.NeedsRepeat(id) || rule.KindOf(id) == rule.Assumption:
+		case property.NeedsRepeat(id) || id == property.SelfTest || rule.KindOf(id) == rule.Assumption:
 			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", id)
 		}
 	}
@@ -57,23 +59,29 @@ func (k Known) Entries() []string {
 
 // Accepts reports whether an entry of k covers the violation with the given ID.
 func (k Known) Accepts(id string) bool {
+	violated, _, _ := strings.Cut(id, trace.IDSeparator)
 	return slices.ContainsFunc(k.Entries(), func(entry string) bool {
 		prefix, _, _ := strings.Cut(entry, "=")
-		return id == prefix || strings.HasPrefix(id, prefix+trace.IDSeparator)
+		return id == prefix || strings.HasPrefix(id, prefix+trace.IDSeparator) && rule.SetOf(violated) != 0
 	})
 }
 
-// Share returns the share of the seeds in which the violation with the given ID is known to occur: the highest that an
-// entry for it states. It reports whether one does.
-func (k Known) Share(id string) (highest Share, stated bool) {
+// Share returns the share of the seeds in which the violation with the given ID is known to occur, and reports whether
+// an entry states one. If several do, the most specific entry wins, and then the highest share.
+func (k Known) Share(id string) (share Share, stated bool) {
+	longest := 0
 	for _, entry := range k.Entries() {
-		if _, share, ok := strings.Cut(entry, "="); ok && Known(entry).Accepts(id) {
-			whole, tenths, _ := strings.Cut(strings.TrimSuffix(share, "%"), ".")
-			n, _ := strconv.Atoi(whole + cmp.Or(tenths, "0")) // The entry is valid.
-			highest, stated = max(highest, Share(n)), true
+		prefix, text, ok := strings.Cut(entry, "=")
+		if !ok || len(prefix) < longest || !Known(entry).Accepts(id) {
+			continue
+		}
+		whole, tenths, _ := strings.Cut(strings.TrimSuffix(text, "%"), ".")
+		n, _ := strconv.Atoi(whole + cmp.Or(tenths, "0")) // The entry is valid.
+		if len(prefix) > longest || Share(n) > share {
+			share, longest = Share(n), len(prefix)
 		}
 	}
-	return highest, stated
+	return share, longest > 0
 }
 
 // A Share is a part of the seeds, in tenths of a percent.
@@ -81,6 +89,9 @@ type Share int
 
 // String returns a percentage such as "2.5%".
 func (s Share) String() string { return fmt.Sprintf("%d.%d%%", s/10, s%10) }
+
+// Union returns the entries that are in k or in other.
+func (k Known) Union(other Known) Known { return KnownOf(append(k.Entries(), other.Entries()...)...) }
 
 // Split divides k into the entries that accept one of the given IDs, and the rest.
 func (k Known) Split(ids []string) (used, unused Known) {

@@ -90,3 +90,8 @@ func TestCanonicalFaults(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "reordered-reply,drop=0.2,stall=0,crash=1,others=0", s.Faults)
 }
+
+func TestMostSpecificShareWins(t *testing.T) {
+	share, _ := KnownOf("cancel=50%", "cancel:a:b=0.1%", "cancel:a:b=2%").Share("cancel:a:b")
+	require.Equal(t, "2.0%", share.String())
+}
