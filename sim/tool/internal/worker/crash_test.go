@@ -1,6 +1,7 @@
 package worker_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -88,6 +89,22 @@ func TestCrashInsideClientIsAViolation(t *testing.T) {
 	res := runIsolated(t, strangers("Step", func() { recurse(0) }))
 	require.Equal(t, "crash:stack-overflow", res.ID())
 	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
+}
+
+func TestCrashThatDoesNotRecurIsNoPass(t *testing.T) {
+	starts := 0
+	a := strangers("Start", func() {
+		if starts++; starts == 2 {
+			os.Exit(7)
+		}
+	})
+	r := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	defer r.Close()
+	for _, fails := range []bool{false, true} {
+		res, err := r.Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 1, Ops: 4}})
+		require.NoError(t, err)
+		require.Equal(t, fails, res.Fails(), res.Evidence)
+	}
 }
 
 func TestCrashOutsideClientIsAnInternalError(t *testing.T) {

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"errors"
+	"fmt"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -34,6 +35,9 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 	res := end.Result
 	if end.crash != nil {
 		res, err = r.locateCrash(j, caller)
+		if err == nil && (!res.Fails() || res.Verdict == sim.Unknown) {
+			err = fmt.Errorf("%w in this run, but not when it ran again: %s", ErrProcess, end.crash.reason)
+		}
 	}
 
 	if err != nil {
