@@ -120,5 +120,5 @@ func watchHolders(t *testing.T, r *Runner, seed uint64) (res Result, twoHolders 
 		},
 	})
 	require.NoError(t, err)
-	return res, watch.twoHolders && !forged && !r.serverAtFault()
+	return res, watch.twoHolders && !forged && !r.cluster.ServerAtFault()
 }

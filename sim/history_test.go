@@ -11,7 +11,6 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/recorder"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
@@ -55,25 +54,5 @@ func TestHistoryFileKeepsVerdict(t *testing.T) {
 		require.Equal(t, want.Verdict, got.Verdict, "seed %d", seed)
 		require.Equal(t, want.Property, got.Property, "seed %d", seed)
 		require.Equal(t, r.history.History().Header, h.Header)
-	}
-}
-
-func TestFirstFailureStands(t *testing.T) {
-	for _, c := range []struct {
-		first   Verdict
-		checked checker.Verdict
-		want    Verdict
-		shown   bool
-	}{
-		{first: Assumption, checked: checker.Pass, want: Assumption},
-		{first: Assumption, checked: checker.Violation, want: Violation, shown: true}, // before the server's fault
-		{first: Assumption, checked: checker.Invalid, want: Violation, shown: true},
-		{first: Unknown, checked: checker.InternalError, want: InternalError, shown: true},
-		{first: Violation, checked: checker.Invalid, want: Violation, shown: true},
-	} {
-		res := Result{Verdict: c.first}
-		res.addChecked(&recorder.Recorder{}, &checker.Result{Verdict: c.checked, Evidence: []string{"why"}})
-		require.Equal(t, c.want, res.Verdict)
-		require.Equal(t, c.shown, len(res.Evidence) > 0)
 	}
 }

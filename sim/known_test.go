@@ -5,7 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/checker"
 	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
@@ -24,7 +26,7 @@ func TestKnownHidesNothingElse(t *testing.T) {
 			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40, Known: known}, FailFast: true})
 			require.NoError(t, err)
 			require.Equal(t, Violation, res.Verdict)
-			require.True(t, spec.KnownOf(res.Property).Accepts(id), "seed %d: %s, want %s", seed, res.Property, id)
+			require.Equal(t, id, res.ID(), "seed %d", seed)
 			if broken[res.Property] {
 				sameRule++
 			}
@@ -47,4 +49,66 @@ func TestKnownLiveness(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Pass, res.Verdict)
 	require.Equal(t, []string{property.Quiescence}, res.Violations)
+}
+
+func TestKnownEntryIsNoPrefixOfOtherIDs(t *testing.T) {
+	s := Spec{Scenario: "calm", Known: property.Quiescence}
+	res, err := fragileRunner("quiescence", new(true)).Run(1, Config{Spec: s})
+	require.NoError(t, err)
+	require.Equal(t, "quiescence:busy-loop", res.ID())
+}
+
+func TestKnownFindingHidesNoOther(t *testing.T) {
+	s := Spec{Scenario: "calm", Known: "leak:sockets"}
+	res, err := fragileRunner("leak", new(true)).Run(1, Config{Spec: s})
+	require.NoError(t, err)
+	require.Equal(t, "leak:goroutines", res.ID())
+}
+
+func TestKnownHistoryViolationHidesNoOther(t *testing.T) {
+	r := NewRunner(core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+		effects := m.Step(now, in)
+		for i := range effects {
+			switch e := &effects[i]; {
+			case e.Outcome == demux.Indeterminate && e.Tries == 0: // Only releases have tries.
+				e.Outcome = demux.TimedOut
+			case e.Outcome == demux.NotFound:
+				e.Outcome = demux.Released
+			}
+		}
+		return effects
+	})))
+
+	s := Spec{Scenario: "half-open", Checks: spec.CheckLinearizability, Known: checker.TimedOutWhileFree}
+	for seed := range uint64(1000) {
+		res, err := r.Run(seed, Config{Spec: s})
+		require.NoError(t, err)
+		all := checker.Check(r.history.History()).Violations
+		if len(all) > 1 && all[0].Property == checker.TimedOutWhileFree && all[1].Property != all[0].Property {
+			require.Equal(t, all[1].Property, res.Property)
+			require.Equal(t, all[1].Evidence, res.Evidence)
+			return
+		}
+	}
+	t.Fatal("no history has another violation after the known one")
+}
+
+func TestKnownViolationKeepsTheSelfTestAndCopying(t *testing.T) {
+	r := NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
+	c := Config{Spec: Spec{Scenario: "calm", Ops: 64, Known: "register-first,values"}}
+	for seed := range uint64(100) {
+		res, err := r.Run(seed, c)
+		require.NoError(t, err)
+		if len(res.Violations) == 0 {
+			continue
+		}
+		require.True(t, r.mustCatchServer())
+
+		c.CloneEvery = res.Steps - 1
+		_, err = r.Run(seed, c)
+		require.NoError(t, err)
+		require.NotNil(t, r.spare, "the cluster was not copied")
+		return
+	}
+	t.Fatal("no seed has the known violation")
 }

@@ -1,10 +1,6 @@
 package sim
 
 import (
-	"slices"
-
-	"ticketing/checker"
-	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 )
@@ -21,35 +17,22 @@ type Log struct {
 	Lines []trace.LogLine `json:"lines,omitempty"`
 }
 
-// logOf returns the [Result.Log] of res. checked is the verdict on the history h, or nil.
-func (r *Runner) logOf(res *Result, h *model.History, checked *checker.Result) *Log {
+// logOf returns the [Result.Log] of res.
+func (r *Runner) logOf(res *Result) *Log {
 	if res.Verdict != Violation || !r.cluster.HasClientLogs() {
 		return nil
 	}
 
-	log := &Log{Clients: clientsOf(res.Failure, h, checked)}
+	log := &Log{Clients: res.Failure.Clients}
 	if len(log.Clients) == 0 {
 		for c := range r.cluster.Params().Clients {
 			log.Clients = append(log.Clients, int16(c))
 		}
 	}
-	if res.Failure == nil || !res.Failure.QuotesLog {
+	if !res.Failure.QuotesLog {
 		log.Lines = r.cluster.ClientLog(log.Clients, res.Step, logLinesMax)
 	}
 	return log
-}
-
-// clientsOf returns the clients that f names or, if f is nil, those whose operations violate linearizability.
-func clientsOf(f *trace.Failure, h *model.History, checked *checker.Result) (clients []int16) {
-	if f != nil {
-		return f.Clients
-	}
-	if checked != nil {
-		for _, op := range checked.Witness {
-			clients = append(clients, int16(h.Ops[op].Client))
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(clients)))
 }
 
 // dumpStacks implements [Config.Stacks].

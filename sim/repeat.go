@@ -232,6 +232,7 @@ func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.exact && d.results[1].ID() != res.ID()
 	if res.Verdict == Violation && f.Property == adapter.PropertyDeterminism && !byChance {
+		res.addViolation(f)
 		res.Evidence = append(res.Evidence,
 			fmt.Sprintf("the run also differs from a second run, which %s; look for %s", v.how, v.suspect))
 	} else {

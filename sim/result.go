@@ -6,14 +6,11 @@ import (
 	"slices"
 	"strconv"
 
-	"ticketing/checker"
 	"ticketing/checker/invariant"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/internal/recorder"
-	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
 )
@@ -31,13 +28,16 @@ type Result struct {
 	Symptom string `json:"symptom,omitempty"`
 	// Evidence explains the verdict to people, line by line. Programs use Failure.
 	Evidence []string `json:"evidence,omitempty"`
-	// Failure is the first failure that is not known. It is nil if the verdict has another reason.
+	// Failure is the reason for the verdict; see [Decisive]. It is nil for a pass, and for a failure that was detected
+	// from outside the run, such as a crash.
 	Failure *trace.Failure `json:"-"`
 	// Log is nil unless the verdict is Violation and the client is an [adapter.Logger], as guests and drivers are.
 	Log *Log `json:"log,omitempty"`
-	// Violations has the [trace.Failure.ID] of each violation by the client, known or not, earliest first.
+	// Violations has the [trace.Failure.ID] of each violation that counts or is known: first from the trace, earliest
+	// first, and then from the history.
 	Violations []string `json:"violations,omitempty"`
-	// Incomplete says that a limit ended the run or the check of its history, so Violations may lack some.
+	// Incomplete is true if the run ended early, or failed for a reason other than a violation. Accepting all its
+	// Violations afterwards then does not make it a pass.
 	Incomplete bool `json:"incomplete,omitempty"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
@@ -63,8 +63,7 @@ func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom)
 // Fails reports whether r counts as a failure. Every verdict but [Pass] does, except for the violation of an assumption
 // that the scenario breaks on purpose.
 func (r *Result) Fails() bool {
-	expected := r.Verdict == Assumption && scenario.Declares(r.Scenario, r.Property)
-	return r.Verdict != Pass && !expected
+	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec) != Expected
 }
 
 // Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
@@ -75,7 +74,7 @@ func (r *Result) SameRun(other *Result) bool {
 	// A log may have process IDs and addresses. So may the other errors of a driver.
 	mayVary := r.Driver != "" || r.Failure != nil && r.Failure.QuotesLog
 	return r.ID() == other.ID() && r.Hash == other.Hash && r.Steps == other.Steps && r.Score == other.Score &&
-		(mayVary || slices.Equal(r.Evidence, other.Evidence))
+		slices.Equal(r.Violations, other.Violations) && (mayVary || slices.Equal(r.Evidence, other.Evidence))
 }
 
 // clientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
@@ -86,17 +85,51 @@ func (r *Result) clientAtFault() bool {
 	}, r.Property)
 }
 
-// setFailure records the first failure of the run.
-func (r *Result) setFailure(f *trace.Failure) {
-	switch {
-	case rule.KindOf(f.Property) == rule.Assumption:
-		r.Verdict = Assumption
-	case f.Property == property.Clone, f.Property == property.Nondeterminism, f.Property == property.SelfTest:
-		r.Verdict = InternalError
-	default:
-		r.Verdict = Violation
+// decide sets the verdict, the violations and the broken rules of r, given all the failures of its run.
+func (r *Result) decide(failures []*trace.Failure) {
+	r.Verdict = Pass
+	decisive := Decisive(failures, r.Spec)
+	if decisive != nil {
+		r.setFailure(decisive)
 	}
 
+	for _, f := range failures {
+		switch decision := Decide(f, r.Spec); {
+		case decision == Expected && decisive == nil:
+			r.setFailure(f)
+		case decision != Counts && decision != Accepted:
+		case VerdictOf(f) == Violation:
+			r.addViolation(f)
+		default:
+			r.Incomplete = true
+			if f != decisive && VerdictOf(f) != Unknown {
+				r.Evidence = append(r.Evidence, fmt.Sprintf("the run also has the result %v: %s", VerdictOf(f), f.ID()))
+			}
+		}
+	}
+}
+
+// addViolation records a violation that counts or is known.
+func (r *Result) addViolation(f *trace.Failure) {
+	if id := f.ID(); !slices.Contains(r.Violations, id) {
+		r.Violations = append(r.Violations, id)
+	}
+	broken := f.Rules & r.Checks.Invariants()
+	r.Score.Exercised |= broken
+	r.Score.Broken |= broken
+}
+
+// setFailure makes a copy of f the reason for the verdict.
+func (r *Result) setFailure(f *trace.Failure) {
+	f = new(*f)
+	// If the failure is named after a rule that is not selected, explain why it counts.
+	if selected := f.Rules & r.Checks.Invariants(); selected&rule.SetOf(f.Property) == 0 {
+		for i := range selected.All {
+			f.Notes = append(slices.Clip(f.Notes), fmt.Sprint("this is also a violation of ", i))
+		}
+	}
+
+	r.Verdict = VerdictOf(f)
 	f.At = cmp.Or(f.At, r.At)
 	f.Step = cmp.Or(f.Step, r.Step)
 	r.At = f.At
@@ -105,75 +138,6 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Property = f.Property
 	r.Symptom = f.Symptom()
 	r.Evidence = f.Evidence()
-}
-
-// addViolation records a violation and reports whether it is known.
-func (r *Result) addViolation(id string) (known bool) {
-	if !slices.Contains(r.Violations, id) {
-		r.Violations = append(r.Violations, id)
-	}
-	return r.Known.Accepts(id)
-}
-
-// addHistoryViolation is like addViolation for the violation that the linearizability checker has found, if any.
-func (r *Result) addHistoryViolation(checked *checker.Result) (known bool) {
-	switch checked.Verdict {
-	case checker.Violation:
-		return r.addViolation(checked.Property)
-	case checker.Invalid:
-		return r.addViolation(property.ValidHistory)
-	case checker.Unknown, checker.InternalError:
-		r.Incomplete = true
-	}
-	return false
-}
-
-// addChecked combines the verdict so far, if any, with the linearizability checker's verdict on history h. The first
-// failure stands, unless it would hide that the check itself is broken, or is the server's and would hide the client's.
-func (r *Result) addChecked(h *recorder.Recorder, checked *checker.Result) {
-	broken := checked.Verdict == checker.Invalid || checked.Verdict == checker.InternalError
-	switch {
-	case r.Verdict == 0, r.Verdict == Unknown && checked.Verdict == checker.Violation:
-		r.setChecked(h, checked)
-	case broken && (r.Verdict == Violation || r.Verdict == InternalError):
-		// The run fails anyway, and a client that reports impossible outcomes can make its history invalid.
-		r.Evidence = append(r.Evidence,
-			fmt.Sprintf("the history check gives %v: %s", checked.Verdict, checked.Evidence[0]))
-	case broken, r.Verdict == Assumption && checked.Verdict == checker.Violation:
-		first := "the run also has the result " + r.ID()
-		r.Failure = nil
-		r.Symptom = ""
-		r.setChecked(h, checked)
-		r.Evidence = append(r.Evidence, first)
-	}
-}
-
-// setChecked records the linearizability checker's verdict on history h.
-func (r *Result) setChecked(h *recorder.Recorder, checked *checker.Result) {
-	switch checked.Verdict {
-	case checker.Pass:
-		r.Verdict = Pass
-		return
-	case checker.Violation:
-		r.Verdict = Violation
-		r.Property = checked.Property
-	case checker.Invalid:
-		r.Verdict = Violation
-		r.Property = property.ValidHistory
-	case checker.Unknown:
-		r.Verdict = Unknown
-		r.Property = "history-steps"
-	default:
-		r.Verdict = InternalError
-		r.Property = string(checked.Verdict)
-	}
-
-	r.At = cmp.Or(trace.Time(checked.At), r.At)
-	r.Evidence = checked.Evidence
-	if len(checked.Witness) > 0 {
-		blamed := &h.History().Ops[checked.Witness[0]]
-		r.Step = cmp.Or(h.StepOf(blamed.Return), r.Step)
-	}
 }
 
 //go:generate go tool -modfile=../.ci/go.mod stringer -type=Verdict -linecomment

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"ticketing/checker"
+	"ticketing/checker/invariant"
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
@@ -25,7 +27,7 @@ import (
 )
 
 const (
-	// stepsAfterFailure bounds how long a run goes on after its first failure. Nearly all runs are shorter, but a
+	// stepsAfterFailure bounds how long a run goes on after a failure that counts. Nearly all runs are shorter, but a
 	// broken client may never become quiescent.
 	stepsAfterFailure = 4096
 	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
@@ -45,12 +47,15 @@ type Runner struct {
 	cluster   *cluster.Cluster
 	spare     *cluster.Cluster // target of the next copy; nil until Config.CloneEvery is used
 	history   recorder.Recorder
-	honest    recorder.Recorder // the history up to the step in which the server broke an assumption, if it did
 	effects   summary.EffectCounter
 	checker   *checker.Checker
 	source    choice.Seeded
 	probes    probe.Counts // hits of the current run
 	allProbes probe.Counts // hits of the finished runs since TakeProbes
+
+	// The history and the score up to the step in which the server broke an assumption, if it did.
+	honest      recorder.Recorder
+	honestScore invariant.Score
 
 	firstDeadlines deadlines // of the latest run
 }
@@ -77,7 +82,8 @@ func (r *Runner) Close() error {
 }
 
 // Spec returns what r runs when it is given s: the canonical form of s, with the client of r. It returns an error if s
-// is invalid, or names an unknown scenario or another client, or if the adapter is incomplete.
+// is invalid, names an unknown scenario, another client or a check that cannot apply to the client, or if the adapter
+// is incomplete.
 func (r *Runner) Spec(s Spec) (Spec, error) {
 	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
 	s, err := s.Canonical()
@@ -94,7 +100,23 @@ func (r *Runner) Spec(s Spec) (Spec, error) {
 		return s, fmt.Errorf("the runner has the client %q, not %q", own.ClientName(), s.ClientName())
 	}
 	s.Client, s.Driver = own.Client, own.Driver
-	return s, nil
+	return s, CheckApplicable(s.Checks, r.adapter)
+}
+
+// CheckApplicable returns an error if checks names a check that cannot apply to the clients of a. A group applies if
+// any of its members does.
+func CheckApplicable(checks spec.Checks, a *adapter.Adapter) error {
+	if checks == 0 {
+		return nil
+	}
+	if names := checks.Outside(^spec.CheckPolicy); names != nil && !a.Core {
+		return fmt.Errorf("the check %s applies only to the client core", names[0])
+	}
+	unobservable := invariant.Unobservable(a.Traits(&demux.Options{}))
+	if names := checks.Outside(^spec.Checks(unobservable)); names != nil {
+		return fmt.Errorf("the check %s needs a call that this client does not declare", names[0])
+	}
+	return nil
 }
 
 // TakeProbes returns the hits of every coverage probe since the last call, by name, including the probes with none.
@@ -130,7 +152,7 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	defer func() { r.cluster.SetTrace(nil) }()
 
 	r.probes = probe.Counts{}
-	failure := r.simulate(&params, &c)
+	failures := r.simulate(&params, &c)
 	r.allProbes.Add(&r.probes)
 	if c.Event != nil && c.EventsFrom <= r.cluster.Steps() {
 		r.cluster.TraceInFlight()
@@ -150,112 +172,121 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		Hash:     Hash(r.cluster.Hash()),
 		Steps:    r.cluster.Steps(),
 		FailFast: c.FailFast,
-		Score:    r.cluster.Score(),
+		Score:    r.score(c.Checks.Invariants()),
 	}
 	for f := range fault.All {
 		res.Injected[f] = !f.IsFamily() && r.probes.Hits(f.Probe()) > 0
 	}
-	if failure != nil {
-		res.setFailure(failure)
-	}
-	for _, f := range r.cluster.Failures() {
-		if isAssumption(f) {
-			break
-		}
-		res.addViolation(f.ID())
-	}
-	tested := r.checkSelfTest(&res)
-	r.checkEnding(&res, &params)
-	r.checkHistory(&res, tested)
+	r.conclude(&res, failures)
 	return res, nil
 }
 
-// serverCaught reports whether the invariants have found that the server broke an assumption.
-func (r *Runner) serverCaught() bool { return slices.ContainsFunc(r.cluster.Failures(), isAssumption) }
-
-// serverAtFault reports whether the server has broken an assumption, caught or not. Nothing can be demanded of the
-// client after that.
-func (r *Runner) serverAtFault() bool {
-	return r.cluster.ServerFault() != fault.None || r.serverCaught()
-}
-
-// checkSelfTest fails res if the invariants have missed a fault of the server. It reports whether the run has put them
-// to that test.
-func (r *Runner) checkSelfTest(res *Result) (tested bool) {
-	f := r.cluster.ServerFault()
-	switch {
-	case f == fault.None:
-		return false
-	case r.serverCaught():
-		return true
-	case len(res.Violations) > 0:
-		// A client that has broken a rule can make the fault legal. If it repeats an acquire that was denied, for
-		// example, the server may grant it.
-		return false
-	case !r.cluster.Quiescent() && !r.cluster.Overdue():
-		// The run was cut short, and a lease that never ends shows only when its time is up.
-		return false
+// score returns how the run exercised the selected invariants while the server kept its assumptions. It marks none as
+// broken, because that depends on which failures count.
+func (r *Runner) score(selected rule.Set) invariant.Score {
+	score := r.cluster.Score()
+	if r.cluster.ServerAtFault() {
+		score = r.honestScore
 	}
-	res.setFailure(&trace.Failure{Property: property.SelfTest, Notes: []string{
-		fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f),
-	}})
-	return true
+	score.Exercised &= selected
+	score.Broken = 0
+	return score
 }
 
-// checkEnding completes res if the run was stopped before it was quiescent.
-func (r *Runner) checkEnding(res *Result, p *cluster.Params) {
-	switch {
-	case r.cluster.Quiescent(), r.cluster.Halted(), r.serverAtFault():
-	case res.Steps < p.StepsMax && r.cluster.Overdue():
-		if known := res.addViolation(property.Quiescence); !known && res.Verdict == 0 {
-			res.setFailure(&trace.Failure{Property: property.Quiescence, Notes: r.cluster.PendingWork()})
-		}
-	case res.Verdict == 0:
-		res.Verdict = Unknown
-		res.Property = "steps"
-		res.Evidence = []string{"the simulation reached its step limit"}
-		fallthrough
-	default:
-		res.Incomplete = true
-	}
-}
-
-// checkHistory completes res with what the history shows, even if the run was cut short, and with the summary. The run
-// counts as a self-test if tested is set.
-func (r *Runner) checkHistory(res *Result, tested bool) {
+// conclude runs the checks that need the whole run, adds their failures to the given ones, and completes res.
+func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
 	r.history.Stop(r.cluster.Now())
-	h := r.history.History()
-	res.Ops = int64(len(h.Ops))
 	run := summary.Run{
-		Seed: res.Seed, Invariants: res.Checks.Invariants(), Score: res.Score, History: h, Probes: &r.probes,
-		Effects: r.effects.Effects, SelfTest: tested, Caught: r.serverCaught(),
+		Seed: res.Seed, Invariants: res.Checks.Invariants(), History: r.history.History(), Probes: &r.probes,
+		Effects: r.effects.Effects, Caught: slices.ContainsFunc(failures, isAssumption),
 	}
+	run.SelfTest = r.cluster.ServerFault() != fault.None && (run.Caught || r.mustCatchServer())
 
-	judged := &r.history
+	failures = slices.Concat(failures, r.checkSelfTest(&run, res.Scenario), r.checkEnding())
 	if res.Checks.Has(spec.CheckLinearizability) {
-		// The client answers only for the history up to the server's fault.
-		if r.serverAtFault() {
-			judged = &r.honest
-			run.Damaged = new(r.checker.Check(h))
-		}
-		run.Checked = new(r.checker.Check(judged.History()))
-		if known := res.addHistoryViolation(run.Checked); !known {
-			res.addChecked(judged, run.Checked)
-		}
-		// The linear pass and Porcupine have to agree about a damaged history too.
-		if run.Damaged != nil && run.Damaged.Verdict == checker.InternalError {
-			res.addChecked(&r.history, run.Damaged)
-		}
+		failures = append(failures, r.checkHistory(&run)...)
 	}
-	res.Verdict = cmp.Or(res.Verdict, Pass)
+	res.decide(failures)
+
+	run.Score = res.Score
+	res.Ops = int64(len(run.History.Ops))
 	res.Summary = summary.Of(&run)
-	res.Log = r.logOf(res, judged.History(), run.Checked)
+	res.Log = r.logOf(res)
 }
 
-// simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns the
-// first failure that is not known.
-func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
-	r.cluster.SkipInvariants(rule.Every &^ c.Checks.Invariants())
+// mustCatchServer reports whether a deliberate server fault was certain to show in this run.
+func (r *Runner) mustCatchServer() bool {
+	if r.cluster.Score().Broken.Has(rule.NoResend) {
+		return false // If a client repeats an acquire that was denied, the server may legally grant it.
+	}
+	return r.cluster.Quiescent() || r.cluster.Overdue() // A lease that never ends shows only when its time is up.
+}
+
+// checkSelfTest returns a failure if the invariants missed a deliberate server fault, or reported the assumption that
+// the scenario breaks although its fault was never injected.
+func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.Failure {
+	isDeclared := func(f *trace.Failure) bool { return scenario.Declares(scenarioName, f.Property) }
+	var note string
+	switch f := r.cluster.ServerFault(); {
+	case run.SelfTest && !run.Caught:
+		note = fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f)
+	case f == fault.None && slices.ContainsFunc(r.cluster.Failures(), isDeclared):
+		note = "an invariant reported a broken assumption, but no fault had made the server break one"
+	default:
+		return nil
+	}
+	return []*trace.Failure{{Property: property.SelfTest, Notes: []string{note}}}
+}
+
+// checkEnding returns a failure if the run was stopped before it was quiescent.
+func (r *Runner) checkEnding() []*trace.Failure {
+	switch c := r.cluster; {
+	case c.Quiescent(), c.Halted():
+		return nil
+	case c.Overdue() && c.Steps() < c.Params().StepsMax:
+		f := &trace.Failure{Property: property.Quiescence, Notes: c.PendingWork(), AfterServerFault: c.ServerAtFault()}
+		return []*trace.Failure{f}
+	}
+	return []*trace.Failure{{Property: property.StepLimit, Notes: []string{"the simulation reached its step limit"}}}
+}
+
+// checkHistory checks the history, even if the run was cut short, and stores the checker's results in run.
+func (r *Runner) checkHistory(run *summary.Run) []*trace.Failure {
+	whole, failures := r.checkRecorded(&r.history)
+	if !r.cluster.ServerAtFault() {
+		run.Checked = whole
+		return failures
+	}
+
+	// Only a separate check of the history before the server's fault can show which violations are the client's.
+	for _, f := range failures {
+		f.AfterServerFault = true
+	}
+	prefix, earlier := r.checkRecorded(&r.honest)
+	run.Checked, run.Damaged = prefix, whole
+	return append(earlier, failures...)
+}
+
+// checkRecorded checks one recorded history, and attributes each violation to a step and to clients.
+func (r *Runner) checkRecorded(recorded *recorder.Recorder) (*checker.Result, []*trace.Failure) {
+	h := recorded.History()
+	checked := r.checker.Check(h)
+	failures := HistoryFailures(&checked)
+	for i, v := range checked.Violations {
+		f := failures[i]
+		f.Step = recorded.StepOf(h.Ops[v.Witness[0]].Return)
+		for _, op := range v.Witness {
+			f.Clients = append(f.Clients, int16(h.Ops[op].Client))
+		}
+		slices.Sort(f.Clients)
+		f.Clients = slices.Compact(f.Clients)
+	}
+	return &checked, failures
+}
+
+// simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns all the
+// failures that it observed.
+func (r *Runner) simulate(p *cluster.Params, c *Config) []*trace.Failure {
 	r.cluster.SetWatch(r.Watch)
 	r.cluster.SetOnStep(r.OnStep)
 	r.cluster.KeepReads(c.keepReads)
@@ -265,9 +296,9 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 	r.cluster.Reset(p, c.Source)
 	r.firstDeadlines = r.cluster.Deadlines()
 
-	var failures []*trace.Failure // those that are not known
-	seen := 0                     // the number of all failures
-	honest := true                // the server has kept its assumptions so far
+	var first *trace.Failure // the first failure that counts
+	seen := 0                // the number of all failures
+	honest := true           // the server has kept its assumptions so far
 	states := map[string]int64{}
 	for more := true; more && r.cluster.Steps() < p.StepsMax && !r.cluster.Overdue(); {
 		if c.EventsFrom == r.cluster.Steps()+1 {
@@ -278,33 +309,28 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) (first *trace.Failure) {
 		}
 		more = r.cluster.Step()
 
-		if all := r.cluster.Failures(); len(all) > seen {
+		if all := r.cluster.Failures(); first == nil && len(all) > seen {
 			seen = len(all)
-			failures = slices.DeleteFunc(slices.Clone(all), func(f *trace.Failure) bool {
-				return c.Known.Accepts(f.ID())
-			})
+			first = Decisive(all, c.Spec)
 		}
-		if honest && (r.cluster.ServerFault() != fault.None || seen > 0 && r.serverCaught()) {
+		if honest && r.cluster.ServerAtFault() {
 			honest = false
 			r.honest.CopyFrom(&r.history)
 			r.honest.Stop(r.cluster.Now())
+			r.honestScore = r.cluster.Score()
 		}
 
 		switch {
-		case len(failures) > 0:
-			if first == nil {
-				first = new(*failures[0])
-				r.cluster.FreezeClientLogs()
+		case first != nil:
+			r.cluster.FreezeClientLogs()
+			more = more && !c.FailFast && r.cluster.Steps() < first.Step+stepsAfterFailure
+		case more && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
+			if f := r.continueOnCopy(); f != nil {
+				return append(slices.Clip(r.cluster.Failures()), f)
 			}
-			// A self-test goes on in any case, so that callers see the damage and Porcupine gets their history.
-			selfTest := r.cluster.ServerFault() != fault.None && isAssumption(first)
-			more = more && (!c.FailFast || selfTest) && r.cluster.Steps() < first.Step+stepsAfterFailure
-		case more && seen == 0 && c.CloneEvery > 0 && r.cluster.Steps()%c.CloneEvery == 0:
-			first = r.continueOnCopy()
-			more = first == nil
 		}
 	}
-	return first
+	return r.cluster.Failures()
 }
 
 func isAssumption(f *trace.Failure) bool { return rule.KindOf(f.Property) == rule.Assumption }
@@ -322,7 +348,7 @@ func (r *Runner) continueOnCopy() *trace.Failure {
 	clone.SetWatch(r.Watch)
 	clone.SetOnStep(r.OnStep)
 	if !original.CopyTo(clone) {
-		return original.Failure()
+		return nil // CopyTo has halted the run with a failure of the client.
 	}
 	clone.TakeLog(original)
 	clone.SetProbes(&r.probes)

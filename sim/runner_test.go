@@ -129,7 +129,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 
 			for _, id := range whole.Summary.Scorecard.With(summary.Broken) {
 				alone, _ := r.Run(seed, Config{Spec: Spec{Checks: spec.Checks(rule.SetOf(id))}})
-				require.Equal(t, id, alone.Property, "seed %d", seed)
+				require.NotZero(t, alone.Failure.Rules&rule.SetOf(id), "seed %d, %s", seed, id)
 				if alone.Steps == whole.Steps {
 					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)
 				}

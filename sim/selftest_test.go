@@ -9,6 +9,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
@@ -68,7 +69,6 @@ func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
 	}{
 		"invariants": {spec.CheckInvariants, denyRelease},
 		"history":    {spec.CheckLinearizability, denyRelease},
-		"panic":      {0, func([]demux.Effect) { panic("bug") }},
 	} {
 		for _, after := range []bool{false, true} {
 			var broken, misbehaved bool
@@ -95,7 +95,7 @@ func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
 				if misbehaved && res.Verdict == Assumption {
 					excused++
 				}
-				if res.Verdict == Violation && (broken || name == "panic") { // a panic ends the run before the fault
+				if res.Verdict == Violation && broken {
 					stands++
 				}
 			}
@@ -105,5 +105,64 @@ func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
 				require.Positive(t, stands, name)
 			}
 		}
+	}
+}
+
+// A fragile client has a bug that shows only once *triggered is true.
+type fragile struct {
+	*core.Client
+	triggered *bool
+	bug       string
+}
+
+func (c fragile) has(bug string) bool { return *c.triggered && c.bug == bug }
+
+func (c fragile) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	switch {
+	case c.has("panic"):
+		panic("bug")
+	case c.has("returns") && in.Kind == adapter.Acquire:
+		return nil, nil
+	}
+	return c.Client.Step(now, in)
+}
+
+func (c fragile) Deadline() trace.Time {
+	if c.has("quiescence") {
+		return 0
+	}
+	return c.Client.Deadline()
+}
+
+func (c fragile) Findings() []*trace.Failure {
+	if c.has("leak") {
+		return []*trace.Failure{{Property: "leak", Site: "sockets"}, {Property: "leak", Site: "goroutines"}}
+	}
+	return nil
+}
+
+func fragileRunner(bug string, triggered *bool) *Runner {
+	a := *core.Default
+	a.New = func() adapter.Client { return fragile{core.Default.New().(*core.Client), triggered, bug} }
+	return NewRunner(&a)
+}
+
+func TestServerFaultDoesNotExemptBugsInsideTheClient(t *testing.T) {
+	for _, bug := range []string{"panic", "returns", "quiescence", "leak"} {
+		var triggered bool
+		config := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
+		config.Event = func(e *trace.Event) {
+			triggered = triggered || e.Fault != fault.None && e.Fault.Row().Breaks != ""
+		}
+
+		r := fragileRunner(bug, &triggered)
+		found := false
+		for seed := uint64(0); seed < 200 && !found; seed++ {
+			triggered = false
+			res, err := r.Run(seed, config)
+			require.NoError(t, err)
+			found = res.Verdict == Violation && res.Property == bug
+		}
+		require.True(t, found, "no seed fails with %s", bug)
 	}
 }

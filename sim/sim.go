@@ -39,9 +39,8 @@ type Config struct {
 	// Spec need not name the client, which is that of the Runner.
 	Spec
 
-	// FailFast ends the run at its first failure, unless the server has broken an assumption on purpose.
-	// Otherwise it goes on for up to 4,096 steps, so that one broken rule hides no other in [Result.Score]. The
-	// verdict is the same either way.
+	// FailFast ends the run at the first failure that counts. Otherwise it goes on for up to 4,096 steps, so that one
+	// broken rule hides no other in [Result.Score].
 	FailFast bool
 	// Source replaces the seed as the source of all draws, if it is not nil. Replay and shrinking use it.
 	Source choice.Source

@@ -24,10 +24,9 @@ type Checker struct {
 	policy  bool          // it is checked
 	count   int           // how many clients the run has
 
-	server    serverMonitor
-	sabotaged bool `state:"unused: the self-test"` // a fault has made the server break an assumption on purpose
-	verdict   check.Verdict
-	clients   [trace.MaxClients]client
+	server  serverMonitor
+	found   check.Collector
+	clients [trace.MaxClients]client
 }
 
 // A client has the facts about one client, and the state of the checks on it.
@@ -42,7 +41,7 @@ func New() *Checker {
 	c := &Checker{}
 	for i := range c.clients {
 		c.clients[i].view = check.View{
-			Client: facts.Client{Config: &c.config, Server: &c.server, Index: int16(i)}, Verdict: &c.verdict,
+			Client: facts.Client{Config: &c.config, Server: &c.server, Index: int16(i)}, Found: &c.found,
 		}
 	}
 	return c
@@ -54,26 +53,30 @@ func (c *Checker) Reset(config Config) {
 		Nodes: config.Nodes, Addrs: config.Addrs, ClientPPM: config.ClientPPM, SecretSize: config.SecretSize,
 		KeyNames: config.KeyNames, Traits: config.Traits.WithDefaults(),
 	}
-	// Even a violation that is not reported stops the checks of what is under way, so skipping is not enough.
-	c.policy = config.Policy != nil && config.Skip&rule.OfPolicy != rule.OfPolicy
+	c.found = check.Collector{Checked: rule.OfContract, Score: Score{Unobservable: Unobservable(config.Traits)}}
+	c.policy = config.Policy != nil
 	if c.policy {
 		c.options = *config.Policy
+		c.found.Checked = rule.Every
 	}
 	c.count = config.Clients
 	c.server.reset(config)
-	c.sabotaged = false
 
-	c.verdict = check.Verdict{Skip: config.Skip}
-	if !config.Traits.Cancel {
-		c.verdict.Score.Unobservable |= rule.Cancel.Set()
-	}
-	if !config.Traits.Shutdown {
-		c.verdict.Score.Unobservable |= rule.Closes.Set()
-	}
 	for i := range c.count {
 		c.clients[i].view.Reset()
 		c.clients[i].resetChecks()
 	}
+}
+
+// Unobservable returns the invariants about calls that a client with these traits does not offer.
+func Unobservable(t trace.Traits) (rules rule.Set) {
+	if !t.Cancel {
+		rules |= rule.Cancel.Set()
+	}
+	if !t.Shutdown {
+		rules |= rule.Closes.Set()
+	}
+	return rules
 }
 
 func (cl *client) resetChecks() {
@@ -86,26 +89,24 @@ func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
 // Observe checks the next event, which needs to be valid only during the call.
 //
-// The client is not to blame for the consequences of a broken assumption. So once a fault has made the server break
-// one, only the server is checked. Once a broken assumption has been reported, nothing is checked any more.
+// The server is checked until its first failure. The clients are checked to the end, but they may not be to blame for
+// failures that are marked as [trace.Failure.AfterServerFault].
 func (c *Checker) Observe(e *trace.Event) {
-	if c.server.failure != nil {
-		return
+	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
+		c.found.ServerAtFault = true
 	}
 
 	// To the server's monitor, an event of a client only tells the time, which matters once a lease is overdue.
 	ofClient := e.Kind.OfClient()
-	if !ofClient || e.At > c.server.nextExpiry {
+	if c.server.failure == nil && (!ofClient || e.At > c.server.nextExpiry) {
 		c.server.observe(e)
 		if c.server.failure != nil {
-			c.verdict.Failures = append(slices.Clip(c.verdict.Failures), c.server.failure)
-			return
+			c.found.Failures = append(slices.Clip(c.found.Failures), c.server.failure)
+			c.found.ServerAtFault = true
 		}
 	}
 
-	c.sabotaged = c.sabotaged || e.Fault != fault.None && e.Fault.Row().Breaks != ""
 	switch {
-	case c.sabotaged:
 	case ofClient || strikesClient(e):
 		c.observeClient(&c.clients[e.Client], e)
 	case e.Kind == trace.RunEnded:
@@ -132,7 +133,8 @@ func strikesClient(e *trace.Event) bool {
 }
 
 // observeClient checks and records an event of a client. First come the checks of what the client has had to do before
-// the event. The contract goes before the policy, so that the policy reports only what the contract allows.
+// the event. The contract goes before the policy, so a mistake that breaks both is reported as
+// a contract violation first.
 func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	v := &cl.view
 	v.Event = e
@@ -175,9 +177,9 @@ func (c *Checker) endRun(cl *client, e *trace.Event) {
 	c.checkTimers(cl)
 }
 
-// Failures returns the violations so far, earliest first: at most one with each ID, and one broken assumption.
+// Failures returns the violations so far, earliest first, without repeats (see [trace.Failure.Repeats]).
 // The result stays valid after Reset. Callers must not modify it.
-func (c *Checker) Failures() []*trace.Failure { return c.verdict.Failures }
+func (c *Checker) Failures() []*trace.Failure { return c.found.Failures }
 
 // Unanswered returns how many requests a client has written, and got no reply to, on connections that have not ended.
 // The time that Observe takes grows with that number, so the caller should bound it.
@@ -189,18 +191,17 @@ func (c *Checker) DescribeDials(client int) []string {
 	return c.clients[client].view.DescribeDials(nil)
 }
 
-// Score returns what the trace has shown so far. Skipped invariants are neither exercised nor broken.
-func (c *Checker) Score() Score {
-	s := c.verdict.Score
-	s.Exercised &^= c.verdict.Skip
-	return s
-}
+// Score returns what the trace has shown so far.
+func (c *Checker) Score() Score { return c.found.Score }
+
+// ServerAtFault reports whether the server has broken an assumption, or a fault was injected to make it do so.
+func (c *Checker) ServerAtFault() bool { return c.found.ServerAtFault }
 
 // CopyFrom makes the checker equal to src. It reuses the receiver's memory.
 func (c *Checker) CopyFrom(src *Checker) {
 	c.config, c.options, c.policy, c.count = src.config, src.options, src.policy, src.count
 	c.server.copyFrom(&src.server)
-	c.sabotaged, c.verdict = src.sabotaged, src.verdict
+	c.found = src.found
 	for i := range c.count {
 		to, from := &c.clients[i], &src.clients[i]
 		to.view.CopyFrom(&from.view.Client)
@@ -218,7 +219,7 @@ func (c *Checker) CopyFrom(src *Checker) {
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	e := facts.Encoder{Dst: dst}
 	c.server.encode(now, &e)
-	e.Uints(uint64(c.verdict.Score.Broken))
+	e.Uints(uint64(c.found.Score.Broken))
 	for i := range c.count {
 		cl := &c.clients[i]
 		e = cl.view.Encoder(readings[i], e.Dst)

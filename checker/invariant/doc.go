@@ -16,8 +16,6 @@
 //
 //   - a situation that the run did not have, or in which the trace could not tell who was right. The [Score] counts
 //     those that were judged.
-//   - what follows once the server has broken an assumption, or the calls and connections that were open during an
-//     earlier violation.
 //   - whether the history is linearizable, which package checker decides, or whether the client's policy is good.
 //   - whether the vendor's server behaves as our model of it does.
 //

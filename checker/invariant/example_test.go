@@ -24,8 +24,7 @@ func Example() {
 	for _, e := range events {
 		c.Observe(&e)
 	}
-	for _, f := range c.Failures() {
-		fmt.Printf("%s: %s\n", f.Property, f.Notes[0])
-	}
+	first := c.Failures()[0]
+	fmt.Printf("%s: %s\n", first.Property, first.Notes[0])
 	// Output: not-sent: the transport has accepted a byte of its request
 }

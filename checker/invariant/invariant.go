@@ -3,7 +3,6 @@ package invariant
 import (
 	"ticketing/checker/internal/check"
 	"ticketing/client/demux"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -22,10 +21,9 @@ type Config struct {
 	KeyNames   []string   // the keys as callers spell them, for reports; it may be nil
 
 	Traits trace.Traits // what the clients declare about themselves
-	Skip   rule.Set     // invariants whose violations are not reported
 
 	// Policy has the options of the clients, with their defaults, if they are this module's core. They are then held to
-	// its policy too, unless Skip has all of that. For any other client it is nil.
+	// its policy too. If it is nil, only the contract is checked.
 	Policy *demux.Options
 }
 

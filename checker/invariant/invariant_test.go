@@ -72,7 +72,53 @@ func TestCorrectServersPass(t *testing.T) {
 func TestOneViolationHidesNoOther(t *testing.T) {
 	const script = "[sent], read B, timed-out, step, dial conn=2, read M conn=2, step, dial conn=3, read M conn=3, step"
 	require.Equal(t, "busy moved", broken(play(t, script)))
-	require.Equal(t, "moved", broken(play(t, "Skip=busy: "+script)))
+
+	const sameCall = "[sent], write A, sent A, step, not-sent"
+	require.Equal(t, "no-resend not-sent justified-failure", broken(play(t, sameCall)))
+}
+
+func TestFailureListsEveryRuleItViolates(t *testing.T) {
+	for script, want := range map[string]string{
+		"[sent], lose, not-sent":               "ends-sent not-sent",
+		"[sent], cancel, lose, not-sent":       "ends-sent not-sent cancel",
+		"[sent], lose, timed-out":              "match ends-sent",
+		"[sent], read M, timed-out":            "match moved",
+		"[two], read T owner=2, timed-out":     "match no-fifo justified-failure",
+		"[two], read T owner=2, busy op=6":     "match no-fifo values justified-failure",
+		"[releasing], read N, released":        "match values committed justified-failure",
+		"[two], read B owner=2, step":          "match no-fifo busy",
+		"[sent], read T, indeterminate":        "match values justified-failure",
+		"[sent], read L, indeterminate":        "notice justified-failure",
+		"[sent], read L, hang up":              "notice justified-close",
+		"[sent], read B, write A":              "busy no-resend",
+		"[releasing], [freed], lose, released": "match close-proves-nothing",
+		"acquire, step, cancel, indeterminate": "not-sent cancel",
+		"[sent], lose, cancelled":              "cancel justified-failure",
+		"[ready], read L, dial conn=2 node=-1": "moved notice",
+
+		"[ready], acquire, cancel, not-sent, write A op=0, sent A":                         "not-sent cancel",
+		"[ready], read L, step, read E word=not_active, hang up, step, dial conn=2 at=9ms": "notice backoff",
+	} {
+		var ids []string
+		for i := range play(t, script).Failures()[0].Rules.All {
+			ids = append(ids, i.String())
+		}
+		require.Equal(t, want, strings.Join(ids, " "), script)
+	}
+}
+
+func TestPolicyRuleIsBrokenUnderAnotherName(t *testing.T) {
+	for script, want := range map[string]rule.Invariant{
+		"[ready], acquire lease=1500, write A":         rule.Seconds,
+		"dial, open, challenge, wrong digest":          rule.Handshake,
+		"acquire, dial, step, not-sent cause=deadline": rule.Deadline,
+		"acquire, dial, step, hang up at=1ms":          rule.Deadline,
+		"[sent], hang up at=1500ms":                    rule.Overdue,
+		"close, closed, step, dial":                    rule.ShutDown,
+	} {
+		require.True(t, play(t, "Core: "+script).Score().Broken.Has(want), script)
+		require.False(t, play(t, script).Score().Broken.Has(want), script)
+	}
 }
 
 func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
@@ -117,22 +163,14 @@ func TestEvaluationsNeedAChanceToFail(t *testing.T) {
 
 // Without the policy, the core is a client like any other.
 func TestPolicyCanBeLeftOut(t *testing.T) {
-	config, all := parse(t, "Core: [ready], acquire, write A wait=2000, step")
-	c := New()
-	for skip, want := range map[rule.Set]string{0: "seconds", rule.OfContract: "seconds", rule.OfPolicy: ""} {
-		config.Skip = skip
-		c.Reset(config)
-		feed(c, all)
-		require.Equal(t, want, broken(c))
-	}
+	const script = "[ready], acquire, write A wait=2000, step"
+	require.Equal(t, "seconds", broken(play(t, "Core: "+script)))
+	require.Empty(t, broken(play(t, script)))
 }
 
-// The checks change no fact, unless they report a violation.
+// The checks change no fact, even when they report a violation.
 func TestChecksOnlyReadTheFacts(t *testing.T) {
 	for _, example := range examples(t) {
-		if example.broken != "" {
-			continue
-		}
 		config, all := parse(t, example.script)
 		checked, bare := New(), New()
 		checked.Reset(config)

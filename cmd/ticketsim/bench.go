@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"ticketing/sim"
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -90,13 +89,5 @@ func benchError(err error) error {
 	if err := sweep.Untestable(&failed.Result); err != nil {
 		return err
 	}
-
-	s := statusInternal
-	switch failed.Result.Verdict {
-	case sim.Violation:
-		s = statusViolation
-	case sim.Unknown:
-		s = statusUnknown
-	}
-	return exitWith(s, "%v; see: %s", err, report.ResultCommand(&failed.Result))
+	return verdictError(failed.Result.Verdict, fmt.Sprintf("%v; see: %s", err, report.ResultCommand(&failed.Result)))
 }

@@ -13,6 +13,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/trace"
+	"ticketing/sim"
 	"ticketing/sim/tool/report"
 )
 
@@ -145,17 +146,16 @@ func whyVacuous(h *model.History) string {
 
 // historyError returns an error with the exit status for v, or nil for a Pass.
 func historyError(name string, v *checker.Result) error {
-	switch v.Verdict {
-	case checker.Violation:
-		return exitWith(statusViolation, "%s: violation of %s", name, v.Property)
-	case checker.InternalError:
-		return exitWith(statusInternal, "%s: internal error: the linear pass and Porcupine disagree", name)
-	case checker.Unknown:
-		return exitWith(statusUnknown, "%s: %s", name, v.Evidence[0])
-	case checker.Invalid:
-		return exitWith(statusUsage, "%s: %s", name, v.Evidence[0])
+	f := sim.Decisive(sim.HistoryFailures(v), sim.Spec{})
+	switch {
+	case f == nil:
+		return nil
+	case v.Verdict == checker.Invalid: // Unlike in a simulation, the history is input and the client is not to blame.
+		return exitWith(statusUsage, "%s: %s", name, f.Notes[0])
+	case v.Verdict == checker.Violation:
+		return exitWith(statusViolation, "%s: violation of %s", name, f.Property)
 	}
-	return nil
+	return verdictError(sim.VerdictOf(f), name+": "+f.Notes[0])
 }
 
 // print writes and flushes a verdict, because the next file may take long. Write errors are reported on exit.

@@ -3,6 +3,8 @@ package trace
 import (
 	"bytes"
 	"strings"
+
+	"ticketing/model/rule"
 )
 
 // A Failure is the violation of a property in one run. Terminal output, reports and pages are all rendered from it.
@@ -12,6 +14,12 @@ type Failure struct {
 	Property string `json:"property"` // ID of the violated property
 	At       Time   `json:"at_ns"`    // simulated time at which the failure was detected
 	Step     int64  `json:"step"`     // step in which the failure was detected
+
+	// Rules contains every invariant that the failure violates, of which Property is the most specific. It is empty
+	// unless the invariant checker reported the failure against a client.
+	Rules rule.Set `json:"-"`
+	// AfterServerFault is true if the server had already broken an assumption when the failure was detected.
+	AfterServerFault bool `json:"-"`
 
 	// Event is the event that violates the invariant. If the client failed to react, it is the event that required the
 	// reaction, and may be older than Step.

@@ -22,6 +22,17 @@ func (f *Failure) Symptom() string {
 	return JoinID(f.Event.class(), f.Related.String())
 }
 
+// Repeats reports whether f has the same ID as an earlier failure, and violates no further invariant.
+func (f *Failure) Repeats(earlier *Failure) bool {
+	if f.Property != earlier.Property || f.Related != earlier.Related || f.Rules&^earlier.Rules != 0 {
+		return false
+	}
+	// An omission is reported in every step for as long as it lasts, so avoid building the IDs where possible.
+	a, b := &f.Event, &earlier.Event
+	identical := f.Site == earlier.Site && a.Kind == b.Kind && a.Frame == b.Frame && a.Outcome == b.Outcome
+	return identical || f.Symptom() == earlier.Symptom()
+}
+
 // JoinID returns head and tail with an [IDSeparator] between them, or just head if tail is empty.
 func JoinID(head, tail string) string { return strings.TrimSuffix(head+IDSeparator+tail, IDSeparator) }
 

@@ -28,9 +28,9 @@ func InterfaceViolation(text string) *trace.Failure {
 
 // A SelfChecker is a Client that checks its own internals, for example its tables for leaks.
 type SelfChecker interface {
-	// Finding returns the first failure since Start, or nil. The simulator asks after every Step, and adds the time and
-	// the step. Unlike an error of Step, a finding does not end the run.
-	Finding() *trace.Failure
+	// Findings returns the failures that the latest Start or Step found, even if that call failed. The simulator adds
+	// the time and the step, and ignores repeats. Unlike an error from Step, a finding does not end the run.
+	Findings() []*trace.Failure
 }
 
 // A Logger is a Client that has a log, such as what it prints. Reports show the log, and no check or hash sees it.

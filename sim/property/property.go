@@ -29,6 +29,15 @@ const (
 	AdapterError   = "adapter-error"   // the client could not be tested
 )
 
+// The IDs of the limits that leave the verdict unknown. They are not among [All].
+const (
+	StepLimit    = "steps"         // the simulation reached its step limit
+	HistoryLimit = "history-steps" // Porcupine ran out of its budget
+)
+
+// CheckersDisagree is the ID of the internal error in which the linear pass and Porcupine disagree about a history.
+const CheckersDisagree = string(checker.InternalError)
+
 // All returns every property: those of the simulator, of package rule, and of the linearizability checker.
 func All() []checker.Property {
 	all := slices.Clone(ofSimulator)
@@ -57,6 +66,12 @@ func Find(id string) (checker.Property, bool) {
 		}
 	}
 	return checker.Property{}, false
+}
+
+// OfHistory reports whether the linearizability checker reports this property, which it does at the end of a run.
+func OfHistory(id string) bool {
+	hasID := func(p checker.Property) bool { return p.ID == id }
+	return id == ValidHistory || slices.ContainsFunc(checker.Properties, hasID)
 }
 
 // NeedsRepeat reports whether a property is about several runs, so that checking it takes sim.Config.Repeat.

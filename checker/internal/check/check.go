@@ -18,36 +18,36 @@ type Score struct {
 	Broken       rule.Set // a subset of Exercised
 	Unobservable rule.Set // those that the client's API leaves no way to break
 
-	// Evaluations counts how often each invariant of the contract was judged. It leaves out the cases in which the
-	// trace cannot tell who is right.
+	// Evaluations counts how often the client obeyed each invariant of the contract. It leaves out the cases in which
+	// the trace cannot tell who is right.
 	Evaluations [rule.NumContract]uint32
-	// BrokenAt has the time of the latest violation of each, or 0 if there was none.
-	BrokenAt [rule.NumContract]trace.Time
 }
 
-// A Verdict collects what the checks find in one run, for all its clients.
-type Verdict struct {
-	Skip     rule.Set         `state:"config"` // the invariants whose violations are not reported
+// A Collector collects what the checks find in one run, for all its clients. It does not decide which failures count.
+type Collector struct {
+	Checked  rule.Set         `state:"config"` // the invariants that apply to these clients
 	Failures []*trace.Failure `state:"report"` // shared between copies, and so never changed in place
-	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations BrokenAt"`
+	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations"`
+
+	ServerAtFault bool `state:"unused: the self-test"` // the server broke an assumption, on purpose or not
 }
 
 // A View is what a check sees of one client: an event, and the facts as they were before it.
 type View struct {
 	facts.Client
-	Event   *trace.Event `state:"scratch"`
-	Verdict *Verdict     `state:"own"`
+	Event *trace.Event `state:"scratch"`
+	Found *Collector   `state:"own"`
 }
 
 // Count adds an evaluation of i, an invariant of the contract, in which the client has done right.
 func (v *View) Count(i rule.Invariant) {
-	v.Verdict.Score.Evaluations[i]++
+	v.Found.Score.Evaluations[i]++
 	v.Exercise(i)
 }
 
 // Exercise notes that the client has met the situation that i is about, and so has had a chance to break it. It is for
 // the invariants of the policy, whose evaluations are not counted.
-func (v *View) Exercise(i rule.Invariant) { v.Verdict.Score.Exercised |= i.Set() }
+func (v *View) Exercise(i rule.Invariant) { v.Found.Score.Exercised |= i.Set() }
 
 // IsRoutine reports whether the current event is a timer, the end of a step, or the progress of a read or a write. Most
 // events are. A check can skip them if it looks only at calls, at the content of frames, and at dials and closes.
@@ -80,7 +80,14 @@ func (v *View) WhyUnwritten(note string) string {
 
 // Fail reports that the current event violates invariant i. earlier is the event that the current one contradicts.
 func (v *View) Fail(i rule.Invariant, earlier facts.Mark, format string, args ...any) {
-	v.Report(i, NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...)), earlier.Step)
+	v.FailAll(i, 0, earlier, format, args...)
+}
+
+// FailAll is like Fail, for a mistake that also violates other invariants. The failure is named after i.
+func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.Mark, format string, args ...any) {
+	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
+	f.Rules = others
+	v.Report(i, f, earlier.Step)
 }
 
 // FailFor is like Fail, for a note that names a call to which neither event belongs.
@@ -94,34 +101,39 @@ func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.Mark, f
 // reaction. related is a second event for the report, such as the call that had to return. Its kind becomes a part of
 // the failure's ID.
 func (v *View) Omit(i rule.Invariant, cause *trace.Event, related facts.Mark, format string, args ...any) {
-	f := NewFailure(cause, i.String(), related.Kind, fmt.Sprintf(format, args...))
+	v.OmitAll(i, 0, cause, related, fmt.Sprintf(format, args...))
+}
+
+// OmitAll is like Omit, for an omission that also violates other invariants. The failure is named after i.
+func (v *View) OmitAll(i rule.Invariant, others rule.Set, cause *trace.Event, related facts.Mark, note string) {
+	f := NewFailure(cause, i.String(), related.Kind, note)
+	f.Rules = others
 	f.Omission = true
 	v.Report(i, f, related.Step)
 }
 
-// Report records f as a violation of invariant i, and taints what is under way. Of several failures with the same
-// [trace.Failure.ID] it keeps the first, but the Score counts them all.
+// Report records f as a violation of invariant i, unless it repeats an earlier failure. It has no effect on any other
+// check, so a violation that the user accepts or did not select cannot hide one that counts.
 func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
-	v.Taint()
-	verdict := v.Verdict
-	if verdict.Skip.Has(i) {
+	found := v.Found
+	f.Rules |= i.Set()
+	if i == rule.Closes {
+		f.Rules |= rule.ShutDown.Set() // The policy on Close includes the whole guarantee.
+	}
+	f.Rules &= found.Checked
+	if slices.ContainsFunc(found.Failures, f.Repeats) {
 		return
 	}
 
-	verdict.Score.Exercised |= i.Set()
-	verdict.Score.Broken |= i.Set()
-	if rule.OfContract.Has(i) {
-		verdict.Score.Evaluations[i]++
-		verdict.Score.BrokenAt[i] = v.Event.At
-	}
 	f.At = v.Event.At
 	f.Step = v.Event.Step
 	f.RelatedStep = relatedStep
 	f.Clients = []int16{v.Index}
-	if !slices.ContainsFunc(verdict.Failures, func(g *trace.Failure) bool { return g.ID() == f.ID() }) {
-		v.addCircumstances(i, f)
-		verdict.Failures = append(slices.Clip(verdict.Failures), f)
-	}
+	f.AfterServerFault = found.ServerAtFault
+	v.addCircumstances(i, f)
+	found.Failures = append(slices.Clip(found.Failures), f)
+	found.Score.Exercised |= f.Rules
+	found.Score.Broken |= f.Rules
 }
 
 // addCircumstances adds to f, a violation of i, what else the trace has shown that may bear on it. A check sees only

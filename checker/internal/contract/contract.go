@@ -53,8 +53,8 @@ type Checks struct {
 	delay       delay
 }
 
-// Observe checks an event of the client. A violation taints what is under way, so of two checks that would report the
-// same mistake, the more specific comes first.
+// Observe checks an event of the client. Reports lead with the first failure, so of two checks that detect the same
+// mistake, the more specific comes first.
 func (k *Checks) Observe(v *check.View) {
 	d := &k.disturbance
 	d.update(v)
@@ -79,7 +79,7 @@ func (k *Checks) Observe(v *check.View) {
 		checkTerms(v)
 		checkRelease(v)
 	case trace.DialStarted:
-		checkAddress(v)
+		checkAddress(v, &k.hint)
 		checkNoDialAfterClose(v)
 	case trace.ConnClosed:
 		checkNeedlessClose(v, d)

@@ -13,10 +13,15 @@ import (
 // connection at a time. In a pool, the dial may be for any other place.
 
 // checkAddress forbids dialing an address that is not configured. The client can have got it only from an M or L.
-func checkAddress(v *check.View) {
-	if v.Event.Node == trace.None {
-		v.Fail(rule.Moved, facts.MarkOfKind(trace.ReplyRead), "that address is not configured")
+func checkAddress(v *check.View, latest *hint) {
+	if v.Event.Node != trace.None {
+		return
 	}
+	var others rule.Set
+	if latest.frame.Frame == wire.OpNotice {
+		others = rule.Notice.Set()
+	}
+	v.FailAll(rule.Moved, others, facts.MarkOfKind(trace.ReplyRead), "that address is not configured")
 }
 
 // mayDialForOther reports whether the dial in the current event may have been decided before the latest frame was read,
@@ -34,6 +39,8 @@ type hint struct {
 	addr  int        `state:"report"` // the index of the address by which the frame has named the node
 	frame facts.Mark `state:"neutral: its kind of frame is encoded"`
 	at    facts.Moment
+
+	others rule.Set `state:"report"` // the further rules that require the client to keep the hint
 }
 
 func (k *hint) observe(v *check.View, d *disturbance) {
@@ -48,6 +55,8 @@ func (k *hint) observe(v *check.View, d *disturbance) {
 		served := !d.troubled || v.Conn.Proven && v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v)
 		given := served && v.Request == nil && node != trace.None && node != v.Conn.Node
 		*k = hint{given: given, node: node, addr: v.AddrNamedBy(e), frame: facts.MarkOf(e), at: v.Now()}
+	case e.Kind == trace.ReplyRead && k.given && keepsHint(e):
+		k.others = rule.Backoff.Set()
 	case e.Kind == trace.DialStarted && k.given:
 		k.given = false
 		k.checkDial(v)
@@ -57,7 +66,7 @@ func (k *hint) observe(v *check.View, d *disturbance) {
 // isVoidedBy reports whether the current event leaves open what the client does with the hint.
 func (k *hint) isVoidedBy(v *check.View, d *disturbance) bool {
 	switch e := v.Event; {
-	case v.MayHavePassed(k.at, v.Traits.ShortestTimeout) || v.IsTaintedSince(k.at):
+	case v.MayHavePassed(k.at, v.Traits.ShortestTimeout):
 		return true
 	case d.fresh && !v.HasReacted(k.at):
 		return true // The client may give up the connection before it reads the hint.
@@ -87,7 +96,7 @@ func (k *hint) checkDial(v *check.View) {
 	if v.Event.Node == k.node {
 		v.Count(tested)
 	} else {
-		v.Fail(tested, k.frame, "%s", v.HintText(k.frame, k.addr))
+		v.FailAll(tested, k.others, k.frame, "%s", v.HintText(k.frame, k.addr))
 	}
 }
 
@@ -181,7 +190,7 @@ func (k *pace) observe(v *check.View) {
 func checkRetry(v *check.View) {
 	call := v.Call
 	if call != nil && v.RejectionsInARow(call) > trace.MaxNodes && !call.Tainted && !v.IsShared(call) {
-		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply,
+		v.FailAll(facts.MostSpecific(call.ReplyRules), rule.Paced.Set(), call.Reply,
 			"the call was rejected %d times in a row, and sent again without a pause", v.RejectionsInARow(call))
 	}
 }

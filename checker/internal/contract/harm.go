@@ -24,10 +24,10 @@ func checkFailure(v *check.View, d *disturbance) {
 	case hasResult(v):
 		v.Count(rule.JustifiedFailure)
 	case call.Stage == facts.Answered && !v.IsTimerDue():
-		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply,
+		v.FailAll(facts.MostSpecific(call.ReplyRules), call.ReplyRules|rule.JustifiedFailure.Set(), call.Reply,
 			"that ignores %v, and no cancel, timer, Close or new failure has raced with that", call.Reply)
 	case call.Stage != facts.Queued && reactsToInputOn(v, call.Conn):
-		v.Fail(v.Input.Rule, v.Input.Mark, "%v is no reason to give it up, and %s", v.Input.Mark, nothingWrong(v))
+		failOverreaction(v, rule.JustifiedFailure, "give it up")
 	case call.Stage != facts.Queued:
 		v.Fail(rule.JustifiedFailure, facts.MarkOfKind(trace.FrameWritten), "its connection works, and %s",
 			nothingWrong(v))
@@ -35,6 +35,14 @@ func checkFailure(v *check.View, d *disturbance) {
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
 			subjectText(v, call), roomText(v, len(v.Calls)-1), nothingWrong(v))
 	}
+}
+
+// failOverreaction reports a harmful reaction to a harmless input, which violates both the given guarantee and the
+// rules for that input.
+func failOverreaction(v *check.View, guarantee rule.Invariant, reaction string) {
+	in := &v.Input
+	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.Mark,
+		"%v is no reason to %s, and %s", in.Mark, reaction, nothingWrong(v))
 }
 
 // reactsToInputOn reports whether the client can only be reacting to an input on conn, and not to a timer.
@@ -83,7 +91,7 @@ func checkNeedlessClose(v *check.View, d *disturbance) {
 	switch {
 	case call == nil:
 	case reactsToInputOn(v, v.Conn.ID):
-		v.Fail(v.Input.Rule, v.Input.Mark, "%v is no reason to close it, and %s", v.Input.Mark, nothingWrong(v))
+		failOverreaction(v, rule.JustifiedClose, "close it")
 	default:
 		v.FailFor(call, rule.JustifiedClose, v.Conn.Dial, "the %s needs it, and %s", v.CallText(call), nothingWrong(v))
 	}
@@ -166,8 +174,13 @@ func (k *delay) encode(e *facts.Encoder) { e.Uints(uint64(k.late)) }
 
 // omitReaction reports that the client has not reacted to cause within its slack; see [check.View.Omit].
 func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, related facts.Mark, note string) {
-	if v.HasSlack() {
-		note += " (its slack is " + trace.Span(v.Traits.Slack) + ")"
+	v.Omit(i, cause, related, "%s%s", note, slackText(v))
+}
+
+// slackText returns the end of a note about a missing reaction, or "" if the client has no slack.
+func slackText(v *check.View) string {
+	if !v.HasSlack() {
+		return ""
 	}
-	v.Omit(i, cause, related, "%s", note)
+	return " (its slack is " + trace.Span(v.Traits.Slack) + ")"
 }

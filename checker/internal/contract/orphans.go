@@ -113,7 +113,7 @@ func (k *orphans) updateOwed(v *check.View, d *disturbance) {
 func isLetOff(v *check.View, d *disturbance, o *orphan) bool {
 	e := v.Event
 	switch {
-	case v.Shutdown.Called || v.IsTaintedSince(o.arrivedAt):
+	case v.Shutdown.Called:
 		return true
 	case e.Kind == trace.ReplyRead && facts.IsResult(e.Frame) && facts.ReleaseOf(e) == o.Name:
 		return true // The release is answered, or the grant has come again and may be in use.
@@ -170,8 +170,8 @@ func (k *orphans) check(v *check.View) {
 			if o.missed {
 				note += ", although it writes a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
 			}
-			v.Omit(broken, v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
-				"no caller gets this grant, and %s", note)
+			v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
+				"no caller gets this grant, and "+note)
 		}
 		k.owed = facts.Remove(k.owed, o)
 	}
@@ -194,7 +194,6 @@ func (o *orphan) updateMissed(v *check.View) {
 // has broken none.
 func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 	switch {
-	case v.IsTaintedSince(o.arrivedAt):
 	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):
 		if o.tried {
 			return rule.Lane, "its release has had no result, and the client does not repeat it"

@@ -157,7 +157,7 @@ func (k *standstill) check(v *check.View) {
 	if k.call.Kind == trace.Nothing || k.op != 0 || !v.HasPassed(k.ended, limit) {
 		return
 	}
-	if !v.Shutdown.Called && !v.IsTaintedSince(k.since) && len(v.Requests) == 0 {
+	if !v.Shutdown.Called && len(v.Requests) == 0 {
 		v.Omit(rule.Progress, v.EventOf(&k.call), facts.MarkOfKind(trace.DialStarted),
 			"the call fails unsent, and the client neither dials nor writes a request for more than %s, three times "+
 				"its longest timeout", trace.Span(3*limit))

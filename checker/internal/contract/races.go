@@ -69,7 +69,7 @@ func (k *racedGrant) check(v *check.View) {
 	if !k.owed {
 		return
 	}
-	if v.Shutdown.Called || v.IsTaintedSince(k.at) {
+	if v.Shutdown.Called {
 		k.owed = false
 		return
 	}

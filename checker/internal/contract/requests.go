@@ -26,7 +26,7 @@ func checkWellFormed(v *check.View) {
 	opened := facts.MarkOfKind(trace.ConnOpened)
 	switch {
 	case e.WrongDigest && !v.Conn.Challenged:
-		v.Fail(rule.Fatal, opened, "the connection has not delivered its challenge yet")
+		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "the connection has not delivered its challenge yet")
 	case e.WrongDigest:
 		note := fmt.Sprintf("that is not the digest for the challenge of this connection and a secret of %d bytes",
 			v.SecretSize)
@@ -35,7 +35,7 @@ func checkWellFormed(v *check.View) {
 		} else {
 			note += " (see client/PROTOCOL.md)"
 		}
-		v.Fail(rule.Fatal, opened, "%s", note)
+		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "%s", note)
 	case e.Offset > 0 && v.HasTextFrames(): // The digest is at offset 0, and only requests follow it.
 		v.Fail(rule.Fatal, opened, "that is no valid request: %s", requestFlaw(e.Word))
 	default:
@@ -58,11 +58,14 @@ func requestFlaw(data []byte) string {
 
 // checkAcquireWanted forbids the frame of an acquire that the client has had to refuse from the start.
 func checkAcquireWanted(v *check.View) {
-	switch call := v.Call; {
-	case v.Event.Frame != wire.OpAcquire || call == nil || call.Tainted:
-	case call.DoneBefore:
+	call := v.Call
+	if v.Event.Frame != wire.OpAcquire || call == nil || call.Tainted {
+		return
+	}
+	if call.DoneBefore {
 		v.Fail(rule.Cancel, call.Called, "its context was done before the call, so it must not be sent")
-	case isAfterClose(v, call):
+	}
+	if isAfterClose(v, call) {
 		v.Fail(rule.Closes, v.Shutdown.Call, "the %s was called after Close, and has to be refused", v.CallText(call))
 	}
 }
@@ -82,8 +85,8 @@ func compareTerms(v *check.View, call *facts.Call) (same bool) {
 		v.Fail(rule.Terms, call.Called, "the caller asked for %s, and the frame names %s",
 			keyText(v, int16(call.Key)), lockText(v))
 	case !acceptsLease(call, e.Lease):
-		v.Fail(rule.Terms, call.Called, "the caller asked for a lease of %s, and the frame says %d ms",
-			trace.Span(call.Lease), e.Lease)
+		v.FailAll(rule.Terms, rule.Seconds.Set(), call.Called,
+			"the caller asked for a lease of %s, and the frame says %d ms", trace.Span(call.Lease), e.Lease)
 	case e.Wait == 0 && !v.HasTryLock():
 		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, and the frame says 0, which waits forever",
 			trace.Span(call.Wait))

@@ -17,7 +17,8 @@ import (
 func hasResult(v *check.View) bool {
 	switch outcome := v.Event.Outcome; outcome {
 	case trace.Expired: // It does not say whether the server or the client's own timer has ended the wait.
-		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeUnmatched(v.Event)
+		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeUnmatched(v.Event) ||
+			v.Call.Sent && v.MayHaveUnparsedReply(v.Call)
 	case trace.NotSent, trace.Refused:
 		return false
 	default:
@@ -33,8 +34,20 @@ func checkResult(v *check.View, d *disturbance) {
 	case call.Reply.Carries(e):
 		countReply(v, d)
 	case !v.MayTakeUnmatched(e) && !mayReuseResult(v):
-		failMismatch(v)
+		failMismatch(v, guaranteesOfResult(v, d))
 	}
+}
+
+// guaranteesOfResult returns the guarantees that the returning call violates, given that its result is not its reply's.
+func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
+	call := v.Call
+	if d.isUndisturbed(v, call) || d.hasUnracedReply(v, call) {
+		rules |= rule.JustifiedFailure.Set()
+	}
+	if call.Release && !v.MayBeForged(call) && v.GrantOf(call.Name).Freed != (v.Event.Outcome == trace.Released) {
+		rules |= rule.Committed.Set()
+	}
+	return rules
 }
 
 // mayReuseResult reports whether the call that returns may have its result from another release of the same grant.
@@ -63,9 +76,9 @@ func countReply(v *check.View, d *disturbance) {
 	}
 }
 
-// failMismatch reports that a call returns a result which no reply to it has had. It blames the rule that best explains
-// where the client has got that result from.
-func failMismatch(v *check.View) {
+// failMismatch reports that a call returns a result which no reply to it has had. The failure is named after the rule
+// that best explains where the result came from. others contains further rules that the result violates.
+func failMismatch(v *check.View, others rule.Set) {
 	call, in := v.Call, &v.Input
 	conn := v.FindConn(call.Conn)
 	elsewhere := ""
@@ -73,25 +86,43 @@ func failMismatch(v *check.View) {
 		elsewhere = otherConnText(call, in.Conn)
 	}
 
+	others |= rule.Match.Set() | doubtRules(call)
+	if call.Release && call.Lost && call.Stage != facts.Answered {
+		others |= rule.CloseProvesNothing.Set()
+	}
+
 	switch {
 	case call.Stage == facts.Answered:
-		v.Fail(facts.MostSpecific(call.ReplyRules), call.Reply, "that contradicts %v", call.Reply)
+		v.FailAll(facts.MostSpecific(call.ReplyRules), others|call.ReplyRules, call.Reply,
+			"that contradicts %v", call.Reply)
+	case v.MayHaveUnparsedReply(call): // The result may well be the right one, so match is not proven broken.
+		v.FailAll(rule.Fatal, doubtRules(call), conn.BadFrame,
+			"nothing counts as a reply from %v on%s", conn.BadFrame, elsewhere)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
 		// An unmatched reply is left to the cases below, since the client may have taken that very reply for its own.
-		v.Fail(conn.FatalRule, conn.Fatal, "nothing counts as a reply from %v on%s", conn.Fatal, elsewhere)
+		v.FailAll(conn.FatalRule, others, conn.Fatal, "nothing counts as a reply from %v on%s", conn.Fatal, elsewhere)
 	case in.Answered && call.Conn == in.Conn:
-		v.Fail(rule.NoFIFO, in.Mark, "%v answers another request", in.Mark)
+		v.FailAll(rule.NoFIFO, others, in.Mark, "%v answers another request", in.Mark)
 	case call.Lost:
 		broken := rule.EndsSent
 		if call.Release {
 			broken = rule.CloseProvesNothing
 		}
-		v.Fail(broken, facts.MarkOfKind(trace.FrameSent), "its connection ended without a reply to it%s", elsewhere)
-	case in.Kind == trace.ReplyRead:
-		v.Fail(in.Rule, in.Mark, "%v does not answer its request%s", in.Mark, cmp.Or(elsewhere, differenceText(v)))
+		v.FailAll(broken, others, facts.MarkOfKind(trace.FrameSent),
+			"its connection ended without a reply to it%s", elsewhere)
+	case mayMistakeFrame(v):
+		v.FailAll(facts.MostSpecific(in.Rules), others, in.Mark,
+			"%v does not answer its request%s", in.Mark, cmp.Or(elsewhere, differenceText(v)))
 	default:
-		v.Fail(rule.Match, facts.MarkOfKind(trace.FrameWritten), "no reply to it has arrived")
+		v.FailAll(rule.Match, others, facts.MarkOfKind(trace.FrameWritten), "no reply to it has arrived")
 	}
+}
+
+// mayMistakeFrame reports whether the frame that was just read is the best explanation for the outcome in the current
+// event. A redirect or an error is not if the call's wait is over anyway.
+func mayMistakeFrame(v *check.View) bool {
+	waitIsOver := !v.Call.Release && v.MayHavePassed(v.Call.Start, v.Call.Wait)
+	return v.Input.Kind == trace.ReplyRead && (facts.IsResult(v.Input.Frame) || !waitIsOver)
 }
 
 // differenceText returns the end of a note that says how the reply that has just been read differs from the request of
@@ -129,7 +160,7 @@ func otherConnText(call *facts.Call, reply trace.ConnID) string {
 func checkCommitted(v *check.View, d *disturbance) {
 	e, call := v.Event, v.Call
 	claimsNothing := e.Outcome.InDoubt() || e.Outcome == trace.Declined || call.Release && e.Outcome == trace.NotSent
-	if claimsNothing || v.MayBeForged(call) || v.MayTakeUnmatched(e) {
+	if claimsNothing || v.MayBeForged(call) || v.MayTakeUnmatched(e) || hasResult(v) && v.MayHaveUnparsedReply(call) {
 		return
 	}
 	v.Count(rule.Committed)

@@ -64,7 +64,8 @@ func checkCallsReact(v *check.View) {
 
 func checkCallReacts(v *check.View, call *facts.Call) {
 	omit := func(i rule.Invariant, cause *trace.Event) {
-		omitReaction(v, i, cause, call.Called, "the "+v.CallText(call)+" must return now, and does not")
+		note := "the " + v.CallText(call) + " must return now, and does not" + slackText(v)
+		v.OmitAll(i, doubtRules(call), cause, call.Called, note)
 	}
 	switch conn := v.FindConn(call.Conn); {
 	case call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
@@ -97,6 +98,9 @@ func failUnusedReply(v *check.View, call *facts.Call) {
 		broken = rule.Match
 		special = append(special, fmt.Sprintf("is frame %d of the bytes that arrived together", call.ReplyPlace))
 	}
+	if call.ReplyRules.Has(rule.Busy) {
+		broken = rule.Busy // A client that is about to retry looks the same, however the reply arrived.
+	}
 	if call.ReplyRules.Has(rule.NoFIFO) {
 		special = append(special, "has overtaken the reply to an earlier request")
 	}
@@ -108,7 +112,7 @@ func failUnusedReply(v *check.View, call *facts.Call) {
 	if special != nil {
 		note += "; the reply " + strings.Join(special, ", and ")
 	}
-	omitReaction(v, broken, v.EventOf(&call.Reply), call.Called, note)
+	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v))
 }
 
 // checkCallsEnd reports each call that has outlasted its caller's deadline, or any time that the client's timers could

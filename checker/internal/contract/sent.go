@@ -14,12 +14,16 @@ import (
 // checkClaimAboutSending verifies what a call that ends without a result says about its request, and about its cause.
 func checkClaimAboutSending(v *check.View) {
 	e, call := v.Event, v.Call
+	if call.Tainted || hasResult(v) {
+		return
+	}
 	switch {
-	case call.Tainted || hasResult(v):
 	case !call.Cancelled && (e.Outcome == trace.Cancelled || e.Cause == trace.CauseCancelled):
-		v.Fail(rule.Cancel, call.Called, "nobody has cancelled it")
+		v.FailAll(rule.Cancel, rule.JustifiedFailure.Set(), call.Called, "nobody has cancelled it")
 	case e.Cause == trace.CauseClosed && !v.Shutdown.Called:
 		v.Fail(rule.JustifiedFailure, call.Called, "that is not the cause: nobody has closed the client")
+	}
+	switch {
 	case e.Outcome == trace.Indeterminate:
 		checkMaybeSent(v)
 	case claimsNotSent(v):
@@ -44,8 +48,8 @@ func checkNotSent(v *check.View) {
 		v.Count(rule.NotSent)
 		return
 	}
-	if v.Event.Outcome != trace.NotSent && (call.Stage == facts.Answered || v.Input.Kind == trace.ReplyRead) {
-		failMismatch(v) // The client seems to have taken some other frame for a denial.
+	if v.Event.Outcome != trace.NotSent && (call.Stage == facts.Answered && !call.Lost || mayMistakeFrame(v)) {
+		failMismatch(v, rule.NotSent.Set()) // The client seems to have taken some other frame for a denial.
 		return
 	}
 
@@ -55,7 +59,28 @@ func checkNotSent(v *check.View) {
 	} else if call.Lost && !call.Release {
 		broken = rule.EndsSent
 	}
-	v.Fail(broken, facts.MarkOfKind(trace.FrameSent), "the transport has accepted a byte of its request")
+	v.FailAll(broken, rule.NotSent.Set()|doubtRules(call), facts.MarkOfKind(trace.FrameSent),
+		"the transport has accepted a byte of its request")
+}
+
+// doubtRules returns the rules that require a sent acquire to end as Indeterminate.
+func doubtRules(call *facts.Call) (rules rule.Set) {
+	if call.Release || !call.Sent || call.Stage == facts.Answered {
+		return 0
+	}
+	rules = cancelIf(call.Cancelled)
+	if call.Lost {
+		rules |= rule.EndsSent.Set()
+	}
+	return rules
+}
+
+// cancelIf returns rule cancel for a cancelled call, because that rule then also specifies the call's outcome.
+func cancelIf(cancelled bool) rule.Set {
+	if cancelled {
+		return rule.Cancel.Set()
+	}
+	return 0
 }
 
 // checkMaybeSent forbids the outcome Indeterminate if the client knows that nothing was sent.
@@ -73,7 +98,7 @@ func checkMaybeSent(v *check.View) {
 	if v.HasSlack() && (hasConn || !v.Precedes(v.OpenUntil, call.Start)) {
 		return
 	}
-	v.Fail(rule.NotSent, call.Called, "no byte of its request was sent")
+	v.FailAll(rule.NotSent, cancelIf(call.Cancelled), call.Called, "no byte of its request was sent")
 }
 
 // checkNoResend forbids an acquire frame if its owner, or another request of its call, may have been sent before.
@@ -87,7 +112,7 @@ func checkNoResend(v *check.View) {
 	}
 	switch owner, _ := v.OwnerOf(e.Owner.N); {
 	case call != nil && call.Reply.Frame == wire.OpBusy:
-		v.Fail(rule.Busy, call.Reply, "the client retries after %v", call.Reply)
+		v.FailAll(rule.Busy, rule.NoResend.Set(), call.Reply, "the client retries after %v", call.Reply)
 	case owner.Sent:
 		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameSent), "an acquire with this owner was sent before")
 	case call != nil && call.MayBeSent():
@@ -103,11 +128,20 @@ func checkNoResend(v *check.View) {
 // buffer from which the client cannot take it.
 type unwritten struct {
 	// acquires has those that have returned without a request. The trace shows no owner for them, so they go by their
-	// key and their lease, by which the simulator tells the calls of a client apart. The value says whether the frame
-	// may still appear.
-	acquires facts.Table[bool]
+	// key and their lease, by which the simulator tells the calls of a client apart.
+	acquires facts.Table[returnedAcquire]
 	// withdrawn has the requests in a pending write whose callers were told that they were not sent.
-	withdrawn []facts.Name
+	withdrawn []withdrawal
+}
+
+type returnedAcquire struct {
+	mayAppear bool // its frame may still be written
+	cancelled bool `state:"report"`
+}
+
+type withdrawal struct {
+	facts.Name
+	cancelled bool `state:"report"`
 }
 
 func (k *unwritten) observe(v *check.View) {
@@ -131,36 +165,38 @@ func (k *unwritten) recordReturn(v *check.View) {
 	switch call := v.Call; {
 	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
 		tag := facts.Name{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
-		mayAppear := k.acquires.Add(tag)
-		*mayAppear = *mayAppear || call.Tainted || v.Event.Outcome.InDoubt() || hasResult(v)
+		a := k.acquires.Add(tag)
+		a.mayAppear = a.mayAppear || call.Tainted || v.Event.Outcome.InDoubt() || hasResult(v)
+		a.cancelled = call.Cancelled
 	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
-		k.withdrawn = append(k.withdrawn, call.Name)
+		k.withdrawn = append(k.withdrawn, withdrawal{call.Name, call.Cancelled})
 	}
 }
 
 // checkAcquireWithoutCall checks an acquire frame that the simulator has attributed to no open call.
 func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	e := v.Event
-	mayAppear := k.acquires.Find(facts.Name{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
+	returned := k.acquires.Find(facts.Name{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
 	switch owner, _ := v.OwnerOf(e.Owner.N); {
 	case owner.Sent: // checkNoResend has reported it.
-	case mayAppear == nil:
+	case returned == nil:
 		failUnknownAcquire(v)
-	case !*mayAppear:
-		k.withdrawn = append(k.withdrawn, facts.NameOf(e))
+	case !returned.mayAppear:
+		k.withdrawn = append(k.withdrawn, withdrawal{facts.NameOf(e), returned.cancelled})
 	}
 }
 
 // checkWithdrawn reports a withdrawn request if the current event shows that it was sent.
 func (k *unwritten) checkWithdrawn(v *check.View) {
-	name := facts.First(k.withdrawn, func(name *facts.Name) bool { return *name == v.Request.Name })
-	if name == nil {
+	w := facts.First(k.withdrawn, func(w *withdrawal) bool { return w.Name == v.Request.Name })
+	if w == nil {
 		return
 	}
-	k.withdrawn = facts.Remove(k.withdrawn, name)
 	if v.Event.Kind != trace.FrameUnsent {
-		v.Fail(rule.NotSent, facts.MarkOfKind(trace.OutcomeReached), "its call has ended as if it had not been sent")
+		v.FailAll(rule.NotSent, cancelIf(w.cancelled), facts.MarkOfKind(trace.OutcomeReached),
+			"its call has ended as if it had not been sent")
 	}
+	k.withdrawn = facts.Remove(k.withdrawn, w)
 }
 
 func (k *unwritten) copyFrom(src *unwritten) {
@@ -172,9 +208,9 @@ func (k *unwritten) encode(e *facts.Encoder) {
 	e.Uints(uint64(len(k.acquires)), uint64(len(k.withdrawn)))
 	for _, a := range k.acquires {
 		e.Name(a.Name)
-		e.Flags(a.Value)
+		e.Flags(a.Value.mayAppear)
 	}
-	for _, name := range k.withdrawn {
-		e.Name(name)
+	for _, w := range k.withdrawn {
+		e.Name(w.Name)
 	}
 }

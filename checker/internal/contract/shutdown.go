@@ -59,7 +59,7 @@ func failShutDown(v *check.View, left facts.Mark, what string) {
 // transport takes to end the connections.
 func checkCloseEnds(v *check.View) {
 	s := &v.Shutdown
-	if !s.Called || s.Returned || v.IsTaintedSince(s.CalledAt) {
+	if !s.Called || s.Returned {
 		return
 	}
 	limit := 2 * v.Traits.LongestTimeout

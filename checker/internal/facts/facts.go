@@ -3,7 +3,7 @@
 //
 // Each event is handled in two halves. [Client.Begin] advances the clock and looks up what the event is about, and
 // [Client.Record] stores the event. The checks run in between, so they see each event with the facts as they were
-// before it. They only read the facts. The one exception is [Client.Taint], which a report of a violation calls.
+// before it. They only read the facts.
 //
 // # Facts
 //
@@ -15,7 +15,7 @@
 //	fatal     a frame after which the client must close the connection, and need not read on
 //	down      a connection is down once either side has closed it, and has ended once the client is told so
 //	forged    a reply that a faulty node has made up; the client cannot tell it from a real one
-//	tainted   no longer checked, because the client and the trace may disagree about it
+//	tainted   no longer checked, because the client may have matched a reply that the trace shows as unmatched
 //
 // A tag "state" says why a field need not be copied or encoded; package state defines those tags.
 package facts
@@ -70,7 +70,6 @@ type Client struct {
 	EndedAt      Moment // when a connection last ended
 	OpenUntil    Moment `state:"unused: slack"` // when a connection that had opened last ended
 	WroteAt      Moment `state:"unused: slack"` // when a write last ended
-	TaintedAt    Moment `state:"unused: runs that go on after a violation"`
 
 	owners    Table[Owner]     // every owner that the client has written
 	grants    Table[Grant]     // every grant that the client may know, by the name of its release
@@ -244,6 +243,9 @@ type Conn struct {
 	FatalRule rule.Invariant
 	FatalAt   Moment `state:"unused: slack"`
 	fatalWord [2]int `state:"report"` // the bounds of the frame's Word in Client.words
+
+	// BadFrame is the malformed frame or unknown error that it delivered, if any. The trace parses nothing after that.
+	BadFrame Mark `state:"unused: runs that go on after a violation"`
 }
 
 // SawFatal reports whether conn has delivered a fatal frame.
@@ -301,9 +303,9 @@ func (g Grant) IsInUse() bool { return g.Held && !g.ReleaseCalled }
 // which frame and which rule to blame.
 type Input struct {
 	Mark
-	Rule     rule.Invariant // the rule that says how to handle the frame
-	Answered bool           // the frame is a reply that matches a request
-	Place    int            // 1 for the first frame that its read completes, 2 for the second, and so on
+	Rules    rule.Set // the rules that specify how to handle the frame
+	Answered bool     // the frame is a reply that matches a request
+	Place    int      // 1 for the first frame that its read completes, 2 for the second, and so on
 }
 
 // FindCall returns the open call with an ID, or nil.
@@ -380,6 +382,17 @@ func (c *Client) IsShared(call *Call) bool {
 	return call.Release && (call.overlaps || c.GrantOf(call.Name).Orphaned)
 }
 
+// MayHaveUnparsedReply reports whether the reply to call may have arrived behind a [Conn.BadFrame], where the trace
+// cannot see it. Only a client that violates rule fatal reads that far.
+func (c *Client) MayHaveUnparsedReply(call *Call) bool {
+	conn := c.FindConn(call.Conn)
+	if call.Stage == Answered || conn == nil || conn.BadFrame.Kind == trace.Nothing {
+		return false
+	}
+	// A client with threads can close the connection in a later step, before it returns the last result it read.
+	return !conn.Down || c.HasSlack() && conn.FatalAt.Step < call.ChangedAt.Step
+}
+
 // MayBeForged reports whether the reply that call has used, or the grant that it releases, may be forged.
 func (c *Client) MayBeForged(call *Call) bool {
 	if call.forged || call.Release && c.GrantOf(call.Name).Forged {
@@ -443,18 +456,3 @@ func (c *Client) FatalEvent(conn *Conn) *trace.Event {
 	e.Word = c.words[conn.fatalWord[0]:conn.fatalWord[1]]
 	return e
 }
-
-// Taint stops the checks of all that is under way, so that one bug gets one report.
-func (c *Client) Taint() {
-	c.TaintedAt = c.Now()
-	for i := range c.Calls {
-		c.Calls[i].Tainted = true
-	}
-	for i := range c.Conns {
-		c.Conns[i].Tainted = true
-	}
-}
-
-// IsTaintedSince reports whether there has been a violation in the step of m or later. A check that remembers something
-// from m has to drop that then.
-func (c *Client) IsTaintedSince(m Moment) bool { return c.TaintedAt.Step >= m.Step }

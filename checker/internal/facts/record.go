@@ -173,7 +173,7 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.FaultInjected:
 		conn.Torn = conn.Torn || c.Tears(e)
 	case trace.BytesReceived:
-		c.Input = Input{Mark: MarkOf(e), Rule: rule.Fatal} // That rule is about telling valid bytes from invalid ones.
+		c.Input = Input{Mark: MarkOf(e), Rules: rule.Fatal.Set()} // That rule tells valid bytes from invalid ones.
 		c.recordUnparsed(e)
 		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
@@ -438,7 +438,7 @@ func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
 	if e.Frame == wire.OpKeepAlive && c.Input.Kind == trace.ReplyRead {
 		return // A keep-alive means nothing, so the client is reacting to the frame before it.
 	}
-	c.Input = Input{Mark: MarkOf(e), Rule: ruleFor(e), Answered: c.Request != nil, Place: c.Input.Place}
+	c.Input = Input{Mark: MarkOf(e), Rules: ruleFor(e).Set(), Answered: c.Request != nil, Place: c.Input.Place}
 	c.recordUnparsed(e)
 	if o, ok := c.OrphanOf(e); ok {
 		c.grants.Add(o.Name).Orphaned = true
@@ -482,11 +482,14 @@ func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
 	if unmatched {
 		c.recordUnmatched(e)
 	}
+	if ruleFor(e) == rule.Fatal && !unmatched {
+		conn.BadFrame = c.Input.Mark
+	}
 	if conn.SawFatal() {
 		return
 	}
 
-	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.Mark, c.Input.Rule, c.Now()
+	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.Mark, ruleFor(e), c.Now()
 	if unmatched {
 		conn.FatalRule = rule.Unmatched
 	}
@@ -511,7 +514,7 @@ func (c *Client) recordGrantReply(e *trace.Event, conn *Conn) {
 // recordAnswer forgets req, which the frame in e answers, and gives the reply to the calls that wait for it.
 func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 	rules := c.replyRules(e, req)
-	c.Input.Rule = MostSpecific(rules)
+	c.Input.Rules = rules
 	conn.Greeted, conn.Admitted = true, true
 	conn.Proven = conn.Proven || IsResult(e.Frame) && !req.IsLeaderCheck() && !conn.SawFatal()
 	conn.HeardAt = c.Now()

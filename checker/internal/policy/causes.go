@@ -3,6 +3,7 @@ package policy
 import (
 	"math/bits"
 
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -28,9 +29,10 @@ func checkFailure(v View, k *Checks) {
 	}
 	switch {
 	case e.Cause == trace.CauseFull && !k.room.mayBeFull(call):
-		v.Fail(rule.OwnCapacity, call.Called, "the core has room for the call")
+		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has room for the call")
 	case e.Cause == trace.CauseDeadline && !mayHaveTimedOut(v, call):
-		v.Fail(rule.Causes, call.Called, "neither the caller's deadline nor a limit of the core has passed")
+		v.FailAll(rule.Causes, rule.Deadline.Set(), call.Called,
+			"neither the caller's deadline nor a limit of the core has passed")
 	case mayFail(v, k):
 	case call.Stage == facts.Answered:
 		v.Fail(rule.Causes, call.Reply, "that ignores %v, and nothing has gone wrong", call.Reply)
@@ -149,6 +151,23 @@ func checkClose(v View, k *Checks) {
 	}
 	user := facts.First(v.Calls, func(call *facts.Call) bool { return call.NeedsRequest() || call.WaitsOn(conn.ID) })
 	if user != nil {
-		v.FailFor(user, rule.Causes, conn.Dial, "the %s needs it, and %s", v.CallText(user), note)
+		f := check.NewFailure(v.Event, rule.Causes.String(), conn.Dial.Kind,
+			"the "+v.CallText(user)+" needs it, and "+note)
+		f.Call, f.Rules = user.Op, runningLimits(v, conn)
+		v.Report(rule.Causes, f, conn.Dial.Step)
 	}
+}
+
+// runningLimits returns the rules whose time limits the core cuts short by closing conn without a cause.
+func runningLimits(v View, conn *facts.Conn) (rules rule.Set) {
+	if !conn.Admitted || conn.Writing {
+		rules |= rule.Deadline.Set()
+	}
+	isOverdue := func(req *facts.Request) bool {
+		return req.Conn == conn.ID && v.MayHavePassed(req.WrittenAt, req.Wait+v.Grace)
+	}
+	if conn.Admitted && facts.First(v.Requests, isOverdue) != nil {
+		rules |= rule.Overdue.Set()
+	}
+	return rules
 }

@@ -35,8 +35,7 @@ func (k *lane) find(name facts.Name) *orphan {
 // due returns an orphan whose release the core has to write, or nil.
 func (k *lane) due(v View) *orphan {
 	return facts.First(k.orphans, func(o *orphan) bool {
-		return o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout) && !v.IsInFlight(o.Name) &&
-			!v.IsTaintedSince(o.arrivedAt)
+		return o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout) && !v.IsInFlight(o.Name)
 	})
 }
 

@@ -64,7 +64,6 @@ func (k *undone) followLane(v View, l *lane) {
 func (k *undone) checkClose(v View) {
 	left := facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 	switch reported := v.Event.Cause == trace.CauseUnreleased; {
-	case v.IsTaintedSince(v.Shutdown.CalledAt):
 	case !reported && left != nil:
 		v.Fail(rule.ShutDown, facts.MarkOfKind(trace.CloseCalled),
 			"it reports no error, but it owed the release of token %s of lock %s, and has got no reply to it",

@@ -18,20 +18,21 @@ type Client struct {
 	run
 
 	// Scratch space for one step.
-	input   demux.Input      `state:"scratch"`
-	effects []adapter.Effect `state:"scratch"`
+	input    demux.Input      `state:"scratch"`
+	effects  []adapter.Effect `state:"scratch"`
+	findings []*trace.Failure `state:"scratch"`
 }
 
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
-	setup   adapter.Setup  `state:"config"`
-	steps   int            `state:"unused: leak checks at intervals"`
-	finding *trace.Failure `state:"report"`
+	setup adapter.Setup `state:"config"`
+	steps int           `state:"unused: leak checks at intervals"`
 }
 
 // Start implements [adapter.Client].
 func (c *Client) Start(_ trace.Time, s *adapter.Setup) error {
 	c.run = run{setup: *s}
+	c.findings = nil
 	c.SetProbes(s.Probes)
 	if c.core == nil {
 		return c.create()
@@ -68,15 +69,20 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	to.N = in.N
 
 	c.effects = c.translate(c.effects, c.core.Step(demux.Time(now), to))
-	if c.finding == nil {
-		c.finding = c.checkLeaks()
-	}
+	c.findings = nil
+	c.addFinding(c.checkLeaks())
 	for i := range c.effects {
-		if e := &c.effects[i]; e.Kind == adapter.Return && c.finding == nil {
-			c.finding = checkComplete(e)
+		if e := &c.effects[i]; e.Kind == adapter.Return {
+			c.addFinding(checkComplete(e))
 		}
 	}
 	return c.effects, nil
+}
+
+func (c *Client) addFinding(f *trace.Failure) {
+	if f != nil {
+		c.findings = append(c.findings, f)
+	}
 }
 
 // checkComplete requires the details that a core owes with a result. The invariants check only those that are there,
@@ -113,8 +119,8 @@ func (c *Client) checkLeaks() *trace.Failure {
 	return &trace.Failure{Property: adapter.PropertySlotLeak, Notes: []string{note}}
 }
 
-// Finding implements [adapter.SelfChecker].
-func (c *Client) Finding() *trace.Failure { return c.finding }
+// Findings implements [adapter.SelfChecker].
+func (c *Client) Findings() []*trace.Failure { return c.findings }
 
 // translate converts effects of the core, reusing the memory of buf.
 func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapter.Effect {

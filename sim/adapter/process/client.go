@@ -146,12 +146,15 @@ func (c *client) Deadline() trace.Time {
 	return c.origin + c.child.Deadline()
 }
 
-// Finding implements [adapter.SelfChecker]. Of all that a process can leak, only its sockets are visible.
-func (c *client) Finding() *trace.Failure {
+// Findings implements [adapter.SelfChecker]. Of all that a process can leak, only its sockets are visible.
+func (c *client) Findings() []*trace.Failure {
 	if c.child == nil {
 		return nil
 	}
-	return c.child.LeakedSockets(c.calls.openMax, c.addrs)
+	if f := c.child.LeakedSockets(c.calls.openMax, c.addrs); f != nil {
+		return []*trace.Failure{f}
+	}
+	return nil
 }
 
 // Close ends the child. The client can be started again.

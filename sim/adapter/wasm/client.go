@@ -101,8 +101,13 @@ func (c *client) Deadline() trace.Time {
 	}
 }
 
-// Finding implements [adapter.SelfChecker].
-func (c *client) Finding() *trace.Failure { return c.machine.finding }
+// Findings implements [adapter.SelfChecker].
+func (c *client) Findings() []*trace.Failure {
+	if c.machine == nil {
+		return nil
+	}
+	return c.machine.findings
+}
 
 // TakeLog implements [adapter.Logger].
 func (c *client) TakeLog() []string {

@@ -108,11 +108,12 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		m.effects = append(m.effects, abi.ParseEffect(bytes.Clone(data)))
 		return nil
 	case abi.KindFinding:
-		if m.finding != nil {
-			return nil
+		if len(m.findings) == effectsMax {
+			panic(errBusy)
 		}
-		m.finding = new(trace.Failure)
-		return json.Unmarshal(data, m.finding)
+		f := new(trace.Failure)
+		m.findings = append(m.findings, f)
+		return json.Unmarshal(data, f)
 	case abi.KindFailure:
 		f := new(trace.Failure)
 		if err := json.Unmarshal(data, f); err != nil {

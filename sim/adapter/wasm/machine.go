@@ -42,7 +42,7 @@ type machine struct {
 	random    rand.ChaCha8
 	scheduler scheduler
 	log       clientlog.Log
-	finding   *trace.Failure // the first that the guest reported
+	findings  []*trace.Failure // reported by the guest in the latest step
 
 	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.Strikes
 
@@ -107,7 +107,6 @@ func (m *machine) reset(s *adapter.Setup) error {
 	binary.LittleEndian.PutUint64(key[:], s.Seed)
 	m.random.Seed(key)
 	m.now, m.skew = 0, 0
-	m.finding = nil
 	m.transportFault = s.Strikes
 	m.scheduler = newScheduler(s.Source, s.Preempter)
 	m.log = clientlog.Log{}
@@ -120,6 +119,7 @@ func (m *machine) step(message []byte) error {
 	m.message = message
 	m.err = nil
 	m.stacks = ""
+	m.findings = nil
 	m.scheduler.switches = 0
 	m.setCountdown(m.scheduler.distance())
 	defer m.setCountdown(adapter.Distance{}) // A request for the stacks is no part of the run.

@@ -35,12 +35,12 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				c.Reset(&p, &src)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				for c.Failure() == nil && c.Step() && c.Steps() < p.StepsMax {
+				for c.Failures() == nil && c.Step() && c.Steps() < p.StepsMax {
 				}
 				runtime.ReadMemStats(&after)
 				hits := probes.Take()
 				orphans := hits["orphan/queued"] + hits["unmatched/granted"]
-				if c.Failure() != nil {
+				if c.Failures() != nil {
 					return 0 // other tests report it
 				}
 				mallocs = after.Mallocs - before.Mallocs

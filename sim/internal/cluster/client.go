@@ -135,12 +135,7 @@ func (cs *clients) start(c int) {
 	cs.enter()
 	err := cl.process.Start(cs.local(c), setup)
 	cs.leave()
-	if cl.process.logger != nil {
-		cs.collectLog(c, cl.process.logger)
-	}
-	if err != nil {
-		panic(halt{err})
-	}
+	cs.collect(c, err)
 
 	cl.highestReading = 0 // The new incarnation has not taken a step yet.
 	cl.hasOwners = false
@@ -164,12 +159,7 @@ func (cs *clients) step(c int) {
 	cs.enter()
 	effects, err := cl.process.Step(now, &cs.input)
 	cs.leave()
-	if cl.process.logger != nil {
-		cs.collectLog(c, cl.process.logger)
-	}
-	if err != nil {
-		panic(halt{err})
-	}
+	cs.collect(c, err)
 
 	// A trace shows the new orphans of the step: the grants that the client will release because no caller wants them.
 	// It puts them after the outcomes at the start of the effects and before the first I/O, which may be their release.
@@ -191,21 +181,27 @@ func (cs *clients) step(c int) {
 	cs.armTimer(c)
 }
 
-// poll asks client c when it wants to be woken and, if it checks itself, whether it has found a failure. A run keeps
-// only the first such failure, and none that comes after the server has broken an assumption on purpose.
+// collect takes the log and the findings of client c after its Start or Step returned err. It then ends the run if err
+// is not nil.
+func (cs *clients) collect(c int, err error) {
+	p := &cs.all[c].process
+	if p.logger != nil {
+		cs.collectLog(c, p.logger)
+	}
+	if p.checker != nil {
+		cs.collectFindings(p.checker)
+	}
+	if err != nil {
+		panic(halt{err})
+	}
+}
+
+// poll asks client c when it wants to be woken.
 func (cs *clients) poll(c int) {
 	cl := &cs.all[c]
-	var finding *trace.Failure
 	cs.enter()
 	cl.wake = cl.process.Deadline()
-	if cl.process.checker != nil {
-		finding = cl.process.checker.Finding()
-	}
 	cs.leave()
-
-	if finding != nil && cs.ending.finding == nil && cs.ending.serverFault == fault.None {
-		cs.ending.finding = cs.stamped(*finding)
-	}
 }
 
 // begin starts an event of client c or one of its callers.

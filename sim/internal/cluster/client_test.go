@@ -98,8 +98,8 @@ func TestClientThatCannotGoOn(t *testing.T) {
 		c, _ := s.run()
 		require.False(t, c.Quiescent(), want)
 		require.NoError(t, c.Err())
-		require.ErrorContains(t, c.Failure(), want)
-		require.Equal(t, c.Steps(), c.Failure().Step)
+		require.ErrorContains(t, c.Failures()[0], want)
+		require.Equal(t, c.Steps(), c.Failures()[0].Step)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestClientThatCannotBeTested(t *testing.T) {
 	s := &scripted{ticks: 1, err: errors.New("out of memory")}
 	c, _ := s.run()
 	require.Equal(t, s.err, c.Err())
-	require.Nil(t, c.Failure())
+	require.Nil(t, c.Failures())
 
 	require.NoError(t, c.Close())
 	require.True(t, s.closed)

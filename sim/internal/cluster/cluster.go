@@ -8,7 +8,6 @@ import (
 	"math/bits"
 
 	"ticketing/model/probe"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/model/wire04"
 	"ticketing/network"
@@ -22,7 +21,7 @@ import (
 //
 //  1. Create it once with [New].
 //  2. For each run, call Reset, then Step until it returns false.
-//  3. Read Failure and Hash.
+//  3. Read Failures and Hash.
 //
 // For model checking, CopyFrom clones a cluster and AppendState encodes its state.
 type Cluster struct {
@@ -35,7 +34,7 @@ type Cluster struct {
 	byzantine byzantine
 }
 
-// New returns a cluster that runs the clients of a, with all checks on.
+// New returns a cluster that runs the clients of a.
 func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
@@ -234,9 +233,6 @@ func (c *Cluster) SetProbes(counts *probe.Counts) {
 		counts.Attach(all[i].process.Client)
 	}
 }
-
-// SkipInvariants selects the invariants that later runs do not report.
-func (c *Cluster) SkipInvariants(skip rule.Set) { c.env.log.skip = skip }
 
 // Client returns the instance of the client under test that runs as client i, for 0 <= i < Params.Clients.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }

@@ -17,10 +17,10 @@ import (
 // ending is what is known about the result of a run, apart from the invariants.
 type ending struct {
 	quiescent   bool
-	serverFault fault.Fault    // see Cluster.ServerFault
-	finding     *trace.Failure // see adapter.SelfChecker
-	fatal       *trace.Failure // why a client cannot go on
-	err         error          // why a client cannot be tested
+	serverFault fault.Fault      // see Cluster.ServerFault
+	findings    []*trace.Failure // see adapter.SelfChecker; shared between copies, and so never changed in place
+	fatal       *trace.Failure   // why a client cannot go on
+	err         error            // why a client cannot be tested
 }
 
 // halted reports whether a client has ended the run, by failing or by being impossible to test.
@@ -35,21 +35,21 @@ func (c *Cluster) Halted() bool { return c.env.ending.halted() }
 // Err returns the error of a client that could not be tested, or nil.
 func (c *Cluster) Err() error { return c.env.ending.err }
 
-// ServerFault returns the fault with which the server has broken an assumption on purpose, or fault.None. From then on
-// the run shows what callers make of the damage, and nothing that a client does counts as a failure.
+// ServerFault returns the fault with which the server has broken an assumption on purpose, or fault.None.
 func (c *Cluster) ServerFault() fault.Fault { return c.env.ending.serverFault }
+
+// ServerAtFault reports whether the server has broken an assumption, on purpose or not.
+func (c *Cluster) ServerAtFault() bool { return c.env.log.checker.ServerAtFault() }
 
 // Score returns what the run has shown about each invariant so far.
 func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 
-// Failures returns the failures so far, earliest first. Within a step, violated invariants come first, then what a
-// client found itself, and then what ended the run. The caller must not modify the slice.
+// Failures returns all distinct failures so far, earliest first. Within a step, violated invariants come first, then
+// what a client found itself, and then what ended the run. The caller must not modify the slice.
 func (c *Cluster) Failures() []*trace.Failure {
 	all := c.env.log.checker.Failures()
-	all = withFailure(all, c.env.ending.finding)
-	if c.ServerFault() != fault.None {
-		// A fatal failure ends the run, so it can only have come after the server's fault, and then it does not count.
-		return all
+	for _, f := range c.env.ending.findings {
+		all = withFailure(all, f)
 	}
 	return withFailure(all, c.env.ending.fatal)
 }
@@ -67,12 +67,24 @@ func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
 	return slices.Insert(slices.Clip(all), at, f)
 }
 
-// Failure returns the first of [Cluster.Failures], or nil.
-func (c *Cluster) Failure() *trace.Failure {
-	if all := c.Failures(); len(all) > 0 {
-		return all[0]
+// findingsMax bounds the distinct failures that the clients of one run may report about themselves.
+const findingsMax = 256
+
+// collectFindings records the failures that a client has just found in itself.
+func (e *env) collectFindings(client adapter.SelfChecker) {
+	e.enter()
+	findings := client.Findings()
+	e.leave()
+
+	for _, f := range findings {
+		if slices.ContainsFunc(e.ending.findings, f.Repeats) {
+			continue
+		}
+		if len(e.ending.findings) == findingsMax {
+			breach("the client reports too many distinct failures")
+		}
+		e.ending.findings = append(slices.Clip(e.ending.findings), e.stamped(*f))
 	}
-	return nil
 }
 
 // stamped returns f with the current time and step. If the clients keep logs, it also names the client that ran last,
@@ -80,6 +92,7 @@ func (c *Cluster) Failure() *trace.Failure {
 func (e *env) stamped(f trace.Failure) *trace.Failure {
 	f.At = e.queue.Now()
 	f.Step = e.log.step
+	f.AfterServerFault = e.log.checker.ServerAtFault()
 	f.Clients = slices.Clone(e.clientLogs.ranLast)
 	return &f
 }

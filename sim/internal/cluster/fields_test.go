@@ -45,7 +45,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 		src.Reset(seed)
 		p := s.Draw(&src, core.Default, short)
 		for c.Reset(&p, &src); c.Step() && c.Steps() < 300; {
-			require.Nil(t, c.Failure())
+			require.Nil(t, c.Failures())
 			if c.Steps()%5 == int64(seed%5) {
 				audit.Sample()
 			}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"ticketing/checker/invariant"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -20,7 +19,6 @@ type log struct {
 	step      int64  `state:"own"`
 	hash      uint64 `state:"own"`
 	checker   *invariant.Checker
-	skip      rule.Set             `state:"config"`
 	listeners []Listener           `state:"own"`
 	header    trace.Header         `state:"scratch"` // for the listeners; as a local, each run would allocate it
 	trace     func(*trace.Event)   `state:"own"`
@@ -35,7 +33,7 @@ type log struct {
 func (l *log) reset(p *Params, names *Names) {
 	l.alteredStep = 0
 	l.hash = 0x9e3779b97f4a7c15
-	l.checker.Reset(p.invariantConfig(names, l.skip))
+	l.checker.Reset(p.invariantConfig(names))
 	l.header = p.Header()
 	for _, o := range l.listeners {
 		o.Start(&l.header)

@@ -33,7 +33,7 @@ func TestOwnersAreOpaque(t *testing.T) {
 				grants++
 			}
 		})
-		require.Nil(t, c.Failure(), "seed %d", seed)
+		require.Nil(t, c.Failures(), "seed %d", seed)
 		require.Equal(t, checker.Pass, checker.Check(history.History()).Verdict, "seed %d", seed)
 	}
 	require.Greater(t, grants, 2*seeds)

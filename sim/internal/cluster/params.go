@@ -3,7 +3,6 @@ package cluster
 import (
 	"ticketing/checker/invariant"
 	"ticketing/client/demux"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/clock"
@@ -145,7 +144,7 @@ type NemesisParams struct {
 }
 
 // invariantConfig returns the parameters that the invariants depend on.
-func (p *Params) invariantConfig(names *Names, skip rule.Set) invariant.Config {
+func (p *Params) invariantConfig(names *Names) invariant.Config {
 	return invariant.Config{
 		Nodes:      p.Nodes,
 		Clients:    p.Clients,
@@ -160,6 +159,5 @@ func (p *Params) invariantConfig(names *Names, skip rule.Set) invariant.Config {
 		SecretSize: len(names.Secret),
 		KeyNames:   p.Keys,
 		Traits:     p.Traits,
-		Skip:       skip,
 	}
 }

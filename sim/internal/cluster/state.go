@@ -40,7 +40,6 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	c.clients.copyFrom(&src.clients)
 	c.workload.copyFrom(&src.workload)
 	c.nemesis.nemesisState = src.nemesis.nemesisState
-	e.log.skip = from.log.skip
 	e.log.checker.CopyFrom(from.log.checker)
 }
 

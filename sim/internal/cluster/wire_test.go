@@ -32,7 +32,7 @@ func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe fun
 	for w.Reset(&p, &src); w.Step(); {
 		require.Less(t, w.Steps(), p.StepsMax, "seed %d", seed)
 	}
-	require.Nil(t, w.Failure(), "seed %d", seed)
+	require.Nil(t, w.Failures(), "seed %d", seed)
 }
 
 // TestFailedHandshakeSendsNoRequest checks that each fault keeps all acquires off the wire while it lasts.

@@ -28,7 +28,7 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 		return 0
 	}
 	f := cmp.Or(rare[probe], common)
-	if s != (spec.Spec{Scenario: f.scenario, Checks: s.Checks}) {
+	if s != (spec.Spec{Scenario: f.scenario, Checks: s.Checks, Known: s.Known}) {
 		return 0
 	}
 	return f.seeds

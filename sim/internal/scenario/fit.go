@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/model/fault"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/choice"
@@ -20,7 +21,7 @@ func fit(p *builder) {
 	p.Tuning = &p.Core
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
 	p.Traits = a.Traits(p.Tuning).WithDefaults()
-	if a.Core {
+	if a.Core && p.given.Checks.Invariants()&rule.OfPolicy != 0 { // Checking it in vain would only cost time.
 		p.Policy = new(p.options())
 	}
 	dropUnsupportedFaults(p, a)

@@ -9,8 +9,8 @@ import (
 
 // The timetable of every run of an outage. It does not depend on what the client does.
 const (
-	// OutageBegins is the time before which nothing fails, so that the clients can find the leader.
-	OutageBegins = 5 * time.Second
+	// outageBegins is the time before which nothing fails, so that the clients can find the leader.
+	outageBegins = 5 * time.Second
 	outageLasts  = 10 * time.Second
 	// OutageCallsEnd is the time after which the callers start no acquire. It leaves the locks that the outage has
 	// stranded time to expire, so that their cost to other callers counts.
@@ -67,7 +67,7 @@ func ordinaryUse(p *builder) {
 	s.SlowWork = 128 * ms // If it were drawn, a client's figures would depend more on its few seeds than on itself.
 
 	n := &p.Nemesis
-	n.OnceAt, n.Burst = OutageBegins, window(outageLasts, outageLasts)
+	n.OnceAt, n.Burst = outageBegins, window(outageLasts, outageLasts)
 	n.Budget, n.Every = 1, window(ms, 100*ms)
 	clear(p.Rates[:])
 }

@@ -15,11 +15,13 @@ import (
 	"encoding/gob"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/scenario"
@@ -49,8 +51,8 @@ type Row struct {
 	// Outage is the name of a scenario. With a seed below Runs, it names one of the runs.
 	Outage string `json:"outage"`
 	Figures
-	// Broken has the sorted IDs of the rules and guarantees that the client broke once the outage had begun. It may owe
-	// its figures to that. What it did earlier, to find the leader, is the same in every row and is left out.
+	// Broken lists the sorted IDs of all rules and guarantees that the client broke, and quiescence if it was still
+	// busy long after the callers had stopped. Breaking them may have improved its metrics.
 	Broken []string `json:"broken,omitempty"`
 }
 
@@ -92,10 +94,12 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 func (r *Row) add(m *measurement) {
 	r.Outage = m.Result.Scenario
 	r.Figures.add(m.Figures)
-	for i, at := range &m.Result.Score.BrokenAt {
-		if at >= scenario.OutageBegins {
-			r.Broken = append(r.Broken, rule.Contract[i].ID)
-		}
+	for i := range m.Result.Score.Broken.All {
+		r.Broken = append(r.Broken, i.String())
+	}
+	for _, id := range m.Result.Violations {
+		violated, _, _ := strings.Cut(id, trace.IDSeparator)
+		r.Broken = append(r.Broken, violated)
 	}
 	slices.Sort(r.Broken)
 	r.Broken = slices.Compact(r.Broken)
@@ -190,7 +194,8 @@ func (j job) Run(r, _ *worker.Runner) any {
 	return measurement{Result: res, Figures: m.finish()}
 }
 
-// tolerated lists the violations after which a run goes on and is measured: a broken rule, and a call that hangs.
+// tolerated lists the violations after which a run goes on and is measured: a broken rule, and a call that hangs. It
+// does not accept a busy loop or a flood, which have their own IDs and abort the run.
 var tolerated = func() spec.Known {
 	ids := []string{property.Quiescence}
 	for _, r := range rule.Contract {

@@ -235,11 +235,11 @@ func TestBrokenRuleIsNamed(t *testing.T) {
 
 	var row Row
 	row.add(&results[0])
-	require.Contains(t, row.Broken, "ends-sent")
+	require.Subset(t, row.Broken, []string{"ends-sent", "not-sent"})
 	require.Greater(t, row.Acquires, 500, "the run goes on after a violation")
 }
 
-func TestRuleBrokenBeforeTheOutageIsNotNamed(t *testing.T) {
+func TestRuleBrokenBeforeTheOutageIsNamed(t *testing.T) {
 	lied := false
 	liesOnce := faultyAdapter(func(e *demux.Effect) {
 		if e.Outcome == demux.Released && !lied {
@@ -252,12 +252,26 @@ func TestRuleBrokenBeforeTheOutageIsNotNamed(t *testing.T) {
 
 	var row Row
 	row.add(&results[0])
-	require.Empty(t, row.Broken)
+	require.Contains(t, row.Broken, "match")
 }
 
 func TestPanicEndsTheBenchmark(t *testing.T) {
 	_, err := Run(t.Context(), Options{Adapter: faultyAdapter(func(*demux.Effect) { panic("bug") }), Workers: 2})
 	require.ErrorContains(t, err, "seed 0 of no-outage cannot be measured: panic")
+}
+
+// A spinning core always asks to be woken immediately.
+type spinning struct{ *demux.Machine }
+
+func (spinning) Deadline() demux.Time { return 0 }
+
+func TestBusyLoopEndsTheBenchmark(t *testing.T) {
+	a := core.New(func(o demux.Options) (demux.Core, error) {
+		m, err := demux.New(o)
+		return spinning{m}, err
+	})
+	_, err := Run(t.Context(), Options{Adapter: a, Workers: 1})
+	require.ErrorContains(t, err, "cannot be measured: quiescence:busy-loop")
 }
 
 func TestCancelEndsTheBenchmark(t *testing.T) {

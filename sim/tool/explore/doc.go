@@ -12,7 +12,7 @@
 // which something becomes possible, such as a timeout or the earliest end of a delay. The instants in between are not
 // searched, so a bug that shows only if a lock is held for 50 to 350 ms, say, can escape. Sweeps sample those.
 //
-// The runs of a scope are short, too. So the invariants of [CannotFail] are not checked, and other rules have clauses
+// The runs of a scope are short, too. So the invariants of [CannotFail] are not verified, and other rules have clauses
 // that are out of reach, such as the limits of the policy on a dial of 30 s and on dozens of dials.
 //
 // A core that does nothing breaks few rules. So each scope has a [Goal], and a search is complete only if some path

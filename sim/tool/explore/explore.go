@@ -22,10 +22,10 @@ import (
 // MaxDepth is the number of steps at which a path counts as a livelock.
 const MaxDepth = cluster.ScopeStepsMax
 
-// CannotFail has the invariants that no search checks, because they need longer runs than a scope has. Progress,
+// CannotFail lists the invariants that no search verifies, because they need longer runs than a scope has. Progress,
 // Recovers and Proven bind a client only once the faults have stopped or it has been idle for long. Paced binds it only
 // after dozens of dials in a row, and Stall only after twice its longest timeout, when the callers of a scope have long
-// closed it. Sweeps check them.
+// closed it. Sweeps verify them. A search never reports them as reached, but it does fail if one is violated.
 const CannotFail rule.Set = 1<<rule.Stall | 1<<rule.Paced | 1<<rule.Recovers | 1<<rule.Progress | 1<<rule.Proven
 
 // Options configures a search.

@@ -115,7 +115,7 @@ func TestChecksSelectTheInvariant(t *testing.T) {
 		r, err := Run(core.New(notFoundForReleased), s, Options{StatesMax: long.N(3000, 0)})
 		require.NoError(t, err)
 		require.NotNil(t, r.Violation, id)
-		require.Equal(t, id, r.Violation.Property)
+		require.NotZero(t, r.Violation.Rules&rule.SetOf(id), id)
 	}
 }
 

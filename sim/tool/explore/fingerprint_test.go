@@ -222,7 +222,7 @@ func (a *audit) walk(paths int) {
 		src.Reset(seed)
 		recorded := choice.Recorder{Source: &src}
 		c := n.cluster
-		for c.Reset(a.w.params, &recorded); c.Step() && c.Failure() == nil && c.Steps() < 200; {
+		for c.Reset(a.w.params, &recorded); c.Step() && c.Failures() == nil && c.Steps() < 200; {
 			if !walked[c.Hash()] {
 				walked[c.Hash()] = true
 				a.visit(n, &trail{draws: recorded.Draws}, c.Steps())
@@ -268,8 +268,8 @@ func (a *audit) successors(n *node) uint64 {
 	var choices choice.Odometer
 	for count := 0; count < successorsMax && choices.Next(); count++ {
 		stepped := step(n, a.next, &choices)
-		if f := a.next.cluster.Failure(); f != nil {
-			e.Bytes([]byte(f.Property))
+		if f := a.next.cluster.Failures(); f != nil {
+			e.Bytes([]byte(f[0].Property))
 			continue
 		}
 

@@ -95,3 +95,17 @@ func TestSelectedChecksMustBeEvaluated(t *testing.T) {
 		require.Equal(t, rule.Set(0), r.Rules&CannotFail, checks)
 	}
 }
+
+// A core that declares far shorter timeouts than it uses violates stall even in the short runs of a scope.
+func TestRuleThatCannotFailStillCounts(t *testing.T) {
+	a := *core.Default
+	a.Traits = func(tuning any) trace.Traits {
+		traits := core.Traits(tuning)
+		traits.ShortestTimeout, traits.LongestTimeout = trace.Millisecond, trace.Millisecond
+		return traits
+	}
+	r, err := Run(&a, sim.Spec{Scenario: "replies", Checks: spec.Checks(rule.Stall.Set())}, Options{StatesMax: 2000})
+	require.NoError(t, err)
+	require.NotNil(t, r.Violation)
+	require.Equal(t, "stall", r.Violation.Property)
+}

@@ -104,15 +104,10 @@ func (s *search) summarize(workers []*worker) Report {
 }
 
 // unevaluated returns the value of r.Unevaluated for a search that has made the selected checks.
-func unevaluated(selected spec.Checks, r *Report) (names []string) {
+func unevaluated(selected spec.Checks, r *Report) []string {
 	evaluated := spec.Checks(r.Rules)
 	if r.Histories > 0 {
 		evaluated |= spec.CheckLinearizability
 	}
-	for name, checks := range selected.Named {
-		if checks&evaluated == 0 {
-			names = append(names, name)
-		}
-	}
-	return names
+	return selected.Outside(evaluated)
 }

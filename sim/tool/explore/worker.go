@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ticketing/checker"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
@@ -111,7 +110,6 @@ func (w *worker) at(depth int) *node {
 // newNode returns a node whose cluster makes the selected checks, and reports to Options.Watch if w does.
 func (w *worker) newNode() *node {
 	n := &node{cluster: w.newCluster(), arrival: goalListener{goal: w.goal}}
-	n.cluster.SkipInvariants(rule.Every&^w.checks.Invariants() | CannotFail)
 	n.cluster.Listen(&n.arrival)
 	if w.checksHistories() {
 		n.cluster.Listen(&n.history)
@@ -124,6 +122,11 @@ func (w *worker) newNode() *node {
 }
 
 func (t *task) checksHistories() bool { return t.checks.Has(spec.CheckLinearizability) }
+
+// decisive returns the failure that ends the search, or nil if none of the failures counts.
+func (t *task) decisive(failures []*trace.Failure) *trace.Failure {
+	return sim.Decisive(failures, sim.Spec{Checks: t.checks})
+}
 
 // advance takes the transition that the choices of from select, and deals with its outcome. from is the current node.
 // The step runs on a copy of its state, in the next node of the path.
@@ -145,7 +148,7 @@ func (w *worker) advance(from *node) {
 			c.Guard(func() { c.CopyFrom(from.cluster) })
 		} else if faithful := from.cluster.CopyTo(c); !faithful {
 			// CopyTo has compared the copy with the original, and has recorded the failure in the original.
-			w.recordViolation(*from.cluster.Failure())
+			w.recordViolation(*w.decisive(from.cluster.Failures()))
 			return
 		}
 		to.history.CopyFrom(&from.history)
@@ -155,9 +158,9 @@ func (w *worker) advance(from *node) {
 		w.taken++
 		w.poll()
 	}
-	w.report.Rules |= c.Score().Exercised
+	w.report.Rules |= c.Score().Exercised & w.checks.Invariants() &^ CannotFail
 
-	switch f := c.Failure(); {
+	switch f := w.decisive(c.Failures()); {
 	case f != nil:
 		w.recordViolation(*f)
 	case !stepped: // No step is enabled, so the path is complete.
@@ -182,18 +185,8 @@ func (w *worker) checkHistory(end *node) {
 	w.report.Histories++
 
 	checked := w.checker.Check(end.history.History())
-	f := trace.Failure{Property: checked.Property, At: trace.Time(checked.At), Notes: checked.Evidence}
-	switch checked.Verdict {
-	case checker.Pass:
-	case checker.Violation:
-		w.recordViolation(f)
-	case checker.Invalid:
-		f.Property = property.ValidHistory
-		w.recordViolation(f)
-	default: // The checker has failed or given up. No history of a scope is long enough to justify giving up.
-		f.Property = string(checker.InternalError)
-		w.recordViolation(f)
-		w.report.Violation.Verdict = sim.InternalError
+	if f := w.decisive(sim.HistoryFailures(&checked)); f != nil {
+		w.recordViolation(*f)
 	}
 }
 
@@ -253,7 +246,7 @@ func (w *worker) arrive(from, to *node) {
 // returns that failure instead.
 func (w *worker) setFingerprints(n *node) *trace.Failure {
 	n.cluster.Guard(func() { w.encoded = n.cluster.AppendState(w.encoded[:0]) })
-	if f := n.cluster.Failure(); f != nil {
+	if f := w.decisive(n.cluster.Failures()); f != nil {
 		return f
 	}
 
@@ -322,11 +315,7 @@ func (w *worker) addSuccessor(n *node, successor mark) {
 // recordViolation puts f into the report, which ends the search. The draws so far are its counterexample.
 func (w *worker) recordViolation(f trace.Failure) {
 	f.Step = int64(w.depth + 1)
-	v := &Violation{Failure: f, Verdict: sim.Violation, Draws: w.draws()}
-	if rule.KindOf(f.Property) == rule.Assumption { // The server has broken the protocol, not the client.
-		v.Verdict = sim.Assumption
-	}
-	w.report.Violation = v
+	w.report.Violation = &Violation{Failure: f, Verdict: sim.VerdictOf(&f), Draws: w.draws()}
 	w.report.Depth = max(w.report.Depth, w.depth+1)
 }
 

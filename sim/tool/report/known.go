@@ -46,8 +46,12 @@ func violationRows(c *sweep.Chunk) []row {
 	return slices.Concat(known, unseen, fresh)
 }
 
-// onlyKnown reports whether c violates a property, but only in known ways.
-func onlyKnown(c *sweep.Chunk, property string) bool {
-	of := spec.KnownOf(property).Accepts
-	return slices.ContainsFunc(c.ViolationIDs(), of) && !slices.ContainsFunc(c.NewViolations(), of)
+// onlyKnown reports whether a broken rule is broken only by known violations. A violation can break rules other than
+// the one in its ID, so a rule that is in no ID qualifies only if all violations are known.
+func onlyKnown(c *sweep.Chunk, ruleID string) bool {
+	namesRule := spec.KnownOf(ruleID).Accepts
+	if !slices.ContainsFunc(c.ViolationIDs(), namesRule) {
+		return len(c.Violations) > 0 && len(c.NewViolations()) == 0
+	}
+	return !slices.ContainsFunc(c.NewViolations(), namesRule)
 }

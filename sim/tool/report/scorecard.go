@@ -20,7 +20,7 @@ type scoreRow struct {
 	Status    summary.Status `json:"status"`
 	Detail    string         `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
 	Command   string         `json:"command"` // shows the first violation; empty unless the rule is broken
-	Known     bool           `json:"known"`   // the rule is broken, but only in known ways
+	Known     bool           `json:"known"`   // the rule is broken, but only by known violations
 }
 
 func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
@@ -60,6 +60,11 @@ func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 	id, _, _ = strings.Cut(id, trace.IDSeparator)
 	s.Known = ""
 	s.Checks = spec.Checks(rule.SetOf(id))
+	for i := range (rule.SetOf(id) & rule.OfContract).All {
+		if c.Summary.Scorecard[i].Unobservable > 0 { // The rule cannot be selected by itself for this client.
+			s.Checks = c.Checks
+		}
+	}
 	return SeedCommand(seed, s)
 }
 

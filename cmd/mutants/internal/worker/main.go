@@ -56,7 +56,7 @@ func exploreScope(j job.Job) (kill job.Kill, err error) {
 	}
 
 	return job.Kill{
-		Property: v.Property, Spec: j.Spec, Steps: v.Step, Broken: rule.SetOf(v.Property),
+		Property: v.Property, Spec: j.Spec, Steps: v.Step, Broken: v.Rules & j.Checks.Invariants(),
 	}, nil
 }
 

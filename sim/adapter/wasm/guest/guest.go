@@ -145,8 +145,8 @@ func (e *Env) Choose(name string, n int) int {
 }
 
 // Fail reports that a check inside the guest has failed. It uses the Property, Site and Notes of f. The run
-// continues, and only the first report counts. To a violation of close-leak, Fail adds a note on each connection that
-// is left.
+// continues, and keeps the first report for each Property and Site. To a violation of close-leak, Fail adds a note on
+// each connection that is left.
 func (e *Env) Fail(f *trace.Failure) {
 	report := *f
 	if f.Property == adapter.PropertyCloseLeak {

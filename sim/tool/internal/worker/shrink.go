@@ -3,6 +3,7 @@ package worker
 import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/internal/shrink"
 	"ticketing/sim/tool/replay"
 )
@@ -44,8 +45,7 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking)
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// A run of exactly stepsMax steps needs one more step to find that it has finished.
 		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
-		// No check has failed during a run without a Failure. If it fails, then only when its history is checked.
-		late := res.Failure == nil
+		late := property.OfHistory(res.Property) // Such a failure does not end the run.
 		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
 	}
 

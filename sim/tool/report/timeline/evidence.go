@@ -7,12 +7,8 @@ import (
 	"ticketing/checker"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/property"
 )
-
-// OfHistory reports whether the property with this ID is one of the history, which is checked at the end of a run.
-func OfHistory(id string) bool {
-	return slices.ContainsFunc(checker.Properties, func(p checker.Property) bool { return p.ID == id })
-}
 
 // explain sets the evidence of a run that did not pass, and marks its excerpt.
 func (r *Recorder) explain(res *sim.Result) {
@@ -20,7 +16,7 @@ func (r *Recorder) explain(res *sim.Result) {
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
-	case OfHistory(res.Property) && len(r.stamps) > 0:
+	case property.OfHistory(res.Property) && len(r.stamps) > 0:
 		t.Evidence = r.historyEvidence(res)
 	default:
 		t.Evidence = r.plainEvidence(res)
@@ -208,7 +204,12 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 // lane release, which may never be answered, it cites the request instead, unless the answer itself is the violation.
 func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
-	checked := checker.New().Check(h)
+	violations := checker.Check(h).Violations
+	found := slices.IndexFunc(violations, func(v checker.Finding) bool { return v.Property == res.Property })
+	if found < 0 { // The history is invalid.
+		return r.plainEvidence(res)
+	}
+	checked := violations[found]
 
 	var evidence []Evidence
 	for i, op := range checked.Witness {
@@ -219,7 +220,7 @@ func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 		if n := r.stamps[int(cited.Seq)]; n > 0 {
 			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
 		} else { // it is outside the excerpt
-			evidence = append(evidence, Evidence{Text: res.Evidence[i]})
+			evidence = append(evidence, Evidence{Text: checked.Evidence[i]})
 		}
 	}
 	slices.SortFunc(evidence, func(a, b Evidence) int { return a.Event - b.Event })

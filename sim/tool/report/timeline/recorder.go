@@ -64,7 +64,7 @@ func NewRecorder(f *replay.File) *Recorder {
 		w.failureStep = f.Step
 	}
 	lastStep := int64(math.MaxInt64)
-	if f != nil && OfHistory(f.Property) {
+	if f != nil && property.OfHistory(f.Property) {
 		lastStep = max(StepsMax, f.Step+StepsMax/8)
 	}
 	return &Recorder{
@@ -314,7 +314,7 @@ func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 	canMislead := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
 	f := res.Failure
 	if f == nil || f.Event.Kind == trace.Nothing {
-		if OfHistory(res.Property) {
+		if property.OfHistory(res.Property) {
 			return canMislead && e.Step == res.Step
 		}
 		return isDiffering(e, f) || e.Step == res.Step && (canMislead || isInput(e) || e.Kind == trace.FrameSent)

@@ -68,6 +68,7 @@ type Run struct {
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
 	Why       string   `json:"why,omitempty"`         // for a replay file, what its fuzzed runs have shown
+	Others    []string `json:"others,omitempty"`      // for a replay file, the IDs of the other failures found
 	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
 
 	ShrinkNote string `json:"shrink_note,omitempty"` // why there may be a shorter run than the shrunk one
