@@ -259,7 +259,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 // explain shrinks, saves and describes a counterexample, as "ticketsim run" does a failing seed.
 func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, res sim.Result, x *exploration) error {
 	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
-	r.Replayed = sweep.Replayed{State: sweep.StillFails, Result: res, File: file}
+	r.Replayed = sweep.Replayed{State: sweep.StillFails, Recording: sweep.Recording{Result: res, File: file}}
 	if shrunk, note, err := t.shrink(session, file); err == nil { // A crash, for one, cannot be shrunk.
 		r.originalSteps, r.shrinkNote = file.Step, note
 		file = shrunk

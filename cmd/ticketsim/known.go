@@ -13,12 +13,13 @@ const knownFlagHelp = "Accept the violations in FILE, one ID=SHARE% per line. Fa
 // A knownFlag is the value of --known.
 type knownFlag struct {
 	list  spec.Known
+	text  string // the flag's argument
 	given bool
 }
 
 // UnmarshalText reads the named file or, if there is none, takes text for the list itself.
 func (k *knownFlag) UnmarshalText(text []byte) (err error) {
-	k.given = true
+	k.text, k.given = string(text), true
 	if _, missing := os.Stat(string(text)); missing != nil {
 		if k.list, err = spec.ParseKnown(string(text)); err == nil && k.list != "" {
 			return nil

@@ -56,9 +56,9 @@ func (n effortFlag) Validate() error {
 func (c *runCmd) Run(t *tool) error {
 	c.Shrink = c.Shrink || c.ShrinkEffort > 0
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
-		supported := specFlags{clientFlags: c.clientFlags}
+		supported := specFlags{clientFlags: c.clientFlags, Known: c.Known}
 		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
-			return fmt.Errorf("%s is a directory: only --json, --client and --driver are supported", c.Target)
+			return fmt.Errorf("%s is a directory: only --json, --known, --client and --driver are supported", c.Target)
 		}
 		return c.runDirectory(t)
 	}
@@ -94,7 +94,10 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if err := c.examine(t, s, r); err != nil {
 		return err
 	}
-	err = errors.Join(replayError(&r.Replayed), context.Cause(t.ctx))
+	err = context.Cause(t.ctx)
+	if !c.Bisect || r.State.Fails() { // A bisection follows only the file's own failure.
+		err = errors.Join(replayError(&r.Replayed), err)
+	}
 
 	if c.Record != "" {
 		err = errors.Join(err, r.record(s, c.Record))
@@ -193,7 +196,6 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 		}
 	}
 	r.seeded = file.Seeded
-	r.Command = report.ReplayCommand(c.Target, file.Spec)
 	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
 		return nil, err
@@ -201,15 +203,30 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 
 	p := t.begin(work{unit: "running the replay file"})
 	defer p.end()
-	r.Replayed = s.Replay(file, c.Repeat)
+	if err := c.replay(s, file, r); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("%s: %w", c.Target, err)
+	}
 	return s, nil
 }
 
-func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
+// replay runs file, which was loaded from r.File, and sets the outcome and the command of r.
+func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) error {
 	if c.Known.given {
-		return nil, errors.New("--known: a replay file has its own list")
+		r.Replayed = s.ReplayAccepting(c.Known.list, file, c.Repeat)
+		r.Command = report.ReplayCommand(r.File, file.Spec, "--known", c.Known.text)
+	} else {
+		r.Replayed = s.Replay(file, c.Repeat)
+		r.Command = report.ReplayCommand(r.File, file.Spec)
 	}
-	if c.specFlags != (specFlags{clientFlags: c.clientFlags}) {
+	if r.State == sweep.Unreadable {
+		return errors.New(r.Why)
+	}
+	return nil
+}
+
+func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
+	if c.specFlags != (specFlags{clientFlags: c.clientFlags, Known: c.Known}) {
 		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
 	r.File = c.Target
@@ -228,6 +245,9 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkApplicable(t, spec); err != nil {
+		return nil, err
+	}
 	s, err := t.session(spec, c.clientFlags)
 	if err != nil {
 		return nil, err
@@ -240,7 +260,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 		s.Close()
 		return nil, err
 	}
-	r.Replayed = sweep.Replayed{State: sweep.Passes, Result: res, File: file}
+	r.Replayed = sweep.Replayed{State: sweep.Passes, Recording: sweep.Recording{Result: res, File: file}}
 	if res.Fails() {
 		r.State = sweep.StillFails
 	}
@@ -295,10 +315,13 @@ func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport
 	}
 	again, res, _ := file.Replay(s.Showing(onPrint), recorder.Config(config))
 	// With a client that is not deterministic, this run may end in another way. No failure may get lost by that.
-	if res.ID() == r.Result.ID() || !r.State.Fails() {
+	if file.Seeded && !r.Fails() && !res.Fails() && res.Hash != r.Result.Hash {
+		res = s.Reconcile(r.Result, res)
+	}
+	if res.ID() == r.Result.ID() || !r.Fails() {
 		r.Result, r.Replayed.File = res, again
 	}
-	if res.Fails() && !r.State.Fails() {
+	if res.Fails() && !r.Fails() {
 		r.State = sweep.FailsDifferently
 	}
 	r.timeline = recorder.Timeline(&r.Result)
@@ -312,7 +335,7 @@ func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport
 		r.stream = func(show func(timeline.Event)) { streamTrace(s, file, show) }
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
-	case r.State.Fails():
+	case r.Fails():
 		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
 }

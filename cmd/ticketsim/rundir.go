@@ -30,6 +30,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 	}
 
 	var failed error
+	others := 0
 	states := map[sweep.ReplayState]int{}
 	p := t.begin(work{unit: "replay files"})
 	defer p.end()
@@ -47,11 +48,15 @@ func (c *runCmd) runDirectory(t *tool) error {
 
 		failed = errors.Join(failed, err)
 		states[r.State]++
+		others += len(r.Others)
 		if c.JSON {
 			t.encode(&r)
 		} else {
 			fmt.Fprintln(t.out, r.verdict())
-			if r.State.Fails() {
+			for _, other := range r.Others {
+				fmt.Fprintln(t.out, "    another run fails with", other.Result.ID())
+			}
+			if r.Fails() {
 				fmt.Fprintln(t.out, "   ", r.Command)
 			}
 		}
@@ -60,6 +65,9 @@ func (c *runCmd) runDirectory(t *tool) error {
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
 		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
 		states[sweep.Passes], states[sweep.NotReproduced], states[sweep.Unreadable])
+	if others > 0 {
+		summary += "; " + report.Plural(others, "other failure") + " found along the way"
+	}
 	if failed == nil {
 		fmt.Fprintln(t.stderr, summary)
 		return context.Cause(t.ctx)
@@ -80,8 +88,9 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 	}
 	defer s.Close()
 
-	r.Command = report.ReplayCommand(r.File, file.Spec)
-	r.Replayed = s.Replay(file, false)
+	if err := c.replay(s, file, r); err != nil {
+		return err
+	}
 	r.Build = s.Build()
 	if s.HidesRuns() {
 		_, _, _ = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is known by now.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -37,13 +38,14 @@ type runReport struct {
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
 func replayError(r *sweep.Replayed) error {
-	switch err := sweep.Untestable(&r.Result); {
-	case err != nil:
-		return err
-	case r.State.Fails():
-		return verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
+	err := sweep.Untestable(&r.Result)
+	if err == nil && r.State.Fails() {
+		err = verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
 	}
-	return nil
+	for _, other := range r.Others {
+		err = errors.Join(err, verdictError(other.Result.Verdict, "another run fails with "+other.Result.ID()))
+	}
+	return err
 }
 
 // bisectError maps err to the exit statuses of git bisect run. A build is skipped if it says nothing about the recorded
@@ -78,14 +80,14 @@ func (r *runReport) record(s *sweep.Session, file string) error {
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
 func (r *runReport) print(w io.Writer) {
 	verdict := r.verdict()
-	if r.State.Fails() {
+	if r.Fails() {
 		verdict += report.AtCommit(report.Commit(r.Result.Spec))
 	}
 	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
 	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
-	if r.File == "" && r.State.Fails() { // Whoever gets this seed needs the same code to see the failure.
+	if r.File == "" && r.Fails() { // Whoever gets this seed needs the same code to see the failure.
 		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)
@@ -94,7 +96,7 @@ func (r *runReport) print(w io.Writer) {
 
 // printDetails writes what follows the verdict.
 func (r *runReport) printDetails(w io.Writer) {
-	failed := r.State.Fails()
+	failed := r.Fails()
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
 	} else if r.File == "" && r.Result.Verdict == sim.Assumption {
@@ -103,6 +105,13 @@ func (r *runReport) printDetails(w io.Writer) {
 	for _, id := range r.Result.Violations {
 		if r.Result.Known.Accepts(id) {
 			fmt.Fprintln(w, "known:", id)
+		} else if id != r.Result.ID() {
+			fmt.Fprintln(w, "also:", id)
+		}
+	}
+	for _, other := range r.Others {
+		if id := other.Result.ID(); id != r.Result.ID() {
+			fmt.Fprintf(w, "another run fails with %s:\n%s", id, report.Describe(&other.Result))
 		}
 	}
 	if r.File == "" && r.originalSteps == 0 {
@@ -174,6 +183,9 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run.ShrinkNote = r.shrinkNote
 	if r.File != "" {
 		run.State, run.Why = string(r.State), r.Why
+	}
+	for _, other := range r.Others {
+		run.Others = append(run.Others, other.Result.ID())
 	}
 	if err := r.timeline.WriteJSON(w); err != nil || r.stream == nil {
 		return err

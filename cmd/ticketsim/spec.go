@@ -67,6 +67,32 @@ func (f *specFlags) spec() (sim.Spec, error) {
 	return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 }
 
+// namedChecks returns the items of --checks one by one. A Spec merges them, and so loses "policy" in "contract,policy"
+// and "orphan" in "contract,orphan".
+func (f *specFlags) namedChecks() (named []spec.Checks) {
+	for name := range strings.SplitSeq(f.Checks, ",") {
+		var checks spec.Checks
+		if checks.UnmarshalText([]byte(name)) == nil { // Only an absent flag fails, because spec has validated it.
+			named = append(named, checks)
+		}
+	}
+	return named
+}
+
+// checkApplicable returns an error if --checks names a check that cannot apply to the client of s.
+func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
+	a, err := t.client(s, f.clientFlags)
+	if err != nil {
+		return err
+	}
+	for _, checks := range f.namedChecks() {
+		if err := sim.CheckApplicable(checks, a); err != nil {
+			return fmt.Errorf("--checks: %w", err)
+		}
+	}
+	return nil
+}
+
 // clientFlags are the two ways to name a client.
 type clientFlags struct {
 	Client clientFlag `xor:"c" placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or yours."`

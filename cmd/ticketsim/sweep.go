@@ -71,6 +71,9 @@ func (c *sweepCmd) Run(t *tool) error {
 			return fmt.Errorf("--out: %w", err)
 		}
 	}
+	if err := c.checkApplicable(t, spec); err != nil {
+		return err
+	}
 	client, err := t.client(spec, c.clientFlags)
 	if err != nil {
 		return err
@@ -84,6 +87,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	if r == nil {
 		return err
 	}
+	r.named = c.namedChecks()
 	err = errors.Join(err, r.check(t.ctx))
 	overall, reasons := statusOf(err)
 

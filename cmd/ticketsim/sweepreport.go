@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -20,6 +21,7 @@ import (
 type sweepReport struct {
 	*sweep.Chunk
 	found []sweep.Finding // ranked, and with those of earlier sweeps
+	named []spec.Checks   // the items of --checks
 	shard sweep.Shard
 	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
 	took  time.Duration
@@ -51,15 +53,8 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 		err = errors.Join(err, exitWith(statusViolation, "not a known violation, or far more frequent than known: %s",
 			strings.Join(ids, ", ")))
 	}
-	for _, name := range r.NotCovered() {
-		err = errors.Join(err, exitWith(statusInternal, "probe %s was never hit in %s of %s",
-			name, formatSeeds(r.Seeds), r.Label()))
-	}
-	if tooFew := r.CheckRejections(); tooFew != nil {
-		err = errors.Join(err, exitWith(statusInternal, "%v", tooFew))
-	}
-	if r.Seeds == 0 {
-		err = errors.Join(err, exitWith(statusUnknown, "nothing ran"))
+	for _, s := range r.Shortfalls(r.named...) {
+		err = errors.Join(err, verdictError(s.Verdict, s.Reason))
 	}
 	return errors.Join(err, checkFindings(r.found, r.Findings), context.Cause(ctx))
 }

@@ -33,7 +33,7 @@ func TestSweepStatus(t *testing.T) {
 			statusInternal, "1 seed hit an internal error"},
 		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0, "match/release": 1},
 			Verdicts: verdicts{sim.Pass: 10_000}},
-			statusInternal, "probe match/acquire was never hit in 10,000 seeds of mix"},
+			statusInternal, "probe match/acquire was never hit in the sweep of mix"},
 		{t.Context(), sweep.Sum{Seeds: 10_000, Probes: hits{"match/acquire": 0},
 			Verdicts: verdicts{sim.Violation: 1}}, statusViolation, "1 seed violated a property"},
 		{t.Context(), sweep.Sum{Seeds: 9_999, Probes: hits{"match/acquire": 0},
@@ -45,6 +45,7 @@ func TestSweepStatus(t *testing.T) {
 			"self-test: Porcupine rejected 9 of the 140 histories of mix with a faulty server, " +
 				"and must reject at least 10; the lock model or package checker may accept too much"},
 	} {
+		c.sum.Summary.Exercised = summary.Counts{"linearizability": 1, "causes": 1}
 		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
 		got, reason := statusOf(r.check(c.ctx))
 		require.Equal(t, c.want, got)

@@ -21,7 +21,6 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -132,8 +131,8 @@ func Run(t *testing.T, o Options) {
 // about five. A known violation that is too frequent for its share follows, as the first run that shows it. Use
 // Failures in a test that expects a client to fail.
 //
-// It returns an error if the options are invalid, the client cannot be built or started, a coverage probe is missed,
-// or Porcupine rejects too few of the histories with a faulty server.
+// It returns an error if the options are invalid, the client cannot be built or started, or the sweep has
+// [sweep.Chunk.Shortfalls], such as a selected check that no seed evaluated.
 //
 // Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from [sweep.Isolate].
 func Failures(o Options) ([]sim.Result, error) {
@@ -176,15 +175,18 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 		failures = append(failures, res)
 	}
 
-	return total, failures, errors.Join(o.checkProbes(total), total.CheckRejections())
+	return total, failures, o.checkShortfalls(*total)
 }
 
-// checkProbes returns an error if the runs have missed a coverage probe that they should have hit.
-func (o Options) checkProbes(total *sweep.Chunk) error {
-	if missed := total.NotCovered(); len(missed) > 0 && o.hasProbes {
-		return errors.New("simtest: no seed has hit the coverage probes " + strings.Join(missed, ", "))
+// checkShortfalls returns an error for each thing that the sweep should have tested but did not.
+func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
+	if !o.hasProbes {
+		total.Probes = nil
 	}
-	return nil
+	for _, s := range total.Shortfalls() {
+		err = errors.Join(err, fmt.Errorf("simtest: %v: %s", s.Verdict, s.Reason))
+	}
+	return err
 }
 
 // explain shrinks a failing run, writes its page, and fails t with the counterexample.

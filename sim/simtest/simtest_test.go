@@ -88,17 +88,18 @@ func TestSeedsAreRepeated(t *testing.T) {
 
 // Only this module's core is held to the coverage probes. Another Adapter need not have them.
 func TestMissedProbeIsAnError(t *testing.T) {
-	total := &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
+	total := sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
 		Probes: map[string]uint64{"match/acquire": 0},
 	}}
+	total.Summary.Exercised = map[string]uint64{"linearizability": 1, "causes": 1}
 	ours, err := Options{}.resolve(t.Context(), false)
 	require.NoError(t, err)
-	require.ErrorContains(t, ours.checkProbes(total), "match/acquire")
+	require.ErrorContains(t, ours.checkShortfalls(total), "match/acquire")
 
 	other, err := Options{Adapter: wrongCore}.resolve(t.Context(), false)
 	require.NoError(t, err)
-	require.NoError(t, other.checkProbes(total))
+	require.NoError(t, other.checkShortfalls(total))
 }
 
 // panickingClient is a user's own implementation of sim.Client.

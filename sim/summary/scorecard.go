@@ -21,7 +21,7 @@ type Tally struct {
 	Broken       uint64 `json:"broken"`                 // those in which it did
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 
-	Evaluations uint64 `json:"evaluations"` // how often it was judged
+	Evaluations uint64 `json:"evaluations"` // how often the client obeyed it
 }
 
 // A Status is the conclusion from a [Tally].

@@ -13,6 +13,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
 	"ticketing/model/rule"
+	"ticketing/sim/spec"
 )
 
 // A Summary says what one or more runs tested. The zero value is the summary of no runs.
@@ -40,6 +41,9 @@ type Summary struct {
 	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
+	// Exercised counts the runs in which the client could have failed each check that is not on the Scorecard:
+	// linearizability, and the policy's invariants.
+	Exercised Counts `json:"exercised"`
 }
 
 // Counts maps names to counts.
@@ -61,6 +65,9 @@ var (
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
 	}
 )
+
+// linearizability is the name of that check in Summary.Exercised.
+const linearizability = "linearizability"
 
 // namesOf returns the names of the values of an enumeration from first to last.
 func namesOf[E ~uint8](first, last E) (names []string) {
@@ -93,7 +100,7 @@ func Of(r *Run) Summary {
 	s := Summary{
 		Operations: Counts{}, Effects: r.Effects, Faults: Counts{}, Histories: Counts{},
 		Lengths: map[int]uint64{twoDigits(len(ops)): 1}, Longest: len(ops),
-		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score),
+		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score), Exercised: Counts{},
 	}
 
 	var outcomes [model.NotFound + 1]uint64
@@ -110,6 +117,12 @@ func Of(r *Run) Summary {
 	}
 	if r.Checked != nil {
 		s.Histories[r.historyName()]++
+		if r.Checked.Grants > 0 || r.Checked.Verdict == checker.Violation {
+			s.Exercised[linearizability]++
+		}
+	}
+	for i := range (r.Score.Exercised & rule.OfPolicy).All {
+		s.Exercised[i.String()]++
 	}
 
 	if r.SelfTest {
@@ -180,6 +193,20 @@ func (s *Summary) Add(other *Summary) {
 	s.Caught += other.Caught
 	s.Rejected += other.Rejected
 	s.Scorecard.add(&other.Scorecard)
+	s.Exercised = AddCounts(s.Exercised, other.Exercised)
+}
+
+// Evaluated returns the checks that the client could have failed in at least one run. Zero means none.
+func (s *Summary) Evaluated() (checks spec.Checks) {
+	if s.Exercised[linearizability] > 0 {
+		checks = spec.CheckLinearizability
+	}
+	for i := range rule.Every.All {
+		if s.Exercised[i.String()] > 0 || rule.OfContract.Has(i) && s.Scorecard[i].Exercised > 0 {
+			checks |= spec.Checks(i.Set())
+		}
+	}
+	return checks
 }
 
 // AddCounts adds the counts of src to those of dst, which may be nil, and returns the sum.

@@ -52,17 +52,17 @@ func ResultCommand(r *sim.Result) string {
 }
 
 // ReplayCommand returns the command that replays a file of the given Spec. The command repeats the client, because
-// ticketsim runs no package or driver that only a file names.
-func ReplayCommand(file string, s sim.Spec) string {
-	return runCommand(file, s.OnlyClient())
+// ticketsim runs no package or driver that only a file names. Any further flags come last.
+func ReplayCommand(file string, s sim.Spec, flags ...string) string {
+	return runCommand(file, s.OnlyClient(), flags...)
 }
 
-func runCommand(target string, s sim.Spec) string {
+func runCommand(target string, s sim.Spec, flags ...string) string {
 	args := []string{"run", target}
 	for _, setting := range s.Settings() {
 		args = append(args, "--"+setting.Name, setting.Value)
 	}
-	return Command(args...)
+	return Command(append(args, flags...)...)
 }
 
 // findingCommand returns a command that reproduces f, or "" if there is none. If a seed and a file both do, preferFile

@@ -165,8 +165,9 @@ func (w *batchRunner) examineFindings(sum *Sum) {
 			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
 			f.setExample(&fresh)
 		} else if fresh.Seed == f.Example.Seed {
-			// The examination may have added to the evidence. One that was remembered from another seed does not apply.
+			// The examination may have found nondeterminism. One that was remembered from another seed does not apply.
 			f.Example.Evidence = fresh.Evidence
+			f.addViolations(fresh.Violations)
 		}
 		sum.addFindings(f)
 	}

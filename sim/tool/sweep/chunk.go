@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/coverage"
+	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
 
@@ -120,12 +122,61 @@ func (s *Sum) moveRuns(from, to sim.Verdict, runs uint64) {
 // Failed returns the number of runs that did not pass.
 func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
+// A Shortfall is a reason why a sweep does not pass even if all its runs do.
+type Shortfall struct {
+	Verdict sim.Verdict // Unknown if evidence is missing, or InternalError if a test of the simulator itself failed
+	Reason  string      // one line
+}
+
+// Shortfalls returns what c should have tested but did not. A sweep passes only if it has no shortfalls, no failed runs
+// and no [Chunk.NewViolations]. Each of the named checks needs evidence, in addition to those that c.Checks names.
+//
+// It returns nothing if a run failed, because the failure may be why something went untested. A known violation grants
+// no such exemption.
+func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
+	switch {
+	case c.Seeds == 0:
+		return []Shortfall{{sim.Unknown, "nothing ran"}}
+	case c.Failed() > 0:
+		return nil
+	}
+
+	for _, name := range c.NotCovered() {
+		reason := fmt.Sprintf("probe %s was never hit in the sweep of %s", name, c.Label())
+		all = append(all, Shortfall{sim.InternalError, reason})
+	}
+	if err := c.checkRejections(); err != nil {
+		all = append(all, Shortfall{sim.InternalError, err.Error()})
+	}
+	if names := c.unevaluated(named); names != nil {
+		reason := fmt.Sprintf("%s: no seed had anything to check for %s", c.Label(), strings.Join(names, ", "))
+		all = append(all, Shortfall{sim.Unknown, reason})
+	}
+	return all
+}
+
+// shortSweepSeeds is the length below which a sweep with the default checks may lack evidence by chance.
+const shortSweepSeeds = 100
+
+// unevaluated returns the names of the checks for which c needs evidence and has none.
+func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
+	evaluated := c.Summary.Evaluated()
+	if c.Checks != 0 || c.Seeds-c.Repeats >= shortSweepSeeds {
+		names = c.Checks.Outside(evaluated)
+	}
+	for _, checks := range named {
+		names = append(names, checks.Outside(evaluated)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // NotCovered returns the sorted names of the coverage probes that had no hit, although the scenario is expected to
 // reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
 //
-// It returns nothing if a run has failed or shown a known violation, because that may be why a probe was missed.
+// It returns nothing if a run failed, because that may be why a probe was missed.
 func (c *Chunk) NotCovered() (names []string) {
-	if c.Failed() > 0 || len(c.Violations) > 0 {
+	if c.Failed() > 0 {
 		return nil
 	}
 	distinctSeeds := c.Seeds - c.Repeats
@@ -140,16 +191,14 @@ func (c *Chunk) NotCovered() (names []string) {
 	return names
 }
 
-// CheckRejections is a self-test of Porcupine, the linearizability checker, and of its model of a lock. Some scenarios
+// checkRejections is a self-test of Porcupine, the linearizability checker, and of its model of a lock. Some scenarios
 // make the server break the protocol, for example by losing a committed grant. The history, which is the calls and
 // returns that the callers saw, should then be rejected. Not every such fault shows in the history, so no single run
-// can fail for that. Instead, CheckRejections returns an error if too few of these histories were rejected.
-//
-// It returns nil if a run has failed, because a broken client may have kept the fault from reaching its callers.
-func (c *Chunk) CheckRejections() error {
+// can fail for that. Instead, checkRejections returns an error if too few of these histories were rejected.
+func (c *Chunk) checkRejections() error {
 	s := &c.Summary
 	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)
-	if s.Rejected >= floor || c.Failed() > 0 {
+	if s.Rejected >= floor {
 		return nil
 	}
 	return fmt.Errorf("self-test: Porcupine rejected %d of the %d histories of %s with a faulty server, "+

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"fmt"
+	"slices"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -58,6 +59,9 @@ func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	case first.Fails() && repeated.ID() == first.ID():
 		// The failure is confirmed. If the repetitions have also differed from each other, their evidence mentions it.
 		first.Evidence = repeated.Evidence
+		if slices.Contains(repeated.Violations, adapter.PropertyDeterminism) {
+			first.Violations = append(slices.Clip(first.Violations), adapter.PropertyDeterminism)
+		}
 		return first
 	case repeated.Fails():
 		// This is the failure that the seed shows by itself, or the cause of the difference.

@@ -74,6 +74,10 @@ func (f *Finding) setExample(r *sim.Result) {
 	f.Example.Score = invariant.Score{}
 }
 
+func (f *Finding) addViolations(ids []string) {
+	f.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Violations, ids))))
+}
+
 // betterExample reports whether the example of f is better than that of g: it needs no faulty server, fails earlier, or
 // has the lower seed.
 func (f *Finding) betterExample(g *Finding) bool {
@@ -101,7 +105,7 @@ func (s *Sum) addFindings(findings ...Finding) {
 		}
 		kept.Runs += f.Runs
 		kept.Incomplete += f.Incomplete
-		kept.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(kept.Violations, f.Violations))))
+		kept.addViolations(f.Violations)
 		kept.Scenarios = summary.AddCounts(kept.Scenarios, f.Scenarios)
 	}
 }
@@ -123,13 +127,12 @@ func (s *Sum) numFindings() (n int) {
 // state behind spoils many later runs, which all count as nondeterminism, and only the run that fails by itself shows
 // the bug.
 func Ranked(findings []Finding) []Finding {
-	verdicts := []sim.Verdict{sim.Violation, sim.InternalError, sim.Assumption, sim.Unknown}
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
 		return cmp.Or(
 			trueFirst(a.Fails(), b.Fails()),
 			trueFirst(a.Replay == Unreadable, b.Replay == Unreadable),
-			slices.Index(verdicts, a.Example.Verdict)-slices.Index(verdicts, b.Example.Verdict),
+			a.Example.Verdict.Compare(b.Example.Verdict),
 			trueFirst(!isDeterminism(a), !isDeterminism(b)),
 			trueFirst(a.Runs > 0, b.Runs > 0),
 			trueFirst(!a.FaultyServer, !b.FaultyServer),

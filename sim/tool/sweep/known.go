@@ -11,10 +11,6 @@ import (
 	"ticketing/sim/spec"
 )
 
-// This file deals with known violations. A [spec.Known] is a list of entries. Each entry is the ID of a violation, or
-// its leading parts, and accepts all IDs that it matches: "cancel" accepts every violation of that rule. An entry may
-// also state the share of the seeds in which it occurs, as in "cancel=2.5%".
-
 const knownBytesMax = 64 << 10
 
 // LoadKnown reads a file of up to 64 KiB in the format of [spec.ParseKnown]. Its errors include the name.
@@ -91,15 +87,8 @@ func (f *Finding) acceptedBy(k spec.Known) bool {
 	// f.Violations has only what the checks within a run have found. A crash of the worker process, or a difference
 	// between two runs, is detected from outside and is not among them. Such a finding is never accepted, even if k
 	// accepts everything that its runs have listed.
-	matchesFinding := spec.KnownOf(f.ID).Accepts // f.ID itself, or a longer ID that starts with it
-	if !slices.ContainsFunc(f.Violations, matchesFinding) {
-		return false
-	}
-	return acceptsAll(k, f.Violations)
-}
-
-func acceptsAll(k spec.Known, ids []string) bool {
-	return !slices.ContainsFunc(ids, func(id string) bool { return !k.Accepts(id) })
+	isNew := func(id string) bool { return !k.Accepts(id) }
+	return slices.Contains(f.Violations, f.Example.ID()) && !slices.ContainsFunc(f.Violations, isNew)
 }
 
 // SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept
@@ -114,8 +103,7 @@ func (r *Results) accepted(ofSweep spec.Known) spec.Known {
 	if r.known != nil {
 		return *r.known
 	}
-	ofLatestSweeps := r.current.Known
-	return spec.KnownOf(append(ofSweep.Entries(), ofLatestSweeps.Entries()...)...)
+	return ofSweep.Union(r.current.Known)
 }
 
 // commonKnown returns the entries that are in both a and b.

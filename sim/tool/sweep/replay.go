@@ -1,15 +1,16 @@
 package sweep
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
 
@@ -26,13 +27,14 @@ const (
 	// Passes means that the run passes, as it did when it was recorded, and that no fuzzed run fails.
 	Passes ReplayState = "passes"
 	// NotReproduced means that the run of a recorded failure passes, and that no fuzzed run violates its property.
-	// Either the bug is fixed, or a change has put it out of the reach of these runs.
+	// Either the bug is fixed, or a change has put it out of the reach of these runs. They may have failed in other
+	// ways; see [Replayed.Others].
 	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
 )
 
-// Fails reports whether the replay file fails, in any way.
+// Fails reports whether the replay file itself fails. [Replayed.Fails] also covers the other failures.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
 // CanRun reports whether spec is for the client of s. It is false if s is nil.
@@ -49,10 +51,36 @@ type Replayed struct {
 	State ReplayState `json:"state"`
 	Why   string      `json:"why,omitempty"` // explains State where Result does not
 
-	// Result is that of the run that decides: a fuzzed run if one fails, and otherwise the run of the file itself.
-	Result sim.Result `json:"result"`
-	// File is a recording of that run, for callers that want to see its events or to shrink it.
-	File *replay.File `json:"-"`
+	// Recording is the run that fails the file, or else the first of Others, or else the file's own run.
+	Recording
+	// Others contains the other failures that were found along the way, with one run for each failure ID.
+	Others []Recording `json:"others,omitempty"`
+}
+
+// Fails reports whether any run of the replay failed.
+func (r *Replayed) Fails() bool { return r.State.Fails() || len(r.Others) > 0 }
+
+// addOthers adds the failing runs whose IDs are new to r.
+func (r *Replayed) addOthers(runs ...Recording) {
+	for _, run := range runs {
+		switch id := run.Result.ID(); {
+		case !r.Fails():
+			r.Recording = run
+		case id == r.Result.ID() || containsID(r.Others, id):
+			continue
+		}
+		r.Others = append(r.Others, run)
+	}
+}
+
+func containsID(runs []Recording, id string) bool {
+	return slices.ContainsFunc(runs, func(run Recording) bool { return run.Result.ID() == id })
+}
+
+// A Recording is a run together with the replay file that repeats it.
+type Recording struct {
+	Result sim.Result   `json:"result"`
+	File   *replay.File `json:"-"`
 }
 
 // Replay runs f as a test, which fails or passes. If repeat is set, the run of f has [sim.Config.Repeat].
@@ -64,16 +92,20 @@ type Replayed struct {
 // a bug that is still there. So Replay then makes a bounded number of fuzzed runs, which are the same every time. A
 // fuzzed run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. If f
 // has preemptions, every other run looks for their places in the code. The file fails if a fuzzed run violates its
-// property. A file of a run that passed gets fuzzed runs only if it diverges, and fails if one of them violates any
-// property.
+// property, and any other failure goes into [Replayed.Others]. A file of a run that passed gets fuzzed runs only if it
+// diverges, and fails if one of them violates any property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
+	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
-		why := fmt.Sprintf("recorded with the client %.200q", f.ClientName())
-		return Replayed{State: Unreadable, Why: why, Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
+		err = fmt.Errorf("recorded with the client %.200q", f.ClientName())
+	}
+	if err != nil {
+		notRun := Recording{sim.Result{Seed: f.Seed, Spec: f.Spec}, f}
+		return Replayed{State: Unreadable, Why: err.Error(), Recording: notRun}
 	}
 
 	recorded, res, diverged := f.Replay(s, sim.Config{Repeat: repeat})
-	r := Replayed{State: Passes, Result: res, File: recorded}
+	r := Replayed{State: Passes, Recording: Recording{res, recorded}}
 	switch {
 	case res.Fails() && f.Expects(res):
 		r.State = StillFails
@@ -87,9 +119,11 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 
 	search := s.newSearch(f, &r, diverged)
 	if failure := search.run(); failure != nil {
+		failure.Others = search.others
 		return *failure
 	}
 
+	r.addOthers(search.others...)
 	r.Why = search.note()
 	if f.Fails() {
 		r.State = NotReproduced
@@ -103,12 +137,34 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	return r
 }
 
+// ReplayAccepting is like [Session.Replay], but known replaces the list of violations that f was recorded with. The
+// State still reports whether the file's own failure reproduces, even if known accepts it.
+func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool) Replayed {
+	// A run ends at the first failure that counts, so it may take both lists to get as far as the file's own failure.
+	_, unrelated := known.Split([]string{f.ID()})
+	file := *f
+	file.Known = f.Known.Union(unrelated)
+	r := s.Replay(&file, repeat)
+	if file.Known == known {
+		return r
+	}
+
+	// Look for failures that only the file's list accepts, or that follow the file's own failure.
+	file.Known = known
+	exact := s.Replay(&file, repeat)
+	if exact.State.Fails() {
+		r.addOthers(exact.Recording)
+	}
+	r.addOthers(exact.Others...)
+	return r
+}
+
 // The bounds of the fuzzed runs of one file. They count steps and not time, so that all machines make the same runs.
 const (
 	fuzzedRunsMax   = 1000
 	fuzzedRunsMin   = 30      // even a slow client gets so many runs, unless they are long
 	fuzzedDivisor   = 10      // all runs together get a shrink's budget divided by this: a second with the core
-	fuzzedStepsMax  = 100_000 // the steps of one run, which must be short enough to record
+	recordableSteps = 100_000 // a run of this length is certain to fit in a replay file
 	fuzzedStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
 	repetitionsCost = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
 )
@@ -127,8 +183,7 @@ type search struct {
 	steps   int64 // what the runs have cost
 	crashes int   // the runs that have crashed or hung
 
-	others     int    // the runs that have failed, but not under the property of the file
-	firstOther string // the property of the first such run
+	others []Recording // see Replayed.Others
 }
 
 // newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
@@ -148,11 +203,11 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	if !f.Fails() { // The file has no step of a failure, so take the length of the run.
 		steps = own.Result.Steps
 	}
-	return &search{session: s, file: f, kept: kept, stepsMax: min(2*steps+fuzzedStepsMore, fuzzedStepsMax)}
+	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMore}
 }
 
-// run makes fuzzed runs until one fails the file or the budget is spent. It returns nil in the second case.
-func (x *search) run() *Replayed {
+// run makes fuzzed runs until one fails the file or the budget is spent. It returns nil if none fails the file.
+func (x *search) run() (failure *Replayed) {
 	for x.hasBudget() {
 		x.runs++
 		seed, c := x.fuzzedRun(x.runs)
@@ -166,20 +221,22 @@ func (x *search) run() *Replayed {
 
 		switch {
 		case !res.Fails():
-		case res.Verdict == sim.Unknown: // The run has reached stepsMax, which shows no bug.
+		case res.Property == property.StepLimit: // The run went well past the recorded failure, which shows no bug.
 		case x.failsFile(&res):
-			if failure := x.failure(res, c.Source); failure != nil {
+			run := x.record(res, c.Source)
+			failure = x.failure(run)
+			// The draws alone may not repeat a run that was steered to preemption points, so look for a better example.
+			if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
 				return failure
 			}
-		default:
-			x.others++
-			x.firstOther = cmp.Or(x.firstOther, res.Property)
+		case !containsID(x.others, res.ID()):
+			x.others = append(x.others, x.record(res, c.Source))
 		}
 		if res.Crashed() {
 			x.crashes++
 		}
 	}
-	return nil
+	return failure
 }
 
 // failsFile reports whether the failure of a fuzzed run counts against the file.
@@ -218,6 +275,12 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
+	// On this build, a file's seed may not even draw the scenario that failed, so some runs use another seed. All do if
+	// they may be too long to record, because only a seed can reproduce such a run.
+	if x.file.Seeded && (number%3 == 0 || x.stepsMax > recordableSteps) {
+		return x.file.Seed + uint64(number), c
+	}
+
 	var branch choice.Branch
 	c.Source = &branch
 	if places := x.file.Preemptions; len(places) > 0 && !c.Repeat && number%2 == 1 {
@@ -233,11 +296,6 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	case 2: // any length from scenarioOnly to all, chosen by a hash of the number
 		keep = scenarioOnly + int(choice.Mix(uint64(number))%uint64(all-scenarioOnly+1))
 	case 0:
-		if x.file.Seeded {
-			// On this build the seed may not even draw the scenario that failed, so try another seed altogether.
-			c.Source = nil
-			return x.file.Seed + uint64(number), c
-		}
 		keep = scenarioOnly
 	}
 
@@ -265,25 +323,23 @@ func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
 	return l
 }
 
-// failure returns the outcome of a file whose latest fuzzed run has failed, with draws from the given source. It
-// returns nil if that run went by places, and the draws that it has come to do not fail.
-func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
-	// The search does not record its runs, so make this one again.
+// record repeats the latest fuzzed run to record it. res is its result, and source supplied its draws.
+func (x *search) record(res sim.Result, source choice.Source) Recording {
 	seed, c := x.fuzzedRun(x.runs)
-	locator, byPlaces := source.(*cluster.Locator)
-	if byPlaces {
+	if locator, ok := source.(*cluster.Locator); ok {
 		var found choice.Replay
 		found.Reset(locator.Draws)
 		c.Source = &found
 	}
-	file, again, _ := replay.Record(x.session, seed, c)
-	if byPlaces && again.ID() != res.ID() {
-		return nil
-	}
+	file, _, _ := replay.Record(x.session, seed, c) // There is no error, because the Spec has run before.
+	return Recording{res, file}
+}
 
-	r := &Replayed{State: StillFails, Result: res, File: file}
+// failure returns the outcome of a file that its latest fuzzed run has failed.
+func (x *search) failure(run Recording) *Replayed {
+	r := &Replayed{State: StillFails, Recording: run}
 	r.Why = fmt.Sprintf("its own run passes, but fuzzed run %d does not", x.runs)
-	if res.Property != x.file.Property {
+	if run.Result.Property != x.file.Property {
 		r.State = FailsDifferently
 	}
 	return r
@@ -292,9 +348,8 @@ func (x *search) failure(res sim.Result, source choice.Source) *Replayed {
 // note says what a search without a failure has tried.
 func (x *search) note() string {
 	switch {
-	case x.others > 0:
-		return fmt.Sprintf("none of %d fuzzed runs violates %s, but %d failed in another way, the first under %s",
-			x.runs, x.file.Property, x.others, x.firstOther)
+	case len(x.others) > 0:
+		return fmt.Sprintf("none of %d fuzzed runs violates %s, but some fail in another way", x.runs, x.file.Property)
 	case !x.file.Fails():
 		return fmt.Sprintf("the run leaves its recording, and none of %d fuzzed runs fails", x.runs)
 	}

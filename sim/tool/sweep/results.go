@@ -294,13 +294,7 @@ func (r *Results) Findings() (findings []Finding) {
 			f.Build = 0
 		}
 		listed := slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build })
-		if listed || !exists(f.ReplayFile) {
-			continue
-		}
-
-		// What counts is how the file fails now, which is the ID of the example and can differ from the recorded f.ID.
-		// All violations of the run must be known, so that a known one does not excuse a new one that comes later.
-		if known.Accepts(f.Example.ID()) && acceptsAll(known, f.Example.Violations) {
+		if listed || !exists(f.ReplayFile) || f.acceptedBy(known) {
 			continue
 		}
 		findings = append(findings, f)

@@ -95,6 +95,7 @@ func TestSharesAreThoseOfAllBuilds(t *testing.T) {
 func TestFailingFileStaysInResults(t *testing.T) {
 	run := sim.Result{Verdict: sim.Violation, Property: "match", Violations: []string{"match", "cancel"}}
 	replayed := entry{Replayed: &Finding{ID: "match", Example: run, ReplayFile: "a.replay", Replay: StillFails}}
+	replayed.Replayed.Violations = run.Violations
 	log := sweepOf("", Range{To: 1}, Range{})
 
 	// The second sweep is killed between its plan and the new outcome of the file.

@@ -116,8 +116,9 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	other.Property = "match"
 	r = buggy.Replay(&other, false)
 	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only under the property of the file")
-	require.Regexp(t, `^none of \d+ fuzzed runs violates match, but \d+ failed in another way`, r.Why)
-	require.Contains(t, r.Why, "the first under "+file.Property)
+	require.Regexp(t, `^none of \d+ fuzzed runs violates match, but some fail in another way`, r.Why)
+	require.True(t, r.Fails())
+	require.Equal(t, file.Property, r.Others[0].Result.Property)
 
 	other.Verdict, other.Property = sim.Pass, ""
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")

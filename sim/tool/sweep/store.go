@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -155,9 +154,12 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	// Logging the plan discards outcomes of the previous sweep, and replaying the files can take long. So replay them
 	// all first, and only then log the plan together with the new outcomes.
 	entries := []entry{{Plan: &p, At: time.Now().UTC()}}
-	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
-	for _, name := range names {
-		entries = append(entries, entry{Replayed: s.runFile(name, p.Commit)})
+	replayed, err := s.runFiles(&p)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range replayed {
+		entries = append(entries, entry{Replayed: f})
 	}
 	for _, e := range entries {
 		if err := s.append(e); err != nil {

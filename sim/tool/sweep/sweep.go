@@ -11,7 +11,7 @@
 //
 // Package [ticketing/sim/tool/report] renders the results.
 //
-// A run fails if its [sim.Verdict] is not Pass. The ID of a failure is its property, followed by a symptom that tells
+// [sim.Decide] determines whether a run fails. The ID of a failure is its property, followed by a symptom that tells
 // different failures of the property apart. A [Finding] is all failures with one ID. A known violation is one that
 // Spec.Known accepts, and fails no run. .github/CONTRIBUTING.md has the glossary.
 //
