@@ -9,6 +9,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 )
 
@@ -48,8 +49,8 @@ func (o *observer) check(want goal) error {
 }
 
 // show replays f and records it again. lost is nil if the run passes and shows want, even if it has diverged from f.
-func show(f *replay.File, want goal) (again *replay.File, diverged bool, lost error) {
-	o := newObserver()
+func (o *observer) show(f *replay.File, want goal) (again *replay.File, diverged bool, lost error) {
+	o.run = run{}
 	again, res, err := f.Replay(o.runner, o.config())
 	if res.Verdict != sim.Pass {
 		return again, err != nil, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
@@ -59,8 +60,9 @@ func show(f *replay.File, want goal) (again *replay.File, diverged bool, lost er
 
 // search returns a short run that shows want and passes, or nil if so many runs have none. Most runs keep most of the
 // scenario draws of old, which have made the goal likely before, and some keep a part of its other draws too.
-func search(old *replay.File, want goal, runs uint64) *replay.File {
-	o := newObserver()
+//
+// If a run fails along the way, search stops and returns that run instead.
+func (o *observer) search(old *replay.File, want goal, runs uint64) *replay.File {
 	var random choice.Generator
 	scenarioLen := choice.ScenarioDraws(old.Draws)
 	for seed := range runs {
@@ -84,12 +86,19 @@ func search(old *replay.File, want goal, runs uint64) *replay.File {
 			c.Source = &branch
 		}
 		found, _, _ := replay.Record(o.runner, seed, c)
+		if found.Fails() && found.Property != property.StepLimit {
+			return found
+		}
 		if o.check(want) != nil {
 			continue
 		}
 
 		// The run may have been cut short. Its replay goes on to the end.
-		if found, _, lost := show(found, want); lost == nil {
+		found, _, lost := o.show(found, want)
+		if found.Fails() {
+			return found
+		}
+		if lost == nil {
 			found.Comment = old.Comment
 			return found
 		}

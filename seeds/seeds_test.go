@@ -2,6 +2,7 @@ package seeds_test
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -80,8 +81,11 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 func regression(name string, file *replay.File, client *adapter.Adapter) (r sweep.Replayed, problem string) {
 	s := sweep.NewSession(client)
 	defer s.Close()
-	if r = s.Replay(file, false); r.State.Fails() {
-		problem = report.Describe(&r.Result) + report.ReplayCommand(filepath.ToSlash(name), file.Spec)
+	if r = s.Replay(file, false); r.State == sweep.Unreadable {
+		problem = r.Why
+	} else if r.Fails() {
+		problem = fmt.Sprintf("%s %s; a run fails with %s\n", name, r.State, r.Result.ID()) +
+			report.Describe(&r.Result) + report.ReplayCommand(filepath.ToSlash(name), file.Spec)
 	}
 	return r, problem
 }
@@ -89,7 +93,7 @@ func regression(name string, file *replay.File, client *adapter.Adapter) (r swee
 // requireGoal checks that a file passes, and that it still leads to the goal that it is there for.
 func requireGoal(t *testing.T, name string, file *replay.File, want goal) {
 	require.NotEmpty(t, file.Comment, "the file must say what it shows")
-	again, diverged, lost := show(file, want)
+	again, diverged, lost := newObserver().show(file, want)
 	if lost != nil || diverged { // Otherwise the run has passed as it was recorded, which needs no worker process.
 		requirePass(t, name, file)
 	}
@@ -97,17 +101,43 @@ func requireGoal(t *testing.T, name string, file *replay.File, want goal) {
 	switch {
 	case lost == nil:
 	case *update:
-		found := search(again, want, updateRuns)
+		found := searchPassing(t, again, want, updateRuns)
 		require.NotNil(t, found, "none of %d runs reaches the goal", updateRuns)
 		require.NoError(t, found.Save(name))
 	case len(file.LostDraws(again)) > 0:
 		t.Fatalf("%v\nthe simulator has changed, so search for the goal again: go test ./seeds -update", lost)
-	case search(again, want, nearbyRuns) != nil:
+	case searchPassing(t, again, want, nearbyRuns) != nil:
 		t.Logf("%v, but a similar run reaches the goal, and passes", lost)
 	default:
 		t.Fatalf("%v, nor does any of %d similar runs\nthe file passes, but no longer tests what it did: "+
 			"see go doc ./seeds", lost, nearbyRuns)
 	}
+}
+
+// searchPassing searches for a run that reaches a goal. If it finds a failing run, it saves that run and fails t.
+func searchPassing(t *testing.T, old *replay.File, want goal, runs uint64) *replay.File {
+	found := newObserver().search(old, want, runs)
+	if found != nil && found.Fails() {
+		dir, err := os.MkdirTemp("", "ticketing-corpus-") // Unlike t.TempDir, it outlives the test.
+		require.NoError(t, err)
+		name := filepath.Join(dir, found.Property+".replay")
+		require.NoError(t, found.Save(name))
+		t.Fatalf("the file passes, but a similar run fails with %s\n%s",
+			found.ID(), report.ReplayCommand(name, found.Spec))
+	}
+	return found
+}
+
+func TestSearchStopsAtFailure(t *testing.T) {
+	faulty := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
+	o := &observer{runner: faulty}
+	unreachable := goal{shows: func(*run) bool { return false }}
+	found := o.search(&replay.File{Spec: sim.Spec{Scenario: "calm"}}, unreachable, nearbyRuns)
+	require.NotNil(t, found)
+
+	_, res, _ := found.Replay(faulty, sim.Config{})
+	require.Equal(t, sim.Violation, res.Verdict)
+	require.Equal(t, found.ID(), res.ID())
 }
 
 // open returns the client that a file names.
@@ -141,7 +171,7 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 		_, problem := regression("seeds/a.replay", file, client)
 		return problem
 	}
-	require.Regexp(t, "(?s)^violation of values: .* run seeds/a.replay$", problem(faulty))
+	require.Regexp(t, "(?s)^seeds/a.replay still fails.*violation of values: .* run seeds/a.replay$", problem(faulty))
 
 	fixed := *core.Default
 	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
