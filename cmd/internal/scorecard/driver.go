@@ -9,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"ticketing/sim"
@@ -30,7 +29,6 @@ type driver struct {
 
 	benchmark benchmark
 	known     spec.Known
-	tolerated uint64   // the seeds that may show a violation that is not known
 	problems  []string // why the results must not be published
 }
 
@@ -42,13 +40,10 @@ type defect struct {
 }
 
 // testDriver builds, tests and measures the driver in dir.
-func testDriver(ctx context.Context, dir string, check bool) (*driver, error) {
+func testDriver(ctx context.Context, dir string) (*driver, error) {
 	d, err := load(dir)
 	if err != nil {
 		return nil, err
-	}
-	if check {
-		d.tolerated = 1
 	}
 	if out, err := exec.CommandContext(ctx, path.Join(dir, "build")).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build: %w\n%s", err, out)
@@ -123,18 +118,14 @@ func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err e
 	d.Sweep, err = sweep.Run(ctx, sweep.Options{
 		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
 	})
-	if d.hasNew() {
+	if d.Sweep.Failed() > 0 || len(d.Sweep.NewViolations()) > 0 {
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
 		report.WriteFindings(&b, sweep.Ranked(d.Sweep.Findings))
 		d.problems = append(d.problems, b.String())
 	}
+	for _, s := range d.Sweep.Shortfalls() {
+		d.problems = append(d.problems, d.Name+": "+s.Reason)
+	}
 	return cmp.Or(err, ctx.Err())
-}
-
-// hasNew reports whether the sweep has a failure that is neither known nor tolerated.
-func (d *driver) hasNew() bool {
-	inTooMany := func(id string) bool { return d.Sweep.Violations[id].Runs > d.tolerated }
-	noViolation := func(f sweep.Finding) bool { return !slices.Contains(f.Violations, f.ID) }
-	return slices.ContainsFunc(d.Sweep.NewViolations(), inTooMany) || slices.ContainsFunc(d.Sweep.Findings, noViolation)
 }

@@ -13,8 +13,8 @@
 //
 // The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
 // shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds and its
-// section on availability; what only one seed has broken or exercised is ignored. The status is 2 if a client cannot be
-// tested or measured.
+// section on availability; that comparison ignores what only one seed has broken or exercised. The status is 2 if a
+// client cannot be tested or measured.
 package main
 
 import (
@@ -74,7 +74,7 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "testing", entry.Name())
-		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()), check)
+		d, err := testDriver(ctx, path.Join(driversDir, entry.Name()))
 		if err != nil {
 			return problems, fmt.Errorf("%s: %w", entry.Name(), err)
 		}

@@ -29,12 +29,11 @@ func TestDefectAndItsFix(t *testing.T) {
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
 	require.Len(t, d.problems, 1, "nothing is known")
 
-	d.problems, d.tolerated = nil, 1
+	d.problems = nil
 	require.NoError(t, d.sweep(t.Context(), faulty, d.Sweep.Summary.Scorecard[rule.Values].FirstSeed+1))
 	require.EqualValues(t, 1, d.Sweep.Failed())
-	require.Empty(t, d.problems, "-check ignores a single seed")
+	require.Len(t, d.problems, 1, "a single seed is enough")
 	require.NoError(t, d.sweep(t.Context(), faulty, 10))
-	require.Len(t, d.problems, 1)
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)

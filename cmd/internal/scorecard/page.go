@@ -62,6 +62,8 @@ func (d *driver) Rule(i int) string {
 	t := d.Sweep.Summary.Scorecard[i]
 	id := rule.Contract[i].ID
 	switch {
+	case t.Broken > 0 && !slices.ContainsFunc(d.Sweep.ViolationIDs(), spec.KnownOf(id).Accepts):
+		return fmt.Sprintf("broken indirectly <sub>%d of %d</sub>", t.Broken, t.Exercised)
 	case t.Broken > 0:
 		return brokenCell(t.Broken, t.Exercised)
 	case slices.ContainsFunc(d.known.Entries(), spec.KnownOf(id).Accepts):
