@@ -15,7 +15,7 @@
 //	fatal     a frame after which the client must close the connection, and need not read on
 //	down      a connection is down once either side has closed it, and has ended once the client is told so
 //	forged    a reply that a faulty node has made up; the client cannot tell it from a real one
-//	tainted   no longer checked, because the client may have matched a reply that the trace shows as unmatched
+//	tainted   no longer checked, because the trace cannot tell which request the client matched a reply to
 //
 // A tag "state" says why a field need not be copied or encoded; package state defines those tags.
 package facts

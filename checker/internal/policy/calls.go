@@ -14,7 +14,7 @@ import (
 func checkCallLimits(v View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]
-		if what, limit := passedLimit(v, call); what != "" && !awaitsWriteEnd(v, call) {
+		if what, limit := passedLimit(v, call); what != "" && !call.Tainted && !awaitsWriteEnd(v, call) {
 			v.Omit(rule.Deadline, v.EventOf(&call.Called), call.Called,
 				"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
 		}
@@ -87,7 +87,7 @@ func mayHaveTimedOut(v View, call *facts.Call) bool {
 // come after the caller's deadline, it has the most whole seconds that end one grace period before. It is never 0.
 func checkWait(v View) {
 	e, call := v.Event, v.Call
-	if e.Frame != wire.OpAcquire || call == nil {
+	if e.Frame != wire.OpAcquire || call == nil || call.Tainted {
 		return
 	}
 	// While its clock is behind, the core takes the highest reading that it has seen for the present. That need not be

@@ -12,7 +12,7 @@ import (
 // checkConnLimits reports what the core should have given up or tested by now.
 func checkConnLimits(v View) {
 	conn := current(v)
-	if conn == nil {
+	if conn == nil || conn.Tainted {
 		return
 	}
 	switch {
@@ -50,7 +50,7 @@ func checkReplyLimits(v View, conn *facts.Conn) {
 	missing := facts.First(v.Requests, func(req *facts.Request) bool {
 		return v.HasPassed(req.WrittenAt, req.Wait+graceAfter(v, req.Wait)+limit) && req.Conn == conn.ID
 	})
-	if missing != nil && !hasStopped(v) {
+	if missing != nil && !conn.Tainted && !hasStopped(v) {
 		failKept(v, rule.Overdue, &missing.Frame, "the reply, after the wait and its grace period,", limit)
 	}
 }

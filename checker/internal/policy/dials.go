@@ -37,7 +37,7 @@ func (k *hint) observe(v View) {
 	case v.GoesDown(e):
 		// A chain of hints may be a cycle, so a hint is good for one dial.
 		k.given = k.given && (!k.followed || v.Conn.Proven)
-		if mayMissInput(v) && k.frame.Step == e.Step {
+		if v.Conn.Tainted || mayMissInput(v) && k.frame.Step == e.Step {
 			k.given, k.revoked = false, false
 		}
 	}
@@ -197,7 +197,7 @@ func checkDials(v View, l *lane) {
 		return
 	}
 	for i := range v.Calls {
-		if call := &v.Calls[i]; call.NeedsRequest() && v.HasPassed(call.Start, longest) {
+		if call := &v.Calls[i]; call.NeedsRequest() && !call.Tainted && v.HasPassed(call.Start, longest) {
 			v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.MarkOfKind(trace.DialStarted),
 				"the core has no connection, and does not dial within its longest back-off of %s", trace.Span(longest))
 		}
@@ -240,7 +240,7 @@ func (k *search) observe(v View, cause *closeCause) {
 	if conn.Node == v.Server.Leader() || k.since != v.Health.Since {
 		*k = search{since: v.Health.Since}
 	}
-	astray := conn.Node != v.Server.Leader() && conn.Node != trace.None
+	astray := conn.Node != v.Server.Leader() && conn.Node != trace.None && !conn.Tainted
 	if !astray || v.Health.Since == facts.Never || v.Shutdown.Called || isLeftByCaller(v, cause) {
 		return
 	}

@@ -52,7 +52,7 @@ func checkDrained(v View, l *lane) {
 		return
 	}
 	const note = "%s, so a lock may be left to its lease, although Close may take %s"
-	if req := requestToDrain(v); req != nil {
+	if req := requestToDrain(v); req != nil && !v.FindConn(req.Conn).Tainted {
 		v.Fail(rule.ShutDown, req.Frame, note, "a request has no reply", trace.Span(v.CloseGrace))
 	}
 	if o := l.due(v); o != nil {
@@ -74,7 +74,7 @@ func (k *drain) observe(v View, l *lane) {
 	case e.Op == trace.CloseOp:
 		v.Exercise(rule.ShutDown)
 		checkDrained(v, l)
-	case e.Outcome == trace.Granted && call != nil:
+	case e.Outcome == trace.Granted && call != nil && !call.Tainted:
 		// The caller might not get to release the grant on a closed client.
 		v.Fail(rule.ShutDown, v.Shutdown.Call, "the grant came after Close, so the core has to release it itself")
 	}
@@ -90,12 +90,12 @@ func (k *drain) check(v View, l *lane) {
 		// Only the end of its write tells whether an acquire was sent.
 		conn := v.FindConn(call.Conn)
 		mayBeInWrite := conn != nil && conn.Writing && call.Stage != facts.Awaiting
-		if !call.Release && !mayBeInWrite {
+		if !call.Release && !call.Tainted && !mayBeInWrite {
 			v.Omit(rule.ShutDown, v.EventOf(&v.Shutdown.Call), call.Called,
 				"Close waits only for releases, so the %s must return now, and does not", v.CallText(call))
 		}
 	}
-	if conn := current(v); conn != nil && conn.SawFatal() {
+	if conn := current(v); conn != nil && conn.SawFatal() && !conn.Tainted {
 		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.MarkOfKind(trace.ConnOpened),
 			"the core must close its connection during Close too, and does not")
 	}
@@ -118,7 +118,7 @@ func (k *drain) checkTimers(v View) {
 		return req.Release && !req.IsLeaderCheck() && conn != nil && req.Conn == conn.ID &&
 			v.HasPassed(facts.Later(silentSince(v, conn), req.WrittenAt), v.CloseStall())
 	})
-	if stalled != nil && !hasStopped(v) {
+	if stalled != nil && !conn.Tainted && !hasStopped(v) {
 		failKept(v, rule.ShutDown, &stalled.Frame, "the reply, during Close,", v.CloseStall())
 	}
 }
@@ -134,9 +134,9 @@ func (k *drain) checkEnded(v View, conn *facts.Conn) {
 		v.Omit(rule.ShutDown, v.EventOf(&v.Shutdown.Call), left, "%s, but %s", over, what)
 	}
 
-	open := facts.First(v.Calls, func(call *facts.Call) bool { return !awaitsWriteEnd(v, call) })
+	open := facts.First(v.Calls, func(call *facts.Call) bool { return !call.Tainted && !awaitsWriteEnd(v, call) })
 	switch {
-	case conn != nil:
+	case conn != nil && !conn.Tainted:
 		fail(conn.Dial, facts.ConnText(conn.ID)+" is not closed")
 	case open != nil:
 		fail(open.Called, "the "+v.CallText(open)+" does not return")

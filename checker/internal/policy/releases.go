@@ -33,7 +33,7 @@ func checkJoined(v View, r *room) {
 // tries from before it was made.
 func checkTries(v View) {
 	e, call := v.Event, v.Call
-	if !call.Release || e.Tries == 0 || v.IsShared(call) {
+	if !call.Release || e.Tries == 0 || call.Tainted || v.IsShared(call) {
 		return
 	}
 	v.Exercise(rule.ResentN)
@@ -57,7 +57,7 @@ type cancelledRelease struct {
 
 func (k *cancelledRelease) observe(v View, r *room) {
 	call := v.Call
-	if v.Event.Kind != trace.CancelCalled || call == nil || !hasJoined(v, call, r) {
+	if v.Event.Kind != trace.CancelCalled || call == nil || call.Tainted || !hasJoined(v, call, r) {
 		return
 	}
 	v.Exercise(rule.OneRelease)
@@ -75,7 +75,7 @@ func (k *cancelledRelease) check(v View) {
 	if k.op == 0 && k.conn == 0 {
 		return
 	}
-	if call := v.FindCall(k.op); call != nil {
+	if call := v.FindCall(k.op); call != nil && !call.Tainted {
 		v.Omit(rule.OneRelease, v.EventOf(&k.cancel), call.Called,
 			"the %s must return now, and does not", v.CallText(call))
 	}

@@ -23,7 +23,7 @@ func checkRequestsWritten(v View) {
 		return
 	}
 	call := facts.First(v.Calls, func(call *facts.Call) bool {
-		return call.NeedsRequest() && !awaitsWriteEnd(v, call)
+		return call.NeedsRequest() && !call.Tainted && !awaitsWriteEnd(v, call)
 	})
 	if call != nil && isIdle(v, conn) {
 		note := "the connection is idle, but the core writes neither the request nor a leader check"
@@ -43,7 +43,7 @@ func checkAdmitted(v View) {
 	}
 	v.Exercise(rule.Order)
 	v.Exercise(rule.Handshake)
-	if !v.Conn.Admitted {
+	if !v.Conn.Admitted && !v.Conn.Tainted {
 		v.Fail(rule.Handshake, v.Conn.Dial, "the node has not answered a leader check")
 	}
 }
