@@ -15,8 +15,8 @@
 // reports an [Outage]. If the service keeps replying for longer than a client's timeouts and back-off can explain, Run
 // returns [ErrStuck].
 //
-// A reply is a grant, busy, released or not-found, and for our client also timed-out. That of a driver may come from
-// its client's own timer. A connection, a redirect or no_leader is not a reply.
+// A probe accepts only a grant or busy as a reply. A connection, a redirect or no_leader does not count, and neither
+// does timed-out, because the probe's key is unused.
 //
 // The service has 3 seconds, plus 2 for each node because each may be frozen, but only 2.5 seconds once the context has
 // ended. Calls that are still open then are given up. The rule has limits: an outage that is over by then is not
