@@ -238,7 +238,8 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	return []*trace.Failure{{Property: property.SelfTest, Notes: []string{note}}}
 }
 
-// checkEnding returns a failure if the run was stopped before it was quiescent.
+// checkEnding returns a failure if the run was stopped before it was quiescent. If an earlier failure stopped it, that
+// failure is more severe, and the step limit only marks the result as incomplete.
 func (r *Runner) checkEnding() []*trace.Failure {
 	switch c := r.cluster; {
 	case c.Quiescent(), c.Halted():
