@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -149,6 +150,25 @@ func TestCheckMustApplyToTheClient(t *testing.T) {
 	} {
 		_, err := NewRunner(minimal).Spec(Spec{Checks: checksOf(t, list)})
 		assert.Equal(t, applies, err == nil, list)
-		assert.NoError(t, CheckApplicable(checksOf(t, list), core.Default), list)
+		assert.NoError(t, CheckApplicable(Spec{Checks: checksOf(t, list)}, core.Default), list)
+	}
+}
+
+func TestFaultMustApply(t *testing.T) {
+	minimal := &adapter.Adapter{Name: "minimal", New: core.Default.New}
+	minimal.Traits = func(any) trace.Traits { return trace.Traits{} }
+	serverFault := fault.GrantsLost.String()
+	_, itsScenario, _ := strings.Cut(serverFault, ".")
+	for s, applies := range map[Spec]bool{
+		{Faults: "drop,net.split"}:                   true,
+		{Faults: "cancel=0,caller.deadline=0"}:       true,
+		{Faults: "cancel"}:                           false,
+		{Faults: "drop,caller.deadline=0.5"}:         false,
+		{Faults: serverFault}:                        true,
+		{Faults: serverFault, Scenario: itsScenario}: true,
+		{Faults: serverFault, Scenario: "calm"}:      false,
+	} {
+		_, err := NewRunner(minimal).Spec(s)
+		assert.Equal(t, applies, err == nil, "%s: %v", s.Label(), err)
 	}
 }

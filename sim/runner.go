@@ -82,8 +82,7 @@ func (r *Runner) Close() error {
 }
 
 // Spec returns what r runs when it is given s: the canonical form of s, with the client of r. It returns an error if s
-// is invalid, names an unknown scenario, another client or a check that cannot apply to the client, or if the adapter
-// is incomplete.
+// is invalid, names an unknown scenario or another client, fails [CheckApplicable], or if the adapter is incomplete.
 func (r *Runner) Spec(s Spec) (Spec, error) {
 	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
 	s, err := s.Canonical()
@@ -100,12 +99,16 @@ func (r *Runner) Spec(s Spec) (Spec, error) {
 		return s, fmt.Errorf("the runner has the client %q, not %q", own.ClientName(), s.ClientName())
 	}
 	s.Client, s.Driver = own.Client, own.Driver
-	return s, CheckApplicable(s.Checks, r.adapter)
+	return s, CheckApplicable(s, r.adapter)
 }
 
-// CheckApplicable returns an error if checks names a check that cannot apply to the clients of a. A group applies if
-// any of its members does.
-func CheckApplicable(checks spec.Checks, a *adapter.Adapter) error {
+// CheckApplicable returns an error if s names a check or a fault that cannot apply to the clients of a, or a fault that
+// belongs to another scenario. A group applies if any of its members does.
+func CheckApplicable(s Spec, a *adapter.Adapter) error {
+	if err := scenario.CheckFaults(s, a); err != nil {
+		return err
+	}
+	checks := s.Checks
 	if checks == 0 {
 		return nil
 	}

@@ -79,16 +79,19 @@ func (f *specFlags) namedChecks() (named []spec.Checks) {
 	return named
 }
 
-// checkApplicable returns an error if --checks names a check that cannot apply to the client of s.
+// checkApplicable returns an error if --checks or --faults names something that cannot apply to the client of s.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
 		return err
 	}
 	for _, checks := range f.namedChecks() {
-		if err := sim.CheckApplicable(checks, a); err != nil {
+		if err := sim.CheckApplicable(sim.Spec{Checks: checks}, a); err != nil {
 			return fmt.Errorf("--checks: %w", err)
 		}
+	}
+	if err := sim.CheckApplicable(sim.Spec{Scenario: s.Scenario, Faults: s.Faults}, a); err != nil {
+		return fmt.Errorf("--faults: %w", err)
 	}
 	return nil
 }

@@ -2,8 +2,11 @@ package scenario
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -78,14 +81,42 @@ func drawRates(p *builder, selects func(fault.Fault) bool) {
 // dropUnsupportedFaults turns off the faults that need something that the client lacks.
 func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
 	for f := range fault.All {
-		if !meets(p, a, f.Row().Needs) {
+		if !meets(&p.Traits, a, f.Row().Needs) {
 			p.Rates[f] = 0
 		}
 	}
 }
 
-func meets(p *builder, a *adapter.Adapter, need fault.Need) bool {
-	switch t := &p.Traits; need {
+// CheckFaults returns an error if s turns on a fault that the clients of a do not support, or that is injected only in
+// another scenario. A group needs one supported fault.
+func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
+	given, err := spec.ParseRates(s.Faults)
+	if err != nil || s.Faults == "" {
+		return err
+	}
+	traits := a.Traits(&demux.Options{}).WithDefaults()
+	isSupported := func(f fault.Fault) bool { return meets(&traits, a, f.Row().Needs) }
+
+	for g := range fault.Groups {
+		if given.ByGroup[g] != 0 && !slices.ContainsFunc(g.Ways(), isSupported) {
+			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s", g, g.Ways()[0].Row().Needs)
+		}
+	}
+	selected, isSingle := Find(s.Scenario)
+	for f := range fault.All {
+		switch {
+		case given.ByFault[f] == 0:
+		case !isSupported(f):
+			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s", f, f.Row().Needs)
+		case f.Row().Breaks != "" && isSingle && selected.Breaks != f:
+			return fmt.Errorf("the fault %v is injected only in the scenario %s", f, violating(f).Name)
+		}
+	}
+	return nil
+}
+
+func meets(t *trace.Traits, a *adapter.Adapter, need fault.Need) bool {
+	switch need {
 	case fault.Cancelling:
 		return t.Cancel
 	case fault.Deadlines:
