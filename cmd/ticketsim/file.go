@@ -86,12 +86,14 @@ func sameDestination(a, b string) bool {
 // isStdin reports whether stdin is redirected from the named file.
 func (t *tool) isStdin(name string) bool {
 	f, ok := t.stdin.(*os.File)
-	if !ok {
-		return false
-	}
-	in, inErr := f.Stat()
+	return ok && isNamed(f, name)
+}
+
+// isNamed reports whether name leads to the open file f.
+func isNamed(f *os.File, name string) bool {
+	open, openErr := f.Stat()
 	named, err := os.Stat(name)
-	return inErr == nil && err == nil && os.SameFile(in, named)
+	return openErr == nil && err == nil && os.SameFile(open, named)
 }
 
 // checkNew returns an error if the named file exists.

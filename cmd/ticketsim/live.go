@@ -80,7 +80,10 @@ func (c *liveCmd) Run(t *tool) error {
 	r.History.Header = model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
 	var saveErr error
 	if out != nil {
-		saveErr = errors.Join(history.WriteText(out, r.History), out.Close())
+		if !isNamed(out, c.Out) {
+			saveErr = fmt.Errorf("--out: %s was removed or replaced during the run", c.Out)
+		}
+		saveErr = errors.Join(saveErr, history.WriteText(out, r.History), out.Close())
 	}
 	err = errors.Join(c.check(t, r, err), saveErr)
 	if cause := context.Cause(t.ctx); !errors.Is(err, cause) {

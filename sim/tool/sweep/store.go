@@ -1,10 +1,12 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,6 +60,7 @@ type CommentFunc func(*Session, *replay.File, *sim.Result) string
 type logFile interface {
 	io.WriteCloser
 	Sync() error
+	Stat() (fs.FileInfo, error)
 }
 
 // OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error names that
@@ -180,6 +183,15 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 // AddChunk logs c and adds it to the results once it is durable. Each of its findings then has a replay file, which
 // until [Store.End] may only name a seed.
 func (s *Store) AddChunk(c *Chunk) (err error) {
+	if err := s.checkPresent(); err != nil { // Another sweep may own the directory by now, so save no files there.
+		return err
+	}
+	defer func() {
+		if err != nil { // If the directory vanished in the meantime, that is the clearer message.
+			err = cmp.Or(s.checkPresent(), err)
+		}
+	}()
+
 	logged := *c
 	logged.Findings = slices.Clone(c.Findings)
 	for i := range logged.Findings {
@@ -222,7 +234,22 @@ func (s *Store) End(ctx context.Context, workers int) error {
 	for _, f := range s.withoutAccepted(*s.Total(&s.current)).Findings {
 		g.Go(func() error { return s.saveShrunk(ctx, &f) })
 	}
-	return g.Wait()
+	err := g.Wait()
+	return cmp.Or(s.checkPresent(), err)
+}
+
+// checkPresent returns an error if the open log is no longer in the directory. On Unix, writes to a removed file still
+// succeed, so nothing else would reveal the loss.
+func (s *Store) checkPresent() error {
+	open, err := s.log.Stat()
+	if err != nil {
+		return cmp.Or(s.err, err)
+	}
+	named, err := os.Stat(s.logName)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(open, named) {
+		return fmt.Errorf("%s was removed or replaced during the sweep, so the results are not saved", s.logName)
+	}
+	return err
 }
 
 // append writes e to the log, syncs the log, and then applies e to the results.
@@ -233,6 +260,9 @@ func (s *Store) append(e entry) error {
 	}
 	if s.err == nil {
 		s.err = s.log.Sync()
+	}
+	if s.err == nil {
+		s.err = s.checkPresent()
 	}
 	if s.err != nil {
 		return s.err

@@ -265,3 +265,18 @@ func TestStoreHoldsOneClient(t *testing.T) {
 	_, err = s.Begin(p, false)
 	require.ErrorContains(t, err, `holds the results of the client "core"`)
 }
+
+func TestReplacedDirectory(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	defer s.Close()
+	require.NoError(t, resume(s))
+	if os.RemoveAll(dir) != nil {
+		t.Skip("this system does not remove open files")
+	}
+	requireComplete(t, dir) // Another sweep takes over the name.
+
+	require.ErrorContains(t, s.AddChunk(&Chunk{}), "was removed or replaced")
+	require.ErrorContains(t, s.MarkComplete(), "was removed or replaced")
+	require.ErrorContains(t, s.End(t.Context(), 1), "was removed or replaced")
+}
