@@ -238,6 +238,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 
 	file, res, err := v.Replay(session, x.spec)
 	if err == nil && v.Verdict != sim.InternalError {
+		t.announcer().Found(res.ID(), "scope "+x.Scope, c.command(x.Scope))
 		v.Property = res.Property // The simulation may know better, for example that a copy of the core is wrong.
 		return errors.Join(x.failure(), c.explain(t, session, file, res, x))
 	}

@@ -40,6 +40,9 @@ type progress struct {
 	note  string // summary of the results so far
 }
 
+// announcer returns a new announcer for stderr. Findings are not progress, so --quiet does not suppress them.
+func (t *tool) announcer() *report.Announcer { return &report.Announcer{Out: t.stderr} }
+
 // begin starts reporting progress. The caller must call end.
 func (t *tool) begin(w work) *progress {
 	p := &progress{work: w, stderr: t.stderr, began: time.Now(), ended: make(chan struct{})}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"ticketing/sim"
@@ -145,6 +146,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		Workers: c.Jobs.workers(), FindingsMax: c.MaxFindings, Adapter: client,
 	}
 
+	announcer := t.announcer()
 	var store *sweep.Store
 	if c.Out != "" {
 		p := t.begin(work{unit: "replaying the findings of earlier sweeps"})
@@ -157,6 +159,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		if err != nil {
 			return nil, fmt.Errorf("--out: %w", err)
 		}
+		announcer.Findings(store.Findings())
 		o.Chunk = store.AddChunk
 	}
 
@@ -173,7 +176,10 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	seeds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
 	seeds /= max(1, o.Shard.Count)
 	p.update(0, seeds, "")
-	o.Progress = func(done uint64, findings int) { p.update(done, seeds, fmt.Sprintf("findings: %d", findings)) }
+	o.Progress = func(total *sweep.Chunk) {
+		announcer.Update(total)
+		p.update(total.Seeds, seeds, fmt.Sprintf("findings: %d", total.NumFindings()))
+	}
 	total, err := sweep.Run(ctx, o)
 	p.end()
 
@@ -199,21 +205,38 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		total.Findings[i].Commit = plan.Commit
 	}
 	r.found = sweep.Ranked(total.Findings)
-	if store != nil {
-		if errors.Join(err, early, t.ctx.Err()) == nil {
-			err = store.MarkComplete()
+	if store == nil {
+		return r, errors.Join(err, early)
+	}
+
+	if errors.Join(err, early, t.ctx.Err()) == nil {
+		err = store.MarkComplete()
+	}
+	if err == nil {
+		p := t.begin(work{unit: "shrinking the findings"})
+		err = store.End(t.ctx, c.Jobs.workers())
+		p.end()
+	}
+	if err != nil {
+		r.found = withoutFiles(r.found, store.Findings())
+		return r, errors.Join(fmt.Errorf("--out: %w", err), early)
+	}
+	// Report everything in the directory, including the results of earlier sweeps.
+	r.Chunk = &store.Total(&plan).Chunk
+	r.found = store.Findings()
+	return r, early
+}
+
+// withoutFiles merges a sweep's findings with the stored ones after the output directory failed. The replay files may
+// be gone, so each finding that has a seed refers to the seed instead.
+func withoutFiles(found, stored []sweep.Finding) []sweep.Finding {
+	for _, f := range stored {
+		if f.Runs > 0 {
+			f.ReplayFile = ""
 		}
-		if err == nil {
-			p := t.begin(work{unit: "shrinking the findings"})
-			err = store.End(t.ctx, c.Jobs.workers())
-			p.end()
-		}
-		// Report everything in the directory, including the results of earlier sweeps.
-		r.Chunk = &store.Total(&plan).Chunk
-		r.found = store.Findings()
-		if err != nil {
-			err = fmt.Errorf("--out: %w", err)
+		if !slices.ContainsFunc(found, func(other sweep.Finding) bool { return other.ID == f.ID }) {
+			found = append(found, f)
 		}
 	}
-	return r, errors.Join(err, early)
+	return sweep.Ranked(found)
 }

@@ -18,8 +18,10 @@ const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345678
 var Program = "go run ./cmd/ticketsim"
 
 // Command returns a POSIX shell command that runs ticketsim with args.
-func Command(args ...string) string {
-	line := Program
+func Command(args ...string) string { return ShellCommand(Program, args...) }
+
+// ShellCommand appends args to the start of a POSIX shell command, and quotes them where necessary.
+func ShellCommand(line string, args ...string) string {
 	for _, a := range args {
 		if a == "" || strings.Trim(a, shellSafe) != "" {
 			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"

@@ -110,8 +110,8 @@ func (s *Sum) addFindings(findings ...Finding) {
 	}
 }
 
-// numFindings returns the number of findings, not counting those with the verdict [sim.Unknown].
-func (s *Sum) numFindings() (n int) {
+// NumFindings returns the number of findings, not counting those with the verdict [sim.Unknown].
+func (s *Sum) NumFindings() (n int) {
 	for _, f := range s.Findings {
 		if f.Example.Verdict != sim.Unknown {
 			n++

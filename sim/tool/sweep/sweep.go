@@ -61,11 +61,13 @@ type Options struct {
 	UntilFailure bool
 
 	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
-	// error, the sweep stops, and neither that chunk nor a later one is added to the result. Calls do not overlap.
+	// error, the sweep stops and does not call it again. The result still includes every seed that ran. Calls
+	// do not overlap.
 	Chunk func(*Chunk) error
 
-	// Progress, if not nil, is called after each batch of seeds with the totals so far. Calls do not overlap.
-	Progress func(seeds uint64, findings int)
+	// Progress, if not nil, is called after each batch of seeds with the totals so far. It must not modify or keep
+	// them. Calls do not overlap.
+	Progress func(total *Chunk)
 }
 
 // The errors with which [Run] stops before it has run all seeds.
@@ -137,8 +139,7 @@ type scheduler struct {
 	mu        sync.Mutex
 	remaining Range   // seeds that are not yet part of a task
 	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
-	seen      Sum     // seed count and findings of all finished batches
-	total     Chunk   // sum of the committed chunks
+	total     Chunk   // sum of the finished batches
 	crashes   int     // runs that have crashed a worker process
 	workerErr error   // first error of a worker
 	commitErr error   // first error of Options.Chunk; written under both mutexes
@@ -239,9 +240,9 @@ func (s *scheduler) stopReason() error {
 		return s.workerErr
 	case s.crashes >= crashesMax:
 		return ErrCrashesMax
-	case s.FindingsMax > 0 && s.seen.numFindings() >= s.FindingsMax:
+	case s.FindingsMax > 0 && s.total.NumFindings() >= s.FindingsMax:
 		return ErrFindingsMax
-	case s.UntilFailure && len(s.seen.Findings) > 0:
+	case s.UntilFailure && len(s.total.Findings) > 0:
 		return ErrFindingsMax
 	}
 	return nil
@@ -292,10 +293,9 @@ func (s *scheduler) recordBatch(t *task, first uint64, sum Sum) (complete bool) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.seen.Seeds += sum.Seeds
-	s.seen.addFindings(sum.Findings...)
+	s.total.Add(&sum)
 	if s.Progress != nil {
-		s.Progress(s.seen.Seeds, s.seen.numFindings())
+		s.Progress(&s.total)
 	}
 
 	t.add(Chunk{Build: s.total.Build, Spec: s.Spec, First: first, Sum: sum})
@@ -306,8 +306,7 @@ func (s *scheduler) recordBatch(t *task, first uint64, sum Sum) (complete bool) 
 	return true
 }
 
-// commit passes c to Options.Chunk and, if that succeeds, adds it to the total. Once a call has failed, it does
-// neither.
+// commit passes c to Options.Chunk, unless an earlier call failed.
 func (s *scheduler) commit(c *Chunk) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
@@ -319,7 +318,4 @@ func (s *scheduler) commit(c *Chunk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.commitErr = err
-	if err == nil {
-		s.total.Add(&c.Sum)
-	}
 }

@@ -1,0 +1,71 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"ticketing/sim/tool/sweep"
+)
+
+// An Announcer writes one line for each new finding, so that the log of a killed sweep is enough to reproduce it:
+//
+//	found ID in seed 7: go run ./cmd/ticketsim run 7
+//
+// The seed is the first example that the sweep came across. It can vary with timing, and the final report may show a
+// simpler one. An Announcer ignores write errors, and is not safe for concurrent use.
+type Announcer struct {
+	Out io.Writer
+
+	// Command, if not nil, replaces the ticketsim command that reproduces a seed. If the failure is a known violation
+	// that is too frequent, knownID is its ID.
+	Command func(seed uint64, knownID string) string
+
+	announced []string // the IDs that were announced with a seed
+}
+
+// Update announces the new findings in a sweep's totals, and any known violation that is too frequent so far. Use it as
+// [sweep.Options.Progress].
+func (a *Announcer) Update(total *sweep.Chunk) {
+	a.Findings(total.Findings)
+	for _, id := range total.ViolationIDs() {
+		if slices.Contains(a.announced, id) || !total.TooFrequent(id) {
+			continue
+		}
+		o := total.Violations[id]
+		share, _ := total.Known.Share(id)
+		where := fmt.Sprintf("%s of %s so far, over three times the known %v",
+			FormatNumber(o.Runs), Plural(total.Seeds, "seed"), share)
+		command := ruleCommand(total, id, o.FirstSeed)
+		if a.Command != nil {
+			command = a.Command(o.FirstSeed, id)
+		}
+		a.Found(id, where, command)
+		a.announced = append(a.announced, id)
+	}
+}
+
+// Findings announces the findings that fail and are new.
+func (a *Announcer) Findings(findings []sweep.Finding) {
+	for _, f := range findings {
+		if slices.Contains(a.announced, f.ID) || !f.Fails() {
+			continue
+		}
+		where := "a replay file" // The file may not outlive the log, so a seed is still worth announcing later.
+		if f.Runs > 0 {
+			where = fmt.Sprint("seed ", f.Example.Seed)
+			a.announced = append(a.announced, f.ID)
+		}
+		command := findingCommand(&f, false)
+		if a.Command != nil && command != "" {
+			command = a.Command(f.Example.Seed, "")
+		}
+		a.Found(f.ID, where, command)
+	}
+}
+
+// Found announces one failure. The command is empty if nothing reproduces the failure.
+func (a *Announcer) Found(id, where, command string) {
+	fmt.Fprintf(a.Out, "found %s in %s: %s\n", id, where, cmp.Or(command, noCommand))
+}
