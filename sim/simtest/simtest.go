@@ -18,8 +18,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -60,6 +62,7 @@ const (
 	seedsSlow     = 200
 	failuresMax   = 5
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
+	reserveMax    = time.Minute      // the most time that is set aside for reporting before the test's deadline
 )
 
 // resolve returns o with an Adapter, and with the default number of seeds if it has none.
@@ -101,7 +104,10 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 }
 
 // Run runs the seeds in a subtest named "sweep", and reports each of the [Failures] as a failing subtest of that, named
-// "seed=N".
+// "seed=N". If go test -run selects such a subtest, only that seed runs, regardless of First and Seeds.
+//
+// Run stops shortly before the test's deadline, reports what it found, and fails the test if any seeds are left. It
+// also announces each finding on stderr immediately, because the test's log is lost if the process is killed.
 //
 // A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a driver,
 // the test binary is started again as a worker process, in which the test runs up to this call.
@@ -113,18 +119,74 @@ func Run(t *testing.T, o Options) {
 			t.Fatal(err)
 		}
 		o.Adapter = isolate(t, o.Adapter)
-		total, failures, err := o.sweep(t.Context())
-		if err != nil {
-			t.Error(err)
-		}
-		if o.Known != "" {
-			t.Log("the violations, with their shares of the seeds:\n" + report.KnownText(total))
-		}
 
-		for _, res := range failures {
-			t.Run(fmt.Sprintf("seed=%d", res.Seed), func(t *testing.T) { explain(t, o.Adapter, res) })
+		// The sweep leaves a reserve. Shrinking may use half of it, and the rest is for the runs in progress.
+		sweepCtx, shrinkCtx := t.Context(), t.Context()
+		if deadline, ok := t.Deadline(); ok {
+			reserve := min(time.Until(deadline)/3, reserveMax)
+			sweepCtx, shrinkCtx = until(t, deadline.Add(-reserve)), until(t, deadline.Add(-reserve/2))
 		}
+		o.reportFailures(shrinkCtx, t, o.findFailures(sweepCtx, t))
 	})
+}
+
+// until returns a context that ends at the deadline or with the test.
+func until(t *testing.T, deadline time.Time) context.Context {
+	ctx, cancel := context.WithDeadline(t.Context(), deadline)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// A failure is a failing run and the way to repeat it.
+type failure struct {
+	rerun  rerun
+	result sim.Result
+}
+
+// findFailures sweeps until ctx is done, or runs the one seed that go test -run selects. It fails t on any error.
+func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
+	defer declareInputs(t.Context(), o.Adapter, o.began)
+	if r, ok := parseRerun(flag.Lookup("test.run").Value.String(), t.Name()); ok {
+		return o.runSelected(t, r)
+	}
+
+	announcer := report.Announcer{Out: os.Stderr, Command: func(seed uint64, knownID string) string {
+		return rerun{seed, knownID}.command(t.Name())
+	}}
+	total, failures, err := o.sweep(ctx, announcer.Update)
+	if err != nil {
+		t.Error(err)
+	}
+	if o.Known != "" {
+		t.Log("the violations, with their shares of the seeds:\n" + report.KnownText(total))
+	}
+	return failures
+}
+
+// runSelected runs r and returns its failure, if any. It repeats the run, in case the failure was nondeterminism.
+func (o Options) runSelected(t *testing.T, r rerun) []failure {
+	s := sweep.NewSession(o.Adapter)
+	defer s.Close()
+	res, err := s.Run(r.seed, sim.Config{Spec: r.spec(o.Spec), Repeat: true})
+	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+		t.Fatal(err)
+	}
+	if res.Fails() {
+		return []failure{{r, res}}
+	}
+	t.Run(r.String(), func(*testing.T) {}) // Otherwise go test would warn that -run matches nothing.
+	return nil
+}
+
+// reportFailures fails a subtest of t for each failure. Once ctx is done, it runs no more simulations to explain them.
+func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []failure) {
+	for _, f := range failures {
+		command := f.rerun.command(t.Name())
+		passed := t.Run(f.rerun.String(), func(t *testing.T) { explain(ctx, t, o.Adapter, f.result, command) })
+		if passed { // -run, -skip or -failfast kept the subtest from running.
+			t.Errorf("seed %d fails with %s", f.result.Seed, f.result.ID())
+		}
+	}
 }
 
 // Failures runs the seeds and returns one failing run for each finding, in the order of [sweep.Ranked]. It stops at
@@ -140,21 +202,26 @@ func Failures(o Options) ([]sim.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, failures, err := o.sweep(context.Background())
-	return failures, err
+	defer declareInputs(context.Background(), o.Adapter, o.began)
+	_, failures, err := o.sweep(context.Background(), nil)
+	var results []sim.Result
+	for _, f := range failures {
+		results = append(results, f.result)
+	}
+	return results, err
 }
 
-// sweep is Failures for options that have been resolved. It also returns the sum of the runs.
-func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.Result, err error) {
+// sweep is Failures for resolved options. It also returns the sum of the runs, and an error if ctx cut the sweep short.
+func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep.Chunk, []failure, error) {
 	// With one worker, a sweep that stops early has the same findings every time.
-	total, err = sweep.Run(ctx, sweep.Options{
+	total, err := sweep.Run(ctx, sweep.Options{
 		Spec: o.Spec, Seeds: sweep.Range{From: o.First, To: o.First + o.Seeds},
-		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax,
+		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax, Progress: progress,
 	})
+	var failures []failure
 	for _, f := range sweep.Ranked(total.Findings) {
-		failures = append(failures, f.Example)
+		failures = append(failures, failure{rerun{seed: f.Example.Seed}, f.Example})
 	}
-	declareInputs(ctx, o.Adapter, o.began)
 	if err != nil && !errors.Is(err, sweep.ErrFindingsMax) && !errors.Is(err, sweep.ErrCrashesMax) {
 		return total, failures, err
 	}
@@ -166,15 +233,18 @@ func (o Options) sweep(ctx context.Context) (total *sweep.Chunk, failures []sim.
 			continue
 		}
 		// Without the entries that accept the violation, its run fails and can be explained like any other.
-		strict := total.Spec
-		_, strict.Known = strict.Known.Split([]string{id})
-		res, err := s.Run(total.Violations[id].FirstSeed, sim.Config{Spec: strict})
+		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
+		res, err := s.Run(r.seed, sim.Config{Spec: r.spec(total.Spec)})
 		if err != nil {
 			return total, failures, err
 		}
-		failures = append(failures, res)
+		failures = append(failures, failure{r, res})
 	}
 
+	if ctx.Err() != nil && total.Seeds < o.Seeds {
+		return total, failures, fmt.Errorf("simtest: stopped after %d of %d seeds because the test's deadline is near; "+
+			"raise go test -timeout, or lower Seeds", total.Seeds, o.Seeds)
+	}
 	return total, failures, o.checkShortfalls(*total)
 }
 
@@ -190,10 +260,15 @@ func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
 }
 
 // explain shrinks a failing run, writes its page, and fails t with the counterexample.
-func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
+func explain(ctx context.Context, t *testing.T, a *adapter.Adapter, res sim.Result, command string) {
 	t.Helper()
 	if !sweep.Reproducible(&res) { // The run of its seed alone would pass, and so explain nothing.
 		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
+		return
+	}
+	if ctx.Err() != nil {
+		t.Errorf("%s    of seed %d, not shrunk because the test's deadline is near\n%s",
+			report.Describe(&res), res.Seed, command)
 		return
 	}
 
@@ -206,7 +281,7 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 	}
 
 	files := []*replay.File{original}
-	ctx, cancel := context.WithTimeout(t.Context(), shrinkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
 	defer cancel()
 	shrunk, end, err := s.Shrink(ctx, original)
 	if err == nil && shrunk.Step < original.Step {
@@ -218,7 +293,6 @@ func explain(t *testing.T, a *adapter.Adapter, res sim.Result) {
 		description += "    " + note + "\n"
 	}
 
-	command := fmt.Sprintf("go test -artifacts -run '%s'", pattern(t))
 	page := report.Explain(s, files...)
 	for _, timeline := range page.Timelines {
 		timeline.Run.Command = command

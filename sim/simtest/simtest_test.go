@@ -2,7 +2,6 @@ package simtest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -75,11 +74,13 @@ type forgetfulCore struct{ demux.Core }
 
 func (forgetfulCore) CopyFrom(demux.Core) {}
 
+func newForgetfulCore(o demux.Options) (demux.Core, error) {
+	c, err := demux.New(o)
+	return forgetfulCore{Core: c}, err
+}
+
 func TestSeedsAreRepeated(t *testing.T) {
-	a := core.New(func(o demux.Options) (demux.Core, error) {
-		c, err := demux.New(o)
-		return forgetfulCore{Core: c}, err
-	})
+	a := core.New(newForgetfulCore)
 	failures, err := Failures(Options{Spec: sim.Spec{Scenario: "calm", Ops: 8}, Adapter: a, First: 120, Seeds: 10})
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
@@ -138,7 +139,7 @@ func grantForTimedOut(c demux.Core, now demux.Time, in *demux.Input) []demux.Eff
 	return effects
 }
 
-// childEnv is set in the process that TestFailure starts.
+// childEnv is set in the process that runChild starts.
 const childEnv = "SIMTEST_CHILD"
 
 // TestWrongCore fails when TestFailure runs it.
@@ -153,16 +154,11 @@ func TestWrongCore(t *testing.T) {
 // A failing seed becomes a subtest with a counterexample, a command that reproduces it, and a page.
 func TestFailure(t *testing.T) {
 	dir := t.TempDir()
-	c := exec.Command(os.Args[0], "-test.run=^TestWrongCore$", "-test.artifacts", "-test.outputdir="+dir)
-	c.Env = append(os.Environ(), childEnv+"=1")
-	log, err := c.CombinedOutput()
-	require.Error(t, err)
-
-	out := string(log)
+	out, _ := runChild(t, "1", "-test.run=^TestWrongCore$", "-test.artifacts", "-test.outputdir="+dir)
 	require.Regexp(t, `--- FAIL: TestWrongCore/sweep/seed=\d+ `, out)
 	require.Contains(t, out, "The client did not treat “timed out” or “not found” as a result.")
 	require.Regexp(t, `\n +\d+ +[0-9.]+  the acquire of caller \d of client \d ends: granted`, out)
-	require.Regexp(t, `go test -artifacts -run '\^TestWrongCore\$/\^sweep\$/\^seed=\d+\$'`, out)
+	require.Regexp(t, `go test ticketing/sim/simtest -artifacts -run '\^TestWrongCore\$/\^sweep\$/\^seed=\d+\$'`, out)
 
 	page := regexp.MustCompile(`page: (.*)`).FindStringSubmatch(out)
 	require.NotNil(t, page, out)

@@ -1,0 +1,81 @@
+package simtest
+
+import (
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"strconv"
+	"strings"
+
+	"ticketing/sim"
+	"ticketing/sim/tool/report"
+)
+
+// A rerun identifies a single run. It is encoded in the name of a failing subtest, so that go test -run can repeat the
+// run even if the test now asks for other seeds.
+type rerun struct {
+	seed    uint64
+	knownID string // a known violation that fails this run anyway, because it was too frequent; usually empty
+}
+
+// String returns the name of the subtest.
+func (r rerun) String() string {
+	if r.knownID != "" {
+		return fmt.Sprintf("seed=%d,reject=%s", r.seed, r.knownID)
+	}
+	return fmt.Sprint("seed=", r.seed)
+}
+
+var rerunPattern = regexp.MustCompile(`^\^?seed=(0|[1-9]\d*)(?:,reject=([a-z0-9:.\\-]+))?\$?$`)
+
+// parseRerun returns the run that a value of the -run flag selects in the named sweep, if it selects exactly one.
+func parseRerun(runFlag, sweepName string) (r rerun, ok bool) {
+	levels := strings.Split(runFlag, "/")
+	match := rerunPattern.FindStringSubmatch(levels[len(levels)-1])
+	isSubtestOfSweep := strings.Count(runFlag, "/") == strings.Count(sweepName, "/")+1
+	hasAlternatives := strings.Contains(strings.ReplaceAll(runFlag, `\|`, ""), "|") // One may select the whole sweep.
+	if match == nil || !isSubtestOfSweep || hasAlternatives {
+		return r, false
+	}
+	seed, err := strconv.ParseUint(match[1], 10, 64)
+	return rerun{seed: seed, knownID: strings.ReplaceAll(match[2], `\`, "")}, err == nil
+}
+
+// spec returns s without the entries that accept r.knownID.
+func (r rerun) spec(s sim.Spec) sim.Spec {
+	_, s.Known = s.Known.Split([]string{r.knownID})
+	return s
+}
+
+var digits = regexp.MustCompile(`\d+`)
+
+// command returns the go test command that repeats r in the named sweep, from any directory of the module.
+func (r rerun) command(sweepName string) string {
+	// The subtests between the test function and the sweep may be named after their seeds, so match any number there.
+	levels := strings.Split(pattern(sweepName), "/")
+	for i := 1; i < len(levels)-1; i++ {
+		levels[i] = digits.ReplaceAllLiteralString(levels[i], "[0-9]+")
+	}
+	levels = append(levels, pattern(r.String()))
+
+	args := append(buildArgs(), "-artifacts", "-run", strings.Join(levels, "/"))
+	return report.ShellCommand("go test", append(args, testFlags()...)...)
+}
+
+// buildArgs returns the package and the build tags of this test binary, as arguments for go test.
+func buildArgs() (args []string) {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return nil
+	}
+	// A test that was built from a list of files has no import path.
+	if pkg, ok := strings.CutSuffix(info.Path, ".test"); ok && pkg != "command-line-arguments" {
+		args = append(args, pkg)
+	}
+	for _, s := range info.Settings {
+		if s.Key == "-tags" {
+			args = append(args, s.Key, s.Value)
+		}
+	}
+	return args
+}
