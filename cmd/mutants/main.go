@@ -69,9 +69,11 @@ import (
 	"os/signal"
 	"path"
 	"runtime"
-	"syscall"
+	"strings"
 	"time"
 
+	"ticketing/cmd/internal/flags"
+	"ticketing/cmd/internal/signals"
 	"ticketing/sim/spec"
 
 	"github.com/alecthomas/kong"
@@ -89,14 +91,16 @@ type options struct {
 	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 50000, and 3000 with --generic)."`
 	Jobs   int `placeholder:"N" help:"Run N mutants in parallel (default: one per CPU)."`
 
-	Checks    *spec.Checks `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
-	Min       int          `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
-	Reproduce bool         `help:"Require that the command which a sweep prints shows the same failure."`
-	Explore   bool         `help:"Only run the model checker, on the mutants that name a scope."`
-	DryRun    bool         `help:"Only check that the mutants apply and compile, and that the known survivors exist."`
+	Checks    []string `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
+	Min       int      `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
+	Reproduce bool     `help:"Require that the command which a sweep prints shows the same failure."`
+	Explore   bool     `help:"Only run the model checker, on the mutants that name a scope."`
+	DryRun    bool     `help:"Only check that the mutants apply and compile, and that the known survivors exist."`
 
 	All   bool   `help:"List all mutants, not only the hardest to kill."`
 	Table string `placeholder:"FILE" help:"Also write the list of all mutants to this new file."`
+
+	checks *spec.Checks // parsed from Checks; nil if that flag is absent
 }
 
 // The errors that have an exit status of their own.
@@ -108,8 +112,8 @@ var (
 func main() {
 	var o options
 	description := kong.Description("Injects bugs and checks that they are caught; see go doc ./cmd/mutants.")
-	_, err := kong.Must(&o, description).Parse(os.Args[1:])
-	ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	_, err := flags.Parse(kong.Must(&o, description), os.Args[1:])
+	ctx, _ := signal.NotifyContext(context.Background(), signals.Shutdown()...)
 	if err == nil {
 		err = o.run(ctx)
 	}
@@ -137,6 +141,12 @@ func (o *options) Validate() error {
 	}
 	o.Seeds = cmp.Or(o.Seeds, 50_000)
 
+	if o.Checks != nil {
+		o.checks = new(spec.Checks)
+		if err := o.checks.UnmarshalText([]byte(strings.Join(o.Checks, ","))); err != nil {
+			return fmt.Errorf("--checks: %w", err)
+		}
+	}
 	for _, pattern := range o.Only {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return fmt.Errorf("--only: %w", err)
@@ -176,13 +186,16 @@ func (o *options) run(ctx context.Context) error {
 	printed := time.Now()
 	err = m.run(ctx, o, func(r result, total int) {
 		t.rows = append(t.rows, r)
+		if r.needsAttention() { // The table may be hours away.
+			fmt.Fprintf(os.Stderr, "%s: %s\n", r.name, r.describe())
+		}
 		if time.Since(printed) > progressInterval {
 			printed = time.Now()
 			fmt.Fprintf(os.Stderr, "%d of %d mutants, %d survived\n", len(t.rows), total, t.count(survived))
 		}
 	})
 	if len(t.rows) > 0 {
-		t.print(os.Stdout, o.All)
+		t.print(signals.Output(ctx, os.Stdout, os.Stderr), o.All)
 	}
 	if file != nil {
 		t.print(file, true)

@@ -37,7 +37,7 @@ func (o *options) selects(m *mutant) bool {
 		return false
 	case o.Explore:
 		return m.scope != ""
-	case o.Checks != nil: // The checks are meant to kill every mutant that breaks an invariant.
+	case o.checks != nil: // The checks are meant to kill every mutant that breaks an invariant.
 		return m.label != labelLegal && (!m.skipSweep || m.invariant != "")
 	}
 	return true
@@ -192,7 +192,7 @@ func (p *program) try(ctx context.Context, id int, r *result, o *options) (outco
 		return knownSurvivor, nil
 	case o.Explore:
 		return p.tryScope(ctx, mutated, id, r)
-	case o.Checks != nil:
+	case o.checks != nil:
 		return p.trySweeps(ctx, mutated, id, r, o)
 	case r.label == labelLegal:
 		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
@@ -233,8 +233,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	if err := j.Set("client", r.client); err != nil {
 		return notRun, err
 	}
-	if o.Checks != nil {
-		j.Checks = *o.Checks
+	if o.checks != nil {
+		j.Checks = *o.checks
 		j.ChecksOnly = true
 	} else if r.label == labelLegal { // A variant of the core has another policy.
 		j.Checks = spec.CheckLinearizability | spec.CheckContract

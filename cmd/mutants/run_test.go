@@ -58,7 +58,7 @@ func TestOutcomes(t *testing.T) {
 	require.ErrorContains(t, results["broken-test"].problem, "fails without the mutant")
 
 	// With a selection of checks, tests kill nothing, and policy is left out.
-	o.Checks = new(spec.CheckInvariants)
+	o.checks = new(spec.CheckInvariants)
 	o.Label = []label{labelRule, labelPolicy}
 	_, outcomes = runAll(t, o)
 	require.Equal(t, map[string]outcome{"swept": killedBySweep, "tested": survived}, outcomes)

@@ -86,7 +86,7 @@ func (t *table) shortfalls() (problems []string) {
 			add("the legal variant %s raised a false alarm", r.name)
 		}
 	}
-	if t.options.Checks == nil {
+	if t.options.checks == nil {
 		if n := t.count(survived); n > 0 {
 			add("%d mutants survived", n)
 		}
@@ -97,11 +97,11 @@ func (t *table) shortfalls() (problems []string) {
 		add("%d of %d mutants were killed, less than %d%%", n.killed, n.total, t.options.Min)
 	}
 	for _, r := range rule.Contract {
-		if t.options.Checks.Invariants()&rule.SetOf(r.ID) == 0 {
+		if t.options.checks.Invariants()&rule.SetOf(r.ID) == 0 {
 			continue
 		}
 		// The policy has an exact form of many basic rules. It catches their mutants first, and under its own names.
-		if r.Kind == rule.Basic && t.options.Checks.Has(spec.CheckPolicy) {
+		if r.Kind == rule.Basic && t.options.checks.Has(spec.CheckPolicy) {
 			continue
 		}
 		if n := t.ofInvariant(r.ID); n.total > 0 && n.named == 0 {
@@ -124,7 +124,7 @@ func (t *table) print(w io.Writer, all bool) {
 	if n := t.count(passed); n > 0 {
 		fmt.Fprintf(w, "%d are legal variants, and passed\n", n)
 	}
-	if t.options.Checks != nil && !t.options.Generic {
+	if t.options.checks != nil && !t.options.Generic {
 		t.printByLabel(w)
 	}
 
@@ -162,7 +162,7 @@ func (t *table) printExplored(w io.Writer) {
 
 // printByLabel writes the kills for each label, and for each invariant that a label names.
 func (t *table) printByLabel(w io.Writer) {
-	fmt.Fprintf(w, "\n%-20s  mutants  killed by %v\n", "label", t.options.Checks)
+	fmt.Fprintf(w, "\n%-20s  mutants  killed by %v\n", "label", t.options.checks)
 	for _, l := range []label{labelRule, labelGuarantee, labelOther} {
 		if n := t.tally(func(r result) bool { return r.label == l }); n.total > 0 {
 			fmt.Fprintf(w, "%-20s %8d %7d  %.1f%%\n", l, n.total, n.killed, 100*float64(n.killed)/float64(n.total))

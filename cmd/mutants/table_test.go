@@ -12,7 +12,7 @@ import (
 )
 
 func TestTableByLabel(t *testing.T) {
-	o := &options{Checks: new(spec.CheckContract), Min: 50}
+	o := &options{checks: new(spec.CheckContract), Min: 50}
 	table := table{options: o}
 	add := func(breaks, killedBy string) {
 		r := result{mutant: &mutant{label: labelRule, invariant: breaks}, outcome: survived}
@@ -39,13 +39,13 @@ func TestTableByLabel(t *testing.T) {
 	}
 
 	// With the policy, only a guarantee must report under its name.
-	o.Checks = new(spec.CheckInvariants)
+	o.checks = new(spec.CheckInvariants)
 	require.NoError(t, table.verdict())
 	add("paced", "pacing")
 	require.ErrorContains(t, table.verdict(), "no mutant of paced")
 
 	// An invariant that is turned off cannot report anything.
-	o.Checks = new(spec.CheckLinearizability)
+	o.checks = new(spec.CheckLinearizability)
 	require.NoError(t, table.verdict())
 }
 

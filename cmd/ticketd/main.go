@@ -23,7 +23,7 @@
 //	lead none  leave the server without a leader
 //	status     print the leader and the counters
 //
-// The exit status is 0 after SIGINT or SIGTERM, and 2 if an argument or file is invalid or an address is in use.
+// The exit status is 0 after a shutdown signal, and 2 if an argument or file is invalid or an address is in use.
 package main
 
 import (
@@ -45,6 +45,8 @@ import (
 
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
+	"ticketing/cmd/internal/flags"
+	"ticketing/cmd/internal/signals"
 	"ticketing/model/wire04"
 )
 
@@ -72,7 +74,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	helped := false
 	parser := kong.Must(&c, kong.Name("ticketd"), kong.Writers(stdout, stdout), kong.Exit(func(int) { helped = true }),
 		kong.Description("An in-memory Ticketing server for trying out and testing clients."))
-	if _, err := parser.Parse(args); err != nil || helped {
+	if _, err := flags.Parse(parser, args); err != nil || helped {
 		return err
 	}
 
@@ -89,7 +91,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 		return err
 	}
 
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(ctx, signals.Shutdown()...)
 	defer stop()
 
 	out := newPrinter(ctx, stdout)

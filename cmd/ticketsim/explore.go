@@ -31,10 +31,10 @@ type exploreCmd struct {
 	HTML   string `xor:"html" name:"html" placeholder:"FILE" help:"Write an HTML page of the counterexample."`
 	Out    string `xor:"record,html" placeholder:"DIR" help:"Save counterexamples as SCOPE.replay and SCOPE.html."`
 
-	Checks      string `placeholder:"LIST" help:"${checks}"`
-	Clients     string `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
-	Calls       string `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
-	FaultBudget string `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
+	Checks      []string `sep:"none" placeholder:"LIST" help:"${checks}"`
+	Clients     string   `placeholder:"N" help:"Run 1 to 4 clients (default: set by the scope)."`
+	Calls       string   `placeholder:"N" help:"Make 1 to 4 concurrent calls per client (default: set by the scope)."`
+	FaultBudget string   `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
 
 	Jobs      jobsFlag `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
 	MaxStates int      `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
@@ -101,7 +101,7 @@ func (c *exploreCmd) validate() error {
 // settings returns the flags that are given, and that replay files record.
 func (c *exploreCmd) settings() []spec.Setting {
 	return slices.DeleteFunc([]spec.Setting{
-		{Name: "checks", Value: c.Checks},
+		{Name: "checks", Value: strings.Join(c.Checks, ",")},
 		{Name: "clients", Value: c.Clients},
 		{Name: "calls", Value: c.Calls},
 		{Name: "fault-budget", Value: c.FaultBudget},

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"ticketing/sim/tool/replay"
@@ -20,6 +21,46 @@ func readFile(name string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 	return io.ReadAll(io.LimitReader(f, limit))
+}
+
+// walkFiles calls visit for every file under the directory root, in lexical order, and stops at the first error.
+//
+// Unlike [filepath.WalkDir], it follows symbolic links. It enters each directory only once, which also breaks cycles. A
+// broken link is an error, because its target may have held files that the caller needs.
+func walkFiles(root string, visit func(file string) error) error {
+	var entered []fs.FileInfo
+	var walk func(name string) error
+	walk = func(name string) error {
+		info, err := os.Stat(name)
+		switch {
+		case err != nil:
+			if target, linkErr := os.Readlink(name); linkErr == nil {
+				return fmt.Errorf("cannot follow the link to %s: %w", target, err)
+			}
+			return err
+		case !info.IsDir() && name != root:
+			return visit(name)
+		case slices.ContainsFunc(entered, func(dir fs.FileInfo) bool { return os.SameFile(dir, info) }):
+			return nil
+		}
+
+		entered = append(entered, info)
+		entries, err := os.ReadDir(name)
+		if err != nil {
+			return err
+		}
+		for _, entry := range entries {
+			next := walk
+			if entry.Type().IsRegular() { // A running sweep's temporary files can vanish before os.Stat sees them.
+				next = visit
+			}
+			if err := next(filepath.Join(name, entry.Name())); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return walk(root)
 }
 
 // An output is a file that a command is going to write.

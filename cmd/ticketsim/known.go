@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 
 	"ticketing/sim/spec"
@@ -10,21 +11,17 @@ import (
 const knownFlagHelp = "Accept the violations in FILE, one ID=SHARE% per line. Fail on others, and on an ID in over " +
 	"three times its share of the seeds. A sweep with an empty file prints the lines. ID,ID,... can stand for a file."
 
-// A knownFlag is the value of --known.
-type knownFlag struct {
-	list  spec.Known
-	text  string // the flag's argument
-	given bool
-}
-
-// UnmarshalText reads the named file or, if there is none, takes text for the list itself.
-func (k *knownFlag) UnmarshalText(text []byte) (err error) {
-	k.text, k.given = string(text), true
-	if _, missing := os.Stat(string(text)); missing != nil {
-		if k.list, err = spec.ParseKnown(string(text)); err == nil && k.list != "" {
-			return nil
+// loadKnown returns the union of the arguments of --known. An argument that names no file may be a list of IDs.
+func loadKnown(args []string) (all spec.Known, err error) {
+	for _, arg := range args {
+		list, err := spec.ParseKnown(arg)
+		if _, statErr := os.Stat(arg); statErr == nil || list == "" {
+			list, err = sweep.LoadKnown(arg)
 		}
+		if err != nil {
+			return "", fmt.Errorf("--known: %w", err)
+		}
+		all = all.Union(list)
 	}
-	k.list, err = sweep.LoadKnown(string(text))
-	return err
+	return all, nil
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,12 @@ import (
 // runLive runs callers against a server. It returns the status and what was printed.
 func runLive(server *clienttest.Server, args ...string) (status, string) {
 	var output bytes.Buffer
-	args = append([]string{"live", "--addr", strings.Join(server.Addrs, ","), "--for", "10m", "--ops", "200"}, args...)
+	args = append([]string{"live", "--addr", strings.Join(server.Addrs, ",")}, args...)
+	for flag, value := range map[string]string{"--for": "10m", "--ops": "200"} {
+		if !slices.Contains(args, flag) {
+			args = append(args, flag, value)
+		}
+	}
 	s := testTool(&output, &output).run(args)
 	return s, output.String()
 }

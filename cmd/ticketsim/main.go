@@ -10,7 +10,8 @@
 //	ticketsim live --addr HOST:PORT,...               test a running service
 //	ticketsim list scenarios|faults|rules|scopes      describe the values of the flags
 //
-// Results go to stdout; progress and errors go to stderr. If the exit status is not 0, the last line gives the reason.
+// Results go to stdout. Progress, errors and one line for each new finding go to stderr. If the exit status is not 0,
+// the last line gives the reason.
 package main
 
 import (
@@ -21,12 +22,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"reflect"
 	"runtime/debug"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/internal/flags"
+	"ticketing/cmd/internal/signals"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -76,14 +78,16 @@ func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }
 func newTool(client *adapter.Adapter) *tool {
 	isolated := sweep.Isolate(client) // does not return in a worker process
 	report.Program = invocation()
-	stderr := newTerminal()
+	ctx := untilSignal()
+	stderr := newTerminal(signals.Output(ctx, os.Stderr, io.Discard))
+	stdout := signals.Output(ctx, reserveStdout(), stderr.stderr)
 	if sweep.Debugged() {
 		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so a fatal error or a hang of the core is not caught")
 	}
 	return &tool{
-		ctx:    untilSignal(),
+		ctx:    ctx,
 		stdin:  os.Stdin,
-		out:    bufio.NewWriter(results{terminal: stderr, stdout: reserveStdout()}),
+		out:    bufio.NewWriter(results{terminal: stderr, stdout: stdout}),
 		stderr: stderr,
 		core:   isolated,
 		guests: map[sim.Spec]*adapter.Adapter{},
@@ -128,38 +132,22 @@ func (t *tool) command(args []string) error {
 		return errors.Join(t.command([]string{"--help"}), errors.New("no command given"))
 	}
 
-	var flags cli
+	var c cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
 		kong.Vars{"checks": checksFlagHelp, "faults": faultsFlagHelp, "known": knownFlagHelp, "shard": shardFlagHelp},
 		kong.ExplicitGroups(flagGroups),
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
-	k, err := kong.Must(&flags, options...).Parse(args)
+	k, err := flags.Parse(kong.Must(&c, options...), args)
 	if exited {
 		return nil
-	}
-	if err == nil {
-		err = rejectEmpty(k)
 	}
 	if err != nil {
 		return err
 	}
 
-	t.quiet = flags.Quiet
+	t.quiet = c.Quiet
 	return k.Run(t)
-}
-
-// rejectEmpty returns an error if a string argument is present but empty, which usually means an unset shell variable.
-func rejectEmpty(k *kong.Context) error {
-	for _, p := range k.Path {
-		switch {
-		case p.Flag != nil && p.Flag.Target.Kind() == reflect.String && p.Flag.Target.String() == "":
-			return fmt.Errorf("--%s: must not be empty", p.Flag.Name)
-		case p.Positional != nil && p.Positional.Target.Kind() == reflect.String && p.Positional.Target.String() == "":
-			return fmt.Errorf("<%s>: must not be empty", p.Positional.Name)
-		}
-	}
-	return nil
 }
 
 // encode prints a result as one line of JSON. Write errors surface when run flushes the output.

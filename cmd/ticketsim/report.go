@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,7 +21,7 @@ type reportCmd struct {
 	Night  nightFlag  `placeholder:"NAME" help:"Demand every shard of this night (default: of the latest)."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
-	Known  string     `placeholder:"FILE" help:"Accept exactly the violations in FILE (default: as the sweeps did)."`
+	Known  []string   `sep:"none" placeholder:"FILE" help:"Accept exactly these violations (default: as swept)."`
 	summaryFlags
 	Probes bool `help:"Print the hit count of every coverage probe."`
 	JSON   bool `name:"json" help:"Print one JSON object per scenario."`
@@ -57,7 +56,7 @@ func (c *reportCmd) Run(t *tool) error {
 			}{total, reasons})
 			continue
 		}
-		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known != ""}
+		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known != nil}
 		summary.print(t.out, c.summaryFlags)
 		if total.Repeats > 0 {
 			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
@@ -133,13 +132,11 @@ func stepError(step report.Step) error {
 func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 	for _, dir := range c.Dirs {
 		before := len(sweeps) + len(steps)
-		// The trailing slash makes WalkDir follow dir if it is a symbolic link.
-		err := filepath.WalkDir(dir+"/", func(file string, entry fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-			case entry.Name() == sweep.ChunkFile:
+		err := walkFiles(dir, func(file string) (err error) {
+			switch filepath.Base(file) {
+			case sweep.ChunkFile:
 				sweeps = append(sweeps, filepath.Dir(file))
-			case entry.Name() == report.StepFile:
+			case report.StepFile:
 				var step report.Step
 				step, err = report.ReadStep(filepath.Dir(file))
 				steps = append(steps, step)
@@ -158,12 +155,9 @@ func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 
 // read loads the results under the given directories.
 func (c *reportCmd) read(t *tool) (*report.Report, error) {
-	// The list is read here and not with the flags, so that a bad one does not leave the earlier report in place.
-	var known knownFlag
-	if c.Known != "" {
-		if err := known.UnmarshalText([]byte(c.Known)); err != nil {
-			return nil, fmt.Errorf("--known: %w", err)
-		}
+	known, err := loadKnown(c.Known)
+	if err != nil {
+		return nil, err
 	}
 	dirs, steps, err := c.find()
 	if err != nil {
@@ -176,9 +170,9 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known.given {
+	if c.Known != nil {
 		for _, results := range all {
-			results.SetKnown(known.list)
+			results.SetKnown(known)
 		}
 	}
 	r := report.New(string(c.Night), all...)

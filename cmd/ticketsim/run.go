@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"reflect"
 	"strings"
 
 	"ticketing/model"
@@ -15,6 +16,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -57,7 +59,7 @@ func (c *runCmd) Run(t *tool) error {
 	c.Shrink = c.Shrink || c.ShrinkEffort > 0
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags, Known: c.Known}
-		if *c != (runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
+		if !reflect.DeepEqual(*c, runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
 			return fmt.Errorf("%s is a directory: only --json, --known, --client and --driver are supported", c.Target)
 		}
 		return c.runDirectory(t)
@@ -185,6 +187,10 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if seed, err := sweep.ParseNumber(c.Target); err == nil {
 		return c.decideSeed(t, seed, r)
 	}
+	known, err := loadKnown(c.Known)
+	if err != nil {
+		return nil, err
+	}
 	file, err := c.readFile(r)
 	if err != nil {
 		return nil, err
@@ -203,7 +209,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 
 	p := t.begin(work{unit: "running the replay file"})
 	defer p.end()
-	if err := c.replay(s, file, r); err != nil {
+	if err := c.replay(s, file, known, r); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%s: %w", c.Target, err)
 	}
@@ -211,13 +217,16 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 }
 
 // replay runs file, which was loaded from r.File, and sets the outcome and the command of r.
-func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) error {
-	if c.Known.given {
-		r.Replayed = s.ReplayAccepting(c.Known.list, file, c.Repeat)
-		r.Command = report.ReplayCommand(r.File, file.Spec, "--known", c.Known.text)
+func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r *runReport) error {
+	var flags []string
+	for _, arg := range c.Known {
+		flags = append(flags, "--known", arg)
+	}
+	r.Command = report.ReplayCommand(r.File, file.Spec, flags...)
+	if c.Known != nil {
+		r.Replayed = s.ReplayAccepting(known, file, c.Repeat)
 	} else {
 		r.Replayed = s.Replay(file, c.Repeat)
-		r.Command = report.ReplayCommand(r.File, file.Spec)
 	}
 	if r.State == sweep.Unreadable {
 		return errors.New(r.Why)
@@ -226,7 +235,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, r *runReport) error
 }
 
 func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
-	if c.specFlags != (specFlags{clientFlags: c.clientFlags, Known: c.Known}) {
+	if !reflect.ValueOf(c.simulationFlags).IsZero() {
 		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
 	r.File = c.Target

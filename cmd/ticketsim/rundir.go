@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -15,12 +15,16 @@ import (
 
 // runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
+	known, err := loadKnown(c.Known)
+	if err != nil {
+		return err
+	}
 	var files []string
-	err := filepath.WalkDir(c.Target, func(file string, _ fs.DirEntry, err error) error {
+	err = walkFiles(c.Target, func(file string) error {
 		if filepath.Ext(file) == ".replay" {
 			files = append(files, file)
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return err
@@ -41,7 +45,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
 
 		r := runReport{File: file, Replayed: sweep.Replayed{State: sweep.Unreadable}}
-		err := c.replayFile(t, &r)
+		err := c.replayFile(t, known, &r)
 		if r.State == sweep.Unreadable {
 			r.Why = err.Error()
 		}
@@ -60,6 +64,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 				fmt.Fprintln(t.out, "   ", r.Command)
 			}
 		}
+		t.out.Flush() // The command may be killed during the next file. tool.run reports write errors.
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
@@ -77,7 +82,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 }
 
 // replayFile replays r.File and fills in r.
-func (c *runCmd) replayFile(t *tool, r *runReport) error {
+func (c *runCmd) replayFile(t *tool, known spec.Known, r *runReport) error {
 	file, err := replay.Load(r.File)
 	if err != nil {
 		return err
@@ -88,7 +93,7 @@ func (c *runCmd) replayFile(t *tool, r *runReport) error {
 	}
 	defer s.Close()
 
-	if err := c.replay(s, file, r); err != nil {
+	if err := c.replay(s, file, known, r); err != nil {
 		return err
 	}
 	r.Build = s.Build()

@@ -59,6 +59,7 @@ func scripted(newCore func() *adapter.Adapter) func() {
 		if os.Getenv("PROGRESS") != "" {
 			progressDelay = 50 * time.Millisecond
 		}
+		signalTimeout = time.Hour // A slow machine must not cut the shutdown short.
 		a := *newCore()
 		a.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
 		os.Exit(int(newTool(&a).run(os.Args[1:])))

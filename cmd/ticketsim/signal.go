@@ -6,10 +6,12 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"ticketing/cmd/internal/signals"
 )
 
-// Timing of the shutdown that the first signal starts.
-const (
+// Timing of the shutdown that the first signal starts. Tests change it.
+var (
 	// A second signal kills the process, unless it arrives within this time. One Ctrl-C can be delivered twice: by the
 	// terminal, and by a script that forwards signals.
 	secondSignalAfter = time.Second
@@ -18,20 +20,19 @@ const (
 	signalTimeout = 5 * time.Second
 )
 
-// untilSignal returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. Its cause carries the exit status
-// for that signal.
+// untilSignal returns a context that the first shutdown signal cancels. Its cause carries the exit status.
 func untilSignal() context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, signals.Shutdown()...)
 
 	go func() {
 		s := statusTerminated
-		if <-signals == syscall.SIGINT {
+		if <-received == syscall.SIGINT {
 			s = statusInterrupt
 		}
 		cancel(exitWith(s, "interrupted"))
-		time.AfterFunc(secondSignalAfter, func() { signal.Stop(signals) })
+		time.AfterFunc(secondSignalAfter, func() { signal.Stop(received) })
 		time.AfterFunc(signalTimeout, func() { os.Exit(int(s)) })
 	}()
 	return ctx

@@ -18,19 +18,19 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// specFlags are the flags that say what to run. Each string is the [spec.Setting] of the same name.
+// specFlags are the flags that say what to run. Each is the [spec.Setting] of the same name.
 type specFlags struct {
 	clientFlags
-	Known knownFlag `placeholder:"FILE" help:"${known}"`
+	Known []string `sep:"none" placeholder:"FILE" help:"${known}"`
 
 	simulationFlags `group:"simulation"`
 }
 
 // simulationFlags are those of the specFlags that most users never need.
 type simulationFlags struct {
-	Scenario string `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
-	Faults   string `placeholder:"LIST" help:"${faults}"`
-	Checks   string `placeholder:"LIST" help:"${checks}"`
+	Scenario string   `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
+	Faults   []string `sep:"none" placeholder:"LIST" help:"${faults}"`
+	Checks   []string `sep:"none" placeholder:"LIST" help:"${checks}"`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
 	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
@@ -47,14 +47,21 @@ const faultsFlagHelp = "For example drop=0.2,leader-change,net.split=0. A name t
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {
-	s := sim.Spec{Scenario: spec.Mix, Known: f.Known.list}
+	known, err := loadKnown(f.Known)
+	if err != nil {
+		return sim.Spec{}, err
+	}
+	s := sim.Spec{Scenario: spec.Mix, Known: known}
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(*f)) {
 		value := reflect.ValueOf(*f).FieldByIndex(field.Index)
-		if value.Kind() != reflect.String || value.IsZero() {
+		if field.Anonymous || field.Name == "Known" || value.IsZero() {
 			continue
 		}
-		name := strings.ToLower(field.Name)
-		if err := s.Set(name, value.String()); err != nil {
+		name, text := strings.ToLower(field.Name), value.String()
+		if lists, ok := value.Interface().([]string); ok {
+			text = strings.Join(lists, ",")
+		}
+		if err := s.Set(name, text); err != nil {
 			return s, fmt.Errorf("--%s: %w", name, err)
 		}
 	}
@@ -70,7 +77,7 @@ func (f *specFlags) spec() (sim.Spec, error) {
 // namedChecks returns the items of --checks one by one. A Spec merges them, and so loses "policy" in "contract,policy"
 // and "orphan" in "contract,orphan".
 func (f *specFlags) namedChecks() (named []spec.Checks) {
-	for name := range strings.SplitSeq(f.Checks, ",") {
+	for name := range strings.SplitSeq(strings.Join(f.Checks, ","), ",") {
 		var checks spec.Checks
 		if checks.UnmarshalText([]byte(name)) == nil { // Only an absent flag fails, because spec has validated it.
 			named = append(named, checks)

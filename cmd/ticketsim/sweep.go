@@ -102,7 +102,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		return err
 	}
 	r.status = overall
-	r.listIDs = c.Known.given
+	r.listIDs = c.Known != nil
 	r.print(t.out, c.summaryFlags)
 	report.WriteFindings(t.out, r.found)
 	if c.Probes {

@@ -19,8 +19,9 @@ type terminal struct {
 	shown bool // a status line is on the screen
 }
 
-func newTerminal() *terminal {
-	t := &terminal{stderr: os.Stderr}
+// newTerminal returns a terminal that writes to w, which must wrap os.Stderr.
+func newTerminal(w io.Writer) *terminal {
+	t := &terminal{stderr: w}
 	stderr := int(os.Stderr.Fd())
 	kind := os.Getenv("TERM")
 	if term.IsTerminal(stderr) && kind != "" && kind != "dumb" {

@@ -25,7 +25,8 @@ import (
 	"os"
 	"os/signal"
 	"path"
-	"syscall"
+
+	"ticketing/cmd/internal/signals"
 )
 
 const (
@@ -43,7 +44,7 @@ func main() {
 		os.Exit(2)
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), signals.Shutdown()...)
 	problems, err := run(ctx, *check)
 	stop()
 	for _, p := range problems {

@@ -1,0 +1,47 @@
+// Package flags parses the command lines of this module's commands.
+package flags
+
+import (
+	"fmt"
+	"reflect"
+
+	"github.com/alecthomas/kong"
+)
+
+// Parse is like [kong.Kong.Parse], but also rejects input that would be ignored silently:
+//
+//   - A repeated flag that takes a single value. Declare a list flag as a slice, so that its values accumulate.
+//   - An empty string, which usually comes from an unset shell variable.
+func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	k, err := parser.Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	seen := map[*kong.Flag]bool{}
+	for _, p := range k.Path {
+		switch {
+		case p.Positional != nil && isEmpty(p.Positional.Target):
+			return nil, fmt.Errorf("<%s>: must not be empty", p.Positional.Name)
+		case p.Flag == nil:
+		case isEmpty(p.Flag.Target):
+			return nil, fmt.Errorf("--%s: must not be empty", p.Flag.Name)
+		case seen[p.Flag] && !p.Flag.IsCumulative() && !p.Flag.IsBool():
+			return nil, fmt.Errorf("--%s: given more than once, but takes a single value", p.Flag.Name)
+		}
+		seen[p.Flag] = true
+	}
+	return k, nil
+}
+
+// isEmpty reports whether v is an empty string, or a slice that is empty or contains an empty string.
+func isEmpty(v reflect.Value) bool {
+	if v.Kind() != reflect.Slice {
+		return v.Kind() == reflect.String && v.Len() == 0
+	}
+	for _, item := range v.Seq2() {
+		if isEmpty(item) {
+			return true
+		}
+	}
+	return v.Len() == 0
+}

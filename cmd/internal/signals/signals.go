@@ -1,0 +1,45 @@
+// Package signals defines how this module's commands react to signals.
+package signals
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+)
+
+// Shutdown returns the signals that ask a command to stop: SIGINT, SIGTERM and SIGHUP. It omits any that were ignored
+// at startup, as SIGHUP is under nohup, because [signal.Notify] would enable them again, in child processes too.
+//
+// SIGTERM is always included, because the Go runtime replaces its inherited disposition before main starts.
+func Shutdown() []os.Signal {
+	return slices.DeleteFunc([]os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
+}
+
+// Output returns a writer to w that survives a broken pipe once ctx is done, and then writes to fallback instead.
+//
+// Ctrl-C interrupts a whole pipeline, such as "ticketsim sweep | tee log". Without this writer, SIGPIPE would kill the
+// command while it saves and prints its results. Until ctx is done, a broken pipe ends the command as usual.
+func Output(ctx context.Context, w, fallback io.Writer) io.Writer { return output{ctx, w, fallback} }
+
+type output struct {
+	ctx         context.Context
+	w, fallback io.Writer
+}
+
+// Write implements io.Writer.
+func (o output) Write(text []byte) (int, error) {
+	if o.ctx.Err() == nil {
+		return o.w.Write(text)
+	}
+	signal.Notify(brokenPipes, syscall.SIGPIPE) // Unlike signal.Ignore, this does not affect child processes.
+	if n, err := o.w.Write(text); err == nil {
+		return n, nil
+	}
+	return o.fallback.Write(text)
+}
+
+// brokenPipes is never read. Subscribing to SIGPIPE is enough to turn the signal into a write error.
+var brokenPipes = make(chan os.Signal, 1)

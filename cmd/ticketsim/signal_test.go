@@ -1,0 +1,114 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A runningSweep is an endless sweep in its own process group, like a shell's job.
+type runningSweep struct {
+	*exec.Cmd
+	stdout, stderr io.ReadCloser
+	line           string // the line that startSweep waited for
+}
+
+// startSweep runs a shell command, with flags appended that make a sweep endless. It returns once a line on stderr
+// contains want.
+func startSweep(t *testing.T, command, want string) (s runningSweep) {
+	// The tests may run under nohup or in the background. A signal with a handler is reset to its default in the child.
+	handled := make(chan os.Signal, 1)
+	signal.Notify(handled, syscall.SIGINT, syscall.SIGHUP)
+	defer signal.Stop(handled)
+
+	s.Cmd = exec.CommandContext(t.Context(), "sh", "-c", command+" --scenario calm --ops 32 --jobs 1 --for 1h")
+	s.Dir = t.TempDir()
+	s.Env = append(os.Environ(), "PROGRESS=1", slowCore+"=1")
+	s.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	var err error
+	s.stdout, err = s.StdoutPipe()
+	require.NoError(t, err)
+	s.stderr, err = s.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
+
+	for lines := bufio.NewScanner(s.stderr); !strings.Contains(s.line, want); s.line = lines.Text() {
+		require.True(t, lines.Scan(), "the sweep ended with %q, and never printed %q", s.line, want)
+	}
+	return s
+}
+
+// finish sends signals to the process group, and returns the exit status and the rest of the output.
+func (s runningSweep) finish(t *testing.T, signals ...syscall.Signal) (_ status, stdout, stderr string) {
+	for _, sig := range signals {
+		require.NoError(t, syscall.Kill(-s.Process.Pid, sig))
+	}
+	out, _ := io.ReadAll(s.stdout) // The test may have closed the pipe.
+	errOut, _ := io.ReadAll(s.stderr)
+	_ = s.Wait()
+	return status(s.ProcessState.ExitCode()), string(out), string(errOut)
+}
+
+// The exit status shows which signal stopped the sweep.
+func TestIgnoredSignalStaysIgnored(t *testing.T) {
+	for setup, c := range map[string]struct {
+		signals []syscall.Signal
+		want    status
+	}{
+		"true":        {[]syscall.Signal{syscall.SIGHUP}, statusTerminated},
+		"trap '' HUP": {[]syscall.Signal{syscall.SIGHUP, syscall.SIGINT}, statusInterrupt},
+		"trap '' INT": {[]syscall.Signal{syscall.SIGINT, syscall.SIGTERM}, statusTerminated},
+	} {
+		got, _, stderr := startSweep(t, setup+"; exec ticketsim sweep", "seeds").finish(t, c.signals...)
+		require.Equal(t, c.want, got, "%s: %s", setup, stderr)
+	}
+}
+
+func TestLogOfKilledSweepReproducesFinding(t *testing.T) {
+	s := startSweep(t, "exec ticketbad sweep --quiet", "found ")
+	s.finish(t, syscall.SIGKILL)
+
+	finding, command, _ := strings.Cut(s.line, ": ")
+	again := exec.Command("sh", "-c", command)
+	again.Env = s.Env
+	out, _ := again.CombinedOutput()
+	require.EqualValues(t, statusViolation, again.ProcessState.ExitCode(), "%s", out)
+	property, _, _ := strings.Cut(strings.Fields(finding)[1], ":")
+	require.Contains(t, string(out), "violation of "+property)
+}
+
+// Ctrl-C also ends the program that reads the sweep's output.
+func TestInterruptedPipelineKeepsFindings(t *testing.T) {
+	s := startSweep(t, "exec ticketbad sweep --quiet", "found ")
+	require.NoError(t, s.stdout.Close())
+	got, _, stderr := s.finish(t, syscall.SIGINT)
+	require.Equal(t, statusViolation, got, stderr)
+	require.Contains(t, stderr, "\nviolation of ")
+}
+
+func TestRemovedOutputDirectory(t *testing.T) {
+	for _, c := range []struct {
+		program, line, stdout string
+		want                  status
+	}{
+		{"ticketsim", "seeds", "none failed, but something else did", statusUsage},
+		{"ticketbad", "found ", `ticketbad run \d+ `, statusViolation},
+	} {
+		s := startSweep(t, "exec "+c.program+" sweep --out out", c.line)
+		require.NoError(t, os.Rename(filepath.Join(s.Dir, "out"), filepath.Join(s.Dir, "gone")))
+		got, stdout, stderr := s.finish(t)
+		require.Equal(t, c.want, got, stderr)
+		require.Regexp(t, c.stdout, stdout)
+		require.Contains(t, stderr, "--out: out/chunks.jsonl was removed or replaced")
+	}
+}
