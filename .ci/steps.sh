@@ -28,11 +28,12 @@ report_flags=()
 fail() { status=${status:-$1}; }
 
 # run executes a command, and the step goes on even if that fails. It uses the background because bash defers traps
-# during a foreground command.
+# during a foreground command. Bash makes a background command ignore SIGINT and SIGQUIT, so run restores both to what
+# the script inherited.
 run() {
   [ -z "$stopped" ] || { fail 143 && return; }
   echo "+ $*" >&2
-  "$@" &
+  { trap - INT QUIT && exec "$@"; } &
   wait $!
   while kill -0 $! 2>/dev/null; do wait $!; done # a signal interrupts wait
   wait $! || fail $?
@@ -51,7 +52,7 @@ directory() { echo "$out/steps/$1${JOB_COMPLETION_INDEX:+-$JOB_COMPLETION_INDEX}
 
 # save copies its input to its output and to a file. It ignores signals, so that a stopped step can still print.
 save() {
-  trap '' HUP INT TERM
+  trap '' HUP INT TERM PIPE
   exec tee "$1"
 }
 
@@ -61,6 +62,11 @@ record() {
   keep=$(directory "$1")
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
+  if [ ! -f "$keep/exit-status" ]; then # Otherwise the report would pass on whatever results are left.
+    mkdir -p "$keep"
+    echo "$0: $keep was removed during the run" | tee -a "$keep/stderr" >&2
+    fail 2
+  fi
   echo "${status:-0}" >"$keep/exit-status"
   echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }

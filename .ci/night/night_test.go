@@ -2,14 +2,16 @@
 package night
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -111,20 +113,19 @@ func TestRedNightAndThenOneThatDoesNotCompile(t *testing.T) {
 func TestSignalDoesNotHideAFinding(t *testing.T) {
 	repo := buggyCopy(t)
 	c := nightly(repo, "5m", "sweep", "report")
+	c.Stderr = nil
+	log, err := c.StderrPipe()
+	require.NoError(t, err)
 	require.NoError(t, c.Start())
-	ended := make(chan error, 1)
-	go func() { ended <- c.Wait() }()
 
-	hasFinding := func() bool {
-		chunks, _ := os.ReadFile(filepath.Join(repo, "findings/shard-0/chunks.jsonl"))
-		return strings.Contains(string(chunks), `"findings":[{`)
-	}
-	for !hasFinding() {
-		require.Empty(t, ended, "the night has ended without a finding")
-		time.Sleep(100 * time.Millisecond)
+	// The log names the finding while the sweep is still running.
+	announcement := regexp.MustCompile(`^found \S+ in seed \d+: go run ./cmd/ticketsim run \d+$`)
+	for lines := bufio.NewScanner(log); !announcement.Match(lines.Bytes()); {
+		require.True(t, lines.Scan(), "the night ended without announcing a finding")
 	}
 	require.NoError(t, c.Process.Signal(syscall.SIGTERM))
-	require.Error(t, <-ended)
+	_, _ = io.Copy(os.Stderr, log)
+	require.Error(t, c.Wait())
 	require.Equal(t, 1, c.ProcessState.ExitCode())
 }
 
@@ -167,13 +168,37 @@ func TestReportAfterFailedStart(t *testing.T) {
 	}
 }
 
-func TestSweepDuration(t *testing.T) {
+// stubTool returns the repository, and an environment in which a shell script stands in for ticketsim.
+func stubTool(t *testing.T, script string) (repo string, env []string) {
 	repo, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "ticketsim")
-	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n"), 0o755))
-	env := []string{stubBuild(t, program), "OUT=" + t.TempDir()}
+	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n"+script), 0o755))
+	return repo, []string{stubBuild(t, program), "OUT=" + t.TempDir()}
+}
 
+func TestIgnoredSignalsStayIgnored(t *testing.T) {
+	repo, env := stubTool(t, "kill -s HUP 0; kill -s INT 0")
+	c := exec.Command("sh", "-c", "trap '' HUP INT; exec .ci/nightly sweep")
+	c.Dir, c.Env = repo, os.Environ()
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	requireStatus(t, 0, c, env...)
+}
+
+func TestRemovedResultsFailTheStep(t *testing.T) {
+	repo, env := stubTool(t, `mv "$OUT" "$OUT.gone"`)
+	require.Contains(t, requireStatus(t, 2, nightly(repo, "1s", "explore"), env...), "was removed during the run")
+}
+
+func TestLinkedRegressionsRun(t *testing.T) {
+	repo, env := stubTool(t, "exit 1")
+	dir := t.TempDir()
+	require.NoError(t, os.Symlink(filepath.Join(repo, "seeds"), filepath.Join(dir, "linked")))
+	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
+}
+
+func TestSweepDuration(t *testing.T) {
+	repo, env := stubTool(t, "")
 	for duration, quarter := range map[string]string{
 		"1h30m": "1350.000s", "1.5h": "1350.000s", "1m08s": "17.000s", "100ms": "0.025s", "": "7200.000s",
 	} {
