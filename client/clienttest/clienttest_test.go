@@ -403,3 +403,12 @@ func TestOverTCP(t *testing.T) {
 	require.NoError(t, c.Close(context.Background()))
 	require.Panics(t, func() { clienttest.New(clienttest.Options{Addrs: []string{"a:1", "b:1"}}) })
 }
+
+func TestInvalidOptions(t *testing.T) {
+	for text, o := range map[string]clienttest.Options{
+		"-1 nodes":                         {Nodes: -1},
+		`unknown violation "double_grant"`: {Violation: "double_grant"},
+	} {
+		require.PanicsWithValue(t, "clienttest: invalid options: "+text, func() { clienttest.New(o) })
+	}
+}

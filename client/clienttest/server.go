@@ -99,6 +99,13 @@ type Status struct {
 // New starts a server with node 0 as its leader. The caller must Close it. Like httptest.NewServer, New panics if it
 // cannot listen. It also panics if the options are invalid.
 func New(o Options) *Server {
+	if o.Nodes < 0 {
+		panic(fmt.Sprintf("clienttest: invalid options: %d nodes", o.Nodes))
+	}
+	if o.Violation != "" && o.Violation != DoubleGrant && o.Violation != EarlyExpiry {
+		panic(fmt.Sprintf("clienttest: invalid options: unknown violation %q", o.Violation))
+	}
+
 	o.Nodes = cmp.Or(o.Nodes, 1)
 	o.ViolationEvery = cmp.Or(o.ViolationEvery, 20)
 
