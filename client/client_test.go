@@ -91,7 +91,7 @@ func TestWholeSeconds(t *testing.T) {
 	const s = time.Second
 	for given, want := range map[time.Duration]time.Duration{0: s, 1: s, s: s, s + 1: 2 * s} {
 		inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
-			g, _, err := c.Acquire(background, "clé", client.AcquireOptions{Lease: max(1, given)})
+			g, _, err := c.Acquire(background, "clé", client.AcquireOptions{Lease: max(time.Millisecond, given)})
 			require.NoError(t, err)
 			require.Equal(t, want, g.Lease())
 
@@ -213,9 +213,9 @@ func TestInvalidArguments(t *testing.T) {
 	for text, o := range map[string]client.AcquireOptions{
 		"Wait is -1s, not 0 to 18h12m15s":          {Wait: -time.Second, Lease: time.Second},
 		"Wait is 18h12m16s, not 0 to 18h12m15s":    {Wait: 65536 * time.Second, Lease: time.Second},
-		"Lease is 0s, not 1ns to 18h12m15s":        {},
-		"Lease is -1ns, not 1ns to 18h12m15s":      {Lease: -1},
-		"Lease is 18h12m16s, not 1ns to 18h12m15s": {Lease: 65536 * time.Second},
+		"Lease is 0s, not 1ms to 18h12m15s":        {},
+		"Lease is -1ns, not 1ms to 18h12m15s":      {Lease: -1},
+		"Lease is 18h12m16s, not 1ms to 18h12m15s": {Lease: 65536 * time.Second},
 	} {
 		_, ok, err := c.Acquire(context.Background(), "key", o)
 		require.EqualError(t, err, `client: acquire "key": AcquireOptions.`+text)
@@ -241,9 +241,11 @@ func TestInvalidOptions(t *testing.T) {
 		`Addrs[0] is "a:65536"` + notDialled:                     {Addrs: []string{"a:65536"}},
 		`Addrs[1] repeats "a:1"`:                                 {Addrs: []string{"a:1", "a:1"}},
 		"MaxAcquires is -1, not in 1..1048576":                   {Addrs: a, MaxAcquires: -1},
-		"Grace is 2h0m0s, not in 1ns..1h":                        {Addrs: a, Grace: 2 * time.Hour},
-		`Addrs[0] is "", not 1 to 191 bytes of UTF-8 without LF`: {Addrs: []string{""}},
-		"ConnectTimeout is -1ns, not in 1ns..1h":                 {Addrs: a, ConnectTimeout: -1},
+		"Grace is 2h0m0s, not in 1ms..1h":                        {Addrs: a, Grace: 2 * time.Hour},
+		`Addrs[0] is "", not 1 to 191 bytes of UTF-8 without LF`: {Addrs: []string{""}, Dial: clienttest.DialTCP},
+		"ReplyStallMax is 1s, not in 2s..1h":                     {Addrs: a, ReplyStallMax: time.Second},
+		"DialTimeoutMax is 1s, not in 2s..1h":                    {Addrs: a, DialTimeoutMax: time.Second},
+		"ConnectTimeout is -1ns, not in 1ms..1h":                 {Addrs: a, ConnectTimeout: -1},
 	} {
 		_, err := client.New(o)
 		require.EqualError(t, err, "client: Options."+text)

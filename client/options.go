@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -12,7 +11,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"ticketing/client/demux"
@@ -20,18 +18,23 @@ import (
 )
 
 // Options configures a Client. Addrs is required. For every other field, zero selects the default.
-// Counts are limited to 2²⁰ and durations to one hour.
+// Counts are limited to 2²⁰. Durations range from 1ms to one hour; a shorter value probably lacks its unit.
 type Options struct {
 	// Addrs lists 1 to 64 distinct nodes as "host:port". It is also an allowlist: the client follows no redirect to any
 	// other address. Addresses are compared byte for byte, so spell them as the nodes do.
+	//
+	// An address must not contain whitespace, invisible characters or commas. Unless Dial is set, the host must be an
+	// IP address or an ASCII host name, and the port a number from 1 to 65535 without leading zeros.
 	Addrs []string
 	// Secret authenticates the client to each node. It may be empty. Only a digest of it crosses the network, but a
 	// weak secret can be guessed from that, and nodes prove no identity: use TLS where this matters.
 	//
-	// It is redacted from errors, logs and printed Options. However, package fmt calls no methods on unexported fields,
-	// so do not print a struct that keeps Options in one.
+	// Every byte counts, so trim the trailing newline from a secret read from a file. A mismatch causes ErrAuthFailed.
+	//
+	// The secret is redacted from errors, logs and printed Options. However, package fmt calls no methods on unexported
+	// fields, so do not print a struct that keeps Options in one.
 	Secret string
-	// TLS, if not nil, enables TLS. An empty ServerName defaults to the host being dialled.
+	// TLS, if not nil, enables TLS. ServerName takes no port, and defaults to the host being dialled.
 	TLS *tls.Config
 	// Dial, if not nil, replaces the default TCP dialer. The client layers TLS on top, if configured. Dial must return
 	// promptly once ctx is done, and closing the connection must unblock Read and Write. Deadlines need not be
@@ -95,6 +98,10 @@ func init() {
 
 // coreOptions validates o and returns the core's options, with defaults applied and a fresh random identity.
 func (o *Options) coreOptions() (demux.Options, error) {
+	if err := o.check(); err != nil {
+		return demux.Options{}, err
+	}
+
 	var random [16]byte
 	rand.Read(random[:]) // never fails
 
@@ -120,19 +127,7 @@ func (o *Options) coreOptions() (demux.Options, error) {
 	if errors.As(err, &invalid) {
 		return core, fmt.Errorf("client: Options.%s %s", invalid.Field, invalid.Problem)
 	}
-	return core, cmp.Or(err, o.checkAddrs())
-}
-
-// checkAddrs rejects addresses that the default dialer cannot use, unless Options.Dial replaces it.
-func (o *Options) checkAddrs() error {
-	for i, addr := range o.Addrs {
-		host, port, _ := net.SplitHostPort(addr) // on error, port is empty and fails to parse
-		n, err := strconv.ParseUint(port, 10, 16)
-		if o.Dial == nil && (err != nil || host == "" || n == 0) {
-			return fmt.Errorf("client: Options.Addrs[%d] is %q, not host:port, and there is no Options.Dial", i, addr)
-		}
-	}
-	return nil
+	return core, err
 }
 
 // String summarizes the options, with the secret redacted.

@@ -28,7 +28,7 @@ func checkReachable(ctx context.Context, o *Options) error {
 	}
 	options := o.Client
 	options.Logger = nil
-	options.ConnectTimeout = max(options.ConnectTimeout, min(o.Duration, reachTimeout))
+	options.ConnectTimeout = max(options.ConnectTimeout, min(o.Duration, reachTimeout), time.Millisecond)
 	probe, err := client.New(options)
 	if err != nil {
 		return err
