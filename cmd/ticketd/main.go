@@ -40,6 +40,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
 
 	"github.com/alecthomas/kong"
 
@@ -187,6 +188,9 @@ func (c *cli) check() (secret string, err error) {
 	for _, a := range c.Advertise {
 		if err := wire.CheckAddr(a); err != nil {
 			return "", fmt.Errorf("--advertise: %w", err)
+		}
+		if strings.ContainsFunc(a, unicode.IsSpace) {
+			return "", fmt.Errorf("--advertise: %q contains whitespace", a)
 		}
 	}
 	if c.RotateLeader < 0 || c.RotateLeader > 0 && len(c.Listen) < 2 {

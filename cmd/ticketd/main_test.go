@@ -191,6 +191,7 @@ func TestInvalidArguments(t *testing.T) {
 		"--nonsense":                        "unknown flag",
 		"--violate=nothing":                 "--violate must be one of",
 		"--advertise=a:1,b:1":               "--advertise: 2 addresses for 1 nodes",
+		"--advertise=\tb:1":                 "contains whitespace",
 		"--advertise=a\nb:1":                "--advertise: ",
 		"--wire=0.1":                        "--wire must be one of",
 		"--wire=0.4":                        "a secret of at least 16 bytes",
