@@ -25,8 +25,10 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
 	p.monitor.acquireCalled()
 
-	// The workload asks for whole seconds. With slightly less, the client has to round.
-	o := client.AcquireOptions{Wait: wait, Lease: lease - time.Microsecond}
+	o := p.drawDurations(wait, lease)
+	p.monitor.budgets[tag{key, lease}] = &budget{AcquireOptions: o, called: time.Now()}
+	defer delete(p.monitor.budgets, tag{key, lease})
+
 	g := &grant{process: p}
 	var ok bool
 	var err error
@@ -46,7 +48,7 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	case 3:
 		ok, err = g.enter(func(fn body) (client.Ending, error) { return retry.Do(ctx, p.client, key, o, fn) })
 	}
-	if problem := tries.check(ctx, retry.Tries, wait, err); problem != "" {
+	if problem := tries.check(ctx, retry.Tries, o.Wait, err); problem != "" {
 		fail(p.env, adapter.PropertyReports, problem, err)
 	}
 

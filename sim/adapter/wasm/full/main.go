@@ -12,6 +12,7 @@
 //   - Callers get what the core decided, and concurrent releases of a grant agree.
 //   - An error matches one outcome, whatever the cause of its context matches.
 //   - Do ends as its function does, and releases the lock first, unless the function has done that.
+//   - Each attempt requests its caller's lease and remaining wait, both rounded up to whole seconds.
 //   - Retry uses up its tries or its wait before it gives up, and goes beyond neither.
 //   - Close waits for the function of a Do, and says so if that takes too long.
 //   - A release ignores a context that is done before the call.

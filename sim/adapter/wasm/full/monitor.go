@@ -31,14 +31,16 @@ type monitor struct {
 	pieceMax int
 
 	callers   int                    // calls to Acquire in progress
+	budgets   map[tag]*budget        // one for each call in progress
 	acquires  map[demux.OpID]string  // the keys of the acquires that the core has not completed
 	decisions []decision             // results that the core has produced and no caller has returned
 	watched   []*watch               // one for each release of the workload in progress
 	releases  map[demux.OpID]grantID // the grants of the releases that the core has not completed
 	granted   map[grantID]bool       // those that callers have got, and of which no release has been answered
 
-	opened bool // a connection has opened
-	debts  debts
+	opened  bool // a connection has opened
+	closing bool // the core received InputClose
+	debts   debts
 }
 
 type connState struct{ opened, writing bool }
@@ -77,6 +79,7 @@ func newMonitor(env *guest.Env) *monitor {
 		conns:    map[demux.Generation]*connState{},
 		writes:   make([]uint32, 0, writesMax),
 		pieceMax: math.MaxInt,
+		budgets:  map[tag]*budget{},
 		acquires: map[demux.OpID]string{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
@@ -124,6 +127,9 @@ func (m *monitor) checkInput(in *demux.Input) string {
 	switch c := m.conns[in.Gen]; {
 	case in.Kind == demux.InputAcquire:
 		m.acquires[in.Op] = in.Key
+		m.checkDurations(in)
+	case in.Kind == demux.InputClose:
+		m.closing = true
 	case in.Kind == demux.InputRelease:
 		m.releases[in.Op] = grantID{in.Key, in.Token}
 	case in.Gen == 0:

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ticketing/client"
+	"ticketing/client/demux"
+	"ticketing/sim/adapter"
+)
+
+// shortfalls lists the amounts subtracted from the workload's whole seconds. A correct client rounds each result back
+// up to the duration that the simulator expects.
+var shortfalls = [...]time.Duration{
+	0,                             // exposes adding a unit to an exact value
+	time.Nanosecond,               // exposes truncating to seconds
+	600 * time.Millisecond,        // exposes rounding to the nearest second
+	time.Second - time.Nanosecond, // exposes truncating or rounding to any smaller unit
+}
+
+// drawDurations returns options that round up to wait and lease, which are whole seconds.
+func (p *process) drawDurations(wait, lease time.Duration) client.AcquireOptions {
+	wait -= shortfalls[p.env.Choose("wait-shortfall", len(shortfalls))]
+	lease -= shortfalls[p.env.Choose("lease-shortfall", len(shortfalls))]
+	return client.AcquireOptions{Wait: max(wait, 0), Lease: max(lease, time.Millisecond)}
+}
+
+// wholeSeconds rounds d up to whole seconds, and to at least one (rule seconds).
+func wholeSeconds(d time.Duration) time.Duration {
+	return max(time.Second, (d + time.Second - 1).Truncate(time.Second))
+}
+
+// A tag identifies a call by its key and rounded lease. The workload keeps tags unique among a client's open acquires.
+type tag struct {
+	key   string
+	lease time.Duration
+}
+
+// A budget tracks the wait that a call's attempts share. The client starts timing the wait between called and first.
+type budget struct {
+	client.AcquireOptions // as requested by the caller
+
+	called time.Time
+	first  time.Time // when the first attempt reached the core; zero until then
+	latest time.Time // when the latest attempt reached the core
+}
+
+// shortestPause is the minimum backoff that client.Retry documents.
+const shortestPause = 10 * time.Millisecond
+
+// checkDurations compares an acquire that reaches the core with the calls in progress.
+func (m *monitor) checkDurations(in *demux.Input) {
+	if m.closing {
+		return // Close interrupts a Retry's pause, and the core refuses the attempt.
+	}
+	lease := time.Duration(in.Lease) * time.Millisecond
+	if b := m.budgets[tag{in.Key, wholeSeconds(lease)}]; b != nil {
+		m.checkWait(in, b)
+		return
+	}
+
+	var asked []time.Duration
+	for t, b := range m.budgets {
+		if t.key == in.Key {
+			asked = append(asked, b.Lease)
+		}
+	}
+	if len(asked) > 0 { // The simulator reports a wrong key (rule terms).
+		slices.Sort(asked)
+		fail(m.env, adapter.PropertyReports, "an acquire requests the wrong lease",
+			fmt.Sprintf("the calls in progress for %q asked for leases of %v", in.Key, asked),
+			fmt.Sprintf("the core received %v, which lasts %v", lease, wholeSeconds(lease)))
+	}
+}
+
+// checkWait requires that an attempt reaches the core with the remainder of its caller's wait. The simulator cannot
+// check this precisely, because the contract allows a client to round a wait either way.
+func (m *monitor) checkWait(in *demux.Input, b *budget) {
+	// Preemption or a late timer can delay an attempt after the client computed its wait. The upper bound therefore
+	// subtracts only the time that the client must have known about.
+	now := time.Now()
+	least, most := b.Wait-now.Sub(b.called), b.Wait
+	attempt := "an acquire"
+	if b.first.IsZero() {
+		b.first = now
+	} else {
+		attempt = "a retry"
+		most -= b.latest.Sub(b.first) + min(now.Sub(b.latest), shortestPause)
+	}
+	b.latest = now
+
+	got := time.Duration(in.Wait) * time.Millisecond
+	report := func(problem, bound string, limit time.Duration) {
+		fail(m.env, adapter.PropertyReports, attempt+problem,
+			fmt.Sprintf("the caller asked to wait %v for %q, %v ago", b.Wait, in.Key, now.Sub(b.called)),
+			fmt.Sprintf("the core received %v, which queues for %v; expected %s %v",
+				got, wholeSeconds(got), bound, wholeSeconds(limit)))
+	}
+	switch {
+	case wholeSeconds(got) < wholeSeconds(least):
+		report(" requests too short a wait", "at least", least)
+	case wholeSeconds(got) > wholeSeconds(most):
+		report(" requests too long a wait", "at most", most)
+	}
+}
