@@ -43,6 +43,9 @@ type builder struct {
 	exactKeys bool // every client can take the keys as they are
 }
 
+// isSlow reports whether the client is a guest or a driver, whose runs take far longer than the core's.
+func (p *builder) isSlow() bool { return p.adapter.Cost > 1 || p.adapter.Traits(&p.Core).Sockets }
+
 func (p *builder) choose(name string, n int) int { return p.chooseRarely(name, n, 0) }
 
 // chooseRarely draws a number in [0, n) that is not zero with the given probability; see [choice.Label].

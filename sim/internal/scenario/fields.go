@@ -12,7 +12,7 @@ import (
 
 // unusualFields draws the fields at which a client's codec or digest may break. It comes after fit, because every
 // client gets them, as far as its wire and its adapter allow.
-func unusualFields(p *builder, slowClient bool) {
+func unusualFields(p *builder) {
 	if i := p.chooseRarely("scenario.secret-size", 1+len(secretSizes), choice.ProbOne/4); i > 0 {
 		unusualSecret(p, secretSizes[i-1])
 	}
@@ -26,7 +26,7 @@ func unusualFields(p *builder, slowClient bool) {
 
 	// A slow client gets only short times, which fill one byte of their field. Unlike a wait, a long lease does not
 	// keep it busy.
-	if slowClient && p.rarely("scenario.long-lease", 16) {
+	if p.isSlow() && p.rarely("scenario.long-lease", 16) {
 		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
 	}
 }

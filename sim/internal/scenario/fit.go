@@ -29,7 +29,7 @@ func fit(p *builder) {
 	if p.patient {
 		outlastTimeouts(p)
 	}
-	if a.Cost > 1 || p.Traits.Sockets {
+	if p.isSlow() {
 		limitWork(p)
 	}
 	if p.Traits.Sockets {

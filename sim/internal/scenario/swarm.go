@@ -126,6 +126,52 @@ func swarm(p *builder) {
 	drawRates(p, func(f fault.Fault) bool { return forges || !f.In(fault.Byzantine) || f.Row().After != fault.None })
 }
 
+// swarmOrBadFrames draws the scenario swarm. For a slow client, it devotes the short runs with a Byzantine server to
+// bad frames. The scenarios that build on swarm still combine such a server with the other faults.
+func swarmOrBadFrames(p *builder) {
+	swarm(p)
+	if !p.isSlow() || p.long || p.Rates[fault.Tamper] == 0 {
+		return
+	}
+
+	// A seed always confirms. A replay file that lacks the draw keeps its meaning.
+	if p.chooseRarely("scenario.bad-frames", 2, choice.ProbOne) == 1 {
+		badFrames(p)
+	}
+}
+
+// badFrameFaults lists the tamperings that test which frames a client's parser rejects (rule fatal).
+var badFrameFaults = []fault.Fault{
+	fault.ByzantineUnknownOp, fault.ByzantineMalformed, fault.ByzantineOversized, fault.ByzantineOddFrame,
+	fault.ByzantineLongKey,
+}
+
+// badFrames fills a run with invalid frames, so that a slow client meets every kind within a few hundred seeds (mutants
+// plain-*-frame-*). There are dozens of kinds, and most other Byzantine runs deliver none.
+func badFrames(p *builder) {
+	p.Rates = defaultRates // Other faults would fail most calls before their replies.
+	p.Rates[fault.Tamper] = oneIn(2)
+	p.Rates[fault.Split] = oneIn(8)
+	p.Server.NearMisses = true // enables ByzantineLongKey and ByzantineCorrupt
+
+	// Some runs keep the other tamperings, which would otherwise become rarer in the mix.
+	if !p.rarely("scenario.all-tamperings", 4) {
+		turnOff(p, fault.Tamper.Variants()...)
+		for _, f := range badFrameFaults {
+			p.Rates[f] = allowed
+		}
+	}
+
+	// The reply to a second caller would supply the line feed that an oversized frame lacks.
+	p.Callers = 1
+	p.Ops, p.long = 4*shortOpsMax, true
+
+	// Only a grant ends the period between two bursts, so the grants that are lost must not block every lock.
+	p.keys = max(p.keys, 16)
+	p.Nemesis.Burst = window(8*time.Second, 12*time.Second)
+	p.Nemesis.CalmMax = 1
+}
+
 // limits draws the capacities and timeouts of the client and the server.
 func limits(p *builder) {
 	o := &p.Core
