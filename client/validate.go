@@ -85,14 +85,15 @@ func checkTLS(config *tls.Config) error {
 	if config == nil {
 		return nil
 	}
-	if config.MaxVersion != 0 && config.MinVersion > config.MaxVersion {
+	minVersion := cmp.Or(config.MinVersion, tls.VersionTLS12) // the default in crypto/tls
+	if config.MaxVersion != 0 && minVersion > config.MaxVersion {
 		return fmt.Errorf("client: Options.TLS.MinVersion is %s, but MaxVersion is %s",
-			tls.VersionName(config.MinVersion), tls.VersionName(config.MaxVersion))
+			tls.VersionName(minVersion), tls.VersionName(config.MaxVersion))
 	}
 
 	_, _, err := net.SplitHostPort(config.ServerName)
-	hasPort := err == nil
-	if !config.InsecureSkipVerify && (hasPort || characterProblem(config.ServerName) != "") {
+	hasPortOrScheme := err == nil || strings.Contains(config.ServerName, "/")
+	if !config.InsecureSkipVerify && (hasPortOrScheme || characterProblem(config.ServerName) != "") {
 		return fmt.Errorf("client: Options.TLS.ServerName is %q, not a bare host", config.ServerName)
 	}
 	return nil

@@ -65,8 +65,10 @@ func TestUnusualOptionsAreValid(t *testing.T) {
 
 func TestInvalidTLS(t *testing.T) {
 	for text, config := range map[string]*tls.Config{
-		`ServerName is "a:1", not a bare host`: {ServerName: "a:1"},
-		`ServerName is "a\n", not a bare host`: {ServerName: "a\n"},
+		`ServerName is "a:1", not a bare host`:             {ServerName: "a:1"},
+		`ServerName is "a\n", not a bare host`:             {ServerName: "a\n"},
+		`ServerName is "https://a:1", not a bare host`:     {ServerName: "https://a:1"},
+		"MinVersion is TLS 1.2, but MaxVersion is TLS 1.1": {MaxVersion: tls.VersionTLS11},
 		"MinVersion is TLS 1.3, but MaxVersion is TLS 1.2": {
 			MinVersion: tls.VersionTLS13, MaxVersion: tls.VersionTLS12,
 		},
