@@ -113,7 +113,8 @@ main() {
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
   fi
   stopped=''
-  trap 'stopped=1; kill "${!-}" 2>/dev/null' HUP INT TERM
+  # Ctrl-C may also end the reader of this script's output, and SIGPIPE would then replace the exit status.
+  trap 'stopped=1; trap "" PIPE; kill "${!-}" 2>/dev/null' HUP INT TERM
   for step; do
     status=''
     if [ -n "$stopped" ]; then
