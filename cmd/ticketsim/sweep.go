@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
 	"ticketing/sim"
@@ -87,6 +88,9 @@ func (c *sweepCmd) Run(t *tool) error {
 	r, err := c.sweep(t, plan, sweep.Debuggable(client))
 	if r == nil {
 		return err
+	}
+	if names := r.NotInjected(); names != nil {
+		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
 	}
 	r.named = c.namedChecks()
 	err = errors.Join(err, r.check(t.ctx))

@@ -157,6 +157,9 @@ func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 	if err != nil {
 		t.Error(err)
 	}
+	if names := total.NotInjected(); names != nil {
+		t.Log("no seed injected these faults:", names)
+	}
 	if o.Known != "" {
 		t.Log("the violations, with their shares of the seeds:\n" + report.KnownText(total))
 	}

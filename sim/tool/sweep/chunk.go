@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/coverage"
@@ -169,6 +170,24 @@ func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// NotInjected returns the faults and groups that c.Faults turns on but no run injected. Other settings may have ruled
+// them out, or the sweep may have been too short.
+func (c *Chunk) NotInjected() (names []string) {
+	given, _ := spec.ParseRates(c.Faults) // The Spec is valid.
+	injected := func(f fault.Fault) bool { return c.Probes[f.String()] > 0 }
+	for g := range fault.Groups {
+		if given.ByGroup[g] != 0 && c.Summary.Faults[g.String()] == 0 {
+			names = append(names, g.String())
+		}
+	}
+	for f := range fault.All {
+		if given.ByFault[f] != 0 && !injected(f) && !slices.ContainsFunc(f.Variants(), injected) {
+			names = append(names, f.String())
+		}
+	}
+	return names
 }
 
 // NotCovered returns the sorted names of the coverage probes that had no hit, although the scenario is expected to
