@@ -100,16 +100,18 @@ func TestDeadlineKeepsFindings(t *testing.T) {
 	o.reportFailures(ctx, t, failures)
 }
 
-// An endless sweep of a correct client ends, and fails, because of the deadline alone.
+// An endless sweep of a correct client ends, and fails, because of the deadline alone. Later sweeps do not start.
 func TestSweepStopsBeforeDeadline(t *testing.T) {
 	if os.Getenv(childEnv) != "" {
-		Run(t, Options{Spec: sim.Spec{Scenario: "first-call"}, Seeds: 1 << 60})
+		for range 3 {
+			Run(t, Options{Spec: sim.Spec{Scenario: "first-call"}, Seeds: 1 << 60})
+		}
 		return
 	}
 	// A slow machine needs a longer timeout, because the reserve is a fraction of it.
 	for _, timeout := range []string{"500ms", "5s", "1m"} {
 		stdout, _ := runChild(t, "1", "-test.run="+pattern(t.Name()), "-test.timeout="+timeout)
-		if strings.Contains(stdout, "raise go test -timeout") {
+		if strings.Contains(stdout, "stopped after ") && strings.Count(stdout, "ran no seeds") == 2 {
 			return
 		}
 	}

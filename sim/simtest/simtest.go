@@ -110,31 +110,41 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 // also announces each finding on stderr immediately, because the test's log is lost if the process is killed.
 //
 // A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a driver,
-// the test binary is started again as a worker process, in which the test runs up to this call.
+// the test binary is started again as a worker process, in which the test runs up to this call. The test must
+// have the same name there, so do not name a subtest after the time or a random number.
 func Run(t *testing.T, o Options) {
 	t.Helper()
 	t.Run("sweep", func(t *testing.T) {
+		sweepCtx, shrinkCtx := deadlines(t)
+		if sweepCtx.Err() != nil {
+			t.Fatal("simtest: ran no seeds because the test's deadline is near; raise go test -timeout")
+		}
 		o, err := o.resolve(t.Context(), testing.Short())
 		if err != nil {
 			t.Fatal(err)
 		}
 		o.Adapter = isolate(t, o.Adapter)
-
-		// The sweep leaves a reserve. Shrinking may use half of it, and the rest is for the runs in progress.
-		sweepCtx, shrinkCtx := t.Context(), t.Context()
-		if deadline, ok := t.Deadline(); ok {
-			reserve := min(time.Until(deadline)/3, reserveMax)
-			sweepCtx, shrinkCtx = until(t, deadline.Add(-reserve)), until(t, deadline.Add(-reserve/2))
-		}
 		o.reportFailures(shrinkCtx, t, o.findFailures(sweepCtx, t))
 	})
 }
 
-// until returns a context that ends at the deadline or with the test.
-func until(t *testing.T, deadline time.Time) context.Context {
-	ctx, cancel := context.WithDeadline(t.Context(), deadline)
-	t.Cleanup(cancel)
-	return ctx
+// deadlines returns the contexts that limit sweeping and shrinking. Sweeping leaves a reserve before the test's
+// deadline. Shrinking may use half of the reserve, and the rest is for the runs in progress.
+//
+// The reserve depends on the whole timeout and not on the time left, so that consecutive sweeps cannot use it up.
+func deadlines(t *testing.T) (sweepCtx, shrinkCtx context.Context) {
+	deadline, ok := t.Deadline()
+	if !ok {
+		return t.Context(), t.Context()
+	}
+	timeout := flag.Lookup("test.timeout").Value.(flag.Getter).Get().(time.Duration)
+	reserve := min(timeout/3, reserveMax)
+
+	sweepCtx, cancelSweep := context.WithDeadline(t.Context(), deadline.Add(-reserve))
+	t.Cleanup(cancelSweep)
+	shrinkCtx, cancelShrink := context.WithDeadline(t.Context(), deadline.Add(-reserve/2))
+	t.Cleanup(cancelShrink)
+	return sweepCtx, shrinkCtx
 }
 
 // A failure is a failing run and the way to repeat it.
@@ -175,6 +185,7 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 		t.Fatal(err)
 	}
 	if res.Fails() {
+		(&report.Announcer{Out: os.Stderr}).Found(res.ID(), fmt.Sprint("seed ", r.seed), r.command(t.Name()))
 		return []failure{{r, res}}
 	}
 	t.Run(r.String(), func(*testing.T) {}) // Otherwise go test would warn that -run matches nothing.
