@@ -152,7 +152,7 @@ func (c *liveCmd) checkFlags() error {
 	for _, a := range c.Addr {
 		// The client would treat a mistyped address as a node that is down, and retry for the whole run.
 		if _, err := net.ResolveTCPAddr("tcp", a); err != nil {
-			return fmt.Errorf("--addr: %w", err)
+			return fmt.Errorf("--addr: %q: %w", a, err)
 		}
 	}
 	return nil
