@@ -173,8 +173,12 @@ func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 }
 
 // NotInjected returns the faults and groups that c.Faults turns on but no run injected. Other settings may have ruled
-// them out, or the sweep may have been too short.
+// them out, or the sweep may have been too short. It returns nothing if a run crashed or hung, because that run's
+// counts are lost.
 func (c *Chunk) NotInjected() (names []string) {
+	if c.Summary.Runs() < c.Seeds {
+		return nil
+	}
 	given, _ := spec.ParseRates(c.Faults) // The Spec is valid.
 	injected := func(f fault.Fault) bool { return c.Probes[f.String()] > 0 }
 	for g := range fault.Groups {

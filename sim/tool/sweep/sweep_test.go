@@ -73,3 +73,12 @@ func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
 	require.Equal(t, lowest+1, total.Seeds)
 	require.Equal(t, lowest, total.Findings[0].Example.Seed)
 }
+
+func TestNotInjectedNeedsEveryRun(t *testing.T) {
+	ruledOut := sim.Spec{Scenario: "calm", Ops: 4, Faults: "net.crash-loss,nemesis.crash=0,others=0"}
+	total, _ := run(sweep.Options{Spec: ruledOut, Seeds: sweep.Range{To: 2}, Workers: 1})
+	require.Equal(t, []string{"net.crash-loss"}, total.NotInjected())
+
+	total.Add(&sweep.Sum{Seeds: 1}) // A run that crashed has no summary.
+	require.Empty(t, total.NotInjected())
+}
