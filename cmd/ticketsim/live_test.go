@@ -211,3 +211,30 @@ func TestLiveServiceDies(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(saved), "granted")
 }
+
+// A removingListener removes a file whenever a client connects.
+type removingListener struct {
+	net.Listener
+	file string
+}
+
+func (l removingListener) Accept() (net.Conn, error) {
+	defer os.Remove(l.file)
+	return l.Listener.Accept()
+}
+
+func TestLiveRemovedHistory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows does not remove open files")
+	}
+	t.Setenv("TICKETSIM_SECRET", "")
+	file := filepath.Join(t.TempDir(), "history")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{removingListener{l, file}}})
+	defer server.Close()
+
+	s, output := runLive(server, "--callers", "1", "--ops", "2", "--out", file)
+	require.Equal(t, statusUsage, s, output)
+	require.Contains(t, output, "was removed or replaced")
+}
