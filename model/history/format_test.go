@@ -67,12 +67,6 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-// Earlier builds wrote "uncertainty 0" into every header.
-func TestHeaderOfEarlierBuilds(t *testing.T) {
-	h := read(t, []byte("ticketing-history 1 drift 200 uncertainty 0 lane recorded timeouts checked\n"))
-	require.Equal(t, model.Header{DriftPPM: 200, LaneRecorded: true, CheckTimeouts: true}, h.Header)
-}
-
 // Every key of the wire protocol survives writing and reading.
 func TestKeysOutsideASCII(t *testing.T) {
 	for _, key := range []string{"clé/鍵/🔑", "\x00", "\ta\t", "\x1b\x7f", "\u0085\u00a0\u2028", "\uFFFD", `":\`, "-"} {
@@ -158,7 +152,7 @@ func TestReadErrors(t *testing.T) {
 		{text + "granted 7 lease ever\n", `line 2: "lease" is "ever", want a number`},
 		{text + "granted 7 for 3\n", `line 2: "for", want "lease"`},
 		{text + "granted  lease 1\n", `line 2: "token" is missing`},
-		{"ticketing-history 1 drift 0 uncertainty 01 lane recorded\n", `line 1: "uncertainty", want "lane"`},
+		{"ticketing-history 1 drift 0 skew 1 lane recorded\n", `line 1: "skew", want "lane"`},
 		{"ticketing-history 1 drift 0 lane recorded tokens x\n", `line 1: "tokens x", want the end of the line`},
 	} {
 		h, err := history.Read(strings.NewReader(c.in))

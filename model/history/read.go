@@ -119,10 +119,6 @@ func readHeader(p *parser) (h model.Header) {
 		p.fail(fmt.Errorf("version %d of the format, want %d", v, version))
 	}
 	h.DriftPPM = uint32(p.named("drift", 32))
-
-	// Earlier builds wrote these two words into every header, and their files must stay readable.
-	p.accept("uncertainty 0")
-
 	p.expect("lane")
 	if !p.accept("unrecorded") {
 		p.expect("recorded")

@@ -1,11 +1,6 @@
 package trace
 
-import (
-	"cmp"
-	"fmt"
-	"slices"
-	"strings"
-)
+import "cmp"
 
 // A Wire is a version of the wire format.
 type Wire uint8
@@ -89,30 +84,6 @@ func (t Traits) WithDefaults() Traits {
 	t.Capacity = cmp.Or(t.Capacity, 1)
 	t.SlowLeader = cmp.Or(t.SlowLeader, t.ShortestTimeout/4)
 	return t
-}
-
-// removedTraits lists the traits that earlier versions had, in lower case, with what to write instead.
-var removedTraits = [...]struct{ names, instead string }{
-	{"dialtimeout handshaketimeout writetimeout replytimeout queuetimeout lanetimeout",
-		"leave it out, or declare the shortest and the longest of your timeouts"},
-	{"dialtimeoutmax replystall replystallmax heartbeat backoffmax closetimeout closestall",
-		"leave it out, or declare the longest of your timeouts"},
-	{"maxacquires maxreleases maxheld", "leave it out, or declare your capacity"},
-	{"noleaderbackoff notactivebackoff authbackoff dialevery", "leave it out, because any pause will do"},
-	{"everynode checksleader redials keepswaiters drains joinsreleases retriesauth failsfast strictwait " +
-		"detachedrelease", "leave it out, because the contract is the same for every design"},
-}
-
-// RemovedTrait returns an error that says what to write instead, if name is a trait that only earlier versions had. It
-// may be spelled as a guest does, such as EveryNode, or as a driver does, such as every-node. Otherwise it returns nil.
-func RemovedTrait(name string) error {
-	plain := strings.ToLower(strings.ReplaceAll(name, "-", ""))
-	for _, removed := range removedTraits {
-		if slices.Contains(strings.Fields(removed.names), plain) {
-			return fmt.Errorf("%s is no trait any more: %s", name, removed.instead)
-		}
-	}
-	return nil
 }
 
 // FrozenLimit returns for how long a client with the traits t, which have their defaults, may leave a call at a node

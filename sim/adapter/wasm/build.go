@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -62,17 +61,8 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	case pkg == Full:
 		return fmt.Errorf("client full needs Go and a working directory in a module that has %s: %w", fullPackage, err)
 	}
-	if m := unknownTrait.FindStringSubmatch(err.Error()); m != nil {
-		if removed := trace.RemovedTrait(m[2]); removed != nil {
-			return fmt.Errorf("%s: %w", m[1], removed)
-		}
-	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }
-
-// unknownTrait matches the compiler's message about a field that trace.Traits does not have, with its place and its
-// name.
-var unknownTrait = regexp.MustCompile(`(?m)^(\S+): unknown field (\w+) in struct literal of type \S*trace"?\.Traits`)
 
 // compileDir returns the directory in which to compile pkg. The code names the main module, so [Full] would be another
 // build in each module that depends on this one. It is compiled in its own module instead, unless that is vendored.

@@ -191,8 +191,6 @@ func TestErrors(t *testing.T) {
 
 	_, err = Build(t.Context(), "./missing")
 	require.ErrorContains(t, err, "cannot compile ./missing")
-	_, err = Build(t.Context(), "./testdata/outdated")
-	require.ErrorContains(t, err, "main.go:6:27: EveryNode is no trait any more: leave it out")
 	_, err = Build(t.Context(), "./guest")
 	require.ErrorContains(t, err, "main package")
 	_, err = Load(t.Context(), "doc", "doc.go")

@@ -110,7 +110,6 @@ func (f *File) parseField(line string) (err error) {
 		f.Seeded = true
 	case "preemption":
 		err = f.parsePreemption(value)
-	case "shrunk": // Older files have this line, which means nothing any more.
 	default:
 		err = f.Set(name, value)
 	}

@@ -89,7 +89,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(good))
 	f.Add([]byte("scenario swarm\ndraws\n"))
 	f.Add([]byte("scenario swarm\nverdict violation match: a caller _ gets: _ \ndraws\n"))
-	f.Add([]byte("scenario swarm\nverdict pass\nshrunk\ndraws\n"))
+	f.Add([]byte("scenario swarm\nverdict pass\ndraws\n"))
 	f.Add([]byte("#\n#  more\nscenario calm\nseed 18446744073709551615\nverdict pass\ndraws\n"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		c, err := replay.Parse(in)

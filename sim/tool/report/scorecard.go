@@ -31,10 +31,7 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = "in " + Plural(t.Exercised, "seed")
-			if t.Evaluations > 0 { // The results of earlier versions lack this count.
-				row.Detail += ", " + Plural(t.Evaluations, "time")
-			}
+			row.Detail = "in " + Plural(t.Exercised, "seed") + ", " + Plural(t.Evaluations, "time")
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:

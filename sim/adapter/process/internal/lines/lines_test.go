@@ -45,15 +45,14 @@ func TestParseCause(t *testing.T) {
 
 func TestMalformed(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                          "expected",
-		"ready":                     "expected",
-		"hello wire=0.3":            "expected",
-		"ready wire=0.5":            "wire: ",
-		"ready wire=0.3 fast":       `"fast" is not one of`,
-		"ready wire=0.3 cancel=no":  "takes no value",
-		"ready wire=0.3 slack=5s":   "whole number",
-		"ready wire=0.3 every-node": "every-node is no trait any more: leave it out",
-		"ready wire=0.3 slack=-1":   "whole number",
+		"":                         "expected",
+		"ready":                    "expected",
+		"hello wire=0.3":           "expected",
+		"ready wire=0.5":           "wire: ",
+		"ready wire=0.3 fast":      `"fast" is not one of`,
+		"ready wire=0.3 cancel=no": "takes no value",
+		"ready wire=0.3 slack=5s":  "whole number",
+		"ready wire=0.3 slack=-1":  "whole number",
 	} {
 		_, err := lines.ParseReady(line)
 		require.ErrorContains(t, err, want, line)

@@ -35,9 +35,6 @@ func ParseReady(line string) (trace.Traits, error) {
 	for _, word := range words[1:] {
 		name, value, _ := strings.Cut(word, "=")
 		field, ok := fields[name]
-		if err := trace.RemovedTrait(name); err != nil {
-			return trace.Traits{}, malformed(line, err)
-		}
 		if !ok {
 			err := fmt.Errorf("%.40q is not one of %v", name, slices.Sorted(maps.Keys(fields)))
 			return trace.Traits{}, malformed(line, err)
