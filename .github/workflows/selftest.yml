@@ -16,6 +16,7 @@ jobs:
       matrix:
         steps: # every step of .ci/selftest but the report
           - example policy oracle fingerprints fuzz platforms debugger
+          - renumbered current_go
           - mutants
           - mutants_alone mutants_explore mutants_generic
           - interop scorecard driver_determinism driver_mutants
