@@ -10,7 +10,7 @@
 // run must keep reaching. When the simulator comes to draw differently, this command searches for each lost goal again.
 // It replaces no file that fails, and none without such an entry:
 //
-//	go test ./seeds -update
+//	.ci/regenerate
 //
 // A change to the client can also lead a run away from its goal. The test then looks for it in similar runs, and fails
 // only if none has it. In that case compare ticketsim run FILE --trace before and after the change: the client may have

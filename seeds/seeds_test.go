@@ -105,12 +105,12 @@ func requireGoal(t *testing.T, name string, file *replay.File, want goal) {
 		require.NotNil(t, found, "none of %d runs reaches the goal", updateRuns)
 		require.NoError(t, found.Save(name))
 	case len(file.LostDraws(again)) > 0:
-		t.Fatalf("%v\nthe simulator has changed, so search for the goal again: go test ./seeds -update", lost)
+		t.Fatalf("%v\nthe simulator has changed, so search for the goal again: run .ci/regenerate", lost)
 	case searchPassing(t, again, want, nearbyRuns) != nil:
 		t.Logf("%v, but a similar run reaches the goal, and passes", lost)
 	default:
 		t.Fatalf("%v, nor does any of %d similar runs\nthe file passes, but no longer tests what it did: "+
-			"see go doc ./seeds", lost, nearbyRuns)
+			"see go doc ./seeds, and run .ci/regenerate for a longer search", lost, nearbyRuns)
 	}
 }
 

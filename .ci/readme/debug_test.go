@@ -81,7 +81,7 @@ func TestDelve(t *testing.T) {
 	const toCore = "break demux.(*Machine).Step\ncontinue\n"
 
 	out := session(debug, typed+"clearall\ncontinue\n")
-	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed 6392 of \S+, [^:]*: pass`, out)
+	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed \d+ of calm: pass`, out)
 	require.Regexp(t, inCore, session("dlv debug ./cmd/ticketsim -- run seeds/calm.replay", toCore))
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/calm", toCore))
 
@@ -90,8 +90,8 @@ func TestDelve(t *testing.T) {
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/new", toCore))
 
 	// With the README's bug, the debugger stops once at the last step of the shrunk run, and nowhere else.
-	mustRun(t, repo, "git apply cmd/mutants/example.patch")
-	debug += " --shrink"
+	mustRun(t, repo, plantBug)
+	debug = "dlv debug ./cmd/ticketsim -- run --checks linearizability --shrink " + shrunkSeed(t, readFile(t, readmeFile))
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
 	step := regexp.MustCompile(`in step (\d+),`).FindSubmatch(report)

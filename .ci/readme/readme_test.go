@@ -1,6 +1,4 @@
-// Package readme tests the examples in README.md. After a change that alters their output, run
-//
-//	go test -C .ci ./readme -update
+// Package readme tests the examples in README.md. After a change that alters their output, run .ci/regenerate.
 package readme
 
 import (
@@ -17,12 +15,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const readmeFile = "../../README.md"
+const (
+	readmeFile     = "../../README.md"
+	screenshotFile = "../../.github/run-page.png"
+)
 
 // guides are the other documents with examples. Their output is not shown.
 var guides = []string{"../../client/README.md", manualFile}
 
-var update = flag.Bool("update", false, "rewrite the output shown in README.md")
+var update = flag.Bool("update", false, "rewrite the output shown in README.md, and the screenshot")
 
 var (
 	// example matches a code block, whose groups are its language and its text, or else code within a line.
@@ -30,8 +31,8 @@ var (
 	// inlineCommand matches the code within a line that is a whole command. A night without a limit takes eight hours.
 	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|go test \./seeds|SWEEP_FOR=)`)
 
-	varying   = regexp.MustCompile(`\([\d.]+ s, [\d,.]+/s|histories in [\d.]+ s`)
-	reproduce = regexp.MustCompile(`(?m)^(?:\$ )?go run ./cmd/ticketsim run (\d+)`)
+	// timing matches the output that differs between two runs of a command.
+	timing = regexp.MustCompile(`\([^()]*/s, hash|histories in .*`)
 )
 
 // shorten makes the long commands of the README take seconds, and fills in its placeholder.
@@ -48,6 +49,8 @@ var shorten = strings.NewReplacer(
 
 // TestExamples runs the commands of the README in the order in which they stand, in one copy of the repository. Console
 // blocks must print what they show, and all other commands must succeed.
+//
+// With -update, it rewrites the console blocks instead, but only after every other check has passed.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	readme := readFile(t, readmeFile)
@@ -57,35 +60,48 @@ func TestExamples(t *testing.T) {
 	mustRun(t, repo, "rm -rf .git findings && git init -q && git config user.name test && "+
 		"git config user.email test@example.com && git add . && git commit -qm start")
 
-	got := readme
+	if *update {
+		readme = reseed(t, repo, readme)
+	}
 	for _, m := range example.FindAllStringSubmatch(readme, -1) {
 		switch language, code, inline := m[1], m[2], m[3]; {
 		case language == "console":
-			got = strings.Replace(got, "```console\n"+code, "```console\n"+transcript(repo, code), 1)
+			output := transcript(t, repo, code)
+			want, got := timing.ReplaceAllString(code, ""), timing.ReplaceAllString(output, "")
+			if !*update {
+				require.Equal(t, want, got, "README.md is out of date; if the change is intended, run .ci/regenerate")
+			} else if got != want {
+				readme = strings.Replace(readme, m[0], "```console\n"+output+"```\n", 1)
+			}
 		case language == "sh":
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
 		case inlineCommand.MatchString(inline):
 			mustRun(t, repo, shorten.Replace(inline))
 		}
 	}
-	if *update {
-		require.NoError(t, os.WriteFile(readmeFile, []byte(got), 0o644))
-	} else {
-		require.Equal(t, varying.ReplaceAllString(readme, ""), varying.ReplaceAllString(got, ""))
-	}
-
-	seeds := reproduce.FindAllStringSubmatch(got, 2)
-	require.Equal(t, seeds[0][1], seeds[1][1], "the README must reproduce the seed that its sweep reports")
+	requireProseFits(t, readme)
 
 	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
 	require.Contains(t, summary, "step sweep passed", "the report must be that of the night")
 	require.Contains(t, summary, "## Passed", "go run and the night have different builds, which is no fault")
+
+	var png string
+	if *update {
+		png = screenshot(t, repo, shrunkSeed(t, readme))
+	}
 
 	// The only shell block of the page for contributors renames the module, so it comes last.
 	for _, m := range example.FindAllStringSubmatch(readFile(t, "../../.github/CONTRIBUTING.md"), -1) {
 		if language, code := m[1], m[2]; language == "sh" {
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
 		}
+	}
+
+	if *update {
+		require.NoError(t, os.WriteFile(readmeFile, []byte(readme), 0o644))
+	}
+	if png != "" {
+		require.NoError(t, os.WriteFile(screenshotFile, []byte(png), 0o644))
 	}
 }
 
@@ -178,14 +194,28 @@ func anchors(t *testing.T, name string) (anchors []string) {
 	return anchors
 }
 
-// transcript runs the commands of a console block and returns them, each followed by its standard output.
-func transcript(dir, block string) string {
+// transcript runs the commands of a console block and returns them, each followed by its standard output. Only the
+// walkthrough's commands may fail, and only by reporting a violation.
+func transcript(t *testing.T, dir, block string) string {
 	var text strings.Builder
 	for line := range strings.Lines(block) {
-		if command, ok := strings.CutPrefix(line, "$ "); ok {
-			out, _ := shell(dir, command).Output() // some examples fail on purpose
-			text.WriteString(line + string(out))
+		command, ok := strings.CutPrefix(line, "$ ")
+		if !ok {
+			continue
 		}
+
+		var stderr strings.Builder
+		c := exec.Command("bash", "-o", "pipefail", "-c", command)
+		c.Dir, c.Stderr = dir, &stderr
+		out, err := c.Output()
+
+		// go run exits with status 1 after any failure, and prints the program's own status.
+		isViolation := strings.HasSuffix(stderr.String(), "exit status 1\n")
+		hasBug := sweepCommand.MatchString(line) || shrinkCommand.MatchString(line)
+		if !hasBug || !isViolation {
+			require.NoError(t, err, "%s%s%s", line, out, &stderr)
+		}
+		text.WriteString(line + string(out))
 	}
 	return text.String()
 }

@@ -17,6 +17,9 @@ func TestRules(t *testing.T) {
 		s := script{t: t}
 		datadriven.RunTest(t, file, func(_ *testing.T, d *datadriven.TestData) string { return s.block(d) })
 	})
+	if t.Failed() {
+		t.Log("if the new output is intended, run .ci/regenerate")
+	}
 }
 
 // Each rule of the client has a script named after its ID.

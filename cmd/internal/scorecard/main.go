@@ -100,7 +100,7 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 	}
 	old, err := os.ReadFile(pageFile)
 	if changes := compare(old, page); err == nil && changes != "" {
-		problems = append(problems, changes+"To accept this, run: go run ./cmd/internal/scorecard")
+		problems = append(problems, changes+"If the change is intended, run .ci/regenerate scorecard")
 	}
 	return problems, err
 }

@@ -45,6 +45,9 @@ func TestDataDriven(t *testing.T) {
 			return d.output()
 		})
 	})
+	if t.Failed() {
+		t.Log("if the new output is intended, run .ci/regenerate")
+	}
 }
 
 func number(t *testing.T, td *datadriven.TestData, key string, def int) int {

@@ -174,7 +174,7 @@ func (c *Cluster) step() bool {
 // beginStep starts the step with the given number, which is the one that reports and traces show. Step 0 sets the run
 // up.
 //
-// The manual tells users to stop a debugger here, with "break cluster.beginStep if step == 228". So the names of the
+// The manual tells users to stop a debugger here, with "break cluster.beginStep if step == 5". So the names of the
 // function and its parameter must stay, and it must exist in an optimized build too.
 //
 //go:noinline

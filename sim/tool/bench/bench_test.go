@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
@@ -28,7 +27,10 @@ import (
 
 var update = flag.Bool("update", false, "rewrite "+coreTable)
 
-const coreTable = "core.txt"
+const (
+	coreTable = "core.txt"
+	advice    = "if the change is intended, run .ci/regenerate"
+)
 
 // A column of the table is guarded against changes by more than a share of its value plus a margin. Any change to the
 // simulator's draws gives new samples, and the margins allow for that.
@@ -52,10 +54,10 @@ var columns = []column{
 // changes describes each figure that is clearly different in two tables of the same outages.
 func changes(t *testing.T, before, after string) (found []string) {
 	oldLines, newLines := strings.Split(before, "\n"), strings.Split(after, "\n")
-	require.Len(t, newLines, len(oldLines), "the outages have changed")
+	require.Len(t, newLines, len(oldLines), "the outages have changed; "+advice)
 	for i := 1; i < len(oldLines)-1; i++ {
 		oldWords, newWords := strings.Fields(oldLines[i]), strings.Fields(newLines[i])
-		require.Equal(t, oldWords[0], newWords[0])
+		require.Equal(t, oldWords[0], newWords[0], "the outages have changed; "+advice)
 		for _, c := range columns {
 			was, err := strconv.ParseFloat(oldWords[c.field], 64)
 			require.NoError(t, err)
@@ -78,6 +80,11 @@ func TestCoreKeepsItsFigures(t *testing.T) {
 	}
 	rows, err := Run(t.Context(), Options{Adapter: core.Default, Workers: runtime.GOMAXPROCS(0)})
 	require.NoError(t, err)
+	for i, r := range rows {
+		require.Empty(t, r.Broken, r.Outage)
+		require.Equal(t, i > 0, r.NoLock() > 0, "%s: every outage, and nothing else, has to cost something", r.Outage)
+	}
+
 	var table bytes.Buffer
 	require.NoError(t, WriteTable(&table, rows))
 	if *update {
@@ -87,11 +94,7 @@ func TestCoreKeepsItsFigures(t *testing.T) {
 	old, err := os.ReadFile(coreTable)
 	require.NoError(t, err)
 	if found := changes(t, string(old), table.String()); len(found) > 0 {
-		t.Errorf("%s\n%sTo accept this, run: go test ./sim/tool/bench -update", strings.Join(found, "\n"), &table)
-	}
-	for i, r := range rows {
-		assert.Empty(t, r.Broken, r.Outage)
-		assert.Equal(t, i > 0, r.NoLock() > 0, "%s: every outage, and nothing else, has to cost something", r.Outage)
+		t.Errorf("%s\n%s%s", strings.Join(found, "\n"), &table, advice)
 	}
 }
 

@@ -1,0 +1,107 @@
+package readme
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The README's walkthrough plants a bug, finds it with a short sweep, and shrinks the failing seed.
+const (
+	plantBug  = "git apply cmd/mutants/example.patch"
+	removeBug = "git apply -R cmd/mutants/example.patch"
+
+	walkthroughSeeds = 30 // the length of its sweep
+	rangesMax        = 100
+)
+
+// These match the walkthrough's commands. The groups are the text before the seeds, the seeds, and the rest.
+var (
+	sweepCommand  = regexp.MustCompile(`(?m)^(\$ .* sweep --seeds )(\d+\.\.\d+)( --checks linearizability\n)`)
+	shrinkCommand = regexp.MustCompile(`(?m)^(\$ .* run )(\d+)( --checks linearizability --shrink .*\n)`)
+)
+
+// These match the output that the README's prose and .github/history.svg describe. Change them together.
+var (
+	finding = regexp.MustCompile(`fails? like seed (\d+):\nviolation of ([\w-]+)`)
+	cause   = regexp.MustCompile(`--shrink .*\n` +
+		`.* grants lock .*\n` +
+		`.* fault on connection .*\n` +
+		`.* ends: not-sent .*\n` +
+		`>.* ends: timed-out\n(\$|$)`)
+)
+
+// reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains.
+func reportedSeed(output string) string {
+	findings := finding.FindAllStringSubmatch(output, -1)
+	if len(findings) != 1 || findings[0][2] != "timed-out-while-free" {
+		return ""
+	}
+	return findings[0][1]
+}
+
+// shrunkSeed returns the seed that the walkthrough shrinks.
+func shrunkSeed(t *testing.T, readme string) string {
+	m := shrinkCommand.FindStringSubmatch(readme)
+	require.NotNil(t, m, "the README has no command that matches %s", shrinkCommand)
+	return m[2]
+}
+
+// requireProseFits checks that the output shown in readme supports what the prose around it says.
+func requireProseFits(t *testing.T, readme string) {
+	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the seed that its sweep reports")
+	require.True(t, cause.MatchString(readme), "the shrunk run does not match %s", cause)
+}
+
+// reseed returns readme with seeds in the walkthrough's commands that fit its prose. It prefers the current seeds.
+func reseed(t *testing.T, repo, readme string) string {
+	require.True(t, sweepCommand.MatchString(readme), "the README has no command that matches %s", sweepCommand)
+	shrunkSeed(t, readme)
+	mustRun(t, repo, plantBug)
+	defer mustRun(t, repo, removeBug)
+
+	for i := range rangesMax {
+		sweep := sweepCommand.FindString(readme)
+		t.Log("trying", strings.TrimSpace(sweep))
+		if seed := reportedSeed(transcript(t, repo, sweep)); seed != "" {
+			readme = shrinkCommand.ReplaceAllString(readme, "${1}"+seed+"${3}")
+			if cause.MatchString(transcript(t, repo, shrinkCommand.FindString(readme))) {
+				return readme
+			}
+		}
+
+		next := fmt.Sprintf("%d..%d", i*walkthroughSeeds, (i+1)*walkthroughSeeds)
+		readme = sweepCommand.ReplaceAllString(readme, "${1}"+next+"${3}")
+	}
+	t.Fatalf("none of %d seed ranges gives a shrunk run that matches %s", rangesMax, cause)
+	return ""
+}
+
+// screenshot returns a PNG of the HTML page for the walkthrough's seed, or "" if no browser is installed.
+func screenshot(t *testing.T, repo, seed string) string {
+	browser, err := exec.LookPath("chromium")
+	if err != nil {
+		browser, err = exec.LookPath("google-chrome")
+	}
+	if err != nil {
+		t.Log("skipped the screenshot, which needs Chromium")
+		return ""
+	}
+	mustRun(t, repo, plantBug)
+	defer mustRun(t, repo, removeBug)
+
+	dir := t.TempDir()
+	page, png := filepath.Join(dir, "run.html"), filepath.Join(dir, "run.png")
+	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --shrink --html '%s'", seed, page))
+	require.FileExists(t, page)
+
+	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,900",
+		"--virtual-time-budget=10000", "--screenshot="+png, "file://"+page).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return readFile(t, png)
+}
