@@ -42,6 +42,9 @@ func (m module) build(ctx context.Context, dir string, all []*mutant) (*program,
 	p := &program{module: m, dir: dir}
 	for {
 		err := p.compile(ctx, p.mutatedFiles())
+		if err == nil {
+			return p, p.buildWorker(ctx)
+		}
 		if failure, ok := err.(buildError); !ok || !p.dropInvalid(all, failure.output) {
 			return p, err
 		}
@@ -53,6 +56,15 @@ func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
 	if x.err != nil || x.files == nil {
 		return p, x.err
 	}
+	separate, err := p.compileSeparately(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	return separate, separate.buildWorker(ctx)
+}
+
+// compileSeparately returns a new program, without a worker, for a mutant that replaces whole files.
+func (p *program) compileSeparately(ctx context.Context, x *mutant) (*program, error) {
 	dir, err := os.MkdirTemp(p.dir, "separate")
 	if err != nil {
 		return nil, err
@@ -61,11 +73,9 @@ func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
 	return separate, separate.compile(ctx, x.files)
 }
 
-// compile writes an overlay with the given file contents, keyed by path, and builds the worker.
+// compile writes an overlay with the given file contents, keyed by path, and compiles their packages.
 func (p *program) compile(ctx context.Context, files map[string]string) error {
-	// The worker does not import every package that has mutants, so it alone would not show that they compile.
-	const worker = "./" + packageDir + "/internal/worker"
-	packages := []string{"-o", os.DevNull, worker}
+	var packages []string
 	for name := range files {
 		packages = append(packages, "./"+path.Dir(name))
 	}
@@ -84,10 +94,15 @@ func (p *program) compile(ctx context.Context, files map[string]string) error {
 	if err := os.WriteFile(p.overlay(), overlay, 0o600); err != nil {
 		return err
 	}
-	if err := p.goBuild(ctx, "build", packages...); err != nil {
-		return err
+	if packages == nil {
+		return nil
 	}
-	return p.goBuild(ctx, "build", "-o", p.worker(), worker)
+	// Unlike go build, this does not link main packages.
+	return p.goBuild(ctx, "list", append([]string{"-export", "-f={{/* print only errors */}}"}, packages...)...)
+}
+
+func (p *program) buildWorker(ctx context.Context) error {
+	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/internal/worker")
 }
 
 // guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it

@@ -14,8 +14,13 @@ import (
 	"ticketing/sim/tool/explore"
 )
 
-// builtIn returns the built-in mutants by name. Whether they still apply is left to "mutants --dry-run", so that go
-// test does not fail in the middle of a refactoring.
+func TestMutantsAreUpToDate(t *testing.T) {
+	m, err := openModule(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, m.checkUpToDate(""))
+}
+
+// builtIn returns the built-in mutants by name, including any that no longer apply.
 func builtIn(t *testing.T) map[string]*mutant {
 	m, err := openModule(t.Context())
 	require.NoError(t, err)
@@ -24,7 +29,7 @@ func builtIn(t *testing.T) map[string]*mutant {
 
 	byName := map[string]*mutant{}
 	for _, x := range all {
-		require.NotContains(t, byName, x.name)
+		require.Nil(t, byName[x.name], "two mutants are named %s", x.name)
 		byName[x.name] = x
 	}
 	return byName

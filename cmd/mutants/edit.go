@@ -14,23 +14,25 @@ import (
 type edit struct {
 	dir, decl string
 	old, new  string
+	origin    origin // its line with "@"
 }
 
-func parseEdits(text string) (edits []edit, err error) {
+func parseEdits(from origin, text string) (edits []edit, err error) {
 	for line := range strings.Lines(text) {
 		mark, rest := line[0], line[1:]
 		switch words := strings.Fields(rest); {
 		case mark == '\n':
 		case mark == '@' && len(words) == 2:
-			edits = append(edits, edit{dir: words[0], decl: words[1]})
+			edits = append(edits, edit{dir: words[0], decl: words[1], origin: from})
 		case len(edits) == 0 || !strings.Contains("-+ ", string(mark)):
-			return nil, fmt.Errorf(`%q is neither "@ PACKAGE DECLARATION" nor a line of an edit`, line)
+			return nil, from.errorf(`%q is neither "@ PACKAGE DECLARATION" nor a line of an edit`, line)
 		default:
 			edits[len(edits)-1].addLine(mark, rest)
 		}
+		from.line++
 	}
 	if edits == nil {
-		return nil, errors.New("there is no edit")
+		return nil, from.errorf("there is no edit")
 	}
 	return edits, nil
 }
@@ -51,18 +53,24 @@ type replacement struct {
 }
 
 // applyEdits returns the new text of the files that the edits change, by path. Each edit refers to the original source.
-func (m module) applyEdits(text string) (map[string]string, error) {
-	edits, err := parseEdits(text)
+// The error has a line for each edit that does not apply.
+func (m module) applyEdits(from origin, text string) (map[string]string, error) {
+	edits, err := parseEdits(from, text)
 	if err != nil {
 		return nil, err
 	}
+	var stale []error
 	byFile := map[*source][]replacement{}
 	for _, e := range edits {
 		s, at, err := m.locate(e)
 		if err != nil {
-			return nil, fmt.Errorf("%s %s: %w", e.dir, e.decl, err)
+			stale = append(stale, e.origin.errorf("%w", err))
+			continue
 		}
 		byFile[s] = append(byFile[s], replacement{at, strings.TrimSpace(e.new)})
+	}
+	if stale != nil {
+		return nil, errors.Join(stale...)
 	}
 
 	files := map[string]string{}
@@ -71,7 +79,7 @@ func (m module) applyEdits(text string) (map[string]string, error) {
 		last := 0
 		for _, r := range all {
 			if r.start < last {
-				return nil, fmt.Errorf("two edits of %s overlap", s.path)
+				return nil, from.errorf("two edits of %s overlap", s.path)
 			}
 			files[s.path] += s.text[last:r.start] + r.text
 			last = r.end
@@ -89,14 +97,16 @@ func (m module) locate(e edit) (*source, span, error) {
 	}
 	i := slices.IndexFunc(sources, func(s *source) bool { return s.decls[e.decl] != span{} })
 	if i < 0 {
-		return nil, span{}, errors.New("there is no such declaration")
+		return nil, span{}, fmt.Errorf("%s does not declare %s", e.dir, e.decl)
 	}
 
 	s := sources[i]
 	decl := s.decls[e.decl]
 	found := findTokens(s.text[decl.start:decl.end], e.old)
 	if len(found) != 1 {
-		return nil, span{}, fmt.Errorf("%q occurs %d times", abbreviate(e.old), len(found))
+		line := 1 + strings.Count(s.text[:decl.start], "\n")
+		return nil, span{}, fmt.Errorf("%q occurs %d times in %s (%s:%d)",
+			abbreviate(e.old), len(found), e.decl, s.path, line)
 	}
 	return s, span{decl.start + found[0].start, decl.start + found[0].end}, nil
 }

@@ -18,7 +18,7 @@ func moduleOf(t *testing.T, name, text string) module {
 }
 
 func TestEdits(t *testing.T) {
-	files, err := moduleOf(t, "p.go", sample).applyEdits(`@ p M.less
+	files, err := moduleOf(t, "p.go", sample).applyEdits(origin{}, `@ p M.less
 - return true
 + return false
 @ p limit
@@ -41,7 +41,7 @@ func TestEditSurvivesRefactoring(t *testing.T) {
 		"const limit = 3", "func other(a, b int) {\n\tif a < b {\n\t\tm.n = a\n\t}\n}",
 	).Replace(sample)
 	const edit = "@ p M.less\n- if a < b {\n-     m.n = a\n+ if a > b {\n"
-	files, err := moduleOf(t, "moved.go", refactored).applyEdits(edit)
+	files, err := moduleOf(t, "moved.go", refactored).applyEdits(origin{}, edit)
 	require.NoError(t, err)
 	require.Contains(t, files["p/moved.go"], "m.count(1)\n\tif a > b {\n\t}\n")
 }
@@ -51,14 +51,14 @@ func TestEditErrors(t *testing.T) {
 		"":                                   "there is no edit",
 		"- a\n":                              `"- a\n" is neither`,
 		"@ p M.less\n* a\n":                  `"* a\n" is neither`,
-		"@ q M.less\n- a\n":                  "q M.less: open ",
-		"@ p M.more\n- a\n":                  "p M.more: there is no such declaration",
-		"@ p M.less\n- a\n":                  `p M.less: "a" occurs 3 times`,
+		"@ q M.less\n- a\n":                  ": open ",
+		"@ p M.more\n- a\n":                  "p does not declare M.more",
+		"@ p M.less\n- a\n":                  `"a" occurs 3 times in M.less (p/p.go:5)`,
 		"@ p M.less\n- m.not\n":              `"m.not" occurs 0 times`,
 		"@ p M.less\n+ return\n":             `"nothing" occurs 0 times`,
 		"@ p limit\n- 3\n@ p limit\n- = 3\n": "two edits of p/p.go overlap",
 	} {
-		_, err := moduleOf(t, "p.go", sample).applyEdits(edits)
+		_, err := moduleOf(t, "p.go", sample).applyEdits(origin{}, edits)
 		require.ErrorContains(t, err, want)
 	}
 }

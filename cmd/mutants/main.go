@@ -29,7 +29,11 @@
 //
 // An edit names a package and one of its top-level declarations. The lines with "-" are the old text, those with "+"
 // the new text, and those that start with a space belong to both. The old text must occur exactly once in the
-// declaration, apart from white space and comments. Nothing else matters, so quote as little as possible.
+// declaration, apart from white space and comments. Nothing else matters, so quote as little as possible, and never
+// a default value.
+//
+// Before it compiles anything, every invocation checks all edits, selected or not. If any no longer apply, it lists
+// them with file and line, and stops. To run only this check, use --dry-run or go test ./cmd/mutants.
 //
 // # Headers
 //
@@ -95,7 +99,8 @@ type options struct {
 	Min       int      `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
 	Reproduce bool     `help:"Require that the command which a sweep prints shows the same failure."`
 	Explore   bool     `help:"Only run the model checker, on the mutants that name a scope."`
-	DryRun    bool     `help:"Only check that the mutants apply and compile, and that the known survivors exist."`
+	DryRun    bool     `xor:"check" help:"Only check that all mutants apply, and that the known survivors exist."`
+	Compile   bool     `xor:"check" help:"Like --dry-run, but also compile the selected mutants."`
 
 	All   bool   `help:"List all mutants, not only the hardest to kill."`
 	Table string `placeholder:"FILE" help:"Also write the list of all mutants to this new file."`
@@ -172,8 +177,11 @@ func (o *options) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.DryRun {
-		return m.dryRun(ctx, o)
+	if err := m.checkUpToDate(o.Dir); err != nil || o.DryRun {
+		return err
+	}
+	if o.Compile {
+		return m.checkCompiles(ctx, o, os.Stderr)
 	}
 	var file *os.File
 	if o.Table != "" { // fail now rather than after an hour

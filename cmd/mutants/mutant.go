@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -34,6 +36,7 @@ type mutant struct {
 	rules     string // comma-separated IDs of the rules whose implementation the mutant changes; may be empty
 	label     label  // empty for a generic mutant
 	invariant string // with labelRule and labelGuarantee, the ID of the invariant that should report the mutant
+	origin    origin // its first line; zero for a generic mutant
 	known     bool   // survivors.txt lists it
 
 	client    string      // client to sweep
@@ -46,6 +49,18 @@ type mutant struct {
 	changes []change          // mutated function bodies
 	files   map[string]string // mutated files by path; replaces changes if more than function bodies differ
 	err     error             // why the mutant does not apply or compile
+}
+
+// An origin is a line that defines or lists a mutant.
+type origin struct {
+	file string
+	line int
+	name string // the mutant's name
+}
+
+// errorf returns an error that starts with the file and line, like a compiler's.
+func (o origin) errorf(format string, args ...any) error {
+	return fmt.Errorf("%s:%d: %s: %w", o.file, o.line, o.name, fmt.Errorf(format, args...))
 }
 
 // load returns the mutants that o asks for and whose names match o.Only. One that does not apply has its err set.
@@ -64,7 +79,7 @@ func (m module) load(o *options) (all []*mutant, err error) {
 
 	known, err := m.survivors()
 	for _, x := range all {
-		x.known = slices.Contains(known, x.name)
+		x.known = slices.ContainsFunc(known, func(entry origin) bool { return entry.name == x.name })
 	}
 	return slices.DeleteFunc(all, func(x *mutant) bool { return !o.Generic && !matchesAny(o.Only, x.name) }), err
 }
@@ -79,17 +94,19 @@ func matchesAny(patterns []string, name string) bool {
 
 // loadBuiltIn reads the archives in the directory builtin.
 func (m module) loadBuiltIn() (all []*mutant, err error) {
-	files, err := filepath.Glob(filepath.Join(m.root, packageDir, "builtin", "*", "*.txtar"))
+	files, err := fs.Glob(os.DirFS(m.root), packageDir+"/builtin/*/*.txtar")
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		archive, err := txtar.ParseFile(file)
+		archive, err := txtar.ParseFile(filepath.Join(m.root, file))
 		if err != nil {
 			return nil, err
 		}
+		marker := 1 + bytes.Count(archive.Comment, []byte("\n")) // the line with the mutant's name
 		for _, f := range archive.Files {
-			all = append(all, m.parseMutant(f.Name, string(f.Data), m.applyEdits))
+			all = append(all, m.parseMutant(origin{file, marker + 1, f.Name}, string(f.Data), m.applyEdits))
+			marker += 1 + bytes.Count(f.Data, []byte("\n"))
 		}
 	}
 	return all, nil
@@ -106,11 +123,12 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 		if !ok {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+		file := filepath.Join(dir, e.Name())
+		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("--dir: %w", err)
 		}
-		all = append(all, m.parseMutant(name, string(text), m.applyPatch))
+		all = append(all, m.parseMutant(origin{file, 1, name}, string(text), m.applyPatch))
 	}
 	if all == nil {
 		return nil, fmt.Errorf("--dir: %s has no file *.patch", dir)
@@ -119,14 +137,15 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 }
 
 // parseMutant parses a header and what follows it. apply returns the new text of the files that this changes, by path.
-func (m module) parseMutant(name, text string, apply func(body string) (map[string]string, error)) *mutant {
-	x := &mutant{name: name, label: labelOther, client: spec.Core}
+func (m module) parseMutant(from origin, text string, apply func(origin, string) (map[string]string, error)) *mutant {
+	x := &mutant{name: from.name, origin: from, label: labelOther, client: spec.Core}
 	body, err := x.parseHeader(text)
 	if err != nil {
 		x.err = err
 		return x
 	}
-	files, err := apply(body)
+	from.line += strings.Count(strings.TrimSuffix(text, body), "\n")
+	files, err := apply(from, body)
 	if err != nil {
 		x.err = err
 		return x
@@ -137,14 +156,14 @@ func (m module) parseMutant(name, text string, apply func(body string) (map[stri
 
 // parseHeader parses the comment lines at the start of text, and returns the rest.
 func (x *mutant) parseHeader(text string) (body string, err error) {
-	for number := 1; strings.HasPrefix(text, "# "); number++ {
+	for at := x.origin; strings.HasPrefix(text, "# "); at.line++ {
 		var line string
 		line, text, _ = strings.Cut(text[len("# "):], "\n")
-		if number == 1 {
+		if at == x.origin { // the description
 			continue
 		}
 		if err := x.setField(line); err != nil {
-			return "", fmt.Errorf("line %d: %w", number, err)
+			return "", at.errorf("%w", err)
 		}
 	}
 	return text, nil
@@ -189,14 +208,15 @@ func (x *mutant) setLabel(text string) error {
 	return nil
 }
 
-// survivors returns the names of the mutants that are expected to survive. They are the indented lines of
-// survivors.txt, grouped by reason.
-func (m module) survivors() (names []string, err error) {
-	text, err := os.ReadFile(filepath.Join(m.root, packageDir, "survivors.txt"))
-	for line := range strings.Lines(string(text)) {
-		if name, ok := strings.CutPrefix(line, "\t"); ok {
-			names = append(names, strings.TrimSpace(name))
+// survivors returns the mutants that are expected to survive. They are the indented lines of survivors.txt, grouped by
+// reason.
+func (m module) survivors() (entries []origin, err error) {
+	const file = packageDir + "/survivors.txt"
+	text, err := os.ReadFile(filepath.Join(m.root, file))
+	for i, line := range strings.Split(string(text), "\n") {
+		if strings.HasPrefix(line, "\t") {
+			entries = append(entries, origin{file, i + 1, strings.TrimSpace(line)})
 		}
 	}
-	return names, err
+	return entries, err
 }

@@ -111,7 +111,7 @@ func TestHeader(t *testing.T) {
 	require.Equal(t, want, m)
 
 	for _, field := range []string{"other: b", "label: rule", "label: rule holder", "label: policy match", "label: x"} {
-		_, err = new(mutant).parseHeader("# One.\n# " + field + "\n--- a/f\n")
-		require.ErrorContains(t, err, "line 2", field)
+		_, err = (&mutant{origin: origin{"file", 1, "name"}}).parseHeader("# One.\n# " + field + "\n--- a/f\n")
+		require.ErrorContains(t, err, "file:2: name: ", field)
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,12 +14,12 @@ var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 
 // applyPatch returns the new text of the files that a patch changes, by path. The patch still applies if lines have
 // moved, or if the context has changed beyond the lines next to each edit.
-func (m module) applyPatch(patch string) (map[string]string, error) {
+func (m module) applyPatch(from origin, patch string) (map[string]string, error) {
 	originals := fstest.MapFS{}
 	for _, match := range patchedFile.FindAllStringSubmatch(patch, -1) {
 		s, err := m.source(match[1])
 		if err != nil {
-			return nil, err
+			return nil, from.errorf("%w", err)
 		}
 		originals[s.path] = &fstest.MapFile{Data: []byte(s.text)}
 	}
@@ -39,7 +38,7 @@ func (m module) applyPatch(patch string) (map[string]string, error) {
 	git.Dir = dir
 	git.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // ignore any enclosing repository
 	if out, err := git.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("git apply: %w: %s", err, strings.Join(strings.Fields(string(out)), " "))
+		return nil, from.errorf("git apply: %w: %s", err, strings.Join(strings.Fields(string(out)), " "))
 	}
 
 	files := map[string]string{}

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/exp/stats"
@@ -132,48 +131,6 @@ func (m module) run(ctx context.Context, o *options, report func(r result, total
 		}
 		_ = jobs.Wait() // No job returns an error.
 	})
-}
-
-// dryRun returns an error with a line for each mutant that does not apply or compile, and for each entry of
-// survivors.txt that names no mutant. Both quote source code, and so have to follow changes to it.
-func (m module) dryRun(ctx context.Context, o *options) error {
-	stale, err := m.staleSurvivors()
-	if err != nil {
-		return err
-	}
-	err = m.withProgram(ctx, o, func(p *program, selected map[int]*mutant) {
-		for _, x := range selected {
-			if _, err := p.programOf(ctx, x); err != nil {
-				stale = append(stale, fmt.Sprintf("%s: %v", x.name, err))
-			}
-		}
-	})
-	if err != nil || stale == nil {
-		return err
-	}
-	slices.Sort(stale)
-	return fmt.Errorf("out of date:\n%s", strings.Join(stale, "\n"))
-}
-
-// staleSurvivors describes the entries of survivors.txt that name no mutant.
-func (m module) staleSurvivors() (stale []string, err error) {
-	names, err := m.survivors()
-	if err != nil {
-		return nil, err
-	}
-	for _, o := range []*options{{Only: []string{"*"}}, {Only: []string{"*", "client/*"}, Generic: true}} {
-		all, err := m.load(o)
-		if err != nil {
-			return nil, err
-		}
-		for _, x := range all {
-			names = slices.DeleteFunc(names, func(name string) bool { return name == x.name })
-		}
-	}
-	for _, name := range names {
-		stale = append(stale, "survivors.txt: "+name)
-	}
-	return stale, nil
 }
 
 // try returns the outcome of one mutant, and adds the details to r. A failure counts as a kill only if it disappears

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/txtar"
@@ -40,16 +41,16 @@ func TestOutcomes(t *testing.T) {
 	o := &options{Dir: "patches", Only: []string{"*"}, Ranges: 2, Seeds: 10, Jobs: 2}
 	results, outcomes := runAll(t, o)
 	require.Equal(t, map[string]outcome{
-		"swept":       killedBySweep,
-		"crash":       killedBySweep,
-		"tested":      killedByTest,
-		"policy":      killedByTest,
-		"whole-file":  killedByTest,
-		"equivalent":  survived,
-		"harmless":    knownSurvivor,
-		"broken-test": notRun,
-		"ill-typed":   notRun,
-		"stale":       notRun,
+		"swept":          killedBySweep,
+		"crash":          killedBySweep,
+		"tested":         killedByTest,
+		"policy":         killedByTest,
+		"whole-file":     killedByTest,
+		"equivalent":     survived,
+		"harmless":       knownSurvivor,
+		"broken-test":    notRun,
+		"ill-typed":      notRun,
+		"ill-typed-file": notRun,
 	}, outcomes)
 	want := job.Kill{Property: "two", Spec: sim.Spec{Scenario: "calm"}, Seed: 3, Seeds: 4}
 	require.Equal(t, want, results["swept"].kill)
@@ -64,9 +65,50 @@ func TestOutcomes(t *testing.T) {
 	require.Equal(t, map[string]outcome{"swept": killedBySweep, "tested": survived}, outcomes)
 }
 
-func TestDryRun(t *testing.T) {
+func TestCompile(t *testing.T) {
 	enterMiniature(t)
-	err := (&options{Dir: "patches", Only: []string{"*"}, DryRun: true}).run(t.Context())
+	o := &options{Dir: "patches", Only: []string{"*"}, DryRun: true}
+	require.NoError(t, o.run(t.Context()), "a dry run compiles nothing")
+
+	o.DryRun, o.Compile = false, true
+	err := o.run(t.Context())
 	require.Error(t, err)
-	require.Regexp(t, "^out of date:\nill-typed: .*\nstale: git apply: .*\nsurvivors.txt: harmless$", err.Error())
+	require.Regexp(t, `^these do not compile:
+patches/ill-typed-file.patch:1: ill-typed-file: .*\n.*undefined: missing\s+
+patches/ill-typed.patch:1: ill-typed: cannot use .*$`, err.Error())
+}
+
+// Every invocation reports everything that is stale, whatever it selects, before it compiles anything.
+func TestStale(t *testing.T) {
+	enterMiniature(t)
+	require.NoError(t, os.RemoveAll("cmd/mutants/internal")) // Any build would now fail.
+	require.NoError(t, os.Remove("patches/harmless.patch"))
+	require.NoError(t, txtar.Write(&txtar.Archive{Files: []txtar.File{
+		{Name: "patches/stale.patch", Data: []byte("--- a/p/p.go\n+++ b/p/p.go\n@@ -1 +1 @@\n-old\n+new\n")},
+		{Name: "cmd/mutants/builtin/rules/a.txtar", Data: []byte(`A comment.
+-- fresh --
+@ p One
+- 1
++ 2
+
+-- twice --
+# Both edits are stale.
+@ p One
+- 0
+
+@ p Two
+- 2
+`)},
+	}}, "."))
+
+	for _, o := range []options{{}, {DryRun: true}, {Compile: true}} {
+		o.Dir, o.Only = "patches", []string{"swept"}
+		err := o.run(t.Context())
+		require.Error(t, err)
+		require.Regexp(t, `^out of date.*
+cmd/mutants/builtin/rules/a.txtar:9: twice: "0" occurs 0 times in One \(p/p.go:2\)
+cmd/mutants/builtin/rules/a.txtar:12: twice: p does not declare Two
+patches/stale.patch:1: stale: git apply: .*
+cmd/mutants/survivors.txt:2: harmless: there is no such mutant$`, err.Error())
+	}
 }
