@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,11 +22,18 @@ func TestMutantsAreUpToDate(t *testing.T) {
 	require.NoError(t, m.checkUpToDate(""))
 }
 
+// loadOnce saves each test from applying all the edits again.
+var loadOnce = sync.OnceValues(func() ([]*mutant, error) {
+	m, err := openModule(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	return m.loadBuiltIn()
+})
+
 // builtIn returns the built-in mutants by name, including any that no longer apply.
 func builtIn(t *testing.T) map[string]*mutant {
-	m, err := openModule(t.Context())
-	require.NoError(t, err)
-	all, err := m.loadBuiltIn()
+	all, err := loadOnce()
 	require.NoError(t, err)
 
 	byName := map[string]*mutant{}
