@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -26,7 +27,11 @@ import (
 var clients = map[sim.Spec]*adapter.Adapter{}
 
 func TestMain(m *testing.M) {
-	clients[sim.Spec{}] = sweep.Debuggable(sweep.Isolate(core.Default))
+	client := *core.Default
+	if !long.On() {
+		client.ShrinkSteps = 500_000 // Fewer fuzzed runs follow a file that passes.
+	}
+	clients[sim.Spec{}] = sweep.Debuggable(sweep.Isolate(&client))
 	os.Exit(m.Run())
 }
 
@@ -165,8 +170,13 @@ func open(t *testing.T, s sim.Spec) *adapter.Adapter {
 
 func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
-	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
-	require.NoError(t, err)
+	var file *replay.File
+	seedtest.Find(t, 1000, "exposes the bug", func(seed uint64) bool {
+		var err error
+		file, _, err = replay.Record(sim.NewRunner(faulty), seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
+		require.NoError(t, err)
+		return file.Fails()
+	})
 	problem := func(client *adapter.Adapter) string {
 		_, problem := regression("seeds/a.replay", file, client)
 		return problem
